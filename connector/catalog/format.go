@@ -13,7 +13,10 @@ const (
 	// FormatMembers: tables get more and fewer replicas, leaders are spread anew, nodes are removed,
 	// and tablets go on after a majority of their replicas was lost.
 	FormatMembers = 4
-	NewestFormat  = FormatMembers
+	// FormatRecords: connectors read other formats than JSON, tables follow their records' schemas,
+	// rows are updated in part and written by hand, and exports run by schedule.
+	FormatRecords = 5
+	NewestFormat  = FormatRecords
 )
 
 // knowsMembers refuses the commands of FormatMembers until all nodes know it. Nodes of an older
