@@ -28,6 +28,8 @@ type Options struct {
 	Op                  batch.Op // of every row: Upsert or Insert
 	// upserts, and a record without a value deletes the row that its key names
 	Changes bool
+	// the table follows the records: the format ignores unknown fields, and lists them
+	Evolve bool
 }
 
 // Path is where a column's value is in the record, from the outermost name to the innermost. It is
