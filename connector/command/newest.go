@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"nyala/connector/read/query"
-	"nyala/connector/read/query/where"
 	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 // newestSlack is how many rows more than asked for may be read to find the newest. With less, it

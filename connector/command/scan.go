@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/read/query"
-	"nyala/connector/read/query/where"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 const formatParquet = "parquet"

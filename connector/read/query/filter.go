@@ -6,9 +6,9 @@ import (
 	"math/bits"
 	"slices"
 
-	"nyala/connector/read/query/where"
 	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 // filtered is a stream without the rows that do not fulfil a condition.

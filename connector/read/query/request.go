@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"nyala/connector/read/query/where"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 // Stream gives batches until io.EOF. The caller closes it once, at any time.
