@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"hash"
+	"io"
 	"sync"
 
 	"nyala/store/vfs"
@@ -21,7 +22,7 @@ type FileInfo struct {
 // output gathers what is written into blocks of 1 MiB that start at multiples of 1 MiB, in memory
 // that is aligned as direct writes want it, and hashes each block while it is in the cache.
 type output struct {
-	file   vfs.File
+	file   io.WriterAt
 	block  []byte // nil between finish and the next reset
 	off    int64  // of the block's first byte
 	hasher *Hasher
@@ -45,7 +46,7 @@ func ReturnBlock(b *Block) { blocks.Put(b) }
 
 func newOutput() *output { return &output{hasher: NewHasher()} }
 
-func (o *output) reset(f vfs.File, withSHA bool) {
+func (o *output) reset(f io.WriterAt, withSHA bool) {
 	if o.block == nil {
 		o.block = TakeBlock()[:]
 	}

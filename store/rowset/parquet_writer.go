@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"strings"
 	"time"
 
@@ -19,7 +20,6 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/schema"
-	"nyala/store/vfs"
 )
 
 // Level is how hard pages are compressed.
@@ -155,7 +155,7 @@ func (w *parquetWriter) setSchema(s *schema.Schema, footer []Pair) error {
 	return nil
 }
 
-func (w *parquetWriter) begin(f vfs.File, withSHA bool) {
+func (w *parquetWriter) begin(f io.WriterAt, withSHA bool) {
 	w.out.reset(f, withSHA)
 	w.groups, w.chunks, w.sums, w.rows, w.err = nil, nil, w.sums[:0], 0, nil
 	w.out.put([]byte(parquetMagic))

@@ -184,7 +184,8 @@ func (w *Writer) finish(out *Written) (err error) {
 // an export. It keeps at most a row group of rows.
 type Stream struct {
 	parquet *parquetWriter
-	file    vfs.File
+	file    streamFile
+	stats   []ColumnStats // set by Finish
 	options Options
 	batches []*batch.Batch
 	refs    []Ref
@@ -193,6 +194,10 @@ type Stream struct {
 
 // NewStream creates the file, or empties it.
 func NewStream(fsys vfs.FS, name string, s *schema.Schema, o Options) (*Stream, error) {
+	return newStream(s, o, func() (streamFile, error) { return fsys.Create(name) })
+}
+
+func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (*Stream, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
 	}
@@ -203,7 +208,7 @@ func NewStream(fsys vfs.FS, name string, s *schema.Schema, o Options) (*Stream, 
 	if err != nil {
 		return nil, err
 	}
-	f, err := fsys.Create(name)
+	f, err := create()
 	if err != nil {
 		return nil, fmt.Errorf("rowset: %w", err)
 	}
@@ -263,6 +268,7 @@ func (s *Stream) Finish(footer ...Pair) (FileInfo, error) {
 	err := s.flush()
 	var info FileInfo
 	if err == nil {
+		s.stats = s.parquet.stats()
 		info, err = s.parquet.end()
 	}
 	if err == nil {

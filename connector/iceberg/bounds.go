@@ -1,0 +1,56 @@
+package iceberg
+
+// The bounds by which engines skip files.
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// Bounds is what a manifest says of one column of a file. Lower and Upper are in Iceberg's binary
+// form of single values. An empty Upper means that there are no bounds.
+type Bounds struct {
+	ID           schema.ColumnID
+	Nulls        int64
+	Lower, Upper []byte
+}
+
+// BoundsOf returns the bounds of a file in the types of s, which may be wider than the file's.
+//
+// UUIDs get none. Parquet orders them as bytes and Java as signed numbers, so an engine could skip a
+// file that has the row.
+func BoundsOf(s *schema.Schema, stats []rowset.ColumnStats) []Bounds {
+	out := make([]Bounds, 0, len(stats))
+	for _, c := range stats {
+		at := s.PositionOf(c.ID)
+		if at < 0 {
+			continue
+		}
+		b, kind := Bounds{ID: c.ID, Nulls: c.Nulls}, s.Columns[at].Type.Kind
+		if len(c.Upper) > 0 && kind != schema.UUID {
+			b.Lower, b.Upper = singleValue(kind, c.Lower), singleValue(kind, c.Upper)
+		}
+		out = append(out, b)
+	}
+	return out
+}
+
+// singleValue converts a value from Parquet's plain encoding.
+func singleValue(to schema.Kind, plain []byte) []byte {
+	le := binary.LittleEndian
+	switch {
+	case to == schema.Int64 && len(plain) == 4:
+		return le.AppendUint64(nil, uint64(int32(le.Uint32(plain))))
+	case to == schema.Float64 && len(plain) == 4:
+		return le.AppendUint64(nil, math.Float64bits(float64(math.Float32frombits(le.Uint32(plain)))))
+	case to == schema.Decimal: // big endian, in the fewest bytes that keep the sign
+		v := int64(le.Uint64(plain))
+		size := bits.Len64(uint64(v^v>>63))/8 + 1
+		return binary.BigEndian.AppendUint64(nil, uint64(v))[8-size:]
+	}
+	return plain
+}

@@ -1,0 +1,46 @@
+package iceberg
+
+// Avro container files whose bytes depend on their content alone.
+
+import (
+	"bytes"
+	_ "embed"
+	"fmt"
+	"sync"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
+)
+
+var (
+	//go:embed manifest_entry.avsc
+	entryText string
+	//go:embed manifest_file.avsc
+	listText string
+
+	entrySchema = sync.OnceValue(func() *avro.Schema { return avro.MustParse(entryText) })
+	listSchema  = sync.OnceValue(func() *avro.Schema { return avro.MustParse(listText) })
+)
+
+// syncMarker stands between blocks. It is random in other writers' files.
+var syncMarker = [16]byte([]byte("\x9d\x03nyala\xf1\x00iceberg"))
+
+// container returns a file of n records. header has keys and values in turn.
+func container(s *avro.Schema, header []string, n int, record func(i int) any) ([]byte, error) {
+	options := []ocf.WriterOpt{ocf.WithSyncMarker(syncMarker)}
+	for i := 0; i < len(header); i += 2 { // one at a time, since a map has no order
+		options = append(options, ocf.WithMetadata(map[string][]byte{header[i]: []byte(header[i+1])}))
+	}
+	var out bytes.Buffer
+	w, err := ocf.NewWriter(&out, s, options...)
+	for i := 0; i < n && err == nil; i++ {
+		err = w.Encode(record(i))
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("iceberg: %w", err)
+	}
+	return out.Bytes(), nil
+}

@@ -1,0 +1,118 @@
+package iceberg
+
+// Manifests: the files of a table.
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+)
+
+// File is a data file or a position delete file.
+type File struct {
+	Path       string   // a whole URI
+	Size, Rows int64    // exact: readers find the footer by Size
+	Columns    []Bounds // of a data file
+	Of         string   // of a delete file: the Path of its data file
+	// Snapshot and Sequence are those of an earlier snapshot that added the file. 0 means the snapshot
+	// whose list names the manifest.
+	Snapshot, Sequence int64
+}
+
+// ManifestFile is a manifest, and what a manifest list says of it.
+type ManifestFile struct {
+	Path   string
+	Body   []byte
+	listed listEntry // without what depends on the snapshot
+}
+
+// Values of the fields status and content.
+const (
+	statusExisting = 0
+	statusAdded    = 1
+	contentData    = 0
+	contentDeletes = 1
+)
+
+// entry is a record of manifest_entry.avsc.
+type entry struct {
+	Status       int32    `avro:"status"`
+	Snapshot     *int64   `avro:"snapshot_id"`
+	Sequence     *int64   `avro:"sequence_number"`
+	FileSequence *int64   `avro:"file_sequence_number"`
+	File         dataFile `avro:"data_file"`
+}
+
+type dataFile struct {
+	Content   int32              `avro:"content"`
+	Path      string             `avro:"file_path"`
+	Format    string             `avro:"file_format"`
+	Partition struct{}           `avro:"partition"`
+	Rows      int64              `avro:"record_count"`
+	Size      int64              `avro:"file_size_in_bytes"`
+	Values    *[]byField[int64]  `avro:"value_counts"`
+	Nulls     *[]byField[int64]  `avro:"null_value_counts"`
+	Lower     *[]byField[[]byte] `avro:"lower_bounds"`
+	Upper     *[]byField[[]byte] `avro:"upper_bounds"`
+	Of        *string            `avro:"referenced_data_file"`
+}
+
+type byField[T any] struct {
+	ID    int32 `avro:"key"`
+	Value T     `avro:"value"`
+}
+
+// Manifest makes the manifest that will lie at path. The files are all data files, or all delete
+// files.
+func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
+	m, content := ManifestFile{Path: path}, "data"
+	if len(files) > 0 && files[0].Of != "" {
+		m.listed.Content, content = contentDeletes, "deletes"
+	}
+	for i := range files {
+		if (files[i].Of == "") != (files[0].Of == "") {
+			return m, fmt.Errorf("iceberg: manifest %s: got data files and delete files, want one kind", path)
+		}
+		m.listed.count(&files[i])
+	}
+	columns, err := json.Marshal(s)
+	if err != nil {
+		return m, err
+	}
+	header := []string{"format-version", "2", "content", content, "schema", string(columns), "schema-id", strconv.Itoa(s.ID),
+		"partition-spec", "[]", "partition-spec-id", "0"}
+	var scratch entries
+	m.Body, err = container(entrySchema(), header, len(files), func(i int) any { return scratch.of(&files[i]) })
+	m.listed.Size = int64(len(m.Body))
+	return m, err
+}
+
+// entries makes one entry after the other in the same memory.
+type entries struct {
+	entry         entry
+	values, nulls []byField[int64]
+	lower, upper  []byField[[]byte]
+}
+
+func (s *entries) of(f *File) *entry {
+	s.values, s.nulls, s.lower, s.upper = s.values[:0], s.nulls[:0], s.lower[:0], s.upper[:0]
+	e := &s.entry
+	*e = entry{Status: statusAdded, File: dataFile{Content: contentData, Path: f.Path, Format: "PARQUET", Rows: f.Rows, Size: f.Size,
+		Values: &s.values, Nulls: &s.nulls, Lower: &s.lower, Upper: &s.upper}}
+	if f.Snapshot != 0 {
+		e.Status, e.Snapshot, e.Sequence, e.FileSequence = statusExisting, &f.Snapshot, &f.Sequence, &f.Sequence
+	}
+	columns := f.Columns
+	if f.Of != "" { // some engines find the data file by the reference, others by the bounds
+		e.File.Content, e.File.Of = contentDeletes, &f.Of
+		columns = []Bounds{{ID: pathField, Lower: []byte(f.Of), Upper: []byte(f.Of)}}
+	}
+	for _, c := range columns {
+		id := int32(c.ID)
+		s.values, s.nulls = append(s.values, byField[int64]{id, f.Rows}), append(s.nulls, byField[int64]{id, c.Nulls})
+		if len(c.Upper) > 0 {
+			s.lower, s.upper = append(s.lower, byField[[]byte]{id, c.Lower}), append(s.upper, byField[[]byte]{id, c.Upper})
+		}
+	}
+	return e
+}

@@ -1,0 +1,71 @@
+package rowset
+
+// What the footer of a Parquet file knows of each column, over all row groups.
+
+import (
+	"bytes"
+
+	"github.com/parquet-go/parquet-go/format"
+
+	"nyala/store/schema"
+)
+
+// ColumnStats sums up one column of a file.
+type ColumnStats struct {
+	ID    schema.ColumnID `json:"id"`
+	Type  schema.Type     `json:"type"` // as the file has it
+	Nulls int64           `json:"nulls,omitempty"`
+	// No value is below Lower or above Upper. Both are in Parquet's plain encoding, and long ones are
+	// cut. Upper is empty where no bounds are known: the column has a NaN, or no values.
+	Lower []byte `json:"lower,omitempty"`
+	Upper []byte `json:"upper,omitempty"`
+}
+
+// Stats sums up the columns of the Parquet file, dead rows included. It reads nothing.
+func (r *RowSet) Stats() []ColumnStats {
+	p := r.parquet
+	return statsOf(p.schema, len(p.groups), func(group, column int) *format.ColumnMetaData {
+		return p.groups[group].chunks[column].meta
+	})
+}
+
+// Stats sums up the columns of a file that is finished.
+func (s *Stream) Stats() []ColumnStats { return s.stats }
+
+func (w *parquetWriter) stats() []ColumnStats {
+	return statsOf(w.schema, len(w.groups), func(group, column int) *format.ColumnMetaData {
+		return &w.groups[group].Columns[column].MetaData
+	})
+}
+
+func statsOf(s *schema.Schema, groups int, chunk func(group, column int) *format.ColumnMetaData) []ColumnStats {
+	out := make([]ColumnStats, len(s.Columns))
+	for i, c := range s.Columns {
+		out[i] = ColumnStats{ID: c.ID, Type: c.Type}
+		var lower, upper []byte
+		kind, known := physicalOf(c.Type), true
+		for g := range groups {
+			meta := chunk(g, i)
+			st := &meta.Statistics
+			out[i].Nulls += st.NullCount
+			switch {
+			case st.NullCount == meta.NumValues:
+			case len(st.MaxValue) == 0:
+				known = false
+			case upper == nil:
+				lower, upper = st.MinValue, st.MaxValue
+			default:
+				if plainLess(kind, st.MinValue, lower) {
+					lower = st.MinValue
+				}
+				if plainLess(kind, upper, st.MaxValue) {
+					upper = st.MaxValue
+				}
+			}
+		}
+		if known {
+			out[i].Lower, out[i].Upper = bytes.Clone(lower), bytes.Clone(upper)
+		}
+	}
+	return out
+}
