@@ -201,6 +201,9 @@ func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, op batch.Op) e
 			return fmt.Errorf("column %s is of type %s, want %s", want.Name, from.Columns[at].Type, want.Type)
 		case at >= 0:
 			k.AppendValue(from.Columns[at].Value(0))
+			if from.Columns[at].IsKept(0) {
+				k.KeepLast()
+			}
 		case want.Default != nil:
 			k.AppendValue(*want.Default)
 		case want.Nullable || op == batch.Delete:

@@ -59,7 +59,7 @@ func (t *Tablet) Stamp(data []byte) {
 
 // Apply carries out committed entries in their order and returns an encoded Result for each. The
 // results depend on the state and the entries alone. Apply touches memory only, unless keys were
-// evicted (evict.go): it reads those.
+// evicted (evict.go) or rows in files are updated in part (partial.go): it reads those.
 func (t *Tablet) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	buf := make([]byte, 0, len(entries)*resultBytes)
@@ -290,7 +290,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	defer t.mu.Unlock()
 	if r.Outcome == Applied {
 		s.writes++
-		if p.Batch.Rows > 0 {
+		if p.Batch.Rows > 0 || p.Truncates() {
 			t.quiet, t.expects = time.Now(), false
 		}
 		for _, g := range p.Segments {
@@ -385,6 +385,9 @@ func (t *Tablet) rowsAhead(rows, bytes int) int {
 // one key the last wins, for inserts the first.
 func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m, n := t.mu.mem, p.Batch.Rows
+	if p.Truncates() {
+		return t.truncate(p, r), nil
+	}
 	if n == 0 {
 		return r, nil
 	}
@@ -402,6 +405,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.ranges.join(x.ranges)
 	m.batches = append(m.batches, memBatch{&p.Batch, base, ts, p.Sum})
 	m.rows += uint32(n)
+	partial := t.beginCompletion(p)
 	for i, h := range x.hashes {
 		row := base + uint32(i)
 		if p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]] {
@@ -417,11 +421,14 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 			alive = x.older[i].alive(ts)
 		}
 		op := p.Op(i)
-		if op == batch.Insert && alive {
+		if op == batch.Insert && alive || op == batch.Update && !alive {
 			m.deaths.set(row, ts)
 			continue
 		}
 		if alive {
+			if partial != nil {
+				partial.note(i, old, x.older)
+			}
 			if old != 0 {
 				m.deaths.set(old-1, ts)
 			} else {
@@ -439,5 +446,8 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		r.Rows++
 	}
 	m.bytes.Add(m.footprint() - at)
+	if partial != nil {
+		return r, partial.finish()
+	}
 	return r, nil
 }

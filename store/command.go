@@ -352,6 +352,11 @@ func DumpEntry(entry []byte) string {
 			return err.Error()
 		}
 		head += fmt.Sprintf(" schema %d rows %d bytes %d", h.SchemaVersion, p.Batch.Rows, len(entry))
+		if p.Truncates() {
+			head += " truncate"
+		} else if p.Partial() {
+			head += " partial"
+		}
 		for _, s := range p.Segments {
 			head += fmt.Sprintf(" %s%s decision %d", s.Source, s.Range, s.Settings)
 		}

@@ -201,7 +201,7 @@ func (t *Tablet) follow(disks []*diskRowSet, on bool) {
 	t.lockTurn()
 	defer t.unlockTurn()
 	for _, d := range disks {
-		d.leaving, d.late = on, nil
+		d.leaving, d.late, d.truncated = on, nil, 0
 	}
 }
 
@@ -268,6 +268,9 @@ func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *disk
 		}
 		d.leaving, d.late = false, nil
 		asked += d.asked.Load()
+	}
+	if at := disks[0].truncated; at != 0 && fresh != nil { // after all deaths by key, which were earlier
+		fresh.deaths.setAll(uint32(fresh.rows), at)
 	}
 	if fresh != nil { // it is asked as they were, and so listed and kept in memory as they were
 		fresh.asked.Store(asked)

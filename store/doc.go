@@ -59,6 +59,9 @@
 // letters have no place in the ledger. An entry whose checksum is wrong was damaged on this node:
 // the tablet stops and reports it (Failed).
 //
+// A row may keep some values of the row that it replaces (partial.go). A Write without rows may
+// delete all rows (truncate.go).
+//
 // # Files
 //
 // A tablet's directory is named after its id, in decimal. It holds

@@ -16,11 +16,11 @@ func (m *model) visible(at Timestamp, columns int, where *modelWhere) string {
 	var out []string
 	for _, v := range m.versions {
 		if v.birth <= at && (v.death == 0 || v.death > at) && where.holds(v) {
-			text := fmt.Sprint(v.value)
-			if v.value%3 == 0 {
+			text := fmt.Sprint(v.writerOf(2).value)
+			if v.writerOf(2).value%3 == 0 {
 				text = "NULL"
 			}
-			out = append(out, fmt.Sprintf("%s=%d/%s%s", v.key, v.value, text, extras(v, columns)))
+			out = append(out, fmt.Sprintf("%s=%d/%s%s", v.key, v.writerOf(1).value, text, extras(v, columns)))
 		}
 	}
 	slices.Sort(out)

@@ -62,7 +62,7 @@ func extra(k int, value int64, gone bool) schema.Value {
 
 // read is what column k of a row reads as.
 func (v version) read(k int) schema.Value {
-	if k < v.schema {
+	if v = v.writerOf(3 + k); k < v.schema {
 		return extra(k, v.value, false)
 	}
 	if d := extraColumns[k%3].Default; d != nil {

@@ -31,6 +31,7 @@ type version struct {
 	value        int64
 	schema       int // how many columns had been appended for its writer
 	birth, death Timestamp
+	kept         map[int]version // by position of a column: the version that wrote its value
 }
 
 // history is what the log has said up to an entry.
@@ -165,6 +166,7 @@ type modelRow struct {
 	segment uint16
 	delta   uint32
 	schema  int
+	keeps   int // a bit for each position of a column that keeps what the row has
 }
 
 func (m *model) write() {
@@ -227,14 +229,15 @@ func (m *model) write() {
 
 func (m *model) row(under int, segment uint16, delta uint32) modelRow {
 	m.values++
-	op := []batch.Op{batch.Upsert, batch.Upsert, batch.Insert, batch.Delete}[m.rng.IntN(4)]
-	return modelRow{key: string(rune('a' + m.rng.IntN(9))), value: m.values, op: op, segment: segment, delta: delta, schema: under}
+	op := []batch.Op{batch.Upsert, batch.Upsert, batch.Insert, batch.Delete, batch.Update}[m.rng.IntN(5)]
+	keeps := m.rng.IntN(2) * m.rng.IntN(1<<(3+under)) &^ 1
+	return modelRow{keeps: keeps, key: string(rune('a' + m.rng.IntN(9))), value: m.values, op: op, segment: segment, delta: delta, schema: under}
 }
 
 // truth is the semantics of a row, in one line each.
 func (m *model) truth(r modelRow, h *history) {
 	old, alive := m.live[r.key]
-	if r.op == batch.Insert && alive || r.op == batch.Delete && !alive {
+	if r.op == batch.Insert && alive || (r.op == batch.Delete || r.op == batch.Update) && !alive {
 		return
 	}
 	h.rows++
@@ -245,6 +248,9 @@ func (m *model) truth(r modelRow, h *history) {
 	if r.op != batch.Delete {
 		m.live[r.key] = len(m.versions)
 		m.versions = append(m.versions, version{key: r.key, value: r.value, schema: r.schema, birth: h.last})
+		if alive {
+			m.versions[len(m.versions)-1].kept = r.keptOf(m.versions[old])
+		}
 	}
 }
 
@@ -269,6 +275,7 @@ func (m *model) encode(w *batch.Write, rows []modelRow) []byte {
 		for k := range b.Columns[3:] {
 			b.Columns[3+k].AppendValue(extra(k, r.value, r.op == batch.Delete))
 		}
+		r.mark(b)
 		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
 		w.Segment, w.Delta, w.Ops = append(w.Segment, r.segment), append(w.Delta, r.delta), append(w.Ops, r.op)
 	}
@@ -445,7 +452,9 @@ func (m *model) restore(r, from *modelReplica) {
 func (m *model) run(steps int) error {
 	for i := 0; i < steps && m.fault == nil; i++ {
 		r := m.replicas[m.rng.IntN(3)]
-		switch m.rng.IntN(26) {
+		switch m.rng.IntN(27) {
+		case 26:
+			m.truncate()
 		case 0, 1, 2, 3, 4:
 			m.write()
 		case 16:

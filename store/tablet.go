@@ -165,8 +165,9 @@ type diskRowSet struct {
 	refs    atomic.Int32 // the tablet, and each scan
 	gone    func()       // removes the files; called when the last reference goes
 
-	leaving bool        // a compaction is carrying over the deaths of its rows; under turn, as late
-	late    []lateDeath // since then, in order
+	leaving   bool        // a compaction is carrying over the deaths of its rows; under turn, as late
+	late      []lateDeath // since then, in order
+	truncated Timestamp   // when all that were left died, if that was since then
 
 	heat       float64 // keys that were looked for lately; of the manager's goroutine (evict.go)
 	askedThen  int64   // asked, at its last tick

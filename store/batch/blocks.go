@@ -15,7 +15,7 @@ type Blocks struct {
 	data    []byte
 	blocks  []block
 	texts   []int32  // per block and column of texts: how long they are together
-	columns []Column // as those of the batch, without buffers; Nulls is 1 where there are any
+	columns []Column // as those of the batch, without buffers; Nulls is 1 and Kept not nil where there are any
 }
 
 type block struct{ at, rows, texts int } // where they begin
@@ -27,6 +27,9 @@ func (b *Blocks) Reset(from *Batch) {
 	for i := range from.Columns {
 		c := &from.Columns[i]
 		b.columns = append(b.columns, Column{ID: c.ID, Type: c.Type, Nulls: min(c.Nulls, 1)})
+		if c.Kept != nil {
+			b.columns[i].Kept = []byte{}
+		}
 		size += len(c.Values) + 4*len(c.Offsets) + len(c.Valid)
 	}
 	b.data = slices.Grow(b.data[:0], size+size/4)
@@ -42,6 +45,9 @@ func (b *Blocks) Add(from *Batch, rows []uint32) {
 	b.blocks = append(b.blocks, block{len(b.data), len(rows), len(b.texts)})
 	for i := range from.Columns {
 		c := &from.Columns[i]
+		if c.Kept != nil {
+			b.addKept(c, rows)
+		}
 		if b.columns[i].Nulls > 0 {
 			out := b.room((len(rows) + 7) / 8)
 			clear(out)
@@ -119,6 +125,9 @@ func (b *Blocks) Batch(i int, columns []Column) Batch {
 	columns = append(columns[:0], b.columns...)
 	for k := range columns {
 		c := &columns[k]
+		if c.Kept != nil {
+			c.Kept = next((rows + 7) / 8)
+		}
 		if c.Rows = rows; c.Nulls > 0 {
 			c.Valid = next((rows + 7) / 8)
 		}

@@ -18,6 +18,7 @@ type ColumnBuilder struct {
 	valid   []byte // nil until the first null
 	values  []byte
 	offsets []int32
+	kept    []byte // nil until the first KeepLast; it ends with the last mark
 }
 
 // Builder grows a batch row by row.
@@ -93,7 +94,7 @@ func (b *Builder) View() Batch {
 
 // View is the column built so far; it aliases the builder until the next change.
 func (c *ColumnBuilder) View() Column {
-	return Column{ID: c.ID, Type: c.Type, Rows: c.rows, Nulls: c.nulls, Valid: c.valid, Values: c.values, Offsets: c.offsets}
+	return Column{ID: c.ID, Type: c.Type, Rows: c.rows, Nulls: c.nulls, Valid: c.valid, Values: c.values, Offsets: c.offsets, Kept: c.kept}
 }
 
 // LastInt64 is the last row's value in a column with values of eight bytes.
@@ -114,6 +115,7 @@ func (c *ColumnBuilder) Truncate(n int) {
 	if n >= c.rows {
 		return
 	}
+	c.truncateKept(n)
 	if c.valid != nil {
 		for i := n; i < c.rows; i++ {
 			if c.valid[i>>3]&(1<<(i&7)) == 0 {

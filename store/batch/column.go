@@ -18,6 +18,7 @@ type Column struct {
 	Valid   []byte  // a set bit is a value; nil when there are no nulls
 	Values  []byte  // fixed-width values, bits, or the bytes that Offsets cuts
 	Offsets []int32 // Rows+1 of them for variable-length types, else nil
+	Kept    []byte  // a set bit keeps what the table's row has (IsKept); may end early; nil in all but writes
 }
 
 // Batch is a set of rows, all columns of the same length.

@@ -28,7 +28,7 @@
 //	 0  4  rows
 //	 4  4  columns
 //	 8  4  segments
-//	12  1  operation of all rows: 0 upsert, 1 insert, 2 delete; or 255: one byte a row
+//	12  1  operation of all rows: 0 upsert, 1 insert, 2 delete, 3 update, 4 truncate (no rows); or 255: one byte a row
 //	13  1  1: rows have origins (segment and offset); 2: they have none, and segments say how far their sources have come; 0: neither
 //	14  2  zero
 //	16     segments, each: 8 start, 8 first, 8 next, 16 topic id, 4 partition, 4 settings version, 4 zero, 4 name length, name, zeros to 8 bytes
@@ -37,7 +37,7 @@
 //	 .     column directory, 32 bytes a column:
 //	         4 column id, 1 kind, 1 precision, 1 scale, 1 zero,
 //	         4 null count, 4 validity bitmap's offset (0: no nulls), 4 values' offset, 4 values' length,
-//	         4 offsets' offset (0: none), 4 zero
+//	         4 offsets' offset (0: none), 4 offset of the bitmap of cells that keep what the table's row has (0: none)
 //	 .     buffers
 //	 .     64 zero bytes, so that word-wise readers may run over the end
 //

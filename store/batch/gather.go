@@ -29,6 +29,7 @@ type columnPlace struct {
 	nulls, values, offsets int
 	length                 int // of the values
 	null                   int // how many are
+	kept                   int // 0: no cell is
 }
 
 // A Write with shorter runs is filled batch by batch, not column by column: the rows of a short one are in a block (blocks.go), all columns of it
@@ -79,7 +80,11 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 	dst = dst[:end]
 	clear(dst[end-columnsTail:])
 	for i := range columns {
-		w.describe(dst, dst[directory+i*directoryEntry:][:directoryEntry], &columns[i], &g.at[i])
+		d := dst[directory+i*directoryEntry:][:directoryEntry]
+		w.describe(dst, d, &columns[i], &g.at[i])
+		if g.at[i].kept != 0 {
+			w.fillKept(dst, d, i)
+		}
 	}
 	if len(w.Refs) < runMin*len(g.runs) {
 		for _, r := range g.runs {
@@ -123,6 +128,9 @@ func (w *Write) layOut(at int, columns []Column) (end int) {
 		*p = columnPlace{null: w.countNulls(i)}
 		if p.null > 0 {
 			p.nulls = room((rows + 7) / 8)
+		}
+		if w.keeps(i) {
+			p.kept = room((rows + 7) / 8)
 		}
 		switch t := columns[i].Type; t.Layout() {
 		case schema.Bytes:

@@ -31,6 +31,9 @@ func (p *Parsed) Op(i int) Op {
 	return Op(p.op)
 }
 
+// Truncates tells whether the entry deletes all rows.
+func (p *Parsed) Truncates() bool { return Op(p.op) == Truncate }
+
 // Offset is the source offset of row i; the entry must have origins.
 func (p *Parsed) Offset(i int) int64 { return p.Segments[p.Segment[i]].First + int64(p.Delta[i]) }
 
@@ -104,11 +107,14 @@ func (c *cursor) parse(p *Parsed) error {
 		p.ops = View[Op](b, rows)
 	}
 	for _, o := range p.ops {
-		if o > Delete {
+		if o > Update {
 			return fmt.Errorf("operation %d is unknown", o)
 		}
 	}
-	if p.ops == nil && Op(p.op) > Delete {
+	if p.Truncates() && (rows > 0 || segments != 1 || p.Segments[0].Empty()) {
+		return fmt.Errorf("a truncation with %d rows and %d segments, want no row and one segment with a record", rows, segments)
+	}
+	if p.ops == nil && Op(p.op) > Truncate {
 		return fmt.Errorf("operation %d is unknown", p.op)
 	}
 	return c.columns(&p.Batch, rows, columns)
@@ -187,6 +193,11 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 	}
 	if out.Nulls = int(le.Uint32(d[8:])); out.Nulls > 0 {
 		if out.Valid, err = c.slice(le.Uint32(d[12:]), uint32(rows+7)/8); err != nil {
+			return err
+		}
+	}
+	if at := le.Uint32(d[28:]); at != 0 {
+		if out.Kept, err = c.slice(at, uint32(rows+7)/8); err != nil {
 			return err
 		}
 	}

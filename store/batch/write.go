@@ -17,6 +17,10 @@ const (
 	Upsert Op = 0 // the last one wins
 	Insert Op = 1 // the first one wins
 	Delete Op = 2
+	Update Op = 3 // an upsert if there is a row, else nothing
+	// Truncate deletes all rows. It is the operation of an entry without rows and with one segment,
+	// whose last offset is the record that says so.
+	Truncate Op = 4
 )
 
 const opPerRow = 255
@@ -180,6 +184,9 @@ func (c *Column) appendTo(dst, d []byte) []byte {
 	if c.Nulls > 0 {
 		putNulls(d, c.Nulls, len(dst))
 		dst = pad(append(dst, c.Valid[:(c.Rows+7)/8]...))
+	}
+	if c.Kept != nil {
+		dst = c.appendKept(dst, d)
 	}
 	values := c.Values
 	if c.Offsets != nil {

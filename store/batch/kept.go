@@ -1,0 +1,92 @@
+package batch
+
+// Cells that keep what the table's row has.
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// IsKept tells whether row i keeps what the table's row has in this column. The cell's own value
+// counts only if there is no such row.
+func (c *Column) IsKept(i int) bool { return i>>3 < len(c.Kept) && c.Kept[i>>3]&(1<<(i&7)) != 0 }
+
+// Keeps tells whether some cell of the batch may be kept.
+func (b *Batch) Keeps() bool {
+	for i := range b.Columns {
+		if b.Columns[i].Kept != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// KeepLast marks the cell that was appended last as kept.
+func (c *ColumnBuilder) KeepLast() {
+	row := c.rows - 1
+	for len(c.kept) <= row>>3 {
+		c.kept = append(c.kept, 0)
+	}
+	c.kept[row>>3] |= 1 << (row & 7)
+}
+
+// truncateKept drops the marks from row n on.
+func (c *ColumnBuilder) truncateKept(n int) {
+	if n < 8*len(c.kept) {
+		c.kept = truncateBits(c.kept, n)
+	}
+	if len(c.kept) == 0 {
+		c.kept = nil
+	}
+}
+
+// Partial tells whether some rows of the entry take values from the rows that they replace.
+func (p *Parsed) Partial() bool {
+	return Op(p.op) == Update || slices.Contains(p.ops, Update) || p.Batch.Keeps()
+}
+
+// keeps tells whether a picked row keeps column i.
+func (w *Write) keeps(i int) bool {
+	for _, r := range w.gathering.runs {
+		c := &w.Batches[r.batch].Columns[i]
+		if c.Kept != nil && slices.ContainsFunc(w.Refs[r.from:r.to], func(ref Ref) bool { return c.IsKept(int(ref.Row)) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// fillKept writes the marks of column i into the entry, and their place into its directory entry d.
+func (w *Write) fillKept(dst, d []byte, i int) {
+	at := w.gathering.at[i].kept
+	putKept(d, at)
+	marks := dst[at : at+(len(w.Refs)+63)/64*8]
+	clear(marks)
+	for k, ref := range w.Refs {
+		if place := w.gathering.places[k]; w.Batches[ref.Batch].Columns[i].IsKept(int(ref.Row)) {
+			marks[place>>3] |= 1 << (place & 7)
+		}
+	}
+}
+
+// appendKept appends the marks of a column as they are.
+func (c *Column) appendKept(dst, d []byte) []byte {
+	at := len(dst)
+	putKept(d, at)
+	dst = append(dst, make([]byte, (c.Rows+7)/8)...)
+	copy(dst[at:], c.Kept)
+	return pad(dst)
+}
+
+func putKept(d []byte, at int) { binary.LittleEndian.PutUint32(d[28:], uint32(at-HeaderSize)) }
+
+// addKept appends the marks of some rows to the last block.
+func (b *Blocks) addKept(c *Column, rows []uint32) {
+	out := b.room((len(rows) + 7) / 8)
+	clear(out)
+	for k, r := range rows {
+		if c.IsKept(int(r)) {
+			out[k>>3] |= 1 << (k & 7)
+		}
+	}
+}

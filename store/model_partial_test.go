@@ -1,0 +1,64 @@
+package store
+
+import (
+	"nyala/offsets"
+	"nyala/store/batch"
+)
+
+// writerOf is the version that wrote what v has in the column at a position.
+func (v version) writerOf(column int) version {
+	if w, ok := v.kept[column]; ok {
+		return w
+	}
+	return v
+}
+
+// keptOf is what r takes from the version that it replaces.
+func (r modelRow) keptOf(old version) map[int]version {
+	kept := map[int]version{}
+	for column := range 3 + extraMax {
+		if r.keeps>>column&1 != 0 || r.op == batch.Update && column >= 3+r.schema {
+			kept[column] = old.writerOf(column)
+		}
+	}
+	return kept
+}
+
+// mark marks the kept cells of r, which is the last row of b.
+func (r modelRow) mark(b *batch.Builder) {
+	for column := range b.Columns {
+		if r.keeps>>column&1 != 0 {
+			b.Columns[column].KeepLast()
+		}
+	}
+}
+
+// truncate appends a truncation. Most are of a record that the ledger has seen, or leave a hole.
+func (m *model) truncate() {
+	stamp, h := m.tick()
+	source := offsets.Source{Connector: "a"}
+	at := h.ledger[source]
+	record := max(0, at+int64(m.rng.IntN(4))-2)
+	switch {
+	case h.closed:
+		h.outcome = Closed
+	case record > at:
+		h.outcome = Hole
+	case record < at:
+		h.dropped = 1
+	default:
+		for _, v := range m.live {
+			m.versions[v].death = h.last
+		}
+		clear(m.live)
+		h.ledger[source]++
+	}
+	m.append(truncation(source, record), stamp, h)
+}
+
+func truncation(source offsets.Source, record int64) []byte {
+	return batch.AppendWrite(nil, &batch.Write{
+		Header: batch.Header{Kind: batch.KindWrite}, Op: batch.Truncate,
+		Segments: []offsets.Segment{{Source: source, Range: offsets.Range{First: record, Next: record + 1}}},
+	})
+}
