@@ -128,7 +128,8 @@ func TestFormatWait(t *testing.T) {
 		catalog.FirstFormat:   "tablets keep their small files until n2 has run this version of nyala",
 		catalog.FormatMerges:  "tablets that nobody writes do not sleep until n2 has run this version of nyala",
 		catalog.FormatSleep:   "tables keep their number of replicas, and nodes cannot be removed, until n2 has run this version of nyala",
-		catalog.FormatMembers: "",
+		catalog.FormatMembers: "other formats than JSON, writes by hand and exports by schedule wait until n2 has run this version of nyala",
+		catalog.FormatRecords: "",
 	} {
 		if got := nodes.FormatWait(&catalog.Snapshot{Format: format}); got != want {
 			t.Errorf("format %d: got %q, want %q", format, got, want)

@@ -70,12 +70,14 @@ func (n Nodes) FormatWait(view *catalog.Snapshot) string {
 	if view.Format >= catalog.NewestFormat || len(missing) == 0 {
 		return ""
 	}
-	what := "tables keep their number of replicas, and nodes cannot be removed,"
+	what := "other formats than JSON, writes by hand and exports by schedule wait"
 	switch {
 	case view.Format < catalog.FormatMerges:
 		what = "tablets keep their small files"
 	case view.Format < catalog.FormatSleep:
 		what = "tablets that nobody writes do not sleep"
+	case view.Format < catalog.FormatMembers:
+		what = "tables keep their number of replicas, and nodes cannot be removed,"
 	}
 	return fmt.Sprintf("%s until %s has run this version of nyala", what, strings.Join(missing, ", "))
 }
