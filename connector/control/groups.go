@@ -31,14 +31,10 @@ type Groups struct {
 func (g *Groups) Run(ctx context.Context) {
 	every(ctx, g.Node, func(view *catalog.Snapshot) {
 		leaders := map[catalog.TabletID]string{}
+		var leads []*catalog.Tablet
 		for _, t := range view.Tablets {
 			if group := g.leads(t.ID); group != nil && ctx.Err() == nil {
 				g.keepMembers(ctx, view, t, group)
-			}
-		}
-		var leads []*catalog.Tablet
-		for _, t := range view.Tablets {
-			if g.leads(t.ID) != nil {
 				leaders[t.ID] = g.Name
 				leads = append(leads, t)
 			}

@@ -76,9 +76,12 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	var open, rested []led
 	late := map[offsets.Source]time.Time{}
 	for _, t := range view.Tablets {
+		if t.Asleep != nil {
+			continue
+		}
 		table, ok := view.TableByID(t.Table)
 		tablet := s.Node.Tablet(t.ID)
-		if !ok || table.Schema.Range == nil || tablet == nil || t.Asleep != nil {
+		if !ok || table.Schema.Range == nil || tablet == nil {
 			continue
 		}
 		awake++
