@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,9 +24,10 @@ func (r *reader) readCluster(top *section) Cluster {
 	} else if ok && len(items) == 0 {
 		s.fault(s.node("nodes").at, s.object("nodes"), problem{"got no node, want at least one", ""})
 	}
-	c.Nodes = r.readNodes(items, s)
+	c.Nodes, c.Disks = r.readNodes(items, s)
 	s.readReplicas(&c, ok, len(items))
 	c.RepairAfter = optional(s, "repair_after", defaultRepairAfter, parseRepairAfter).value
+	c.RepairRate = optional(s, "repair_rate", defaultRepairRate, parseRepairRate).value
 	return c
 }
 
@@ -35,6 +37,25 @@ func parseRepairAfter(v value) (time.Duration, error) {
 		err = got(v, "at least "+formatDuration(minRepairAfter)+", the time of a restart")
 	}
 	return d, err
+}
+
+// parseRepairRate takes a size, with or without /s. Below 1 MiB/s a node would take a copy for stalled.
+func parseRepairRate(v value) (int64, error) {
+	v.text = strings.TrimSuffix(v.text, "/s")
+	rate, err := parseUnits(v, sizeUnits, "a rate such as 100MiB/s", 1)
+	if err == nil && rate < 1<<20 {
+		err = got(v, "at least 1MiB/s")
+	}
+	return rate, err
+}
+
+// parseDisk takes a whole path: the data directory remembers it, for commands that run anywhere.
+func parseDisk(v value) (string, error) {
+	dir, err := parseFolder(v)
+	if err == nil && !filepath.IsAbs(dir) {
+		err = got(v, "a whole path such as /mnt/disk1/nyala")
+	}
+	return filepath.Clean(dir), err
 }
 
 // readReplicas reads cluster.replicas, which depends on how many nodes there are. Known says
@@ -58,11 +79,11 @@ func count(n int, what string) string {
 type nodeSettings struct {
 	label                      string
 	id, peer, http, data, rack setting[string]
+	disks                      []located[string]
 }
 
-func (r *reader) readNodes(items []*node, cluster *section) []ClusterNode {
+func (r *reader) readNodes(items []*node, cluster *section) (nodes []ClusterNode, disks map[string][]string) {
 	var read []nodeSettings
-	var nodes []ClusterNode
 	labels := map[string]bool{}
 	for i, n := range items {
 		numbered := fmt.Sprintf("number %d of cluster.nodes", i+1)
@@ -80,11 +101,18 @@ func (r *reader) readNodes(items []*node, cluster *section) []ClusterNode {
 			data:  required(s, "data", "it is the directory for the node's data", parseFolder),
 			rack:  optional(s, "rack", "", parseText),
 		}
+		if one.disks, _ = list(s, "disks", parseDisk); len(one.disks) > 0 {
+			if disks == nil {
+				disks = map[string][]string{}
+			}
+			disks[one.id.value] = values(one.disks)
+		}
 		read = append(read, one)
 		nodes = append(nodes, ClusterNode{ID: one.id.value, Peer: one.peer.value, HTTP: one.http.value, Data: one.data.value, Rack: one.rack.value})
 	}
 	r.checkNodes(read)
-	return nodes
+	r.checkDisks(read)
+	return nodes, disks
 }
 
 // checkNodes reports what two nodes cannot both have.
@@ -142,6 +170,21 @@ func (r *reader) checkDirectories(first, second nodeSettings) (reported bool) {
 		return false
 	}
 	return true
+}
+
+// checkDisks reports a directory for tablets that another node on the same host has.
+func (r *reader) checkDisks(nodes []nodeSettings) {
+	for i, n := range nodes {
+		for _, disk := range n.disks {
+			for j, other := range nodes {
+				taken := i != j && filepath.Clean(other.data.value) == disk.value || j < i && slices.Contains(values(other.disks), disk.value)
+				if taken && n.peer.ok && hostOf(n.peer.value) == hostOf(other.peer.value) {
+					r.fault(disk.at, n.label, problem{fmt.Sprintf("disks: %q is a directory of %s already, on the same host", disk.value, other.label), ""})
+					break
+				}
+			}
+		}
+	}
 }
 
 func contains(outer, inner string) bool {

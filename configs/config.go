@@ -23,7 +23,12 @@ type Cluster struct {
 	Replicas int // per tablet; odd, and at most len(Nodes)
 	// RepairAfter is how long a node may be away before its replicas are made anew on others.
 	RepairAfter time.Duration
-	Nodes       []ClusterNode
+	// RepairRate is the bytes a second that a node copies for new and damaged replicas; 0: no limit.
+	RepairRate int64
+	Nodes      []ClusterNode
+	// Disks are the directories for tablets, by the id of the node. A node without any keeps its
+	// tablets in ClusterNode.Data.
+	Disks map[string][]string
 }
 
 // ClusterNode is one node of the cluster: where it listens and where its data are.

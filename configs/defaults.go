@@ -11,6 +11,7 @@ const (
 	defaultDiskPercent        = 90
 	defaultReplicas           = 3 // 1 in a cluster of fewer nodes
 	defaultRepairAfter        = 5 * time.Minute
+	defaultRepairRate         = 100 << 20
 	defaultHistory            = time.Hour
 	defaultBuckets            = 1 // over the whole primary key: one tablet, or one per range
 	defaultAhead              = 2

@@ -14,8 +14,8 @@ import (
 // told from one that was put into the wrong section.
 var keys = map[string][]string{
 	"":                   {"cluster", "node", "kafka", "tables", "connectors", "exports"},
-	"cluster":            {"name", "replicas", "repair_after", "nodes"},
-	"cluster.nodes[]":    {"id", "peer", "http", "data", "rack"},
+	"cluster":            {"name", "replicas", "repair_after", "repair_rate", "nodes"},
+	"cluster.nodes[]":    {"id", "peer", "http", "data", "disks", "rack"},
 	"node":               {"memory", "durability", "disk"},
 	"kafka":              {"brokers", "tls", "sasl"},
 	"kafka.tls":          {"ca_file", "cert_file", "key_file", "server_name"},

@@ -20,8 +20,9 @@ cluster:
   name: tracking
   replicas: 3
   repair_after: 10m
+  repair_rate: 20MiB/s
   nodes:
-    - {id: n1, peer: 127.0.0.1:7401, http: 127.0.0.1:7481, data: data/n1, rack: a}
+    - {id: n1, peer: 127.0.0.1:7401, http: 127.0.0.1:7481, data: data/n1, disks: [/mnt/a/nyala, /mnt/b/nyala], rack: a}
     - {id: n2, peer: 127.0.0.1:7402, http: 127.0.0.1:7482, data: data/n2, rack: b}
     - {id: n3, peer: 127.0.0.1:7403, http: ":7483", data: data/n3, rack: c}
 node:
@@ -165,7 +166,7 @@ connectors: [{name: k, topics: [x], table: t}]
 		t.Fatal(faults)
 	}
 	want := &Config{
-		Cluster: Cluster{Name: "c", Replicas: 1, RepairAfter: 5 * time.Minute, Nodes: []ClusterNode{{ID: "n1", Peer: "localhost:1", HTTP: "localhost:2", Data: "d"}}},
+		Cluster: Cluster{Name: "c", Replicas: 1, RepairAfter: 5 * time.Minute, RepairRate: 100 << 20, Nodes: []ClusterNode{{ID: "n1", Peer: "localhost:1", HTTP: "localhost:2", Data: "d"}}},
 		Node:    Node{MemoryBytes: 1 << 30, Durability: Fsync, DiskPercent: 90},
 		Kafka:   &Kafka{Brokers: []string{"b:1"}},
 		Tables: []Table{{

@@ -56,9 +56,15 @@ func (p *printer) cluster(c Cluster) {
 	p.line(1, "name: "+scalarText(c.Name))
 	p.line(1, "replicas: "+strconv.Itoa(c.Replicas))
 	p.line(1, "repair_after: "+formatDuration(c.RepairAfter))
+	if c.RepairRate > 0 {
+		p.line(1, "repair_rate: "+formatSize(c.RepairRate)+"/s")
+	}
 	p.line(1, "nodes:")
 	for _, n := range c.Nodes {
 		pairs := []string{"id", scalarText(n.ID), "peer", scalarText(n.Peer), "http", scalarText(n.HTTP), "data", scalarText(n.Data)}
+		if disks := c.Disks[n.ID]; len(disks) > 0 {
+			pairs = append(pairs, "disks", flowList(disks))
+		}
 		if n.Rack != "" {
 			pairs = append(pairs, "rack", scalarText(n.Rack))
 		}

@@ -106,6 +106,7 @@ func drawConfig(t *rapid.T, certificate, key string) *Config {
 		}
 		c.Cluster.Nodes = append(c.Cluster.Nodes, n)
 	}
+	c.Cluster.RepairRate = rapid.Int64Range(1<<20, 1<<40).Draw(t, "repair rate")
 	c.Cluster.RepairAfter = time.Duration(rapid.Int64Range(minRepairAfter.Microseconds(), 1<<50).Draw(t, "repair after")) * time.Microsecond
 	c.Cluster.Replicas = rapid.IntRange(0, (nodes-1)/2).Draw(t, "replicas")*2 + 1
 	for i := range rapid.IntRange(0, 3).Draw(t, "tables") {

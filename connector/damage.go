@@ -13,6 +13,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/disks"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 	"nyala/store"
@@ -69,9 +70,9 @@ func (d *dataDirectory) refused(err error) error {
 }
 
 // used tells whether the data directory has tablets or a catalog. Then it must have a log, too.
-func (d *dataDirectory) used() (bool, error) {
-	for _, part := range []string{tabletsDir, catalogDir} {
-		some, err := anyFile(d.fs, path.Join(d.dir, part))
+func (d *dataDirectory) used(set *disks.Set) (bool, error) {
+	for _, dir := range append(set.Working(), path.Join(d.dir, tabletsDir), path.Join(d.dir, catalogDir)) {
+		some, err := anyFile(d.fs, dir)
 		if some != "" || err != nil {
 			return true, err
 		}
@@ -84,34 +85,37 @@ func (d *dataDirectory) used() (bool, error) {
 // manifest has, unless the manifest came from another replica. With durability: page_cache a power
 // cut may also take the log's end, which that mode accepts.
 //
-// It returns the tablets that are in the directory.
-func (d *dataDirectory) compareAges(raft *raftlog.Log, c *catalog.Catalog) (tablets []catalog.TabletID, err error) {
-	dir := path.Join(d.dir, tabletsDir)
-	extents, err := store.Extents(d.fs, dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range extents {
-		tablets = append(tablets, catalog.TabletID(e.ID))
-		next := raft.Next(raftlog.GroupID(e.ID))
-		if e.Index == 0 || next > e.Index || e.Restored || d.pageCache {
-			continue
+// It tells r which tablets are here, and which of them have no files.
+func (d *dataDirectory) compareAges(raft *raftlog.Log, c *catalog.Catalog, r *replicas) error {
+	whole, err := r.disks.Scan(func(f disks.Found) error {
+		next := raft.Next(raftlog.GroupID(f.ID))
+		if f.Index == 0 || next > f.Index || f.Restored || d.pageCache {
+			return nil
 		}
-		return nil, d.refused(fmt.Errorf("connector: log %s at group %d: its next entry is %d, but %s/%d/manifest has all up to %d: the log is an older copy, or lost its end: %w",
-			path.Join(d.dir, walDir), e.ID, next, dir, e.ID, e.Index, raftlog.ErrNotOurs))
+		return d.refused(fmt.Errorf("connector: log %s at group %d: its next entry is %d, but %s/manifest has all up to %d: the log is an older copy, or lost its end: %w",
+			path.Join(d.dir, walDir), f.ID, next, f.Dir, f.Index, raftlog.ErrNotOurs))
+	})
+	if err != nil {
+		return err
+	}
+	for id := range whole {
+		r.unplaced = append(r.unplaced, catalog.TabletID(id))
 	}
 	for _, id := range raft.Stored() {
-		if id != raftlog.GroupID(catalog.SystemTablet) {
-			tablets = append(tablets, catalog.TabletID(id))
+		if id != raftlog.GroupID(catalog.SystemTablet) && !whole[store.ID(id)] {
+			r.unplaced = append(r.unplaced, catalog.TabletID(id))
+			if raft.Begin(id) > 1 {
+				r.mu.missing[catalog.TabletID(id)] = true // nobody else has r yet
+			}
 		}
 	}
 	// The catalog's file and its log: a file that was lost shows only here.
 	first := raft.Begin(raftlog.GroupID(catalog.SystemTablet))
 	if at := c.Durable().Index; d.catalogLost.Load() == nil && at+1 < first {
-		return tablets, d.loseCatalog(fmt.Errorf("connector: %s at 0: it has all up to %d, but the log begins at %d: the file is missing, or an older copy",
+		return d.loseCatalog(fmt.Errorf("connector: %s at 0: it has all up to %d, but the log begins at %d: the file is missing, or an older copy",
 			path.Join(d.dir, catalogDir, catalog.File), at, first))
 	}
-	return tablets, nil
+	return nil
 }
 
 // loseLog remembers damage of the log that was found while the node ran, which ends the node. The

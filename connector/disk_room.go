@@ -27,7 +27,8 @@ const (
 type diskRoom struct {
 	fs    vfs.FS
 	data  string
-	limit int64 // percent in use
+	homes func() []string // the directories of tablets
+	limit int64           // percent in use
 	stats func() raftlog.Stats
 	log   *slog.Logger
 	mu    struct {
@@ -40,13 +41,13 @@ type diskRoom struct {
 
 // diskUse is how full the disk of one directory of the data is.
 type diskUse struct {
-	name string // of the directory, in data
+	name string // of the directory in data, or its whole path on another disk
 	vfs.Space
 	full bool
 }
 
 func newDiskRoom(n *Node) *diskRoom {
-	d := &diskRoom{fs: n.options.FS, data: n.self.Data, limit: int64(n.options.Config.Node.DiskPercent), stats: n.raft.Stats, log: n.log}
+	d := &diskRoom{fs: n.options.FS, data: n.self.Data, homes: n.replicas.disks.Working, limit: int64(n.options.Config.Node.DiskPercent), stats: n.raft.Stats, log: n.log}
 	d.look()
 	return d
 }
@@ -66,7 +67,7 @@ func (d *diskRoom) watch(ctx context.Context) {
 }
 
 // look finds out how full the disks are, and has ingestion wait or go on. The log and the tablets may
-// be on two disks. Where nobody knows how full a disk is, nothing waits for it, unless the log does.
+// be on several disks. Where nobody knows how full a disk is, nothing waits for it, unless the log does.
 func (d *diskRoom) look() {
 	log := d.stats().WAL
 	d.mu.Lock()
@@ -74,8 +75,12 @@ func (d *diskRoom) look() {
 	d.mu.Unlock()
 	var disks []diskUse
 	full := ""
-	for _, name := range []string{tabletsDir, walDir} {
-		space, err := vfs.SpaceOf(d.fs, path.Join(d.data, name))
+	for _, dir := range append(d.homes(), path.Join(d.data, walDir)) {
+		name := dir
+		if path.Dir(dir) == path.Clean(d.data) {
+			name = path.Base(dir)
+		}
+		space, err := vfs.SpaceOf(d.fs, dir)
 		if err != nil || space.Total <= 0 {
 			continue
 		}
@@ -94,7 +99,7 @@ func (d *diskRoom) look() {
 		disks = append(disks, use)
 		if use.full && full == "" {
 			full = fmt.Sprintf("the disk of %s is %d %% full, with %d MiB free: make room on it, or give it more; reading from Kafka goes on below %d %%",
-				path.Join(d.data, name), used, space.Free/mib, d.limit-diskResume)
+				dir, used, space.Free/mib, d.limit-diskResume)
 		}
 	}
 	if full == "" && log.Full != nil {

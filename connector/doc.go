@@ -13,6 +13,8 @@
 //	tablets/16/0000000000000030.parquet, .keys  rows and keys of one flush (package rowset)
 //	tablets/16/*.flush.*, *.fetch.*, *.fetch    files on their way: of a flush, or from another replica
 //	tablets/16/*.mend                           from another replica, in place of a damaged file
+//	tablets/16.spare/                           files of a replica that was given away while the node was down
+//	disks.json                                  other disks with tablets (package disks)
 //
 // A file of a tablet that its manifest does not name is deleted when the tablet is opened.
 //

@@ -117,7 +117,7 @@ func (d *twoDisks) Space(name string) (vfs.Space, error) {
 // count as room for the log alone. A log that waits is reason enough.
 func TestDiskRoom(t *testing.T) {
 	fs, log := &twoDisks{}, raftlog.Stats{}
-	d := &diskRoom{fs: fs, data: "data", limit: 90, stats: func() raftlog.Stats { return log }, log: slog.New(slog.DiscardHandler)}
+	d := &diskRoom{fs: fs, data: "data", homes: func() []string { return []string{"data/tablets"} }, limit: 90, stats: func() raftlog.Stats { return log }, log: slog.New(slog.DiscardHandler)}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	for i, step := range []struct {

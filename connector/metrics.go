@@ -86,6 +86,7 @@ var (
 	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is for rows.")
 	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of a directory of the data.", "directory")
 	descDiskTotal   = describe("disk_total_bytes", "Size of that disk.", "directory")
+	descRefilled    = describe("repair_bytes_total", "Bytes that new, lagging and damaged replicas got: from other nodes, or from files that this node still had.", "from")
 	descTablets     = describe("tablets", "Replicas on this node.", "state")
 	descUnder       = describe("under_replicated_tablets", "Tablets with fewer replicas on nodes that are up than they should have, told by the node that leads the catalog.")
 	descMoving      = describe("moving_replicas", "Replicas that are being made on another node, told by the node that leads the catalog.")
@@ -96,7 +97,7 @@ var (
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descRecords, descBytes, descRows, descLag, descLagSeconds, descPaused, descDeadLetters,
-		descLate, descRowSets, descHeight, descDeadBytes, descWrittenAgain, descGaps, descLeaders, descMemoryUsed, descMemoryLimit, descDiskFree, descDiskTotal, descTablets, descUnder, descMoving, descWALBytes, descWALPinned} {
+		descLate, descRefilled, descRowSets, descHeight, descDeadBytes, descWrittenAgain, descGaps, descLeaders, descMemoryUsed, descMemoryLimit, descDiskFree, descDiskTotal, descTablets, descUnder, descMoving, descWALBytes, descWALPinned} {
 		ch <- d
 	}
 }
@@ -136,6 +137,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descDiskFree, float64(d.Free), d.name)
 		gauge(descDiskTotal, float64(d.Total), d.name)
 	}
+	copied, reused := n.tablets.Refilled()
+	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(copied), "nodes")
+	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(reused), "disk")
 	w := n.raft.Stats()
 	gauge(descWALBytes, float64(w.WAL.LogBytes))
 	gauge(descWALPinned, float64(pinned(n.raft.Pins())))

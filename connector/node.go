@@ -18,6 +18,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/disks"
 	"nyala/connector/export"
 	"nyala/connector/read"
 	"nyala/connector/verify"
@@ -141,7 +142,7 @@ func Start(o Options) (*Node, error) {
 	n.faults = control.NewFaults(n.log)
 	n.groups = &control.Groups{Node: controlNode{n}, Name: o.Node, Faults: n.faults, Logger: n.log}
 	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Quiet: o.sleepAfter, Reached: reached[control.Point](o.reached)}
-	n.healer = &control.Healer{Node: controlNode{n}, RepairAfter: o.Config.Cluster.RepairAfter, Logger: n.log}
+	n.healer = &control.Healer{Node: controlNode{n}, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
 		return nil, err
@@ -162,6 +163,7 @@ func Start(o Options) (*Node, error) {
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
 	n.background(n.disks.watch)
+	n.background(n.replicas.disks.Watch)
 	n.background(n.join)
 	n.background(n.saveCatalog)
 	return n, nil
@@ -177,6 +179,11 @@ func (n *Node) open() (err error) {
 	if err := verify.Clean(o.FS, path.Join(n.self.Data, verifyDir)); err != nil {
 		return err
 	}
+	owner := fmt.Sprintf("%s %s#%s", n.identity.Cluster, n.identity.Node, n.identity.Incarnation)
+	n.replicas.disks, err = disks.Open(disks.Options{FS: o.FS, Data: n.self.Data, Dirs: o.Config.Cluster.Disks[o.Node], Owner: owner, Logger: n.log})
+	if err != nil {
+		return err
+	}
 	peers, err := o.Listen(n.self.Peer)
 	if err != nil {
 		return fmt.Errorf("connector: peer address %s of node %s: %w", n.self.Peer, o.Node, err)
@@ -186,7 +193,7 @@ func (n *Node) open() (err error) {
 		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.self.HTTP, o.Node, err), peers.Close())
 	}
 	n.site = newSite(n, web)
-	used, err := n.data.used()
+	used, err := n.data.used(n.replicas.disks)
 	if err == nil {
 		n.catalog, err = n.data.openCatalog(reached[catalog.Point](o.reached))
 	}
@@ -200,6 +207,7 @@ func (n *Node) open() (err error) {
 	parts := divide(o.Config.Node.MemoryBytes)
 	n.tablets, err = store.NewManager(store.ManagerOptions{
 		FS: vfs.NewPool(o.FS, cmp.Or(o.openFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir), Replica: o.Node, MemoryBytes: parts.rows,
+		Home: r.disks.Home, RefillRate: o.Config.Cluster.RepairRate,
 		KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FlushAge: o.Flush.Age, Now: o.Now,
 		Propose: r.proposeEntry, IsLeader: r.isLeader, Fetch: r.fetchFile, Manifest: r.fetchManifest, Durable: r.cutLog, Passed: r.passedInLog,
 		Merges:  func() bool { return n.catalog.Snapshot().Format >= catalog.FormatMerges },
@@ -227,8 +235,9 @@ func (n *Node) open() (err error) {
 	}
 	r.raft, n.system.raft = n.raft, n.raft
 	n.joiner.raft = n.raft
+	err = n.data.compareAges(n.raft, n.catalog, r)
 	n.disks = newDiskRoom(n)
-	r.unplaced, err = n.data.compareAges(n.raft, n.catalog)
+	r.diskFull = n.disks.reason
 	return err
 }
 
@@ -366,7 +375,7 @@ func (n *Node) broken() error {
 		}
 	default:
 	}
-	return nil
+	return n.replicas.disks.Err()
 }
 
 // stopLimit is how long a graceful stop may take before it becomes a plain one.

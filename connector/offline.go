@@ -3,6 +3,7 @@ package connector
 // Checks and prints the files of a stopped node.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"strconv"
 
 	"nyala/connector/catalog"
+	"nyala/connector/disks"
 	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/vfs"
@@ -21,7 +23,7 @@ import (
 // The folders of a data directory, beside its identity and its lock.
 const (
 	catalogDir = "catalog"
-	tabletsDir = "tablets"
+	tabletsDir = disks.Tablets
 	walDir     = "wal"
 )
 
@@ -65,13 +67,19 @@ func (r *DataReport) check(fsys vfs.FS, dir string) error {
 	for _, err := range catalog.Check(fsys, path.Join(dir, catalogDir)) {
 		r.add(path.Join(dir, catalogDir), err)
 	}
-	tablets, err := store.Directories(fsys, path.Join(dir, tabletsDir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	homes, err := disks.Recorded(fsys, dir)
+	if err != nil {
+		r.add(dir, err)
+	}
+	tablets, err := tabletDirs(fsys, homes)
+	if err != nil {
 		return err
 	}
 	r.Tablets = len(tablets)
-	for _, err := range store.Check(fsys, path.Join(dir, tabletsDir)) {
-		r.add(path.Join(dir, tabletsDir), err)
+	for _, home := range homes {
+		for _, err := range store.Check(fsys, home) {
+			r.add(home, err)
+		}
 	}
 	log := path.Join(dir, walDir)
 	files, err := fsys.List(log)
@@ -91,12 +99,27 @@ func (r *DataReport) check(fsys vfs.FS, dir string) error {
 	if err != nil || len(problems) > 0 {
 		return err
 	}
-	return r.compare(fsys, dir)
+	return r.compare(fsys, dir, homes, tablets)
+}
+
+// tabletDirs finds the directory of each tablet.
+func tabletDirs(fsys vfs.FS, homes []string) (map[store.ID]string, error) {
+	dirs := map[store.ID]string{}
+	for _, home := range homes {
+		ids, err := store.Directories(fsys, home)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		for _, id := range ids {
+			dirs[id] = path.Join(home, strconv.FormatUint(uint64(id), 10))
+		}
+	}
+	return dirs, nil
 }
 
 // compare looks for files that are whole by themselves and do not belong together: older copies,
 // another node's, lost ones.
-func (r *DataReport) compare(fsys vfs.FS, dir string) error {
+func (r *DataReport) compare(fsys vfs.FS, dir string, homes []string, tablets map[store.ID]string) error {
 	log := path.Join(dir, walDir)
 	owner, spans, err := raftlog.Inspect(fsys, log)
 	if err != nil {
@@ -109,14 +132,19 @@ func (r *DataReport) compare(fsys vfs.FS, dir string) error {
 	if d, err := catalog.ReadDurable(fsys, path.Join(dir, catalogDir)); err == nil {
 		r.compareOne(file, log, d.Index, true, spans[raftlog.GroupID(catalog.SystemTablet)])
 	}
-	extents, err := store.Extents(fsys, path.Join(dir, tabletsDir))
+	var extents []store.Extent
+	for _, home := range homes {
+		more, merr := store.Extents(fsys, home)
+		extents, err = append(extents, more...), errors.Join(err, merr)
+	}
 	has := map[raftlog.GroupID]bool{raftlog.GroupID(catalog.SystemTablet): true}
 	for _, e := range extents {
 		has[raftlog.GroupID(e.ID)] = true
-		r.compareOne(path.Join(dir, tabletsDir, strconv.FormatUint(uint64(e.ID), 10), manifestFile), log, e.Index, e.Restored, spans[raftlog.GroupID(e.ID)])
+		r.compareOne(path.Join(tablets[e.ID], manifestFile), log, e.Index, e.Restored, spans[raftlog.GroupID(e.ID)])
 	}
 	for _, id := range slices.Sorted(maps.Keys(spans)) {
-		if name := path.Join(dir, tabletsDir, strconv.FormatUint(uint64(id), 10), manifestFile); !has[id] && spans[id].First > 1 {
+		own := cmp.Or(tablets[store.ID(id)], path.Join(dir, tabletsDir, strconv.FormatUint(uint64(id), 10)))
+		if name := path.Join(own, manifestFile); !has[id] && spans[id].First > 1 {
 			if _, serr := fsys.Stat(name); errors.Is(serr, fs.ErrNotExist) {
 				r.add(name+" at 0", fmt.Errorf("the file is missing, but the log begins at %d", spans[id].First))
 			}
@@ -154,12 +182,16 @@ func DumpManifest(fsys vfs.FS, name string, w io.Writer) error {
 		return dumpOne(fsys, name, w)
 	}
 	names := []string{path.Join(name, catalogDir)}
-	tablets, err := store.Directories(fsys, path.Join(name, tabletsDir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	homes, err := disks.Recorded(fsys, name)
+	if err != nil {
 		return err
 	}
-	for _, t := range tablets {
-		names = append(names, path.Join(name, tabletsDir, strconv.FormatUint(uint64(t), 10)))
+	tablets, err := tabletDirs(fsys, homes)
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(tablets)) {
+		names = append(names, tablets[id])
 	}
 	for i, n := range names {
 		if i > 0 {

@@ -48,6 +48,15 @@ func (r *replicas) forgetRepair(running *replica) {
 	delete(r.mu.repairs, running.id)
 }
 
+// endRepair forgets the repair and the fault of a replica that will not be started: it sleeps and is
+// whole, or it was deleted.
+func (r *replicas) endRepair(id catalog.TabletID) {
+	r.faults.Set(tabletFault(id), nil)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.mu.repairs, id)
+}
+
 // repair makes the files of a stopped replica whole again, in a goroutine of its own. run starts
 // the replica afterwards. Each further repair of the same replica waits longer.
 func (r *replicas) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
@@ -61,6 +70,13 @@ func (r *replicas) repair(view *catalog.Snapshot, t *catalog.Tablet, reason erro
 	if p == nil {
 		p = &repair{}
 		r.mu.repairs[t.ID] = p
+	}
+	if p.underway { // two reads of a sleeping tablet have found the same
+		r.mu.Unlock()
+		return
+	}
+	if t.Asleep != nil {
+		r.mu.missing[t.ID] = true
 	}
 	p.reason, p.underway, p.from = reason, true, ""
 	p.tries++

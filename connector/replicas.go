@@ -15,6 +15,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/disks"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -36,12 +37,14 @@ type replicas struct {
 	catalog *catalog.Catalog
 	raft    *raftlog.Log
 	tablets *store.Manager
+	disks   *disks.Set
 	faults  *control.Faults
 	logger  *slog.Logger
 
 	propose    func(context.Context, catalog.Command) (catalog.Result, error)
 	background func(func(context.Context)) // runs a function in a goroutine that the node waits for
 	logDamaged func(error)                 // is told of damage in the log, which ends the node
+	diskFull   func() string               // says why a disk is full, "" if none is
 	reached    func(point)                 // is told of each step; tests end the node there
 
 	look chan struct{} // holds an element when run has to look at the replicas now
@@ -50,12 +53,21 @@ type replicas struct {
 	unplaced []catalog.TabletID
 	// slept are the replicas that do not run because their tablets sleep; of run.
 	slept map[catalog.TabletID]bool
+	// placed are the replicas that run has to look at as long as the catalog is view; of run.
+	placed []*catalog.Tablet
+	view   *catalog.Snapshot
+	tidy   *catalog.Snapshot // by which there was no replica to delete; of run
+
+	began       time.Time // of run
+	sparesUntil time.Time // when spare files are deleted; zero: there are none. Of run
+	reused      int64     // bytes of spare files that were used when run looked last
 
 	mu struct {
 		sync.Mutex
 		running map[catalog.TabletID]*replica
 		repairs map[catalog.TabletID]*repair
 		asleep  map[catalog.TabletID]*asleepReplica // whose files are open
+		missing map[catalog.TabletID]bool           // that have a log and no files, until they are opened
 		fetches int                                 // counts calls of otherReplicas
 	}
 }
@@ -65,6 +77,7 @@ func newReplicas() *replicas {
 	r.mu.running = map[catalog.TabletID]*replica{}
 	r.mu.repairs = map[catalog.TabletID]*repair{}
 	r.mu.asleep = map[catalog.TabletID]*asleepReplica{}
+	r.mu.missing = map[catalog.TabletID]bool{}
 	r.slept = map[catalog.TabletID]bool{}
 	return r
 }
@@ -120,9 +133,13 @@ func (r *replicas) stopAll() {
 // run keeps the replicas as the catalog says until ctx is done. No other goroutine starts or stops
 // replicas meanwhile.
 func (r *replicas) run(ctx context.Context) {
+	r.began, r.sparesUntil = time.Now(), time.Now() // an earlier start may have left some
 	for ctx.Err() == nil {
 		view := r.catalog.Snapshot()
+		r.leaveFailedDisks()
 		r.startPlaced(ctx, view)
+		r.openMissing()
+		r.dropSpares()
 		r.deleteUnplaced(ctx, view)
 		r.closeUnread()
 		select {
@@ -146,7 +163,11 @@ func (r *replicas) lookNow() {
 // could not be read is started again, since a disk's error may pass. One that stopped applying, or
 // cannot be opened, is repaired first.
 func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
-	for _, t := range view.ReplicasOn(r.self) {
+	if r.view != view {
+		r.view, r.placed = view, view.ReplicasOn(r.self)
+	}
+	r.placed = slices.DeleteFunc(r.placed, func(t *catalog.Tablet) bool { return t.Asleep != nil && r.slept[t.ID] })
+	for _, t := range r.placed {
 		if ctx.Err() != nil || t.ID == catalog.SystemTablet || r.underRepair(t.ID) {
 			continue
 		}
@@ -172,7 +193,7 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			}
 		}
 		// After a crash the log may still have what it had let go. It runs once more for that.
-		if t.Asleep != nil && (r.slept[t.ID] || r.raft.Bytes(raftlog.GroupID(t.ID), 0) == 0) {
+		if t.Asleep != nil && r.raft.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
 			r.slept[t.ID] = true
 			continue
 		}
@@ -266,6 +287,9 @@ func (r *replicas) stop(id catalog.TabletID) error {
 // findUnplaced lists the replicas that run here, or were on the disk at the start, and that the
 // catalog does not place here.
 func (r *replicas) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
+	if r.tidy == view {
+		return nil
+	}
 	placed := func(id catalog.TabletID) bool {
 		t, ok := view.Tablet(id)
 		if ok {
@@ -284,6 +308,9 @@ func (r *replicas) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 		if !placed(id) {
 			found = append(found, id)
 		}
+	}
+	if len(found) == 0 {
+		r.tidy = view
 	}
 	slices.Sort(found)
 	return slices.DeleteFunc(slices.Compact(found), r.underRepair)
@@ -310,7 +337,7 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	}
 	for _, id := range result.Tablets {
 		r.takeAsleep(id)
-		err := r.tablets.Drop(store.ID(id)) // before its log: a manifest without a log is a sign of a log that was lost
+		err := r.dropFiles(view, id) // before its log: a manifest without a log is a sign of a log that was lost
 		if err == nil {
 			r.reached(filesDeleted)
 			err = r.raft.DropGroup(raftlog.GroupID(id))
@@ -319,6 +346,7 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 			r.logger.Error("replica not deleted", "tablet", id, "error", err)
 			continue
 		}
+		r.endRepair(id)
 		delete(r.slept, id)
 		r.unplaced = slices.DeleteFunc(r.unplaced, func(o catalog.TabletID) bool { return o == id })
 		r.reached(replicaDeleted)

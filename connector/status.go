@@ -94,9 +94,14 @@ func (n *Node) local() api.Local {
 		out.Node.Catalog = api.CatalogLeads
 	}
 	for _, d := range n.disks.disks() {
-		if d.name == tabletsDir {
-			out.Node.DiskFree, out.Node.DiskSize = d.Free, d.Total
+		if d.name != walDir {
+			out.Node.DiskFree += d.Free
+			out.Node.DiskSize += d.Total
 		}
+	}
+	out.Node.DiskFault, out.Node.Missing = n.replicas.disks.Fault(), n.replicas.missing()
+	for _, id := range n.tablets.Spares() {
+		out.Spare = append(out.Spare, uint64(id))
 	}
 	budget := n.tablets.Budget()
 	out.Node.MemoryUsed, out.Node.MemoryLimit = budget.Used(), budget.Limit()

@@ -51,10 +51,13 @@ func (s *clusterStatus) merge() {
 		} else if node.Reason != "" {
 			s.unhealthy("node %s: %s", node.ID, node.Reason)
 		}
-		for _, what := range []string{node.Memory, node.Disk} {
+		for _, what := range []string{node.Memory, node.Disk, node.DiskFault} {
 			if what != "" {
 				s.unhealthy("node %s: %s", node.ID, what)
 			}
+		}
+		if node.Missing > 0 {
+			s.unhealthy("node %s lacks the files of %d of its replicas, and copies them from other nodes", node.ID, node.Missing)
 		}
 		if node.Draining {
 			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until nyala node undrain %s", node.ID, node.Since.Format(time.RFC3339), node.ID)

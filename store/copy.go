@@ -120,7 +120,7 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) error 
 				continue
 			}
 			temp := preparedName(name, want)
-			if err := download(ctx, t.fs, fetch, name, want, path.Join(t.dir, temp)); err != nil {
+			if err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, path.Join(t.dir, temp)); err != nil {
 				return err
 			}
 			t.manager.reached(FileFetched)
@@ -251,11 +251,7 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	if off < 0 || off > f.size {
 		return nil, fmt.Errorf("store: tablet %d: file %s: got offset %d, want at most its size, %d", t.spec.ID, name, off, f.size)
 	}
-	in, err := t.fs.Open(path.Join(t.dir, name))
-	if err != nil {
-		return nil, fmt.Errorf("store: %w", err)
-	}
-	return &fileReader{io.NewSectionReader(in, off, f.size-off), in}, nil
+	return openFrom(t.fs, path.Join(t.dir, name), off, f.size)
 }
 
 // compactedText is in the error for a file whose rows are in another one by now. Another node sees

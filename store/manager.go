@@ -25,6 +25,8 @@ import (
 type ManagerOptions struct {
 	FS          vfs.FS
 	Dir         string           // each tablet has a directory below
+	Home        func(ID) string  // or below this one, which stays the same while it has files; nil: Dir
+	RefillRate  int64            // bytes a second that new and damaged replicas copy together; 0: no limit
 	Replica     string           // the node's name: it decides which flushes this replica encodes to compare them
 	MemoryBytes int64            // of the Budget; 0 means 1 GiB
 	KeysBytes   int64            // of it: above that DiskRowSets give up their keys; 0 means three eighths
@@ -75,6 +77,9 @@ func (o *ManagerOptions) fill() error {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	if dir := o.Dir; o.Home == nil {
+		o.Home = func(ID) string { return dir }
+	}
 	if o.Merges == nil {
 		o.Merges = func() bool { return true }
 	}
@@ -103,12 +108,16 @@ type Manager struct {
 	copies  chan struct{} // and flushes that are being copied
 	merges  chan struct{} // holds an element while files are merged: one compaction at a time
 	again   atomic.Int64  // bytes of DiskRowSets that took the place of others
+	copied  atomic.Int64  // bytes that refill got from other nodes
+	reused  atomic.Int64  // and from spare files
 	cancel  context.CancelFunc
 	done    chan struct{}
 	mu      struct {
 		sync.Mutex
-		tablets map[ID]*Tablet // nil: being opened
-		closed  bool
+		tablets  map[ID]*Tablet // nil: being opened
+		closed   bool
+		spares   map[ID]string // directories of spare files
+		refillAt time.Time     // when what refill has copied is within the rate
 	}
 	pool        memoryPool
 	listAtLeast int   // DiskRowSets of a tablet before their keys are listed (keyDirectory)
@@ -140,7 +149,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 		m.workers <- &worker{}
 	}
 	m.pool.limit = o.MemoryBytes / poolShare
-	m.mu.tablets = map[ID]*Tablet{}
+	m.mu.tablets, m.mu.spares = map[ID]*Tablet{}, map[ID]string{}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	go m.run(ctx)
@@ -156,7 +165,7 @@ func (m *Manager) WrittenAgain() int64 { return m.again.Load() }
 func (m *Manager) Budget() *Budget { return m.budget }
 
 func (m *Manager) dirOf(id ID) string {
-	return path.Join(m.options.Dir, strconv.FormatUint(uint64(id), 10))
+	return path.Join(m.options.Home(id), strconv.FormatUint(uint64(id), 10))
 }
 
 // Open makes a tablet, or restarts one from its manifest; the log above Durable().Index must be
@@ -292,12 +301,16 @@ func (t *Tablet) close() error {
 	return t.manifest.close()
 }
 
-// Drop stops a tablet and deletes its files, the manifest first.
+// Drop stops a tablet and deletes its files.
 func (m *Manager) Drop(id ID) error {
 	if err := m.CloseTablet(id); err != nil {
 		return err
 	}
-	dir, fsys := m.dirOf(id), m.options.FS
+	return RemoveDirectory(m.options.FS, m.dirOf(id))
+}
+
+// RemoveDirectory deletes the directory of a tablet that is not open, the manifest first.
+func RemoveDirectory(fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -314,10 +327,10 @@ func (m *Manager) Drop(id ID) error {
 		err = fsys.Remove(dir)
 	}
 	if err == nil {
-		err = fsys.SyncDir(m.options.Dir)
+		err = fsys.SyncDir(path.Dir(dir))
 	}
 	if err != nil {
-		return fmt.Errorf("store: drop tablet %d: %w", id, err)
+		return fmt.Errorf("store: drop tablet %s: %w", path.Base(dir), err)
 	}
 	return nil
 }

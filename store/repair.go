@@ -85,7 +85,7 @@ func (m *Manager) mend(ctx context.Context, id ID, dir string, of *manifest) err
 			return m.options.Fetch(ctx, id, name, off)
 		}
 		temp := path.Join(dir, name+mendSuffix)
-		if err := download(ctx, m.options.FS, fetch, name, files[name], temp); err != nil {
+		if err := m.refill(ctx, id, fetch, name, files[name], temp); err != nil {
 			return errors.Join(why, err)
 		}
 		if err := m.options.FS.Rename(temp, path.Join(dir, name)); err != nil {

@@ -89,8 +89,11 @@ type Node struct {
 	// included. What no other node can take stays.
 	ToMove   int   `json:"to_move,omitempty"`
 	Bytes    int64 `json:"bytes"`           // of its tablets, on disk and in memory
-	DiskFree int64 `json:"disk_free_bytes"` // of the disk of its tablets
+	DiskFree int64 `json:"disk_free_bytes"` // of the disks of its tablets
 	DiskSize int64 `json:"disk_total_bytes"`
+
+	DiskFault string `json:"disk_fault,omitempty"`       // which of its disks do not work
+	Missing   int    `json:"missing_replicas,omitempty"` // whose files were lost, and are not copied yet
 }
 
 // Table is what a table holds: live rows, and bytes on disk and in memory of one replica of each
@@ -239,6 +242,7 @@ type Local struct {
 	Healing    *Healing                 `json:"healing,omitempty"`  // of the node that leads the catalog
 	Clock      int64                    `json:"clock,omitempty"`    // microseconds since 1970 when it said so; 0: an older release
 	Format     int                      `json:"format,omitempty"`   // of logs and manifests: the newest that it knows; 0 means 1
+	Spare      []uint64                 `json:"spare,omitempty"`    // tablets that it gave away, and of which it still has files
 	Failures   map[string]string        `json:"failures,omitempty"` // what cannot run here, and why
 }
 

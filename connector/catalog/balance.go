@@ -43,7 +43,8 @@ func (h *healer) balance() {
 }
 
 // replicaToMove finds the replica that helps most: one that shares its rack with another of its tablet,
-// then one of a partition that the old node has more of than the new one, then one that is awake.
+// then one of a partition that the old node has more of than the new one, then one whose files the new
+// node still has, then one that is awake.
 //
 // While a node is away, only one that has less than half is filled: it is new. The others would have to
 // be evened out again when the node returns.
@@ -54,17 +55,20 @@ func (h *healer) replicaToMove() (found *Tablet, old Member, to *carrier) {
 			continue
 		}
 		from := p.most.Member()
-		var best [3]int
+		var best [4]int
 		for _, t := range h.Tablets {
-			if r, ok := t.Replica(from); !ok || t.ID == SystemTablet || h.touched[t.ID] || !r.Voter || t.replicasChange() || !h.mayJoin(t, from, p.least) {
+			if !h.mayMove(t, p) || !h.hasRoom(t, p) {
 				continue
 			}
 			worse := h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most)
-			rank := [3]int{worse, h.here()[place{t.Table, t.Low, p.least.Name}] - h.here()[place{t.Table, t.Low, p.most.Name}], 0}
-			if t.Asleep != nil {
+			rank := [4]int{worse, h.here()[place{t.Table, t.Low, p.least.Name}] - h.here()[place{t.Table, t.Low, p.most.Name}], 0, 0}
+			if !p.least.storage.Spare[t.ID] {
 				rank[2] = 1
 			}
-			if worse <= 0 && (found == nil || slices.Compare(rank[:], best[:]) < 0) {
+			if t.Asleep != nil {
+				rank[3] = 1
+			}
+			if found == nil || slices.Compare(rank[:], best[:]) < 0 {
 				found, old, to, best = t, from, p.least, rank
 			}
 		}
@@ -73,4 +77,13 @@ func (h *healer) replicaToMove() (found *Tablet, old Member, to *carrier) {
 		}
 	}
 	return nil, old, nil
+}
+
+// mayMove tells whether a replica of t can go from one node to the other, and share its rack with no
+// more replicas than before.
+func (h *healer) mayMove(t *Tablet, p pair) bool {
+	from := p.most.Member()
+	r, ok := t.Replica(from)
+	return ok && r.Voter && t.ID != SystemTablet && !h.touched[t.ID] && !t.replicasChange() &&
+		h.mayJoin(t, from, p.least) && h.rackUse(t, from, p.least) <= h.rackUse(t, from, p.most)
 }

@@ -15,6 +15,7 @@ type Presence struct {
 	// Silent says how long a node has not answered. A node that answers is not in it.
 	Silent      map[string]time.Duration
 	RepairAfter time.Duration // the replicas of a node that is silent for so long are made anew on others
+	Storage     Storage
 }
 
 // Healing is what is to be done now, and what waits.
@@ -32,7 +33,7 @@ const (
 
 // Heal decides the next steps: first replicas of nodes that are gone, then those of nodes that are
 // drained, then tables with another number of replicas than they want. Only when nothing of that is
-// left it evens out replicas and leaders.
+// left it evens out space, replicas and leaders.
 //
 // Each step is decided from the catalog as it is, and the present heartbeats. So whoever leads next
 // goes on, and a node that returns keeps what was not given away yet.
@@ -44,6 +45,7 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.drain()
 	h.fitCounts()
 	if len(h.out.Waits) == 0 && !h.uneasy {
+		h.relieve()
 		h.balance()
 		h.spreadLeaders()
 	}
@@ -70,6 +72,7 @@ type carrier struct {
 	replicas int // that stay or join
 	joining  int
 	leads    int
+	storage  NodeStorage
 }
 
 // place is a node as a partition sees it.
@@ -82,7 +85,7 @@ type place struct {
 func newHealer(s *Snapshot, p Presence) *healer {
 	h := &healer{Snapshot: s, Presence: p, touched: map[TabletID]bool{}}
 	for _, n := range s.Nodes {
-		h.nodes = append(h.nodes, &carrier{Node: n, silent: p.Silent[n.Name]})
+		h.nodes = append(h.nodes, &carrier{Node: n, silent: p.Silent[n.Name], storage: p.Storage.Nodes[n.Name]})
 	}
 	for _, t := range s.Tablets {
 		for _, r := range t.Replicas {
@@ -261,9 +264,11 @@ func (h *healer) change(t *Tablet, old Member, to *carrier) bool {
 	h.do(t, command)
 	to.joining++
 	to.replicas++
+	to.storage.Used += h.bytesOf(t)
 	h.here()[place{t.Table, t.Low, to.Name}]++
 	if from := h.carrier(old.Node); from != nil {
 		from.replicas--
+		from.storage.Used -= h.bytesOf(t)
 		h.here()[place{t.Table, t.Low, from.Name}]--
 	}
 	return true

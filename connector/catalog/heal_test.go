@@ -14,14 +14,16 @@ import (
 // healed is a cluster whose leader carries out what Heal decides.
 type healed struct {
 	*replica
-	silent map[string]time.Duration
-	moves  int             // replicas that joined anywhere
-	left   map[string]bool // nodes that replicas left
+	silent  map[string]time.Duration
+	moves   int             // replicas that joined anywhere
+	left    map[string]bool // nodes that replicas left
+	storage func() Storage
 }
 
 // newHealed makes a cluster with a flat table and some ranges.
 func newHealed(t *testing.T, nodes, racks, buckets, replicas int) *healed {
 	h := &healed{replica: newReplica(t, vfs.NewMem()), silent: map[string]time.Duration{}, left: map[string]bool{}}
+	h.storage = func() Storage { return Storage{} }
 	h.want(Done, InitCluster{Name: "tracking", ID: "c0ffee", System: []Member{member(1), member(2), member(3)}[:min(3, nodes)]})
 	for n := range nodes {
 		h.join(n+1, racks)
@@ -53,7 +55,7 @@ func (h *healed) settle() []string {
 	h.t.Helper()
 	for range 2000 {
 		view := h.Snapshot()
-		now := Heal(view, Presence{Silent: h.silent, RepairAfter: 5 * time.Minute})
+		now := Heal(view, Presence{Silent: h.silent, RepairAfter: 5 * time.Minute, Storage: h.storage()})
 		if len(now.Commands) == 0 && now.Changing == 0 {
 			return now.Waits
 		}

@@ -23,12 +23,17 @@ const (
 type Healer struct {
 	Node        Node
 	RepairAfter time.Duration // a node that is away for so long is replaced
+	DiskPercent int64         // in use on a disk, from which on its node stops reading from Kafka
 	Logger      *slog.Logger
 
 	silent map[string]time.Duration // how long each node has not answered; of Run
 	last   time.Time                // when it was noted; zero while another node leads
 	whole  *catalog.Snapshot        // in which there was nothing to do while all nodes answered
 	status atomic.Pointer[catalog.Healing]
+
+	storage catalog.Storage // as the nodes said it last; of Run
+	asked   time.Time       // when they did
+	moved   time.Time       // when a round last had something to do
 }
 
 // Status is what the cluster does to stay whole, and what waits, for the status of the cluster. It is
@@ -60,10 +65,10 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 		return
 	}
 	h.listen(view, system.Status().Peers, time.Now())
-	if len(h.silent) == 0 && h.whole == view && h.Status() != nil {
+	if !h.askStorage(ctx, view) && len(h.silent) == 0 && h.whole == view && h.Status() != nil {
 		return
 	}
-	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter})
+	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage})
 	h.status.Store(&healing)
 	if h.whole = nil; len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
 		h.whole = view

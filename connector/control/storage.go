@@ -1,0 +1,54 @@
+package control
+
+// Asks the nodes how full their disks are, for the Healer.
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"nyala/connector/catalog"
+)
+
+const (
+	storageEvery  = 30 * time.Second
+	storageMoving = 2 * time.Second // while replicas move
+	storageSettle = 5 * time.Second // after a move, until the old replica's files are gone
+)
+
+// askStorage asks the nodes if it is time, and tells whether it did. Where each node has each tablet,
+// nothing could move.
+func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
+	h.storage.Fresh = false
+	every := storageEvery
+	if s := h.Status(); s != nil && len(s.Commands)+s.Changing > 0 {
+		if h.moved = time.Now(); len(h.silent) == 0 { // each question waits for a silent node
+			every = storageMoving
+		}
+	}
+	if time.Since(h.asked) < every || !slices.ContainsFunc(view.Tables, func(t *catalog.Table) bool { return t.Replicas < len(view.Nodes) }) {
+		return false
+	}
+	h.storage = h.Node.Nodes(ctx).storage(h.DiskPercent)
+	h.asked, h.storage.Fresh = time.Now(), time.Since(h.moved) > storageSettle
+	return true
+}
+
+func (n Nodes) storage(percent int64) catalog.Storage {
+	out := catalog.Storage{Nodes: map[string]catalog.NodeStorage{}, Bytes: map[catalog.TabletID]int64{}}
+	for _, name := range n.up() {
+		l := n.Said[name]
+		s := catalog.NodeStorage{Used: l.Node.DiskSize - l.Node.DiskFree, Limit: l.Node.DiskSize / 100 * percent, Spare: map[catalog.TabletID]bool{}}
+		for _, id := range l.Spare {
+			s.Spare[catalog.TabletID(id)] = true
+		}
+		out.Nodes[name] = s
+		for text, r := range l.Replicas {
+			if id, err := strconv.ParseUint(text, 10, 64); err == nil {
+				out.Bytes[catalog.TabletID(id)] = max(out.Bytes[catalog.TabletID(id)], r.Bytes)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,189 @@
+package disks
+
+// The start: whose each disk is, and which of its tablets count.
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"nyala/store"
+	"nyala/store/vfs"
+)
+
+const ownerFile = "owner"
+
+// errNotOurs is a person's mistake, and no failure of the disk.
+var errNotOurs = errors.New("give this node an empty directory of its own in `disks`")
+
+// Open takes the disks of a node. It leaves out those that do not work. Scan must follow.
+func Open(o Options) (s *Set, err error) {
+	data := &disk{dir: path.Clean(o.Data), takes: len(o.Dirs) == 0}
+	s = &Set{options: o, disks: []*disk{data}, saving: make(chan struct{}, 1)}
+	s.mu.homes = map[store.ID]*disk{}
+	if s.record, err = readRecord(o.FS, o.Data); err != nil {
+		return nil, err
+	}
+	for _, dir := range o.Dirs {
+		d := data
+		if dir = path.Clean(dir); dir != data.dir {
+			worked, known := s.record.Working[dir]
+			d = &disk{dir: dir, returned: !worked, failed: s.claim(dir, known)}
+			s.disks = append(s.disks, d)
+		}
+		if errors.Is(d.failed, errNotOurs) {
+			return nil, fmt.Errorf("disks: %s: %w", dir, d.failed)
+		}
+		if d.failed != nil {
+			o.Logger.Error("disk is not used", "dir", dir, "error", d.failed)
+		}
+		d.takes, d.free = true, s.freeOn(d)
+	}
+	if err := s.refuseTwins(); err != nil {
+		return nil, err
+	}
+	return s, s.Err()
+}
+
+// claim checks that a disk is this node's, or makes it so. The directory of a disk that was used
+// before is never made again: where a disk is not mounted, it would fill the one below.
+func (s *Set) claim(dir string, known bool) error {
+	fsys := s.options.FS
+	owner, err := vfs.ReadFile(fsys, path.Join(dir, ownerFile))
+	if got := strings.TrimSpace(string(owner)); err == nil && got != s.options.Owner {
+		return fmt.Errorf("it belongs to %q, and this is %q: %w", got, s.options.Owner, errNotOurs)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := fsys.List(dir); err != nil && known {
+			return fmt.Errorf("mount it, or make the directory on a new disk: %w", err)
+		}
+		if _, err := fsys.List(path.Join(dir, Tablets)); err == nil {
+			return fmt.Errorf("it has tablets of an unknown node: %w", errNotOurs)
+		}
+		if err = vfs.MakeDir(fsys, dir); err == nil {
+			err = vfs.ReplaceFile(fsys, path.Join(dir, ownerFile), []byte(s.options.Owner+"\n"))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(vfs.MakeDir(fsys, path.Join(dir, Tablets)), s.probe(dir))
+}
+
+// refuseTwins refuses two names of one directory, as links and mounts make them. Scan would find each
+// tablet twice, and delete it once. A directory can be locked only once.
+func (s *Set) refuseTwins() error {
+	for _, d := range s.disks[1:] {
+		if d.failed != nil {
+			continue
+		}
+		lock, err := s.options.FS.Lock(path.Join(d.dir, "LOCK")) // the node holds that of its data directory
+		if errors.Is(err, vfs.ErrLocked) {
+			return fmt.Errorf("disks: %s: it is another name of a directory that is in use: %w", d.dir, errNotOurs)
+		}
+		if d.failed = err; err == nil {
+			defer lock.Close()
+		}
+	}
+	return nil
+}
+
+// Found is a tablet's directory on a disk.
+type Found struct {
+	store.Extent
+	Dir   string
+	disk  *disk
+	whole bool // its manifest can be read
+}
+
+// before tells whether f counts rather than another directory of the same tablet.
+func (f Found) before(o Found) bool {
+	switch {
+	case f.whole != o.whole:
+		return f.whole
+	case f.disk.returned != o.disk.returned:
+		return o.disk.returned
+	}
+	return f.Index > o.Index
+}
+
+// Scan finds the tablets, and returns those that have a manifest. fits says why a manifest cannot
+// belong to the node's log. That is an error, unless the node has run without the disk: then the
+// replica was deleted meanwhile. Scan deletes such tablets, and those that were made anew on another
+// disk.
+func (s *Set) Scan(fits func(Found) error) (whole map[store.ID]bool, err error) {
+	best := map[store.ID]Found{}
+	var stale []Found
+	for _, d := range s.disks {
+		all, err := s.tabletsOn(d)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range all {
+			other, twice := best[f.ID]
+			switch err := fits(f); {
+			case err != nil && !d.returned:
+				return nil, err
+			case err != nil || twice && !f.before(other):
+				stale = append(stale, f)
+			case twice:
+				stale, best[f.ID] = append(stale, other), f
+			default:
+				best[f.ID] = f
+			}
+		}
+	}
+	for _, f := range stale {
+		if err := store.RemoveDirectory(s.options.FS, f.Dir); err != nil {
+			return nil, fmt.Errorf("disks: %w", err)
+		}
+		s.options.Logger.Info("old copy of a tablet deleted", "tablet", uint64(f.ID), "dir", f.Dir)
+	}
+	return s.settle(best), s.save(func(working map[string]bool) {
+		for dir := range working {
+			working[dir] = false
+		}
+		for _, d := range s.disks[1:] {
+			if d.failed == nil {
+				working[d.dir] = true
+			}
+		}
+	})
+}
+
+// settle notes where the tablets lie, and returns those that have a manifest.
+func (s *Set) settle(found map[store.ID]Found) map[store.ID]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	whole := map[store.ID]bool{}
+	for id, f := range found {
+		s.mu.homes[id] = f.disk
+		f.disk.tablets++
+		if f.whole {
+			whole[id] = true
+		}
+	}
+	return whole
+}
+
+func (s *Set) tabletsOn(d *disk) (found []Found, err error) {
+	if d.failed != nil {
+		return nil, nil
+	}
+	dir := path.Join(d.dir, Tablets)
+	ids, err := store.Directories(s.options.FS, dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("disks: %w", err)
+	}
+	extents, err := store.Extents(s.options.FS, dir)
+	for _, id := range ids { // both are sorted
+		f := Found{Extent: store.Extent{ID: id}, Dir: path.Join(dir, fmt.Sprint(uint64(id))), disk: d}
+		if len(extents) > 0 && extents[0].ID == id {
+			f.Extent, f.whole, extents = extents[0], true, extents[1:]
+		}
+		found = append(found, f)
+	}
+	return found, err
+}

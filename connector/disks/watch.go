@@ -1,0 +1,92 @@
+package disks
+
+// Notices a disk that fails while the node runs.
+
+import (
+	"context"
+	"path"
+	"sync"
+	"time"
+
+	"nyala/connector/wait"
+	"nyala/store/vfs"
+)
+
+const (
+	probeFile   = "probe"
+	probeEvery  = 5 * time.Second
+	probesToEnd = 3                // that fail one after the other: a single error may pass
+	hangsAfter  = 20 * time.Second // of a probe without an answer
+)
+
+// Watch tries the disks until ctx is done. The data directory never fails here: the log is on it, and
+// ends the node.
+func (s *Set) Watch(ctx context.Context) {
+	if len(s.disks) == 1 {
+		return
+	}
+	var all sync.WaitGroup
+	for _, d := range s.disks {
+		if d.failed == nil {
+			all.Go(func() { s.watch(ctx, d) })
+		}
+	}
+	all.Wait()
+}
+
+func (s *Set) watch(ctx context.Context, d *disk) {
+	errs := 0
+	for wait.Sleep(ctx, probeEvery); ctx.Err() == nil; wait.Sleep(ctx, probeEvery) {
+		err := s.try(d)
+		if errs++; err == nil {
+			errs = 0
+		}
+		if errs < probesToEnd {
+			continue
+		}
+		// The record comes first: from then on the disk's tablets may be out of date.
+		if err := s.save(func(working map[string]bool) { working[d.dir] = false }); err != nil {
+			s.options.Logger.Error("failed disk not noted yet", "dir", d.dir, "error", err)
+			continue
+		}
+		s.mu.Lock()
+		d.failed = err
+		s.mu.Unlock()
+		s.options.Logger.Error("disk has failed, its tablets are copied from other nodes", "dir", d.dir, "error", err)
+		return
+	}
+}
+
+// try probes a disk, and notes its free space.
+func (s *Set) try(d *disk) (err error) {
+	s.mu.Lock()
+	d.probing = time.Now()
+	s.mu.Unlock()
+	if d != s.disks[0] {
+		err = s.probe(d.dir)
+	}
+	free := s.freeOn(d)
+	s.mu.Lock()
+	d.probing, d.free = time.Time{}, free
+	s.mu.Unlock()
+	return err
+}
+
+// probe writes to a disk. One that is full has not failed, and one that was unmounted has.
+func (s *Set) probe(dir string) error {
+	_, err := s.options.FS.Stat(path.Join(dir, ownerFile))
+	if err == nil {
+		err = vfs.ReplaceFile(s.options.FS, path.Join(dir, probeFile), []byte{'\n'})
+	}
+	if vfs.IsFull(err) || vfs.OutOfFiles(err) {
+		return nil
+	}
+	return err
+}
+
+func (s *Set) freeOn(d *disk) int64 {
+	space, _ := vfs.SpaceOf(s.options.FS, d.dir) // unknown counts as none
+	return space.Free
+}
+
+func (d *disk) hangs() bool { return !d.probing.IsZero() && time.Since(d.probing) > hangsAfter }

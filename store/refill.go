@@ -1,0 +1,58 @@
+package store
+
+// Fills a new or damaged replica, no faster than ManagerOptions.RefillRate.
+
+import (
+	"context"
+	"io"
+	"time"
+)
+
+// Refilled is how many bytes the new, lagging and damaged replicas of this node got since the start:
+// from other nodes, and from spare files.
+func (m *Manager) Refilled() (copied, reused int64) { return m.copied.Load(), m.reused.Load() }
+
+// refill is download for a replica that lacks many files. Flushes and merges are copied without a
+// limit, for ingestion waits for them.
+func (m *Manager) refill(ctx context.Context, id ID, fetch Fetcher, name string, want file, temp string) error {
+	if m.takeSpare(ctx, id, name, want, temp) {
+		return nil
+	}
+	return download(ctx, m.options.FS, func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
+		in, err := fetch(ctx, name, off)
+		if err != nil {
+			return nil, err
+		}
+		return &limitedReader{in, ctx, m}, nil
+	}, name, want, temp)
+}
+
+// limitedReader waits after each read until all copies of the node together are within the rate.
+type limitedReader struct {
+	io.ReadCloser
+	ctx     context.Context
+	manager *Manager
+}
+
+// refillBurst is how much unused time a copy may make up for.
+const refillBurst = 100 * time.Millisecond
+
+func (r *limitedReader) Read(b []byte) (int, error) {
+	m := r.manager
+	n, err := r.ReadCloser.Read(b)
+	m.copied.Add(int64(n))
+	if m.options.RefillRate <= 0 {
+		return n, err
+	}
+	m.mu.Lock()
+	if earliest := time.Now().Add(-refillBurst); m.mu.refillAt.Before(earliest) {
+		m.mu.refillAt = earliest
+	}
+	m.mu.refillAt = m.mu.refillAt.Add(time.Duration(int64(n) * int64(time.Second) / m.options.RefillRate))
+	pause := time.Until(m.mu.refillAt)
+	m.mu.Unlock()
+	if pause > 0 {
+		rest(r.ctx, pause)
+	}
+	return n, err
+}

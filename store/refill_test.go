@@ -1,0 +1,51 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/store/rowset"
+	"nyala/store/vfs"
+)
+
+// TestRefill copies three files at once. One has a good spare, one a damaged one.
+func TestRefill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 3 << 20
+		mem, content, hasher := vfs.NewMem(), bytes.Repeat([]byte{7}, size), rowset.NewHasher()
+		hasher.Write(content)
+		want := file{size, hasher.Sum()}
+		m, err := NewManager(ManagerOptions{FS: mem, Dir: "t", RefillRate: 1 << 20})
+		for _, err := range []error{err, mem.MkdirAll("t/5"), vfs.ReplaceFile(mem, "t/5/good", content), vfs.ReplaceFile(mem, "t/5/bad", make([]byte, size)), m.SetAside(5)} {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		defer m.Close()
+		fetch := func(_ context.Context, _ string, off int64) (io.ReadCloser, error) {
+			return io.NopCloser(bytes.NewReader(content[off:])), nil
+		}
+		began := time.Now()
+		var all sync.WaitGroup
+		for _, name := range []string{"good", "bad", "new"} {
+			all.Go(func() {
+				if err := m.refill(t.Context(), 5, fetch, name, want, name); err != nil || verifyFile(mem, name, want) != nil {
+					t.Errorf("%s: got %v, or other bytes", name, err)
+				}
+			})
+		}
+		all.Wait()
+		if copied, reused := m.Refilled(); copied != 2*size || reused != size || time.Since(began).Round(time.Second) != 6*time.Second {
+			t.Errorf("copied %d bytes and reused %d in %s, want 6 MiB and 3 MiB in 6s", copied, reused, time.Since(began))
+		}
+		err = m.DropSpares([]string{"t"})
+		if left, _ := mem.List("t"); err != nil || len(left)+len(m.Spares()) > 0 {
+			t.Errorf("got %v, and %q is left", err, left)
+		}
+	})
+}

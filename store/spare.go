@@ -1,0 +1,96 @@
+package store
+
+// Spare files: those of a replica that was given away, for the case that it comes back.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"nyala/store/vfs"
+)
+
+// spareSuffix ends the name of a directory of spare files.
+const spareSuffix = ".spare"
+
+// SetAside is Drop, but the files stay until DropSpares. A new replica of the tablet takes those
+// whose hashes it needs, and nothing else of them.
+func (m *Manager) SetAside(id ID) error {
+	dir, fsys := m.dirOf(id), m.options.FS
+	err := errors.Join(m.CloseTablet(id), RemoveDirectory(fsys, dir+spareSuffix))
+	if err == nil {
+		err = fsys.Rename(dir, dir+spareSuffix)
+	}
+	if err == nil {
+		m.mu.Lock()
+		m.mu.spares[id] = dir + spareSuffix
+		m.mu.Unlock()
+	}
+	if err == nil || isMissing(err) {
+		err = fsys.SyncDir(path.Dir(dir))
+	}
+	if err != nil {
+		return fmt.Errorf("store: set tablet %d aside: %w", id, err)
+	}
+	return nil
+}
+
+// Spares lists the tablets that have spare files.
+func (m *Manager) Spares() []ID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Sorted(maps.Keys(m.mu.spares))
+}
+
+// DropSpares deletes the spare files in these directories of tablets, also those of an earlier start.
+func (m *Manager) DropSpares(homes []string) error {
+	m.mu.Lock()
+	clear(m.mu.spares)
+	m.mu.Unlock()
+	var errs []error
+	for _, home := range homes {
+		names, err := m.options.FS.List(home)
+		errs = append(errs, err)
+		for _, name := range names {
+			if strings.HasSuffix(name, spareSuffix) {
+				errs = append(errs, RemoveDirectory(m.options.FS, path.Join(home, name)))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// takeSpare gives a spare file a temporary name, if there is one with the wanted content.
+func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, temp string) bool {
+	m.mu.Lock()
+	dir, ok := m.mu.spares[id]
+	m.mu.Unlock()
+	fsys, spare := m.options.FS, path.Join(dir, name)
+	if !ok || verifyFile(fsys, spare, want) != nil {
+		return false
+	}
+	// It is copied: the tablet may lie on another disk now.
+	err := download(ctx, fsys, func(_ context.Context, _ string, off int64) (io.ReadCloser, error) {
+		return openFrom(fsys, spare, off, want.size)
+	}, name, want, temp)
+	if err != nil {
+		return false
+	}
+	fsys.Remove(spare) // else DropSpares does it
+	m.reused.Add(want.size)
+	return true
+}
+
+// openFrom reads a file of a known size from an offset on.
+func openFrom(fsys vfs.FS, name string, off, size int64) (io.ReadCloser, error) {
+	in, err := fsys.Open(name)
+	if err != nil {
+		return nil, fmt.Errorf("store: %w", err)
+	}
+	return &fileReader{io.NewSectionReader(in, off, size-off), in}, nil
+}
