@@ -3,9 +3,11 @@
 package acceptance
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,12 +19,14 @@ import (
 type release struct {
 	commit   string
 	settings uint32 // version of the connectors' settings that is in force behind the upgrade
+	files    int    // DiskRowSets that a node has at least when the upgrade begins
 }
 
 var releases = []release{
-	{"9e26a73", 2}, // the first one: connectors get newer rules of the decoder
-	{"ae27b39", 1}, // before tablets slept
-	{"3eec91b", 1}, // before replicas moved by themselves
+	{"9e26a73", 2, 2000}, // the first one: connectors get newer rules of the decoder
+	{"ae27b39", 1, 0},    // before tablets slept
+	{"3eec91b", 1, 0},    // before replicas moved by themselves
+	{"f31ee6e", 1, 0},    // before other formats than JSON
 }
 
 // build builds the release from the repository's history.
@@ -35,9 +39,37 @@ func (r release) build(t *testing.T, dir string) string {
 		t.Fatal(err)
 	}
 	run(t, source, "tar", "-xf", archive)
+	if r.files > 0 {
+		flushOften(t, source)
+	}
 	binary := filepath.Join(dir, "nyala-before")
 	run(t, source, "go", "build", "-trimpath", "-o", binary, ".")
 	return binary
+}
+
+// flushOften has the first release flush each entry. So it leaves the files of days within a minute.
+func flushOften(t *testing.T, source string) {
+	name := filepath.Join(source, "store", "manager.go")
+	text, err := os.ReadFile(name)
+	if err == nil {
+		err = os.WriteFile(name, bytes.Replace(text, []byte("min(64<<20, o.MemoryBytes/8)"), []byte("1"), 1), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// files counts the DiskRowSets of a node.
+func (p *Process) files() int {
+	names, _ := filepath.Glob(filepath.Join(p.Data, "tablets", "*", "*[0-9].parquet")) // the pattern is a good one
+	return len(names)
+}
+
+// merged tells whether no replica has many DiskRowSets.
+func merged(s api.Status) bool {
+	return s.Healthy && !slices.ContainsFunc(s.Tablets, func(t api.Tablet) bool {
+		return slices.ContainsFunc(t.Replicas, func(r api.Replica) bool { return r.DiskRowSets > 10 })
+	})
 }
 
 // run runs a command of the machine in a folder and returns its output.
@@ -68,6 +100,11 @@ func upgrade(t *testing.T, from release) {
 	}
 	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, from.build)
 	before, today := r.cluster.Binary, build(t, r.dir)
+	for r.cluster.Nodes[0].files() < from.files {
+		_, err := r.producer.Transaction(r.ctx, 40, true)
+		r.must(err)
+	}
+	r.say("n1 has %d DiskRowSets", r.cluster.Nodes[0].files())
 	steps := []step{{name: "the old release alone", do: calm}}
 	for _, p := range r.cluster.Nodes {
 		steps = append(steps, step{name: "upgrade " + p.ID, do: func(r *trial) {
@@ -79,6 +116,7 @@ func upgrade(t *testing.T, from release) {
 	}
 	r.run(steps, 100_000)
 	r.await("going by the newest rules", from.isOver)
+	r.await("merged", merged)
 	r.settle()
 	r.finish()
 	r.upgradeOne(from, before, today)
