@@ -53,6 +53,8 @@ var outside = map[string][]string{
 	"github.com/pierrec/lz4/v4":           {"ingest"},
 	"github.com/twmb/avro":                {"connector", "ingest"},
 	"github.com/spf13/cobra":              {"connector"},
+	"github.com/apache/arrow-go/v18":      {"connector"},
+	"github.com/minio/minio-go/v7":        {"connector"},
 	"github.com/spf13/pflag":              {"connector"},
 	"github.com/prometheus/client_golang": {"connector"},
 	"github.com/jedib0t/go-pretty/v6":     {"connector"},

@@ -44,8 +44,8 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if format == "" {
 		format = "ndjson"
 	}
-	if format != "batches" && (format == "table" || !slices.Contains(query.Formats, format)) {
-		return web.BadRequest("format %q is unknown, want ndjson or csv", values.Get("format"))
+	if format != "batches" && contentTypes[format] == "" {
+		return web.BadRequest("format %q is unknown, want ndjson, csv, parquet or arrow", values.Get("format"))
 	}
 	out, err := r.Rows(req.Context(), req.PathValue("table"), q)
 	if err != nil {
@@ -60,14 +60,14 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	case format == "batches":
 		return r.writeBatches(w, out.Stream)
 	}
-	return r.writeText(w, req, out, format)
+	return r.writeRows(w, req, out, format)
 }
 
-// writeText streams rows as text.
-func (r *Reader) writeText(w http.ResponseWriter, req *http.Request, out *Rows, format string) error {
+// writeRows streams rows in a format for users.
+func (r *Reader) writeRows(w http.ResponseWriter, req *http.Request, out *Rows, format string) error {
 	to := web.NewAnswer(w, req)
-	w.Header().Set("Content-Type", map[string]string{"csv": "text/csv; charset=utf-8", "ndjson": "application/x-ndjson"}[format])
-	rows, err := query.NewRowWriter(format, out.Columns, to)
+	w.Header().Set("Content-Type", contentTypes[format])
+	rows, err := newRowWriter(format, out.Columns, to)
 	if err == nil {
 		err = Each(out.Stream, rows.Write)
 	}

@@ -44,7 +44,7 @@ func serveFailing(t *testing.T, batches int, err error) string {
 	reader := &Reader{Options: Options{Logger: slog.New(slog.DiscardHandler)}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := &Rows{Columns: columns, Timestamp: 1, Stream: &failing{batches, rowsOf.View(), err}}
-		if err := reader.writeText(w, r, out, r.URL.Query().Get("format")); err != nil {
+		if err := reader.writeRows(w, r, out, r.URL.Query().Get("format")); err != nil {
 			web.WriteError(w, r, reader.Logger, err)
 		}
 	}))
