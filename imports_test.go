@@ -178,6 +178,9 @@ func importFault(f sourceFile, imported string) string {
 	if first, _, _ := strings.Cut(imported, "/"); !strings.Contains(first, ".") && imported != "net/http" || from == "test" || from == "tools" {
 		return "" // the standard library; and tests of the whole, and tools, may use anything
 	}
+	if imported == "net/http" && f.dir() == "ingest/registry" {
+		return "" // the only client of HTTP below connector
+	}
 	if f.test && slices.ContainsFunc(testsOnly, func(p string) bool { return within(imported, p) }) {
 		return ""
 	}

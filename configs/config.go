@@ -62,6 +62,8 @@ type Kafka struct {
 	Brokers []string // host:port
 	TLS     *TLS     // nil: no TLS
 	SASL    *SASL    // nil: no authentication
+
+	SchemaRegistry *SchemaRegistry // nil: none
 }
 
 // TLS holds the names of the files as they are written in the configuration, and their content.
@@ -153,6 +155,8 @@ type Connector struct {
 	ConsumerGroup      string   // unique among the connectors
 	Table              string   // the name of one of Config.Tables
 	Format             Format
+	Schema, KeySchema  GivenSchema
+	Message            string // of Schema, with Protobuf; "" means the first
 	Write              Write
 	TimestampUnit      TimestampUnit
 	TimeZone           string // of times that name none, such as Europe/Berlin; "" when not given

@@ -63,7 +63,7 @@ func (c *connectorSettings) read(known tables) {
 	}
 	c.ConsumerGroup = c.group.value
 	c.readTableName(known)
-	c.Format = optional(s, "format", defaultFormat, choice("connectors[].format", FormatJSON)).value
+	c.readFormat()
 	c.Write = optional(s, "write", defaultWrite, choice("connectors[].write", WriteUpsert, WriteInsert, WriteChanges)).value
 	c.TimestampUnit = optional(s, "timestamp_unit", defaultTimestampUnit,
 		choice("connectors[].timestamp_unit", timestampUnits...)).value

@@ -16,7 +16,7 @@ func (r *reader) readKafka(top *section) *Kafka {
 		return nil
 	}
 	s := r.section(n, "kafka", "kafka", top.at)
-	return &Kafka{Brokers: s.readBrokers(), TLS: r.readTLS(s), SASL: r.readSASL(s)}
+	return &Kafka{Brokers: s.readBrokers(), TLS: r.readTLS(s), SASL: r.readSASL(s), SchemaRegistry: r.readRegistry(s)}
 }
 
 // readBrokers reads the addresses. An element that came from a reference may hold several.
@@ -66,7 +66,11 @@ func (r *reader) readTLS(kafka *section) *TLS {
 		r.wrongKind(n, kafka.object("tls"), "keys and values such as {ca_file: ca.pem}, or {} to trust the system's certificates")
 		return nil
 	}
-	s := r.section(n, "kafka.tls", "kafka: tls", kafka.at)
+	return r.section(n, "kafka.tls", "kafka: tls", kafka.at).readCertificates()
+}
+
+// readCertificates reads the keys of TLS and the files that they name.
+func (s *section) readCertificates() *TLS {
 	ca, caPEM, _ := s.readFile("ca_file")
 	cert, certPEM, certOK := s.readFile("cert_file")
 	key, keyPEM, keyOK := s.readFile("key_file")
@@ -118,20 +122,26 @@ func (r *reader) readSASL(kafka *section) *SASL {
 			choice("kafka.sasl.mechanism", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")).value,
 		Username: required(s, "username", "name the user", parseText).value,
 	}
+	a.Password, a.PasswordFile = s.readPassword()
+	return a
+}
+
+// readPassword reads password or password_file, one of which is needed.
+func (s *section) readPassword() (secret Secret, fileName string) {
 	password := optional(s, "password", "", parseText)
 	file, content, fileOK := s.readFile("password_file")
-	a.Password, a.PasswordFile = Secret(password.value), file.value
+	secret = Secret(password.value)
 	switch {
 	case password.given && file.given:
 		s.fault(file.at, s.label, problem{"got both password and password_file, want one of them", ""})
 	case file.given:
 		content = strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r")
-		a.Password = Secret(content)
+		secret = Secret(content)
 		if fileOK && content == "" {
 			s.fault(file.at, s.object("password_file"), problem{fmt.Sprintf("the file %q holds no password", file.value), ""})
 		}
 	case !password.given:
 		s.missing("password", "give it, or a password_file")
 	}
-	return a
+	return secret, file.value
 }

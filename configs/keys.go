@@ -17,7 +17,7 @@ var keys = map[string][]string{
 	"cluster":            {"name", "replicas", "repair_after", "repair_rate", "nodes"},
 	"cluster.nodes[]":    {"id", "peer", "http", "data", "disks", "rack"},
 	"node":               {"memory", "durability", "disk"},
-	"kafka":              {"brokers", "tls", "sasl"},
+	"kafka":              {"brokers", "tls", "sasl", "schema_registry"},
 	"kafka.tls":          {"ca_file", "cert_file", "key_file", "server_name"},
 	"kafka.sasl":         {"mechanism", "username", "password", "password_file"},
 	"tables[]":           {"name", "columns", "primary_key", "hash", "range", "replicas", "history"},
@@ -27,8 +27,10 @@ var keys = map[string][]string{
 	"connectors[]": {
 		"name", "topics", "topics_regex", "consumer_group", "table", "format", "write", "timestamp_unit", "time_zone", "empty_as_null", "start_from",
 		"on_offset_out_of_range", "on_bad_record", "on_unknown_field", "dead_letter_topic", "fields", "add",
+		"schema", "schema_file", "key_schema", "key_schema_file", "message",
 	},
 	"connectors[].fields.COLUMN": {"path", "unit", "zone"},
+	"kafka.schema_registry":      {"url", "username", "password", "password_file", "ca_file", "cert_file", "key_file", "server_name"},
 }
 
 // sectionNames is how messages call a section that a misplaced key belongs to.
@@ -48,10 +50,11 @@ var sectionNames = map[string]string{
 	"connectors[]":       "a connector",
 
 	"connectors[].fields.COLUMN": "a column in fields",
+	"kafka.schema_registry":      "kafka.schema_registry",
 }
 
 // secretKeys are the keys whose value must not be shown, whole path each.
-var secretKeys = map[string]bool{"kafka.sasl.password": true}
+var secretKeys = map[string]bool{"kafka.sasl.password": true, "kafka.schema_registry.password": true}
 
 // Flag is a key of the node section that `run` also takes as a flag, --Name.
 type Flag struct {

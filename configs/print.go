@@ -93,6 +93,9 @@ func (p *printer) kafka(k *Kafka) {
 		}
 		p.line(1, "sasl: "+flowMapping(pairs...))
 	}
+	if k.SchemaRegistry != nil {
+		p.registry(k.SchemaRegistry)
+	}
 }
 
 func (p *printer) table(t Table) {
@@ -141,6 +144,7 @@ func (p *printer) connector(k Connector) {
 		p.line(2, pair[0]+": "+scalarText(pair[1]))
 	}
 	p.line(2, "empty_as_null: "+strconv.FormatBool(k.EmptyAsNull))
+	p.format(k)
 	var fields, add []string
 	for _, f := range k.Fields {
 		fields = append(fields, scalarText(f.Column), formatField(f))

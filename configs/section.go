@@ -24,6 +24,8 @@ type reader struct {
 	overrides map[string]value // by key
 	onDoubt   func(Fault)      // nil: nobody asks
 	faults    Faults
+
+	hasRegistry bool // the file has kafka.schema_registry, right or wrong
 }
 
 func newReader(src *source, env func(string) (string, bool), readFile func(string) ([]byte, error)) *reader {

@@ -201,6 +201,9 @@ func unmask(text string) string {
 // with one is no secret.
 var passwordPattern = regexp.MustCompile(`(?i)\b(pa?s+(w?o?r?d|phrase|w)?|sasl_password|secret|credentials?)["']?\s*:(\s+|$)`)
 
+// loginPattern finds a user and a password in a URL.
+var loginPattern = regexp.MustCompile(`://[^\s/]*:\S*@`)
+
 // hideSecrets returns the lines as excerpts may show them. It works on the text and not on the
 // parsed file, so that it also works for a file that cannot be parsed; where it is in doubt it
 // hides too much. A value that is a reference and nothing else is no secret: what it names is
@@ -224,6 +227,14 @@ func hideSecrets(lines [][]rune) []shownLine {
 		}
 		below = -1
 		match := passwordPattern.FindStringIndex(text)
+		if login := loginPattern.FindStringIndex(text); login != nil {
+			from := login[0] + len("://")
+			if match != nil {
+				from, below = min(from, match[1]), indent
+			}
+			shown[i] = hideRange(line, utf8.RuneCountInString(text[:from]), len(line))
+			continue
+		}
 		if match == nil {
 			continue
 		}

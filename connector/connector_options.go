@@ -12,6 +12,7 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest"
+	"nyala/ingest/registry"
 	"nyala/offsets"
 )
 
@@ -83,22 +84,37 @@ func kafkaOptions(o *Options) (ingest.Kafka, error) {
 	if s := k.SASL; s != nil {
 		out.SASL = ingest.SASL{Mechanism: s.Mechanism, Username: s.Username, Password: s.Password.Reveal()}
 	}
-	if k.TLS == nil {
-		return out, nil
-	}
-	out.TLS = &tls.Config{ServerName: k.TLS.ServerName, MinVersion: tls.VersionTLS12}
-	if k.TLS.CA != "" {
-		out.TLS.RootCAs = x509.NewCertPool()
-		if !out.TLS.RootCAs.AppendCertsFromPEM([]byte(k.TLS.CA)) {
-			return out, fmt.Errorf("connector: kafka.tls.ca_file %s has no certificate in PEM: want a file that has a line -----BEGIN CERTIFICATE-----", k.TLS.CAFile)
+	var err error
+	if r := k.SchemaRegistry; r != nil {
+		options := registry.Options{URL: r.URL, Username: r.Username, Password: r.Password.Reveal(), Dial: out.Dial}
+		if options.TLS, err = clientTLS("kafka.schema_registry", &r.TLS); err != nil {
+			return out, err
+		}
+		if out.Registry, err = registry.New(options); err != nil {
+			return out, err
 		}
 	}
-	if k.TLS.Cert != "" {
-		pair, err := tls.X509KeyPair([]byte(k.TLS.Cert), []byte(k.TLS.Key.Reveal()))
+	if k.TLS != nil {
+		out.TLS, err = clientTLS("kafka.tls", k.TLS)
+	}
+	return out, err
+}
+
+// clientTLS converts the settings of TLS in a section of the configuration.
+func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
+	out := &tls.Config{ServerName: t.ServerName, MinVersion: tls.VersionTLS12}
+	if t.CA != "" {
+		out.RootCAs = x509.NewCertPool()
+		if !out.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
+			return nil, fmt.Errorf("connector: %s.ca_file %s has no certificate in PEM: want a file that has a line -----BEGIN CERTIFICATE-----", section, t.CAFile)
+		}
+	}
+	if t.Cert != "" {
+		pair, err := tls.X509KeyPair([]byte(t.Cert), []byte(t.Key.Reveal()))
 		if err != nil {
-			return out, fmt.Errorf("connector: kafka.tls.cert_file %s and key_file %s: %w", k.TLS.CertFile, k.TLS.KeyFile, err)
+			return nil, fmt.Errorf("connector: %s.cert_file %s and key_file %s: %w", section, t.CertFile, t.KeyFile, err)
 		}
-		out.TLS.Certificates = []tls.Certificate{pair}
+		out.Certificates = []tls.Certificate{pair}
 	}
 	return out, nil
 }

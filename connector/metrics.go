@@ -79,6 +79,7 @@ var (
 	descLagSeconds  = describe("ingest_lag_seconds", "Age of the oldest record that may be undecided.", "connector", "topic", "partition")
 	descPaused      = describe("paused_partitions", "Partitions paused because memory is short, or a disk nearly full.", "connector")
 	descDeadLetters = describe("dead_letters_total", "Records that could not be rows.", "connector", "stage", "reason")
+	descSkipped     = describe("skipped_records_total", "Records left out on purpose, such as heartbeats and those that a filter drops.", "connector", "table")
 	descLate        = describe("late_records_total", "Records left out because the table no longer keeps their ranges.", "connector", "table")
 	descGaps        = describe("gap_records_total", "Offsets that were gone before they were read.", "connector")
 	descLeaders     = describe("raft_leaders", "Groups that this node leads.")
@@ -161,6 +162,7 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 		count(descBytes, s.Counters.Bytes, name)
 		count(descRows, s.Counters.Rows, name)
 		count(descGaps, s.Counters.Lost, name)
+		count(descSkipped, s.Counters.Skipped, name, wanted.Table)
 		count(descLate, s.Counters.Late, name, wanted.Table)
 		letters := s.Counters.DeadLetters
 		for _, letter := range ingest.Letters() { // at 0 as well: an increase from nothing is none

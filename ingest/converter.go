@@ -3,6 +3,7 @@ package ingest
 // What the settings make of a record: a row or a dead letter.
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
-	"nyala/ingest/decode/json"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -21,6 +21,7 @@ type converter struct {
 	format     decode.Format
 	record     decode.Record
 	timeBounds *timeBounds // nil: rows may have any time
+	schemas    *schemaSource
 }
 
 // refusal is why a record is no row.
@@ -28,19 +29,26 @@ type refusal struct {
 	stage   string // decode or route
 	code    string // a short word, for metrics
 	message string
+	skip    bool // the record is left out on purpose, and is no dead letter
+	// await is not nil if the record cannot be decided yet. It tries once to get what is missing, and
+	// its error says what the record waits for. After a success the record is converted again.
+	await func(context.Context) error
 }
+
+// noRow is the outcome for a record that is left out on purpose.
+var noRow = refusal{stage: "decode", code: string(decode.NoRow), message: "no_row: the connector's settings leave this record out", skip: true}
 
 // Letters lists all reasons for which a record can become a dead letter.
 func Letters() (list []Letter) {
 	for _, r := range decode.Reasons {
 		list = append(list, Letter{"decode", string(r)})
 	}
-	return append(list, Letter{"decode", "too_large"}, Letter{"route", tooOld}, Letter{"route", tooFarAhead},
+	return append(list, Letter{"route", tooOld}, Letter{"route", tooFarAhead},
 		Letter{rangeRefused.stage, rangeRefused.code}, Letter{rangeDropped.stage, rangeDropped.code})
 }
 
 // rangeRefused is why a row is refused whose range the table does not take.
-var rangeRefused = refusal{"route", "range_refused", "range_refused: the table has no place for a row of this range"}
+var rangeRefused = refusal{stage: "route", code: "range_refused", message: "range_refused: the table has no place for a row of this range"}
 
 // recordBytesMax bounds a record with its key and headers, and also its row, because an entry of
 // the log holds a whole one. It is no setting: what becomes of a record must not depend on the
@@ -49,7 +57,7 @@ const recordBytesMax = 32 << 20
 
 // tooLarge refuses a record or row of n bytes.
 func tooLarge(what string, n int) *refusal {
-	return &refusal{"decode", "too_large", fmt.Sprintf("too_large: got a %s of %d bytes, want at most %d", what, n, recordBytesMax)}
+	return &refusal{stage: "decode", code: string(decode.TooLarge), message: fmt.Sprintf("too_large: got a %s of %d bytes, want at most %d", what, n, recordBytesMax)}
 }
 
 // kafkaBytes is the size of a record's key, value and headers.
@@ -64,11 +72,13 @@ func kafkaBytes(r *kgo.Record) int {
 func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	options := o.Options
 	options.Schema = s
-	f, err := json.New(options)
+	schemas := &schemaSource{}
+	options.Schemas = schemas
+	f, err := newFormat(options)
 	if err != nil {
 		return nil, err
 	}
-	return &converter{format: f, timeBounds: newTimeBounds(o, s)}, nil
+	return &converter{format: f, schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
 }
 
 // convert appends r as a row to rows, or says why it is none. rows is then as it was.
@@ -110,10 +120,21 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 		}
 		return op, nil
 	}
+	return 0, d.refusalOf(err, r)
+}
+
+// refusalOf is the outcome for a record that decode.Decode has made no row of.
+func (d *converter) refusalOf(err error, r *kgo.Record) *refusal {
+	switch {
+	case errors.Is(err, decode.ErrNoRow):
+		return &noRow
+	case errors.Is(err, decode.ErrWait):
+		return d.schemas.waiting(r.Timestamp)
+	}
 	code := "unknown"
 	var bad *decode.BadRecord
 	if errors.As(err, &bad) {
 		code = string(bad.Reason)
 	}
-	return 0, &refusal{"decode", code, strings.TrimPrefix(err.Error(), "decode: ")}
+	return &refusal{stage: "decode", code: code, message: strings.TrimPrefix(err.Error(), "decode: ")}
 }

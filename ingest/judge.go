@@ -47,8 +47,8 @@ type Judge struct {
 	rows      *batch.Builder
 }
 
-// NewJudge makes the judge of a connector. It uses only the options for the table, the settings and
-// the router.
+// NewJudge makes the judge of a connector. It uses only the options for the table, the settings,
+// the registry and the router.
 func NewJudge(o Options) *Judge { return &Judge{options: o} }
 
 // Table is the connector's table.
@@ -57,7 +57,7 @@ func (j *Judge) Table() string { return j.options.Table }
 // Judge judges one letter. With dry it makes no range for the row. It fails if the table is missing
 // or ctx is done.
 func (j *Judge) Judge(ctx context.Context, l *DeadLetter, dry bool) (Verdict, error) {
-	v, err := j.Row(l)
+	v, err := j.Row(ctx, l)
 	if err != nil || v.Row == nil || j.layout.Schema.Range == nil {
 		return v, err
 	}
@@ -71,7 +71,7 @@ func (j *Judge) Judge(ctx context.Context, l *DeadLetter, dry bool) (Verdict, er
 func (r *refusal) verdict() Verdict { return Verdict{Stage: r.stage, Code: r.code, Reason: r.message} }
 
 // Row is the row that a letter is, whether the table has its range or not.
-func (j *Judge) Row(l *DeadLetter) (Verdict, error) {
+func (j *Judge) Row(ctx context.Context, l *DeadLetter) (Verdict, error) {
 	if err := j.prepare(); err != nil {
 		return Verdict{}, err
 	}
@@ -83,7 +83,10 @@ func (j *Judge) Row(l *DeadLetter) (Verdict, error) {
 		return Verdict{}, fmt.Errorf("ingest: dead letter of topic %s partition %d offset %d: %w", l.Topic, l.Partition, l.Offset, err)
 	}
 	j.rows.Reset()
-	op, refused := j.converter.convert(r, j.rows)
+	op, refused, err := j.converter.convertWaiting(ctx, r, j.rows)
+	if err != nil {
+		return Verdict{}, err
+	}
 	if refused != nil {
 		return refused.verdict(), nil
 	}
@@ -104,7 +107,7 @@ func (j *Judge) prepare() error {
 	}
 	newest := &d.Each[len(d.Each)-1]
 	if s := newest.schema(l); j.layout == nil || j.version != d.Version || !sameSchema(j.schema, s) {
-		if j.converter, err = newest.converter(s); err != nil {
+		if j.converter, err = newest.converter(s, j.options.Kafka.Registry); err != nil {
 			return err
 		}
 		j.schema, j.rows = s, batch.NewBuilder(s.Columns, 1)

@@ -5,7 +5,7 @@ package ingest
 import "github.com/twmb/franz-go/pkg/kgo"
 
 // rangeDropped is why a row is refused that came after its range was dropped.
-var rangeDropped = refusal{"route", "range_dropped", "range_dropped: the table no longer keeps rows of this range (retain)"}
+var rangeDropped = refusal{stage: "route", code: "range_dropped", message: "range_dropped: the table no longer keeps rows of this range (retain)"}
 
 // lateRecords are some late records of one chunk.
 type lateRecords struct {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"nyala/ingest/registry"
 	"nyala/offsets"
 	"nyala/store/batch"
 )
@@ -24,6 +25,8 @@ type Kafka struct {
 	SASL     SASL
 	// nil means a net.Dialer with a timeout of 10 s; TLS is put on top
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// has the schemas that records name; nil: such records wait
+	Registry *registry.Client
 }
 
 // SASL says how to log in; an empty Mechanism means not at all.

@@ -370,7 +370,7 @@ func (r *Rereader) fetched(ctx context.Context, t *kgo.FetchTopic, p *kgo.FetchP
 	}
 	n := len(p.Records)
 	if n > 0 {
-		if err := r.converter.take(s, i, r.next[i], p.Records, visit); err != nil {
+		if err := r.converter.take(ctx, s, i, r.next[i], p.Records, visit); err != nil {
 			return n, err
 		}
 		r.moveTo(i, r.converter.out.Span.Next)

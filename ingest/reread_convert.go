@@ -3,6 +3,7 @@ package ingest
 // What became of records that are read again.
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -70,7 +71,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 	}
 	for i := range c.versions.Each {
 		s := c.versions.Each[i].schema(&Layout{Schema: o.Schema})
-		d, err := c.versions.Each[i].converter(s)
+		d, err := c.versions.Each[i].converter(s, o.Connector.Kafka.Registry)
 		// settings that cannot be read matter only if there are records of theirs
 		if err != nil && c.versions.Each[i].Unknown == nil {
 			return err
@@ -86,7 +87,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 
 // take converts the records of s up to the end of what is wanted, and recycles all of them. next is
 // the first offset that is missing.
-func (c *rereadConverter) take(s *RereadSource, at int, next int64, records []*kgo.Record, visit func(*Reread) error) error {
+func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, next int64, records []*kgo.Record, visit func(*Reread) error) error {
 	defer recycle(records)
 	if i, known := c.versions.at(s.Source, next); i < 0 {
 		return fmt.Errorf("ingest: %s/%d: the settings for records below offset %d are no longer kept, so nyala cannot tell which rows they should be",
@@ -96,9 +97,9 @@ func (c *rereadConverter) take(s *RereadSource, at int, next int64, records []*k
 		if i, _ := c.versions.at(s.Source, max(records[0].Offset, next)); c.versions.Each[i].Unknown != nil {
 			return fmt.Errorf("ingest: %s/%d: offset %d: %w", s.Topic, s.Source.Partition, next, c.versions.Each[i].Unknown)
 		}
-		n := c.convert(s, next, records)
-		if n < 0 {
-			return fmt.Errorf("ingest: %s/%d: offset went back below %d: the partition's log was rewritten", s.Topic, s.Source.Partition, next)
+		n, err := c.convert(ctx, s, next, records)
+		if err != nil {
+			return err
 		}
 		c.out.Source = at
 		if err := visit(&c.out); err != nil {
@@ -111,10 +112,10 @@ func (c *rereadConverter) take(s *RereadSource, at int, next int64, records []*k
 	}
 }
 
-// convert converts a run of records of one settings version. It returns how many it took, or -1 if
+// convert converts a run of records of one settings version. It returns how many it took, and fails if
 // their offsets do not rise. The rows have the table's columns, whatever the version's schema: a
 // column that it lacks has its default or null, as in the table.
-func (c *rereadConverter) convert(s *RereadSource, next int64, records []*kgo.Record) int {
+func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int64, records []*kgo.Record) (int, error) {
 	i, until := c.versions.at(s.Source, max(records[0].Offset, next))
 	c.rows = c.builders[i]
 	c.rows.Reset()
@@ -126,7 +127,7 @@ func (c *rereadConverter) convert(s *RereadSource, next int64, records []*kgo.Re
 	for ; n < len(records) && n < c.options.Connector.ChunkRows && bytes < int64(c.options.Connector.ChunkBytes); n++ {
 		r := records[n]
 		if r.Offset < next {
-			return -1
+			return 0, fmt.Errorf("ingest: %s/%d: offset went back below %d: the partition's log was rewritten", s.Topic, s.Source.Partition, next)
 		}
 		if r.Offset >= s.Wanted.Next {
 			c.out.Holes += s.Wanted.Next - next
@@ -143,9 +144,14 @@ func (c *rereadConverter) convert(s *RereadSource, next int64, records []*kgo.Re
 			continue
 		}
 		c.out.Records++
-		op, why := c.converters[i].convert(r, c.rows)
+		op, why, err := c.converters[i].convertWaiting(ctx, r, c.rows)
+		if err != nil {
+			return 0, err
+		}
 		if why != nil {
-			appendLetter(c.letters, s.Source, r, why)
+			if !why.skip {
+				appendLetter(c.letters, s.Source, r, why)
+			}
 			continue
 		}
 		c.offsets, c.from, c.ops = append(c.offsets, r.Offset), append(c.from, int32(n)), append(c.ops, op)
@@ -153,5 +159,5 @@ func (c *rereadConverter) convert(s *RereadSource, next int64, records []*kgo.Re
 	c.out.Span.Next = next
 	rows := c.rows.View()
 	c.out.Rows, c.out.Letters, c.out.Offsets = *rowset.Fill(&rows, c.options.Schema.Columns), c.letters.View(), c.offsets
-	return n
+	return n, nil
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/registry"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -54,11 +55,15 @@ func (d *SettingsVersion) schema(l *Layout) *schema.Schema {
 }
 
 // converter makes a converter for rows of a schema.
-func (d *SettingsVersion) converter(s *schema.Schema) (*converter, error) {
+func (d *SettingsVersion) converter(s *schema.Schema, schemas *registry.Client) (*converter, error) {
 	if d.Unknown != nil {
 		return nil, d.Unknown
 	}
-	return newConverter(&d.Settings, s)
+	c, err := newConverter(&d.Settings, s)
+	if err == nil {
+		c.schemas.registry = schemas
+	}
+	return c, err
 }
 
 // at is the position of the version for an offset, and the offset where the next version begins.
@@ -115,7 +120,7 @@ func (w *worker) useSettingsAt(l *Layout, offset int64) error {
 	if w.converter != nil && i == w.version && sameSchema(w.schema, s) {
 		return nil
 	}
-	d, err := w.versions.Each[i].converter(s)
+	d, err := w.versions.Each[i].converter(s, w.session.options.Kafka.Registry)
 	if err != nil {
 		return err
 	}

@@ -93,6 +93,7 @@ type Counters struct {
 	Seen        int64 // of Rows: dropped by tablets that had them already
 	Lost        int64 // offsets in nyala.gaps
 	Late        int64 // records left out because they came after their range was dropped
+	Skipped     int64 // records left out on purpose, such as heartbeats
 	Restarts    int64 // owners that began again after a tablet refused them
 	DeadLetters map[Letter]int64
 }
@@ -102,10 +103,10 @@ type Letter struct{ Stage, Reason string }
 
 // counters are the live Counters.
 type counters struct {
-	records, bytes, rows, seen, lostOffsets, late, restarts atomic.Int64
-	recentCounts                                            recentCounts
-	emptyColumns                                            emptyColumns
-	mu                                                      struct {
+	records, bytes, rows, seen, lostOffsets, late, skipped, restarts atomic.Int64
+	recentCounts                                                     recentCounts
+	emptyColumns                                                     emptyColumns
+	mu                                                               struct {
 		sync.Mutex
 		letters map[Letter]int64
 	}
@@ -127,7 +128,7 @@ func (c *counters) snapshot() Counters {
 	c.mu.Unlock()
 	return Counters{
 		Records: c.records.Load(), Bytes: c.bytes.Load(), Rows: c.rows.Load(), Seen: c.seen.Load(),
-		Lost: c.lostOffsets.Load(), Late: c.late.Load(), Restarts: c.restarts.Load(), DeadLetters: letters,
+		Lost: c.lostOffsets.Load(), Late: c.late.Load(), Skipped: c.skipped.Load(), Restarts: c.restarts.Load(), DeadLetters: letters,
 	}
 }
 

@@ -128,9 +128,9 @@ func TestRecentRecords(t *testing.T) {
 		var r recentCounts
 		for range 3 {
 			r.countRecords(100)
-			r.countRefusal(&refusal{"decode", "bad_type", "column a"})
-			r.countRefusal(&refusal{"decode", "bad_type", "column b"})
-			r.countRefusal(&refusal{"route", "range_refused", "no place"})
+			r.countRefusal(&refusal{stage: "decode", code: "bad_type", message: "column a"})
+			r.countRefusal(&refusal{stage: "decode", code: "bad_type", message: "column b"})
+			r.countRefusal(&refusal{stage: "route", code: "range_refused", message: "no place"})
 			time.Sleep(time.Minute)
 		}
 		got := r.snapshot()

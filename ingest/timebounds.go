@@ -124,7 +124,7 @@ func (p *timeBounds) refusal(v, recorded int64) *refusal {
 			unit += fmt.Sprintf(", as %s it would be %s", other, p.text(meant))
 		}
 	}
-	return &refusal{"route", code, fmt.Sprintf(
+	return &refusal{stage: "route", code: code, message: fmt.Sprintf(
 		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, raise %s in the range of the table",
 		code, p.name, p.text(v), spanText(far), side, time.UnixMilli(recorded).UTC().Format(time.RFC3339), spanText(bound), unit, key)}
 }

@@ -61,9 +61,15 @@ func (w *worker) process(records []*kgo.Record) {
 			w.abandon()
 			break
 		}
-		w.processChunk(records[:n], bytes)
+		n, waits := w.processChunk(records[:n], bytes)
 		recycle(records[:n])
 		records = records[n:]
+		if waits != nil && w.await(waits, records[0].Offset) != nil {
+			break
+		}
+	}
+	if w.converter != nil {
+		w.converter.schemas.forget()
 	}
 	recycle(records)
 }
@@ -154,7 +160,10 @@ func (w *worker) prepareFor(offset int64) error {
 
 // processChunk decodes and sends one run of records. The records must live until it returns,
 // because a row whose range is refused becomes a dead letter with its record's bytes.
-func (w *worker) processChunk(records []*kgo.Record, bytes int64) {
+//
+// It returns how many records are done with. If the next one cannot be decided yet, waits says why.
+func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, waits *refusal) {
+	done = len(records)
 	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
 	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
 	c.pending.Store(1)
@@ -162,9 +171,13 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) {
 	var failure string
 	for i, r := range records {
 		if failure = w.check(r); failure == "" && !r.Attrs.IsControl() {
-			failure = w.row(c, r, int32(i))
+			failure, waits = w.row(c, r, int32(i))
 		}
-		if failure != "" {
+		if waits != nil {
+			done = i
+			w.giveBack(c, records[i:])
+		}
+		if failure != "" || waits != nil {
 			c.span.Next = max(r.Offset, c.span.First)
 			records = records[:i] // those before it are good
 			break
@@ -188,6 +201,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) {
 	if failure != "" {
 		w.fail(Failed, failure)
 	}
+	return done, waits
 }
 
 // check verifies that offsets and leader epochs rise, as Kafka promises. If they do not, the log
@@ -224,21 +238,28 @@ func (w *worker) seenLocked() {
 	}
 }
 
-// row decodes one record into c, or makes it a dead letter. The result says why the partition must
-// stop; it is empty if it goes on.
-func (w *worker) row(c *chunk, r *kgo.Record, i int32) string {
+// row decodes one record into c, or makes it a dead letter. failure says why the partition must
+// stop, and waits why the record cannot be decided yet.
+func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *refusal) {
 	at := r.Timestamp.UnixMilli()
 	if c.newest = max(c.newest, at); c.oldest == 0 || at < c.oldest {
 		c.oldest = at
 	}
-	op, refusal := w.converter.convert(r, c.rows)
-	if refusal == nil {
+	op, why := w.converter.convert(r, c.rows)
+	switch {
+	case why == nil:
 		c.offsets = append(c.offsets, r.Offset)
 		c.records = append(c.records, i)
 		c.addOp(op)
-		return ""
+	case why.await != nil:
+		waits = why
+	case why.skip:
+		w.counters.skipped.Add(1)
+		w.letters.skip(r)
+	default:
+		failure = w.refuseRecord(c, r, why)
 	}
-	return w.refuseRecord(c, r, refusal)
+	return failure, waits
 }
 
 // refuseRecord does with a bad record what the policy says.

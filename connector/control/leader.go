@@ -110,6 +110,8 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // more can be planned then
 		}
 	}
+	commands, waiting := withKnownSettings(commands, view.Format)
+	errs = append(errs, waiting...)
 	for _, c := range commands {
 		if isDrop(c) {
 			l.reached(RangesDropping)

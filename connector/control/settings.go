@@ -41,6 +41,15 @@ type settings struct {
 	// Late says what becomes of records whose range was dropped. "": they are skipped.
 	Late  configs.Late `json:"late,omitempty"`
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
+	recordSettings
+}
+
+// recordSettings are those that came with catalog.FormatRecords. Each is left out of the text where
+// it has its default.
+type recordSettings struct {
+	Schema    string `json:"schema,omitempty"`
+	KeySchema string `json:"key_schema,omitempty"`
+	Message   string `json:"message,omitempty"`
 }
 
 // timeForm is how a column's times are written, where that differs from the connector's setting.
@@ -55,7 +64,7 @@ var errNewerSettings = errors.New("a newer nyala made them: restart this node wi
 
 // oldestRules is the oldest version of the decoder's rules that has all that the settings use.
 func (s *settings) oldestRules() decode.Rules {
-	if s.TimeZone != "" || len(s.Times) > 0 || s.EmptyAsNull {
+	if s.TimeZone != "" || len(s.Times) > 0 || s.EmptyAsNull || s.needsRecords() {
 		return 2
 	}
 	return decode.FirstRules
@@ -80,6 +89,7 @@ func settingsOf(k configs.Connector) settings {
 		Fields: map[string]string{}, Add: map[string]string{},
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull,
 	}
+	s.Schema, s.KeySchema, s.Message = k.Schema.Text, k.KeySchema.Text, k.Message
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
 		form := timeForm{f.Unit, f.Zone}
@@ -116,6 +126,10 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 		Rules: max(s.Rules, decode.FirstRules), TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
 		RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter, Changes: s.Write == configs.WriteChanges,
 	}}
+	if s.Format != configs.FormatJSON {
+		out.Format = string(s.Format)
+	}
+	out.Given = decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}
 	for column, form := range s.Times {
 		if out.Times == nil {
 			out.Times = map[string]decode.TimeForm{}

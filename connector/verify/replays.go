@@ -59,7 +59,7 @@ func (r *Run) openReplays(ctx context.Context) (*replays, query.Stream, error) {
 
 // of makes a record of a letter if the letter was replayed into this table. Letters come in the
 // order of their keys, as the rows of nyala.replays do.
-func (p *replays) of(key []byte, connector string, letter func() *ingest.DeadLetter) error {
+func (p *replays) of(ctx context.Context, key []byte, connector string, letter func() *ingest.DeadLetter) error {
 	if claimed, err := p.seek(key); err != nil || !claimed {
 		return err
 	}
@@ -71,7 +71,7 @@ func (p *replays) of(key []byte, connector string, letter func() *ingest.DeadLet
 	if !known {
 		return nil // no tablet has anything of the run yet
 	}
-	row, op, err := p.content(connector, letter)
+	row, op, err := p.content(ctx, connector, letter)
 	if err != nil {
 		return err
 	}
@@ -103,13 +103,13 @@ func (p *replays) seek(key []byte) (bool, error) {
 }
 
 // content returns the row that a replayed letter becomes, nil if that is not known any more.
-func (p *replays) content(connector string, letter func() *ingest.DeadLetter) (*batch.Batch, batch.Op, error) {
+func (p *replays) content(ctx context.Context, connector string, letter func() *ingest.DeadLetter) (*batch.Batch, batch.Op, error) {
 	var row []byte
 	var op batch.Op
 	if v := p.claims.Value(p.column["row"]); !v.Null {
 		row, op = v.Bytes, operations[string(p.claims.Value(p.column["operation"]).Bytes)]
 	} else if p.claims.Value(p.column["claimed"]).Int >= p.r.o.SettingsSince[connector] {
-		v, err := p.judges[connector].Row(letter())
+		v, err := p.judges[connector].Row(ctx, letter())
 		if err != nil {
 			return nil, 0, err
 		}
@@ -175,7 +175,7 @@ func (r *Run) readLetters(ctx context.Context) error {
 		if err = r.addLetter(ctx, source, offset, hashes[c.At]); err != nil {
 			break
 		}
-		if err = p.of(c.Key(), source.Connector, func() *ingest.DeadLetter { return letterOf(s, c) }); err != nil {
+		if err = p.of(ctx, c.Key(), source.Connector, func() *ingest.DeadLetter { return letterOf(s, c) }); err != nil {
 			break
 		}
 	}

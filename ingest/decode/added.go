@@ -103,16 +103,14 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 			k.AppendInt(r.Timestamp)
 		}
 	case fromHeader:
-		text, what = nil, "a header"
-		for i := range r.Headers {
-			if r.Headers[i].Key == a.header {
-				text = r.Headers[i].Value
-			}
-		}
+		text, what = r.Header(a.header), "a header"
 		fallthrough
 	case fromKey:
 		if text == nil {
 			return ""
+		}
+		if a.part == fromKey && row.KeyColumn != nil {
+			return row.addKey(a.column, text)
 		}
 		if reason := row.BareText(a.column, text); reason != "" {
 			row.Fault.Got = fmt.Sprintf("%s of %d bytes", what, len(text))
@@ -121,6 +119,21 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 	}
 	row.Filled++
 	return ""
+}
+
+// addKey lets the format fill a column from the record's key.
+func (row *Row) addKey(column int, key []byte) Reason {
+	filled := row.Filled
+	reason := row.KeyColumn(column, key)
+	row.Filled = filled // whether the format has counted it or not
+	if reason == "" {
+		return row.Took(column, 0, "")
+	}
+	if row.Fault.Got == "" {
+		row.Fault.Got = fmt.Sprintf("the record's key of %d bytes", len(key))
+	}
+	row.Fault.Column = column
+	return reason
 }
 
 // BareText appends text from outside of the value: a key or a header. Binary takes the bytes as

@@ -38,12 +38,18 @@ type Row struct {
 	// Wants says, by reason, what the format wants where a fault does not say. The format sets it
 	// once.
 	Wants map[Reason]string
+	// KeyColumn appends the record's key to a column of Options.Add, or nothing if the key says null.
+	// The format sets it once; nil means BareText.
+	KeyColumn func(column int, key []byte) Reason
 
 	// Of the record at hand. Decode sets them.
 	Columns []batch.ColumnBuilder // of the table, in the schema's order; nil between records
 	Above   int                   // rows above this one: a column with more has its value
 	Filled  int                   // columns that have their value
 	Fault   Fault                 // why the record is bad, in more detail than its reason
+	Record  *Record               // nil between records
+
+	written [64]byte // room for the text of a typed value
 }
 
 // Fault says where decoding stopped, and why.
@@ -88,10 +94,11 @@ func (row *Row) Init(o Options) error {
 }
 
 // Decode appends r as one row to rows, whose columns are the schema's in their order. After an
-// error, which is a *BadRecord, rows is as it was before.
+// error, which is a *BadRecord, ErrNoRow or ErrWait, rows is as it was before.
 func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row := f.AsRow()
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
+	row.Record = r
 	row.ClearFault()
 	op, text := row.Options.Op, r.Value
 	var reason Reason
@@ -108,6 +115,7 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	if reason == "" {
 		reason = row.complete(r, op == batch.Delete)
 	}
+	row.Record = nil
 	row.Columns = nil // a decoder that waits for its next record must not hold on to a chunk
 	if reason != "" {
 		rows.Truncate(row.Above)
@@ -118,6 +126,12 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 
 // badRecord makes the error of the fault. text is the record's value or, for a deletion, its key.
 func (row *Row) badRecord(f Format, reason Reason, text []byte) error {
+	switch reason {
+	case NoRow:
+		return ErrNoRow
+	case Wait:
+		return ErrWait
+	}
 	e := &BadRecord{Reason: reason, Got: row.Fault.Got, Want: row.Fault.Want, At: row.Fault.At}
 	if e.Want == "" {
 		e.Want = cmp.Or(row.Fault.hint, row.Wants[reason], wants[reason])

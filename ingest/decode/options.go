@@ -28,6 +28,10 @@ type Options struct {
 	Op                  batch.Op // of every row: Upsert or Insert
 	// upserts, and a record without a value deletes the row that its key names
 	Changes bool
+
+	Format  string  // as the configuration names it; empty means json
+	Given   Given   // schemas of records that name none
+	Schemas Schemas // of records that name theirs; nil: they wait
 	// the table follows the records: the format ignores unknown fields, and lists them
 	Evolve bool
 }

@@ -2,7 +2,10 @@ package decode
 
 // Records, and the reasons of bad records.
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // Record is one record of a Kafka partition. The decoder keeps none of its bytes.
 type Record struct {
@@ -13,6 +16,16 @@ type Record struct {
 	Key       []byte // nil: none
 	Value     []byte // nil: a tombstone
 	Headers   []Header
+}
+
+// Header is the value of the last header of that name, or nil.
+func (r *Record) Header(name string) []byte {
+	for i := len(r.Headers) - 1; i >= 0; i-- {
+		if r.Headers[i].Key == name {
+			return r.Headers[i].Value
+		}
+	}
+	return nil
 }
 
 // Header is a record's header.
@@ -27,7 +40,7 @@ type Reason string
 
 // The reasons.
 const (
-	BadSyntax    Reason = "bad_syntax"    // not a JSON object
+	BadSyntax    Reason = "bad_syntax"    // not written in the format
 	BadUTF8      Reason = "bad_utf8"      // invalid UTF-8 or half a surrogate pair
 	TooDeep      Reason = "too_deep"      // objects and arrays nested deeper than 512
 	BadType      Reason = "bad_type"      // a value of a kind or form that the column does not take
@@ -38,10 +51,29 @@ const (
 	NoValue      Reason = "no_value"      // a record without a value where it means nothing
 	BadKey       Reason = "bad_key"       // a deletion that does not name its row
 	Envelope     Reason = "envelope"      // the row is inside an envelope that is not opened
+
+	UnknownSchema Reason = "unknown_schema" // the registry has no schema of the record's id
+	BadSchema     Reason = "bad_schema"     // the record's schema is of another format, or invalid
+	TooLarge      Reason = "too_large"      // the record, or what it becomes, is beyond a bound
+)
+
+// What a format answers in place of a reason if a record is neither a row nor bad.
+const (
+	NoRow Reason = "no_row" // the record is left out on purpose
+	Wait  Reason = "wait"   // Options.Schemas does not have its schema at hand
+)
+
+// The errors of Decode for NoRow and Wait.
+var (
+	ErrNoRow = errors.New("decode: the record is left out on purpose")
+	ErrWait  = errors.New("decode: the record's schema is not at hand")
 )
 
 // Reasons lists all reasons.
-var Reasons = []Reason{BadSyntax, BadUTF8, TooDeep, BadType, OutOfRange, Inexact, MissingValue, UnknownField, NoValue, BadKey, Envelope}
+var Reasons = []Reason{
+	BadSyntax, BadUTF8, TooDeep, BadType, OutOfRange, Inexact, MissingValue, UnknownField, NoValue, BadKey, Envelope,
+	UnknownSchema, BadSchema, TooLarge,
+}
 
 // BadRecord says why a record cannot be a row.
 type BadRecord struct {

@@ -1,0 +1,71 @@
+package configs
+
+// Reads kafka.schema_registry.
+
+import (
+	"net/url"
+	"strings"
+)
+
+// SchemaRegistry says how to reach a registry that has Confluent's API.
+type SchemaRegistry struct {
+	URL          string
+	Username     string // "" means no login
+	Password     Secret // also when it came from PasswordFile
+	PasswordFile string // as written
+	TLS          TLS    // of a URL with https
+}
+
+func (r *reader) readRegistry(kafka *section) *SchemaRegistry {
+	n := kafka.node("schema_registry")
+	if n == nil {
+		return nil
+	}
+	r.hasRegistry = true
+	if n.kind != kindMapping { // the value is not repeated: it may be a URL with a password
+		r.fault(n.at, kafka.object("schema_registry"), problem{"want keys and values, such as {url: https://registry:8081}", ""})
+		return nil
+	}
+	s := r.section(n, "kafka.schema_registry", "kafka: schema_registry", kafka.at)
+	address := required(s, "url", "such as https://registry:8081", parseRegistryURL)
+	out := &SchemaRegistry{URL: address.value, TLS: *s.readCertificates()}
+	if s.node("username") != nil || s.node("password") != nil || s.node("password_file") != nil {
+		out.Username = required(s, "username", "name the user, or the API key", parseText).value
+		out.Password, out.PasswordFile = s.readPassword()
+	}
+	if out.TLS != (TLS{}) && strings.HasPrefix(out.URL, "http:") {
+		s.fault(address.at, s.object("url"), problem{"got http with settings of TLS, want https", ""})
+	}
+	return out
+}
+
+// parseRegistryURL never repeats the value, which may hold a password.
+func parseRegistryURL(v value) (string, error) {
+	u, err := url.Parse(strings.TrimRight(strings.TrimSpace(v.text), "/"))
+	switch {
+	case strings.Contains(v.text, "@"):
+		return "", problem{"got a URL with a user, want one without", "use the keys username and password"}
+	case strings.Contains(v.text, ","):
+		return "", problem{"got several URLs, want one", "give a name that leads to all servers of the registry"}
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.ContainsAny(v.text, "?#"):
+		return "", problem{"want http:// or https://, a host, and at most a port and a path", "such as https://registry:8081"}
+	}
+	return u.String(), nil
+}
+
+func (p *printer) registry(r *SchemaRegistry) {
+	password := r.Password.String()
+	if r.PasswordFile != "" {
+		password = ""
+	}
+	var pairs []string
+	for _, pair := range [][2]string{
+		{"url", r.URL}, {"username", r.Username}, {"password", password}, {"password_file", r.PasswordFile},
+		{"ca_file", r.TLS.CAFile}, {"cert_file", r.TLS.CertFile}, {"key_file", r.TLS.KeyFile}, {"server_name", r.TLS.ServerName},
+	} {
+		if pair[1] != "" {
+			pairs = append(pairs, pair[0], scalarText(pair[1]))
+		}
+	}
+	p.line(1, "schema_registry: "+flowMapping(pairs...))
+}

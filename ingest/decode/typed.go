@@ -1,0 +1,214 @@
+package decode
+
+// What columns take of values that have a type.
+
+import (
+	"encoding/base64"
+	"math"
+	"strconv"
+	"unicode/utf8"
+
+	"nyala/store/schema"
+)
+
+// A value goes straight into a column of its own type. For any other column it is written as JSON
+// would have it, and Text or Number reads that. So the same event is the same row in all formats.
+
+// Took ends the setting of a column from the value at a byte: it counts the column as filled, or
+// notes the fault.
+func (row *Row) Took(column, at int, reason Reason) Reason {
+	if reason != "" {
+		return row.Stop(reason, column, at, "")
+	}
+	if row.Columns[column].Rows() > row.Above { // empty text may stand for null
+		row.Filled++
+	}
+	return ""
+}
+
+// asNumber appends a number of JSON.
+func (row *Row) asNumber(column int, text []byte) Reason {
+	if k := &row.Columns[column]; k.Type.Kind == schema.JSON {
+		k.AppendBytes(text)
+		return ""
+	}
+	return row.Number(column, text)
+}
+
+// asText appends the content of a string of JSON.
+func (row *Row) asText(column int, text []byte) Reason {
+	if k := &row.Columns[column]; k.Type.Kind == schema.JSON {
+		k.AppendScratch(AppendQuoted(k.Scratch(), text))
+		return ""
+	}
+	return row.Text(column, text)
+}
+
+// Int appends an integer.
+func (row *Row) Int(column int, v int64) Reason {
+	switch k := &row.Columns[column]; k.Type.Kind {
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
+		if !Fits(k.Type.Kind, v) {
+			return OutOfRange
+		}
+		return appendInt(k, v, "")
+	case schema.Timestamp:
+		if micros, ok := row.WholeTime(column, v); ok {
+			return appendInt(k, micros, "")
+		}
+	}
+	return row.asNumber(column, strconv.AppendInt(row.written[:0], v, 10))
+}
+
+// Uint appends an unsigned integer.
+func (row *Row) Uint(column int, v uint64) Reason {
+	if v <= math.MaxInt64 {
+		return row.Int(column, int64(v))
+	}
+	return row.asNumber(column, strconv.AppendUint(row.written[:0], v, 10))
+}
+
+// Float appends a float of 32 or 64 bits.
+func (row *Row) Float(column int, v float64, bits int) Reason {
+	if k := &row.Columns[column]; k.Type.Kind == schema.Float64 && bits == 64 || k.Type.Kind == schema.Float32 && bits == 32 {
+		if math.IsNaN(v) {
+			v = math.NaN() // one of its many forms
+		}
+		k.AppendFloat(v)
+		return ""
+	}
+	text := AppendFloat(row.written[:0], v, bits)
+	if text[0] == '"' {
+		return row.asText(column, text[1:len(text)-1])
+	}
+	return row.asNumber(column, text)
+}
+
+// Bool appends true or false.
+func (row *Row) Bool(column int, v bool) Reason {
+	switch k := &row.Columns[column]; k.Type.Kind {
+	case schema.Bool:
+		k.AppendBool(v)
+	case schema.String, schema.JSON:
+		k.AppendScratch(strconv.AppendBool(k.Scratch(), v))
+	default:
+		return BadType
+	}
+	return ""
+}
+
+// String appends text. It appends nothing where empty text stands for null.
+func (row *Row) String(column int, text []byte) Reason {
+	k := &row.Columns[column]
+	switch {
+	case len(text) == 0 && row.Options.EmptyAsNull && k.Type.Kind != schema.JSON && row.Options.Schema.Columns[column].Nullable:
+		return ""
+	case !utf8.Valid(text):
+		return BadUTF8
+	case k.Type.Kind == schema.String:
+		k.AppendBytes(text)
+		return ""
+	}
+	return row.asText(column, text)
+}
+
+// Bytes appends bytes. A uuid takes 16 of them, and text has them in base64.
+func (row *Row) Bytes(column int, b []byte) Reason {
+	switch k := &row.Columns[column]; {
+	case len(b) == 0:
+		return row.String(column, b)
+	case k.Type.Kind == schema.Binary:
+		k.AppendBytes(b)
+	case k.Type.Kind == schema.UUID && len(b) == 16:
+		k.AppendFixed16([16]byte(b))
+	case k.Type.Kind == schema.String:
+		k.AppendScratch(base64.StdEncoding.AppendEncode(k.Scratch(), b))
+	case k.Type.Kind == schema.JSON:
+		k.AppendScratch(AppendBase64(k.Scratch(), b))
+	default:
+		return BadType
+	}
+	return ""
+}
+
+// UUID appends a UUID.
+func (row *Row) UUID(column int, u [16]byte) Reason {
+	if kind := row.Columns[column].Type.Kind; kind == schema.UUID || kind == schema.Binary {
+		return row.Bytes(column, append(row.written[:0], u[:]...))
+	}
+	return row.asText(column, appendUUID(row.written[:0], u))
+}
+
+// JSON appends an object or an array. text is valid JSON.
+func (row *Row) JSON(column int, text []byte) Reason {
+	k := &row.Columns[column]
+	if k.Type.Kind != schema.JSON {
+		return BadType
+	}
+	k.AppendBytes(text)
+	return ""
+}
+
+// Decimal appends unscaled / 10^scale. unscaled is in two's complement, big-endian.
+func (row *Row) Decimal(column int, unscaled []byte, scale int) Reason {
+	if len(unscaled) > DecimalBytesMax {
+		return row.Refuse(OutOfRange, "a decimal of at most 1024 bytes")
+	}
+	if k := &row.Columns[column]; k.Type.Kind == schema.Decimal && int(k.Type.Scale) == scale {
+		v, ok := smallInteger(unscaled)
+		if limit := powersInt[k.Type.Precision]; !ok || v >= limit || v <= -limit {
+			return OutOfRange
+		}
+		return appendInt(k, v, "")
+	}
+	return row.asNumber(column, appendDecimal(row.written[:0], unscaled, scale))
+}
+
+// Date appends a day, counted from 1970.
+func (row *Row) Date(column int, days int64) Reason {
+	if k := &row.Columns[column]; k.Type.Kind == schema.Date && days >= dayMin && days <= dayMax {
+		return appendInt(k, days, "")
+	}
+	return row.otherTime(column, Logical{Kind: AsDate}, days)
+}
+
+// TimeOfDay appends a time since midnight.
+func (row *Row) TimeOfDay(column int, v int64, unit Unit) Reason {
+	return row.otherTime(column, Logical{Kind: AsTimeOfDay, Unit: unit}, v)
+}
+
+// Instant appends a time since 1970 in UTC, whatever unit the settings give the column.
+func (row *Row) Instant(column int, v int64, unit Unit) Reason {
+	k := &row.Columns[column]
+	switch {
+	case k.Type.Kind != schema.Timestamp:
+		return row.otherTime(column, Logical{Kind: AsInstant, Unit: unit}, v)
+	case unit == Microseconds && v >= timeMin && v <= timeMax:
+		k.AppendInt64(v)
+	case unit == Milliseconds && v >= timeMin/1000 && v <= timeMax/1000:
+		k.AppendInt64(v * 1000)
+	default:
+		seconds, nanos := unit.split(v)
+		if row.UnixTime(column, seconds, nanos) != "" {
+			return row.Refuse(OutOfRange, wantYear)
+		}
+	}
+	return ""
+}
+
+// LocalTime appends a time since 1970 on a clock that names no zone.
+func (row *Row) LocalTime(column int, v int64, unit Unit) Reason {
+	return row.otherTime(column, Logical{Kind: AsLocalTime, Unit: unit}, v)
+}
+
+// otherTime appends a time to a column of another type. Integers take the number as it was written.
+func (row *Row) otherTime(column int, l Logical, v int64) Reason {
+	if isInteger(row.Columns[column].Type.Kind) {
+		return row.Int(column, v)
+	}
+	text, ok := l.appendTime(row.written[:0], v)
+	if !ok {
+		return row.Refuse(OutOfRange, "a time in the years 1 to 9999; a column of type int64 takes any")
+	}
+	return row.asText(column, text)
+}

@@ -1,0 +1,183 @@
+package registry
+
+// The client: schemas with their references, and the cache.
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"nyala/ingest/decode"
+)
+
+// Options say how to reach a registry.
+type Options struct {
+	URL                string // without user and password: errors show it
+	Username, Password string // no Username: no login
+	TLS                *tls.Config
+	// nil means a net.Dialer
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Client reads one registry. Any number of goroutines may use it.
+type Client struct {
+	url string
+	api *sr.Client
+	// turn is held while a schema is fetched, so that partitions which meet it at once ask once.
+	turn chan struct{}
+	mu   struct {
+		sync.Mutex
+		cache map[decode.SchemaID]*decode.WriterSchema
+		bytes int
+	}
+}
+
+const (
+	answerLimit    = 10 * time.Second // of one request
+	schemaBytesMax = 8 << 20          // of an answer, and of a schema with its references
+	referencesMax  = 1000
+	cachedMax      = 4096
+	cachedBytesMax = 16 << 20
+)
+
+// New makes a client. It sends nothing.
+func New(o Options) (*Client, error) {
+	options := []sr.ClientOpt{sr.URLs(o.URL), sr.UserAgent("nyala"), sr.HTTPClient(newHTTPClient(o))}
+	if o.Username != "" {
+		options = append(options, sr.BasicAuth(o.Username, o.Password))
+	}
+	api, err := sr.NewClient(options...)
+	if err != nil {
+		return nil, fmt.Errorf("schema registry %s: %w", o.URL, err)
+	}
+	c := &Client{url: o.URL, api: api, turn: make(chan struct{}, 1)}
+	c.mu.cache = map[decode.SchemaID]*decode.WriterSchema{}
+	return c, nil
+}
+
+// URL is the registry's address.
+func (c *Client) URL() string { return c.url }
+
+// Cached is a schema that was fetched before, or nil.
+func (c *Client) Cached(id decode.SchemaID) *decode.WriterSchema {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.cache[id]
+}
+
+func (c *Client) keep(id decode.SchemaID, s *decode.WriterSchema) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.bytes += s.Bytes()
+	for other, old := range c.mu.cache {
+		if len(c.mu.cache) < cachedMax && c.mu.bytes <= cachedBytesMax {
+			break
+		}
+		c.mu.bytes -= old.Bytes()
+		delete(c.mu.cache, other)
+	}
+	c.mu.cache[id] = s
+}
+
+// Fetch tries once to get a schema. The error is decode.ErrUnknownSchema if the registry has none
+// of that id. This answer is not cached: the schema may be registered at any time.
+func (c *Client) Fetch(ctx context.Context, id decode.SchemaID) (*decode.WriterSchema, error) {
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return nil, c.explain(ctx.Err())
+	}
+	if s := c.Cached(id); s != nil {
+		return s, nil
+	}
+	path := "/schemas/ids/"
+	if id.IsGUID() {
+		path = "/schemas/guids/"
+	}
+	s, err := c.whole(ctx, path+id.String(), sr.ErrSchemaNotFound)
+	if err == nil {
+		c.keep(id, s)
+	}
+	return s, err
+}
+
+// Newest tries once to get the newest schema of a subject. The error is decode.ErrUnknownSchema if
+// the registry has no such subject.
+func (c *Client) Newest(ctx context.Context, subject string) (*decode.WriterSchema, error) {
+	return c.whole(ctx, versionPath(subject, -1), sr.ErrSubjectNotFound)
+}
+
+func versionPath(subject string, version int) string {
+	if version == -1 {
+		return "/subjects/" + url.PathEscape(subject) + "/versions/latest"
+	}
+	return fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(subject), version)
+}
+
+// answer is a schema as the registry sends it. sr.Schema refuses types that it does not know, and a
+// record that names such a schema would be waited for without end.
+type answer struct {
+	Text       string               `json:"schema"`
+	Type       string               `json:"schemaType"`
+	References []sr.SchemaReference `json:"references"`
+}
+
+func (c *Client) get(ctx context.Context, path string) (a answer, err error) {
+	if err = c.api.Do(ctx, http.MethodGet, path, nil, &a); err == nil && a.Text == "" {
+		err = errors.New("its answer has no schema: is the url that of its Confluent-compatible API?")
+	}
+	a.Type = cmp.Or(a.Type, decode.Avro)
+	return a, err
+}
+
+// whole gets a schema with its references. absent is how the registry says that there is none.
+func (c *Client) whole(ctx context.Context, path string, absent *sr.Error) (*decode.WriterSchema, error) {
+	a, err := c.get(ctx, path)
+	if e, ok := errors.AsType[*sr.ResponseError](err); ok && e.StatusCode == http.StatusNotFound && e.ErrorCode == absent.Code {
+		return nil, decode.ErrUnknownSchema
+	} else if err != nil {
+		return nil, c.explain(err)
+	}
+	s := &decode.WriterSchema{Type: a.Type, Text: a.Text}
+	// Records outlive the subjects of their schemas.
+	if err := c.addReferences(sr.WithParams(ctx, sr.ShowDeleted), s, a.References, map[string]bool{}); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// addReferences appends to those of s the schemas of a list, each behind those that it needs. The
+// first schema of a name counts.
+func (c *Client) addReferences(ctx context.Context, s *decode.WriterSchema, list []sr.SchemaReference, seen map[string]bool) error {
+	for _, r := range list {
+		if seen[r.Name] {
+			continue
+		}
+		seen[r.Name] = true
+		a, err := c.get(ctx, versionPath(r.Subject, r.Version))
+		if err != nil {
+			return fmt.Errorf("reference to version %d of subject %q: %w", r.Version, r.Subject, c.explain(err))
+		}
+		// It is counted before the schemas that it needs are fetched, and then moved behind them.
+		own, at := &decode.WriterSchema{Name: r.Name, Type: a.Type, Text: a.Text}, len(s.References)
+		s.References = append(s.References, own)
+		if len(s.References) > referencesMax || s.Bytes() > schemaBytesMax {
+			return c.explain(fmt.Errorf("the schema has more than %d references or %d MiB", referencesMax, schemaBytesMax>>20))
+		}
+		if err := c.addReferences(ctx, s, a.References, seen); err != nil {
+			return err
+		}
+		s.References = append(append(s.References[:at], s.References[at+1:]...), own)
+	}
+	return nil
+}
