@@ -73,7 +73,7 @@ func (n *Node) local() api.Local {
 		out.Settings[c.Name] = control.Fingerprint(c.Settings)
 	}
 	for _, t := range n.wanted.Tables {
-		out.Tables[t.Name], out.Copies[t.Name] = control.DefinitionOf(t.Schema), t.Replicas
+		out.Tables[t.Name], out.Copies[t.Name] = n.definitionOf(t), t.Replicas
 		if t.Retain > 0 {
 			out.Retain[t.Name] = t.Retain
 		}

@@ -200,7 +200,7 @@ func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, op batch.Op) e
 			}
 		}
 		switch {
-		case at >= 0 && from.Columns[at].Type != want.Type:
+		case at >= 0 && from.Columns[at].Type != want.Type && from.Columns[at].Type != want.Narrow().Type:
 			return fmt.Errorf("column %s is of type %s, want %s", want.Name, from.Columns[at].Type, want.Type)
 		case at >= 0:
 			k.AppendValue(from.Columns[at].Value(0))

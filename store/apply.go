@@ -202,7 +202,7 @@ func (t *Tablet) fenceLocked(body []byte, r Result) Result {
 	return r
 }
 
-// schemaLocked appends columns to the table.
+// schemaLocked appends columns to the table, or widens some.
 func (t *Tablet) schemaLocked(body []byte, r Result) Result {
 	s := &t.mu.state
 	next, err := parseSchema(body)

@@ -32,7 +32,7 @@ type ScanOptions struct {
 	Memory  int64              // bytes that an ordered scan may hold, about; 0: MergeBytes
 	// Schema is the table's as the reader knows it; nil: the tablet's. A replica that lags behind
 	// may not have the newest columns yet. No row there has a value in them, so all have the
-	// default, or null.
+	// default, or null. A reader from before a column was widened gets the type that it knows.
 	Schema *schema.Schema
 }
 
@@ -42,6 +42,7 @@ type Scanner struct {
 	at      Timestamp
 	after   Timestamp
 	columns []schema.Column
+	asked   []schema.Column // columns, in the types that the reader knows
 	fetch   []schema.Column // columns, and the key's where the order needs them
 	filter  *rowset.Filter
 	key     []byte // encoded, if the predicates name one primary key: DiskRowSets know where it is
@@ -67,25 +68,15 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if s.after == 0 {
 		s.after = math.MinInt64
 	}
-	table := t.Schema()
+	table, err := t.snapshot(s, o.At)
+	if err != nil {
+		return nil, err
+	}
 	if o.Schema != nil && o.Schema.Version > table.Version {
 		table = o.Schema
 	}
-	for _, id := range o.Columns {
-		i := table.PositionOf(id)
-		if i < 0 {
-			return nil, fmt.Errorf("store: tablet %d: scan of column id %d, which its table does not have", t.spec.ID, id)
-		}
-		s.columns = append(s.columns, table.Columns[i])
-	}
-	s.fetch = s.columns
-	var err error
-	if s.filter, err = rowset.NewFilter(o.Where, table.Columns); err != nil {
-		return nil, err
-	}
-	s.key = wholeKey(table, o.Where)
-	if err := t.snapshot(s, o.At); err != nil {
-		return nil, err
+	if err := s.bind(table, &o); err != nil {
+		return nil, errors.Join(fmt.Errorf("store: tablet %d: %w", t.spec.ID, err), s.Close())
 	}
 	if o.Ordered && s.key == nil { // else there is one row at most
 		s.order(table, o.Memory, o.Limit)
@@ -93,8 +84,30 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	return s, nil
 }
 
-// snapshot takes the rowsets as they are.
-func (t *Tablet) snapshot(s *Scanner, at Timestamp) error {
+// bind finds the columns and predicates of a scan in the table.
+func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
+	for _, id := range o.Columns {
+		i := table.PositionOf(id)
+		if i < 0 {
+			return fmt.Errorf("scan of column id %d, which its table does not have", id)
+		}
+		c := table.Columns[i]
+		s.columns = append(s.columns, c)
+		if o.Schema != nil && c.Widened > o.Schema.Version {
+			c = c.Narrow()
+		}
+		s.asked = append(s.asked, c)
+	}
+	s.fetch = s.columns
+	if s.filter, err = rowset.NewFilter(o.Where, table.Columns); err != nil {
+		return err
+	}
+	s.key = wholeKey(table, o.Where)
+	return nil
+}
+
+// snapshot takes the rowsets as they are, and returns a schema that is as new as all of them.
+func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if s.at = at; at == 0 {
@@ -102,11 +115,11 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) error {
 	}
 	switch {
 	case t.mu.failed != nil:
-		return t.mu.failed
+		return nil, t.mu.failed
 	case s.at > t.mu.last:
-		return fmt.Errorf("store: tablet %d: scan at %d: want at most %d, the time of its last entry: %w", t.spec.ID, s.at, t.mu.last, ErrNotYet)
+		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at most %d, the time of its last entry: %w", t.spec.ID, s.at, t.mu.last, ErrNotYet)
 	case s.at < t.mu.horizon:
-		return fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w", t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
+		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w", t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
 	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deaths})
 	for _, f := range t.mu.frozen {
@@ -116,18 +129,33 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) error {
 	for _, d := range s.disks {
 		d.refs.Add(1)
 	}
-	return nil
+	return t.mu.schema, nil
 }
 
 // At is the timestamp of the scan.
 func (s *Scanner) At() Timestamp { return s.at }
 
 // Columns are those of the batches that Next returns.
-func (s *Scanner) Columns() []schema.Column { return s.columns }
+func (s *Scanner) Columns() []schema.Column { return s.asked }
 
 // Next returns rows, at least one, or io.EOF. The batch is the caller's; it may look into log
 // entries and must not be changed.
 func (s *Scanner) Next() (*batch.Batch, error) {
+	b, err := s.next()
+	if err != nil {
+		return nil, err
+	}
+	for i := range s.asked {
+		c := &s.asked[i]
+		if !b.Columns[i].Fits(c.Type) {
+			return nil, fmt.Errorf("store: column %s became %s while it was read: read again", c.Name, c.Type.Wide())
+		}
+		b.Columns[i] = *b.Columns[i].As(c.Type)
+	}
+	return b, nil
+}
+
+func (s *Scanner) next() (*batch.Batch, error) {
 	if s.closed {
 		return nil, errors.New("store: scan is closed")
 	}

@@ -52,7 +52,7 @@ func (s *Snapshot) writers(table string) (list []*Connector) {
 // if there are none. The error says how else the two differ, or why a column cannot be appended.
 func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 	is := t.TableSpec
-	is.Schema = t.Newest()
+	is.Schema, spec.Schema = t.Newest(), t.Completed(spec.Schema)
 	if d := differences(spec, is); len(d) > 0 {
 		return nil, fmt.Errorf("catalog: table %s differs from its definition in the configuration: %s", t.Name, strings.Join(d, ", "))
 	}

@@ -154,14 +154,17 @@ func (n Nodes) byRules(rules decode.Rules) (older, newer []string) {
 }
 
 // DefinitionOf is a fingerprint of a table as a configuration file has it: without the versions in
-// which its columns came. Nodes exchange it to compare their files.
+// which its columns came, and without what records made of it. Nodes exchange it to compare their
+// files.
 func DefinitionOf(s *schema.Schema) string {
 	d := *s
 	d.Version = 1
 	d.Columns = nil
-	for _, c := range s.Columns {
-		c.Since = 0
-		d.Columns = append(d.Columns, c)
+	for i, c := range s.Columns {
+		if c.Field == "" {
+			c.Since, c.ID = 0, c.ID-schema.ColumnID(i-len(d.Columns))
+			d.Columns = append(d.Columns, c.Narrow())
+		}
 	}
 	return Fingerprint(string(d.Text()))
 }

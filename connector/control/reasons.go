@@ -48,7 +48,7 @@ func (n Nodes) ColumnsWait(wanted []catalog.TableSpec, t *catalog.Table) string 
 	}
 	inForce, before := DefinitionOf(t.Schema), earlierDefinitions(t)
 	for _, spec := range wanted {
-		if spec.Name != t.Name || before[DefinitionOf(spec.Schema)] != 0 {
+		if spec.Name != t.Name || before[DefinitionOf(t.Completed(spec.Schema))] != 0 {
 			continue
 		}
 		if _, err := catalog.Grown(spec, t); err != nil {
@@ -109,7 +109,7 @@ func (n Nodes) FilesBehind(t *catalog.Table) string {
 	}
 	var lacking []string
 	for _, c := range t.Schema.Columns {
-		if c.Since > oldest {
+		if c.Since > oldest && c.Field == "" {
 			lacking = append(lacking, c.Name)
 		}
 	}
@@ -122,7 +122,9 @@ func (n Nodes) FilesBehind(t *catalog.Table) string {
 func earlierDefinitions(t *catalog.Table) map[string]uint32 {
 	before := map[string]uint32{}
 	for v := uint32(1); v < t.Schema.Version; v++ {
-		before[DefinitionOf(t.Schema.At(v))] = v
+		if !t.Schema.Evolved(v + 1) {
+			before[DefinitionOf(t.Schema.At(v))] = v
+		}
 	}
 	delete(before, DefinitionOf(t.Schema))
 	return before

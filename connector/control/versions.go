@@ -85,7 +85,7 @@ func planForget(view *catalog.Snapshot, checkpoint func(offsets.Source) (int64, 
 		kept = versionsKept
 	}
 	for _, c := range view.Connectors {
-		over := len(c.Versions) - kept
+		over := len(c.Versions) - kept - evolvedVersions(view, c)
 		if c.Coming != nil || over <= 0 {
 			continue
 		}
@@ -94,6 +94,19 @@ func planForget(view *catalog.Snapshot, checkpoint func(offsets.Source) (int64, 
 		}
 	}
 	return commands
+}
+
+// evolvedVersions counts the settings versions that records brought about. They are kept besides
+// the others: a few new fields would else leave `nyala verify` without the first version. The limit
+// of such columns bounds them.
+func evolvedVersions(view *catalog.Snapshot, c *catalog.Connector) (n int) {
+	t, ok := view.Table(c.Table)
+	for i := 1; ok && i < len(c.Versions); i++ {
+		if v := c.Versions[i].Schema; v != c.Versions[i-1].Schema && t.Schema.Evolved(v) {
+			n++
+		}
+	}
+	return n
 }
 
 // prepared is how far this leader has come with a coming version. A tablet that refuses older

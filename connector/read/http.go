@@ -188,7 +188,7 @@ func (r *Reader) ServeTabletRows(w http.ResponseWriter, req *http.Request) error
 	return r.writeBatches(w, s)
 }
 
-// tableOf returns the table of a tablet, at least with the version of its schema that another node
+// tableOf returns the table of a tablet, with the version of its schema that another node
 // asks for; "": any. That node's catalog may be ahead, so tableOf waits a little.
 func (r *Reader) tableOf(ctx context.Context, tablet catalog.TabletID, schema string) (*catalog.Table, error) {
 	version := uint64(0)
@@ -204,7 +204,11 @@ func (r *Reader) tableOf(ctx context.Context, tablet catalog.TabletID, schema st
 		view := r.Node.Catalog()
 		table, ok := tableOfTablet(view, tablet)
 		if ok && uint64(table.Schema.Version) >= version {
-			return table, nil
+			then := *table
+			if version > 0 { // a column may be wider by now
+				then.Schema = table.SchemaAt(uint32(version))
+			}
+			return &then, nil
 		}
 		if ok {
 			select {

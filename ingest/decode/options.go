@@ -46,6 +46,9 @@ func (o *Options) Path(column int) []string {
 	if path, ok := o.Fields[name]; ok {
 		return splitPath(path)
 	}
+	if path := o.Schema.Columns[column].Field; path != "" {
+		return splitPath(path)
+	}
 	return []string{name}
 }
 

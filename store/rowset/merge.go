@@ -61,7 +61,7 @@ func (w *Writer) check(s *schema.Schema) error {
 	own := w.parquet.schema
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if p := own.PositionOf(c.ID); p < 0 || own.Columns[p].Type != c.Type || c.Nullable && !own.Columns[p].Nullable {
+		if p := own.PositionOf(c.ID); p < 0 || !holds(&own.Columns[p], c.Type) || c.Nullable && !own.Columns[p].Nullable {
 			return fmt.Errorf("column %s: got type %s (nullable: %t), want one that schema version %d has", c.Name, c.Type, c.Nullable, own.Version)
 		}
 	}

@@ -185,6 +185,7 @@ func (m *mergedGroup) turn(p *mergedPart, piece *piece, row int) error {
 	if p.ids = page.ids; p.ids != nil {
 		values = p.cursor.dict
 	}
+	values = widened(values, m.column)
 	if err := checkColumn(m.column, values, values.Rows); err != nil {
 		return fmt.Errorf("rowset: %s: column %s: %w", p.file.name, m.column.Name, err)
 	}

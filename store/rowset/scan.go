@@ -102,7 +102,7 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 		return left
 	}
 	for i := range s.options.Where.matchers {
-		m := &s.options.Where.matchers[i]
+		m := s.options.Where.matchers[i]
 		position := s.file.schema.PositionOf(m.column)
 		if position < 0 {
 			if !s.constantMatches(i) {
@@ -114,6 +114,7 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 		if c.index == nil {
 			continue
 		}
+		m.typ = s.file.schema.Columns[position].Type // of the bounds: the column may be wider now
 		var may []interval
 		for p := range c.pages {
 			first, next := c.rowsOf(p, g.rows)
@@ -343,12 +344,13 @@ func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
 			out.Columns[i] = constantColumn(column, left)
 			continue
 		}
-		if own := c.file.schema.Columns[c.position].Type; own != column.Type {
+		if own := c.file.schema.Columns[c.position].Type; !holds(column, own) {
 			return nil, fmt.Errorf("rowset: %s: column %s: got a scan for type %s, want %s", c.file.name, column.Name, column.Type, own)
 		}
 		if err := s.readColumn(c, &out.Columns[i], out.Numbers, rows, until); err != nil {
 			return nil, err
 		}
+		out.Columns[i] = *widened(&out.Columns[i], column)
 	}
 	return out, nil
 }

@@ -122,6 +122,7 @@ func (s *source) reset(c *schema.Column) error {
 			col = &filled
 			s.keep = append(s.keep, filled)
 		}
+		col = widened(col, c) // its piece keeps a copy alive
 		if err := checkColumn(c, col, b.Rows); err != nil {
 			return fmt.Errorf("rowset: batch %d column %s: %w", i, c.Name, err)
 		}
@@ -212,13 +213,24 @@ func constantColumn(c *schema.Column, rows int) batch.Column {
 	return b.Columns[0].View()
 }
 
+// widened is values in the type of column c, if they are from before it was widened.
+func widened(values *batch.Column, c *schema.Column) *batch.Column {
+	if c.Widened == 0 {
+		return values
+	}
+	return values.As(c.Type)
+}
+
+// holds tells whether column c takes values of a type: its own, or the one that it had.
+func holds(c *schema.Column, t schema.Type) bool { return t == c.Type || t == c.Narrow().Type }
+
 // Fill looks at the given columns of a batch, in that order. Those that came after it are made up:
-// the default in every row, else null.
+// the default in every row, else null. Those that were widened are converted.
 func Fill(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: make([]batch.Column, len(columns))}
 	for i := range columns {
 		if c := b.Column(columns[i].ID); c != nil {
-			out.Columns[i] = *c
+			out.Columns[i] = *c.As(columns[i].Type)
 		} else {
 			out.Columns[i] = constantColumn(&columns[i], b.Rows)
 		}

@@ -22,6 +22,10 @@ type Column struct {
 	Nullable bool     `json:"nullable,omitempty"`
 	Default  *Value   `json:"default,omitempty"` // used where a record has no value
 	Since    uint32   `json:"since,omitempty"`   // version of the schema that added it; 0: there from the beginning
+	// Widened is the version of the schema that made it int64 or float64; 0: its type never changed.
+	Widened uint32 `json:"widened,omitempty"`
+	// Field is the path of the field that brought the column; empty: a configuration did.
+	Field string `json:"field,omitempty"`
 }
 
 // Range partitions a table by equal intervals of one key column.
@@ -90,6 +94,9 @@ func (s *Schema) Validate() error {
 		}
 	}
 	if err := s.validateAdded(); err != nil {
+		return err
+	}
+	if err := s.validateWidened(); err != nil {
 		return err
 	}
 	return s.validatePartitions()

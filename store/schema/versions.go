@@ -1,17 +1,47 @@
 package schema
 
-// What a schema may become: columns are appended.
+// What a schema may become: columns are appended and widened.
 
 import (
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 )
 
-// A table's schema changes in one way: columns are appended, and the version rises by one. So the
-// columns of every earlier version are the first ones of the newest, and a row that was written
-// before a column came has its default, or null.
+// A table's schema changes in two ways: columns are appended, and columns of 32 bits get 64. The
+// version then rises by one. So the columns of every earlier version are the first ones of the
+// newest, and a row that was written before a column came has its default, or null.
+
+// Wide is the type that t can be widened to, or t itself.
+func (t Type) Wide() Type {
+	switch t.Kind {
+	case Int32:
+		t.Kind = Int64
+	case Float32:
+		t.Kind = Float64
+	}
+	return t
+}
+
+// Narrow is the column as it was before it was widened.
+func (c Column) Narrow() Column {
+	switch {
+	case c.Widened == 0:
+	case c.Type.Kind == Int64:
+		c.Type.Kind = Int32
+	case c.Type.Kind == Float64:
+		c.Type.Kind = Float32
+	}
+	c.Widened = 0
+	return c
+}
+
+// Evolved tells whether records brought about a version of s, and no configuration.
+func (s *Schema) Evolved(version uint32) bool {
+	return slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Widened == version || c.Since == version && c.Field != "" })
+}
 
 // At is s as it was in one of its earlier versions.
 func (s *Schema) At(version uint32) *Schema {
@@ -21,6 +51,14 @@ func (s *Schema) At(version uint32) *Schema {
 		if c.Since > version {
 			out.Columns = s.Columns[:i:i]
 			break
+		}
+	}
+	if slices.ContainsFunc(out.Columns, func(c Column) bool { return c.Widened > version }) {
+		out.Columns = slices.Clone(out.Columns)
+		for i, c := range out.Columns {
+			if c.Widened > version {
+				out.Columns[i] = c.Narrow()
+			}
 		}
 	}
 	return &out
@@ -63,7 +101,7 @@ func (s *Schema) Follows(old *Schema) error {
 		return fmt.Errorf("schema: got version %d behind version %d, want %d", s.Version, old.Version, old.Version+1)
 	case !s.At(old.Version).Equal(old):
 		return fmt.Errorf("schema: version %d changes more than that columns are appended", s.Version)
-	case len(s.Columns) == len(old.Columns):
+	case len(s.Columns) == len(old.Columns) && !s.Evolved(s.Version):
 		return fmt.Errorf("schema: version %d has no new column", s.Version)
 	}
 	var last ColumnID
@@ -99,6 +137,21 @@ func (s *Schema) validateAdded() error {
 			if k == i {
 				return fmt.Errorf("schema: column %s was added and cannot be in the primary key", c.Name)
 			}
+		}
+	}
+	return nil
+}
+
+// validateWidened returns what is wrong with the columns that were widened. A key never is: its
+// encoding has the width of its type.
+func (s *Schema) validateWidened() error {
+	for i, c := range s.Columns {
+		switch {
+		case c.Widened == 0:
+		case c.Widened <= max(c.Since, 1) || c.Widened > s.Version || c.Narrow().Type == c.Type:
+			return fmt.Errorf("schema: column %s of type %s cannot have been widened in version %d of %d", c.Name, c.Type, c.Widened, s.Version)
+		case slices.Contains(s.Key, i):
+			return fmt.Errorf("schema: column %s is in the primary key and cannot be widened", c.Name)
 		}
 	}
 	return nil

@@ -27,6 +27,9 @@ type Decoder struct {
 
 	scratch []byte // text without escapes, of the record at hand
 	name    []byte // a field name without escapes
+
+	unknown bool           // the value at hand has a field to list
+	listed  []decode.Field // of the value decoded last
 }
 
 // scratchMax bounds the memory that a decoder keeps between records. There is a decoder for each
@@ -73,6 +76,9 @@ func (d *Decoder) compile() {
 		}
 	}
 	d.root.finish(d.table, d.Options.RefuseUnknownFields)
+	if d.Options.Evolve {
+		d.root.noteUnknown()
+	}
 	d.key.finish(d.table, d.Options.RefuseUnknownFields)
 	if d.deleted != nil {
 		d.deleted.finish(d.table, false)
@@ -81,6 +87,7 @@ func (d *Decoder) compile() {
 
 // Value implements decode.Format.
 func (d *Decoder) Value(value []byte) (batch.Op, decode.Reason) {
+	d.listed = nil
 	op, reason := d.value(value)
 	d.dropLargeScratch()
 	return op, reason
@@ -124,6 +131,9 @@ func (d *Decoder) document(s []byte, i int) (op batch.Op, reason decode.Reason) 
 		n, op = d.deleted, batch.Delete
 	}
 	next, reason := d.object(s, i, n, 1)
+	if n.notes && (d.unknown || reason == decode.OutOfRange) {
+		d.unknown, d.listed = false, d.list(s, i, n)
+	}
 	if d.Filled == 0 && d.wanted > 0 && d.Options.Rules != decode.FirstRules && (reason == "" || reason == decode.UnknownField) {
 		if got, want := envelope(s, i, n); got != "" {
 			d.Fault.Got = got
@@ -209,6 +219,9 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 		}
 		if fault != "" {
 			return 0, 0, d.Stop(fault, -1, i, "")
+		}
+		if n.notes && s[i] != 'n' {
+			d.unknown = true
 		}
 		return next, last, ""
 	}

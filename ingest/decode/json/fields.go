@@ -20,6 +20,7 @@ type fieldTree struct {
 	patterns []pattern // of fields; in a slice of their own, because most keys need nothing else
 	index    map[string]int32
 	refuses  bool // any other field makes a bad record
+	notes    bool // any other field is listed
 	// nextField[f] last followed field f; nextField[len(fields)] was the first one
 	nextField []int32
 }

@@ -1,0 +1,96 @@
+package catalog
+
+// Columns that records brought or widened, and how a definition is compared with them.
+
+import (
+	"fmt"
+	"slices"
+
+	"nyala/store/schema"
+)
+
+// PlanEvolution is the command that gives a connector's table the schema that a record needs.
+// version is the settings version under which the record was read. There is no command if that is
+// no longer the newest: the record must be read again.
+func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.Schema) (Command, error) {
+	k, ok := s.Connector(connector)
+	if !ok || k.floor().Version != version {
+		return nil, nil
+	}
+	if s.Format < FormatRecords {
+		return nil, fmt.Errorf("table %s follows its records as soon as every node has run this version of nyala", k.Table)
+	}
+	t, _ := s.Table(k.Table)
+	c, ok := planColumns(Wanted{}, s, t, next)
+	if !ok {
+		return nil, fmt.Errorf("the settings of another connector of table %s are being changed", k.Table)
+	}
+	return c, nil
+}
+
+// Completed is a definition with what records have made of the table. A definition may leave out a
+// column that records brought, or name it at any place. It may give a widened column either type.
+// All else stays as the definition has it, so that differences are found.
+func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
+	is := t.Newest()
+	if !slices.ContainsFunc(is.Columns, func(c schema.Column) bool { return c.Field != "" || c.Widened > 0 }) {
+		return definition
+	}
+	var declared []schema.Column
+	named := map[string]schema.Column{}
+	for _, c := range definition.Columns {
+		if p := is.Position(c.Name); p >= 0 {
+			c = evolvedLike(c, is.Columns[p])
+		}
+		if c.Field == "" {
+			declared = append(declared, c)
+		} else {
+			named[c.Name] = c
+		}
+	}
+	var columns []schema.Column
+	for _, c := range is.Columns {
+		switch own, ok := named[c.Name]; {
+		case ok:
+			columns = append(columns, own)
+		case c.Field != "":
+			columns = append(columns, c)
+		case len(declared) > 0:
+			columns, declared = append(columns, declared[0]), declared[1:]
+		}
+	}
+	return withColumns(definition, append(columns, declared...))
+}
+
+// evolvedLike is a column of a definition with the history of the table's column of its name.
+func evolvedLike(c, is schema.Column) schema.Column {
+	c.Field = is.Field
+	if is.Widened == 0 || c.Type.Wide() != is.Type {
+		return c
+	}
+	c.Type, c.Widened = is.Type, is.Widened
+	if c.Default != nil && c.Type.Kind == schema.Float64 { // the table's was rounded when it was made
+		c.Default = &schema.Value{Float: float64(float32(c.Default.Float))}
+	}
+	return c
+}
+
+// withColumns is s with its columns in another order, and maybe more of them.
+func withColumns(s *schema.Schema, columns []schema.Column) *schema.Schema {
+	out := *s
+	out.Columns = columns
+	for i := range columns {
+		columns[i].ID = schema.ColumnID(i + 1)
+	}
+	moved := func(positions ...int) (list []int) {
+		for _, name := range names(s, positions) {
+			list = append(list, out.Position(name))
+		}
+		return list
+	}
+	out.Key, out.Hash = moved(s.Key...), moved(s.Hash...)
+	if s.Range != nil {
+		out.Range = &schema.Range{Column: moved(s.Range.Column)[0], Every: s.Range.Every}
+	}
+	return &out
+}

@@ -1,0 +1,60 @@
+package connector
+
+// Tables that follow their records: asks the catalog for what a record needs.
+
+import (
+	"context"
+	"errors"
+
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/store/schema"
+)
+
+// definitionOf is the fingerprint of a table in this node's file. It is the same whether or not the
+// file names what records have made of the table.
+func (n *Node) definitionOf(spec catalog.TableSpec) string {
+	if t, ok := n.catalog.Snapshot().Table(spec.Name); ok {
+		return control.DefinitionOf(t.Completed(spec.Schema))
+	}
+	return control.DefinitionOf(spec.Schema)
+}
+
+// changeTable implements ingest.Options.ChangeTable. Several owners may ask at once. The first one
+// wins, and the others read their records again under its version.
+func (n *Node) changeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
+	ctx, cancel := context.WithTimeout(ctx, n.system.timeout())
+	defer cancel()
+	for asked := false; ; {
+		view := n.catalog.Snapshot()
+		if k, ok := view.Connector(connector); !ok || k.InForce().Version != version && k.Coming == nil {
+			return nil
+		}
+		command, err := view.PlanEvolution(connector, version, next)
+		if command != nil && !asked {
+			asked = true
+			if _, err = n.system.propose(ctx, command); err == nil {
+				n.log.Info("table follows a record", "connector", connector, "schema", next.Version, "columns", changedColumns(next))
+			}
+		}
+		var no *catalog.RefusedError
+		if lost := errors.As(err, &no) && (no.Code == catalog.Stale || no.Code == catalog.Conflict); err != nil && !lost {
+			return err
+		}
+		select {
+		case <-view.Superseded():
+		case <-ctx.Done():
+			return errors.New("not all tablets have its new columns yet")
+		}
+	}
+}
+
+// changedColumns names the columns that the newest version of a schema brings or widens.
+func changedColumns(s *schema.Schema) (list []string) {
+	for _, c := range s.Columns {
+		if c.Since == s.Version || c.Widened == s.Version {
+			list = append(list, c.Name+" "+c.Type.String())
+		}
+	}
+	return list
+}

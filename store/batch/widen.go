@@ -1,0 +1,47 @@
+package batch
+
+// Columns of 4 bytes as columns of 8, and back.
+
+import "nyala/store/schema"
+
+// As is the column with the type that it has in another version of its table: a copy if it was
+// widened in between, else c itself. Fits says whether a narrower type keeps the values.
+func (c *Column) As(t schema.Type) *Column {
+	if c.Type == t || c.Type.Wide() != t.Wide() {
+		return c
+	}
+	out := *c
+	switch out.Type = t; t.Kind {
+	case schema.Int64:
+		out.Values = converted[int64](c.Int32s())
+	case schema.Int32:
+		out.Values = converted[int32](c.Int64s())
+	case schema.Float64:
+		out.Values = converted[float64](c.Float32s())
+	case schema.Float32:
+		out.Values = converted[float32](c.Float64s())
+	}
+	return &out
+}
+
+// Fits tells whether As changes no value.
+func (c *Column) Fits(t schema.Type) bool {
+	other := c.As(t)
+	if other == c {
+		return true
+	}
+	for i := range c.Rows {
+		if !c.IsNull(i) && schema.Compare(t.Wide(), c.Value(i), other.Value(i)) != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func converted[To, From int32 | int64 | float32 | float64](values []From) []byte {
+	out := make([]To, 0, len(values))
+	for _, v := range values {
+		out = append(out, To(v))
+	}
+	return BytesOf(out)
+}
