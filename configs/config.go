@@ -152,6 +152,7 @@ type Connector struct {
 	Name               string
 	Topics             []string // nil when TopicsRegex is set
 	TopicsRegex        string   // "" when Topics is set
+	Watches            string   // the file's topics_regex, in the first of those that a table: "{topic}" stands for
 	ConsumerGroup      string   // unique among the connectors
 	Table              string   // the name of one of Config.Tables
 	Format             Format

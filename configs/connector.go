@@ -20,16 +20,21 @@ func (r *reader) readConnectors(top *section, known tables) []Connector {
 	}
 	var read []Connector
 	names, groups := map[string]int{}, map[string]*Connector{}
+	var all []*connectorSettings
 	for i, n := range items {
 		label := "connector " + peek(n, "name", fmt.Sprintf("number %d", i+1))
-		c := &connectorSettings{section: r.section(n, "connectors[]", label, top.at)}
-		c.read(known)
+		for _, c := range r.readShares(r.section(n, "connectors[]", label, top.at), known, items) {
+			c.number = i + 1
+			all = append(all, c)
+		}
+	}
+	for _, c := range all {
 		read = append(read, c.Connector)
 		if !c.name.ok {
 			continue
 		}
 		if line, doubled := names[c.Name]; doubled {
-			r.fault(c.name.at, fmt.Sprintf("connector number %d", i+1), problem{
+			r.fault(c.name.at, fmt.Sprintf("connector number %d", c.number), problem{
 				fmt.Sprintf("name: %q is the name of a connector already, in line %d", c.Name, line), ""})
 			continue
 		}
@@ -48,6 +53,7 @@ func (r *reader) readConnectors(top *section, known tables) []Connector {
 type connectorSettings struct {
 	*section
 	Connector
+	number      int // in the file, from 1
 	name, group setting[string]
 	table       *tableSettings // nil when it is unknown
 }
@@ -125,9 +131,13 @@ func parsePattern(v value) (string, error) {
 }
 
 func (c *connectorSettings) readTableName(known tables) {
+	if n := c.node("table"); n != nil && n.kind == kindMapping && len(n.entries) == 1 && n.entries[0].key.text == "topic" {
+		c.fault(n.at, c.object("table"), problem{"YAML reads " + byTopic + " as keys and values", "put it in quotes: " + quote(byTopic)})
+		return
+	}
 	found := required(c.section, "table", "name the table to write to", anyText)
 	c.Table = found.value
-	if !found.ok {
+	if !found.ok || c.Table == byTopic {
 		return
 	}
 	c.table = known.byName[found.value]
@@ -135,6 +145,8 @@ func (c *connectorSettings) readTableName(known tables) {
 		hint := suggestOrList(found.value, "the tables", known.names)
 		if len(known.names) == 0 {
 			hint = "the file has no tables"
+		} else if strings.Contains(found.value, "{") {
+			hint = quote(byTopic) + " stands alone, and is the only name that is replaced"
 		}
 		c.fault(found.at, c.object("table"), problem{"there is no table " + quote(found.value), hint})
 	}

@@ -42,6 +42,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
 		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup, Instance: n.options.Node, Table: c.Table,
 		Start:            ingest.Start{Latest: c.StartFrom.At == configs.StartLatest, Time: c.StartFrom.Time},
+		Unread:           n.options.Config.Unread(c),
 		DeadLetterTopic:  c.DeadLetterTopic,
 		SettingsVersions: (&settingsVersions{catalog: n.catalog, connector: c.Name, life: life, rules: n.rules()}).get, Router: n.router, Sender: n.sender,
 		CreateCheckpoint: func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {

@@ -68,6 +68,9 @@ type Options struct {
 	Topics      []string
 	TopicsRegex string // instead of Topics
 	Group       string // the consumer group; empty means "nyala-" and the name
+	// Unread says why a topic is read by no connector although it was meant to be, else "". Surveys
+	// ask it about all topics. It may be nil.
+	Unread func(topic string) string
 	// Instance makes this node a static member of the group (KIP-345), which gets its partitions
 	// back at once after a crash. Otherwise the group first has to time its old member out. Empty
 	// means none.

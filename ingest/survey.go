@@ -100,6 +100,9 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 	last := v.connector.survey.Load()
 	out := &Survey{At: time.Now(), Unread: last.Unread}
 	topics, err := v.topics(ctx, out)
+	if err == nil && v.options.Unread != nil {
+		err = v.listLeftOut(ctx, out)
+	}
 	if err != nil {
 		return &Survey{At: last.At, Absent: last.Absent, Unread: last.Unread, Failed: err.Error()}
 	}
@@ -184,6 +187,20 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 		}
 	}
 	return found, nil
+}
+
+// listLeftOut notes the topics that Options.Unread names.
+func (v *surveyor) listLeftOut(ctx context.Context, out *Survey) error {
+	all, err := v.admin.ListTopics(ctx)
+	if err != nil {
+		return fmt.Errorf("ingest: topics: %w", err)
+	}
+	for _, name := range all.Names() {
+		if why := v.options.Unread(name); why != "" {
+			out.Absent = append(out.Absent, AbsentTopic{name, why})
+		}
+	}
+	return nil
 }
 
 // matching lists the topics whose names the connector's pattern matches anywhere.

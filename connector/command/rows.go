@@ -111,6 +111,11 @@ func (a *answer) Next() (*batch.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i := range min(len(b.Columns), len(a.columns)) { // a column may have been widened since the command began
+		if c, t := &b.Columns[i], a.columns[i].Type; c.Fits(t) {
+			*c = *c.As(t)
+		}
+	}
 	same := slices.EqualFunc(b.Columns, a.columns, func(got batch.Column, want schema.Column) bool {
 		return got.ID == want.ID && got.Type == want.Type
 	})

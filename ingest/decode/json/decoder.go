@@ -132,7 +132,7 @@ func (d *Decoder) document(s []byte, i int) (op batch.Op, reason decode.Reason) 
 	}
 	next, reason := d.object(s, i, n, 1)
 	if n.notes && (d.unknown || reason == decode.OutOfRange) {
-		d.unknown, d.listed = false, d.list(s, i, n)
+		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
 	}
 	if d.Filled == 0 && d.wanted > 0 && d.Options.Rules != decode.FirstRules && (reason == "" || reason == decode.UnknownField) {
 		if got, want := envelope(s, i, n); got != "" {
@@ -251,6 +251,9 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 		}
 		if name = d.name; !ok {
 			name = nil // half a surrogate is in no column's name
+			if n.notes {
+				d.listed = unnamed
+			}
 		}
 	}
 	f = -1

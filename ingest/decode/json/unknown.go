@@ -16,6 +16,9 @@ import (
 // half is more than records may add to a table, so no field is lost in silence.
 const listedMax = 2048
 
+// unnamed stands for a field whose name is no text.
+var unnamed = []decode.Field{{Type: schema.Type{Kind: schema.JSON}}}
+
 // Fields implements decode.FieldLister. It needs Options.Evolve.
 func (d *Decoder) Fields() []decode.Field { return d.listed }
 

@@ -1,0 +1,176 @@
+package configs
+
+// A connector with table: "{topic}" stands for one connector for each of its tables.
+//
+// So all that holds of a connector and its table holds here, too: each has its own checkpoints,
+// settings versions and consumer group. One consumer for many tables would need settings versions
+// that span tables, and a table that waits would hold up the others.
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const byTopic = "{topic}"
+
+// separatorsMax bounds the _ in the name of a table whose topics are found by a pattern. Each may
+// be a dot in the topic, and all these names are tried.
+const separatorsMax = 12
+
+// TableOfTopic is the name of a topic's table: dots become _, and _ goes before a digit or - at the
+// beginning.
+func TableOfTopic(topic string) string {
+	name := strings.ReplaceAll(topic, ".", "_")
+	if !namePattern.MatchString(name) {
+		return "_" + name
+	}
+	return name
+}
+
+// share is what one table gets of a connector for many.
+type share struct {
+	table   string
+	topics  []string
+	pattern string // instead of topics
+}
+
+// readShares reads one element of connectors, and returns the connectors that it stands for. It is
+// read once for each table, so that its settings are checked against each.
+func (r *reader) readShares(s *section, known tables, all []*node) (list []*connectorSettings) {
+	whole := &connectorSettings{section: s}
+	whole.read(known)
+	if whole.Table != byTopic {
+		return []*connectorSettings{whole}
+	}
+	defer func(f func(Fault)) { r.onDoubt = f }(r.onDoubt)
+	r.onDoubt = nil // all are told
+	shares := whole.sharesOfTopics(known)
+	if whole.TopicsRegex != "" {
+		shares = whole.sharesOfPattern(known, all)
+	}
+	for _, h := range shares {
+		c := &connectorSettings{section: s, table: known.byName[h.table]}
+		c.read(known)
+		if len(list) == 0 {
+			c.Watches = c.TopicsRegex
+		}
+		c.Name, c.ConsumerGroup = c.Name+"."+h.table, c.ConsumerGroup+"."+h.table
+		c.Table, c.Topics, c.TopicsRegex = h.table, h.topics, h.pattern
+		if n := max(len(c.Name), len(c.ConsumerGroup)); n > maxNameLength {
+			c.fault(c.name.at, c.label, problem{fmt.Sprintf("with table %s its name or group has %d characters, want at most %d", h.table, n, maxNameLength),
+				"give that topic a connector of its own"})
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+func (c *connectorSettings) sharesOfTopics(known tables) (shares []share) {
+	for _, topic := range c.Topics {
+		table := TableOfTopic(topic)
+		switch i := slices.IndexFunc(shares, func(h share) bool { return h.table == table }); {
+		case i >= 0:
+			shares[i].topics = append(shares[i].topics, topic)
+		case known.byName[table] != nil:
+			shares = append(shares, share{table: table, topics: []string{topic}})
+		case known.whole:
+			c.fault(c.node("topics").at, c.object("topics"), problem{fmt.Sprintf("there is no table %s for topic %s", table, topic), inferHint(topic)})
+		}
+	}
+	return shares
+}
+
+func inferHint(topic string) string { return "`nyala config infer --topic " + topic + "` prints one" }
+
+// sharesOfPattern finds the tables whose topics match, but for those that another connector names.
+func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares []share) {
+	pattern, at := regexp.MustCompile(c.TopicsRegex), c.node("topics_regex").at
+	for _, table := range known.names {
+		if slices.ContainsFunc(all, func(n *node) bool { return namesTable(n, table) }) {
+			continue
+		}
+		if n := strings.Count(table, "_"); n > separatorsMax {
+			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d _ in its name, want at most %d to find its topic", table, n, separatorsMax),
+				"list the topics, or give that table a connector of its own"})
+			continue
+		}
+		if topics := slices.DeleteFunc(topicsOfTable(table), func(t string) bool { return !pattern.MatchString(t) }); len(topics) > 0 {
+			shares = append(shares, share{table: table, pattern: patternOf(topics)})
+		}
+	}
+	if len(shares) == 0 && known.whole {
+		c.fault(at, c.object("topics_regex"), problem{"no table is named after a topic that it matches",
+			"the table of topic shop.orders is shop_orders, and " + inferHint("TOPIC")})
+	}
+	return shares
+}
+
+func namesTable(connector *node, table string) bool {
+	return slices.ContainsFunc(connector.entries, func(e entry) bool { return e.key.text == "table" && e.value.text == table })
+}
+
+// topicsOfTable lists all names of which TableOfTopic makes this one.
+func topicsOfTable(table string) []string {
+	topics := []string{table}
+	if len(table) > 1 && TableOfTopic(table[1:]) == table {
+		topics = append(topics, table[1:])
+	}
+	for fromEnd := 1; fromEnd <= len(table); fromEnd++ {
+		for _, t := range topics {
+			if i := len(t) - fromEnd; i >= 0 && t[i] == '_' {
+				topics = append(topics, t[:i]+"."+t[i+1:])
+			}
+		}
+	}
+	return topics
+}
+
+// patternOf matches these topics of one table, and no others. It is short where they are all
+// combinations of dot and _ at some places.
+func patternOf(topics []string) string {
+	first, short, combinations := topics[0], "", 1
+	if !slices.ContainsFunc(topics, func(t string) bool { return len(t) != len(first) }) {
+		for i := range len(first) {
+			if slices.ContainsFunc(topics, func(t string) bool { return t[i] != first[i] }) {
+				short, combinations = short+"[._]", 2*combinations
+			} else {
+				short += regexp.QuoteMeta(first[i : i+1])
+			}
+		}
+	}
+	if combinations == len(topics) {
+		return "^" + short + "$"
+	}
+	return "^(" + strings.ReplaceAll(strings.Join(topics, "|"), ".", `\.`) + ")$"
+}
+
+// Unread returns a function that says why a topic is not read although k.Watches matches it, and ""
+// for every other topic. It is nil if k watches nothing.
+func (c *Config) Unread(k Connector) func(topic string) string {
+	if k.Watches == "" {
+		return nil
+	}
+	watched, listed := regexp.MustCompile(k.Watches), map[string]bool{}
+	var patterns []*regexp.Regexp
+	for _, other := range c.Connectors {
+		listed[other.DeadLetterTopic] = true
+		for _, topic := range other.Topics {
+			listed[topic] = true
+		}
+		if other.TopicsRegex != "" {
+			patterns = append(patterns, regexp.MustCompile(other.TopicsRegex))
+		}
+	}
+	return func(topic string) string {
+		if !watched.MatchString(topic) || listed[topic] || slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(topic) }) {
+			return ""
+		}
+		table := TableOfTopic(topic)
+		if slices.ContainsFunc(c.Tables, func(t Table) bool { return t.Name == table }) {
+			return fmt.Sprintf("another connector writes its table %s: add the topic there, or narrow `topics_regex`", table)
+		}
+		return fmt.Sprintf("there is no table %s for it: add one, or narrow `topics_regex`; %s", table, inferHint(topic))
+	}
+}
