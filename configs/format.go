@@ -11,6 +11,7 @@ import (
 // Formats beside FormatJSON.
 const (
 	FormatJSONSchema Format = "json-schema" // JSON, as the serializers of schema registries write it
+	FormatAvro       Format = "avro"
 )
 
 // formatTraits says which settings a format takes.
@@ -23,6 +24,7 @@ type formatTraits struct {
 var formats = []formatTraits{
 	{name: FormatJSON},
 	{name: FormatJSONSchema},
+	{name: FormatAvro, schemas: true},
 }
 
 // GivenSchema is a schema of records that name none.

@@ -51,7 +51,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
 			return n.system.raiseCheckpoints(ctx, life, next)
 		},
-		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided,
+		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas,
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: reached[ingest.Point](n.options.reached),

@@ -37,8 +37,9 @@ type chunk struct {
 	late               int   // records that were left out because their range was dropped
 	reachedWhenDecided Point // with a parent: the step that is reached when it is decided
 
-	pending   atomic.Int32 // pieces not released yet, plus one until all are handed out
-	abandoned atomic.Bool  // a piece was not applied, so the offsets are not decided
+	pending   atomic.Int32  // pieces not released yet, plus one until all are handed out
+	abandoned atomic.Bool   // a piece was not applied, so the offsets are not decided
+	released  chan struct{} // closed with the last piece; nil: the worker does not wait for that
 }
 
 // piece is the rows of a chunk that go to one tablet.
@@ -72,6 +73,9 @@ func (c *chunk) release(decided bool) {
 		c.parent.release(decided)
 	} else {
 		c.owner.finish(c, decided)
+	}
+	if c.released != nil {
+		close(c.released)
 	}
 	c.free()
 	if b := c.blocks; b != nil && b.pool != nil {

@@ -22,6 +22,9 @@ type converter struct {
 	record     decode.Record
 	timeBounds *timeBounds // nil: rows may have any time
 	schemas    *schemaSource
+	unknown    offsetSet   // records of the source at hand that were refused for an unknown schema
+	expanded   int64       // sum of decode.Row.Expanded; whoever begins a chunk resets it
+	row        *decode.Row // of format
 }
 
 // refusal is why a record is no row.
@@ -78,11 +81,14 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &converter{format: f, schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
+	return &converter{format: f, row: f.AsRow(), schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
 }
 
 // convert appends r as a row to rows, or says why it is none. rows is then as it was.
 func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refusal) {
+	if d.unknown.has(r.Offset) {
+		return 0, &wasUnknown
+	}
 	size, before := kafkaBytes(r), 0
 	if size > recordBytesMax {
 		return 0, tooLarge("record", size)
@@ -102,6 +108,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
 	}
 	op, err := decode.Decode(d.format, in, rows)
+	d.expanded += int64(d.row.Expanded)
 	clear(in.Headers) // otherwise they would keep the whole fetch while the partition is quiet
 	*in = decode.Record{Headers: in.Headers[:0]}
 	if err == nil && large && rows.Bytes()-before > recordBytesMax {
@@ -122,6 +129,10 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 	}
 	return 0, d.refusalOf(err, r)
 }
+
+// outgrew tells whether the rows of a chunk take much more memory than its records count for. Such a
+// chunk ends early, and no other begins until it is decided.
+func (d *converter) outgrew(counted int64) bool { return d.expanded > 4*counted+64<<10 }
 
 // refusalOf is the outcome for a record that decode.Decode has made no row of.
 func (d *converter) refusalOf(err error, r *kgo.Record) *refusal {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/decode"
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
@@ -57,6 +58,9 @@ const (
 func (w *letterWriter) add(r *kgo.Record, why *refusal) {
 	o := w.owner
 	w.skip(r)
+	if why.code == string(decode.UnknownSchema) && w.chunk.released == nil {
+		w.chunk.released = make(chan struct{}) // rows wait for it: see sendLetters
+	}
 	appendLetter(w.chunk.rows, o.source, r, why)
 	w.chunk.offsets = append(w.chunk.offsets, r.Offset)
 	if topic := o.session.options.DeadLetterTopic; topic != "" {

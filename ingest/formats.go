@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/decode/avro"
 	"nyala/ingest/decode/json"
 )
 
@@ -14,6 +15,8 @@ func newFormat(o decode.Options) (decode.Format, error) {
 	switch o.Format {
 	case "", "json", "json-schema":
 		return json.New(o)
+	case "avro":
+		return avro.New(o)
 	}
 	return nil, fmt.Errorf("ingest: format %q is of a newer release: update nyala on this node", o.Format)
 }

@@ -105,6 +105,9 @@ type Options struct {
 	// Decided returns the offset below which every record of a source was decided once. It is above the
 	// checkpoint after tablets were lost, while their records are read again. nil: it is the checkpoint.
 	Decided func(offsets.Source) int64
+	// UnknownSchemas visits the offsets in a range whose dead letters begin with UnknownSchemaPrefix. It
+	// sees all that were applied before the call. nil means that there are none.
+	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
 	// waits for memory; nil means no limit
 	Acquire func(ctx context.Context, bytes int64) error
 	Release func(bytes int64)

@@ -42,6 +42,8 @@ type RereadSource struct {
 	Found offsets.Range // the part of Wanted that Kafka still has
 	// the topic's cleanup.policy has compact, as far as this user may see it
 	Compacted bool
+
+	unknown offsetSet // of Wanted: records that were refused for an unknown schema; nil: not read yet
 }
 
 // Rereader reads records again that were ingested before, and turns them into rows as ingestion

@@ -117,6 +117,10 @@ func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, nex
 // column that it lacks has its default or null, as in the table.
 func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int64, records []*kgo.Record) (int, error) {
 	i, until := c.versions.at(s.Source, max(records[0].Offset, next))
+	if err := c.recallUnknown(ctx, s, i); err != nil {
+		return 0, err
+	}
+	c.converters[i].expanded = 0
 	c.rows = c.builders[i]
 	c.rows.Reset()
 	c.letters.Reset()
@@ -135,7 +139,7 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 			n = len(records)
 			break
 		}
-		if r.Offset >= until {
+		if r.Offset >= until || c.converters[i].outgrew(c.options.Connector.ChunkBytes) {
 			break
 		}
 		bytes += recordBytes(r)

@@ -27,6 +27,8 @@ type worker struct {
 	router     *waitReportingRouter
 	epoch      int32 // leader epoch of the record before, plus one; 0: it had none
 	last       int64 // offset of the last record with that epoch
+	// records that earlier owners refused for an unknown schema; nil: not read yet
+	unknown offsetSet
 }
 
 // run is the owner's goroutine. session.close waits for it.
@@ -50,7 +52,7 @@ func (o *owner) run() {
 // process turns the records of one poll into chunks and recycles them.
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
-		if w.prepareFor(records[0].Offset) != nil {
+		if w.prepareFor(records[0].Offset) != nil || w.recallUnknown(records[0].Offset) != nil {
 			break
 		}
 		n, bytes := w.nextChunkSize(records)
@@ -163,25 +165,30 @@ func (w *worker) prepareFor(offset int64) error {
 //
 // It returns how many records are done with. If the next one cannot be decided yet, waits says why.
 func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, waits *refusal) {
-	done = len(records)
+	done, w.converter.expanded = len(records), 0
 	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
 	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
 	c.pending.Store(1)
 	w.counters.recentCounts.countRecords(len(records)) // before any of them is refused
 	var failure string
 	for i, r := range records {
-		if failure = w.check(r); failure == "" && !r.Attrs.IsControl() {
+		full := w.converter.outgrew(bytes)
+		if failure = w.check(r); failure == "" && !full && !r.Attrs.IsControl() {
 			failure, waits = w.row(c, r, int32(i))
 		}
-		if waits != nil {
+		if waits != nil || full {
 			done = i
 			w.giveBack(c, records[i:])
 		}
-		if failure != "" || waits != nil {
+		if failure != "" || waits != nil || full {
 			c.span.Next = max(r.Offset, c.span.First)
 			records = records[:i] // those before it are good
 			break
 		}
+	}
+	if w.converter.outgrew(bytes) {
+		c.released = make(chan struct{})
+		defer w.awaitChunk(c)
 	}
 	c.seal()
 	w.counters.emptyColumns.count(c.schema, &c.view)
@@ -192,8 +199,9 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	} else if failure = w.refuseRows(c, records, left.refused, failure); !c.abandoned.Load() {
 		w.decideLate(c, records, left.late)
 		w.session.options.reached(Routed)
-		w.letters.send(c)
-		w.send(c)
+		if w.sendLetters(c) {
+			w.send(c)
+		}
 	}
 	w.letters.reset()
 	w.advance(c, records)

@@ -48,6 +48,9 @@ type Row struct {
 	Filled  int                   // columns that have their value
 	Fault   Fault                 // why the record is bad, in more detail than its reason
 	Record  *Record               // nil between records
+	// Expanded counts the bytes of JSON that a format has made of nested values. They may be many more
+	// than the record has.
+	Expanded int
 
 	written [64]byte // room for the text of a typed value
 }
@@ -98,7 +101,7 @@ func (row *Row) Init(o Options) error {
 func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row := f.AsRow()
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
-	row.Record = r
+	row.Record, row.Expanded = r, 0
 	row.ClearFault()
 	op, text := row.Options.Op, r.Value
 	var reason Reason

@@ -1,0 +1,42 @@
+package connector
+
+// The dead letters of records whose schema the registry did not know.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"nyala/connector/read/query"
+	"nyala/ingest"
+	"nyala/offsets"
+	"nyala/store/schema"
+)
+
+// unknownSchemas is ingest.Options.UnknownSchemas.
+func (n *Node) unknownSchemas(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	id := s.Topic[:]
+	rows, err := n.reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
+		fmt.Sprintf("topic_id = '%x-%x-%x-%x-%x'", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
+		fmt.Sprintf("partition = %d", s.Partition), fmt.Sprintf("offset >= %d", in.First), fmt.Sprintf("offset < %d", in.Next),
+		"connector = '" + strings.ReplaceAll(s.Connector, "'", "''") + "'",
+	}})
+	if err != nil {
+		return err
+	}
+	for {
+		b, err := rows.Stream.Next()
+		if err == io.EOF {
+			return rows.Stream.Close()
+		} else if err != nil {
+			return errors.Join(err, rows.Stream.Close())
+		}
+		for i := range b.Rows {
+			if strings.HasPrefix(string(b.Columns[1].Bytes(i)), ingest.UnknownSchemaPrefix) {
+				visit(b.Columns[0].Int(i))
+			}
+		}
+	}
+}

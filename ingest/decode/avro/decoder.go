@@ -1,0 +1,152 @@
+package avro
+
+// The decoder: from a record's value to its schema's plan.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+)
+
+// Decoder decodes Avro records. A format that wraps rows in an envelope embeds it and has its own
+// Value, made of Bind, Read and Skip.
+type Decoder struct {
+	decode.Row
+	// Withheld is asked before a column takes a string, bytes, or the JSON of a nested value. If it
+	// says true, the column is left as it is. It may be nil.
+	Withheld func(column int, raw []byte) bool
+	// Ignored tells which fields of a row are never unknown. Bind asks it. It may be nil.
+	Ignored func(name string) bool
+
+	values   *decode.Plans[*valuePlan]
+	keys     *decode.Plans[*keyPlan]
+	textKeys *json.Decoder  // reads keys that have no schema
+	key      []int          // the columns that a tombstone's key fills
+	fields   []decode.Field // of the value that was decoded last
+}
+
+// valuePlan is what is compiled of a schema of values.
+type valuePlan struct {
+	t       *Type
+	records []recordPlan // the type itself, or the records among its branches
+}
+
+type recordPlan struct {
+	t        *Type
+	row      *Plan
+	fields   []decode.Field
+	deletion *Plan // nil: the record cannot say that it was deleted
+	deleted  int   // with a deletion: the position of deletedField
+}
+
+// deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
+const deletedField = "__deleted"
+
+var wants = map[decode.Reason]string{decode.NoValue: "an Avro record"}
+
+// New makes a decoder. The error names what is wrong with the options.
+func New(o decode.Options) (d *Decoder, err error) {
+	d = &Decoder{}
+	if err = d.Init(o); err != nil {
+		return nil, err
+	}
+	d.Wants, d.KeyColumn, d.key = wants, d.keyColumn, d.KeyColumns()
+	if d.textKeys, err = json.New(o); err != nil {
+		return nil, err
+	}
+	if d.values, err = decode.NewPlans(&d.Row, decode.OfValue, decode.Avro, d.compileValue); err != nil {
+		return nil, err
+	}
+	if d.keys, err = decode.NewPlans(&d.Row, decode.OfKey, decode.Avro, d.compileKey); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *Decoder) compileValue(s *decode.WriterSchema) (*valuePlan, error) {
+	t, err := Parse(s)
+	if err != nil {
+		return nil, err
+	}
+	p := &valuePlan{t: t}
+	for _, t := range append([]*Type{t}, t.Branches...) {
+		if t.Kind != Record && t.Kind != Map {
+			continue
+		}
+		r := recordPlan{t: t, row: d.Bind(t, false), fields: t.Columns(), deleted: t.field(deletedField)}
+		if d.Options.Changes && r.deleted >= 0 {
+			r.deletion, r.fields = d.Bind(t, true), slices.Delete(r.fields, r.deleted, r.deleted+1)
+		}
+		p.records = append(p.records, r)
+	}
+	if len(p.records) == 0 {
+		return nil, errors.New("its type is " + kinds[t.Kind].name + ", and a row needs a record")
+	}
+	return p, nil
+}
+
+// Value implements decode.Format.
+func (d *Decoder) Value(s []byte) (batch.Op, decode.Reason) {
+	d.fields = nil
+	p, frame, reason := d.values.For(s)
+	if reason != "" {
+		return 0, reason
+	}
+	t, at, reason := d.Branch(p.t, s, frame.At)
+	if reason != "" {
+		return 0, reason
+	}
+	for i := range p.records {
+		if r := &p.records[i]; r.t == t {
+			d.fields = r.fields
+			if r.deletion != nil && d.saysDeleted(r, s, at) {
+				return batch.Delete, d.readAll(r.deletion, s, at)
+			}
+			return d.Options.Op, d.readAll(r.row, s, at)
+		}
+	}
+	d.Fault.Got = "an Avro " + kinds[t.Kind].name
+	return 0, d.Stop(decode.BadType, -1, at, "an Avro record")
+}
+
+// readAll reads a value that nothing may follow. Avro has no other sign of a wrong schema.
+func (d *Decoder) readAll(p *Plan, s []byte, at int) decode.Reason {
+	next, reason := d.Read(p, s, at)
+	if reason == "" && next != len(s) {
+		return d.Stop(decode.BadSyntax, -1, next, "nothing behind the last field"+wasItThisSchema)
+	}
+	return reason
+}
+
+// saysDeleted tells whether the record at a byte has a true deletedField. A fault on the way is
+// found again when the record is read.
+func (d *Decoder) saysDeleted(r *recordPlan, s []byte, at int) bool {
+	defer d.ClearFault()
+	var reason decode.Reason
+	for _, f := range r.t.Fields[:r.deleted] {
+		if at, reason = d.Skip(f.Type, s, at); reason != "" {
+			return false
+		}
+	}
+	t, at, reason := d.Branch(r.t.Fields[r.deleted].Type, s, at)
+	if reason != "" || !t.isScalar() {
+		return false
+	}
+	_, b, _ := t.scalar(s, at)
+	return t.Kind == String && string(b) == "true" || t.Kind == Boolean && string(b) == "\x01"
+}
+
+// Fields implements decode.FieldLister.
+func (d *Decoder) Fields() []decode.Field { return d.fields }
+
+// Describe implements decode.Format. Bytes of Avro do not say what they are.
+func (d *Decoder) Describe(s []byte, at int) string {
+	if at >= len(s) {
+		return "the end"
+	}
+	return fmt.Sprintf("%d more bytes", len(s)-at)
+}

@@ -1,0 +1,149 @@
+package avro
+
+// The walk through a record, by its plan.
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// Read fills the columns of a plan from the value at a byte, and returns the position behind it.
+// They have no value yet.
+func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reason) {
+	switch p.step {
+	case skipValue:
+		return d.skip(p.t, s, at, 1)
+	case refuseField:
+		d.Fault.Got = fmt.Sprintf("the field %.100q", p.name)
+		return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
+	case chooseBranch:
+		branch, next, reason := d.Branch(p.t, s, at)
+		if reason != "" {
+			return 0, reason
+		}
+		return d.Read(p.parts[slices.Index(p.t.Branches, branch)], s, next)
+	}
+	for _, column := range p.columns {
+		if next, reason = d.cell(p.t, s, at, column); reason != "" {
+			return 0, reason
+		}
+	}
+	switch {
+	case p.inside == nil:
+		return next, ""
+	case p.t.Kind == Record:
+		return d.readFields(p.parts, s, at)
+	case p.t.Kind == Map:
+		return d.readMap(p, s, at)
+	}
+	d.Fault.Got = "an Avro " + kinds[p.t.Kind].name
+	return 0, d.Stop(decode.BadType, p.all[0], at, "a record or a map on the way to it")
+}
+
+const wantKnownFields = "only fields that a column takes"
+
+// readFields reads the fields of a record. It takes usual values itself, and leaves all others to Read.
+func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason decode.Reason) {
+	for _, p := range fields {
+		if p.step == chooseBranch && at < len(s) && s[at]&0x81 == 0 && int(s[at]>>1) < len(p.parts) {
+			if p, at = p.parts[s[at]>>1], at+1; p.t.Kind == Null {
+				continue
+			}
+		}
+		next = -1
+		switch k := &d.Columns[p.column]; p.step {
+		case longToInt64:
+			if v, end := readLong(s, at); end >= 0 {
+				k.AppendInt64(v)
+				next = end
+			}
+		case intToInt32:
+			if v, end := readLong(s, at); end >= 0 && v == int64(int32(v)) {
+				k.AppendInt32(int32(v))
+				next = end
+			}
+		case longToTimestamp:
+			if v, end := readLong(s, at); end >= 0 && d.Instant(p.column, v, p.t.logical.Unit) == "" {
+				next = end
+			}
+		case stringToString:
+			if b, end := ReadBytes(s, at); len(b) > 0 && d.Withheld == nil && utf8.Valid(b) {
+				k.AppendBytes(b)
+				next = end
+			}
+		case doubleToFloat64:
+			if at+8 <= len(s) && !math.IsNaN(floatOf(s[at:at+8])) {
+				k.AppendFloat(floatOf(s[at : at+8]))
+				next = at + 8
+			}
+		case booleanToBool:
+			if at < len(s) && s[at] <= 1 {
+				k.AppendBool(s[at] == 1)
+				next = at + 1
+			}
+		}
+		if next >= 0 {
+			d.Filled++
+		} else if next, reason = d.Read(p, s, at); reason != "" {
+			return 0, reason
+		}
+		at = next
+	}
+	return at, ""
+}
+
+// readMap reads a map that paths lead into. If a key comes twice, the last one counts.
+func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Reason) {
+	return d.eachItem(p.t, s, at, func(key []byte, at int) (int, decode.Reason) {
+		if value := p.byKey[string(key)]; value != nil {
+			d.ClearColumns(value.all)
+			return d.Read(value, s, at)
+		}
+		if p.strict && d.isUnknown(p.paths, string(key)) {
+			d.Fault.Got = fmt.Sprintf("an unknown key of %d bytes in a map", len(key))
+			return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
+		}
+		return d.skip(p.t.items, s, at, 1)
+	})
+}
+
+// cell appends a value, which is neither null nor a union, to one column.
+func (d *Decoder) cell(t *Type, s []byte, at, column int) (next int, reason decode.Reason) {
+	if !t.isScalar() {
+		if d.Columns[column].Type.Kind == schema.JSON {
+			return d.jsonCell(t, s, at, column)
+		}
+		d.Fault.Got = "an Avro " + kinds[t.Kind].name
+		return 0, d.Stop(decode.BadType, column, at, d.Columns[column].Type.String()+"; a column of type json takes any value")
+	}
+	v, b, next := t.scalar(s, at)
+	if next < 0 {
+		return 0, d.broken(t, at)
+	}
+	if d.Withheld != nil && (t.Kind == String || t.Kind == Bytes) && d.Withheld(column, b) {
+		return next, ""
+	}
+	switch t.Kind {
+	case Boolean:
+		reason = d.Bool(column, b[0] == 1)
+	case Int, Long:
+		reason = d.LogicalInt(column, t.logical, v)
+	case Float, Double:
+		reason = d.Float(column, floatOf(b), 8*len(b))
+	case Bytes, Fixed:
+		reason = d.LogicalBytes(column, t.logical, b)
+	case Record:
+		reason = d.Decimal(column, b, int(v))
+	default:
+		reason = d.LogicalString(column, t.logical, b)
+	}
+	if reason != "" {
+		d.Fault.Got = "an Avro " + kinds[t.Kind].name
+	}
+	return next, d.Took(column, at, reason)
+}

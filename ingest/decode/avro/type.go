@@ -1,0 +1,243 @@
+package avro
+
+// The types of a writer's schema, and the columns that would hold them.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	library "github.com/twmb/avro"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// Type is a type of a schema. A named type is one Type wherever it is used, so there may be cycles.
+type Type struct {
+	Kind     Kind
+	Name     string  // of a record, enum or fixed, with its namespace
+	Fields   []Field // of a record
+	Branches []*Type // of a union
+
+	items   *Type    // of an array or a map
+	symbols [][]byte // of an enum
+	size    int      // of a fixed, float, double or boolean, in bytes
+	logical decode.Logical
+	empty   bool    // its values have no bytes
+	solid   []*Type // of a record: the types of its fields that are not empty
+}
+
+// Field is a field of a record.
+type Field struct {
+	Name string
+	Type *Type
+
+	label      []byte // as JSON has it in front of the value
+	hasDefault bool
+}
+
+// Kind is the kind of a Type.
+type Kind uint8
+
+// The kinds.
+const (
+	Null Kind = iota
+	Boolean
+	Int
+	Long
+	Float
+	Double
+	Bytes
+	String
+	Fixed
+	Enum
+	Record
+	Array
+	Map
+	Union
+)
+
+type kindTraits struct {
+	name   string
+	column schema.Kind
+	size   int
+}
+
+var kinds = [...]kindTraits{
+	Null: {"null", 0, 0}, Boolean: {"boolean", schema.Bool, 1}, Int: {"int", schema.Int32, 0}, Long: {"long", schema.Int64, 0},
+	Float: {"float", schema.Float32, 4}, Double: {"double", schema.Float64, 8}, Bytes: {"bytes", schema.Binary, 0},
+	String: {"string", schema.String, 0}, Fixed: {"fixed", schema.Binary, 0}, Enum: {"enum", schema.String, 0},
+	Record: {"record", schema.JSON, 0}, Array: {"array", schema.JSON, 0}, Map: {"map", schema.JSON, 0}, Union: {"union", schema.JSON, 0},
+}
+
+// Parse reads a schema with its references. It takes any names: Kafka Connect and Debezium make
+// them of topics and tables, with their hyphens.
+func Parse(s *decode.WriterSchema) (*Type, error) {
+	var cache library.SchemaCache
+	for _, r := range s.References {
+		if _, err := cache.Parse(withoutDefaults(r.Text), library.WithLaxNames(nil)); err != nil {
+			return nil, fmt.Errorf("reference %s: %w", r.Name, err)
+		}
+	}
+	parsed, err := cache.Parse(withoutDefaults(s.Text), library.WithLaxNames(nil))
+	if err != nil {
+		return nil, err
+	}
+	return namedTypes{}.convert(parsed.Root(), "")
+}
+
+// symbolBytesMax bounds the text that one byte of an enum stands for.
+const symbolBytesMax = 1024
+
+// namedTypes are those that were defined so far, by their full names.
+type namedTypes map[string]*Type
+
+// convert makes the Type of a node that stands in a namespace.
+func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Type, err error) {
+	kind := slices.IndexFunc(kinds[:], func(k kindTraits) bool { return k.name == n.Type || k.name == "record" && n.Type == "error" })
+	if kind < 0 || Kind(kind) == Array && n.Items == nil || Kind(kind) == Map && n.Values == nil {
+		return named.find(n.Type, namespace)
+	}
+	t = &Type{Kind: Kind(kind), size: kinds[kind].size, empty: Kind(kind) == Null}
+	if t.Kind == Record || t.Kind == Enum || t.Kind == Fixed {
+		if n.Name == "" { // a type may be called "record"
+			return named.find(n.Type, namespace)
+		}
+		t.Name = fullName(n.Name, n.Namespace)
+		named[t.Name] = t
+	}
+	switch t.Kind {
+	case Fixed:
+		t.size, t.empty = n.Size, n.Size == 0
+	case Enum:
+		for _, s := range n.Symbols {
+			if len(s) > symbolBytesMax {
+				return nil, fmt.Errorf("enum %s has a symbol of %d bytes, want at most %d", t.Name, len(s), symbolBytesMax)
+			}
+			t.symbols = append(t.symbols, []byte(s))
+		}
+	case Array:
+		t.items, err = named.convert(n.Items, namespace)
+	case Map:
+		t.items, err = named.convert(n.Values, namespace)
+	case Union:
+		t.Branches = make([]*Type, len(n.Branches))
+		for i := 0; i < len(n.Branches) && err == nil; i++ {
+			t.Branches[i], err = named.convert(&n.Branches[i], namespace)
+		}
+	case Record:
+		err = named.convertFields(t, n.Fields)
+	}
+	if l := logicalOf(n); t.carries(l) {
+		t.logical = l
+	}
+	return t, err
+}
+
+func (named namedTypes) convertFields(record *Type, fields []library.SchemaField) error {
+	namespace := record.Name[:max(strings.LastIndexByte(record.Name, '.'), 0)]
+	for i := range fields {
+		f := &fields[i]
+		t, err := named.convert(&f.Type, namespace)
+		if err != nil {
+			return err
+		}
+		_, hasDefault := f.Props[hiddenDefault]
+		record.Fields = append(record.Fields, Field{f.Name, t, append(decode.AppendQuoted(nil, []byte(f.Name)), ':'), hasDefault})
+		if !t.empty {
+			record.solid = append(record.solid, t)
+		}
+	}
+	record.empty = len(record.solid) == 0
+	return nil
+}
+
+func (named namedTypes) find(name, namespace string) (*Type, error) {
+	for _, full := range []string{fullName(name, namespace), name} {
+		if t := named[full]; t != nil {
+			return t, nil
+		}
+	}
+	return nil, fmt.Errorf("type %q is used before it is defined", name)
+}
+
+func fullName(name, namespace string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return strings.TrimPrefix(name, ".")
+	}
+	return namespace + "." + name
+}
+
+// hiddenDefault is what the attribute "default" is called for the library.
+const hiddenDefault = "nyala.default"
+
+// withoutDefaults renames the defaults in a schema's text. The library refuses a default that does
+// not fit its field, but registries hold such schemas, and decoding needs no default.
+func withoutDefaults(text string) string {
+	s := []byte(text)
+	var out []byte
+	for i := 0; i < len(s); {
+		next := i + 1
+		if s[i] == '"' {
+			raw, _, end, fault := decode.RawString(s, i)
+			if fault != "" {
+				return text
+			}
+			if colon := decode.Space(s, end); string(raw) == "default" && colon < len(s) && s[colon] == ':' {
+				out, i = append(out, `"`+hiddenDefault+`"`...), end
+			}
+			next = end
+		}
+		out, i = append(out, s[i:next]...), next
+	}
+	return string(out)
+}
+
+// field is the position of a record's field, or -1.
+func (t *Type) field(name string) int {
+	return slices.IndexFunc(t.Fields, func(f Field) bool { return f.Name == name })
+}
+
+// withoutNull is the one type of a union that is not null. Of any other type it is the type itself.
+func (t *Type) withoutNull() (other *Type, nullable bool) {
+	rest := slices.DeleteFunc(slices.Clone(t.Branches), func(b *Type) bool { return b.Kind == Null })
+	if nullable = t.Kind == Null || len(rest) < len(t.Branches); len(rest) == 1 {
+		return rest[0], nullable
+	}
+	return t, nullable
+}
+
+// nestedFieldsMax bounds the fields of nested records that are listed. Named types can be used so
+// that their number doubles with each level.
+const nestedFieldsMax = 4096
+
+// Columns lists the fields of a record, which may be nullable, with the types of columns for them.
+func (t *Type) Columns() []decode.Field {
+	t, _ = t.withoutNull()
+	left := nestedFieldsMax
+	return t.columns(nil, &left)
+}
+
+func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
+	above = append(above, t)
+	for _, f := range t.Fields {
+		inner, nullable := f.Type.withoutNull()
+		out := decode.Field{Name: f.Name, Type: inner.logical.ColumnType(kinds[inner.Kind].column), Optional: nullable || f.hasDefault}
+		if out.Type.Kind == schema.JSON && len(inner.Fields) <= *left && !slices.Contains(above, inner) {
+			*left -= len(inner.Fields)
+			out.Fields = inner.columns(above, left)
+		}
+		list = append(list, out)
+	}
+	return list
+}
+
+// Fields lists the fields of a schema of records. A schema of other values has none.
+func Fields(s *decode.WriterSchema) ([]decode.Field, error) {
+	t, err := Parse(s)
+	if err != nil {
+		return nil, err
+	}
+	return t.Columns(), nil
+}
