@@ -246,10 +246,12 @@ const (
 // OnUnknownField says what to do with a record that has a field without a column.
 type OnUnknownField string
 
-// UnknownFieldIgnore drops the field; UnknownFieldDeadLetter makes the record a bad one.
+// UnknownFieldIgnore drops the field; UnknownFieldDeadLetter makes the record a bad one;
+// UnknownFieldEvolve gives the table a column for it.
 const (
 	UnknownFieldIgnore     OnUnknownField = "ignore"
 	UnknownFieldDeadLetter OnUnknownField = "dead_letter"
+	UnknownFieldEvolve     OnUnknownField = "evolve"
 )
 
 // Field maps a column to the path of its value in the record, such as "user.id".

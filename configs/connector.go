@@ -81,7 +81,7 @@ func (c *connectorSettings) read(known tables) {
 	c.OnBadRecord = optional(s, "on_bad_record", defaultOnBadRecord,
 		choice("connectors[].on_bad_record", BadRecordDeadLetter, BadRecordFail)).value
 	c.OnUnknownField = optional(s, "on_unknown_field", defaultOnUnknownField,
-		choice("connectors[].on_unknown_field", UnknownFieldIgnore, UnknownFieldDeadLetter)).value
+		choice("connectors[].on_unknown_field", UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)).value
 	c.readDeadLetterTopic()
 	c.readFields()
 	c.readAdd()

@@ -97,6 +97,10 @@ func (r *reader) readConfig(root *node, c *Config) {
 	if !top.given {
 		return
 	}
+	if r.onlyKafka {
+		c.Kafka = r.readKafka(top)
+		return
+	}
 	c.Cluster = r.readCluster(top)
 	c.Node = r.readNode(top)
 	c.Kafka = r.readKafka(top)

@@ -22,7 +22,8 @@ type reader struct {
 	src       *source
 	resolver  resolver
 	overrides map[string]value // by key
-	onDoubt   func(Fault)      // nil: nobody asks
+	onlyKafka bool
+	onDoubt   func(Fault) // nil: nobody asks
 	faults    Faults
 
 	hasRegistry bool // the file has kafka.schema_registry, right or wrong

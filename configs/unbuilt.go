@@ -14,7 +14,6 @@ var unbuilt = []struct{ key, value, instead string }{
 	{"connectors[].format", "raw", "only json is read"},
 	{"connectors[].format", "debezium-json", "only json is read"},
 	{"connectors[].format", "debezium-avro", "only json is read"},
-	{"connectors[].on_unknown_field", "evolve", "use ignore or dead_letter"},
 }
 
 // isUnbuilt reports whether the key, or this value of it, is refused, and what to do instead.

@@ -51,7 +51,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
 			return n.system.raiseCheckpoints(ctx, life, next)
 		},
-		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas,
+		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas, ChangeTable: n.changeTable,
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: reached[ingest.Point](n.options.reached),
@@ -71,6 +71,13 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 
 // clientID is what Kafka knows a node by.
 func clientID(node string) string { return "nyala-" + node }
+
+// KafkaOf says how a command of that name reaches the Kafka and the registry of a configuration.
+func KafkaOf(c *configs.Config, command string) (ingest.Kafka, error) {
+	return kafkaOptions(&Options{Config: c, Node: command, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}})
+}
 
 func kafkaOptions(o *Options) (ingest.Kafka, error) {
 	k := o.Config.Kafka

@@ -20,6 +20,7 @@ import (
 type converter struct {
 	format     decode.Format
 	record     decode.Record
+	follower   *follower   // nil: the table does not follow its records
 	timeBounds *timeBounds // nil: rows may have any time
 	schemas    *schemaSource
 	unknown    offsetSet   // records of the source at hand that were refused for an unknown schema
@@ -32,7 +33,8 @@ type refusal struct {
 	stage   string // decode or route
 	code    string // a short word, for metrics
 	message string
-	skip    bool // the record is left out on purpose, and is no dead letter
+	skip    bool           // the record is left out on purpose, and is no dead letter
+	needs   *schema.Schema // what the table must become for the record; nil: that is not the reason
 	// await is not nil if the record cannot be decided yet. It tries once to get what is missing, and
 	// its error says what the record waits for. After a success the record is converted again.
 	await func(context.Context) error
@@ -81,7 +83,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &converter{format: f, row: f.AsRow(), schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
+	return &converter{format: f, row: f.AsRow(), follower: newFollower(f), schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
 }
 
 // convert appends r as a row to rows, or says why it is none. rows is then as it was.
@@ -125,6 +127,9 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 				return 0, why
 			}
 		}
+		if d.follower != nil {
+			return op, d.follower.row(op, rows)
+		}
 		return op, nil
 	}
 	return 0, d.refusalOf(err, r)
@@ -141,6 +146,11 @@ func (d *converter) refusalOf(err error, r *kgo.Record) *refusal {
 		return &noRow
 	case errors.Is(err, decode.ErrWait):
 		return d.schemas.waiting(r.Timestamp)
+	}
+	if d.follower != nil && r.Value != nil {
+		if why := d.follower.refused(err); why != nil {
+			return why
+		}
 	}
 	code := "unknown"
 	var bad *decode.BadRecord

@@ -34,6 +34,8 @@ type Verdict struct {
 	Stage  string // where it was refused
 	Code   string
 	Reason string
+
+	needs *schema.Schema // as of its refusal
 }
 
 // Judge turns dead letters into rows under the present settings of their connector. Not safe for
@@ -41,7 +43,8 @@ type Verdict struct {
 type Judge struct {
 	options   Options
 	layout    *Layout
-	version   uint32 // settings version of the converter
+	version   uint32           // settings version of the converter
+	settings  *SettingsVersion // of that version
 	converter *converter
 	schema    *schema.Schema // schema of the rows
 	rows      *batch.Builder
@@ -57,7 +60,7 @@ func (j *Judge) Table() string { return j.options.Table }
 // Judge judges one letter. With dry it makes no range for the row. It fails if the table is missing
 // or ctx is done.
 func (j *Judge) Judge(ctx context.Context, l *DeadLetter, dry bool) (Verdict, error) {
-	v, err := j.Row(ctx, l)
+	v, err := j.following(ctx, l, dry)
 	if err != nil || v.Row == nil || j.layout.Schema.Range == nil {
 		return v, err
 	}
@@ -68,13 +71,19 @@ func (j *Judge) Judge(ctx context.Context, l *DeadLetter, dry bool) (Verdict, er
 	return v, err
 }
 
-func (r *refusal) verdict() Verdict { return Verdict{Stage: r.stage, Code: r.code, Reason: r.message} }
+func (r *refusal) verdict() Verdict {
+	return Verdict{Stage: r.stage, Code: r.code, Reason: r.message, needs: r.needs}
+}
 
 // Row is the row that a letter is, whether the table has its range or not.
 func (j *Judge) Row(ctx context.Context, l *DeadLetter) (Verdict, error) {
 	if err := j.prepare(); err != nil {
 		return Verdict{}, err
 	}
+	return j.convert(ctx, l)
+}
+
+func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 	r := &kgo.Record{
 		Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Timestamp: time.UnixMicro(l.Timestamp), Key: l.Key, Value: l.Value,
 	}
@@ -105,15 +114,23 @@ func (j *Judge) prepare() error {
 	if err != nil {
 		return err
 	}
-	newest := &d.Each[len(d.Each)-1]
-	if s := newest.schema(l); j.layout == nil || j.version != d.Version || !sameSchema(j.schema, s) {
-		if j.converter, err = newest.converter(s, j.options.Kafka.Registry); err != nil {
+	j.settings = &d.Each[len(d.Each)-1]
+	if s := j.settings.schema(l); j.layout == nil || j.version != d.Version || !sameSchema(j.schema, s) {
+		if err := j.use(s); err != nil {
 			return err
 		}
-		j.schema, j.rows = s, batch.NewBuilder(s.Columns, 1)
 	}
 	j.layout, j.version = l, d.Version
 	return nil
+}
+
+// use makes the converter for rows of a schema.
+func (j *Judge) use(s *schema.Schema) error {
+	c, err := j.settings.converter(s, j.options.Kafka.Registry)
+	if err == nil {
+		j.converter, j.schema, j.rows = c, s, batch.NewBuilder(s.Columns, 1)
+	}
+	return err
 }
 
 // ensureRange makes the row's range if there is none. With dry it only looks whether it was dropped.

@@ -15,6 +15,7 @@ import (
 	"nyala/ingest/registry"
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // Kafka says how to reach the brokers.
@@ -100,6 +101,9 @@ type Options struct {
 	Sender           *Sender
 	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
 	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
+	// ChangeTable asks for the schema that a record needs under a settings version. It returns nil
+	// when a later version is in force, whoever asked for that. Only Settings.Evolve needs it.
+	ChangeTable func(ctx context.Context, connector string, version uint32, next *schema.Schema) error
 	// for the lag of partitions that nobody reads; nil means that there is none
 	Checkpoint func(offsets.Source) (next int64, ok bool)
 	// Decided returns the offset below which every record of a source was decided once. It is above the

@@ -48,8 +48,8 @@ func (r *Reread) Refused(rows []int) batch.Batch {
 type rereadConverter struct {
 	options    *RereadOptions
 	versions   *SettingsVersions
-	converters []*converter     // by settings version; nil where the settings cannot be read
-	builders   []*batch.Builder // by settings version: rows of its schema
+	converters []*converter   // by settings version; nil where the settings cannot be read
+	schema     *schema.Schema // of rows
 	source     offsets.Source
 	records    []*kgo.Record
 	rows       *batch.Builder
@@ -76,11 +76,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 		if err != nil && c.versions.Each[i].Unknown == nil {
 			return err
 		}
-		rows := batch.NewBuilder(s.Columns, o.Connector.ChunkRows)
-		if i > 0 && sameSchema(s, c.versions.Each[i-1].schema(&Layout{Schema: o.Schema})) {
-			rows = c.builders[i-1]
-		}
-		c.converters, c.builders = append(c.converters, d), append(c.builders, rows)
+		c.converters = append(c.converters, d)
 	}
 	return nil
 }
@@ -121,7 +117,10 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 		return 0, err
 	}
 	c.converters[i].expanded = 0
-	c.rows = c.builders[i]
+	// One builder serves all versions: a table that follows its records may have hundreds.
+	if of := c.versions.Each[i].schema(&Layout{Schema: c.options.Schema}); c.rows == nil || !sameSchema(of, c.schema) {
+		c.schema, c.rows = of, batch.NewBuilder(of.Columns, min(len(records), c.options.Connector.ChunkRows))
+	}
 	c.rows.Reset()
 	c.letters.Reset()
 	c.source, c.records = s.Source, records

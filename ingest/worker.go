@@ -261,6 +261,8 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		c.addOp(op)
 	case why.await != nil:
 		waits = why
+	case why.needs != nil && w.version == len(w.versions.Each)-1:
+		waits = w.session.options.tableChange(w.versions.Version, why.needs)
 	case why.skip:
 		w.counters.skipped.Add(1)
 		w.letters.skip(r)

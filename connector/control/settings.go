@@ -124,6 +124,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	out := ingest.Settings{Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Options: decode.Options{
 		Fields: s.Fields, Add: s.Add, TimestampUnit: timestampUnits[s.TimestampUnit],
 		Rules: max(s.Rules, decode.FirstRules), TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
+		Evolve:              s.OnUnknownField == configs.UnknownFieldEvolve,
 		RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter, Changes: s.Write == configs.WriteChanges,
 	}}
 	if s.Format != configs.FormatJSON {

@@ -42,6 +42,12 @@ const (
 	guidBytes   = 1 + 16
 )
 
+// FrameOf finds the schema that a record's value names.
+func FrameOf(r *Record) (f Frame, ok bool) {
+	ok = f.read(r.Header(parts[OfValue].header), r.Value)
+	return f, ok
+}
+
 // read finds the id in a header or, if that is nil, in front of data.
 func (f *Frame) read(header, data []byte) (ok bool) {
 	switch f.InHeader = header != nil; {

@@ -20,5 +20,5 @@ connectors:
     write: merge
     on_offset_out_of_range: skp
     on_bad_record: ignore
-    on_unknown_field: evolve
+    on_unknown_field: evolv
     timestamp_unit: seconds
