@@ -23,6 +23,8 @@
 //     revoked, neither happens.
 //   - An owner keeps the settings versions that it began with. If there is a newer one, the owner
 //     begins again at the checkpoint. While the settings change, it waits.
+//   - A record that cannot be decided yet, as when the schema registry does not answer, ends its
+//     chunk. The worker waits between chunks. unknownschema.go has the rules for the registry's "no".
 //   - A refused segment kills its owner, and another one begins at the checkpoint. Rows are never
 //     taken out of an owner's stream in any other way.
 //

@@ -7,6 +7,9 @@
 // of bad records. A format is a sub-package with a type that embeds a [Row] and implements
 // [Format]; [Decode] is the same for all. JSON is in decode/json.
 //
+// A format with schemas finds each record's schema through [Plans], and fills columns with [Row.Int]
+// and the other setters of typed values. In place of a reason it may answer [NoRow] or [Wait].
+//
 // It owns no goroutine and does no I/O. A format belongs to one worker and is not safe for
 // concurrent use.
 //

@@ -118,7 +118,7 @@ func otherFormat(s []byte) (got, want string) {
 	case bytes.HasPrefix(s, []byte("\x28\xb5\x2f\xfd")):
 		return "data compressed by zstd", "plain JSON: let Kafka compress, by the producer's compression.type"
 	case len(s) > headerBytes && s[0] == 0 && behindHeader(s) == 0:
-		return "a schema registry's header with no JSON behind it, as of Avro or Protobuf", "JSON: use a JSON serializer or converter"
+		return "a schema registry's header with no JSON behind it, as of Avro or Protobuf", "JSON: set the connector's format to avro or protobuf"
 	}
 	return "", ""
 }

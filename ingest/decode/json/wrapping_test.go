@@ -24,7 +24,7 @@ func TestAround(t *testing.T) {
 		{"{\x00\"\x00i\x00d\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"\x00{\x00\"\x00i\x00d", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"\x1f\x8b\x08\x00", `bad_syntax: got data compressed by gzip at byte 0, want plain JSON: let Kafka compress, by the producer's compression.type`},
-		{header + "\x02\x0asecret", `bad_syntax: got a schema registry's header with no JSON behind it, as of Avro or Protobuf at byte 0, want JSON: use a JSON serializer or converter`},
+		{header + "\x02\x0asecret", `bad_syntax: got a schema registry's header with no JSON behind it, as of Avro or Protobuf at byte 0, want JSON: set the connector's format to avro or protobuf`},
 		{`[{"id":1}]`, `bad_syntax: got an array at byte 0, want a JSON object`},
 	} {
 		o := decode.Options{Schema: shape(), Fields: map[string]string{"user_id": "user.id"}}
