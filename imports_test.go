@@ -44,6 +44,8 @@ var leaves = map[string][]string{
 // stands here decides; what does not stand here may not be imported at all: a new one is a
 // decision, and has its reason in docs/dependencies.md.
 var outside = map[string][]string{
+	"github.com/bufbuild/protocompile":    {"ingest"},
+	"google.golang.org/protobuf":          {"ingest"},
 	"github.com/goccy/go-yaml":            {"configs"},
 	"github.com/parquet-go/parquet-go":    {"store"},
 	"github.com/hashicorp/raft":           {"raftlog"},

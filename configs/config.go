@@ -149,19 +149,21 @@ type Range struct {
 
 // Connector brings topics into one table.
 type Connector struct {
-	Name               string
-	Topics             []string // nil when TopicsRegex is set
-	TopicsRegex        string   // "" when Topics is set
-	Watches            string   // the file's topics_regex, in the first of those that a table: "{topic}" stands for
-	ConsumerGroup      string   // unique among the connectors
-	Table              string   // the name of one of Config.Tables
-	Format             Format
-	Schema, KeySchema  GivenSchema
-	Message            string // of Schema, with Protobuf; "" means the first
-	Write              Write
-	TimestampUnit      TimestampUnit
-	TimeZone           string // of times that name none, such as Europe/Berlin; "" when not given
-	EmptyAsNull        bool
+	Name              string
+	Topics            []string // nil when TopicsRegex is set
+	TopicsRegex       string   // "" when Topics is set
+	Watches           string   // the file's topics_regex, in the first of those that a table: "{topic}" stands for
+	ConsumerGroup     string   // unique among the connectors
+	Table             string   // the name of one of Config.Tables
+	Format            Format
+	Schema, KeySchema GivenSchema
+	Message           string // of Schema, with Protobuf; "" means the first
+	Write             Write
+	TimestampUnit     TimestampUnit
+	TimeZone          string // of times that name none, such as Europe/Berlin; "" when not given
+	EmptyAsNull       bool
+	CSV               CSV
+	Transforms
 	StartFrom          StartFrom
 	OnOffsetOutOfRange OnOffsetOutOfRange
 	OnBadRecord        OnBadRecord

@@ -59,7 +59,7 @@ type connectorSettings struct {
 }
 
 func (c *connectorSettings) read(known tables) {
-	s := c.section
+	s, faults := c.section, len(c.faults)
 	c.name = required(s, "name", "it is how status and logs name the connector", parseGroupName)
 	c.Name = c.name.value
 	c.readTopics()
@@ -85,6 +85,8 @@ func (c *connectorSettings) read(known tables) {
 	c.readDeadLetterTopic()
 	c.readFields()
 	c.readAdd()
+	c.readTransforms()
+	c.checkDecoding(len(c.faults) == faults)
 }
 
 func (c *connectorSettings) readTopics() {

@@ -12,6 +12,9 @@ import (
 const (
 	FormatJSONSchema Format = "json-schema" // JSON, as the serializers of schema registries write it
 	FormatAvro       Format = "avro"
+	FormatProtobuf   Format = "protobuf"
+	FormatCSV        Format = "csv"
+	FormatRaw        Format = "raw" // the whole value into one column
 )
 
 // formatTraits says which settings a format takes.
@@ -25,6 +28,9 @@ var formats = []formatTraits{
 	{name: FormatJSON},
 	{name: FormatJSONSchema},
 	{name: FormatAvro, schemas: true},
+	{name: FormatProtobuf, schemas: true, message: true},
+	{name: FormatCSV},
+	{name: FormatRaw},
 }
 
 // GivenSchema is a schema of records that name none.
@@ -46,6 +52,7 @@ func (c *connectorSettings) readFormat() {
 	if !format.ok {
 		return
 	}
+	c.readCSV()
 	traits := formats[slices.Index(names, c.Format)]
 	if !traits.message {
 		c.notOfFormat("message")
@@ -108,6 +115,7 @@ func parseSchema(v value) (string, error) {
 
 // format prints the settings of a connector's format that are given.
 func (p *printer) format(k Connector) {
+	p.csv(k.CSV)
 	p.schema("schema", k.Schema)
 	p.schema("key_schema", k.KeySchema)
 	if k.Message != "" {

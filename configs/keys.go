@@ -28,7 +28,9 @@ var keys = map[string][]string{
 		"name", "topics", "topics_regex", "consumer_group", "table", "format", "write", "timestamp_unit", "time_zone", "empty_as_null", "start_from",
 		"on_offset_out_of_range", "on_bad_record", "on_unknown_field", "dead_letter_topic", "fields", "add",
 		"schema", "schema_file", "key_schema", "key_schema_file", "message",
+		"csv", "cloudevents", "where", "drop_fields", "hash_columns", "hash_secret", "constants",
 	},
+	"connectors[].csv":           {"separator", "header", "names", "null_text"},
 	"connectors[].fields.COLUMN": {"path", "unit", "zone"},
 	"kafka.schema_registry":      {"url", "username", "password", "password_file", "ca_file", "cert_file", "key_file", "server_name"},
 }
@@ -50,11 +52,12 @@ var sectionNames = map[string]string{
 	"connectors[]":       "a connector",
 
 	"connectors[].fields.COLUMN": "a column in fields",
+	"connectors[].csv":           "a connector's csv",
 	"kafka.schema_registry":      "kafka.schema_registry",
 }
 
 // secretKeys are the keys whose value must not be shown, whole path each.
-var secretKeys = map[string]bool{"kafka.sasl.password": true, "kafka.schema_registry.password": true}
+var secretKeys = map[string]bool{"kafka.sasl.password": true, "connectors[].hash_secret": true, "kafka.schema_registry.password": true}
 
 // Flag is a key of the node section that `run` also takes as a flag, --Name.
 type Flag struct {

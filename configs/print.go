@@ -154,6 +154,7 @@ func (p *printer) connector(k Connector) {
 	}
 	p.line(2, "fields: "+flowMapping(fields...))
 	p.line(2, "add: "+flowMapping(add...))
+	p.transforms(k.Transforms)
 }
 
 // formatField prints where a column finds its value, in the short form where that says it all.

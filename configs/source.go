@@ -199,7 +199,7 @@ func unmask(text string) string {
 
 // passwordPattern finds what looks like the key of a password, also misspelt. The name of a file
 // with one is no secret.
-var passwordPattern = regexp.MustCompile(`(?i)\b(pa?s+(w?o?r?d|phrase|w)?|sasl_password|secret|credentials?)["']?\s*:(\s+|$)`)
+var passwordPattern = regexp.MustCompile(`(?i)\b(pa?s+(w?o?r?d|phrase|w)?|sasl_password|secret|hash[_-]?(s\w*|key)|salt|credentials?)["']?\s*:(\s+|$)`)
 
 // loginPattern finds a user and a password in a URL.
 var loginPattern = regexp.MustCompile(`://[^\s/]*:\S*@`)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/transform"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -19,6 +20,7 @@ import (
 // `nyala verify` and the retry of dead letters share it, so that they cannot disagree.
 type converter struct {
 	format     decode.Format
+	transforms *transform.Decoder // around format; nil: the settings have none
 	record     decode.Record
 	follower   *follower   // nil: the table does not follow its records
 	timeBounds *timeBounds // nil: rows may have any time
@@ -79,11 +81,15 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	options.Schema = s
 	schemas := &schemaSource{}
 	options.Schemas = schemas
-	f, err := newFormat(options)
+	t, err := transform.New(o.Transforms, options, newFormat)
 	if err != nil {
 		return nil, err
 	}
-	return &converter{format: f, row: f.AsRow(), follower: newFollower(f), schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
+	f := t.Format
+	if t.Plain() {
+		t = nil
+	}
+	return &converter{format: f, transforms: t, row: f.AsRow(), follower: newFollower(f), schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
 }
 
 // convert appends r as a row to rows, or says why it is none. rows is then as it was.
@@ -109,7 +115,13 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 	for _, h := range r.Headers {
 		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
 	}
-	op, err := decode.Decode(d.format, in, rows)
+	var op batch.Op
+	var err error
+	if d.transforms == nil {
+		op, err = decode.Decode(d.format, in, rows)
+	} else {
+		op, err = d.transforms.Decode(in, rows)
+	}
 	d.expanded += int64(d.row.Expanded)
 	clear(in.Headers) // otherwise they would keep the whole fetch while the partition is quiet
 	*in = decode.Record{Headers: in.Headers[:0]}

@@ -7,7 +7,10 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
+	"nyala/ingest/decode/csv"
 	"nyala/ingest/decode/json"
+	"nyala/ingest/decode/protobuf"
+	"nyala/ingest/decode/raw"
 )
 
 // newFormat makes the decoder that the options name.
@@ -17,6 +20,12 @@ func newFormat(o decode.Options) (decode.Format, error) {
 		return json.New(o)
 	case "avro":
 		return avro.New(o)
+	case "protobuf":
+		return protobuf.New(o)
+	case "csv":
+		return csv.New(o)
+	case "raw":
+		return raw.New(o)
 	}
 	return nil, fmt.Errorf("ingest: format %q is of a newer release: update nyala on this node", o.Format)
 }

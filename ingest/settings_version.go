@@ -9,6 +9,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/ingest/transform"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -16,12 +17,19 @@ import (
 // Settings say what becomes of a record: whether it is a row, and which one.
 type Settings struct {
 	decode.Options // but for Schema, which a settings version has
+	Transforms     transform.Options
 	// Past and Future bound how far the time in the table's range column may be from the record's
 	// timestamp, in microseconds. 0 means no bound.
 	Past, Future int64
 	// LateLetters makes dead letters of records that come after their range was dropped. Otherwise
 	// they are counted and left out.
 	LateLetters bool
+}
+
+// Check says why the settings cannot make rows of a table, or returns nil.
+func (s *Settings) Check(table *schema.Schema) error {
+	_, err := newConverter(s, table)
+	return err
 }
 
 // SettingsVersions are the versions of a connector's settings that still matter for records of its

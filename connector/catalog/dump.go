@@ -62,7 +62,7 @@ func DumpCommand(data []byte, w io.Writer) error {
 	case RaiseCheckpoints:
 		p.list(c.Checkpoints)
 	default:
-		p.line("  %s", data[commandHeader:])
+		p.line("  %s", withoutSecrets(string(data[commandHeader:])))
 	}
 	return p.flush()
 }
@@ -121,13 +121,13 @@ func (p *printer) snapshot(s *Snapshot) {
 	p.line("\nconnector\tdecision\tschema\tsince\tsettings")
 	for _, c := range s.Connectors {
 		for _, d := range c.Versions {
-			p.line("%s\t%d\t%d\t%s\t%s", c.Name, d.Version, d.Schema, d.Since.text(), d.Settings)
+			p.line("%s\t%d\t%d\t%s\t%s", c.Name, d.Version, d.Schema, d.Since.text(), withoutSecrets(d.Settings))
 			for _, at := range d.From {
 				p.line("\tfrom %d of %s", at.Next, at.source(c.Name))
 			}
 		}
 		if c.Coming != nil {
-			p.line("%s\t%d is coming\t%d\t%s\t%s", c.Name, c.Coming.Version, c.Coming.Schema, c.Coming.Since.text(), c.Coming.Settings)
+			p.line("%s\t%d is coming\t%d\t%s\t%s", c.Name, c.Coming.Version, c.Coming.Schema, c.Coming.Since.text(), withoutSecrets(c.Coming.Settings))
 		}
 	}
 	if len(s.DroppedConnectors) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/configs"
+	"nyala/connector/control"
 )
 
 func (p *program) configCommand() *cobra.Command {
@@ -18,7 +19,7 @@ func (p *program) configCommand() *cobra.Command {
 that are allowed but may not be what you meant. Starts nothing. The exit status is 0 without a mistake, and 2 with one.`,
 		Args: arguments("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := configs.Load(args[0], configs.Doubts(func(f configs.Fault) { fmt.Fprintf(p.stderr, "%v\n\n", f) }))
+			c, err := configs.Load(args[0], control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { fmt.Fprintf(p.stderr, "%v\n\n", f) }))
 			if err != nil {
 				return err
 			}
@@ -32,7 +33,7 @@ that are allowed but may not be what you meant. Starts nothing. The exit status 
 		Short: "Print all settings with their defaults; secrets are hidden",
 		Args:  arguments("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := configs.Load(args[0])
+			c, err := configs.Load(args[0], control.DecodingChecks())
 			if err != nil {
 				return err
 			}

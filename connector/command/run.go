@@ -22,6 +22,7 @@ import (
 	"nyala/configs"
 	"nyala/connector"
 	"nyala/connector/api"
+	"nyala/connector/control"
 	"nyala/store/vfs"
 )
 
@@ -127,7 +128,7 @@ func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger
 			overrides = append(overrides, configs.Override("node."+f.Name, *o.flags[f.Name]))
 		}
 	}
-	config, err := configs.Load(o.config, overrides...)
+	config, err := configs.Load(o.config, append(overrides, control.DecodingChecks())...)
 	if err != nil {
 		return nil, none, err
 	}

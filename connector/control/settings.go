@@ -47,6 +47,7 @@ type settings struct {
 // recordSettings are those that came with catalog.FormatRecords. Each is left out of the text where
 // it has its default.
 type recordSettings struct {
+	transformSettings
 	Schema    string `json:"schema,omitempty"`
 	KeySchema string `json:"key_schema,omitempty"`
 	Message   string `json:"message,omitempty"`
@@ -89,6 +90,7 @@ func settingsOf(k configs.Connector) settings {
 		Fields: map[string]string{}, Add: map[string]string{},
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull,
 	}
+	s.transformSettings = transformsOf(k)
 	s.Schema, s.KeySchema, s.Message = k.Schema.Text, k.KeySchema.Text, k.Message
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
@@ -130,6 +132,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
 	}
+	s.addTransforms(&out)
 	out.Given = decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}
 	for column, form := range s.Times {
 		if out.Times == nil {

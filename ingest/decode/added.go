@@ -1,6 +1,6 @@
 package decode
 
-// Columns from topic, partition, offset, timestamp, key, headers.
+// Columns from topic, partition, offset, timestamp, key, headers, and constant ones.
 
 import (
 	"errors"
@@ -17,6 +17,7 @@ type addedColumn struct {
 	column int
 	part   recordPart
 	header string
+	value  schema.Value // of a constant
 }
 
 type recordPart uint8
@@ -28,7 +29,11 @@ const (
 	fromTimestamp
 	fromKey
 	fromHeader
+	fromSettings
 )
+
+// ConstantPrefix stands in Options.Add before a column's value, as schema.ParseValue reads it.
+const ConstantPrefix = "="
 
 const headerPrefix = "headers."
 
@@ -48,11 +53,16 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 	var errs []error
 	for i, c := range o.Schema.Columns {
 		source, ok := o.Add[c.Name]
-		if !ok {
+		if !ok || o.Unread[i] {
 			continue
 		}
 		a := addedColumn{column: i}
-		if a.part, ok = origins[source]; !ok {
+		if text, constant := strings.CutPrefix(source, ConstantPrefix); constant {
+			a.part = fromSettings
+			if a.value, err = schema.ParseValue(c.Type, text); err != nil {
+				errs = append(errs, fmt.Errorf("decode: constants: column %s: %w", c.Name, err))
+			}
+		} else if a.part, ok = origins[source]; !ok {
 			if a.header, ok = strings.CutPrefix(source, headerPrefix); !ok || a.header == "" {
 				errs = append(errs, fmt.Errorf("decode: add: column %s: got %q, want topic, partition, offset, timestamp, key or headers.NAME", c.Name, source))
 				continue
@@ -87,6 +97,9 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 	k := &row.Columns[a.column]
 	text, what := r.Key, "the record's key"
 	switch a.part {
+	case fromSettings:
+		k.AppendValue(a.value)
+		row.Expanded += len(a.value.Bytes)
 	case fromTopic:
 		k.AppendScratch(append(k.Scratch(), r.Topic...))
 	case fromPartition:

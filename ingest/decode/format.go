@@ -194,6 +194,18 @@ func (row *Row) KeyColumns() []int {
 	return out
 }
 
+// KeyBy lets another format with the same options read the key of a tombstone.
+func (row *Row) KeyBy(f Format, key []byte) Reason {
+	other := f.AsRow()
+	other.Columns, other.Above, other.Filled, other.Fault = row.Columns, row.Above, row.Filled, row.Fault
+	reason := f.Key(key)
+	row.Filled, row.Fault, other.Columns = other.Filled, other.Fault, nil
+	if reason != "" && row.Fault.Got == "" {
+		row.Fault.Got = f.Describe(key, row.Fault.At)
+	}
+	return reason
+}
+
 // complete gives every column that has no value yet one: what is added, a default, null.
 func (row *Row) complete(r *Record, deletion bool) Reason {
 	for i := range row.added {
@@ -212,7 +224,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		}
 		switch c := &columns[i]; {
 		case deletion && !slices.Contains(row.Options.Schema.Key, i):
-			k.AppendValue(emptyValue(c))
+			k.AppendValue(EmptyValue(c))
 		case deletion && row.Options.Rules != FirstRules && row.Options.Add[c.Name] == "":
 			row.Fault.Got = "no value" // its default would name another row
 			return row.Stop(BadKey, i, 0, "")
@@ -228,8 +240,8 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 	return ""
 }
 
-// emptyValue is what a deleted row has in a column that is not in its key.
-func emptyValue(c *schema.Column) schema.Value {
+// EmptyValue is what a deleted row has in a column that is not in its key.
+func EmptyValue(c *schema.Column) schema.Value {
 	if c.Nullable {
 		return schema.Null
 	}

@@ -15,7 +15,7 @@ func (row *Row) Keep(column int) {
 	case c.Type.Kind == schema.JSON && !c.Nullable:
 		k.AppendBytes([]byte("null")) // an empty text is no JSON
 	default:
-		k.AppendValue(emptyValue(c))
+		k.AppendValue(EmptyValue(c))
 	}
 	k.KeepLast()
 	row.Filled++

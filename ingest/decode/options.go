@@ -4,6 +4,7 @@ package decode
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"nyala/store/batch"
@@ -15,7 +16,7 @@ type Options struct {
 	Schema *schema.Schema
 	// column: path in the record; a column without one takes its own name
 	Fields map[string]string
-	// column: topic, partition, offset, timestamp, key or headers.NAME
+	// column: topic, partition, offset, timestamp, key, headers.NAME, or a value behind ConstantPrefix
 	Add           map[string]string
 	Rules         Rules // 0 means NewestRules
 	TimestampUnit Unit
@@ -29,6 +30,10 @@ type Options struct {
 	// upserts, and a record without a value deletes the row that its key names
 	Changes bool
 
+	CSV    CSV
+	Drop   []string     // paths of fields that are neither stored nor unknown
+	Unread map[int]bool // positions of columns that take nothing of the record; package transform sets it
+
 	Format  string  // as the configuration names it; empty means json
 	Given   Given   // schemas of records that name none
 	Schemas Schemas // of records that name theirs; nil: they wait
@@ -36,11 +41,35 @@ type Options struct {
 	Evolve bool
 }
 
+// CSV says how records of CSV are written.
+type CSV struct {
+	Separator string   `json:"separator,omitempty"` // one byte; empty means a comma
+	Header    bool     `json:"header,omitempty"`    // each record begins with a line of names
+	Names     []string `json:"names,omitempty"`     // of the values of records without one; nil: the table's
+	NullText  string   `json:"null_text,omitempty"` // stands for null, if it has no quotes
+}
+
+// DroppedPaths are the paths of Drop, as Path gives those of columns.
+func (o *Options) DroppedPaths() (paths [][]string) {
+	for _, path := range o.Drop {
+		paths = append(paths, splitPath(path))
+	}
+	return paths
+}
+
+// Dropped tells whether a field is dropped, or is within one that is. It is too slow to be asked for
+// each record.
+func (o *Options) Dropped(path []string) bool {
+	return slices.ContainsFunc(o.DroppedPaths(), func(dropped []string) bool {
+		return len(dropped) <= len(path) && slices.Equal(dropped, path[:len(dropped)])
+	})
+}
+
 // Path is where a column's value is in the record, from the outermost name to the innermost. It is
-// nil for a column that takes something else of the record, as Options.Add says.
+// nil for a column that takes something else of the record, as Options.Add says, or nothing.
 func (o *Options) Path(column int) []string {
 	name := o.Schema.Columns[column].Name
-	if _, ok := o.Add[name]; ok {
+	if _, ok := o.Add[name]; ok || o.Unread[column] {
 		return nil
 	}
 	if path, ok := o.Fields[name]; ok {

@@ -40,11 +40,12 @@ var never = &Condition{kind: anyOf}
 
 // binder finds the names and values of a tree in a table.
 type binder struct {
-	table string
-	s     *schema.Schema
-	now   time.Time
-	text  string // the condition, for messages
-	exact bool   // values are written as Text writes them
+	table   string
+	s       *schema.Schema
+	now     time.Time
+	text    string // the condition, for messages
+	exact   bool   // values are written as Text writes them
+	lasting bool   // no time may count from now
 }
 
 // Bind reads a condition for a table. Times such as `5m ago` count from now.

@@ -44,6 +44,11 @@ func (t *test) constant(o Operand) (constant, error) {
 	} else {
 		c, err = constantOf(t.column.Type, o.Text, t.now)
 	}
+	if kind := t.column.Type.Kind; t.lasting && (kind == schema.Timestamp || kind == schema.Date) {
+		if _, moves := relative(strings.ToLower(strings.TrimFunc(o.Text, isSpace)), t.now); moves || err != nil {
+			err = fmt.Errorf("want a fixed time, as 2026-11-20 or '2026-11-20 10:00': a record that is read again must fit as before")
+		}
+	}
 	if err != nil {
 		return c, t.fail(o, fmt.Errorf("column %s is of type %s: %w", t.column.Name, t.column.Type, err))
 	}

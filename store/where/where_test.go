@@ -332,6 +332,13 @@ func TestEvaluation(t *testing.T) {
 			if got := selection[i>>6]>>(i&63)&1 != 0; got != want {
 				t.Fatalf("%s: row %d: got %v, want %v", tree, i, got, want)
 			}
+			var row []schema.Value
+			for _, column := range view.Columns {
+				row = append(row, column.Value(i))
+			}
+			if c.Fits(table, row) != want {
+				t.Fatalf("%s: row %d alone: want %v", tree, i, want)
+			}
 			if n := &view.Columns[0]; want && (c.Never() || !n.IsNull(i) && (n.Int(i) < low || n.Int(i) > high)) {
 				t.Fatalf("%s: row %d is out of [%d,%d], or thought never to be there", tree, i, low, high)
 			}

@@ -75,6 +75,10 @@ func (d *Decoder) compile() {
 			}
 		}
 	}
+	for _, path := range d.Options.DroppedPaths() {
+		d.root.drop(path)
+		d.key.drop(path)
+	}
 	d.root.finish(d.table, d.Options.RefuseUnknownFields)
 	if d.Options.Evolve {
 		d.root.noteUnknown()
@@ -274,6 +278,12 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 
 // field decodes the value at i for the columns of f.
 func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason decode.Reason) {
+	if f.dropped {
+		if next, reason = skipUnwanted(s, i, depth); reason != "" {
+			d.Stop(reason, -1, i, "")
+		}
+		return next, reason
+	}
 	d.clearField(f)
 	if i < len(s) && s[i] == 'n' {
 		if decode.LiteralLength(s, i) == 0 {

@@ -66,6 +66,7 @@ type field struct {
 	columns []int      // positions of the columns that take the value
 	child   *fieldTree // not nil: paths lead deeper
 	below   []*field   // all fields under child, at any depth
+	dropped bool       // it is known, and no column takes it
 }
 
 // add makes column reachable under names.
@@ -88,6 +89,17 @@ func (n *fieldTree) add(names []string, column int) {
 		f.child = &fieldTree{}
 	}
 	f.child.add(names[1:], column)
+}
+
+// drop makes a field known that no column takes, if columns lead to its object.
+func (n *fieldTree) drop(names []string) {
+	switch at, known := n.index[names[0]]; {
+	case !known && len(names) == 1:
+		n.add(names, -1)
+		n.fields[len(n.fields)-1] = field{name: names[0], dropped: true}
+	case known && len(names) > 1 && n.fields[at].child != nil:
+		n.fields[at].child.drop(names[1:])
+	}
 }
 
 // finish derives the patterns and the rest from the fields.

@@ -1,0 +1,49 @@
+package configs
+
+// Checks of a connector that need the code which decodes records.
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// DecodingChecks find the mistakes in texts whose languages this package does not know.
+type DecodingChecks struct {
+	// Where checks a condition. With an error, condition[from:to] is what is wrong.
+	Where func(condition string, t Table) (from, to int, err error)
+	// Format checks that a decoder can be made. With an error, key is the setting that is wrong.
+	Format func(c Connector, t Table) (key string, err error)
+}
+
+// Decoding reports what the checks find as faults, each at its place in the file.
+func Decoding(checks DecodingChecks) Option { return func(r *reader) { r.decoding = &checks } }
+
+// checkDecoding runs the checks. faultless says that the connector has no other fault, from which a
+// fault of its decoder could follow.
+func (c *connectorSettings) checkDecoding(faultless bool) {
+	if c.decoding == nil || c.table == nil || !c.table.whole {
+		return
+	}
+	if c.Where != "" {
+		if from, to, err := c.decoding.Where(c.Where, c.table.Table); err != nil {
+			at := c.node("where").at
+			if near := c.Where[from:to]; near != "" && strings.TrimSpace(c.node("where").text) == c.Where {
+				before := c.Where[:from]
+				at = c.referencePlace(at, utf8.RuneCountInString(before), near, map[string]int{near: strings.Count(before, near)})
+			}
+			c.fault(at, c.object("where"), problem{err.Error(), ""})
+			return
+		}
+	}
+	if !faultless {
+		return
+	}
+	if key, err := c.decoding.Format(c.Connector, c.table.Table); err != nil {
+		keys, at := []string{key, key + "_file"}, c.at
+		if i := slices.IndexFunc(keys, func(key string) bool { return c.node(key) != nil }); i >= 0 {
+			key, at = keys[i], c.node(keys[i]).at
+		}
+		c.fault(at, c.object(key), problem{err.Error(), ""})
+	}
+}

@@ -1,0 +1,158 @@
+package configs
+
+// Reads a connector's transforms: its condition, dropped fields, hashed and constant columns.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Transforms are what a connector does to records beside reading them.
+type Transforms struct {
+	CloudEvents bool
+	Where       string   // "" when all records are taken
+	DropFields  []string // paths
+	HashColumns []string
+	HashSecret  Secret
+	Constants   []Constant
+}
+
+// Constant is a column with the same value in all rows of a connector.
+type Constant struct {
+	Column string
+	Text   string // as a default of the column is written
+}
+
+// hashSecretBytesMin keeps the secret from being found by trying, with one value and its hash.
+const hashSecretBytesMin = 16
+
+// readTransforms needs the connector's fields and added columns.
+func (c *connectorSettings) readTransforms() {
+	c.CloudEvents = optional(c.section, "cloudevents", false, parseBool).value
+	c.Where = strings.TrimSpace(optional(c.section, "where", "", parseText).value)
+	c.readConstants()
+	c.readDropFields()
+	c.readHashColumns()
+}
+
+// column finds a column of the connector's table. It is nil if that or its type is unknown.
+func (c *connectorSettings) column(name string, at place, key string) *columnSettings {
+	if c.table == nil {
+		return nil
+	}
+	if column := c.table.column(name, at, c.object(key)); column != nil && column.Type.Kind != "" {
+		return column
+	}
+	return nil
+}
+
+// filledBy is the key that says where a column gets its value, or "". The path is nil unless the
+// column takes a field.
+func (c *connectorSettings) filledBy(column string) (key string, path []string) {
+	if i := slices.IndexFunc(c.Fields, func(f Field) bool { return f.Column == column }); i >= 0 {
+		return "fields", pathNames(c.Fields[i].Path)
+	}
+	if slices.ContainsFunc(c.Add, func(a Add) bool { return a.Column == column }) {
+		return "add", nil
+	}
+	if slices.ContainsFunc(c.Constants, func(k Constant) bool { return k.Column == column }) {
+		return "constants", nil
+	}
+	return "", pathNames(escapeName(column))
+}
+
+func (c *connectorSettings) readConstants() {
+	for _, p := range c.pairs("constants") {
+		if key, _ := c.filledBy(p.name); key != "" {
+			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is in %s already", p.name, key), "a column is filled from one place"})
+		}
+		if column := c.column(p.name, p.at, "constants"); column != nil {
+			judge(c.reader, p.value, p.object, func(v value) (any, error) { return parseConstant(v, column.Type) })
+		}
+		c.Constants = append(c.Constants, Constant{p.name, p.value.text})
+	}
+}
+
+// parseConstant is parseDefault for a value with or without quotes: the column says its type.
+func parseConstant(v value, t Type) (any, error) {
+	typed := v
+	typed.quoted, typed.from = false, "constants" // like text from a reference, it takes any type
+	if result, err := parseDefault(typed, t); err == nil {
+		return result, nil
+	}
+	return parseDefault(v, t)
+}
+
+func (c *connectorSettings) readDropFields() {
+	found, _ := list(c.section, "drop_fields", parsePath)
+	if c.DropFields = values(found); c.table == nil {
+		return
+	}
+	for _, drop := range found {
+		dropped := pathNames(drop.value)
+		for _, column := range c.table.Columns {
+			key, path := c.filledBy(column.Name)
+			switch {
+			case len(path) < len(dropped) || !slices.Equal(path[:len(dropped)], dropped):
+				if key != "" && column.Name == drop.value {
+					c.doubt(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s keeps what %s gives it", column.Name, key), "drop_fields takes paths in the record, not columns"})
+				}
+			case slices.Contains(c.table.PrimaryKey, column.Name):
+				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s of the primary key takes this field", column.Name), "hash_columns can hide its values"})
+			case !column.Nullable && column.Default == nil:
+				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s takes this field and needs a value", column.Name), "make it nullable, or give it a default"})
+			}
+		}
+	}
+}
+
+func (c *connectorSettings) readHashColumns() {
+	found, ok := list(c.section, "hash_columns", anyText)
+	c.HashColumns = values(found)
+	for _, name := range found {
+		if column := c.column(name.value, name.at, "hash_columns"); column != nil && column.Type.Kind != kindString && column.Type.Kind != kindBinary {
+			c.fault(name.at, c.object("hash_columns"), problem{
+				fmt.Sprintf("column %s is of type %s, and a hash needs string or binary", name.value, column.Type), "a string takes numbers too"})
+		}
+	}
+	secret := optional(c.section, "hash_secret", "", parseHashSecret)
+	c.HashSecret = Secret(secret.value)
+	switch {
+	case len(found) > 0 && !secret.given:
+		c.missing("hash_secret", `hash_columns needs one, such as "${file:hash.secret}"`)
+	case len(found) == 0 && secret.given && (ok || c.node("hash_columns") == nil):
+		c.missing("hash_columns", "list the columns that hash_secret is for")
+	}
+}
+
+func parseHashSecret(v value) (string, error) {
+	if len(v.text) < hashSecretBytesMin {
+		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin), "openssl rand -hex 32 makes one"}
+	}
+	return v.text, nil
+}
+
+// transforms prints those that are set.
+func (p *printer) transforms(t Transforms) {
+	if t.CloudEvents {
+		p.line(2, "cloudevents: true")
+	}
+	if t.Where != "" {
+		p.line(2, "where: "+scalarText(t.Where))
+	}
+	if len(t.DropFields) > 0 {
+		p.line(2, "drop_fields: "+flowList(t.DropFields))
+	}
+	if len(t.HashColumns) > 0 {
+		p.line(2, "hash_columns: "+flowList(t.HashColumns))
+		p.line(2, "hash_secret: "+scalarText(t.HashSecret.String()))
+	}
+	var pairs []string
+	for _, k := range t.Constants {
+		pairs = append(pairs, scalarText(k.Column), scalarText(k.Text))
+	}
+	if pairs != nil {
+		p.line(2, "constants: "+flowMapping(pairs...))
+	}
+}

@@ -1,0 +1,193 @@
+package csv
+
+// The decoder: from a record to its line, and from the values of that to columns.
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Decoder decodes CSV records, one row each.
+type Decoder struct {
+	decode.Row
+	separator  byte
+	plain      *layout // of records without a header
+	header     *layout // of the newest header; nil before the first one
+	headerText string
+	last       *layout // of the value decoded last; nil if it had none
+	key        *layout // of a tombstone's key
+	textKeys   *json.Decoder
+	scratch    []byte // a value without its doubled quotes
+}
+
+// scratchMax bounds the memory that a decoder keeps between records.
+const scratchMax = 256 << 10
+
+const byteOrderMark = "\xef\xbb\xbf"
+
+// New makes a decoder. The error names everything that is wrong with the options.
+func New(o decode.Options) (d *Decoder, err error) {
+	d = &Decoder{separator: cmp.Or(o.CSV.Separator, ",")[0], key: &layout{}}
+	if err := d.Init(o); err != nil {
+		return nil, err
+	}
+	d.Wants = map[decode.Reason]string{decode.NoValue: "a line of CSV"}
+	d.plain = settingsLayout(&o)
+	for _, column := range d.KeyColumns() {
+		d.key.columns, d.key.least = append(d.key.columns, []int{column}), d.key.least+1
+	}
+	d.textKeys, err = json.New(o)
+	return d, err
+}
+
+// Value implements decode.Format.
+func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
+	l, row, reason := d.findRow(data)
+	switch d.last = l; {
+	case reason != "":
+		return 0, reason
+	case !l.known && len(d.plain.names) > 0:
+		return 0, d.refuse(decode.BadSyntax, 0, "names of which the table has none", "the names of columns, or those in fields"+d.otherSeparator(data))
+	case len(l.unknown) > 0 && d.Options.RefuseUnknownFields:
+		return 0, d.refuse(decode.UnknownField, 0, fmt.Sprintf("an unknown field with a name of %d bytes", len(l.unknown[0].Name)), "only fields that a column takes")
+	}
+	return d.Options.Op, d.fill(l, row)
+}
+
+// Key implements decode.Format. A key is what it is in JSON, or a line with the values of a primary
+// key of several columns.
+func (d *Decoder) Key(key []byte) decode.Reason {
+	if d.key.least == 0 {
+		return "" // add fills the primary key
+	}
+	row, found := lineAt(key, 0, d.separator)
+	if !found || d.key.least < 2 || bytes.HasPrefix(bytes.TrimSpace(key), []byte("{")) {
+		return d.KeyBy(d.textKeys, key)
+	}
+	if d.fill(d.key, row) != "" {
+		return decode.BadKey
+	}
+	return ""
+}
+
+// Describe implements decode.Format.
+func (d *Decoder) Describe(text []byte, at int) string {
+	l := line{data: text, separator: d.separator, rest: min(at, len(text))}
+	l.next()
+	return fmt.Sprintf("a value of %d bytes", len(l.text))
+}
+
+// Fields implements decode.FieldLister.
+func (d *Decoder) Fields() []decode.Field {
+	if d.last == nil {
+		return nil
+	}
+	return d.last.unknown
+}
+
+func (d *Decoder) refuse(reason decode.Reason, at int, got, want string) decode.Reason {
+	d.Fault.Got = got
+	return d.Stop(reason, -1, at, want)
+}
+
+// findRow finds the line with a record's values, and their names.
+func (d *Decoder) findRow(data []byte) (*layout, line, decode.Reason) {
+	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
+		return nil, line{}, d.refuse(decode.BadUTF8, 0, "text in UTF-16", "UTF-8: save or send it so")
+	}
+	first, found := lineAt(data, len(data)-len(bytes.TrimPrefix(data, []byte(byteOrderMark))), d.separator)
+	if !found {
+		return nil, first, decode.NoRow
+	}
+	header, inOrder := d.plain.isHeader(first)
+	if !header && !d.Options.CSV.Header {
+		return d.plain, first, ""
+	}
+	end := first.end()
+	second, found := lineAt(data, end.rest, d.separator)
+	switch {
+	case end.fault != "":
+		return nil, first, d.checkShape(d.plain, end)
+	case found:
+		l, reason := d.headerLayout(first, end)
+		return l, second, reason
+	case header && inOrder:
+		return nil, first, decode.NoRow
+	case header:
+		return nil, first, d.refuse(decode.BadSyntax, 0, "a header alone, in another order than records are read in",
+			"this order in csv.names: a header does not count for the records behind it")
+	case len(d.Options.CSV.Names) == 0:
+		return nil, first, d.refuse(decode.BadSyntax, 0, "one line",
+			"a header and a row in each record; if each line of a file is a record, list its names in csv.names")
+	}
+	return d.plain, first, ""
+}
+
+// fill gives the values of the record's last line to their columns.
+func (d *Decoder) fill(l *layout, row line) (reason decode.Reason) {
+	for row.next() {
+		if reason != "" || row.values > len(l.columns) {
+			continue
+		}
+		for _, column := range l.columns[row.values-1] {
+			if reason = d.Took(column, row.at, d.cell(column, &row.cell)); reason != "" {
+				break
+			}
+		}
+	}
+	if cap(d.scratch) > scratchMax {
+		d.scratch = nil
+	}
+	return cmp.Or(d.checkShape(l, row), reason) // a wrong shape is the cause of wrong values
+}
+
+// checkShape refuses a line, read to its end, that does not fit a layout or is not the last one.
+func (d *Decoder) checkShape(l *layout, end line) decode.Reason {
+	if end.fault != "" {
+		return d.refuse(decode.BadSyntax, end.at, end.fault, `quotes around a whole value, and "" for a quote within`+d.otherSeparator(end.data))
+	}
+	if more, found := lineAt(end.data, end.rest, d.separator); found {
+		return d.refuse(decode.BadSyntax, more.rest, "a second row", "one row in a record: send each line by itself, or set csv.header if the first has names")
+	}
+	if end.values < l.least || end.filled > len(l.columns) {
+		return d.refuse(decode.BadSyntax, 0, fmt.Sprintf("a line whose number of values is %d", end.values),
+			fmt.Sprintf("%d%s", len(l.columns), cmp.Or(d.otherSeparator(end.data), "; csv.names lists the values of records without a header")))
+	}
+	return ""
+}
+
+// otherSeparator gives advice if a usual separator is in the record more often than the one that is set.
+func (d *Decoder) otherSeparator(data []byte) string {
+	for _, other := range []string{",", ";", "\t", "|"} {
+		if bytes.Count(data, []byte(other)) > bytes.Count(data, []byte{d.separator}) {
+			return fmt.Sprintf("; set csv.separator to %q if that separates the values", other)
+		}
+	}
+	return ""
+}
+
+// cell appends a value. It appends nothing for null.
+func (d *Decoder) cell(column int, c *cell) decode.Reason {
+	text, to := c.content(&d.scratch), &d.Options.Schema.Columns[column]
+	kind := to.Type.Kind
+	if kind != schema.String {
+		text = bytes.Trim(text, " \t")
+	}
+	switch {
+	case !c.quoted && len(text) > 0 && string(text) == d.Options.CSV.NullText:
+		return ""
+	case len(text) == 0 && kind != schema.String && kind != schema.Binary:
+		return ""
+	case len(text) == 0 && !c.quoted && d.Options.CSV.NullText == "" && (to.Nullable || to.Default != nil):
+		return ""
+	case kind == schema.JSON:
+		return d.BareText(column, text)
+	}
+	return d.String(column, text)
+}

@@ -1,0 +1,119 @@
+package csv
+
+// Which columns take which value of a line.
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// namesMax bounds the names of a header.
+const namesMax = 4096
+
+// layout is the values of a line, by their names.
+type layout struct {
+	names   []string
+	columns [][]int        // by value: the columns that take it
+	least   int            // values that a line must have
+	known   bool           // a column has one of the names
+	unknown []decode.Field // values that no column takes
+}
+
+// nameOf is the name of a column's value. It is empty if the column takes none.
+func nameOf(o decode.Options, column int) string {
+	o.Unread = nil // such a column still has its place in a line
+	return strings.Join(o.Path(column), ".")
+}
+
+// newLayout finds the columns for names. Letter case counts only where names differ by nothing else.
+func newLayout(o *decode.Options, names []string) *layout {
+	l := &layout{names: names, columns: make([][]int, len(names)), least: len(names)}
+	for column := range o.Schema.Columns {
+		name := nameOf(*o, column)
+		at := slices.Index(names, name)
+		if at < 0 {
+			at = slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, name) })
+		}
+		if name == "" || at < 0 {
+			continue
+		}
+		if l.known = true; o.Path(column) != nil {
+			l.columns[at] = append(l.columns[at], column)
+		}
+	}
+	for at, name := range names {
+		dropped := o.Dropped([]string{name}) || slices.ContainsFunc(o.Drop, func(path string) bool { return strings.EqualFold(path, name) })
+		if l.columns[at] == nil && name != "" && !dropped {
+			l.unknown = append(l.unknown, decode.Field{Name: name, Type: schema.Type{Kind: schema.String}, Optional: true})
+		}
+	}
+	return l
+}
+
+// settingsLayout is the layout of lines without a header. If it is the table's, a line may end
+// before the columns that were added later: its producer may be older than they are.
+func settingsLayout(o *decode.Options) *layout {
+	if len(o.CSV.Names) > 0 {
+		return newLayout(o, o.CSV.Names)
+	}
+	var names []string
+	least := 0
+	for i, c := range o.Schema.Columns {
+		if name := nameOf(*o, i); name != "" && !slices.Contains(names, name) {
+			if names = append(names, name); c.Since == 0 {
+				least = len(names)
+			}
+		}
+	}
+	l := newLayout(o, names)
+	l.least = least
+	return l
+}
+
+// isHeader tells whether a line has nothing but the layout's names, and whether they are in order.
+// A single name may as well be a value.
+func (l *layout) isHeader(first line) (header, inOrder bool) {
+	inOrder = true
+	for first.next() {
+		name := first.name()
+		same := func(n string) bool { return len(n) == len(name) && bytes.EqualFold([]byte(n), name) }
+		switch at := first.values - 1; {
+		case at < len(l.names) && same(l.names[at]), at >= len(l.names) && len(name) == 0:
+		case slices.ContainsFunc(l.names, same):
+			inOrder = false
+		default:
+			return false, false
+		}
+	}
+	return first.fault == "" && first.filled >= max(2, l.least), inOrder
+}
+
+// headerLayout is the layout that a header gives. Most records have the header of the one before.
+func (d *Decoder) headerLayout(header, end line) (*layout, decode.Reason) {
+	text := header.data[header.rest:end.rest]
+	switch {
+	case d.header != nil && string(text) == d.headerText:
+		return d.header, ""
+	case end.filled > namesMax || len(text) > scratchMax:
+		return nil, d.refuse(decode.TooLarge, 0, fmt.Sprintf("a header of %d names in %d bytes", end.filled, len(text)),
+			fmt.Sprintf("at most %d names in %d bytes", namesMax, scratchMax))
+	case !utf8.Valid(text):
+		return nil, d.refuse(decode.BadUTF8, 0, "a header in another encoding", "")
+	}
+	names, seen := make([]string, 0, end.filled), map[string]bool{}
+	for header.next() && header.values <= end.filled {
+		name := string(header.name())
+		if name != "" && seen[name] {
+			return nil, d.refuse(decode.BadSyntax, header.at, "a header that has a name twice", "each name once")
+		}
+		names, seen[name] = append(names, name), true
+	}
+	d.header, d.headerText = newLayout(&d.Options, names), string(text)
+	return d.header, ""
+}

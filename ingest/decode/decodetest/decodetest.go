@@ -1,0 +1,93 @@
+// Package decodetest has what the tests of several formats share: tables from a line of text, rows
+// as text, a registry in a map, and the bound of memory.
+package decodetest
+
+import (
+	"errors"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"nyala/ingest/decode"
+	"nyala/offsets/assert"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Table makes a schema from text such as "id int64 key; name string null".
+func Table(text string) *schema.Schema {
+	s := &schema.Schema{Version: 1, Buckets: 1}
+	for i, column := range strings.Split(text, ";") {
+		words := strings.Fields(column)
+		t, err := schema.ParseType(words[1])
+		assert.That(err == nil, "decodetest: column %s: %v", words[0], err)
+		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: words[0], Type: t, Nullable: slices.Contains(words[2:], "null")})
+		if slices.Contains(words[2:], "key") {
+			s.Key = append(s.Key, i)
+		}
+	}
+	return s
+}
+
+// Outcome decodes a record and says what became of it, as Text does.
+func Outcome(f decode.Format, r decode.Record) string {
+	s := f.AsRow().Options.Schema
+	rows := batch.NewBuilder(s.Columns, 1)
+	op, err := decode.Decode(f, &r, rows)
+	return Text(s, rows, op, err)
+}
+
+// Text says what became of the only record of rows: "id=1 name=x" without the nulls, "delete id=1",
+// "no row", or "!" and the message of a bad record.
+func Text(s *schema.Schema, rows *batch.Builder, op batch.Op, err error) string {
+	var words []string
+	if op == batch.Delete {
+		words = []string{"delete"}
+	}
+	for i, c := range rows.View().Columns {
+		assert.That(err == nil && c.Rows == 1 || err != nil && c.Rows == 0, "decodetest: column %d has %d rows after %v", i, c.Rows, err)
+		if err == nil && !c.IsNull(0) {
+			words = append(words, s.Columns[i].Name+"="+string(schema.AppendText(nil, c.Type, c.Value(0))))
+		}
+	}
+	switch {
+	case errors.Is(err, decode.ErrNoRow):
+		return "no row"
+	case err != nil:
+		return "!" + strings.TrimPrefix(err.Error(), "decode: ")
+	}
+	return strings.Join(words, " ")
+}
+
+// Matches compares an outcome. Of a bad record, want has "!", the reason and any part of the message.
+func Matches(got, want string) bool {
+	reason, part, _ := strings.Cut(want, " ")
+	return got == want || strings.HasPrefix(want, "!") && strings.HasPrefix(got, reason+":") && strings.Contains(got, part)
+}
+
+// Schemas is a registry.
+type Schemas map[decode.SchemaID]*decode.WriterSchema
+
+// Schema implements decode.Schemas.
+func (all Schemas) Schema(id decode.SchemaID) (*decode.WriterSchema, error) {
+	if s := all[id]; s != nil {
+		return s, nil
+	}
+	return nil, decode.ErrUnknownSchema
+}
+
+// Bounded fails if run allocates more than ten times the size of a record, and some free bytes. It
+// tries three times, because other goroutines allocate too.
+func Bounded(t testing.TB, recordBytes, freeBytes int, run func()) {
+	t.Helper()
+	var before, after runtime.MemStats
+	for range 3 {
+		runtime.ReadMemStats(&before)
+		run()
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc <= uint64(10*recordBytes+freeBytes) {
+			return
+		}
+	}
+	t.Fatalf("a record of %d bytes has allocated %d", recordBytes, after.TotalAlloc-before.TotalAlloc)
+}

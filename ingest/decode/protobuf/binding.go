@@ -1,0 +1,128 @@
+package protobuf
+
+// Which columns take which fields of a message.
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"nyala/ingest/decode"
+)
+
+// binding is the fields of a message that lead to columns.
+type binding struct {
+	message *message
+	targets []*target
+	strict  bool     // a field that no column takes makes a bad record
+	unknown []*field // those fields, if strict
+}
+
+// target is a field that leads to columns.
+type target struct {
+	field   *field
+	columns []int    // that take its value
+	below   *binding // of a message: paths lead to its fields
+	keys    []mapKey // of a map: paths lead to its values
+	blocked []int    // columns whose path goes on where the field has no parts
+}
+
+// mapKey is a key of a map that leads to columns.
+type mapKey struct {
+	name  string
+	entry *binding
+}
+
+// add makes a column reachable by a path. It returns false if the message has no field with the
+// path's first name.
+func (b *binding) add(path []string, column int) bool {
+	f, rest := b.message.byName(path[0]), path[1:]
+	switch m := b.message; { // a path goes through a Struct as through the JSON that it stands for
+	case m.meaning == wrapper && m.fields[0].isMap:
+		f, rest = &m.fields[0], path
+	case m.meaning == choice && m.fields[4].message.meaning == wrapper:
+		f, rest = &m.fields[4], path
+	case f == nil:
+		return false
+	}
+	b.target(f).add(rest, column)
+	return true
+}
+
+func (b *binding) target(f *field) *target {
+	if t := b.find(f); t != nil {
+		return t
+	}
+	b.targets = append(b.targets, &target{field: f})
+	return b.targets[len(b.targets)-1]
+}
+
+func (b *binding) find(f *field) *target {
+	if i := slices.IndexFunc(b.targets, func(t *target) bool { return t.field == f }); i >= 0 {
+		return b.targets[i]
+	}
+	return nil
+}
+
+func (t *target) add(path []string, column int) {
+	switch f := t.field; {
+	case len(path) == 0:
+		t.columns = append(t.columns, column)
+	case f.isMap && f.message.fields[0].kind == protoreflect.StringKind:
+		key := mapKey{path[0], &binding{message: f.message}}
+		key.entry.target(&f.message.fields[1]).add(path[1:], column)
+		t.keys = append(t.keys, key)
+	case f.message != nil && !f.repeated:
+		if t.below == nil {
+			t.below = &binding{message: f.message}
+		}
+		t.below.add(path, column)
+	default:
+		t.blocked = append(t.blocked, column)
+	}
+}
+
+// refuseUnknown makes the binding strict. above is the path to its message.
+func (b *binding) refuseUnknown(o *decode.Options, above []string) {
+	if b.strict = b.message.meaning == object; !b.strict {
+		return
+	}
+	for i := range b.message.fields {
+		f := &b.message.fields[i]
+		path := append(slices.Clip(above), f.name)
+		switch t := b.find(f); {
+		case t == nil && !o.Dropped(path):
+			b.unknown = append(b.unknown, f)
+		case t != nil && t.below != nil && len(t.columns) == 0:
+			t.below.refuseUnknown(o, path)
+		}
+	}
+}
+
+// bindValue binds the message of a record's value.
+func (d *Decoder) bindValue(m *message) *binding {
+	b := &binding{message: m}
+	for column := range d.Options.Schema.Columns {
+		if path := d.Options.Path(column); path != nil {
+			b.add(path, column)
+		}
+	}
+	if d.Options.RefuseUnknownFields {
+		b.refuseUnknown(&d.Options, nil)
+	}
+	return b
+}
+
+// bindKey binds the message of a tombstone's key. A column of the primary key is where it is in a
+// value, or else has its own name. A wrapper is the value of the key's only column.
+func (d *Decoder) bindKey(m *message) *binding {
+	b := &binding{message: m}
+	for _, column := range d.key {
+		if len(d.key) == 1 && m.meaning == wrapper && !m.fields[0].repeated {
+			b.target(&m.fields[0]).add(nil, column)
+		} else if path := d.Options.Path(column); path != nil && !b.add(path, column) {
+			b.add([]string{d.Options.Schema.Columns[column].Name}, column)
+		}
+	}
+	return b
+}

@@ -1,0 +1,133 @@
+package protobuf
+
+// The way from one field to its column.
+
+import (
+	"math"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// cell appends a field to a column. It appends nothing if the value stands for null.
+func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason {
+	if f.repeated {
+		d.text = d.text[:0]
+		return d.textCell(column, d.writeField(f, data, s))
+	}
+	v := value{s.n, data[s.from:s.to]}
+	if s.count != 1 {
+		var reason decode.Reason
+		if v, reason = d.single(f, data, s); reason != "" {
+			return reason
+		}
+	}
+	switch f.kind {
+	case protoreflect.StringKind, protoreflect.BytesKind:
+		if len(v.b) == 0 && f.always && d.Columns[column].Type.Layout() != schema.Bytes {
+			return "" // proto3 has no other way to leave out a UUID or a time that is text
+		}
+		if f.kind == protoreflect.BytesKind {
+			return d.Bytes(column, v.b)
+		}
+		return d.String(column, v.b)
+	case protoreflect.MessageKind, protoreflect.GroupKind:
+		return d.messageCell(column, f.message, v.b)
+	case protoreflect.BoolKind:
+		return d.Bool(column, v.n != 0)
+	case protoreflect.FloatKind:
+		return d.Float(column, float64(math.Float32frombits(uint32(v.n))), 32)
+	case protoreflect.DoubleKind:
+		return d.Float(column, math.Float64frombits(v.n), 64)
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		return d.Uint(column, v.n)
+	case protoreflect.EnumKind:
+		if f.isNull {
+			return ""
+		}
+		if name := f.names[int32(v.n)]; name != nil && d.Columns[column].Type.Layout() == schema.Bytes {
+			return d.String(column, name)
+		}
+	}
+	return d.Int(column, f.integer(v.n))
+}
+
+// textCell appends the JSON that was written, unless there is a reason why it was not.
+func (d *Decoder) textCell(column int, reason decode.Reason) decode.Reason {
+	if reason == "" {
+		reason = d.spend(len(d.text))
+	}
+	if reason != "" || string(d.text) == "null" {
+		return reason
+	}
+	d.Expanded += len(d.text)
+	return d.JSON(column, d.text)
+}
+
+func (d *Decoder) messageCell(column int, m *message, data []byte) decode.Reason {
+	if d.text = d.text[:0]; m.meaning == object || d.Columns[column].Type.Kind == schema.JSON {
+		return d.textCell(column, d.writeMessage(m, data))
+	}
+	slots, reason := d.scan(m, data, false)
+	if reason != "" {
+		return reason
+	}
+	reason = d.knownCell(column, m, data, slots)
+	d.release(slots)
+	return reason
+}
+
+// knownCell appends a message that stands for one value.
+func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) decode.Reason {
+	switch m.meaning {
+	case wrapper, choice:
+		if f := m.inner(slots); f != nil {
+			return d.cell(column, f, data, &slots[f.slot])
+		}
+		return ""
+	case instant:
+		if t, ok := instantOf(slots); ok {
+			return d.Instant(column, t.UnixMicro(), decode.Microseconds)
+		}
+	case duration:
+		var ok bool
+		if d.text, ok = appendSeconds(d.text, slots); ok {
+			return d.Number(column, d.text)
+		}
+	case date:
+		if days, ok := daysOf(slots); ok {
+			return d.Date(column, days)
+		}
+		if slots[0].n|slots[1].n|slots[2].n == 0 {
+			return ""
+		}
+	case timeOfDay:
+		if micros, ok := microsOf(slots); ok {
+			return d.TimeOfDay(column, micros, decode.Microseconds)
+		}
+	case decimal:
+		unscaled, scale := decimalOf(data, slots)
+		return d.Decimal(column, unscaled, scale)
+	}
+	return d.Refuse(decode.OutOfRange, "a whole and valid "+m.name)
+}
+
+// keyColumn fills a column that takes the record's key. A binary column takes the bytes, a json
+// column the message, and any other column the message's only field.
+func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
+	kind := d.Columns[column].Type.Kind
+	if kind == schema.Binary || !d.hasSchema(column, key) {
+		return d.BareText(column, key)
+	}
+	r, body, reason := d.open(d.keys, key)
+	if reason != "" {
+		return reason
+	}
+	m := *r.message
+	if kind != schema.JSON && len(m.fields) == 1 && (len(body) > 0 || m.fields[0].always) {
+		m.meaning = wrapper
+	}
+	return d.finish(d.messageCell(column, &m, body), len(key)-len(body))
+}

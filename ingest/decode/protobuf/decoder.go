@@ -1,0 +1,222 @@
+package protobuf
+
+// The decoder: the walk through a record's messages.
+
+import (
+	"fmt"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Decoder decodes Protobuf records, one message each.
+type Decoder struct {
+	decode.Row
+	values, keys *decode.Plans[*file]
+	textKeys     *json.Decoder // for keys without a schema
+	key          []int         // the columns that a tombstone's key fills
+	last         *root         // of the value decoded last; nil if it had none
+
+	progress
+	slots   []slot  // a stack, with the fields of the messages that are open
+	entries []entry // a stack, with the entries of the maps that are open
+	text    []byte  // JSON of the value at hand
+}
+
+// progress is how far the value or key at hand was read. open resets it.
+type progress struct {
+	depth   int // messages that are open
+	used    int // their slots
+	at      int // where the outermost field at hand begins in the body
+	column  int // that has refused a value; -1: none
+	allowed int // bytes that JSON, merged messages and entries of maps may still take
+}
+
+// What a record may cost. These are no settings: what becomes of a record must never change.
+const (
+	depthMax        = 100 // as in the libraries for Java and C++
+	growthMax       = 10  // two bytes may be an empty message, whose JSON has all its names
+	growthFreeBytes = 1 << 20
+)
+
+// scratchMax bounds the elements that a decoder keeps between records, in each of its buffers.
+const scratchMax = 16 << 10
+
+const wantKnown = "only fields that a column takes"
+
+// New makes a decoder. The error says what is wrong with the options or with a schema in them.
+func New(o decode.Options) (d *Decoder, err error) {
+	d = &Decoder{}
+	if err := d.Init(o); err != nil {
+		return nil, err
+	}
+	d.Wants = map[decode.Reason]string{decode.BadSyntax: "a Protobuf message", decode.NoValue: "a Protobuf message"}
+	d.KeyColumn = d.keyColumn
+	d.key = d.KeyColumns()
+	d.values, err = decode.NewPlans(&d.Row, decode.OfValue, decode.Protobuf, func(s *decode.WriterSchema) (*file, error) {
+		return newFile(s, o.Given.Message, d.bindValue)
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.keys, err = decode.NewPlans(&d.Row, decode.OfKey, decode.Protobuf, func(s *decode.WriterSchema) (*file, error) {
+		return newFile(s, "", d.bindKey)
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.textKeys, err = json.New(o)
+	return d, err
+}
+
+// Value implements decode.Format.
+func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
+	r, body, reason := d.open(d.values, data)
+	if d.last = r; reason != "" {
+		return 0, reason
+	}
+	return d.Options.Op, d.finish(d.read(r.binding, body), len(data)-len(body))
+}
+
+// Key implements decode.Format.
+func (d *Decoder) Key(key []byte) decode.Reason {
+	switch {
+	case len(d.key) == 0:
+		return "" // add fills the primary key
+	case key == nil || !d.hasSchema(d.key[0], key): // no key is not the empty message, which names the row of zeros
+		return d.KeyBy(d.textKeys, key)
+	}
+	r, body, reason := d.open(d.keys, key)
+	if reason == "" && d.finish(d.read(r.binding, body), len(key)-len(body)) != "" {
+		return decode.BadKey
+	}
+	return reason
+}
+
+// hasSchema tells whether the key for a column is a message. The 16 bytes of a UUID may begin with a
+// zero too, but a message with a UUID is longer.
+func (d *Decoder) hasSchema(column int, key []byte) bool {
+	return d.keys.Framed(key) && (len(key) != 16 || d.Columns[column].Type.Kind != schema.UUID)
+}
+
+// Describe implements decode.Format. Nearly all faults say themselves what they got.
+func (d *Decoder) Describe(text []byte, _ int) string {
+	return fmt.Sprintf("a message of %d bytes", len(text))
+}
+
+// finish ends a value or key whose body begins at a byte.
+func (d *Decoder) finish(reason decode.Reason, bodyAt int) decode.Reason {
+	if d.entries = d.entries[:0]; max(cap(d.text), cap(d.entries), cap(d.slots)) > scratchMax {
+		d.text, d.entries, d.slots = nil, nil, nil
+	}
+	if reason == "" {
+		return ""
+	}
+	return d.Stop(reason, d.column, bodyAt+d.at, "")
+}
+
+// spend takes bytes from what the record may cost.
+func (d *Decoder) spend(bytes int) decode.Reason {
+	if d.allowed -= bytes; d.allowed < 0 {
+		return d.tooLarge()
+	}
+	return ""
+}
+
+func (d *Decoder) tooLarge() decode.Reason {
+	return d.Refuse(decode.TooLarge, fmt.Sprintf("values that take at most %d times the record's size, plus %d bytes", growthMax, growthFreeBytes))
+}
+
+// read fills the columns of a binding from the bytes of its message.
+func (d *Decoder) read(b *binding, data []byte) decode.Reason {
+	slots, reason := d.scan(b.message, data, b.strict)
+	if reason != "" {
+		return reason
+	}
+	for _, f := range b.unknown {
+		if s := &slots[f.slot]; s.count > 0 || f.always {
+			return d.broken(decode.UnknownField, int(s.first), "the field "+f.name+" of "+b.message.name, wantKnown)
+		}
+	}
+	for _, t := range b.targets {
+		s := &slots[t.field.slot]
+		if s.count == 0 && !t.field.always {
+			continue
+		}
+		if d.depth == 1 {
+			d.at = int(s.first)
+		}
+		for _, column := range t.columns {
+			if reason := d.cell(column, t.field, data, s); reason != "" {
+				return d.refused(reason, column, t.field)
+			}
+			d.Filled += d.Columns[column].Rows() - d.Above
+		}
+		if t.below != nil || t.keys != nil || t.blocked != nil {
+			if reason := d.descend(t, data, s); reason != "" {
+				return reason
+			}
+		}
+	}
+	d.release(slots)
+	return ""
+}
+
+// descend fills the columns whose paths go through a field.
+func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
+	if t.blocked != nil {
+		return d.refused(d.Refuse(decode.BadType, "a message, or a map with keys of text, on the way to it"), t.blocked[0], t.field)
+	}
+	if t.below != nil {
+		v, reason := d.single(t.field, data, s)
+		if reason != "" {
+			return reason
+		}
+		return d.read(t.below, v.b)
+	}
+	for _, key := range t.keys {
+		if reason := d.lookUp(key, valuesOf(t.field, data, s)); reason != "" {
+			return reason
+		}
+	}
+	return ""
+}
+
+// lookUp fills the column that takes the value of one key in a map. The last entry counts.
+func (d *Decoder) lookUp(key mapKey, entries values) decode.Reason {
+	var found []byte
+	for entries.next() {
+		slots, reason := d.scan(key.entry.message, entries.b, false)
+		if reason != "" {
+			return reason
+		}
+		if string(entries.b[slots[0].from:slots[0].to]) == key.name {
+			found = entries.b
+		}
+		d.release(slots)
+	}
+	if found == nil {
+		return ""
+	}
+	return d.read(key.entry, found)
+}
+
+// refused notes that a column does not take a field.
+func (d *Decoder) refused(reason decode.Reason, column int, f *field) decode.Reason {
+	if d.column = column; d.Fault.Got != "" {
+		return reason
+	}
+	kind := f.kind.String()
+	if f.message != nil {
+		kind = f.message.name
+	}
+	if f.isMap {
+		kind = "map"
+	} else if f.repeated {
+		kind = "repeated " + kind
+	}
+	d.Fault.Got = fmt.Sprintf("the field %s (%s)", f.name, kind)
+	return reason
+}

@@ -1,0 +1,84 @@
+package protobuf
+
+// The fields of a message, with the types of columns that take them.
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// nestedFieldsMax bounds a list of fields. Messages that use each other have more paths than lines.
+// Beyond it a message is listed without its fields.
+const nestedFieldsMax = 4096
+
+// Fields lists the fields of a schema's message. An empty name is the first message.
+func Fields(s *decode.WriterSchema, name string) ([]decode.Field, error) {
+	f, err := newFile(s, name, func(m *message) *binding { return &binding{message: m} })
+	if err != nil {
+		return nil, err
+	}
+	return f.usual.list(), nil
+}
+
+// Fields implements decode.FieldLister.
+func (d *Decoder) Fields() []decode.Field {
+	if d.last == nil {
+		return nil
+	}
+	return d.last.list()
+}
+
+func (r *root) list() []decode.Field {
+	if r.fields == nil {
+		r.fields = r.message.list(nil, new(nestedFieldsMax))
+	}
+	return r.fields
+}
+
+// list lists the fields of a message within others. left counts down the fields that may still come.
+func (m *message) list(within []*message, left *int) []decode.Field {
+	out := make([]decode.Field, len(m.fields))
+	within = append(within, m)
+	*left -= len(out)
+	for i := range m.fields {
+		f := &m.fields[i]
+		out[i] = decode.Field{Name: f.name, Type: schema.Type{Kind: f.columnKind()}, Optional: !f.always}
+		if inner := f.message; inner != nil && !f.repeated && inner.meaning == object && *left > 0 && !slices.Contains(within, inner) {
+			out[i].Fields = inner.list(within, left)
+		}
+	}
+	return out
+}
+
+// columnKind is the kind of column for the field.
+func (f *field) columnKind() schema.Kind {
+	switch {
+	case f.repeated:
+		return schema.JSON
+	case f.message == nil:
+		return scalarKinds[f.kind]
+	case f.message.meaning == wrapper:
+		return f.message.fields[0].columnKind()
+	}
+	return messageKinds[f.message.meaning]
+}
+
+// scalarKinds gives int64 to 64 unsigned bits: most are counts and ids, which people compute with.
+var scalarKinds = map[protoreflect.Kind]schema.Kind{
+	protoreflect.Int32Kind: schema.Int32, protoreflect.Sint32Kind: schema.Int32, protoreflect.Sfixed32Kind: schema.Int32,
+	protoreflect.Int64Kind: schema.Int64, protoreflect.Sint64Kind: schema.Int64, protoreflect.Sfixed64Kind: schema.Int64,
+	protoreflect.Uint32Kind: schema.Int64, protoreflect.Fixed32Kind: schema.Int64,
+	protoreflect.Uint64Kind: schema.Int64, protoreflect.Fixed64Kind: schema.Int64,
+	protoreflect.FloatKind: schema.Float32, protoreflect.DoubleKind: schema.Float64, protoreflect.BoolKind: schema.Bool,
+	protoreflect.StringKind: schema.String, protoreflect.EnumKind: schema.String, protoreflect.BytesKind: schema.Binary,
+}
+
+// messageKinds gives text to decimals: each value has a scale of its own.
+var messageKinds = [...]schema.Kind{
+	object: schema.JSON, choice: schema.JSON, instant: schema.Timestamp, duration: schema.Float64,
+	date: schema.Date, timeOfDay: schema.String, decimal: schema.String,
+}

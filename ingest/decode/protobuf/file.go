@@ -1,0 +1,104 @@
+package protobuf
+
+// A compiled schema, and which of its messages a record is.
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"nyala/ingest/decode"
+)
+
+// file is a schema as one decoder has it.
+type file struct {
+	descriptor protoreflect.FileDescriptor
+	bind       func(*message) *binding
+	roots      map[protoreflect.FullName]*root // the messages that records have named
+	usual      *root                           // the first message, or the one that the settings name
+}
+
+// root is a message that is a whole value or key.
+type root struct {
+	*binding
+	fields []decode.Field // nil until someone asks
+	err    error          // why it cannot be read
+}
+
+func newFile(s *decode.WriterSchema, message string, bind func(*message) *binding) (*file, error) {
+	descriptor, err := Descriptor(s)
+	if err != nil {
+		return nil, err
+	}
+	usual, err := named(descriptor, message)
+	if err != nil {
+		return nil, err
+	}
+	f := &file{descriptor: descriptor, bind: bind, roots: map[protoreflect.FullName]*root{}}
+	f.usual = f.root(usual)
+	return f, f.usual.err
+}
+
+func (f *file) root(d protoreflect.MessageDescriptor) *root {
+	r := f.roots[d.FullName()]
+	if r == nil {
+		m, err := messages{}.compile(d)
+		if r = (&root{err: err}); err == nil {
+			r.binding = f.bind(m)
+		}
+		f.roots[d.FullName()] = r
+	}
+	return r
+}
+
+// follow reads a message path: a count and as many positions, all as varints in zigzag. The count
+// 0 stands for the first message. The root is nil if the path leads to none.
+func (f *file) follow(path []byte) (r *root, size int) {
+	count, size := binary.Varint(path)
+	if size <= 0 || count < 0 {
+		return nil, 0
+	}
+	if count == 0 {
+		return f.usual, size
+	}
+	var m protoreflect.MessageDescriptor
+	for siblings := f.descriptor.Messages(); count > 0; count-- {
+		position, n := binary.Varint(path[size:])
+		if m = numbered(siblings, position); n <= 0 || m == nil {
+			return nil, 0
+		}
+		siblings, size = m.Messages(), size+n
+	}
+	return f.root(m), size
+}
+
+// open finds the message of a value or key, and prepares the decoder for its body.
+func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body []byte, reason decode.Reason) {
+	f, frame, reason := plans.For(data)
+	if reason != "" {
+		return nil, nil, reason
+	}
+	size := 0
+	switch {
+	case frame.Given || frame.InHeader && len(frame.Rest) == 0:
+		r = f.usual
+	case frame.InHeader:
+		r, _ = f.follow(frame.Rest)
+	default:
+		r, size = f.follow(data[frame.At:])
+	}
+	switch {
+	case r == nil:
+		d.Fault.Got = "a message path that leads to no message of the schema"
+		return nil, nil, d.Stop(decode.BadSyntax, -1, frame.At, "the path that Confluent's serializers write behind the schema's id")
+	case r.err != nil:
+		d.Fault.Got = fmt.Sprintf("a message that cannot be read (%v)", r.err)
+		return nil, nil, d.Stop(decode.BadSchema, -1, 0, "a valid schema")
+	case frame.Given && len(data) > 0 && data[0] == 0:
+		d.Fault.Got = "a zero, as in front of a schema's id"
+		return nil, nil, d.Stop(decode.BadSyntax, -1, 0, "a bare message: for records with an id, leave the connector's schema out")
+	}
+	d.progress = progress{column: -1, allowed: growthMax*len(data) + growthFreeBytes}
+	return r, data[frame.At+size:], ""
+}

@@ -1,0 +1,177 @@
+package protobuf
+
+// From the text of a schema and its references to a descriptor.
+
+import (
+	"context"
+	_ "embed"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"nyala/ingest/decode"
+	"nyala/offsets/assert"
+)
+
+// rootName is the file name of the schema itself. No import has it.
+const rootName = "the schema"
+
+//go:embed builtin.binpb
+var builtinSet []byte
+
+// builtins are the files below confluent/ and google/type/. Serializers register no references for
+// them. builtin.py says where they come from.
+var builtins = sync.OnceValue(func() []*descriptorpb.FileDescriptorProto {
+	var set descriptorpb.FileDescriptorSet
+	err := proto.Unmarshal(builtinSet, &set)
+	assert.That(err == nil, "protobuf: built-in files: %v", err)
+	plainOptions(set.ProtoReflect())
+	return set.File
+})
+
+// Descriptor compiles a schema with its references.
+func Descriptor(s *decode.WriterSchema) (protoreflect.FileDescriptor, error) {
+	texts := map[string]string{}
+	for _, r := range s.References {
+		texts[r.Name] = r.Text
+	}
+	texts[rootName] = s.Text
+	find := func(name string) (found protocompile.SearchResult, err error) {
+		if text, ok := texts[name]; ok && !strings.HasPrefix(name, "google/protobuf/") {
+			found.Proto, err = parse(name, text)
+			return found, err
+		}
+		for _, f := range builtins() {
+			if f.GetName() == name {
+				found.Proto = f // the compiler copies it
+				return found, nil
+			}
+		}
+		return found, fmt.Errorf("the import %q is neither built in nor a reference of the schema", name)
+	}
+	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(find)), MaxParallelism: 1}
+	files, err := c.Compile(context.Background(), rootName)
+	if err != nil {
+		return nil, err
+	}
+	return files[0], nil
+}
+
+// parse reads one file. Its text is the language of .proto files, or a descriptor in base64: some
+// serializers register that, and some registries return what they got.
+func parse(name, text string) (*descriptorpb.FileDescriptorProto, error) {
+	if raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil {
+		var f descriptorpb.FileDescriptorProto
+		if proto.Unmarshal(raw, &f) == nil {
+			f.Name = &name
+			plainOptions(f.ProtoReflect())
+			return &f, nil
+		}
+	}
+	faults := reporter.NewHandler(nil)
+	tree, err := parser.Parse(name, strings.NewReader(text), faults)
+	if err != nil {
+		return nil, err
+	}
+	// A registry prints what protoc would not take, so the parser must not validate.
+	result, err := parser.ResultFromAST(tree, false, faults)
+	if err != nil {
+		return nil, err
+	}
+	f := result.FileDescriptorProto()
+	plainOptions(f.ProtoReflect())
+	return f, nil
+}
+
+// plainOptions leaves only those options in a part of a descriptor that change how records are
+// read. Registries take custom options whose files they do not have. They also print a map as a
+// message with the option map_entry, which a compiler takes from descriptors only.
+func plainOptions(m protoreflect.Message) {
+	if f, ok := m.Interface().(*descriptorpb.FieldDescriptorProto); ok && f.JsonName == nil {
+		f.JsonName = f.Name // generated code leaves it out, and the compiler needs it
+	}
+	if o, ok := m.Interface().(interface {
+		GetUninterpretedOption() []*descriptorpb.UninterpretedOption
+	}); ok {
+		written := slices.Clone(o.GetUninterpretedOption())
+		kept := m.Mutable(m.Descriptor().Fields().ByName("uninterpreted_option")).List()
+		kept.Truncate(0)
+		for _, option := range written {
+			if len(option.Name) == 0 || slices.ContainsFunc(option.Name, (*descriptorpb.UninterpretedOption_NamePart).GetIsExtension) {
+				continue
+			}
+			switch option.Name[0].GetNamePart() {
+			case "default", "features", "allow_alias":
+				kept.Append(protoreflect.ValueOfMessage(option.ProtoReflect()))
+			case "map_entry":
+				if o, ok := o.(*descriptorpb.MessageOptions); ok {
+					o.MapEntry = new(option.GetIdentifierValue() == "true")
+				}
+			}
+		}
+		return
+	}
+	for f, v := range m.Range {
+		switch {
+		case f.Message() == nil:
+		case f.IsList():
+			for i := range v.List().Len() {
+				plainOptions(v.List().Get(i).Message())
+			}
+		default:
+			plainOptions(v.Message())
+		}
+	}
+}
+
+// named finds a message by its name, with or without the package. An empty name is the first one.
+func named(file protoreflect.FileDescriptor, name string) (protoreflect.MessageDescriptor, error) {
+	var names []string
+	name = strings.TrimPrefix(name, ".")
+	for queue := []protoreflect.MessageDescriptors{file.Messages()}; len(queue) > 0; queue = queue[1:] {
+		for i := range queue[0].Len() {
+			m := queue[0].Get(i)
+			if m.IsMapEntry() {
+				continue
+			}
+			full := string(m.FullName())
+			if name == "" || name == full || string(file.Package())+"."+name == full {
+				return m, nil
+			}
+			names, queue = append(names, full), append(queue, m.Messages())
+		}
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%s has no message", rootName)
+	}
+	return nil, fmt.Errorf("%s has no message %q, want one of %s", rootName, name, strings.Join(names, ", "))
+}
+
+// numbered finds a message by its position among its siblings, or returns nil. Serializers that
+// work from a descriptor count the entries of maps too, and those that work from text do not. No
+// record is the entry of a map, so a position that names one was counted without them.
+func numbered(siblings protoreflect.MessageDescriptors, position int64) protoreflect.MessageDescriptor {
+	if position < 0 || position >= int64(siblings.Len()) {
+		return nil
+	}
+	if m := siblings.Get(int(position)); !m.IsMapEntry() {
+		return m
+	}
+	for i := range siblings.Len() {
+		if m := siblings.Get(i); !m.IsMapEntry() {
+			if position--; position < 0 {
+				return m
+			}
+		}
+	}
+	return nil
+}

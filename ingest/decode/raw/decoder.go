@@ -1,0 +1,80 @@
+// Package raw puts the whole value of a record into one column. A binary column takes any bytes, a
+// json column any JSON, and other columns what they take of text.
+package raw
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Decoder decodes raw records.
+type Decoder struct {
+	decode.Row
+	columns  []int // that take the value
+	textKeys *json.Decoder
+}
+
+// New makes a decoder. The value goes to the columns whose name or path is "value", or else to the
+// only column that nothing else fills.
+func New(o decode.Options) (d *Decoder, err error) {
+	d = &Decoder{}
+	if err := d.Init(o); err != nil {
+		return nil, err
+	}
+	d.Wants = map[decode.Reason]string{decode.NoValue: "a value"}
+	var free []int
+	all := o
+	all.Unread = nil
+	for column := range o.Schema.Columns {
+		if path := all.Path(column); slices.Equal(path, []string{"value"}) {
+			d.columns = append(d.columns, column)
+		} else if path != nil {
+			free = append(free, column)
+		}
+	}
+	if d.columns == nil {
+		if d.columns = free; len(free) != 1 {
+			return nil, errors.New("decode: format raw needs one column for the value: name it with fields: {COLUMN: value}")
+		}
+	}
+	d.columns = slices.DeleteFunc(d.columns, func(column int) bool { return o.Path(column) == nil })
+	d.textKeys, err = json.New(o)
+	return d, err
+}
+
+// Value implements decode.Format.
+func (d *Decoder) Value(value []byte) (batch.Op, decode.Reason) {
+	for _, column := range d.columns {
+		c := &d.Options.Schema.Columns[column]
+		if len(value) == 0 && d.Options.EmptyAsNull && c.Nullable {
+			continue
+		}
+		reason := d.BareText(column, value)
+		if reason == decode.BadUTF8 && c.Type.Kind == schema.String {
+			d.Refuse(reason, "valid UTF-8; a column of type binary takes any bytes")
+		}
+		if d.Took(column, 0, reason) != "" {
+			return 0, reason
+		}
+	}
+	return d.Options.Op, ""
+}
+
+// Key implements decode.Format. A key is what it is in JSON.
+func (d *Decoder) Key(key []byte) decode.Reason {
+	if len(d.KeyColumns()) == 0 {
+		return "" // add fills the primary key, so the key may be any bytes
+	}
+	return d.KeyBy(d.textKeys, key)
+}
+
+// Describe implements decode.Format.
+func (d *Decoder) Describe(text []byte, _ int) string {
+	return fmt.Sprintf("a value of %d bytes", len(text))
+}

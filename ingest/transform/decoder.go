@@ -1,0 +1,124 @@
+package transform
+
+// The settings, and the steps in their order.
+
+import (
+	"fmt"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/cloudevents"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Options are the transforms of a connector. The dropped fields are in decode.Options, because
+// formats must know them.
+type Options struct {
+	CloudEvents bool
+	Where       string   // a condition of package where; empty: all rows fit
+	Hash        []string // columns
+	Secret      Secret   // the key of the hashes
+}
+
+// Secret is a text that is never printed.
+type Secret string
+
+// Format prints *** for every verb.
+func (Secret) Format(f fmt.State, _ rune) { fmt.Fprint(f, "***") }
+
+// Decoder decodes records and transforms their rows.
+type Decoder struct {
+	Format decode.Format
+	events *cloudevents.Opener // nil: records are no CloudEvents
+	cutter *cutter             // nil: no json column holds a dropped field
+	filter *filter             // nil: all rows fit
+	hasher *hasher             // nil: no column is hashed
+}
+
+// New makes a decoder. newFormat makes the format that options name.
+func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
+	d = &Decoder{}
+	o.Unread = droppedColumns(&o)
+	if d.Format, err = newFormat(o); err != nil {
+		return nil, err
+	}
+	if t.CloudEvents {
+		d.events = cloudevents.New(&o)
+	}
+	d.cutter = newCutter(&o)
+	if t.Where != "" {
+		if d.filter, err = newFilter(t.Where, o, newFormat); err != nil {
+			return nil, err
+		}
+	}
+	if len(t.Hash) > 0 {
+		if d.hasher, err = newHasher(t, o.Schema); err != nil {
+			return nil, err
+		}
+	}
+	return d, nil
+}
+
+// Plain tells whether Decode does no more than decode.Decode with the Format.
+func (d *Decoder) Plain() bool { return *d == Decoder{Format: d.Format} }
+
+// Decode is decode.Decode with the transforms.
+func (d *Decoder) Decode(r *decode.Record, rows *batch.Builder) (op batch.Op, err error) {
+	if d.events != nil {
+		defer d.events.Release()
+		if r, err = d.events.Open(r, d.Format.AsRow().Options.Changes); err != nil {
+			return 0, err
+		}
+	}
+	op, err = d.decode(d.Format, r, rows)
+	switch _, bad := err.(*decode.BadRecord); {
+	case op == batch.Truncate:
+		return op, err
+	case d.filter == nil:
+	case err == nil:
+		op, err = d.filter.apply(op, rows)
+	case bad:
+		op, err = d.excuse(r, rows, err)
+	}
+	if err == nil && d.hasher != nil {
+		d.hasher.apply(op, rows)
+	}
+	return op, err
+}
+
+func (d *Decoder) decode(f decode.Format, r *decode.Record, rows *batch.Builder) (batch.Op, error) {
+	op, err := decode.Decode(f, r, rows)
+	if err == nil && op != batch.Truncate && d.cutter != nil {
+		d.cutter.apply(rows)
+	}
+	return op, err
+}
+
+// excuse reads a bad record again for the condition. It stays bad unless it is certain not to fit.
+func (d *Decoder) excuse(r *decode.Record, rows *batch.Builder, bad error) (batch.Op, error) {
+	above := rows.Rows()
+	op, err := d.decode(d.filter.probe, r, rows)
+	if err == decode.ErrWait {
+		return 0, err
+	}
+	if err == nil && op != batch.Delete && op != batch.Truncate {
+		if op, err = d.filter.apply(op, rows); err == decode.ErrNoRow || op == batch.Delete {
+			return op, err
+		}
+	}
+	rows.Truncate(above)
+	return 0, bad
+}
+
+// last is a column's value in its last row. kept says that the record has none: the column keeps
+// what the table has.
+func last(k *batch.ColumnBuilder) (v schema.Value, kept bool) {
+	c := k.View()
+	return c.Value(c.Rows - 1), c.IsKept(c.Rows - 1)
+}
+
+// replace gives another value to a column in its last row.
+func replace(k *batch.ColumnBuilder, v schema.Value) {
+	k.Truncate(k.Rows() - 1)
+	k.AppendValue(v)
+}

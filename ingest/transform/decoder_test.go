@@ -1,0 +1,187 @@
+package transform
+
+import (
+	standard "encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/csv"
+	"nyala/ingest/decode/decodetest"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+)
+
+func newFormat(o decode.Options) (decode.Format, error) {
+	if o.Format == "csv" {
+		return csv.New(o)
+	}
+	return json.New(o)
+}
+
+// outcome decodes a value, or the tombstone of the key behind "-".
+func outcome(d *Decoder, text string) string {
+	r := decode.Record{Value: []byte(text)}
+	if key, ok := strings.CutPrefix(text, "-"); ok {
+		r = decode.Record{Key: []byte(key)}
+	}
+	s := d.Format.AsRow().Options.Schema
+	rows := batch.NewBuilder(s.Columns, 1)
+	op, err := d.Decode(&r, rows)
+	return decodetest.Text(s, rows, op, err)
+}
+
+// The second test case of RFC 4231.
+const (
+	secret = "Jefe"
+	plain  = "what do ya want for nothing?"
+	hashed = "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843"
+)
+
+func TestRecords(t *testing.T) {
+	const orders = "id int64 key; kind string null; n int32"
+	for name, c := range map[string]struct {
+		table      string
+		transforms Options
+		options    decode.Options
+		records    map[string]string
+	}{
+		"where": {orders, Options{Where: "kind = order"}, decode.Options{RefuseUnknownFields: true}, map[string]string{
+			`{"id":1,"kind":"order","n":2}`:    "id=1 kind=order n=2",
+			`{"id":1,"kind":"view","n":2}`:     "no row",
+			`{"id":1,"n":2}`:                   "no row",
+			`{"url":"/","n":[],"kind":"view"}`: "no row",
+			`{"id":1,"kind":"order"}`:          "!missing_value column n",
+			`{"id":1,"kind":{},"n":2}`:         "!bad_type column kind",
+			`{"kind":"view"`:                   "!bad_syntax",
+		}},
+		"where in CSV": {orders, Options{Where: "kind = order"}, decode.Options{Format: "csv"}, map[string]string{
+			"1,order,2": "id=1 kind=order n=2", "x,view,y": "no row", "x,order,2": "!bad_type",
+		}},
+		"changes": {orders, Options{Where: "kind = order"}, decode.Options{Changes: true}, map[string]string{
+			`{"id":1,"kind":"order","n":2}`: "id=1 kind=order n=2",
+			`{"id":1,"kind":"gone","n":2}`:  "delete id=1 n=0",
+			`{"id":1,"kind":"gone"}`:        "delete id=1 n=0",
+			`{"kind":"gone","n":2}`:         "!missing_value column id",
+			"-1":                            "delete id=1 n=0",
+			"-x":                            "!bad_key",
+		}},
+		"changes by key": {orders, Options{Where: "id < 5"}, decode.Options{Changes: true}, map[string]string{
+			`{"id":7,"n":2}`: "no row", "-7": "no row", "-1": "delete id=1 n=0",
+		}},
+		"hash": {"k string key; s string null; n int32 null", Options{Hash: []string{"k", "s"}, Secret: secret, Where: "k like 'what%' and n is null"}, decode.Options{Changes: true}, map[string]string{
+			`{"k":"` + plain + `"}`:                     "k=" + hashed,
+			`{"k":"` + plain + `","s":"` + plain + `"}`: "k=" + hashed + " s=" + hashed,
+			`{"k":"` + plain + `","s":"x","n":1}`:       "delete k=" + hashed,
+			`{"k":"` + plain + `","s":{},"n":1}`:        "delete k=" + hashed,
+			"-" + plain:                                 "delete k=" + hashed,
+		}},
+		"constant": {"site string key; id int64 key", Options{}, decode.Options{Changes: true, Add: map[string]string{"site": decode.ConstantPrefix + "eu"}}, map[string]string{
+			`{"id":1,"site":"us"}`: "site=eu id=1", "-1": "delete site=eu id=1",
+		}},
+		"drop": {"id int64 key; age int32 null; user json null; city string null", Options{}, decode.Options{
+			RefuseUnknownFields: true, Fields: map[string]string{"city": "home.city"}, Drop: []string{"age", "pin", "home.street", "user.cards.number"},
+		}, map[string]string{
+			`{"id":1,"age":"old","pin":1,"home":{"street":"x","city":"Ulm"}}`:               "id=1 city=Ulm",
+			`{"id":1,"user":{"number":1,"cards":[{"number":1,"a":2},{"\u006eumber":3},4]}}`: `id=1 user={"number":1,"cards":[{"a":2},{},4]}`,
+			`{"id":1,"user":"{\"cards\":{\"number\":1}}"}`:                                  `id=1 user="{\"cards\":{}}"`,
+			`{"id":1,"street":"x"}`: "!unknown_field",
+		}},
+		"events": {"id string key; type string; n int32", Options{CloudEvents: true, Where: "type = paid"}, decode.Options{Add: map[string]string{"id": "headers.ce_id", "type": "headers.ce_type"}}, map[string]string{
+			`{"specversion":"1.0","id":"a","type":"paid","data":{"n":1}}`: "id=a type=paid n=1",
+			`{"specversion":"1.0","id":"a","type":"seen"}`:                "no row",
+			`{"specversion":"1.0","type":"seen","data":"<xml/>"}`:         "no row",
+			`{"specversion":"1.0","type":"paid","data":{"n":1}}`:          "!missing_value column id",
+		}},
+	} {
+		c.options.Schema = decodetest.Table(c.table)
+		d, err := New(c.transforms, c.options, newFormat)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		for record, want := range c.records {
+			if got := outcome(d, record); !decodetest.Matches(got, want) {
+				t.Errorf("%s: %s: got %s, want %s", name, record, got, want)
+			}
+		}
+	}
+}
+
+// withholding is a source that never sends the second column.
+type withholding struct{ decode.Format }
+
+func (w withholding) Value(value []byte) (batch.Op, decode.Reason) {
+	defer w.AsRow().Keep(1)
+	return w.Format.Value(value)
+}
+
+func TestAValueThatWasNotSentIsNeitherHashedNorTested(t *testing.T) {
+	for want, o := range map[string]Options{"id=1 s=": {Hash: []string{"s"}}, "!missing_value did not send": {Where: "s = a"}} {
+		d, err := New(o, decode.Options{Schema: decodetest.Table("id int64 key; s string"), Changes: true}, func(o decode.Options) (decode.Format, error) {
+			f, err := json.New(o)
+			return withholding{f}, err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := outcome(d, `{"id":1}`); !decodetest.Matches(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestNoAllocation(t *testing.T) {
+	s := decodetest.Table("k string key; j json")
+	o := Options{CloudEvents: true, Where: "k in (a, b)", Hash: []string{"k"}, Secret: secret}
+	d, err := New(o, decode.Options{Schema: s, Drop: []string{"j.x"}}, newFormat)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, r := batch.NewBuilder(s.Columns, 256), &decode.Record{Value: []byte(`{"specversion":"1.0","data":{"k":"a","j":{"x":1}}}`)}
+	if n := testing.AllocsPerRun(20, func() { d.Decode(r, rows) }); n > 0 || rows.Rows() != 21 {
+		t.Errorf("%v allocations a record, %d rows", n, rows.Rows())
+	}
+}
+
+func TestTheSecretIsNotPrinted(t *testing.T) {
+	if text := fmt.Sprintf("%v %#[1]v", Options{Secret: secret}); strings.Contains(text, secret) {
+		t.Error(text)
+	}
+}
+
+// FuzzCut compares with the deletion from a tree of encoding/json.
+func FuzzCut(f *testing.F) {
+	f.Add(`[{"a":1, "b":{"a":2}} , [{"\u0061":[]}],{ },"x"]`)
+	f.Add(`"{\"a\":1,\"b\":2}"`)
+	var tree func(v any, cut bool) any
+	tree = func(v any, cut bool) any {
+		switch v := v.(type) {
+		case string:
+			if !strings.Contains(v, "{") {
+				return v
+			}
+			return nil // TestRecords has objects in text
+		case map[string]any:
+			if cut {
+				delete(v, "a")
+			}
+		case []any:
+			for i := range v {
+				v[i] = tree(v[i], cut)
+			}
+		}
+		return v
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var got, want any
+		if end, reason := decode.SkipValue([]byte(text), 0, 0); reason != "" || end != len(text) || standard.Unmarshal([]byte(text), &want) != nil {
+			return
+		}
+		cut := new(cutter).without(nil, []byte(text), []string{"a"})
+		if err := standard.Unmarshal(cut, &got); err != nil || !reflect.DeepEqual(tree(got, false), tree(want, true)) {
+			t.Fatalf("got %s, want %v: %v", cut, want, err)
+		}
+	})
+}

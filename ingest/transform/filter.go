@@ -1,0 +1,93 @@
+package transform
+
+// What becomes of rows that do not fit the condition.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"nyala/ingest/decode"
+	"nyala/store/batch"
+	"nyala/store/schema"
+	"nyala/store/where"
+)
+
+// filter tests rows. The package's comment has the rules.
+type filter struct {
+	condition *where.Condition
+	table     *schema.Schema
+	columns   []int          // that the condition needs
+	values    []schema.Value // by position in the table: theirs in the row at hand
+	byKey     bool           // all of them are in the primary key
+	deletes   bool           // a row that does not fit becomes a deletion
+	probe     decode.Format  // reads these columns and, for a deletion, the primary key
+}
+
+func newFilter(text string, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (*filter, error) {
+	condition, err := where.BindLasting(text, "of the connector", o.Schema)
+	if err != nil {
+		return nil, fmt.Errorf("transform: where: %w", err)
+	}
+	f := &filter{condition: condition, table: o.Schema, values: make([]schema.Value, len(o.Schema.Columns)), byKey: true}
+	for _, id := range condition.Columns() {
+		column := f.table.PositionOf(id)
+		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
+	}
+	f.deletes = o.Changes && !f.byKey
+
+	loose := *o.Schema
+	loose.Columns = slices.Clone(loose.Columns)
+	o.Schema, o.Unread, o.RefuseUnknownFields, o.Evolve = &loose, maps.Clone(o.Unread), false, false
+	for i := range loose.Columns {
+		if !slices.Contains(f.columns, i) && !(f.deletes && slices.Contains(loose.Key, i)) {
+			o.Unread[i], loose.Columns[i].Nullable = true, true
+		}
+	}
+	for i := range loose.Columns {
+		if o.Path(i) != nil || !o.Unread[i] && o.Add[loose.Columns[i].Name] == "key" {
+			f.probe, err = newFormat(o)
+			return f, err
+		}
+	}
+	f.probe = &blind{}
+	return f, f.probe.AsRow().Init(o)
+}
+
+// blind is the probe of a condition on headers or the topic. The value may then be of any format.
+type blind struct{ decode.Row }
+
+func (b *blind) Value([]byte) (batch.Op, decode.Reason) { return b.Options.Op, "" }
+func (b *blind) Key([]byte) decode.Reason               { return decode.BadKey }
+func (b *blind) Describe([]byte, int) string            { return "" }
+
+// apply tests the last row. After an error the row is gone.
+func (f *filter) apply(op batch.Op, rows *batch.Builder) (batch.Op, error) {
+	if op == batch.Delete && !f.byKey {
+		return op, nil
+	}
+	defer clear(f.values) // they would keep the chunk
+	for _, column := range f.columns {
+		var kept bool
+		if f.values[column], kept = last(&rows.Columns[column]); kept {
+			rows.Truncate(rows.Rows() - 1)
+			return 0, &decode.BadRecord{
+				Reason: decode.MissingValue, Column: f.table.Columns[column].Name, Got: "a value that the source did not send",
+				Want: "the value, because where tests it: in PostgreSQL set REPLICA IDENTITY FULL",
+			}
+		}
+	}
+	if f.condition.Fits(f.table, f.values) {
+		return op, nil
+	}
+	if !f.deletes {
+		rows.Truncate(rows.Rows() - 1)
+		return 0, decode.ErrNoRow
+	}
+	for i := range rows.Columns {
+		if !slices.Contains(f.table.Key, i) {
+			replace(&rows.Columns[i], decode.EmptyValue(&f.table.Columns[i]))
+		}
+	}
+	return batch.Delete, nil
+}

@@ -1,0 +1,57 @@
+package where
+
+// Conditions that are kept in settings, and tested row by row.
+
+import (
+	"slices"
+
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// BindLasting reads a condition that must mean the same whenever it is read. It refuses times such
+// as `5m ago`.
+func BindLasting(text, table string, s *schema.Schema) (*Condition, error) {
+	return bind(text, &binder{table: table, s: s, lasting: true})
+}
+
+// Fits tests one row, as a Filter tests a batch. row has the values in the order of the schema's
+// columns. Only those of Columns are read.
+func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool {
+	switch c.kind {
+	case allOf:
+		return !slices.ContainsFunc(c.parts, func(p *Condition) bool { return !p.Fits(s, row) })
+	case anyOf:
+		return slices.ContainsFunc(c.parts, func(p *Condition) bool { return p.Fits(s, row) })
+	case except:
+		return !c.parts[0].Fits(s, row)
+	}
+	column := s.PositionOf(c.test.Column)
+	v := row[column]
+	switch {
+	case c.kind == pattern:
+		return !v.Null && c.match.Match(v.Bytes)
+	case c.test.Op == rowset.IsNull || c.test.Op == rowset.IsNotNull:
+		return v.Null == (c.test.Op == rowset.IsNull)
+	}
+	return !v.Null && slices.ContainsFunc(c.test.Values, func(other schema.Value) bool {
+		return accepts(c.test.Op, schema.Compare(s.Columns[column].Type, v, other))
+	})
+}
+
+// accepts tells whether an operator holds for two values in an order.
+func accepts(op rowset.Op, order int) bool {
+	switch op {
+	case rowset.NotEqual:
+		return order != 0
+	case rowset.Less:
+		return order < 0
+	case rowset.LessEqual:
+		return order <= 0
+	case rowset.Greater:
+		return order > 0
+	case rowset.GreaterEqual:
+		return order >= 0
+	}
+	return order == 0
+}
