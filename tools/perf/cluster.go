@@ -315,7 +315,11 @@ func (c *cluster) status(ctx context.Context) (s api.Status, err error) {
 // awaitHealthy waits until every node is up, every tablet has all its replicas and a leader, and
 // every partition has a reader.
 func (c *cluster) awaitHealthy(ctx context.Context, partitions int) error {
-	ctx, cancel := context.WithTimeout(ctx, healthLimit)
+	return c.awaitHealthyWithin(ctx, partitions, healthLimit)
+}
+
+func (c *cluster) awaitHealthyWithin(ctx context.Context, partitions int, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	why := "no node answers"
 	var failed error
@@ -344,7 +348,7 @@ func (c *cluster) awaitHealthy(ctx context.Context, partitions int) error {
 		return failed
 	}
 	if err != nil {
-		return fmt.Errorf("perf: the cluster is not healthy after %s: %s: %w", healthLimit, why, err)
+		return fmt.Errorf("perf: the cluster is not healthy after %s: %s: %w", limit, why, err)
 	}
 	return nil
 }

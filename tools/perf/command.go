@@ -21,12 +21,12 @@ func Command() *cobra.Command {
 		Args:  cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return wrongUse{fmt.Errorf("perf: got the command %q, want ingest, scan, recover, age or plot", args[0])}
+				return wrongUse{fmt.Errorf("perf: got the command %q, want ingest, scan, recover, heal, age or plot", args[0])}
 			}
 			return c.Help()
 		},
 	}
-	c.AddCommand(ingestCommand(), scanCommand(), recoverCommand(), ageCommand(), plotCommand(), brokerCommand())
+	c.AddCommand(ingestCommand(), scanCommand(), recoverCommand(), healCommand(), ageCommand(), plotCommand(), brokerCommand())
 	return c
 }
 

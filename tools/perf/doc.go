@@ -1,10 +1,10 @@
-// Package perf measures a cluster on this machine: `nyala perf ingest`, `scan`, `recover` and `age`.
+// Package perf measures a cluster on this machine: `nyala perf ingest`, `scan`, `recover`, `heal` and `age`.
 // Each prints its figures and the machine, for people or as JSON with stable names.
 //
 // # Processes and files
 //
 // The Kafka broker is a process of its own (`perf broker`), so that its CPU time does not count. It
-// deletes records that were read, so that a long measurement fits into memory. For ingest and scan
+// deletes records that were read, so that a long measurement fits into memory. For ingest, scan and heal
 // all nodes run in this process, with TCP on 127.0.0.1, real files and fsync. For recover and age
 // each node is a process, `nyala run`. All data are in a temporary folder, which is removed at the
 // end; age can keep its own. In the end all rows are counted: if one is missing, the measurement
@@ -43,6 +43,11 @@
 // rows are in the log only. The time is from the start of the first one until a count has every
 // row. The first restart reads the log from the disk, since it was written past the kernel's page
 // cache.
+//
+// # perf heal
+//
+// Events come at --rate in three periods: undisturbed, rolling_restart, and refill. The last one is
+// from the start of a node with an empty data directory until the cluster is healthy.
 //
 // # perf age
 //

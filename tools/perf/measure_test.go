@@ -134,6 +134,14 @@ func TestRecover(t *testing.T) {
 	equal(t, r, map[string]float64{"replicas": 3, "tablets": 4, "resume_ms.kills": 1, "resume_ms.rate": 2000, "restart_ms.restarts": 1, "restart_ms.unflushed_rows": 20_000})
 }
 
+func TestHeal(t *testing.T) {
+	r := perf(t, "heal", "--stored", "20k", "--rate", "1k", "--for", "200ms")
+	for _, period := range []string{"undisturbed", "rolling_restart", "refill"} {
+		ordered(t, r, period+".freshness_ms")
+	}
+	above0(t, r, "rows", "refill_bytes", "refill_mb_per_second", "rolling_restart.events_per_second")
+}
+
 // TestWrongUseIsRefused says each fault, and that it is one of use.
 func TestWrongUseIsRefused(t *testing.T) {
 	for args, want := range map[string]string{
@@ -154,6 +162,7 @@ func TestWrongUseIsRefused(t *testing.T) {
 		"recover --unflushed 4M --tablets 4":       "a tablet flushes at",
 		"recover --unflushed 4M --memory 1GiB":     "a node flushes at",
 		"recover --restarts 0":                     "--restarts 0: want at least 1",
+		"heal --replicas 1":                        "want at least 3 replicas",
 		"age --days 0":                             "--days 0: want 1 to 3600",
 		"age --rows 0":                             "--rows 0: want 1 to 100M",
 		"age --idle 0s":                            "--idle 0s: want 0 or more, and more than 0",

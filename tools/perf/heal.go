@@ -1,0 +1,195 @@
+package perf
+
+// Perf heal: what ingestion feels of a rolling restart, and of a node that is filled again.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"nyala/connector/wait"
+)
+
+func healCommand() *cobra.Command {
+	var o options
+	c := &cobra.Command{
+		Use:   "heal",
+		Short: "Measure a rolling restart, and how fast a node without data is filled again",
+		Long: `Fills a table, and then produces events at --rate. It measures how many become readable, and how soon: first undisturbed,
+then while the nodes are restarted one after the other, then while a node whose data was deleted gets it back from the others.`,
+		Example: `  nyala perf heal
+  nyala perf heal --stored 240M --rate 300k --memory 4GiB --dir /data/perf`,
+		PreRunE: func(*cobra.Command, []string) error {
+			if o.replicas < 3 || o.rate == 0 || o.freshness <= 0 {
+				return fmt.Errorf("perf: --replicas %d, --rate %d, --for %s: want at least 3 replicas, and the others above 0", o.replicas, o.rate, o.freshness)
+			}
+			return o.validate()
+		},
+	}
+	o.shared(c, "1GiB")
+	c.Flags().IntVar(&o.tablets, "tablets", 4, "tablets of the table")
+	countFlag(c, &o.stored, "stored", 10e6, "rows that are stored before the measurement, of about 45 bytes each")
+	countFlag(c, &o.rate, "rate", 100_000, "produce this many events a second meanwhile")
+	c.Flags().DurationVar(&o.freshness, "for", 10*time.Second, "measure the undisturbed cluster for this long, and wait as long after each restart")
+	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) {
+		r := &healReport{Replicas: o.replicas, Tablets: o.tablets, Rate: o.rate}
+		if err := measure(ctx, o, p, "", func(m *run, ctx context.Context) error { return m.heal(ctx, r) }); err != nil {
+			return nil, err
+		}
+		return r, nil
+	})
+}
+
+// healReport is what `perf heal --json` prints. Its names are a contract.
+type healReport struct {
+	Replicas          int     `json:"replicas"`
+	Tablets           int     `json:"tablets"`
+	Rate              int64   `json:"rate"`
+	Rows              int64   `json:"rows"` // counted in the end
+	Undisturbed       period  `json:"undisturbed"`
+	Restart           period  `json:"rolling_restart"`
+	Refill            period  `json:"refill"`
+	RefillBytes       int64   `json:"refill_bytes"` // of the files of tablets that the node lost
+	RefillMBPerSecond float64 `json:"refill_mb_per_second"`
+	Machine           machine `json:"machine"`
+}
+
+// period is how ingestion went for a while.
+type period struct {
+	Seconds         float64   `json:"seconds"`
+	EventsPerSecond float64   `json:"events_per_second"` // that became readable
+	Freshness       freshness `json:"freshness_ms"`
+}
+
+func (m *run) heal(ctx context.Context, r *healReport) (err error) {
+	r.Machine = thisMachine(m.dir)
+	if err := m.fill(ctx, "storing rows", m.options.stored); err != nil {
+		return err
+	}
+	if err := m.release(); err != nil {
+		return err
+	}
+	if r.Undisturbed, err = m.ingestWhile(ctx, "ingesting", m.rest); err != nil {
+		return err
+	}
+	if r.Restart, err = m.ingestWhile(ctx, "restarting nodes", m.restartEach); err != nil {
+		return err
+	}
+	emptied := m.cluster.nodes[len(m.cluster.nodes)-1]
+	if r.RefillBytes, err = m.empty(ctx, emptied); err != nil {
+		return err
+	}
+	if r.Refill, err = m.ingestWhile(ctx, "filling a node", func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
+		return err
+	}
+	r.RefillMBPerSecond = float64(r.RefillBytes) / 1e6 / r.Refill.Seconds
+	r.Machine.LoadEnd = loadAverage()
+	r.Rows, err = m.check(ctx)
+	return err
+}
+
+// ingestWhile produces events while something is done. Freshness is that of all of them, also of those
+// that become readable only afterwards.
+func (m *run) ingestWhile(ctx context.Context, what string, do func(context.Context) error) (period, error) {
+	m.progress.begin(what, 0, "")
+	var all, meanwhile distribution
+	m.cluster.measureFreshness(&all)
+	m.cluster.recently(&meanwhile)
+	producing, stop := context.WithCancel(ctx)
+	done, began := make(chan error, 1), time.Now()
+	go func() { done <- m.produceUntil(producing) }()
+	err := do(ctx)
+	seconds := time.Since(began).Seconds()
+	m.cluster.recently(nil)
+	stop()
+	if err = cmp.Or(err, <-done); err == nil {
+		err = m.cluster.awaitCommitted(ctx, m.produced, func(int64) {})
+	}
+	m.cluster.measureFreshness(nil)
+	fresh := freshness{P50: all.quantile(0.5), P99: all.quantile(0.99), Max: all.quantile(1), Rate: m.options.rate, Events: all.weight()}
+	return period{seconds, float64(meanwhile.weight()) / seconds, fresh}, err
+}
+
+func (m *run) rest(ctx context.Context) error {
+	wait.Sleep(ctx, m.options.freshness)
+	return ctx.Err()
+}
+
+func (m *run) restartEach(ctx context.Context) error {
+	for _, n := range m.cluster.nodes {
+		if err := n.stop(ctx); err != nil {
+			return err
+		}
+		if err := m.rejoin(ctx, n); err != nil {
+			return err
+		}
+		if err := m.rest(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stop ends a node in this process as SIGTERM does.
+func (m *member) stop(ctx context.Context) error {
+	node := m.node
+	m.node = nil
+	return node.Stop(ctx)
+}
+
+// empty stops a node and deletes its data. It returns the size of its tablets.
+func (m *run) empty(ctx context.Context, n *member) (bytes int64, err error) {
+	if err := m.cluster.flush(ctx); err != nil {
+		return 0, err
+	}
+	if err := n.stop(ctx); err != nil {
+		return 0, err
+	}
+	s, err := m.cluster.status(ctx) // the folder also has files that merges have replaced
+	for _, t := range s.Tables {
+		bytes += t.Bytes
+	}
+	return bytes, cmp.Or(err, os.RemoveAll(filepath.Join(m.dir, n.id)))
+}
+
+// rejoinLimit is how long a node may take to get all its replicas.
+const rejoinLimit = time.Hour
+
+// rejoin starts a node, and waits until the cluster is healthy.
+func (m *run) rejoin(ctx context.Context, n *member) error {
+	if err := m.cluster.start(n); err != nil {
+		return err
+	}
+	return m.cluster.awaitHealthyWithin(ctx, m.options.partitions, rejoinLimit)
+}
+
+func (r *healReport) rounded() any {
+	for _, p := range []*period{&r.Undisturbed, &r.Restart, &r.Refill} {
+		roundAll(2, &p.Seconds, &p.EventsPerSecond, &p.Freshness.P50, &p.Freshness.P99, &p.Freshness.Max)
+	}
+	roundAll(2, &r.RefillMBPerSecond)
+	return r
+}
+
+func (r *healReport) write(w io.Writer) error {
+	t := newTable()
+	add := func(what string, p period) {
+		t.AppendRow(table.Row{what, perSecond(p.EventsPerSecond), fmt.Sprintf("events/s over %.1f s; readable after %.0f ms (p50), %.0f ms (p99), the latest after %.0f ms",
+			p.Seconds, p.Freshness.P50, p.Freshness.P99, p.Freshness.Max)})
+	}
+	add("undisturbed", r.Undisturbed)
+	add("rolling restart", r.Restart)
+	add("a node is filled", r.Refill)
+	t.AppendRow(table.Row{"", fmt.Sprintf("%.1f", r.RefillMBPerSecond), "MB/s, for " + bytesText(r.RefillBytes)})
+	_, err := fmt.Fprintf(w, "%s, %d tablets, fsync, %s events/s produced; %s rows counted\n%s\n\n%s\n",
+		replicas(r.Replicas), r.Tablets, perSecond(float64(r.Rate)), perSecond(float64(r.Rows)), strings.Join(r.Machine.facts(), ", "), t.Render())
+	return err
+}
