@@ -41,7 +41,7 @@ func mustHappen() (events []string) {
 }
 
 // checkEvents prints in how many seeds each event was, and wants all in a run of many seeds.
-func (r *runner) checkEvents(seeds int) {
+func (r *runner) checkEvents(seeds int, wanted []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var had []string
@@ -49,7 +49,7 @@ func (r *runner) checkEvents(seeds int) {
 		had = append(had, fmt.Sprintf("%s %d", e, r.mu.events[e]))
 	}
 	fmt.Fprintf(os.Stderr, "simulation: in so many seeds: %s\n", strings.Join(had, ", "))
-	for _, e := range mustHappen() {
+	for _, e := range wanted {
 		if r.mu.events[e] == 0 && seeds >= seedsForAll && r.mu.failed == 0 {
 			r.t.Errorf("%q happened in none of %d seeds", e, seeds)
 		}

@@ -42,7 +42,7 @@ type runner struct {
 	}
 }
 
-func spread(t *testing.T, first uint64, count int) {
+func spread(t *testing.T, first uint64, count int, events []string) {
 	r := &runner{t: t, began: time.Now()}
 	r.mu.events = map[string]int{}
 	r.mu.next, r.mu.end = first, first+uint64(count)
@@ -59,7 +59,7 @@ func spread(t *testing.T, first uint64, count int) {
 	wg.Wait()
 	close(stop)
 	r.print()
-	r.checkEvents(count)
+	r.checkEvents(count, events)
 }
 
 // take returns the next seeds to run; none are left when from is to.
@@ -110,7 +110,7 @@ func (r *runner) print() {
 // run simulates the seeds from, up to to, in one process, and returns the first that it did not
 // come to: a panic ends it.
 func (r *runner) run(from, to uint64) (next uint64) {
-	cmd := exec.Command(os.Args[0], "-test.run=^TestSimulation$", "-test.v", "-test.timeout=0", "-sim.inside",
+	cmd := exec.Command(os.Args[0], "-test.run=^"+r.t.Name()+"$", "-test.v", "-test.timeout=0", "-sim.inside",
 		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.seeds=", to-from))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=300")
 	pipe, err := cmd.StdoutPipe()
@@ -177,7 +177,7 @@ func (r *runner) ended(seed uint64, passed bool, said string) {
 	if passed {
 		return
 	}
-	fmt.Fprintf(os.Stderr, "seed %d failed; again: go test -tags invariants -run '^TestSimulation$' ./connector -sim.seed %d\n%s\n",
-		seed, seed, said[:min(len(said), 40_000)]) // now, for whoever is watching
+	fmt.Fprintf(os.Stderr, "seed %d failed; again: go test -tags invariants -run '^%s$' ./connector -sim.seed %d\n%s\n",
+		seed, r.t.Name(), seed, said[:min(len(said), 40_000)]) // now, for whoever is watching
 	r.t.Errorf("seed %d failed, see above", seed)
 }

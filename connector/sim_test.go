@@ -31,10 +31,16 @@ var (
 // table of faults, the streams, and the oracles. A failing seed prints itself and what was done,
 // and is run again with -sim.seed.
 func TestSimulation(t *testing.T) {
-	first, count := uint64(1), 6
+	count := 6
 	if testing.Short() {
 		count = 4
 	}
+	runSeeds(t, count, mustHappen(), simulate)
+}
+
+// runSeeds plays the first seeds, or those that the flags name. A run of many must have all events.
+func runSeeds(t *testing.T, count int, events []string, simulate func(*testing.T, uint64)) {
+	first := uint64(1)
 	if *simSeed != 0 {
 		first, count = *simSeed, 1
 	}
@@ -42,7 +48,7 @@ func TestSimulation(t *testing.T) {
 		count = *simSeeds
 	}
 	if count > seedsInside && !*simInside {
-		spread(t, first, count)
+		spread(t, first, count, events)
 		return
 	}
 	for seed := first; seed < first+uint64(count); seed++ {
@@ -81,6 +87,11 @@ const simSteps = 12
 const simBrokers, simPort = 3, 9092
 
 func newSimulation(t *testing.T, seed uint64) *simulation {
+	nodes, replicas := simSize(rand.New(rand.NewPCG(seed, 3)))
+	return newSimulationOf(t, seed, nodes, replicas)
+}
+
+func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation {
 	streams := newStreams(rand.New(rand.NewPCG(seed, 2)))
 	for _, st := range streams {
 		st.retained = st.ranged && seed%2 == 0
@@ -88,7 +99,6 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	if minutes, short := hasMinutes(seed); minutes {
 		streams = append(streams, minuteStream(short))
 	}
-	nodes, replicas := simSize(rand.New(rand.NewPCG(seed, 3)))
 	kafka := []kfake.Opt{kfake.NumBrokers(simBrokers), kfake.Ports(simPort, simPort+1, simPort+2)}
 	for _, t := range topicsOf(streams) {
 		if !t.compacted {
@@ -169,21 +179,36 @@ func simulate(t *testing.T, seed uint64) {
 			s.upgrade("")
 		}
 		s.replaySome()
-		s.pause(3 * time.Second)
-		s.tendStopped()
-		s.checkSeen()
-		s.checkMarks()
-		s.takeSnapshot()
-		if step%4 == 3 {
-			s.verifySome(step/4 + int(seed))
-		}
-		s.takeLedger()
-		s.checkSums()
+		s.checkStep(step)
 	}
+	s.endFaults()
+	s.checkEnd()
+}
+
+// checkStep lets a moment pass, and checks what can be checked in the middle of faults.
+func (s *simulation) checkStep(step int) {
+	s.pause(3 * time.Second)
+	s.tendStopped()
+	s.checkSeen()
+	s.checkMarks()
+	s.takeSnapshot()
+	if step%4 == 3 {
+		s.verifySome(step/4 + int(s.seed))
+	}
+	s.takeLedger()
+	s.checkSums()
+}
+
+// endFaults has all nodes run, with the newest file.
+func (s *simulation) endFaults() {
 	s.healAll()
 	time.Sleep(2 * time.Second)
 	s.healAll() // a node asks itself every second whether it can go on, and no supervisor looks after it from here on
 	s.finishSettings()
+}
+
+// checkEnd asks all oracles, and stops the cluster.
+func (s *simulation) checkEnd() {
 	s.produceSome()
 	s.awaitTruth()
 	s.replayAll()
