@@ -7,10 +7,12 @@ GO       ?= go
 ARGS     ?=
 SEEDS    ?= 1000
 FROM     ?= 1
-# Of make chaos; seed 0 means that one is chosen.
+# Of make chaos and make nemesis; seed 0 means that one is chosen.
 SEED     ?= 0
 EVENTS   ?= 2000000
 ROUNDS   ?= 1
+FOR      ?= 10m
+RATE     ?= 1000
 PACKAGES ?= ./...
 # Of make bench: which, how long and how often. Those skipped measure disk and network rather than code.
 BENCH     ?= .
@@ -30,7 +32,7 @@ DESTDIR  ?=
 VERSION  ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo "0.0.0-dev+$$(git rev-parse --short=12 HEAD)")
 ARCHS    ?= amd64 arm64
 
-.PHONY: help build install package test-package demo test test-kafka test-overload chaos test-foreign kafka soak failpoints mistakes race bench bench-store lint cross clean
+.PHONY: help build install package test-package demo test test-kafka test-overload chaos nemesis test-nemesis test-foreign kafka soak soak-healing failpoints mistakes race bench bench-store lint cross clean
 
 help: ## these lines
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -59,7 +61,7 @@ demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS=
 	./nyala demo $(ARGS)
 
 test: ## vet, and all tests that need Go only
-	$(GO) vet -tags invariants,kafka,overload ./...
+	$(GO) vet -tags invariants,kafka,overload,nemesis ./...
 	$(GO) test -tags invariants -timeout 30m $(PACKAGES)
 	@mkdir -p $(BIN)
 	@# each benchmark once, so that none ends with an error unnoticed
@@ -75,6 +77,14 @@ chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 
 	$(GO) test -tags invariants,kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
 		-chaos -chaos.seed $(SEED) -chaos.events $(EVENTS) -chaos.rounds $(ROUNDS)
 
+# Without the tag invariants: its checks grow with the rows in memory, and the nodes are to work as they do for users.
+nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17 ARGS="-nemesis.faults ring,clocks"
+	$(GO) test -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
+		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
+
+test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
+	$(GO) test -tags nemesis -timeout 20m -count 1 -short -parallel 3 ./test/nemesis -nemesis.seed 1
+
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv
 	$(GO) test -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
 	$(GO) test -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
@@ -87,6 +97,10 @@ kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C
 soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a failed seed again
 	$(GO) test -c -tags invariants -o $(BIN)/connector.test ./connector
 	cd connector && $(BIN)/connector.test -test.run '^TestSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS)
+
+soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
+	$(GO) test -c -tags invariants -o $(BIN)/connector.test ./connector
+	cd connector && $(BIN)/connector.test -test.run '^TestHealingSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS)
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
 	$(GO) test -tags invariants -timeout 20m -count 1 -run '^TestFailpoints$$' ./connector -failpoints.all
@@ -112,15 +126,15 @@ bench-store: bench ## the same, and writes docs/bench.txt anew
 lint: ## gofmt, vet and staticcheck, at the versions of tools/lint/go.mod
 	@unformatted="$$(gofmt -s -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "gofmt -s -w is needed for:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags invariants,kafka,overload ./...
+	$(GO) vet -tags invariants,kafka,overload,nemesis ./...
 	GOBIN=$(BIN) $(GO) install -C tools/lint tool
-	$(BIN)/staticcheck -tags invariants,kafka,overload ./...
+	$(BIN)/staticcheck -tags invariants,kafka,overload,nemesis ./...
 	$(BIN)/staticcheck ./...
 
 cross: ## builds and vets for every platform, into bin
 	@for platform in $(PLATFORMS); do \
 		export GOOS=$${platform%/*} GOARCH=$${platform#*/}; echo "cross: $$platform"; \
-		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -tags invariants,kafka,overload ./... || exit 1; \
+		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -tags invariants,kafka,overload,nemesis ./... || exit 1; \
 	done
 
 clean: ## removes what was built here

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -87,16 +88,17 @@ type Cluster struct {
 	Config string
 	Nodes  []*Process
 	http   *http.Client
+	made   int // nodes, those that were taken out included
 }
 
 // Process is one node. It may be running or not.
 type Process struct {
-	ID, HTTP, Data string
-	Log            string // the file of its words, of all its lives
-	cluster        *Cluster
-	life           *child.Process // nil when it was stopped or killed
-	frozen         bool           // by SIGSTOP
-	deaths         []string       // how lives ended that nobody ended
+	ID, Peer, HTTP, Data string
+	Log                  string // the file of its words, of all its lives
+	cluster              *Cluster
+	life                 *child.Process // nil when it was stopped or killed
+	frozen               bool           // by SIGSTOP
+	deaths               []string       // how lives ended that nobody ended
 }
 
 // New writes the configuration of n nodes on free ports; none of them is started.
@@ -108,13 +110,41 @@ func New(binary, dir, broker string, n int) (*Cluster, error) {
 	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"), http: &http.Client{Timeout: askLimit, Transport: &http.Transport{DisableKeepAlives: true}}}
 	var list strings.Builder
 	for i := range n {
-		p := &Process{ID: fmt.Sprintf("n%d", i+1), HTTP: fmt.Sprintf("127.0.0.1:%d", ports[2*i+1]), cluster: c}
-		p.Data, p.Log = filepath.Join(dir, "data", p.ID), filepath.Join(dir, p.ID+".log")
-		fmt.Fprintf(&list, "    - {id: %s, peer: '127.0.0.1:%d', http: '%s', data: '%s'}\n", p.ID, ports[2*i], p.HTTP, p.Data)
-		c.Nodes = append(c.Nodes, p)
+		list.WriteString(c.newProcess(ports[2*i], ports[2*i+1]).line())
 	}
 	text := fmt.Sprintf(Config, min(n, 3), list.String(), broker)
 	return c, os.WriteFile(c.Config, []byte(text), 0o644)
+}
+
+func (c *Cluster) newProcess(peerPort, httpPort int) *Process {
+	c.made++
+	p := &Process{ID: fmt.Sprintf("n%d", c.made), Peer: fmt.Sprintf("127.0.0.1:%d", peerPort), HTTP: fmt.Sprintf("127.0.0.1:%d", httpPort), cluster: c}
+	p.Data, p.Log = filepath.Join(c.Dir, "data", p.ID), filepath.Join(c.Dir, p.ID+".log")
+	c.Nodes = append(c.Nodes, p)
+	return p
+}
+
+// line is the node's line in the configuration.
+func (p *Process) line() string {
+	return fmt.Sprintf("    - {id: %s, peer: '%s', http: '%s', data: '%s'}\n", p.ID, p.Peer, p.HTTP, p.Data)
+}
+
+// Add puts a node with the next id into the configuration. It is not started.
+func (c *Cluster) Add() (*Process, error) {
+	ports, err := kafka.FreePorts(2)
+	if err != nil {
+		return nil, err
+	}
+	last := c.Nodes[len(c.Nodes)-1].line()
+	p := c.newProcess(ports[0], ports[1])
+	return p, c.Replace(last, last+p.line())
+}
+
+// TakeOut kills a node, and takes it out of the configuration.
+func (c *Cluster) TakeOut(p *Process) error {
+	p.Kill()
+	c.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(other *Process) bool { return other == p })
+	return c.Replace(p.line(), "")
 }
 
 // Replace changes the configuration wherever it has a text; nodes see it at their next start.
@@ -185,6 +215,14 @@ func (p *Process) bury() bool {
 	p.deaths = append(p.deaths, child.Cause(p.life.Wait()))
 	p.life, p.frozen = nil, false
 	return true
+}
+
+// Died tells once how the node's process ended, if nobody ended it.
+func (p *Process) Died() (cause string, died bool) {
+	if !p.bury() {
+		return "", false
+	}
+	return p.deaths[len(p.deaths)-1], true
 }
 
 // Tail is the end of the node's log.

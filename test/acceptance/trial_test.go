@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -98,11 +97,9 @@ func beginWith(t *testing.T, seed uint64, partitions int32, policy string, event
 
 func build(t *testing.T, dir string) string {
 	t.Helper()
-	binary := filepath.Join(dir, "nyala")
-	cmd := exec.Command("go", "build", "-o", binary, "nyala")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
+	binary, err := Build(dir)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return binary
 }

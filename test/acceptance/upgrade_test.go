@@ -23,27 +23,23 @@ type release struct {
 }
 
 var releases = []release{
-	{"9e26a73", 2, 2000}, // the first one: connectors get newer rules of the decoder
-	{"ae27b39", 1, 0},    // before tablets slept
-	{"3eec91b", 1, 0},    // before replicas moved by themselves
-	{"f31ee6e", 1, 0},    // before other formats than JSON
+	{"9e26a73", 2, 2000},  // the first one: connectors get newer rules of the decoder
+	{"ae27b39", 1, 0},     // before tablets slept
+	{"3eec91b", 1, 0},     // before replicas moved by themselves
+	{NewestRelease, 1, 0}, // before other formats than JSON
 }
 
 // build builds the release from the repository's history.
 func (r release) build(t *testing.T, dir string) string {
 	t.Helper()
-	root := strings.TrimSpace(run(t, "", "git", "rev-parse", "--show-toplevel"))
-	source, archive := filepath.Join(dir, "before"), filepath.Join(dir, "before.tar")
-	run(t, root, "git", "archive", "--output", archive, r.commit)
-	if err := os.Mkdir(source, 0o755); err != nil {
+	binary, err := BuildRelease(dir, r.commit, func(source string) {
+		if r.files > 0 {
+			flushOften(t, source)
+		}
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
-	run(t, source, "tar", "-xf", archive)
-	if r.files > 0 {
-		flushOften(t, source)
-	}
-	binary := filepath.Join(dir, "nyala-before")
-	run(t, source, "go", "build", "-trimpath", "-o", binary, ".")
 	return binary
 }
 
@@ -72,18 +68,6 @@ func merged(s api.Status) bool {
 	})
 }
 
-// run runs a command of the machine in a folder and returns its output.
-func run(t *testing.T, dir, name string, args ...string) string {
-	t.Helper()
-	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, out)
-	}
-	return string(out)
-}
-
 // TestUpgradeWithRealKafka has nodes of each release replaced by today's one after the other, under
 // load: every committed record is one row all the same, and when the last node is new the newest
 // rules come into force. Then the data directory of a single node that the release wrote is opened by
@@ -95,8 +79,8 @@ func TestUpgradeWithRealKafka(t *testing.T) {
 }
 
 func upgrade(t *testing.T, from release) {
-	if err := exec.Command("git", "cat-file", "-e", from.commit+"^{commit}").Run(); err != nil {
-		t.Skipf("the repository's history lacks the release %s: fetch all of it (git fetch --unshallow)", from.commit)
+	if err := FindRelease(from.commit); err != nil {
+		t.Skip(err)
 	}
 	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, from.build)
 	before, today := r.cluster.Binary, build(t, r.dir)

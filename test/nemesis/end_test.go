@@ -1,0 +1,104 @@
+//go:build nemesis
+
+package nemesis
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"nyala/connector/api"
+)
+
+func (r *trial) running() []*node {
+	return slices.DeleteFunc(slices.Clone(r.cluster.Nodes), func(p *node) bool { return !p.Running() })
+}
+
+// checkTables waits until the cluster is whole, and ends the load. Then every node has each event
+// once, and replicas are equal.
+func (r *trial) checkTables() {
+	r.awaitStatus("all replicas", checkWhole)
+	r.stopLoad()
+	r.load.Wait()
+	ends := r.awaitRead()
+	events := 0
+	for _, p := range r.running() {
+		s := r.awaitEvents(p, 0, "")
+		if err := checkOnce(s.rows, 0, ends); err != nil {
+			r.Fatalf("%s: %v", p.ID, err)
+		}
+		events = len(s.rows)
+	}
+	for _, t := range r.awaitStatus("all replicas", checkWhole).Tablets {
+		r.await("a flush of tablet "+t.ID, func(ctx context.Context) error {
+			answer, err := r.ask(r.anyNode()).Do(ctx, http.MethodPost, "/api/v1/tablets/"+t.ID+"/flush", nil, nil)
+			if err != nil {
+				return err
+			}
+			return answer.Body.Close()
+		})
+	}
+	s := r.awaitStatus("equal replicas", func(s api.Status) error { return cmp.Or(checkWhole(s), checkEqual(s)) })
+	r.nyala("verify", "events")
+	r.say("%d nodes have each of %d events once, and %d tablets are whole and equal", len(r.running()), events, len(s.Tablets))
+}
+
+func (r *trial) awaitEvents(p *node, first int64, at string) (s snapshot) {
+	r.await("a read on "+p.ID, func(ctx context.Context) (err error) {
+		s, err = r.events(ctx, p, first, at)
+		return err
+	})
+	return s
+}
+
+// nyala runs a command that must succeed.
+func (r *trial) nyala(args ...string) {
+	r.Helper()
+	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	defer cancel()
+	if out, err := r.cluster.Run(ctx, r.cluster.Any(), args...); err != nil {
+		r.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// checkAnswers judges what the clients were told. They have ended.
+func (c *clients) checkAnswers() {
+	if c.mu.written == 0 || c.taken == 0 {
+		c.Fatalf("got %d writes and %d snapshots: that shows nothing", c.mu.written, c.taken)
+	}
+	c.must(checkLinearizable(c.mu.history))
+	for _, was := range c.snapshots {
+		for _, p := range c.running() {
+			if err := checkSame(was.rows, c.awaitEvents(p, was.first, was.at).rows); err != nil {
+				c.Fatalf("%s as of %s: %v", p.ID, was.at, err)
+			}
+		}
+	}
+	c.say("%d accesses are linearizable, %d of them writes; %d snapshots were right, and %d are the same on every node",
+		len(c.mu.history), c.mu.written, c.taken, len(c.snapshots))
+}
+
+// never is what no node may have logged, whatever happened to it.
+var never = regexp.MustCompile(`(?m)^(panic:|fatal error:|.*(panic serving|replica differs from the leader)).*`)
+
+// checkFiles stops the nodes, and looks at their data directories and their logs.
+func (r *trial) checkFiles() {
+	nodes := r.running()
+	r.cluster.Close()
+	for _, p := range nodes {
+		r.nyala("check", p.Data)
+	}
+	logs, err := filepath.Glob(filepath.Join(r.cluster.Dir, "*.log"))
+	r.must(err)
+	for _, log := range logs {
+		text, err := os.ReadFile(log)
+		r.must(err)
+		if line := never.Find(text); line != nil {
+			r.Errorf("%s: %s", log, line)
+		}
+	}
+}

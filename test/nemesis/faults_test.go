@@ -1,0 +1,248 @@
+//go:build nemesis
+
+package nemesis
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"syscall"
+	"time"
+
+	"nyala/store/vfs"
+)
+
+// faults is all that the nemesis does. When one returns, everything is mended.
+var faults = map[string]func(*nemesis){
+	"kill-one":     lasting(func(n *nemesis) { n.kill(n.some(1)) }),
+	"kill-two":     lasting(func(n *nemesis) { n.kill(n.some(2)) }),
+	"kill-all":     func(n *nemesis) { n.kill(n.cluster.Nodes) },
+	"freeze-one":   lasting(func(n *nemesis) { n.freeze(n.some(1)) }),
+	"freeze-two":   lasting(func(n *nemesis) { n.freeze(n.some(2)) }),
+	"freeze-all":   lasting(func(n *nemesis) { n.freeze(n.cluster.Nodes) }),
+	"halves":       lasting((*nemesis).halves),
+	"ring":         lasting((*nemesis).ring),
+	"one-way":      lasting(func(n *nemesis) { n.oneWay(link{cut: true}) }),
+	"firewall":     lasting(func(n *nemesis) { n.oneWay(link{walled: true}) }),
+	"delay":        lasting((*nemesis).delay),
+	"slow-disk":    lasting((*nemesis).slowDisk),
+	"hung-disk":    lasting((*nemesis).hungDisk),
+	"failing-disk": lasting((*nemesis).failingDisk),
+	"full-disk":    lasting((*nemesis).fullDisk),
+	"clocks":       lasting((*nemesis).clocks),
+	"lost-disk":    (*nemesis).loseDisk,
+	"away":         (*nemesis).stayAway,
+	"drain":        (*nemesis).drain,
+	"replace":      (*nemesis).replace,
+	"resize":       (*nemesis).resize,
+	"restart":      (*nemesis).restart,
+	"everything":   (*nemesis).everything,
+}
+
+// lasting has a fault last for longer than an election. Often that is also longer than a node waits for
+// its disk, and Kafka for a consumer.
+func lasting(begin func(*nemesis)) func(*nemesis) {
+	return func(n *nemesis) {
+		begin(n)
+		n.pass(n.between(4*time.Second, 14*time.Second))
+	}
+}
+
+func (n *nemesis) between(least, most time.Duration) time.Duration {
+	return (least + time.Duration(n.rng.Int64N(int64(most-least)))).Round(time.Millisecond)
+}
+
+func oneOf[T any](n *nemesis, choices ...T) T { return choices[n.rng.IntN(len(choices))] }
+
+// some draws nodes.
+func (n *nemesis) some(count int) (nodes []*node) {
+	for _, i := range n.rng.Perm(len(n.cluster.Nodes))[:count] {
+		nodes = append(nodes, n.cluster.Nodes[i])
+	}
+	return nodes
+}
+
+func ids(nodes []*node) (list []string) {
+	for _, p := range nodes {
+		list = append(list, p.ID)
+	}
+	return list
+}
+
+func (n *nemesis) kill(nodes []*node) {
+	n.say("kill -9 %v", ids(nodes))
+	for _, p := range nodes {
+		p.Kill()
+	}
+}
+
+func (n *nemesis) freeze(nodes []*node) {
+	n.say("SIGSTOP %v", ids(nodes))
+	for _, p := range nodes {
+		if p.Running() {
+			p.Freeze()
+		}
+	}
+}
+
+// link sets all ways from some to others.
+func (n *nemesis) link(from, to []string, l link) {
+	for _, a := range from {
+		for _, b := range to {
+			n.network.set(a, b, l)
+		}
+	}
+}
+
+// halves leaves Kafka to both, or to the larger one.
+func (n *nemesis) halves() {
+	all := ids(n.some(len(n.cluster.Nodes)))
+	few, many := all[:len(all)/2], append(all[len(all)/2:], oneOf(n, nil, []string{"kafka"})...)
+	n.say("%v are apart from %v", few, many)
+	n.link(few, many, link{cut: true})
+	n.link(many, few, link{cut: true})
+}
+
+// ring lets each node reach its two neighbors only.
+func (n *nemesis) ring() {
+	all := ids(n.some(len(n.cluster.Nodes)))
+	n.say("the ring is %v", all)
+	for i, from := range all {
+		for step := 2; step < len(all)-1; step++ {
+			n.network.set(from, all[(i+step)%len(all)], link{cut: true})
+		}
+	}
+}
+
+// oneWay disturbs the ways from one node, or those to it.
+func (n *nemesis) oneWay(l link) {
+	from, to := ids(n.some(1)), ids(n.cluster.Nodes)
+	if n.rng.IntN(2) == 0 {
+		from, to = to, from
+	}
+	n.say("from %v to %v: %+v", from, to, l)
+	n.link(from, to, l)
+}
+
+// delay makes all nodes far from each other, and one much farther.
+func (n *nemesis) delay() {
+	all := ids(n.cluster.Nodes)
+	n.link(all, all, link{delay: n.between(10*time.Millisecond, 100*time.Millisecond)})
+	n.oneWay(link{delay: n.between(200*time.Millisecond, 2*time.Second)})
+}
+
+func (n *nemesis) disk(f diskFault) {
+	p := n.some(1)[0]
+	n.say("the disk of %s: %+v", p.ID, f)
+	n.change(p, func(c *condition) { c.Disk = f })
+}
+
+func (n *nemesis) slowDisk() {
+	n.disk(diskFault{Op: vfs.OpSync, Delay: n.between(200*time.Millisecond, 2*time.Second)})
+}
+
+func (n *nemesis) hungDisk() {
+	n.disk(diskFault{Op: oneOf(n, vfs.OpSync, vfs.OpWrite, ""), Hangs: true})
+}
+
+func (n *nemesis) failingDisk() {
+	n.disk(diskFault{Op: oneOf(n, vfs.OpSync, vfs.OpWrite, ""), Path: oneOf(n, "", "*.wal", "*.parquet", "manifest*"), Errno: syscall.EIO})
+}
+
+func (n *nemesis) fullDisk() { n.disk(diskFault{Op: vfs.OpWrite, Errno: syscall.ENOSPC}) }
+
+func (n *nemesis) clocks() {
+	two := n.some(2)
+	n.say("the clock of %s is an hour ahead, that of %s an hour behind", two[0].ID, two[1].ID)
+	n.change(two[0], func(c *condition) { c.Clock = time.Hour })
+	n.change(two[1], func(c *condition) { c.Clock = -time.Hour })
+}
+
+// loseDisk waits for a whole cluster first: only the loss of a minority is borne.
+func (n *nemesis) loseDisk() {
+	n.awaitHealthy()
+	n.awaitStatus("all replicas", checkWhole)
+	one := n.some(1)
+	n.kill(one)
+	n.must(os.RemoveAll(one[0].Data))
+}
+
+// stayAway has a node come back at about the time at which its replicas are given to others.
+func (n *nemesis) stayAway() {
+	oneOf(n, n.kill, n.freeze)(n.some(1))
+	n.pass(n.between(32*time.Second, 40*time.Second))
+}
+
+func (n *nemesis) operate(args ...string) {
+	n.Helper()
+	n.awaitHealthy()
+	n.say("nyala %v", args)
+	n.nyala(args...)
+}
+
+func (n *nemesis) drain() {
+	id := n.some(1)[0].ID
+	n.operate("node", "drain", id, "--wait")
+	n.operate("node", "undrain", id)
+}
+
+// restart restarts the nodes that run, one after the other.
+func (n *nemesis) restart() {
+	n.awaitHealthy()
+	for _, p := range n.running() {
+		n.must(p.Stop())
+		n.start(p)
+		n.awaitHealthy()
+	}
+}
+
+func (n *nemesis) add() *node {
+	n.awaitHealthy()
+	p, err := n.cluster.Add()
+	n.must(err)
+	n.say("%s is added", p.ID)
+	n.restart()
+	n.mend()
+	n.await(p.ID, func(ctx context.Context) error {
+		answer, err := n.ask(p).Do(ctx, http.MethodGet, "/ready", nil, nil)
+		if err != nil {
+			return err
+		}
+		return answer.Body.Close()
+	})
+	return p
+}
+
+func (n *nemesis) replace() {
+	old := n.some(1)[0]
+	n.operate("node", "replace", old.ID, n.add().ID, "--yes")
+	n.must(n.cluster.TakeOut(old))
+}
+
+// resize adds a node, and removes one the next time.
+func (n *nemesis) resize() {
+	if len(n.cluster.Nodes) == nodesFirst {
+		n.add()
+		return
+	}
+	old := n.some(1)[0]
+	n.operate("node", "remove", old.ID, "--yes")
+	n.must(n.cluster.TakeOut(old))
+}
+
+// everything piles a fault of each kind on a cluster whose replicas move.
+func (n *nemesis) everything() {
+	drained := n.some(1)[0].ID
+	n.operate("node", "drain", drained)
+	pile := []func(){
+		n.clocks, n.delay, oneOf(n, n.halves, n.ring), oneOf(n, n.slowDisk, n.hungDisk), oneOf(n, n.failingDisk, n.fullDisk),
+		func() { n.kill(n.some(1)) }, func() { n.freeze(n.some(1)) },
+	}
+	for _, i := range n.rng.Perm(len(pile)) {
+		pile[i]()
+		n.pass(n.between(0, 2*time.Second))
+	}
+	n.pass(5 * time.Second)
+	n.mend()
+	n.operate("node", "undrain", drained)
+}

@@ -1,0 +1,147 @@
+//go:build nemesis
+
+package nemesis
+
+import (
+	"cmp"
+	"flag"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/raftlog/wal"
+)
+
+var (
+	length = flag.Duration("nemesis.for", 0, "how long faults are dealt; 0 means each once")
+	seed   = flag.Uint64("nemesis.seed", 0, "draws the faults, their order and their nodes; 0 means any")
+	only   = flag.String("nemesis.faults", "", "the faults to deal, separated by commas; all by default, a few with -short")
+)
+
+const (
+	nodesFirst  = 5
+	shortFaults = "kill-all,halves,everything"
+)
+
+// nemesis is a trial with faults.
+type nemesis struct {
+	*trial
+	rng      *rand.Rand
+	network  *network
+	clients  *clients
+	machines map[*node]condition
+	excused  map[*node]bool // its present process has had a disk that fails
+}
+
+// TestNemesis deals faults like cards: each once before any comes again. In the end a node is lost for
+// good, and nobody helps.
+func TestNemesis(t *testing.T) {
+	t.Parallel()
+	names := chosenFaults(t)
+	n := newNemesis(t)
+	n.awaitHealthy()
+	n.clients.start()
+	n.awaitRead()
+	end := time.Now().Add(*length)
+	for i := 0; time.Now().Before(end) || *length == 0 && i < len(names); i++ {
+		if i%len(names) == 0 {
+			n.rng.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		}
+		n.say("--- %s", names[i%len(names)])
+		faults[names[i%len(names)]](n)
+		n.mend()
+		if n.rng.IntN(3) > 0 { // else the next one meets a cluster that has not recovered
+			n.awaitRead()
+		}
+	}
+	n.say("--- a node is lost for good")
+	n.awaitStatus("all replicas", checkWhole)
+	n.kill(n.some(1))
+	n.checkTables()
+	n.clients.checkAnswers()
+	n.checkFiles()
+}
+
+func chosenFaults(t *testing.T) []string {
+	all := slices.Sorted(maps.Keys(faults))
+	if *only == "" && !testing.Short() {
+		return all
+	}
+	names := strings.Split(cmp.Or(*only, shortFaults), ",")
+	for _, name := range names {
+		if faults[name] == nil {
+			t.Fatalf("there is no fault %q, want some of %s", name, strings.Join(all, ","))
+		}
+	}
+	return names
+}
+
+func newNemesis(t *testing.T) *nemesis {
+	seed := cmp.Or(*seed, 1+rand.Uint64N(1_000_000))
+	t.Logf("seed %d", seed)
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &nemesis{rng: rand.New(rand.NewPCG(seed, 0)), network: newNetwork(t), machines: map[*node]condition{}, excused: map[*node]bool{}}
+	n.trial = newTrial(t, binary, nodesFirst)
+	n.clients, n.tend = &clients{trial: n.trial}, n.supervise
+	n.network.name("kafka", n.broker.Addresses()...)
+	n.mend()
+	return n
+}
+
+// mend ends all faults, and starts all nodes that do not run.
+func (n *nemesis) mend() {
+	n.network.mend()
+	n.clients.follow(n.cluster.Nodes)
+	for _, p := range n.cluster.Nodes {
+		n.network.name(p.ID, p.Peer, p.HTTP)
+		n.change(p, func(c *condition) { *c = condition{Proxy: n.network.address()} })
+	}
+	n.supervise()
+	for _, p := range n.cluster.Nodes {
+		if p.Running() {
+			p.Thaw()
+		} else {
+			n.start(p)
+		}
+	}
+}
+
+// change changes the machine of a node.
+func (n *nemesis) change(p *node, how func(*condition)) {
+	c := n.machines[p]
+	how(&c)
+	n.machines[p], n.excused[p] = c, n.excused[p] || c.Disk.Errno != 0
+	n.must(c.write(conditionFile(n.cluster.Dir, p.ID)))
+}
+
+func (n *nemesis) start(p *node) {
+	n.excused[p] = n.machines[p].Disk.Errno != 0
+	n.must(p.Start())
+}
+
+// hung is what a node says whose log did not answer. That may happen to any: it was frozen in a write,
+// or the real disk is busy.
+var hung = regexp.MustCompile(`the node ends: .*` + wal.ErrDeadline.Error())
+
+// supervise starts nodes again that ended by themselves, as systemd does. They must have had a reason.
+func (n *nemesis) supervise() {
+	for _, p := range n.cluster.Nodes {
+		cause, died := p.Died()
+		if !died {
+			continue
+		}
+		if cause != "exit status 1" || !n.excused[p] && !hung.MatchString(p.Tail()) {
+			n.Fatalf("%s ended without a reason: %s\n%s", p.ID, cause, p.Tail())
+		}
+		n.say("%s ended by itself, and is started again", p.ID)
+		n.start(p)
+	}
+}

@@ -1,0 +1,184 @@
+//go:build nemesis
+
+package nemesis
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"nyala/test/acceptance"
+)
+
+const upgrade = "An upgrade"
+
+// mishaps are what has happened before each runbook, by its heading.
+var mishaps = map[string]func(*operator){
+	"A lost disk":     func(o *operator) { o.lose("n2", "wal") },
+	"A lost node":     func(o *operator) { o.lose("n3", "") },
+	"A lost majority": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
+	"New machines":    func(*operator) {},
+	upgrade:           func(*operator) {},
+}
+
+// TestRunbooks types the commands of each runbook into a cluster of the real binary, while records come
+// in. Afterwards the cluster must be healthy and whole, and have each record once.
+func TestRunbooks(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/runbooks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	runbooks := strings.Split(string(page), "\n## ")[1:]
+	if len(runbooks) != len(mishaps) {
+		t.Fatalf("the page has %d runbooks, and the test knows %d", len(runbooks), len(mishaps))
+	}
+	today, err := acceptance.Build(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range runbooks {
+		heading, _, _ := strings.Cut(text, "\n")
+		t.Run(heading, func(t *testing.T) {
+			t.Parallel()
+			lines := typed.FindAllStringSubmatch(text, -1)
+			if mishaps[heading] == nil || len(lines) == 0 {
+				t.Fatal("want a runbook that has commands, and is in the table mishaps")
+			}
+			o := newOperator(t, today, heading == upgrade)
+			mishaps[heading](o)
+			for _, line := range lines {
+				o.say("%s", line[0])
+				o.do(line[1], line[2], line[3])
+			}
+			o.checkDone()
+		})
+	}
+}
+
+var (
+	typed    = regexp.MustCompile(`(?m)^(\w*)\$ (.*?)(?: +# (.*))?$`) // machine, command, comment
+	repeated = regexp.MustCompile(`^until nyala (.*); do sleep \d+; done$`)
+)
+
+// operator follows a runbook. Commands of nyala run as they stand. The test plays systemd, apt, mv and
+// the editor, on its own processes and files.
+type operator struct {
+	*trial
+	today     string
+	installed map[*node]string // the binary on each machine
+	started   map[*node]string // the binary of each process
+}
+
+func newOperator(t *testing.T, today string, old bool) *operator {
+	first := today
+	if old {
+		err := acceptance.FindRelease(acceptance.NewestRelease)
+		if err != nil {
+			t.Skip(err)
+		}
+		if first, err = acceptance.BuildRelease(t.TempDir(), acceptance.NewestRelease, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o := &operator{trial: newTrial(t, first, replicas), today: today, installed: map[*node]string{}, started: map[*node]string{}}
+	for _, p := range o.cluster.Nodes {
+		o.installed[p] = first
+		o.start(p)
+	}
+	o.awaitHealthy()
+	o.awaitRead()
+	return o
+}
+
+func (o *operator) start(p *node) {
+	o.started[p] = o.cluster.Binary
+	o.must(p.Start())
+}
+
+func (o *operator) index(id string) int {
+	i := slices.IndexFunc(o.cluster.Nodes, func(p *node) bool { return p.ID == id })
+	if i < 0 {
+		o.Fatalf("there is no machine %q", id)
+	}
+	return i
+}
+
+// lose kills a node, and deletes a part of its data directory; "" is all of it.
+func (o *operator) lose(id, part string) {
+	p := o.cluster.Nodes[o.index(id)]
+	p.Kill()
+	o.must(os.RemoveAll(filepath.Join(p.Data, part)))
+}
+
+func (o *operator) do(machine, command, comment string) {
+	if machine == "all" && command == "editor /etc/nyala/nyala.yaml" {
+		o.edit(comment)
+		return
+	}
+	p, unit := o.cluster.Nodes[o.index(machine)], " nyala@"+machine
+	o.cluster.Binary = o.installed[p]
+	switch command {
+	case "systemctl start" + unit, "systemctl enable --now" + unit:
+		o.start(p)
+	case "systemctl stop" + unit, "systemctl disable --now" + unit:
+		o.must(p.Stop())
+	case "systemctl restart" + unit:
+		o.must(p.Stop())
+		o.start(p)
+	case "mv /var/lib/nyala/data /var/lib/nyala/data.old":
+		o.must(os.Rename(p.Data, p.Data+".old"))
+	case "apt install ./nyala_1.2.3_amd64.deb":
+		o.installed[p] = o.today
+	default:
+		o.run(machine, command)
+	}
+}
+
+func (o *operator) run(machine, command string) {
+	args, once := strings.CutPrefix(command, "nyala ")
+	if loop := repeated.FindStringSubmatch(command); loop != nil {
+		args = loop[1]
+	} else if !once {
+		o.Fatalf("the test does not know the command %q", command)
+	}
+	o.await(command, func(ctx context.Context) error {
+		out, err := o.cluster.Run(ctx, o.index(machine), strings.Fields(args)...)
+		if err != nil {
+			err = fmt.Errorf("%w\n%s", err, out)
+		}
+		if once {
+			o.must(err)
+		}
+		return err
+	})
+}
+
+func (o *operator) edit(how string) {
+	if id, ok := strings.CutPrefix(how, "take out "); ok {
+		o.must(o.cluster.TakeOut(o.cluster.Nodes[o.index(id)]))
+		return
+	}
+	p, err := o.cluster.Add()
+	o.must(err)
+	if how != "add "+p.ID {
+		o.Fatalf("got the comment %q, want \"add %s\" or \"take out\" and a node", how, p.ID)
+	}
+	o.installed[p] = o.today
+}
+
+func (o *operator) checkDone() {
+	for _, p := range o.cluster.Nodes {
+		if !p.Running() || o.started[p] != o.today {
+			o.Fatalf("%s does not run today's nyala:\n%s", p.ID, p.Tail())
+		}
+	}
+	o.awaitHealthy()
+	o.checkTables()
+	o.checkFiles()
+}

@@ -1,0 +1,202 @@
+//go:build nemesis
+
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/test/acceptance"
+	"nyala/tools/broker"
+)
+
+var rate = flag.Int64("nemesis.rate", 500, "events a second; the broker keeps them all in memory")
+
+// patience is how long a cluster without faults may take for anything, on a busy machine.
+const patience = 3 * time.Minute
+
+// tables has a history that no clock here leaves.
+const tables = `
+  - name: events
+    columns:
+      - {name: event_time, type: timestamp}
+      - {name: event_id, type: int64}
+      - {name: user_id, type: string}
+      - {name: url, type: string}
+      - {name: kafka_partition, type: int32}
+      - {name: kafka_offset, type: int64}
+    primary_key: [event_time, event_id]
+    hash: {columns: [event_id], buckets: 2}
+    range: {column: event_time, every: 10m, ahead: 1}
+    history: 1d
+  - name: registers
+    columns:
+      - {name: id, type: int64}
+      - {name: value, type: int64}
+    primary_key: [id]
+    hash: {buckets: 2}
+    history: 1d
+connectors:
+  - {name: events, topics: [events], table: events, format: json, timestamp_unit: us, add: {kafka_offset: offset, kafka_partition: partition}}
+  - {name: registers, topics: [registers], table: registers, format: json}
+`
+
+type node = acceptance.Process
+
+// trial is a cluster, a broker, and a producer of events.
+type trial struct {
+	*testing.T
+	cluster *acceptance.Cluster
+	broker  *broker.Broker
+	http    *http.Client
+	began   time.Time
+	tend    func() // is called again and again while the trial waits
+
+	loading  context.Context // of the producer and the clients
+	stopLoad context.CancelFunc
+	load     sync.WaitGroup
+}
+
+// newTrial starts all but the nodes. The folder of a trial that fails stays.
+func newTrial(t *testing.T, binary string, nodes int) *trial {
+	r := &trial{T: t, began: time.Now(), tend: func() {}, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
+	r.loading, r.stopLoad = context.WithCancel(t.Context())
+	dir, err := os.MkdirTemp("", "nyala-nemesis-")
+	r.must(err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("logs and data are in %s", dir)
+			return
+		}
+		r.must(os.RemoveAll(dir))
+	})
+	r.broker, err = broker.Start(broker.Options{Partitions: partitions, Topics: []string{"events", "registers"}})
+	r.must(err)
+	t.Cleanup(r.broker.Close)
+	r.cluster, err = acceptance.New(binary, dir, r.broker.Addresses()[0], nodes)
+	r.must(err)
+	t.Cleanup(r.cluster.Close)
+	_, theirs, _ := strings.Cut(acceptance.Config, "tables:")
+	r.must(r.cluster.Replace(theirs, tables))
+	r.must(r.cluster.Replace("  nodes:\n", "  repair_after: 30s\n  nodes:\n"))
+	producer, err := broker.NewProducer(broker.ProducerOptions{
+		Brokers: r.broker.Addresses(), Topic: "events", Partitions: partitions, Linger: 100 * time.Millisecond,
+		Each: func(e *broker.Event) { e.UserID = userOf(e.EventID) },
+	})
+	r.must(err)
+	r.load.Go(func() {
+		defer producer.Close()
+		if err := producer.Run(r.loading, 0, *rate); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(r.load.Wait)
+	return r
+}
+
+func (r *trial) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+// say logs with the time of day, which the nodes' logs have, too.
+func (r *trial) say(format string, args ...any) {
+	r.Helper()
+	r.Logf("%s %s", time.Now().Format("15:04:05.0"), fmt.Sprintf(format, args...))
+}
+
+// pass lets time pass. The trial ends there if a client has found something.
+func (r *trial) pass(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(time.Until(end), time.Second)) {
+		if r.tend(); r.Failed() {
+			r.FailNow()
+		}
+	}
+}
+
+// await tries until there is no error.
+func (r *trial) await(what string, try func(context.Context) error) {
+	r.Helper()
+	for end := time.Now().Add(patience); ; r.pass(500 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(r.Context(), patience)
+		err := try(ctx)
+		cancel()
+		if err == nil {
+			return
+		}
+		if time.Now().After(end) {
+			r.Fatalf("waited %s for %s: %v", patience, what, err)
+		}
+	}
+}
+
+func (r *trial) ask(p *node) *api.Client { return &api.Client{Server: p.HTTP, HTTP: r.http} }
+
+func (r *trial) anyNode() *node { return r.cluster.Nodes[r.cluster.Any()] }
+
+// awaitStatus waits until the status passes a check.
+func (r *trial) awaitStatus(what string, check func(api.Status) error) (s api.Status) {
+	r.Helper()
+	r.await(what, func(ctx context.Context) error {
+		s = api.Status{}
+		if err := r.ask(r.anyNode()).Get(ctx, "/api/v1/status", nil, &s); err != nil {
+			return err
+		}
+		if err := check(s); err != nil {
+			return fmt.Errorf("%w; %s says %q, %q", err, r.anyNode().ID, s.Reasons, s.Warnings)
+		}
+		return nil
+	})
+	return s
+}
+
+func (r *trial) awaitHealthy() {
+	r.Helper()
+	r.awaitStatus("a healthy cluster", func(s api.Status) error {
+		if !s.Healthy {
+			return errors.New("it is not healthy")
+		}
+		return nil
+	})
+}
+
+// checkpoints are those of the topic events, as a node knows them.
+func (r *trial) checkpoints(ctx context.Context, p *node) (next [partitions]int64, err error) {
+	var offsets []api.Offset
+	err = r.ask(p).Get(ctx, "/api/v1/offsets", nil, &offsets)
+	for _, o := range offsets {
+		if o.Topic == "events" {
+			next[o.Partition] = o.Checkpoint
+		}
+	}
+	return next, err
+}
+
+// awaitRead waits until the checkpoints have passed all events that are produced by now.
+func (r *trial) awaitRead() (ends [partitions]int64) {
+	r.Helper()
+	for i := range ends {
+		ends[i] = r.broker.End("events", int32(i))
+	}
+	r.await("the events", func(ctx context.Context) error {
+		next, err := r.checkpoints(ctx, r.anyNode())
+		for i := range ends {
+			if err == nil && next[i] < ends[i] {
+				return fmt.Errorf("got the checkpoints %v, want %v", next, ends)
+			}
+		}
+		return err
+	})
+	return ends
+}
