@@ -33,6 +33,7 @@ kafka:
   brokers: [127.0.0.1:9092]
   tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key, server_name: kafka}
   sasl: {mechanism: SCRAM-SHA-512, username: u, password_file: secret}
+  schema_registry: {url: https://registry:8081/, username: u, password_file: secret, ca_file: ca.pem}
 tables:
   - name: events
     columns:
@@ -75,14 +76,19 @@ connectors:
     fields: {event_time: {path: ts, unit: ns, zone: Europe/Berlin}, "user_id": user.id, url: a\.b, seen: {}}
     add: {kafka_offset: offset, kafka_partition: partition, trace: headers.trace-id}
   - {name: all, topics_regex: "app-.*", table: events}
+  - {name: bare, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"'}
+  - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc}
 `
 
 // worldOf has the files that the configuration above names.
 func worldOf(t testing.TB) world {
 	certificate, key := certificateAndKey(t)
 	return world{
-		env:   map[string]string{"EMPTY": "", "MEMORY": "2GiB", "BROKERS": "a:1, b:2", "PASSWORD": "hunter2", "BUCKETS": "8"},
-		files: map[string]string{"etc/ca.pem": certificate, "etc/client.pem": certificate, "etc/client.key": key, "etc/secret": "hunter2\n", "/run/user": "nyala\r\n"},
+		env: map[string]string{"EMPTY": "", "MEMORY": "2GiB", "BROKERS": "a:1, b:2", "PASSWORD": "hunter2", "BUCKETS": "8"},
+		files: map[string]string{
+			"etc/e.avsc": `{"type": "map", "values": "long"}`,
+			"etc/ca.pem": certificate, "etc/client.pem": certificate, "etc/client.key": key, "etc/secret": "hunter2\n", "/run/user": "nyala\r\n",
+		},
 	}
 }
 

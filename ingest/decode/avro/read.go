@@ -104,12 +104,23 @@ func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Re
 			d.ClearColumns(value.all)
 			return d.Read(value, s, at)
 		}
-		if p.strict && d.isUnknown(p.paths, string(key)) {
+		if !d.withholdsMap(p, key) && p.strict && d.isUnknown(p.paths, string(key)) {
 			d.Fault.Got = fmt.Sprintf("an unknown key of %d bytes in a map", len(key))
 			return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
 		}
 		return d.skip(p.t.items, s, at, 1)
 	})
+}
+
+// withholdsMap asks Withheld about a key that no path takes, for each column inside the map. A map
+// that was not sent has the placeholder as its key.
+func (d *Decoder) withholdsMap(p *Plan, key []byte) (withheld bool) {
+	for _, column := range p.all {
+		if d.Withheld != nil && !slices.Contains(p.columns, column) && d.Withheld(column, key) {
+			withheld = true
+		}
+	}
+	return withheld
 }
 
 // cell appends a value, which is neither null nor a union, to one column.

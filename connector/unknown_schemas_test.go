@@ -1,0 +1,86 @@
+package connector
+
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/tools/fakeregistry"
+)
+
+// Two versions of a schema: odd ids name the first, and even ids the second.
+const (
+	avroOld = `{"type":"record","name":"E","fields":[{"name":"tenant","type":"int"},{"name":"id","type":"int"}]}`
+	avroNew = `{"type":"record","name":"E","fields":[{"name":"text","type":["null","string"]},{"name":"tenant","type":"int"},{"name":"id","type":"long"}]}`
+)
+
+// produceAvro produces events whose schemas take turns.
+func (c *cluster) produceAvro(from, to int, ids ...byte) {
+	var values []string
+	for i := from; i < to; i++ {
+		value := []byte{0, 0, 0, 0, ids[i%len(ids)]}
+		if value[4]%2 == 0 {
+			value = append(value, "\x02\x06new"...)
+		}
+		values = append(values, string(binary.AppendVarint(append(value, 2), int64(i))))
+	}
+	c.produceValues(values...)
+}
+
+func TestAvroCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.NewReplacer("format: json", "format: avro", "kafka:\n", "kafka:\n  schema_registry: {url: 'http://127.0.0.1:8081'}\n").Replace(clusterConfig)
+		c := newClusterOf(t, 3, 3, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(3, "app"))
+		l, err := c.kafka.Listen("tcp", "127.0.0.1:8081")
+		if err != nil {
+			t.Fatal(err)
+		}
+		registry := fakeregistry.Serve(l)
+		defer registry.Close()
+		registry.Add(1, avroOld)
+		registry.Add(2, avroNew)
+		registry.Add(4, avroNew)
+		c.startAll()
+		defer c.stopAll()
+
+		c.produceAvro(0, 600, 1, 2)
+		c.await("n1", 600)
+		c.awaitHealthy("n1")
+		if k, _ := c.nodes["n1"].catalog.Snapshot().Connector("app"); len(k.Versions) != 1 {
+			t.Errorf("two schemas have made %d settings versions", len(k.Versions))
+		}
+
+		registry.Fail(503)
+		c.produceAvro(600, 900, 1, 4)
+		c.kill("n2", 0)
+		c.start("n2")
+		time.Sleep(time.Minute)
+		const named = "schema registry http://127.0.0.1:8081 answers 503"
+		if s := c.nodes["n1"].status(t.Context()); s.Healthy || !strings.Contains(text(s.Reasons), named) {
+			t.Errorf("without the registry: got healthy %v, %v", s.Healthy, s.Reasons)
+		}
+		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), named) {
+			t.Errorf("verify without the registry: got %v", err)
+		}
+		registry.Fail(fakeregistry.Works)
+		c.await("n2", 900)
+
+		// Dead letters stay the verdict when the registry learns their schema, until they are replayed.
+		c.produceAvro(900, 920, 3, 2)
+		c.await("n3", 910)
+		time.Sleep(10 * time.Second)
+		registry.Add(3, avroOld)
+		if v := c.wantExact("n3", "events", 910); v.result.DeadLetters != 10 {
+			t.Errorf("got %d dead letters, want 10", v.result.DeadLetters)
+		}
+		if r, err := c.replayOn("n1", replayRequest{}); err != nil || r.Replayed != 10 {
+			t.Errorf("replay: got %+v, %v", r, err)
+		}
+		c.await("n2", 920)
+		c.wantExact("n2", "events", 920)
+	})
+}
