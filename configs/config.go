@@ -15,6 +15,7 @@ type Config struct {
 	Kafka      *Kafka      // nil when the file has no kafka section; never nil when there are Connectors
 	Tables     []Table     // in the order of the file
 	Connectors []Connector // in the order of the file
+	Exports    []Export    // in the order of the file
 }
 
 // Cluster names the nodes and how many of them hold each tablet.

@@ -22,6 +22,7 @@ var keys = map[string][]string{
 	"kafka.sasl":         {"mechanism", "username", "password", "password_file"},
 	"tables[]":           {"name", "columns", "primary_key", "hash", "range", "replicas", "history"},
 	"tables[].columns[]": {"name", "type", "nullable", "default"},
+	"exports[]":          {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
 	"connectors[]": {
@@ -47,6 +48,7 @@ var sectionNames = map[string]string{
 	"kafka.sasl":         "kafka.sasl",
 	"tables[]":           "a table",
 	"tables[].columns[]": "a column",
+	"exports[]":          "an export",
 	"tables[].hash":      "a table's hash",
 	"tables[].range":     "a table's range",
 	"connectors[]":       "a connector",
@@ -87,7 +89,7 @@ func join(section, key string) string {
 func owner(key string) string {
 	name := ""
 	for section, known := range keys {
-		if !slices.Contains(known, key) {
+		if !slices.Contains(known, key) || section == "exports[]" && slices.Contains([]string{"table", "every", "node"}, key) { // these are more often meant elsewhere
 			continue
 		}
 		if name != "" {

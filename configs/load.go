@@ -106,5 +106,6 @@ func (r *reader) readConfig(root *node, c *Config) {
 	c.Kafka = r.readKafka(top)
 	var known tables
 	c.Tables, known = r.readTables(top, c.Cluster)
+	c.Exports = r.readExports(top, c.Cluster, known)
 	c.Connectors = r.readConnectors(top, known)
 }

@@ -40,6 +40,7 @@ func (c *Config) Print(w io.Writer) error {
 	for _, k := range c.Connectors {
 		p.connector(k)
 	}
+	p.exports(c.Exports)
 	_, err := io.WriteString(w, p.String())
 	return err
 }

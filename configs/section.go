@@ -230,6 +230,7 @@ var wants = map[string]string{
 	"cluster.nodes":             "a list of nodes",
 	"tables":                    "a list of tables",
 	"connectors":                "a list of connectors",
+	"exports":                   "a list of exports",
 	"tables[].columns":          "a list of columns",
 	"tables[].primary_key":      "a list of columns such as [tenant, event_id]",
 	"tables[].hash.columns":     "a list of columns such as [event_id]",

@@ -8,7 +8,6 @@ package configs
 //
 // An entry without a value refuses the key itself, whatever it holds.
 var unbuilt = []struct{ key, value, instead string }{
-	{"exports", "", "run nyala export from a timer, and leave the section out"},
 	{"connectors[].format", "debezium-json", "only json is read"},
 	{"connectors[].format", "debezium-avro", "only json is read"},
 }

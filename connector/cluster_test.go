@@ -55,6 +55,7 @@ type cluster struct {
 	segment int64
 	timings raftlog.Timings
 	replays replayBreaks
+	shared  *vfs.Faulty // at /lake on all nodes; nil: none
 }
 
 // disk is a node's disk, with faults. The faults are of the machine: they go on until they are
@@ -215,7 +216,12 @@ func (c *cluster) killApart(id string, blocks, entries float64) {
 }
 
 // files is what a node sees of its disk.
-func (c *cluster) files(id string) vfs.FS { return c.disks[id].faulty }
+func (c *cluster) files(id string) vfs.FS {
+	if c.shared != nil {
+		return mount{c.disks[id].faulty, c.shared}
+	}
+	return c.disks[id].faulty
+}
 
 func (c *cluster) stopAll() {
 	for id, n := range c.nodes {

@@ -107,9 +107,11 @@ func (s *site) addRoutes() {
 	handle(s.users, "POST /api/v1/tablets/{tablet}/flush", flushTablet.post(s))
 	handle(s.users, "POST /api/v1/tablets/{tablet}/compact", compactTablet.post(s))
 	handle(s.users, "POST /api/v1/dead-letters/replay", s.n.replayer.post)
+	handle(s.users, "POST /api/v1/exports", s.n.postExports)
 	handle(s.users, "GET /api/v1/recovery", (&recoverer{s.n}).get)
 	handle(s.users, "POST /api/v1/recovery", (&recoverer{s.n}).post)
 	s.users.Handle("GET /metrics", s.n.metrics.handler())
+	handle(s.peers, "POST /internal/v1/exports/{location}", s.n.postExportHere)
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/flush", flushTablet.postHere(s))
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/compact", compactTablet.postHere(s))
 	// Nodes of the first release ask these at the http address. They go from there when no cluster

@@ -97,7 +97,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descRecords, descBytes, descRows, descLag, descLagSeconds, descPaused, descDeadLetters,
+	for _, d := range []*prometheus.Desc{descExportLag, descRecords, descBytes, descRows, descLag, descLagSeconds, descPaused, descDeadLetters,
 		descLate, descRefilled, descRowSets, descHeight, descDeadBytes, descWrittenAgain, descGaps, descLeaders, descMemoryUsed, descMemoryLimit, descDiskFree, descDiskTotal, descTablets, descUnder, descMoving, descWALBytes, descWALPinned} {
 		ch <- d
 	}
@@ -126,6 +126,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descTablets, float64(count), s)
 	}
 	gauge(descLeaders, float64(l.Node.Leaders))
+	for _, e := range l.Exports {
+		gauge(descExportLag, e.LagSeconds, e.Table, e.To)
+	}
 	under, moving := 0, 0
 	if l.Node.Catalog == api.CatalogLeads {
 		under, moving = n.catalog.Snapshot().ReplicaTotals()

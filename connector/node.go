@@ -20,6 +20,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/disks"
 	"nyala/connector/export"
+	"nyala/connector/export/lake"
 	"nyala/connector/read"
 	"nyala/connector/verify"
 	"nyala/connector/wait"
@@ -112,6 +113,8 @@ type Node struct {
 	exports  *export.Server
 	verifier *verify.Server
 	replayer *replayer
+
+	scheduler *lake.Scheduler // of exports
 
 	longReads longReads
 
@@ -262,6 +265,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.groups.Run)
 	n.background(n.sleepers.Run)
 	n.background(n.connectors.run)
+	n.background(n.scheduler.Run)
 	n.background(n.clearDropped)
 	n.background(n.holdHistory)
 }

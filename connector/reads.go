@@ -33,6 +33,7 @@ func (n *Node) openReads() {
 		tables[c.Name] = c.Table
 	}
 	n.exports = &export.Server{Reader: n.reader, Tables: tables}
+	n.scheduler = newScheduler(n)
 	n.verifier = &verify.Server{
 		Reader: n.reader, Begun: n.catalog.Begun, Connectors: n.options.Config.Connectors, Options: n.connectorOptions,
 		FS: n.options.FS, Dir: path.Join(n.self.Data, verifyDir),

@@ -89,6 +89,7 @@ func (n *Node) local() api.Local {
 	if n.raft.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that waits for room is slow, too
 		out.Node.Reason = "the disk of its log is slow: it leads nothing until writes take less than a second again"
 	}
+	out.Exports = n.scheduler.Status()
 	out.Node.Reads = n.reader.Waiting()
 	if g := n.system.group(); g != nil && g.IsLeader() {
 		out.Node.Catalog = api.CatalogLeads

@@ -90,6 +90,7 @@ func (s *clusterStatus) merge() {
 	}
 	s.mergeTables()
 	s.mergeConnectors()
+	s.mergeExports()
 	s.Healthy = len(s.Reasons) == 0
 }
 

@@ -5,6 +5,10 @@ package api
 // ExportFormat is the version of ExportManifest.
 const ExportFormat = 1
 
+// ExportChangesFormat is that of a manifest with Since. A reader of ExportFormat would take its files
+// for the whole table.
+const ExportChangesFormat = 2
+
 // ExportManifest is DIR/TABLE/_manifest.json, or the file that the export was told: what the export
 // holds. It is written last, by rename; an export without one does not exist.
 type ExportManifest struct {
@@ -17,6 +21,17 @@ type ExportManifest struct {
 	Rows      int64          `json:"rows"`
 	Files     []ExportFile   `json:"files"`
 	Sources   []ExportSource `json:"sources"`
+	TableID   string         `json:"table_id,omitempty"` // differs if the table, or the cluster, is made anew
+	Since     *ExportSince   `json:"since,omitempty"`    // nil: Files have the whole table
+}
+
+// ExportSince names the export that another one builds on. The table is the earlier export without
+// the Deleted keys, and with the rows of the later one, which replace rows of the same key.
+type ExportSince struct {
+	Manifest    string       `json:"manifest"` // an absolute path, or s3://BUCKET/KEY
+	Timestamp   int64        `json:"timestamp"`
+	DeletedRows int64        `json:"deleted_rows"`
+	Deleted     []ExportFile `json:"deleted"` // have the columns of the primary key
 }
 
 // ExportSchema is the table's schema, types as a configuration writes them.
@@ -42,6 +57,7 @@ type ExportFile struct {
 	SHA256 string `json:"sha256"`
 	MinKey string `json:"min_key"`
 	MaxKey string `json:"max_key"`
+	Tablet uint64 `json:"tablet,omitempty"` // that the rows are of
 }
 
 // ExportSource says how much of a source the export holds: every record below CompleteBelow that

@@ -18,6 +18,7 @@ type Status struct {
 	Connectors      []Connector `json:"connectors"`
 	UnderReplicated int         `json:"under_replicated_tablets"`
 	Healing         Healing     `json:"healing"`
+	Exports         []Export    `json:"exports,omitempty"`
 }
 
 // Healing is what the cluster does by itself to stay whole.
@@ -243,6 +244,7 @@ type Local struct {
 	Clock      int64                    `json:"clock,omitempty"`    // microseconds since 1970 when it said so; 0: an older release
 	Format     int                      `json:"format,omitempty"`   // of logs and manifests: the newest that it knows; 0 means 1
 	Spare      []uint64                 `json:"spare,omitempty"`    // tablets that it gave away, and of which it still has files
+	Exports    []Export                 `json:"exports,omitempty"`  // that it writes
 	Failures   map[string]string        `json:"failures,omitempty"` // what cannot run here, and why
 }
 

@@ -13,35 +13,50 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export"
+	"nyala/connector/export/place"
 	"nyala/connector/read/query"
+	"nyala/store/schema"
 	"nyala/store/vfs"
 )
 
+type exportOptions struct {
+	to, manifest, since string
+	at                  int64
+	textUUID            bool
+}
+
 func (p *program) exportCommand() *cobra.Command {
-	var to, manifest, at, uuid string
+	var o exportOptions
+	var at, uuid string
 	c := &cobra.Command{
 		Use:   "export TABLE --to DIR",
 		Short: "Write a consistent snapshot of a table as Parquet files",
 		Long: `Writes a table as of one instant into DIR/TABLE, as Parquet files for any reader. Rows are sorted by primary key,
 and each range has a directory. _manifest.json names the instant, each file, and the Kafka offsets that the export holds. It is
 written last: a directory without it holds no complete export. Polars refuses a folder that has it among the Parquet files:
-put the manifest outside of DIR/TABLE for it, with --manifest.`,
+put the manifest outside of DIR/TABLE for it, with --manifest.
+
+With --since only the rows are written that are new or changed, and into DIR/TABLE.deleted the keys that are gone.
+For s3:// set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; for other servers than Amazon's, AWS_ENDPOINT_URL.`,
 		Example: `  nyala export events --to exports/2026-11-20
   nyala export events --to exports --manifest exports/events.json
+  nyala export events --to s3://lake/tuesday --since s3://lake/monday/events/_manifest.json
   nyala export events --to exports/spark --uuid text
   nyala export events --to exports/ten --at 2026-11-20T10:00:00Z`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
-	c.Flags().StringVar(&to, "to", "", "write into this `directory` on this machine")
-	c.Flags().StringVar(&manifest, "manifest", "", "write the manifest to this `file`, outside of DIR/TABLE (default: DIR/TABLE/_manifest.json)")
+	c.Flags().StringVar(&o.to, "to", "", "write into this `directory` on this machine, or to s3://BUCKET/PREFIX")
+	c.Flags().StringVar(&o.since, "since", "", "write only what changed since the export with this `manifest`")
+	c.Flags().StringVar(&o.manifest, "manifest", "", "write the manifest to this `file`, outside of DIR/TABLE (default: DIR/TABLE/_manifest.json)")
 	c.Flags().StringVar(&at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	c.Flags().StringVar(&uuid, "uuid", "binary", "write UUIDs as `binary`, which is Parquet's type for them, or as text, which Spark needs")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if to == "" {
-			return wrongUse("the directory for the export is missing: give --to DIR")
+		if err := o.check(c.Flags().Changed("since")); err != nil {
+			return err
 		}
 		if uuid != "binary" && uuid != "text" {
 			return wrongUse("--uuid %q: want binary or text", uuid)
@@ -54,48 +69,94 @@ put the manifest outside of DIR/TABLE for it, with --manifest.`,
 		if err != nil {
 			return err
 		}
-		return p.export(c.Context(), client, args[0], to, manifest, micros, uuid == "text")
+		o.at, o.textUUID = micros, uuid == "text"
+		return p.export(c.Context(), client, args[0], o)
 	}
 	return c
 }
 
-func (p *program) export(ctx context.Context, client *api.Client, table, to, manifest string, at int64, textUUID bool) error {
-	began := time.Now()
-	var s export.Snapshot
-	if err := client.Get(ctx, "/api/v1/tables/"+table+"/snapshot", query.Request{At: at}.Values(), &s); err != nil {
-		return err
+// check brings places into one spelling.
+func (o *exportOptions) check(since bool) (err error) {
+	if o.to == "" {
+		return wrongUse("the directory for the export is missing: give --to DIR")
 	}
-	if s.Schema == nil {
-		return fmt.Errorf("the answer of %s has no schema: is that node older than this nyala?", client.Server)
+	if since && o.since == "" {
+		return wrongUse("--since is empty: give the manifest of an earlier export, or leave it out for a whole one")
 	}
-	dir := filepath.ToSlash(to)
-	if manifest != "" {
-		var err error
-		if dir, err = realDirectory(to); err != nil {
-			return err
-		}
-		beside, err := realDirectory(filepath.Dir(manifest))
+	if o.to, err = configs.ParseDestination(o.to); err != nil {
+		return wrongUse("--to: %v", err)
+	}
+	if o.since, err = configs.ParseDestination(o.since); err != nil {
+		return wrongUse("--since: %v", err)
+	}
+	if o.manifest != "" && (place.IsS3(o.to) || place.IsS3(o.manifest)) {
+		return wrongUse("--manifest is for folders: in a bucket the manifest is PREFIX/TABLE/_manifest.json")
+	}
+	return nil
+}
+
+func (p *program) export(ctx context.Context, client *api.Client, table string, o exportOptions) (err error) {
+	began, places := time.Now(), place.Options{FS: vfs.OS(), Env: p.env}
+	run := export.Options{FS: places.FS, Dir: filepath.ToSlash(o.to), TextUUID: o.textUUID}
+	if o.since != "" {
+		run.Since, err = export.OpenChain(ctx, filepath.ToSlash(o.since), places)
+		defer run.Since.Close()
 		if err != nil {
 			return err
 		}
-		manifest = path.Join(beside, filepath.Base(manifest))
 	}
-	progress, finish := p.progress(ctx, client, table)
-	m, err := export.Run(ctx, &s, export.Options{
-		FS: vfs.OS(), Dir: dir, Manifest: manifest, Progress: progress, TextUUID: textUUID,
-		Open: func(ctx context.Context, tablet uint64) (query.Stream, error) {
-			r := query.Request{Tablet: tablet, Order: query.OrderKey, At: s.Timestamp}
-			for _, c := range s.Schema.Columns {
-				r.Columns = append(r.Columns, c.Name)
-			}
-			return openRows(ctx, client, table, r, s.Schema.Columns)
-		},
-	})
+	s, err := snapshotFor(ctx, client, table, o.at, &run)
+	if err != nil {
+		return err
+	}
+	where := path.Join(run.Dir, table)
+	if place.IsS3(o.to) {
+		if run.Remote, err = place.Open(o.to, places); err != nil {
+			return err
+		}
+		defer run.Remote.Close()
+		temp, err := os.MkdirTemp("", "nyala-export-")
+		if err != nil {
+			return fmt.Errorf("export: %w", err)
+		}
+		defer os.RemoveAll(temp)
+		run.Dir, where = path.Clean(filepath.ToSlash(temp)), run.Remote.URI(table)
+	} else if o.manifest != "" {
+		if run.Dir, err = realDirectory(o.to); err != nil {
+			return err
+		}
+		beside, err := realDirectory(filepath.Dir(o.manifest))
+		if err != nil {
+			return err
+		}
+		run.Manifest = path.Join(beside, filepath.Base(o.manifest))
+	}
+	var finish func()
+	run.Progress, finish = p.progress(ctx, client, table)
+	m, err := export.Run(ctx, s, run)
 	finish()
 	if err != nil {
 		return err
 	}
-	return p.printExport(m, path.Join(filepath.ToSlash(to), table), time.Since(began))
+	return p.printExport(m, where, time.Since(began))
+}
+
+// snapshotFor asks for a snapshot of a table, and tells an export how to read it.
+func snapshotFor(ctx context.Context, client *api.Client, table string, at int64, run *export.Options) (*export.Snapshot, error) {
+	var s export.Snapshot
+	if err := client.Get(ctx, "/api/v1/tables/"+table+"/snapshot", query.Request{At: at}.Values(), &s); err != nil {
+		return nil, err
+	}
+	if s.Schema == nil {
+		return nil, fmt.Errorf("the answer of %s has no schema: is that node older than this nyala?", client.Server)
+	}
+	reader := func(columns []schema.Column, since int64) func(context.Context, uint64) (query.Stream, error) {
+		return func(ctx context.Context, tablet uint64) (query.Stream, error) {
+			return openRows(ctx, client, table, s.Request(tablet, columns, since), columns)
+		}
+	}
+	run.Open, run.OpenKeys = reader(s.Schema.Columns, run.Since.Since(&s)), reader(export.KeySchema(s.Schema).Columns, 0)
+	return &s, nil
 }
 
 // realDirectory makes a directory and returns its absolute path without symbolic links. A path from
@@ -148,6 +209,9 @@ func (p *program) printExport(m *api.ExportManifest, where string, took time.Dur
 	fmt.Fprintf(p.stdout, "Exported %s of cluster %s as of %s\n", m.Table, m.Cluster, instant(m.Timestamp))
 	fmt.Fprintf(p.stdout, "  to     %s\n", where)
 	fmt.Fprintf(p.stdout, "  rows   %s\n", count(m.Rows))
+	if m.Since != nil {
+		fmt.Fprintf(p.stdout, "  since  %s; %s deleted, in %s.deleted\n", instant(m.Since.Timestamp), plural(int(m.Since.DeletedRows), "key"), where)
+	}
 	fmt.Fprintf(p.stdout, "  files  %s, %s, in %s\n", count(int64(len(m.Files))), size(bytes), took.Round(time.Millisecond))
 	if len(m.Sources) == 0 {
 		return nil

@@ -65,6 +65,7 @@ func writeStatus(w io.Writer, s *api.Status, colour bool, width int) error {
 	p.nodes(s.Nodes)
 	p.connectors(s.Connectors)
 	p.tables(s.Tables)
+	p.exports(s.Exports)
 	p.tablets(s.Tablets)
 	_, err := io.WriteString(w, p.out.String())
 	return err

@@ -19,14 +19,19 @@
 // (JSON).
 //
 //	_manifest.json
-//	format          1
+//	format          1; 2 with since
 //	cluster, table  names
+//	table_id        differs if the table or the cluster is made anew
 //	schema          version, columns (id, name, type, nullable), primary_key; ids are Parquet's field ids
 //	timestamp       of the snapshot, microseconds since 1970 UTC
 //	kept_from       a value of the range column: the table keeps no older ranges. Absent if it kept all
 //	rows            of all files
-//	files           each: path (from the manifest's directory), rows, bytes, sha256, min_key, max_key (encoded keys in hex)
+//	files           each: path (from the manifest's directory), rows, bytes, sha256, min_key, max_key (encoded keys in hex), tablet
 //	sources         each Kafka partition: connector, topic, topic_id, partition, complete_below, nothing_from:
 //	                every record below the first offset is in, and none from the second on. For a snapshot
 //	                of the past complete_below is 0: nothing is claimed
+//	since           of an export of changes: manifest and timestamp of the one before; deleted_rows; deleted,
+//	                the files in TABLE.deleted with the keys that are gone
+//
+// Package lake, below this one, writes the exports by schedule. Package place has folders and buckets.
 package export

@@ -3,6 +3,7 @@ package export
 // Run writes a snapshot as Parquet files, and the manifest last.
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/connector/export/place"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -31,6 +33,7 @@ const manifestName = "_manifest.json"
 type Snapshot struct {
 	Cluster   string             `json:"cluster"`
 	Table     string             `json:"table"`
+	TableID   string             `json:"table_id,omitempty"` // as api.ExportManifest has it
 	Schema    *schema.Schema     `json:"schema"`
 	Timestamp int64              `json:"timestamp"`
 	KeptFrom  string             `json:"kept_from,omitempty"` // as api.ExportManifest has it
@@ -40,8 +43,9 @@ type Snapshot struct {
 
 // Tablet is a tablet of a snapshot. Low is the lower bound of its range.
 type Tablet struct {
-	ID  uint64 `json:"id"`
-	Low int64  `json:"low"`
+	ID   uint64 `json:"id"`
+	Low  int64  `json:"low"`
+	Last int64  `json:"last,omitempty"` // of one that sleeps: no row is younger
 }
 
 // Options of an export.
@@ -56,6 +60,12 @@ type Options struct {
 	TextUUID bool
 	// Open reads a tablet as of the snapshot, ordered by primary key.
 	Open func(ctx context.Context, tablet uint64) (query.Stream, error)
+	// Since is the export that this one builds on; nil: none. Open then reads only the rows written
+	// after Since.Since, and OpenKeys reads all keys of a tablet, in their order.
+	Since    Chain
+	OpenKeys func(ctx context.Context, tablet uint64) (query.Stream, error)
+	// Remote takes the place of Dir, which then holds only the file that is being written; nil: none.
+	Remote place.Place
 	// Progress is told how many rows are written so far. nil: nobody asks.
 	Progress func(rows int64)
 }
@@ -81,29 +91,57 @@ func Run(ctx context.Context, s *Snapshot, o Options) (*api.ExportManifest, erro
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("export: %s: %w", r.root, err)
 	}
-	if names, err := o.FS.List(r.root); err == nil && len(names) > 0 {
-		return nil, fmt.Errorf("export: %s is not empty: readers would take what another export left there for a part of this one: give another directory, or remove this one", r.root)
-	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("export: %s: %w", r.root, err)
+	err := r.checkEmpty(ctx, r.root)
+	if err == nil && o.Since != nil {
+		err = cmp.Or(o.Since.check(s, r.schema), r.checkEmpty(ctx, r.root+deletedSuffix))
 	}
-	if err := r.directory(r.root); err != nil {
+	if err == nil {
+		err = r.writeFiles(ctx)
+	}
+	if err == nil && o.Since != nil {
+		r.since, err = r.writeDeleted(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
-	for _, t := range s.Tablets {
+	return r.writeManifest(ctx)
+}
+
+func (r *run) checkEmpty(ctx context.Context, dir string) error {
+	if r.o.Remote != nil {
+		return r.checkRemote(ctx, dir)
+	}
+	if names, err := r.o.FS.List(dir); err == nil && len(names) > 0 {
+		return notEmpty(dir)
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("export: %s: %w", dir, err)
+	}
+	return nil
+}
+
+func notEmpty(dir string) error {
+	return fmt.Errorf("export: %s is not empty: readers would take what another export left there for a part of this one: give another directory, or remove this one", dir)
+}
+
+func (r *run) writeFiles(ctx context.Context) error {
+	if err := r.directory(r.root); err != nil {
+		return err
+	}
+	for _, t := range r.s.Tablets {
 		if err := r.tablet(ctx, t); err != nil {
-			return nil, fmt.Errorf("export: table %s: tablet %d: %w", s.Table, t.ID, err)
+			return fmt.Errorf("export: table %s: tablet %d: %w", r.s.Table, t.ID, err)
 		}
 	}
 	if len(r.files) == 0 { // readers of the directory still find the columns
 		empty, err := r.create("")
 		if err == nil {
-			err = r.finish(empty)
+			err = r.finish(ctx, empty, 0)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("export: table %s: a file without rows: %w", s.Table, err)
+			return fmt.Errorf("export: table %s: a file without rows: %w", r.s.Table, err)
 		}
 	}
-	return r.writeManifest()
+	return nil
 }
 
 type run struct {
@@ -117,6 +155,7 @@ type run struct {
 	files       []api.ExportFile
 	rows        int64
 	number      int
+	since       *api.ExportSince // nil: the export is whole
 }
 
 // placeManifest finds out where the manifest goes and how its paths begin.
@@ -186,7 +225,7 @@ func (r *run) tablet(ctx context.Context, t Tablet) error {
 		r.rows += int64(b.Rows)
 		r.o.Progress(r.rows)
 		if out.bytes >= r.o.FileBytes {
-			if err := r.finish(out); err != nil {
+			if err := r.finish(ctx, out, t.ID); err != nil {
 				return err
 			}
 			out = nil
@@ -195,7 +234,7 @@ func (r *run) tablet(ctx context.Context, t Tablet) error {
 	if out == nil {
 		return nil
 	}
-	return r.finish(out)
+	return r.finish(ctx, out, t.ID)
 }
 
 // writer writes one file. The file has a temporary name until its hash is known, which is a part of
@@ -243,7 +282,7 @@ func (w *writer) abort() error {
 	return w.stream.Abort()
 }
 
-func (r *run) finish(w *writer) error {
+func (r *run) finish(ctx context.Context, w *writer, tablet uint64) error {
 	share, err := json.Marshal(r.s.Sources)
 	if err != nil {
 		return err
@@ -271,19 +310,26 @@ func (r *run) finish(w *writer) error {
 	}
 	r.files = append(r.files, api.ExportFile{
 		Path: path.Join(r.fromIt, w.folder, name), Rows: w.rows, Bytes: info.Size, SHA256: sum,
-		MinKey: hex.EncodeToString(w.min), MaxKey: hex.EncodeToString(w.max),
+		MinKey: hex.EncodeToString(w.min), MaxKey: hex.EncodeToString(w.max), Tablet: tablet,
 	})
-	return nil
+	return r.move(ctx, path.Join(dir, name), info.Size)
 }
 
-func (r *run) writeManifest() (*api.ExportManifest, error) {
+func (r *run) writeManifest(ctx context.Context) (*api.ExportManifest, error) {
 	m := &api.ExportManifest{
 		Format: api.ExportFormat, Cluster: r.s.Cluster, Table: r.s.Table, Schema: Schema(r.schema),
 		Timestamp: r.s.Timestamp, KeptFrom: r.s.KeptFrom, Rows: r.rows, Files: r.files, Sources: r.s.Sources,
+		TableID: r.s.TableID, Since: r.since,
+	}
+	if m.Since != nil {
+		m.Format = api.ExportChangesFormat
 	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return nil, err
+	}
+	if r.o.Remote != nil {
+		return m, r.o.Remote.Put(ctx, r.remoteName(r.manifest), append(text, '\n'))
 	}
 	if err := vfs.ReplaceFile(r.o.FS, r.manifest, append(text, '\n')); err != nil {
 		return nil, fmt.Errorf("export: %s: %w", r.manifest, err)

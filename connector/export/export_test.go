@@ -93,7 +93,7 @@ func newWorld(fsys vfs.FS) *world {
 	s := eventSchema(day)
 	w := &world{snapshot: &Snapshot{
 		Cluster: "tracking", Table: "events", Schema: s, Timestamp: november20 + 5,
-		Tablets: []Tablet{{7, november20 - day}, {8, november20}, {9, november20 + day}},
+		Tablets: []Tablet{{ID: 7, Low: november20 - day}, {ID: 8, Low: november20}, {ID: 9, Low: november20 + day}},
 		Sources: []api.ExportSource{{Connector: "app", Topic: "app", TopicID: "0", Partition: 1, CompleteBelow: 10, NothingFrom: 12}},
 	}}
 	w.options = Options{FS: fsys, Dir: "out", FileBytes: 2000, Progress: func(n int64) { w.progress = append(w.progress, n) },
@@ -385,7 +385,7 @@ func TestTextUUID(t *testing.T) {
 		}
 	}
 	view, closed, fsys := b.View(), 0, vfs.NewMem()
-	m, err := Run(context.Background(), &Snapshot{Table: "t", Schema: s, Tablets: []Tablet{{1, november20}}}, Options{FS: fsys, Dir: "out", TextUUID: true,
+	m, err := Run(context.Background(), &Snapshot{Table: "t", Schema: s, Tablets: []Tablet{{ID: 1, Low: november20}}}, Options{FS: fsys, Dir: "out", TextUUID: true,
 		Open: func(context.Context, uint64) (query.Stream, error) {
 			return &canned{[]*batch.Batch{&view}, nil, &closed}, nil
 		}})

@@ -6,6 +6,7 @@ package export
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -47,13 +48,27 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 		return nil, err
 	}
 	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp, KeptFrom: t.Table.KeptFrom()}
+	out.TableID = fmt.Sprintf("%s/%d", t.View.Cluster.ID, t.Table.ID)
 	for _, p := range t.Table.Partitions {
 		for _, id := range p.Tablets {
-			out.Tablets = append(out.Tablets, Tablet{ID: uint64(id), Low: p.Low})
+			tablet := Tablet{ID: uint64(id), Low: p.Low}
+			if known, ok := t.View.Tablet(id); ok && known.Asleep != nil {
+				tablet.Last = int64(known.Asleep.Last)
+			}
+			out.Tablets = append(out.Tablets, tablet)
 		}
 	}
 	out.Sources = s.sources(ctx, t, at > 0)
 	return out, nil
+}
+
+// Rows begins a read of a snapshot. The caller closes the stream.
+func (s *Server) Rows(ctx context.Context, table string, q query.Request) (query.Stream, error) {
+	rows, err := s.Reader.Rows(ctx, table, q)
+	if err != nil {
+		return nil, err
+	}
+	return rows.Stream, nil
 }
 
 // sources says which records of each source the table holds. Of a time in the past no checkpoint is

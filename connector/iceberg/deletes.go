@@ -22,6 +22,9 @@ var deleteSchema = &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 1}, Colu
 	{ID: positionField, Name: "pos", Type: schema.Type{Kind: schema.Int64}},
 }}
 
+// PositionColumn is the column of a delete file that has the rows' numbers.
+func PositionColumn() schema.Column { return deleteSchema.Columns[1] }
+
 // deleteGroupRows bounds the memory for a delete file: each row of a group repeats the path.
 const deleteGroupRows = 1 << 16
 

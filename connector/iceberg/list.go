@@ -23,6 +23,11 @@ type listEntry struct {
 }
 
 func (e *listEntry) count(f *File) {
+	if f.Removed {
+		e.DeletedFiles++
+		e.DeletedRows += f.Rows
+		return
+	}
 	if f.Snapshot == 0 {
 		e.AddedFiles++
 		e.AddedRows += f.Rows
@@ -44,7 +49,7 @@ func ManifestList(s Snapshot, manifests ...ManifestFile) ([]byte, error) {
 		if e.ExistingFiles == 0 {
 			e.SequenceMin = s.Sequence
 		}
-		if e.AddedFiles+e.ExistingFiles > 0 {
+		if e.AddedFiles+e.ExistingFiles+e.DeletedFiles > 0 {
 			list = append(list, e)
 		}
 	}

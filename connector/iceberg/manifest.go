@@ -17,6 +17,8 @@ type File struct {
 	// Snapshot and Sequence are those of an earlier snapshot that added the file. 0 means the snapshot
 	// whose list names the manifest.
 	Snapshot, Sequence int64
+	// Removed says that Snapshot took the file out of the table. Engines that follow changes read that.
+	Removed bool
 }
 
 // ManifestFile is a manifest, and what a manifest list says of it.
@@ -30,6 +32,7 @@ type ManifestFile struct {
 const (
 	statusExisting = 0
 	statusAdded    = 1
+	statusDeleted  = 2
 	contentData    = 0
 	contentDeletes = 1
 )
@@ -101,6 +104,9 @@ func (s *entries) of(f *File) *entry {
 		Values: &s.values, Nulls: &s.nulls, Lower: &s.lower, Upper: &s.upper}}
 	if f.Snapshot != 0 {
 		e.Status, e.Snapshot, e.Sequence, e.FileSequence = statusExisting, &f.Snapshot, &f.Sequence, &f.Sequence
+	}
+	if f.Removed {
+		e.Status = statusDeleted
 	}
 	columns := f.Columns
 	if f.Of != "" { // some engines find the data file by the reference, others by the bounds

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +31,11 @@ func (f *failing) Next() (*batch.Batch, error) {
 		return nil, f.err
 	}
 	f.batches--
-	return &f.b, nil
+	b := batch.Batch{Rows: f.b.Rows, Columns: slices.Clone(f.b.Columns)}
+	b.Columns[0].Values = slices.Clone(b.Columns[0].Values)
+	ids := b.Columns[0].Int64s()
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] }) // else Parquet would have too few bytes to send any
+	return &b, nil
 }
 
 func (f *failing) Close() error { return nil }
@@ -54,8 +60,8 @@ func serveFailing(t *testing.T, batches int, err error) string {
 
 // A client that knows nothing of trailers must see that rows are missing, in each version of HTTP.
 func TestRowsThatFailBreakTheConnection(t *testing.T) {
-	server := serveFailing(t, 50, errors.New("tablet 7 went away"))
-	for _, format := range []string{"csv", "ndjson"} {
+	for format, batches := range map[string]int{"csv": 50, "ndjson": 50, "arrow": 50, "parquet": 500} {
+		server := serveFailing(t, batches, errors.New("tablet 7 went away"))
 		res, err := http.Get("http://" + server + "/?format=" + format)
 		if err != nil {
 			t.Fatal(err)

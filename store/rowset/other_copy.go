@@ -26,7 +26,7 @@ const otherCopyAttempts = 3
 type sharedFile struct {
 	name  string
 	size  int64
-	first vfs.File // as it was opened
+	first ReaderAt // as it was opened
 	spare atomic.Pointer[OtherCopy]
 	fresh atomic.Pointer[vfs.File] // replaces the one that was opened first; nil: nothing does
 	mu    struct {

@@ -55,7 +55,7 @@ func (c *columnChunk) rowsOf(i, n int) (first, next int) {
 }
 
 // readAt fills b from off on, or fails.
-func readAt(f vfs.File, b []byte, off int64) error {
+func readAt(f io.ReaderAt, b []byte, off int64) error {
 	n, err := f.ReadAt(b, off)
 	if n == len(b) {
 		return nil

@@ -25,3 +25,6 @@ type inOrder struct{ w io.Writer }
 func (o inOrder) WriteAt(b []byte, _ int64) (int, error) { return o.w.Write(b) }
 func (inOrder) Sync() error                              { return nil }
 func (inOrder) Close() error                             { return nil }
+
+// Size is the number of bytes of the row groups that are written.
+func (s *Stream) Size() int64 { return s.parquet.out.size() }

@@ -13,3 +13,9 @@ tables:
     primary_key: [tenant, event_time, event_id]
 exports:
   - {table: nothing, to: exports/, every: 1h, file_size: 256MiB}
+  - {table: nyala.gaps, to: gs://lake/gaps, every: 1s, file_size: 1KiB, keep: 1s, node: n9}
+  - {table: nyala.gaps, to: s3://minio:9000/lake, endpoint: http://minio:9000/lake}
+  - {table: nyala.gaps, to: lake/gaps, region: eu-west-1}
+  - {table: nyala.gaps, to: s3://lake/}
+  - {table: nyala.gaps, to: S3A://lake//nyala.gaps/}
+  - {table: nyala.gaps}

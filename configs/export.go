@@ -1,0 +1,220 @@
+package configs
+
+// Reads and prints the exports by schedule.
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	defaultExportEvery     = time.Hour
+	defaultExportKeep      = 24 * time.Hour
+	defaultExportFileBytes = 256 << 20
+	minExportEvery         = 10 * time.Second
+	minExportKeep          = time.Minute
+	minExportFileBytes     = 1 << 20
+	maxExportFileBytes     = 4 << 30
+)
+
+// Export keeps a copy of a table up to date, as an Iceberg table.
+type Export struct {
+	Table     string
+	To        string // s3://BUCKET/PREFIX, or a folder, relative to the one in which the node is started
+	Every     time.Duration
+	FileBytes int64
+	Keep      time.Duration // how long a snapshot stays after the next one came
+	Node      string        // that writes it; "" means the one that leads the catalog
+	S3        S3
+}
+
+// S3 says how to reach a bucket. What is "" comes from the environment.
+type S3 struct {
+	Endpoint        string // a URL
+	Region          string
+	CredentialsFile string // in the format of ~/.aws/credentials
+}
+
+// Location is the folder of the Iceberg table: To/Table, or To if that ends with the table's name.
+func (e Export) Location() string {
+	if path.Base(e.To) == e.Table {
+		return e.To
+	}
+	return strings.TrimSuffix(e.To, "/") + "/" + e.Table
+}
+
+// OnThisMachine returns Location and S3, with ~ and $NAME at the beginning of paths as a shell reads
+// them.
+func (e Export) OnThisMachine(env func(string) (string, bool)) (location string, s3 S3, err error) {
+	s3 = e.S3
+	if s3.CredentialsFile, err = expandFolder(s3.CredentialsFile, env); err == nil {
+		location, err = expandFolder(e.Location(), env)
+	}
+	return location, s3, err
+}
+
+// readExports reads the section exports.
+func (r *reader) readExports(top *section, cluster Cluster, known tables) (read []Export) {
+	items, _ := top.elements("exports")
+	var nodes []string
+	for _, n := range cluster.Nodes {
+		nodes = append(nodes, n.ID)
+	}
+	for i, n := range items {
+		s := r.section(n, "exports[]", fmt.Sprintf("export number %d", i+1), top.at)
+		table := required(s, "table", "name the table to export", known.parseExported)
+		to := required(s, "to", "give a folder, or s3://BUCKET/PREFIX", parseDestination)
+		e := Export{
+			Table: table.value, To: to.value,
+			Every:     optional(s, "every", defaultExportEvery, parseDurationFrom(minExportEvery)).value,
+			FileBytes: optional(s, "file_size", defaultExportFileBytes, parseFileSize).value,
+			Keep:      optional(s, "keep", defaultExportKeep, parseDurationFrom(minExportKeep)).value,
+			Node:      optional(s, "node", "", parseAmong("node", nodes)).value,
+			S3: S3{
+				Endpoint:        optional(s, "endpoint", "", parseEndpoint).value,
+				Region:          strings.ToLower(optional(s, "region", "", parseText).value),
+				CredentialsFile: optional(s, "credentials_file", "", r.parseBesideFile).value,
+			},
+		}
+		switch folder := !strings.HasPrefix(e.To, "s3://"); {
+		case !table.ok || !to.ok:
+		case slices.ContainsFunc(read, func(o Export) bool { return o.Location() == e.Location() }):
+			s.fault(to.at, s.object("to"), problem{"another export goes to " + quote(e.Location()) + " already", ""})
+		case folder && e.S3 != S3{}:
+			s.fault(to.at, s.object("to"), problem{"got a folder, but endpoint, region and credentials_file are for buckets", "write s3://BUCKET/PREFIX"})
+		case folder && s.node("node") == nil && len(nodes) > 1:
+			s.doubt(to.at, s.object("to"), problem{"any node may come to write this folder, so all must share it", "for a local disk, add node: " + nodes[0]})
+		}
+		read = append(read, e)
+	}
+	return read
+}
+
+// parseExported takes a table of the file, or one that every cluster has.
+func (t tables) parseExported(v value) (string, error) {
+	if !t.whole {
+		return v.text, nil
+	}
+	return parseAmong("table", append(slices.Clone(t.names), "nyala.dead_letters", "nyala.gaps", "nyala.replays"))(v)
+}
+
+func parseAmong(what string, names []string) func(value) (string, error) {
+	return func(v value) (string, error) {
+		if len(names) > 0 && !slices.Contains(names, v.text) {
+			return "", problem{fmt.Sprintf("there is no %s %s", what, v), suggestOrList(v.text, "the "+what+"s", names)}
+		}
+		return v.text, nil
+	}
+}
+
+func parseDurationFrom(least time.Duration) func(value) (time.Duration, error) {
+	return func(v value) (time.Duration, error) {
+		d, err := parseDuration(v)
+		if err == nil && d < least {
+			err = got(v, "at least "+formatDuration(least))
+		}
+		return d, err
+	}
+}
+
+func parseFileSize(v value) (int64, error) {
+	size, err := parseSize(v)
+	if err == nil && (size < minExportFileBytes || size > maxExportFileBytes) {
+		err = got(v, formatSize(minExportFileBytes)+" to "+formatSize(maxExportFileBytes))
+	}
+	return size, err
+}
+
+// parseBesideFile takes the name of a file that is read later. A relative one lies beside the
+// configuration, as all files that it names.
+func (r *reader) parseBesideFile(v value) (string, error) {
+	name, err := parseText(v)
+	if err != nil || filepath.IsAbs(name) || strings.HasPrefix(name, "~/") || variableFolder.MatchString(name) {
+		return name, err
+	}
+	return filepath.Abs(filepath.Join(filepath.Dir(r.src.name), name))
+}
+
+var (
+	schemePattern = regexp.MustCompile(`^(?i)(s3[an]?:|[a-z][a-z0-9+]+:/)/*`)
+	bucketPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$`)
+)
+
+// ParseDestination returns where an export goes, in one spelling: s3://BUCKET/PREFIX, or a folder as
+// it was given. Its errors do not repeat the text, which may have keys in it.
+func ParseDestination(text string) (string, error) {
+	trimmed := strings.TrimSpace(text)
+	scheme := schemePattern.FindString(trimmed)
+	switch name := strings.ToLower(strings.TrimRight(scheme, ":/")); name {
+	case "":
+		return text, nil
+	case "s3", "s3a", "s3n":
+	default:
+		return "", fmt.Errorf("got a URL of %s, want a folder or s3://BUCKET/PREFIX; the address of an S3 server is its endpoint", name)
+	}
+	rest := strings.TrimSpace(path.Clean(trimmed[len(scheme):]))
+	if bucket, _, _ := strings.Cut(rest, "/"); !bucketPattern.MatchString(bucket) || slices.Contains(strings.Split(trimmed, "/"), "..") {
+		return "", errors.New("want s3://BUCKET/PREFIX, with a bucket of 3 to 63 small letters, digits, dots and dashes; server and keys do not belong there")
+	}
+	return "s3://" + rest, nil
+}
+
+func parseDestination(v value) (string, error) {
+	text, err := parseFolder(v)
+	if err != nil {
+		return "", err
+	}
+	if text, err = ParseDestination(text); err != nil {
+		return "", problem{message: err.Error()}
+	}
+	if strings.ContainsAny(text, "#?%*") {
+		return "", got(v, "a path without #, ?, % and *, which engines read in different ways")
+	}
+	if strings.HasPrefix(text, "s3://") {
+		return text, nil
+	}
+	return text[:max(1, len(strings.TrimRight(text, "/")))], nil
+}
+
+// ParseEndpoint reads the address of an S3 server. Without a scheme it is https.
+func ParseEndpoint(text string) (*url.URL, error) {
+	if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
+		text = "https://" + text
+	}
+	u, err := url.Parse(strings.TrimRight(text, "/"))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || *u != (url.URL{Scheme: u.Scheme, Host: u.Host}) {
+		return nil, errors.New("want an address such as https://s3.example.com:9000, without bucket, path or keys")
+	}
+	return u, nil
+}
+
+func parseEndpoint(v value) (string, error) {
+	u, err := ParseEndpoint(v.text)
+	if err != nil {
+		return "", problem{message: err.Error()}
+	}
+	return u.String(), nil
+}
+
+func (p *printer) exports(exports []Export) {
+	if len(exports) > 0 {
+		p.line(0, "exports:")
+	}
+	for _, e := range exports {
+		pairs := []string{"table", scalarText(e.Table), "to", scalarText(e.To), "every", formatDuration(e.Every),
+			"file_size", formatSize(e.FileBytes), "keep", formatDuration(e.Keep)}
+		for _, pair := range [][2]string{{"node", e.Node}, {"endpoint", e.S3.Endpoint}, {"region", e.S3.Region}, {"credentials_file", e.S3.CredentialsFile}} {
+			if pair[1] != "" {
+				pairs = append(pairs, pair[0], scalarText(pair[1]))
+			}
+		}
+		p.line(1, "- "+flowMapping(pairs...))
+	}
+}

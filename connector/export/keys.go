@@ -1,0 +1,151 @@
+package export
+
+// Keys: the primary keys of a read, or of exported files, one after the other.
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"nyala/connector/export/place"
+	"nyala/connector/read/query"
+	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// Keys walks over the encoded keys of a stream. An error ends the walk as the last key does, so what
+// a caller concludes holds only if Close returns nil.
+type Keys struct {
+	Key    []byte // the current one, until Next; nil at the end
+	Number int64  // of the current key, from 0
+
+	in    query.Stream
+	batch *batch.Batch
+	keys  *batch.Keys // of batch
+	row   int         // in batch
+	err   error
+}
+
+// KeySchema returns a schema of the columns of s's primary key alone.
+func KeySchema(s *schema.Schema) *schema.Schema {
+	out := &schema.Schema{Version: 1, Buckets: 1}
+	for i, k := range s.Key {
+		out.Columns, out.Key = append(out.Columns, s.Columns[k]), append(out.Key, i)
+	}
+	return out
+}
+
+// NewKeys goes to the first key of a stream that has the columns of a KeySchema.
+func NewKeys(key *schema.Schema, in query.Stream) *Keys {
+	k := &Keys{Number: -1, in: in, keys: batch.NewKeys(key)}
+	k.Next()
+	return k
+}
+
+// Next goes to the next key. There must be a current one.
+func (k *Keys) Next() {
+	k.Number++
+	for k.row++; k.row >= k.keys.Len(); k.row = 0 {
+		if k.batch, k.err = k.in.Next(); k.err != nil {
+			k.Key = nil
+			return
+		}
+		k.keys.Reset()
+		k.keys.Append(k.batch, 0, k.batch.Rows)
+	}
+	k.Key = k.keys.At(k.row)
+}
+
+// Close closes the stream, and returns the error that ended the walk.
+func (k *Keys) Close() error {
+	if k.err == io.EOF {
+		return k.in.Close()
+	}
+	return errors.Join(k.err, k.in.Close())
+}
+
+// ReadFiles reads columns of exported files, one file after the other.
+func ReadFiles(ctx context.Context, from place.Place, names []string, columns []schema.Column) query.Stream {
+	return &fileRows{ctx: ctx, from: from, left: names, columns: columns}
+}
+
+type fileRows struct {
+	ctx     context.Context
+	from    place.Place
+	left    []string
+	columns []schema.Column
+	file    *rowset.File
+	scan    *rowset.Scan // of file; nil between two files
+}
+
+// Next implements query.Stream.
+func (f *fileRows) Next() (*batch.Batch, error) {
+	for f.ctx.Err() == nil {
+		if f.scan == nil {
+			if err := f.open(); err != nil {
+				return nil, err
+			}
+		}
+		b, err := f.scan.Next()
+		if err == nil {
+			return &b.Batch, nil
+		}
+		if err == io.EOF {
+			err = f.Close()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, context.Cause(f.ctx)
+}
+
+func (f *fileRows) open() error {
+	if len(f.left) == 0 {
+		return io.EOF
+	}
+	name := f.left[0]
+	f.left = f.left[1:]
+	r, size, err := f.from.Open(f.ctx, name)
+	if err != nil {
+		return err
+	}
+	if f.file, err = rowset.OpenReader(f.from.URI(name), r, size); err != nil {
+		return err
+	}
+	if f.scan, err = f.file.Scan(rowset.ScanOptions{Columns: f.columns}); err != nil {
+		return errors.Join(err, f.file.Close())
+	}
+	return nil
+}
+
+// Close implements query.Stream.
+func (f *fileRows) Close() error {
+	if f.scan == nil {
+		return nil
+	}
+	f.scan.Close()
+	f.scan = nil
+	return f.file.Close()
+}
+
+// Request returns the read of a tablet's columns in key order, of the rows written after since.
+func (s *Snapshot) Request(tablet uint64, columns []schema.Column, since int64) query.Request {
+	r := query.Request{Tablet: tablet, Order: query.OrderKey, At: s.Timestamp, Since: since}
+	for _, c := range columns {
+		r.Columns = append(r.Columns, c.Name)
+	}
+	return r
+}
+
+// DefaultsSince tells whether a column with a default was added after a version of the schema. That
+// changed all rows without writing them.
+func (s *Snapshot) DefaultsSince(version uint32) bool {
+	for _, c := range s.Schema.Columns {
+		if c.Since > version && c.Default != nil && !c.Default.Null {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,169 @@
+package lake
+
+// Which exported rows have died: those whose key was written again, or is gone.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"nyala/connector/export"
+	"nyala/connector/iceberg"
+	"nyala/connector/read"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// searchesMax is how many generations are read at once. Each holds a few pages in memory.
+const searchesMax = 16
+
+// search looks for the dead rows of one generation.
+type search struct {
+	*counted
+	rows    int64
+	dead    []uint64 // a bit for each row of all its files
+	missing int64    // dead rows that are not found yet
+}
+
+func (s *search) isDead(row int64) bool { return s.dead[row/64]&(1<<(row%64)) != 0 }
+
+func (s *search) mark(row int64) {
+	if row >= 0 && row < s.rows && !s.isDead(row) {
+		s.dead[row/64] |= 1 << (row % 64)
+		s.missing--
+	}
+}
+
+// writeDeaths gives each file in which rows have died a new delete file.
+func (a *attempt) writeDeaths(ctx context.Context, tablet uint64, all []counted) error {
+	var searches []*search
+	for i := range all {
+		if t := sum(all[i].generation); t.alive() != all[i].alive {
+			searches = append(searches, &search{counted: &all[i], rows: t.rows, missing: t.rows - all[i].alive})
+		}
+	}
+	for some := range slices.Chunk(searches, searchesMax) {
+		if err := a.findDeaths(ctx, tablet, some); err != nil {
+			return err
+		}
+		for _, s := range some {
+			if err := a.writeDeletes(ctx, s); err != nil {
+				return err
+			}
+			s.dead = nil
+		}
+	}
+	return nil
+}
+
+// findDeaths looks for updates first, which takes only the tablet's new keys. It reads the older
+// ones if that does not explain all deaths.
+func (a *attempt) findDeaths(ctx context.Context, tablet uint64, searches []*search) error {
+	for _, s := range searches {
+		if err := a.readDeletes(ctx, s); err != nil {
+			return err
+		}
+	}
+	if err := a.compare(ctx, tablet, a.last.Timestamp, searches, true); err != nil {
+		return err
+	}
+	open := slices.DeleteFunc(slices.Clone(searches), func(s *search) bool { return s.missing == 0 })
+	if len(open) == 0 {
+		return nil
+	}
+	err := a.compare(ctx, tablet, open[0].After, open, false)
+	if err == nil && slices.ContainsFunc(open, func(s *search) bool { return s.missing != 0 }) {
+		return errDiffers
+	}
+	return err
+}
+
+// compare merges exported keys with the tablet's keys that were written after since. It marks the
+// rows that are among these if markFound is true, and else those that are not.
+func (a *attempt) compare(ctx context.Context, tablet uint64, since int64, searches []*search, markFound bool) error {
+	key := export.KeySchema(a.snapshot.Schema)
+	in, err := a.read(ctx, a.snapshot.Request(tablet, key.Columns, since))
+	if err != nil {
+		return err
+	}
+	exported := make([]*export.Keys, len(searches))
+	for i, s := range searches {
+		var names []string
+		for _, f := range s.Files {
+			names = append(names, f.Name)
+		}
+		exported[i] = export.NewKeys(key, watched{export.ReadFiles(ctx, a.Place, names, key.Columns), a})
+	}
+	now := export.NewKeys(key, in)
+	for ; now.Key != nil; now.Next() {
+		for i, old := range exported {
+			for ; old.Key != nil && bytes.Compare(old.Key, now.Key) <= 0; old.Next() {
+				if bytes.Equal(old.Key, now.Key) == markFound {
+					searches[i].mark(old.Number)
+				}
+			}
+		}
+	}
+	err = now.Close()
+	for i, old := range exported {
+		for row := old.Number; !markFound && row < searches[i].rows; row++ {
+			searches[i].mark(row)
+		}
+		err = errors.Join(err, old.Close())
+	}
+	return err
+}
+
+// readDeletes marks the rows that were dead at the last export.
+func (a *attempt) readDeletes(ctx context.Context, s *search) error {
+	s.dead = make([]uint64, s.rows/64+1)
+	first := int64(0)
+	for _, f := range s.Files {
+		if f.Deletes != nil {
+			in := export.ReadFiles(ctx, a.Place, []string{f.Deletes.Name}, []schema.Column{iceberg.PositionColumn()})
+			err := read.Each(watched{in, a}, func(b *batch.Batch) error {
+				for _, row := range b.Columns[0].Int64s() {
+					s.mark(first + row)
+				}
+				return nil
+			})
+			if err := errors.Join(err, in.Close()); err != nil {
+				return err
+			}
+		}
+		first += f.Rows
+	}
+	return nil
+}
+
+// writeDeletes writes the delete files that have changed, and leaves out files without a living row.
+func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
+	var kept []file
+	first := int64(0)
+	for _, f := range s.Files {
+		var dead []uint32
+		for row := range f.Rows {
+			if s.isDead(first + row) {
+				dead = append(dead, uint32(row))
+			}
+		}
+		first += f.Rows
+		if n := int64(len(dead)); n == f.Rows {
+			continue
+		} else if n != f.dead() {
+			body, err := iceberg.PositionDeletes(a.Place.URI(f.Name), dead)
+			if err != nil {
+				return err
+			}
+			f.Deletes = new(a.newFile("-deletes"))
+			f.Deletes.Bytes, f.Deletes.Rows = int64(len(body)), n
+			if err := a.put(ctx, f.Deletes.Name, body); err != nil {
+				return err
+			}
+		}
+		kept = append(kept, f)
+	}
+	s.Files = kept
+	return nil
+}

@@ -1,0 +1,259 @@
+package lake
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"io/fs"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/export/place"
+	"nyala/store/schema"
+	"nyala/store/vfs"
+	"nyala/tools/exported"
+)
+
+var days = flag.Uint64("days", 1, "days of hourly exports with power cuts, each with its own seed")
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// world is a table, a disk with its exports, and what the table had at each of them.
+type world struct {
+	*exported.Model
+	t         *testing.T
+	disk      *vfs.Mem
+	fileBytes int64
+	had       map[int64]past
+}
+
+type past struct {
+	columns []schema.Column
+	rows    []string
+}
+
+func newWorld(t *testing.T) *world {
+	return &world{Model: exported.NewModel(), t: t, disk: vfs.NewMem(), fileBytes: 1 << 20, had: map[int64]past{}}
+}
+
+func on(fsys vfs.FS) place.Place { return must(place.Open("/lake/events", place.Options{FS: fsys})) }
+
+func (w *world) try(p place.Place) (*api.ExportRun, error) {
+	w.had[w.Now+time.Hour.Microseconds()] = past{w.Schema.Columns, w.All()}
+	return Export(w.t.Context(), Options{Source: w.Model, Table: "events", Place: p, FileBytes: w.fileBytes, Keep: time.Hour})
+}
+
+// export exports, and wants the table there and no data file that no snapshot has.
+func (w *world) export() *api.ExportRun {
+	w.t.Helper()
+	done := must(w.try(on(w.disk)))
+	newest, used := w.check()
+	if newest != w.Now || done.Rows != int64(len(w.Births)) {
+		w.t.Fatalf("got %d rows as of %d, want %d as of %d", done.Rows, newest, len(w.Births), w.Now)
+	}
+	for _, name := range must(on(w.disk).List(w.t.Context(), dataDir)) {
+		if strings.Contains(name, "-nyala-") && !slices.Contains(used, dataDir+name) {
+			w.t.Fatalf("no snapshot needs %s", name)
+		}
+	}
+	return done
+}
+
+// check compares each snapshot that readers see with the table as it was then.
+func (w *world) check() (newest int64, used []string) {
+	w.t.Helper()
+	ctx, p := w.t.Context(), on(w.disk)
+	for _, s := range must(exported.Snapshots(ctx, p)) {
+		want, ok := w.had[s.ID]
+		if got := must(exported.Rows(ctx, p, s, want.columns)); !ok || !slices.Equal(got, want.rows) {
+			w.t.Fatalf("export %d: got %d rows that are not the table's %d", s.Sequence, len(got), len(want.rows))
+		}
+		data, deletes, err := exported.Files(ctx, p, s)
+		newest, used = must(s.ID, err), slices.Concat(used, data, deletes)
+	}
+	return newest, used
+}
+
+func TestOnlyChangesAreWritten(t *testing.T) {
+	w := newWorld(t)
+	w.fileBytes = 4000
+	for _, step := range []struct {
+		what    string
+		change  func()
+		written int64
+	}{
+		{"an empty table", func() {}, 0},
+		{"first rows", func() { w.Write(100, 2000) }, 1900},
+		{"nothing", func() {}, 0},
+		{"late rows", func() { w.Write(0, 10) }, 10},
+		{"updates", func() { w.Write(998, 1003) }, 5},
+		{"deletes", func() { w.Delete(5, 6); w.Delete(990, 999) }, 0},
+		{"as many new as deleted", func() { w.Delete(500, 501); w.Write(5, 6) }, 1},
+		{"a column", func() { w.AddColumn(nil); w.Write(700, 701) }, 1},
+		{"a wider column", func() { w.Widen(); w.Write(701, 702) }, 1},
+		{"a dropped range", func() { w.Delete(0, 1000) }, 0},
+		{"a whole file dies", func() { w.Delete(1000, 1450) }, 0},
+		{"most rows die", func() { w.Delete(1000, 1900) }, 100},
+		{"a column with a default", func() { w.AddColumn(&schema.Value{Int: 7}) }, 100},
+		{"all die", func() { w.Delete(0, 2000) }, 0},
+	} {
+		step.change()
+		if done := w.export(); done.WrittenRows != step.written || done.RepairedTablets > 0 || done.Rows == 1900 && done.Files < 4 {
+			t.Errorf("%s: got %+v, want %d rows written", step.what, done, step.written)
+		}
+	}
+}
+
+func TestSmallFilesBecomeOne(t *testing.T) {
+	w := newWorld(t)
+	w.Write(500, 800)
+	w.export()
+	for i := range int64(generationsMax + 1) {
+		if w.Write(4*i, 4*i+4); i == searchesMax+2 { // deaths in more generations than are read at once
+			for key := int64(0); key < 4*i; key += 4 {
+				w.Delete(key, key+1)
+			}
+		}
+		if done := must(w.try(on(w.disk))); done.WrittenRows >= 300 || done.RepairedTablets > 0 {
+			t.Fatalf("the large file was written again: %+v", done)
+		}
+	}
+	if done := w.export(); done.Files != 2 {
+		t.Errorf("got %d files, want 2", done.Files)
+	}
+}
+
+func TestADayWithPowerCuts(t *testing.T) {
+	for seed := range *days {
+		w, rng := newWorld(t), rand.New(rand.NewPCG(seed, 1))
+		w.fileBytes = 4000
+		w.export()
+		for range 24 {
+			w.Change(rng)
+			before := w.Now
+			done, _ := w.try(on(vfs.NewFaulty(w.disk, vfs.Rule{After: rng.IntN(350), Err: vfs.ErrCrashed})))
+			w.disk = w.disk.CrashApart(rng, rng.Float64(), rng.Float64())
+			if newest, _ := w.check(); newest < before || done != nil && newest != done.Timestamp {
+				t.Fatalf("seed %d: an export was lost", seed)
+			}
+			if w.export().RepairedTablets > 0 {
+				t.Fatalf("seed %d: files were missing", seed)
+			}
+		}
+		if names := must(w.disk.List("/lake/events/metadata")); len(names) > 20 {
+			t.Errorf("seed %d: old metadata stay: %v", seed, names)
+		}
+	}
+}
+
+// hanging lets others work before one of its calls.
+type hanging struct {
+	place.Place
+	calls     int
+	meanwhile func()
+}
+
+func (h *hanging) call() place.Place {
+	if h.calls--; h.calls == 0 {
+		h.meanwhile()
+	}
+	return h.Place
+}
+
+func (h *hanging) Create(ctx context.Context, name string) (place.Upload, error) {
+	return h.call().Create(ctx, name)
+}
+
+func (h *hanging) Put(ctx context.Context, name string, b []byte) error {
+	return h.call().Put(ctx, name, b)
+}
+
+func (h *hanging) PutNew(ctx context.Context, name string, b []byte) error {
+	return h.call().PutNew(ctx, name, b)
+}
+
+func (h *hanging) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
+	return h.call().Sweep(ctx, dir, garbage)
+}
+
+// A writer hangs before each of its steps in turn: for one export of another node, or until its own
+// version has come and gone.
+func TestAWriterThatHungHarmsNothing(t *testing.T) {
+	for _, others := range []int64{1, 4} {
+		for step, hung := 1, true; hung; step++ {
+			w := newWorld(t)
+			w.Write(0, 20)
+			w.export()
+			w.Write(19, 22)
+			hung = false
+			_, err := w.try(&hanging{on(w.disk), step, func() {
+				hung = true
+				for range others {
+					w.export()
+				}
+			}})
+			if newest, _ := w.check(); newest != w.Now {
+				t.Fatalf("step %d: readers went back in time: %v", step, err)
+			}
+			w.export()
+		}
+	}
+}
+
+type unconditional struct{ place.Place }
+
+func (u unconditional) PutNew(ctx context.Context, name string, b []byte) error {
+	return u.Put(ctx, name, b)
+}
+
+func TestWhatIsNotOursIsLeftAlone(t *testing.T) {
+	refused := func(w *world, p place.Place, words string) {
+		t.Helper()
+		if _, err := w.try(p); err == nil || !strings.Contains(err.Error(), words) {
+			t.Errorf("got %v, want %q", err, words)
+		}
+	}
+	for name, words := range map[string]string{"00001-a.metadata.json": "another Iceberg table", "v1.metadata.json": "another program"} {
+		w := newWorld(t)
+		must(0, on(w.disk).Put(t.Context(), metadataDir+name, []byte("{}")))
+		refused(w, on(w.disk), words)
+	}
+	w := newWorld(t)
+	theirs := []string{"notes", "data/00000001-a.parquet", "data/x.tmp", "data/v1.metadata.json", "metadata/snap-1.avro"}
+	for _, name := range theirs {
+		must(0, on(w.disk).Put(t.Context(), name, nil))
+	}
+	for range 5 {
+		w.export()
+	}
+	for _, name := range append(theirs, versionName(3)) {
+		must(place.Read(t.Context(), on(w.disk), name))
+	}
+	if _, err := place.Read(t.Context(), on(w.disk), versionName(2)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a version stays beyond its time: %v", err)
+	}
+	refused(w, unconditional{on(w.disk)}, "ignores If-None-Match")
+	w.ID = "c/2"
+	refused(w, on(w.disk), "holds table events of cluster c (c/1)")
+}
+
+func TestALostFileIsWrittenAnewWhenItIsNeeded(t *testing.T) {
+	w := newWorld(t)
+	w.Write(0, 20)
+	w.export()
+	_, used := w.check()
+	must(0, w.disk.Remove(on(w.disk).URI(used[0])))
+	w.Delete(3, 4)
+	if done := must(w.try(on(w.disk))); done.RepairedTablets != 1 || done.WrittenRows != 19 {
+		t.Errorf("got %+v", done)
+	}
+}

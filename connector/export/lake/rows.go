@@ -1,0 +1,92 @@
+package lake
+
+// Data files.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"nyala/connector/export/place"
+	"nyala/connector/read/query"
+	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+const (
+	groupBytes  = 32 << 20 // of the rows of a row group, which are in memory
+	fileRowsMax = 1 << 24  // bounds the memory for the dead positions of a file
+)
+
+// newFile names the next file of the attempt.
+func (a *attempt) newFile(suffix string) file {
+	a.files++
+	return file{Name: fmt.Sprintf("%s%s%d%s.parquet", dataDir, a.prefix, a.files, suffix), Number: a.next.Number, Timestamp: a.next.Timestamp}
+}
+
+// put writes a file of the attempt.
+func (a *attempt) put(ctx context.Context, name string, data []byte) error {
+	a.progress()
+	a.done.WrittenBytes += int64(len(data))
+	return place.Write(ctx, a.Place, name, bytes.NewReader(data))
+}
+
+// writeRows writes the rows of a tablet that were written after since.
+func (a *attempt) writeRows(ctx context.Context, tablet uint64, since int64) (files []file, _ error) {
+	in, err := a.read(ctx, a.snapshot.Request(tablet, a.snapshot.Schema.Columns, since))
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	b, err := nextRows(in)
+	for b != nil && err == nil {
+		f := a.newFile("")
+		var upload place.Upload
+		if upload, err = a.Place.Create(ctx, f.Name); err != nil {
+			return nil, err
+		}
+		if b, err = a.fill(&f, upload, b, in); err != nil {
+			return nil, errors.Join(err, upload.Abort())
+		}
+		files, err = append(files, f), upload.Commit()
+		a.done.WrittenRows += f.Rows
+		a.done.WrittenBytes += f.Bytes
+	}
+	return files, err
+}
+
+// fill writes b and further batches into a file until it is full. It returns the first batch that is
+// left, nil if none is.
+func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*batch.Batch, error) {
+	s := a.snapshot.Schema
+	out, err := rowset.NewStreamTo(w, query.JSONAsString(s), rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2)})
+	for err == nil && b != nil && out.Size() < a.FileBytes && out.Rows() < fileRowsMax {
+		if !slices.EqualFunc(b.Columns, s.Columns, func(got batch.Column, want schema.Column) bool { return got.Type == want.Type }) {
+			return nil, errors.New("a column was widened meanwhile")
+		}
+		if err = out.Append(query.JSONAsStrings(b), nil); err == nil {
+			b, err = nextRows(in)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	info, err := out.Finish()
+	f.Bytes, f.Rows, f.Stats = info.Size, out.Rows(), out.Stats()
+	return b, err
+}
+
+// nextRows returns a batch that has rows, nil at the end.
+func nextRows(in query.Stream) (*batch.Batch, error) {
+	for {
+		if b, err := in.Next(); err == io.EOF {
+			return nil, nil
+		} else if err != nil || b.Rows > 0 {
+			return b, err
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package lake
+
+// What an export keeps of a tablet, and what it writes.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"nyala/connector/export"
+	"nyala/connector/read"
+	"nyala/connector/read/query"
+	"nyala/store/batch"
+	"nyala/store/rowset"
+)
+
+const (
+	generationsMax = 32 // small generations of a tablet that become one
+	smallShare     = 8  // one is small below this share of a file's size, and of the rows that it joins
+)
+
+// errDiffers says that exported files are not the tablet's past, as after a majority was lost.
+var errDiffers = errors.New("the exported rows do not add up to those of the tablet")
+
+// counted is a generation, and how many of its rows the snapshot has.
+type counted struct {
+	generation
+	alive int64
+}
+
+// tablet brings the generations of a tablet up to the snapshot.
+func (a *attempt) tablet(ctx context.Context, t export.Tablet) ([]generation, error) {
+	rows, err := a.count(ctx, t, 0)
+	if err != nil || rows == 0 {
+		return nil, err
+	}
+	kept, since, err := a.keep(ctx, t, rows)
+	if errors.Is(err, errDiffers) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, rowset.ErrCorrupt) {
+		a.done.RepairedTablets++
+		kept, since, err = nil, 0, nil
+	}
+	if err != nil || sum(kept...).alive() == rows {
+		return kept, err
+	}
+	files, err := a.writeRows(ctx, t.ID, since)
+	kept = append(kept, generation{After: since, Files: files})
+	if got := sum(kept...).alive(); err == nil && got != rows {
+		err = fmt.Errorf("got %d rows, want %d: %w", got, rows, errDiffers)
+	}
+	return kept, err
+}
+
+// keep returns the generations that stay, with their new deaths, and the time after which rows must
+// be written.
+func (a *attempt) keep(ctx context.Context, t export.Tablet, rows int64) (kept []generation, since int64, _ error) {
+	old, since := a.last.Tablets[t.ID], a.last.Timestamp
+	if len(old) == 0 || a.snapshot.DefaultsSince(a.last.Schema) { // Iceberg's format 2 has no defaults
+		return nil, 0, nil
+	}
+	fresh, err := a.count(ctx, t, since)
+	if err != nil || fresh == 0 && sum(old...).alive() == rows {
+		return old, since, err
+	}
+	all, err := a.survivors(ctx, t, old, rows, fresh)
+	if err != nil {
+		return nil, 0, err
+	}
+	if i := rewriteFrom(all, a.FileBytes); i < len(all) {
+		all, since = all[:i], all[i].After
+	}
+	if err := a.writeDeaths(ctx, t.ID, all); err != nil {
+		return nil, 0, err
+	}
+	for _, g := range all {
+		kept = append(kept, g.generation)
+	}
+	return kept, since, nil
+}
+
+// survivors returns copies of the generations that still have rows. It counts from the newest one
+// back, until all deaths are found.
+func (a *attempt) survivors(ctx context.Context, t export.Tablet, old []generation, rows, fresh int64) ([]counted, error) {
+	out := make([]counted, len(old))
+	deaths, younger := sum(old...).alive()+fresh-rows, fresh
+	for i, g := range slices.Backward(old) {
+		out[i] = counted{generation{g.After, slices.Clone(g.Files)}, sum(g).alive()}
+		if deaths == 0 {
+			continue
+		}
+		n, err := a.count(ctx, t, g.After)
+		if err != nil {
+			return nil, err
+		}
+		deaths -= out[i].alive - (n - younger)
+		out[i].alive, younger = n-younger, n
+	}
+	if deaths != 0 {
+		return nil, errDiffers
+	}
+	return slices.DeleteFunc(out, func(g counted) bool { return g.alive == 0 }), nil
+}
+
+// rewriteFrom returns the first of the newest generations that are written again as one; len(all)
+// means none. They are if most of their rows are dead, or if they are many and small. So no more rows
+// are written again than have died, or each a few times as its generation grows.
+func rewriteFrom(all []counted, fileBytes int64) int {
+	from, small := len(all), true
+	var rows, alive int64
+	for i, g := range slices.Backward(all) {
+		t := sum(g.generation)
+		rows, alive, small = rows+t.rows, alive+g.alive, small && t.bytes*smallShare < fileBytes
+		if 2*alive < rows || small && len(all)-i >= generationsMax && g.alive*smallShare <= alive {
+			from = i
+		}
+	}
+	return from
+}
+
+// count returns how many rows of a tablet were written after since.
+func (a *attempt) count(ctx context.Context, t export.Tablet, since int64) (n int64, _ error) {
+	if t.Last != 0 && t.Last <= since { // its files stay closed
+		return 0, nil
+	}
+	in, err := a.read(ctx, query.Request{Tablet: t.ID, At: a.snapshot.Timestamp, Since: since, Count: true})
+	if err != nil {
+		return 0, err
+	}
+	defer in.Close()
+	err = read.Each(in, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
+	return n, err
+}
+
+func (a *attempt) read(ctx context.Context, q query.Request) (query.Stream, error) {
+	in, err := a.Source.Rows(ctx, a.Table, q)
+	return watched{in, a}, err
+}
+
+// watched is a stream whose batches are progress.
+type watched struct {
+	query.Stream
+	a *attempt
+}
+
+// Next implements query.Stream.
+func (w watched) Next() (*batch.Batch, error) {
+	w.a.progress()
+	return w.Stream.Next()
+}

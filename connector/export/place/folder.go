@@ -1,0 +1,127 @@
+package place
+
+// A folder as a Place.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"nyala/store/rowset"
+	"nyala/store/vfs"
+)
+
+const (
+	tempSuffix = ".tmp"        // as vfs.ReplaceFile has it
+	lockName   = ".nyala.lock" // is held while a name is written that others may write, too
+)
+
+type folder struct {
+	fs   vfs.FS
+	root string // absolute
+}
+
+func (f *folder) URI(name string) string { return path.Join(f.root, name) }
+
+func (f *folder) Close() {}
+
+func (f *folder) Create(_ context.Context, name string) (Upload, error) {
+	name = f.URI(name)
+	if err := vfs.MakeDir(f.fs, path.Dir(name)); err != nil {
+		return nil, err
+	}
+	file, err := f.fs.Create(name + tempSuffix)
+	if err != nil {
+		return nil, err
+	}
+	return &tempFile{file, f.fs, name}, nil
+}
+
+type tempFile struct {
+	vfs.File
+	fs    vfs.FS
+	final string
+}
+
+func (t *tempFile) Commit() error {
+	if err := errors.Join(t.Sync(), t.Close()); err != nil {
+		return err
+	}
+	if err := t.fs.Rename(t.final+tempSuffix, t.final); err != nil {
+		return err
+	}
+	return t.fs.SyncDir(path.Dir(t.final))
+}
+
+func (t *tempFile) Abort() error { return errors.Join(t.Close(), t.fs.Remove(t.final+tempSuffix)) }
+
+func (f *folder) Put(_ context.Context, name string, data []byte) error {
+	return f.locked(f.URI(name), func(name string) error { return f.replace(name, data) })
+}
+
+func (f *folder) PutNew(_ context.Context, name string, data []byte) error {
+	return f.locked(f.URI(name), func(name string) error {
+		if _, err := f.fs.Stat(name); err == nil {
+			return fmt.Errorf("%s: %w", name, fs.ErrExist)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return f.replace(name, data)
+	})
+}
+
+// replace removes the temporary name first: after a power cut it may be a second name of the file.
+func (f *folder) replace(name string, data []byte) error {
+	if err := f.remove(name + tempSuffix); err != nil {
+		return err
+	}
+	return vfs.ReplaceFile(f.fs, name, data)
+}
+
+func (f *folder) remove(name string) error {
+	if err := f.fs.Remove(name); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (f *folder) locked(name string, write func(name string) error) error {
+	if err := vfs.MakeDir(f.fs, path.Dir(name)); err != nil {
+		return err
+	}
+	lock, err := f.fs.Lock(f.URI(lockName))
+	if err != nil {
+		return fmt.Errorf("lock %s: %w", f.URI(lockName), err)
+	}
+	return errors.Join(write(name), lock.Close())
+}
+
+func (f *folder) Open(_ context.Context, name string) (rowset.ReaderAt, int64, error) {
+	size, err := f.fs.Stat(f.URI(name))
+	if err != nil {
+		return nil, 0, err
+	}
+	file, err := f.fs.Open(f.URI(name))
+	return file, size, err
+}
+
+func (f *folder) List(_ context.Context, dir string) ([]string, error) {
+	names, err := f.fs.List(f.URI(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return names, err
+}
+
+func (f *folder) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
+	names, err := f.List(ctx, dir)
+	for _, name := range names {
+		if err == nil && garbage(strings.TrimSuffix(name, tempSuffix)) {
+			err = f.remove(f.URI(path.Join(dir, name)))
+		}
+	}
+	return err
+}

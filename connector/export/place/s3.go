@@ -1,0 +1,147 @@
+package place
+
+// A prefix of an S3 bucket as a Place.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"nyala/configs"
+)
+
+// attempts is how often a request is sent. minio-go pauses for up to a second between two.
+const attempts = 10
+
+type s3 struct {
+	core           *minio.Core
+	transport      *http.Transport
+	bucket, prefix string
+}
+
+// env returns the first of some variables that is set.
+func (o Options) env(names ...string) string {
+	for _, name := range names {
+		if value, _ := o.Env(name); strings.TrimSpace(value) != "" {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
+
+func openS3(to string, o Options) (Place, error) {
+	endpoint, err := configs.ParseEndpoint(cmp.Or(o.S3.Endpoint, o.env("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	if err != nil {
+		return nil, fmt.Errorf("the S3 endpoint in AWS_ENDPOINT_URL: %w", err)
+	}
+	s, secure := &s3{}, endpoint.Scheme == "https"
+	s.bucket, s.prefix, _ = strings.Cut(path.Clean(strings.TrimPrefix(to, "s3://")), "/")
+	if s.transport, err = minio.DefaultTransport(secure); err != nil {
+		return nil, err
+	}
+	keys := credentials.New(&keyFinder{options: o})
+	s.core, err = minio.NewCore(endpoint.Host, &minio.Options{
+		Creds: keys, Secure: secure, Transport: renewing{s.transport, keys}, MaxRetries: attempts,
+		Region: cmp.Or(o.S3.Region, o.env("AWS_REGION", "AWS_DEFAULT_REGION")),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("S3 endpoint %s: %w", endpoint, err)
+	}
+	return s, nil
+}
+
+func (s *s3) URI(name string) string { return "s3://" + path.Join(s.bucket, s.prefix, name) }
+
+func (s *s3) Close() { s.transport.CloseIdleConnections() }
+
+func (s *s3) key(name string) string { return path.Join(s.prefix, name) }
+
+// below returns how the keys in a directory begin.
+func (s *s3) below(dir string) string { return strings.TrimPrefix(s.key(dir)+"/", "/") }
+
+// advice says what to do about an error, by its code.
+var advice = map[string]string{
+	"NoSuchBucket":                 "make the bucket, or check its name and the endpoint",
+	"AccessDenied":                 "the keys need the rights to list, read, write and delete there",
+	"InvalidAccessKeyId":           "check the access key and the endpoint",
+	"SignatureDoesNotMatch":        "check the secret key",
+	"ExpiredToken":                 "renew the keys",
+	"AuthorizationHeaderMalformed": "check the region",
+	"RequestTimeTooSkewed":         "set this machine's clock",
+}
+
+// failed describes the error of a request; nil stays nil.
+func (s *s3) failed(doing, name string, err error) error {
+	switch code := minio.ToErrorResponse(err).Code; {
+	case err == nil:
+		return nil
+	case code == minio.NoSuchKey:
+		err = fs.ErrNotExist
+	case code == minio.PreconditionFailed:
+		err = fs.ErrExist
+	case advice[code] != "":
+		err = fmt.Errorf("%s (%w): %s", code, err, advice[code])
+	case code != "":
+		err = fmt.Errorf("%s (%w)", code, err)
+	}
+	return fmt.Errorf("%s %s at %s: %w", doing, s.URI(name), s.core.EndpointURL().Host, err)
+}
+
+func (s *s3) Put(ctx context.Context, name string, data []byte) error {
+	return s.put(ctx, name, data, minio.PutObjectOptions{})
+}
+
+func (s *s3) PutNew(ctx context.Context, name string, data []byte) error {
+	var o minio.PutObjectOptions
+	o.SetMatchETagExcept("*")
+	return s.put(ctx, name, data, o)
+}
+
+func (s *s3) put(ctx context.Context, name string, data []byte, o minio.PutObjectOptions) error {
+	o.DisableContentSha256 = true // no signature in chunks, which some servers store as content
+	md5, sha := checksums(data)
+	_, err := s.core.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)), md5, sha, o)
+	return s.failed("write", name, err)
+}
+
+func (s *s3) List(ctx context.Context, dir string) (names []string, _ error) {
+	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.below(dir)}) {
+		if o.Err != nil {
+			return nil, s.failed("list", dir, o.Err)
+		}
+		if name := strings.TrimPrefix(o.Key, s.below(dir)); name != "" { // consoles make an object for a folder
+			names = append(names, name)
+		}
+	}
+	return names, ctx.Err() // the list ends without an error when ctx does
+}
+
+func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
+	names, err := s.List(ctx, dir)
+	for _, name := range names {
+		if file := path.Join(dir, name); err == nil && garbage(name) {
+			err = s.failed("remove", file, s.core.RemoveObject(ctx, s.bucket, s.key(file), minio.RemoveObjectOptions{}))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	// One page is enough: a crash leaves one upload, and the next sweep goes on.
+	begun, err := s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000)
+	err = s.failed("list unfinished uploads in", dir, err)
+	for _, u := range begun.Uploads {
+		if name, ok := strings.CutPrefix(u.Key, s.below(dir)); ok && garbage(name) {
+			err = errors.Join(err, s.abort(ctx, path.Join(dir, name), u.UploadID))
+		}
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+package place
+
+// Reads of parts of an S3 object.
+
+import (
+	"context"
+	"io"
+
+	"github.com/minio/minio-go/v7"
+
+	"nyala/store/rowset"
+)
+
+// Readers of Parquet ask for one small page after the other, in a few columns at once. So an object
+// reads ahead, and keeps a window for each of these columns.
+const (
+	windowBytes = 256 << 10
+	windowsMax  = 6
+)
+
+// object belongs to one goroutine.
+type object struct {
+	s       *s3
+	ctx     context.Context
+	name    string
+	size    int64
+	windows []window // the newest last
+}
+
+type window struct {
+	at   int64
+	data []byte
+}
+
+func (s *s3) Open(ctx context.Context, name string) (rowset.ReaderAt, int64, error) {
+	info, err := s.core.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
+	if err != nil {
+		return nil, 0, s.failed("read", name, err)
+	}
+	return &object{s: s, ctx: ctx, name: name, size: info.Size}, info.Size, nil
+}
+
+func (o *object) Close() error { return nil }
+
+func (o *object) ReadAt(b []byte, at int64) (int, error) {
+	end := at + int64(len(b))
+	if at >= o.size || end > o.size {
+		return 0, io.EOF
+	}
+	for _, w := range o.windows {
+		if w.at <= at && end <= w.at+int64(len(w.data)) {
+			return copy(b, w.data[at-w.at:]), nil
+		}
+	}
+	from := max(0, min(at, o.size-windowBytes)) // a footer is read from its end
+	w := window{from, make([]byte, min(o.size, max(end, from+windowBytes))-from)}
+	if err := o.fill(w); err != nil {
+		return 0, o.s.failed("read", o.name, err)
+	}
+	o.windows = append(o.windows[max(0, len(o.windows)+1-windowsMax):], w)
+	return copy(b, w.data[at-from:]), nil
+}
+
+// fill asks again if a body breaks off. minio-go does so only until an answer begins.
+func (o *object) fill(w window) error {
+	var options minio.GetObjectOptions
+	if err := options.SetRange(w.at, w.at+int64(len(w.data))-1); err != nil {
+		return err
+	}
+	for attempt := 1; ; attempt++ {
+		body, _, _, err := o.s.core.GetObject(o.ctx, o.s.bucket, o.s.key(o.name), options)
+		if err != nil {
+			return err
+		}
+		_, err = io.ReadFull(body, w.data)
+		body.Close()
+		if err == nil || attempt == attempts {
+			return err
+		}
+	}
+}

@@ -1,0 +1,246 @@
+package export
+
+// Exports of what changed since an earlier one.
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/export/place"
+	"nyala/connector/read/query"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+const (
+	chainMax      = 100        // exports that build on each other; files of all of them are open at once
+	deletedSuffix = ".deleted" // behind the table's name: the directory of deleted keys
+	deletedRows   = 4096       // of a batch of deleted keys
+)
+
+// Chain is an earlier export and all that it builds on, the newest first. A table forgets deleted
+// rows after its history, so their keys come from these files.
+type Chain []link
+
+type link struct {
+	api.ExportManifest
+	dir  place.Place // of the manifest
+	name string      // of the manifest
+}
+
+// OpenChain reads a manifest, and those before it. The directory that holds a _manifest.json stands
+// for it. The caller closes the chain, also after an error.
+func OpenChain(ctx context.Context, manifest string, o place.Options) (c Chain, _ error) {
+	for len(c) < chainMax {
+		l, err := openLink(ctx, strings.TrimRight(manifest, "/")+"/"+manifestName, o)
+		if err != nil {
+			l, err = openLink(ctx, manifest, o)
+		}
+		if err != nil && len(c) > 0 {
+			return c, fmt.Errorf("export: %s builds on an export that cannot be read: put that back, or make a whole export without --since: %w", c[len(c)-1].uri(), err)
+		} else if err != nil {
+			return c, fmt.Errorf("export: --since wants the manifest of an earlier export, as DIR/TABLE/%s: %w", manifestName, err)
+		}
+		if c = append(c, l); l.Since == nil {
+			return c, nil
+		}
+		manifest = l.Since.Manifest
+	}
+	return c, fmt.Errorf("export: more than %d exports build on each other: make a whole export without --since, and go on from that", chainMax)
+}
+
+func openLink(ctx context.Context, manifest string, o place.Options) (l link, err error) {
+	var dir string
+	dir, l.name = path.Split(manifest)
+	if l.dir, err = place.Open(dir, o); err != nil {
+		return l, err
+	}
+	text, err := place.Read(ctx, l.dir, l.name)
+	switch {
+	case err != nil:
+	case json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &l.ExportManifest) != nil || l.Format == 0:
+		err = fmt.Errorf("%s is no such manifest", manifest)
+	case l.Format > api.ExportChangesFormat:
+		err = fmt.Errorf("%s has format %d: a newer nyala wrote it", manifest, l.Format)
+	}
+	if err != nil {
+		l.dir.Close()
+	}
+	return l, err
+}
+
+func (l *link) uri() string { return l.dir.URI(l.name) }
+
+// Close ends the chain's connections.
+func (c Chain) Close() {
+	for _, l := range c {
+		l.dir.Close()
+	}
+}
+
+// check says why an export of s with the columns of written cannot build on the chain.
+func (c Chain) check(s *Snapshot, written *schema.Schema) error {
+	for i, l := range c {
+		switch {
+		case l.Table != s.Table || l.Cluster != s.Cluster:
+			return fmt.Errorf("export: %s is of table %s of cluster %s, want table %s of cluster %s", l.uri(), l.Table, l.Cluster, s.Table, s.Cluster)
+		case l.TableID == "" || s.TableID == "":
+			return fmt.Errorf("export: an older nyala wrote %s, or runs on the node: upgrade, make a whole export without --since, and go on from that", l.uri())
+		case l.TableID != s.TableID:
+			return fmt.Errorf("export: table %s was made anew after %s: make a whole export without --since", s.Table, l.uri())
+		case i > 0 && l.Timestamp != c[i-1].Since.Timestamp:
+			return fmt.Errorf("export: %s was replaced after %s built on it: make a whole export without --since", l.uri(), c[i-1].uri())
+		case l.Timestamp > s.Timestamp:
+			return fmt.Errorf("export: %s is as of %s: --at must be later", l.uri(), time.UnixMicro(l.Timestamp).UTC().Format(time.RFC3339Nano))
+		}
+		for _, old := range l.Schema.Columns {
+			if at := written.PositionOf(schema.ColumnID(old.ID)); at >= 0 && (old.Type == "uuid") != (written.Columns[at].Type.Kind == schema.UUID) {
+				return fmt.Errorf("export: %s has column %s as %s: give the same --uuid as then", l.uri(), old.Name, old.Type)
+			}
+		}
+	}
+	return nil
+}
+
+// Since returns the time after which rows of s must be written again; 0 means all rows.
+func (c Chain) Since(s *Snapshot) int64 {
+	if len(c) == 0 || s.DefaultsSince(c[0].Schema.Version) {
+		return 0
+	}
+	return c[0].Timestamp
+}
+
+// tablets lists the tablets of which the chain has rows.
+func (c Chain) tablets() []uint64 {
+	ids := map[uint64]bool{}
+	for _, l := range c {
+		for _, f := range l.Files {
+			if f.Rows > 0 {
+				ids[f.Tablet] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(ids))
+}
+
+// writeDeleted writes the keys that the chain has and the snapshot lacks, as a table of their own.
+func (r *run) writeDeleted(ctx context.Context) (*api.ExportSince, error) {
+	chain, s := r.o.Since, *r.s
+	s.Schema, s.Tablets = KeySchema(r.schema), nil
+	for _, id := range chain.tablets() {
+		s.Tablets = append(s.Tablets, Tablet{ID: id})
+	}
+	keys := &run{s: &s, o: r.o, schema: s.Schema, root: r.root + deletedSuffix, directories: r.directories,
+		fromIt: path.Join(r.fromIt, "..", s.Table+deletedSuffix)}
+	keys.o.Progress, keys.o.Open = func(int64) {}, r.openDeleted
+	if err := keys.writeFiles(ctx); err != nil {
+		return nil, err
+	}
+	return &api.ExportSince{Manifest: chain[0].uri(), Timestamp: chain[0].Timestamp, DeletedRows: keys.rows, Deleted: keys.files}, nil
+}
+
+func (r *run) openDeleted(ctx context.Context, tablet uint64) (query.Stream, error) {
+	d := &deletedKeys{key: KeySchema(r.schema)}
+	now := ReadFiles(ctx, nil, nil, nil) // a range that was dropped has no keys
+	if slices.ContainsFunc(r.s.Tablets, func(t Tablet) bool { return t.ID == tablet }) {
+		var err error
+		if now, err = r.o.OpenKeys(ctx, tablet); err != nil {
+			return nil, err
+		}
+	}
+	if r.o.TextUUID {
+		now = textStream{now}
+	}
+	d.layers = []layer{{Keys: NewKeys(d.key, now)}}
+	add := func(dir place.Place, files []api.ExportFile, rows bool) {
+		var names []string
+		for _, f := range files {
+			if f.Tablet == tablet {
+				names = append(names, f.Path)
+			}
+		}
+		if len(names) > 0 {
+			d.layers = append(d.layers, layer{NewKeys(d.key, ReadFiles(ctx, dir, names, d.key.Columns)), rows})
+		}
+	}
+	for _, l := range r.o.Since {
+		if add(l.dir, l.Files, true); l.Since != nil {
+			add(l.dir, l.Since.Deleted, false)
+		}
+	}
+	return d, nil
+}
+
+type textStream struct{ query.Stream }
+
+// Next implements query.Stream.
+func (t textStream) Next() (*batch.Batch, error) {
+	b, err := t.Stream.Next()
+	if err != nil {
+		return nil, err
+	}
+	return textBatch(b), nil
+}
+
+// deletedKeys merges the keys of a tablet with those of earlier exports, the newest first. The first
+// layer that has a key decides: the key was deleted if that layer is exported rows.
+type deletedKeys struct {
+	key    *schema.Schema
+	layers []layer
+}
+
+type layer struct {
+	*Keys
+	exportedRows bool
+}
+
+// Next implements query.Stream.
+func (d *deletedKeys) Next() (*batch.Batch, error) {
+	out := batch.NewBuilder(d.key.Columns, deletedRows)
+	for out.Rows() < deletedRows {
+		first := -1
+		for i, l := range d.layers {
+			if l.err != nil && l.err != io.EOF {
+				return nil, l.err
+			}
+			if l.Key != nil && (first < 0 || bytes.Compare(l.Key, d.layers[first].Key) < 0) {
+				first = i
+			}
+		}
+		if first < 0 {
+			break
+		}
+		least := d.layers[first]
+		for i := 0; least.exportedRows && i < len(out.Columns); i++ {
+			out.Columns[i].AppendValue(least.batch.Columns[i].Value(least.row))
+		}
+		for _, l := range d.layers[first+1:] {
+			if bytes.Equal(l.Key, least.Key) {
+				l.Next()
+			}
+		}
+		least.Next()
+	}
+	if out.Rows() == 0 {
+		return nil, io.EOF
+	}
+	return new(out.View()), nil
+}
+
+// Close implements query.Stream.
+func (d *deletedKeys) Close() (err error) {
+	for _, l := range d.layers {
+		err = errors.Join(err, l.Close())
+	}
+	return err
+}

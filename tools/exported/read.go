@@ -1,0 +1,120 @@
+// Package exported is for tests of exports: a model of a table, and a reader of Iceberg tables that
+// knows nothing of the writer's own state.
+package exported
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/twmb/avro/ocf"
+
+	"nyala/connector/export"
+	"nyala/connector/export/place"
+	"nyala/connector/iceberg"
+	"nyala/connector/read"
+	"nyala/connector/read/query"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Snapshots returns those of the version that the hint names.
+func Snapshots(ctx context.Context, p place.Place) ([]iceberg.Snapshot, error) {
+	text, err := place.Read(ctx, p, "metadata/version-hint.text")
+	if err == nil {
+		text, err = place.Read(ctx, p, fmt.Sprintf("metadata/v%s.metadata.json", text))
+	}
+	var t iceberg.Table
+	if err == nil {
+		err = json.Unmarshal(text, &t)
+	}
+	return t.Snapshots, err
+}
+
+// Rows returns the rows of a snapshot as Texts does, sorted. Columns that a file lacks are null.
+func Rows(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []schema.Column) (rows []string, _ error) {
+	columns = slices.Clone(columns)
+	for i := range columns {
+		columns[i].Default = nil
+	}
+	data, deletes, err := Files(ctx, p, s)
+	if err != nil {
+		return nil, err
+	}
+	path := schema.Column{ID: 2147483546, Type: schema.Type{Kind: schema.String}}
+	dead, err := Texts(export.ReadFiles(ctx, p, deletes, []schema.Column{path, iceberg.PositionColumn()}))
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(dead)
+	for _, name := range data {
+		all, err := Texts(export.ReadFiles(ctx, p, []string{name}, columns))
+		if err != nil {
+			return nil, err
+		}
+		for i, row := range all {
+			if _, found := slices.BinarySearch(dead, fmt.Sprintf("%s|%d", p.URI(name), i)); !found {
+				rows = append(rows, row)
+			}
+		}
+	}
+	slices.Sort(rows)
+	return rows, nil
+}
+
+// Files returns the names of a snapshot's data files and delete files.
+func Files(ctx context.Context, p place.Place, s iceberg.Snapshot) (data, deletes []string, _ error) {
+	err := records(ctx, p, s.List, func(manifest map[string]any) error {
+		return records(ctx, p, manifest["manifest_path"].(string), func(entry map[string]any) error {
+			file := entry["data_file"].(map[string]any)
+			switch name := nameIn(p, file["file_path"].(string)); {
+			case entry["status"].(int32) == 2:
+			case file["content"].(int32) == 0:
+				data = append(data, name)
+			default:
+				deletes = append(deletes, name)
+			}
+			return nil
+		})
+	})
+	return data, deletes, err
+}
+
+func nameIn(p place.Place, uri string) string { return strings.TrimPrefix(uri, p.URI("")+"/") }
+
+func records(ctx context.Context, p place.Place, uri string, each func(map[string]any) error) error {
+	body, err := place.Read(ctx, p, nameIn(p, uri))
+	if err != nil {
+		return err
+	}
+	r, err := ocf.NewReader(bytes.NewReader(body))
+	for err == nil {
+		var record map[string]any
+		if err = r.Decode(&record); err == io.EOF {
+			return nil
+		} else if err == nil {
+			err = each(record)
+		}
+	}
+	return err
+}
+
+// Texts returns the rows of a stream, with | between the values. It closes the stream.
+func Texts(in query.Stream) (rows []string, _ error) {
+	defer in.Close()
+	err := read.Each(in, func(b *batch.Batch) error {
+		for row := range b.Rows {
+			var text []byte
+			for _, c := range b.Columns {
+				text = schema.AppendText(append(text, '|'), c.Type, c.Value(row))
+			}
+			rows = append(rows, string(text[1:]))
+		}
+		return nil
+	})
+	return rows, err
+}
