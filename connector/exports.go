@@ -16,7 +16,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/control"
 	"nyala/connector/export/lake"
-	"nyala/connector/export/place"
+	exportplace "nyala/connector/export/place"
 	"nyala/connector/web"
 )
 
@@ -25,7 +25,7 @@ var descExportLag = describe("export_lag_seconds", "Age of the last export, told
 func newScheduler(n *Node) *lake.Scheduler {
 	return lake.NewScheduler(lake.SchedulerOptions{
 		Exports: n.options.Config.Exports, Node: n.options.Node, Source: n.exports, Mine: n.writesExport,
-		Places: place.Options{FS: n.options.FS, Env: os.LookupEnv}, Now: n.options.Now, Logger: n.log,
+		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Now: n.options.Now, Logger: n.log,
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/api"
-	"nyala/connector/export/place"
+	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/connector/read/query"
 	"nyala/store/vfs"
@@ -60,7 +60,7 @@ func (c *cluster) awaitExport(id string, at time.Time) (e api.Export) {
 func (c *cluster) wantExported(id string, records int) {
 	c.t.Helper()
 	ctx := c.t.Context()
-	p, _ := place.Open("/lake/events", place.Options{FS: c.shared})
+	p, _ := exportplace.Open("/lake/events", exportplace.Options{FS: c.shared})
 	snapshots, err := exported.Snapshots(ctx, p)
 	if err != nil {
 		c.t.Fatal(err)
