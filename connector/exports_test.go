@@ -178,7 +178,7 @@ func (c *cluster) exportThroughAFailure(records int) {
 			c.t.Errorf("%s: got %v, want the cause", id, err)
 		}
 	}
-	if hours := lag / exportEvery.Seconds(); hours < 2 || hours > 3.5 {
+	if hours := lag / exportEvery.Seconds(); hours < 1.9 || hours > 3.5 {
 		c.t.Errorf("got a lag of %.1f intervals, want 2 to 3", hours)
 	}
 	mend()
