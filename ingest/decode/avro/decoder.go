@@ -117,7 +117,10 @@ func (d *Decoder) Value(s []byte) (batch.Op, decode.Reason) {
 func (d *Decoder) readAll(p *Plan, s []byte, at int) decode.Reason {
 	next, reason := d.Read(p, s, at)
 	if reason == "" && next != len(s) {
-		return d.Stop(decode.BadSyntax, -1, next, "nothing behind the last field"+wasItThisSchema)
+		reason = d.Stop(decode.BadSyntax, -1, next, "nothing behind the last field"+wasItThisSchema)
+	}
+	if reason == decode.BadSyntax && d.Options.Given.Value != "" && len(s) > 5 && s[0] == 0 && s[1] == 0 {
+		d.Fault.Want += " It seems to begin with a schema's id: use kafka.schema_registry in place of a given schema"
 	}
 	return reason
 }

@@ -3,7 +3,6 @@ package avro
 // Keys: which row a tombstone names, and columns that take the key.
 
 import (
-	"fmt"
 	"slices"
 
 	"nyala/ingest/decode"
@@ -72,7 +71,7 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 		return "" // all its columns are added
 	}
 	if key == nil || !d.keys.Framed(key) || d.isBareUUID(key) {
-		return d.textKey(key)
+		return d.KeyBy(d.textKeys, key) // many topics of Avro have keys of plain text
 	}
 	p, frame, reason := d.keys.For(key)
 	if reason == "" && d.readAll(p.tombstone, key, frame.At) != "" {
@@ -85,18 +84,6 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 // a schema's id in front it would be longer.
 func (d *Decoder) isBareUUID(key []byte) bool {
 	return len(key) == 16 && len(d.key) == 1 && d.Columns[d.key[0]].Type.Kind == schema.UUID
-}
-
-// textKey reads a key as the format json does. Many topics of Avro have keys of plain text.
-func (d *Decoder) textKey(key []byte) decode.Reason {
-	j := d.textKeys
-	j.Columns, j.Record, j.Above, j.Filled, j.Fault = d.Columns, d.Record, d.Above, d.Filled, d.Fault
-	reason := j.Key(key)
-	j.Columns, j.Record, d.Filled, d.Fault = nil, nil, j.Filled, j.Fault
-	if reason != "" && d.Fault.Got == "" {
-		d.Fault.Got = fmt.Sprintf("a key of %d bytes", len(key))
-	}
-	return reason
 }
 
 // keyColumn is decode.Row.KeyColumn. A binary column takes the key's bytes as they are.

@@ -136,7 +136,7 @@ func (d *Decoder) isUnknown(in *paths, name string) bool {
 	if len(in.path) == 0 && (d.Options.Changes && name == deletedField || d.Ignored != nil && d.Ignored(name)) {
 		return false
 	}
-	return in.inside[name] == nil
+	return in.inside[name] == nil && !d.Options.Dropped(append(in.path, name))
 }
 
 func shortcut(t *Type, column schema.Kind) step {
