@@ -33,6 +33,12 @@ func withoutSecrets(c *Config) *Config {
 		kafka.SASL = &sasl
 		copied.Kafka = &kafka
 	}
+	if c.Kafka != nil && c.Kafka.SchemaRegistry != nil && c.Kafka.SchemaRegistry.PasswordFile == "" {
+		kafka, registry := *copied.Kafka, *c.Kafka.SchemaRegistry
+		registry.Password = Secret(registry.Password.String())
+		kafka.SchemaRegistry = &registry
+		copied.Kafka = &kafka
+	}
 	return &copied
 }
 
