@@ -167,6 +167,7 @@ type Connector struct {
 	Transforms
 	StartFrom          StartFrom
 	OnOffsetOutOfRange OnOffsetOutOfRange
+	OnTruncate         OnTruncate // "" when not given
 	OnBadRecord        OnBadRecord
 	OnUnknownField     OnUnknownField
 	DeadLetterTopic    string  // "" means none

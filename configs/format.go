@@ -54,6 +54,7 @@ func (c *connectorSettings) readFormat() {
 	}
 	c.readCSV()
 	traits := formats[slices.Index(names, c.Format)]
+	c.readOnTruncate()
 	if !traits.message {
 		c.notOfFormat("message")
 	}
@@ -116,6 +117,9 @@ func parseSchema(v value) (string, error) {
 // format prints the settings of a connector's format that are given.
 func (p *printer) format(k Connector) {
 	p.csv(k.CSV)
+	if k.OnTruncate != "" {
+		p.line(2, "on_truncate: "+string(k.OnTruncate))
+	}
 	p.schema("schema", k.Schema)
 	p.schema("key_schema", k.KeySchema)
 	if k.Message != "" {

@@ -55,7 +55,8 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: reached[ingest.Point](n.options.reached),
-		ChunkRows: n.options.rows,
+		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
+		ChunkRows:       n.options.rows,
 	}
 	for _, node := range n.options.Config.Cluster.Nodes {
 		o.Members = append(o.Members, clientID(node.ID))
@@ -67,6 +68,20 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		o.BadRecords = ingest.BadRecordFail
 	}
 	return o, nil
+}
+
+// countConnectors counts those that write a table, once this node's catalog has all that was committed.
+func (n *Node) countConnectors(ctx context.Context, table string) (count int, err error) {
+	view, err := readNode{n}.Barrier(ctx, n.options.Now().UnixMicro())
+	if err != nil {
+		return 0, err
+	}
+	for _, c := range view.Connectors {
+		if c.Table == table {
+			count++
+		}
+	}
+	return count, nil
 }
 
 // clientID is what Kafka knows a node by.

@@ -25,7 +25,9 @@ type chunk struct {
 	schema          *schema.Schema
 	settingsVersion uint32 // under which its rows were made
 	// its entries only note how far the source has come, and its rows have no origin
-	noted bool
+	noted     bool
+	truncates bool // it is one record, which deletes all rows
+	keeps     bool // some of its rows keep values of the rows that they replace
 
 	span   offsets.Range // the offsets it decides
 	count  int           // rows
@@ -95,5 +97,10 @@ func (c *chunk) free() {
 // seal ends the appending of rows.
 func (c *chunk) seal() {
 	c.view = c.rows.View()
-	c.count = c.view.Rows
+	c.count, c.keeps = c.view.Rows, c.view.Keeps()
+}
+
+// endsAfter tells whether the chunk takes no more records than the n that it has.
+func (c *chunk) endsAfter(n int) bool {
+	return c.truncates || n%keepingRowsMax == 0 && c.rows.Keeps()
 }

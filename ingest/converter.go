@@ -28,6 +28,8 @@ type converter struct {
 	unknown    offsetSet   // records of the source at hand that were refused for an unknown schema
 	expanded   int64       // sum of decode.Row.Expanded; whoever begins a chunk resets it
 	row        *decode.Row // of format
+
+	truncations Truncations
 }
 
 // refusal is why a record is no row.
@@ -89,7 +91,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	if t.Plain() {
 		t = nil
 	}
-	return &converter{format: f, transforms: t, row: f.AsRow(), follower: newFollower(f), schemas: schemas, timeBounds: newTimeBounds(o, s)}, nil
+	return &converter{format: f, transforms: t, row: f.AsRow(), follower: newFollower(f), schemas: schemas, timeBounds: newTimeBounds(o, s), truncations: o.Truncations}, nil
 }
 
 // convert appends r as a row to rows, or says why it is none. rows is then as it was.
@@ -125,6 +127,12 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 	d.expanded += int64(d.row.Expanded)
 	clear(in.Headers) // otherwise they would keep the whole fetch while the partition is quiet
 	*in = decode.Record{Headers: in.Headers[:0]}
+	if err == nil && op == batch.Truncate {
+		if d.truncations == TruncateNever {
+			return 0, &noRow
+		}
+		return 0, &truncation
+	}
 	if err == nil && large && rows.Bytes()-before > recordBytesMax {
 		size = rows.Bytes() - before
 		rows.Truncate(rows.Rows() - 1)

@@ -138,7 +138,7 @@ const deltaMax = math.MaxUint32
 func tooFarPiece(pieces []piece) *piece {
 	for i := range pieces {
 		p := &pieces[i]
-		if p.lane != nil && p.chunk.span.Next-p.lane.next > deltaMax {
+		if p.lane != nil && !p.chunk.truncates && p.chunk.span.Next-p.lane.next > deltaMax {
 			return p
 		}
 	}

@@ -112,6 +112,9 @@ type Options struct {
 	// UnknownSchemas visits the offsets in a range whose dead letters begin with UnknownSchemaPrefix. It
 	// sees all that were applied before the call. nil means that there are none.
 	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
+	// TableConnectors waits until the Router knows all that the cluster has agreed on, and counts the
+	// connectors that write the table. nil: it always does, and there is one.
+	TableConnectors func(context.Context) (int, error)
 	// waits for memory; nil means no limit
 	Acquire func(ctx context.Context, bytes int64) error
 	Release func(bytes int64)
@@ -176,6 +179,9 @@ func (o Options) withDefaults() Options {
 			next, _ := o.Checkpoint(s)
 			return next
 		}
+	}
+	if o.TableConnectors == nil {
+		o.TableConnectors = func(context.Context) (int, error) { return 1, nil }
 	}
 	if o.Acquire == nil {
 		o.Acquire = func(context.Context, int64) error { return nil }

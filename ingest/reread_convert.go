@@ -26,6 +26,8 @@ type Reread struct {
 	Rows     batch.Batch // of the table
 	Offsets  []int64     // per row
 	Letters  batch.Batch // rows of nyala.dead_letters
+	// Truncations are the offsets of records that delete all rows.
+	Truncations []int64
 
 	chunk *rereadConverter
 }
@@ -150,6 +152,9 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 		op, why, err := c.converters[i].convertWaiting(ctx, r, c.rows)
 		if err != nil {
 			return 0, err
+		}
+		if why == &truncation {
+			c.out.Truncations = append(c.out.Truncations, r.Offset)
 		}
 		if why != nil {
 			if !why.skip {

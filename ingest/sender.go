@@ -72,6 +72,9 @@ const buildersMax = 8
 // build makes the entry of pieces or, with distant, the one that moves its lane up to it. owners
 // are those of the entry's segments.
 func (s *Sender) build(pieces []piece, distant *piece) (entry []byte, owners []*owner) {
+	if p := &pieces[0]; p.chunk.truncates {
+		return truncationEntry(p), []*owner{p.lane.owner}
+	}
 	s.mu.Lock()
 	b := &entryBuilder{}
 	if n := len(s.mu.builders); n > 0 {
@@ -171,17 +174,21 @@ func (q *tabletQueue) more() bool {
 }
 
 // take removes the pieces of the next entry from the queue. They have one schema, and all have
-// origins or none has. There is at least one, and no more than the bounds allow.
+// origins or none has. There is at least one, and no more than the bounds allow. A truncation
+// goes alone.
 func (q *tabletQueue) take() []piece {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	rows, bytes, n := 0, 0, 0
+	rows, keeping, bytes, n := 0, 0, 0, 0
 	for n < len(q.mu.pieces) {
 		p, first := &q.mu.pieces[n], &q.mu.pieces[0]
 		rows, bytes = rows+p.rows, bytes+p.bytes
-		full := rows > q.sender.options.EntryRows || bytes > q.sender.options.EntryBytes
+		if p.chunk.keeps {
+			keeping += p.rows
+		}
+		full := keeping > keepingRowsMax || rows > q.sender.options.EntryRows || bytes > q.sender.options.EntryBytes
 		other := p.chunk.schema.Version != first.chunk.schema.Version || (p.lane == nil) != (first.lane == nil)
-		if n > 0 && (full || other) {
+		if n > 0 && (full || other || p.chunk.truncates || first.chunk.truncates) {
 			break
 		}
 		n++

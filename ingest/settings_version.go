@@ -24,6 +24,7 @@ type Settings struct {
 	// LateLetters makes dead letters of records that come after their range was dropped. Otherwise
 	// they are counted and left out.
 	LateLetters bool
+	Truncations Truncations
 }
 
 // Check says why the settings cannot make rows of a table, or returns nil.

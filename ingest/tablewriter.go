@@ -21,7 +21,7 @@ const (
 	replayTablets    = 8         // that are written at once
 )
 
-// TableWriter writes claims of dead letters and rows of system tables.
+// TableWriter writes claims of dead letters, rows of system tables, and rows by hand.
 type TableWriter struct {
 	Router Router
 	// as SenderOptions.Write
@@ -144,22 +144,26 @@ func (w *TableWriter) putSlot(ctx context.Context, c *chunk, s *slot, claims []C
 // send writes one entry until it is applied. It calls origin for every row in the entry's order.
 // origin is nil for rows without origin.
 func (w *TableWriter) send(ctx context.Context, tablet uint64, c *chunk, rows []uint32, origin func(*batch.Write, uint32)) error {
+	_, err := w.answerOf(ctx, tablet, c, rows, origin)
+	return err
+}
+
+// answerOf is send with the tablet's answer.
+func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, rows []uint32, origin func(*batch.Write, uint32)) (answer Answer, err error) {
 	entry := c.entry(rows, origin)
-	var answer Answer
-	err := retry(ctx, func() (err error) {
+	err = retry(ctx, func() (err error) {
 		// a log may hold the bytes of an earlier attempt
 		answer, err = w.Write(ctx, tablet, append([]byte(nil), entry...))
 		return err
 	}, ErrTabletGone)
 	switch {
 	case err != nil:
-		return err
 	case answer.Status == Stale:
-		return errStale
+		err = errStale
 	case answer.Status == Refused:
-		return fmt.Errorf("ingest: tablet %d refused segment %d of an entry of %d rows as a hole, although the segments of its source begin at 0", tablet, answer.Segment, len(rows))
+		err = fmt.Errorf("ingest: tablet %d refused segment %d of an entry of %d rows as a hole, although the segments of its source are contiguous", tablet, answer.Segment, len(rows))
 	}
-	return nil
+	return answer, err
 }
 
 // entry makes an entry of some rows of c in key order. Equal keys are in the order of rows.

@@ -16,17 +16,18 @@ import (
 // worker turns an owner's records into chunks, in offset order.
 type worker struct {
 	*owner
-	layout     *Layout
-	versions   *SettingsVersions // that the owner began with
-	version    int               // position in versions of the converter's one
-	versionEnd int64             // offset where the next version begins
-	converter  *converter
-	schema     *schema.Schema // of the rows that converter makes
-	pool       *decodedPool
-	letters    *letterWriter
-	router     *waitReportingRouter
-	epoch      int32 // leader epoch of the record before, plus one; 0: it had none
-	last       int64 // offset of the last record with that epoch
+	layout      *Layout
+	versions    *SettingsVersions // that the owner began with
+	version     int               // position in versions of the converter's one
+	versionEnd  int64             // offset where the next version begins
+	converter   *converter
+	schema      *schema.Schema // of the rows that converter makes
+	pool        *decodedPool
+	letters     *letterWriter
+	router      *waitReportingRouter
+	epoch       int32 // leader epoch of the record before, plus one; 0: it had none
+	last        int64 // offset of the last record with that epoch
+	mayTruncate int64 // offset of the last truncation that was checked, plus one
 	// records that earlier owners refused for an unknown schema; nil: not read yet
 	unknown offsetSet
 }
@@ -172,7 +173,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.counters.recentCounts.countRecords(len(records)) // before any of them is refused
 	var failure string
 	for i, r := range records {
-		full := w.converter.outgrew(bytes)
+		full := w.converter.outgrew(bytes) || c.endsAfter(i)
 		if failure = w.check(r); failure == "" && !full && !r.Attrs.IsControl() {
 			failure, waits = w.row(c, r, int32(i))
 		}
@@ -259,6 +260,8 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		c.offsets = append(c.offsets, r.Offset)
 		c.records = append(c.records, i)
 		c.addOp(op)
+	case why == &truncation:
+		waits = w.truncate(c, r.Offset)
 	case why.await != nil:
 		waits = why
 	case why.needs != nil && w.version == len(w.versions.Each)-1:
@@ -299,19 +302,29 @@ func (w *worker) refuseRows(c *chunk, records []*kgo.Record, refused []uint32, f
 
 // send queues the rows of c for their tablets.
 func (w *worker) send(c *chunk) {
+	if c.truncates {
+		w.sendTruncation(c)
+		return
+	}
 	c.pending.Add(int32(len(c.slots)))
 	size := c.rows.Bytes()
 	c.cut()
 	for i := range c.slots {
 		s := &c.slots[i]
-		l := w.lanes[s.tablet]
-		if l == nil {
-			l = &lane{owner: w.owner, next: w.start}
-			w.lanes[s.tablet] = l
-		}
+		l := w.laneTo(s.tablet)
 		w.session.options.Sender.send(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), lane: l, bytes: size * len(s.rows) / max(c.count, 1)})
 	}
 	c.free()
+}
+
+// laneTo is the owner's lane to a tablet.
+func (w *worker) laneTo(tablet uint64) *lane {
+	l := w.lanes[tablet]
+	if l == nil {
+		l = &lane{owner: w.owner, next: w.start}
+		w.lanes[tablet] = l
+	}
+	return l
 }
 
 // advance moves the position behind c.

@@ -30,6 +30,13 @@ type Source struct {
 	Partition int32
 }
 
+// WriterPrefix begins the connector of a direct writer.
+const WriterPrefix = "writer:"
+
+// OfKafka tells a partition from the sources without checkpoints: direct writers, and replays of
+// dead letters. The name of a connector has no colon.
+func (s Source) OfKafka() bool { return !strings.Contains(s.Connector, ":") }
+
 // Compare orders sources by connector, topic id, partition: the order of every listing and
 // encoding.
 func (s Source) Compare(o Source) int {

@@ -51,12 +51,20 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 		}
 		in = bytes.NewReader(text)
 	}
+	return c.Send(ctx, method, path, query, "", in)
+}
+
+// Send is Do with a body that is sent as it is.
+func (c *Client) Send(ctx context.Context, method, path string, query url.Values, contentType string, in io.Reader) (*http.Response, error) {
 	u := url.URL{Scheme: "http", Host: c.Server, Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), in)
 	if err != nil {
 		return nil, fmt.Errorf("api: server %q: %w", c.Server, err)
 	}
 	req.Header.Set("TE", "trailers")
+	if contentType != "" {
+		req.Header.Set("Content-Type", contentType)
+	}
 	res, err := c.HTTP.Do(req)
 	if err != nil {
 		return nil, c.explain(err)

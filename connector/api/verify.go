@@ -65,14 +65,15 @@ type Verification struct {
 	Exact     bool   `json:"exact"`     // no difference
 	Complete  bool   `json:"complete"`  // and everything could be checked
 
-	Rows         int64            `json:"rows"`          // of the table
-	Records      int64            `json:"records"`       // read again
-	DeadLetters  int64            `json:"dead_letters"`  // of the table's connectors, as far as they are compared
-	Differences  int64            `json:"differences"`   // of all kinds
-	Kinds        map[string]int64 `json:"kinds"`         // how many of each
-	NotCheckable int64            `json:"not_checkable"` // rows and dead letters whose records Kafka has deleted
-	Dropped      int64            `json:"dropped"`       // records of ranges that retention has dropped from the table
-	Open         int64            `json:"open"`          // records that were just coming in: in the table or not, both is right
+	Rows         int64            `json:"rows"`              // of the table
+	Records      int64            `json:"records"`           // read again
+	DeadLetters  int64            `json:"dead_letters"`      // of the table's connectors, as far as they are compared
+	Differences  int64            `json:"differences"`       // of all kinds
+	Kinds        map[string]int64 `json:"kinds"`             // how many of each
+	NotCheckable int64            `json:"not_checkable"`     // rows and dead letters whose records Kafka has deleted
+	ByHand       int64            `json:"by_hand,omitempty"` // rows that are not as the topics say, and may have been written by hand
+	Dropped      int64            `json:"dropped"`           // records of ranges that retention has dropped from the table
+	Open         int64            `json:"open"`              // records that were just coming in: in the table or not, both is right
 	Seconds      float64          `json:"seconds"`
 	Sources      []VerifiedSource `json:"sources"`
 }

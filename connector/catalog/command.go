@@ -56,6 +56,8 @@ const (
 	KindReplaceNode
 	KindHoldHistory
 	KindRecover
+	KindBeginWrite
+	KindFinishWrite
 )
 
 var kindNames = [...]string{
@@ -68,6 +70,7 @@ var kindNames = [...]string{
 	KindChangeTable: "change_table", KindSettleTable: "settle_table", KindRaiseFormat: "raise_format", KindSleep: "sleep", KindWake: "wake",
 	KindSetRetain: "set_retain", KindAddReplica: "add_replica", KindRemoveReplica: "remove_replica",
 	KindSetReplicas: "set_replicas", KindSetLeader: "set_leader", KindRemoveNode: "remove_node", KindReplaceNode: "replace_node",
+	KindBeginWrite: "begin_write", KindFinishWrite: "finish_write",
 	KindHoldHistory: "hold_history",
 	KindRecover:     "recover",
 }
@@ -381,6 +384,10 @@ func parseBody(kind Kind, body []byte) (Command, error) {
 		return parseJSON[RemoveNode](body)
 	case KindReplaceNode:
 		return parseJSON[ReplaceNode](body)
+	case KindBeginWrite:
+		return parseJSON[BeginWrite](body)
+	case KindFinishWrite:
+		return parseJSON[FinishWrite](body)
 	case KindHoldHistory:
 		return parseJSON[HoldHistory](body)
 	case KindRecover:

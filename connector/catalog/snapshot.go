@@ -106,6 +106,8 @@ type Table struct {
 	Refused []int64 `json:"refused,omitempty"`
 	// Dropped are ranges below Floor that reads of the past may still ask for, the oldest first.
 	Dropped []DroppedRange `json:"dropped,omitempty"`
+	// Writers have written the table by hand. The one that wrote last is the last.
+	Writers []Writer `json:"writers,omitempty"`
 	// Change is a new version of the schema on its way; nil when none is.
 	Change *TableChange `json:"change,omitempty"`
 }

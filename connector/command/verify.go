@@ -192,6 +192,7 @@ func (p *program) printVerified(v verified) error {
 	}{
 		{v.Open, "records were just coming in, and were not compared"},
 		{v.Dropped, "records are of ranges that the table no longer keeps"},
+		{v.ByHand, "rows are not as the topics say; at least as many were written or deleted by hand"},
 		{v.NotCheckable, "rows or dead letters could not be checked: Kafka has deleted their records"},
 	} {
 		if line.n > 0 {
@@ -208,6 +209,8 @@ func (v verified) words() string {
 		return "1 difference"
 	case v.Differences > 1:
 		return count(v.Differences) + " differences"
+	case v.ByHand > 0:
+		return "exact, but for what was written by hand"
 	case !v.Complete:
 		return "exact, as far as Kafka still has the records"
 	}

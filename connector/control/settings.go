@@ -48,6 +48,8 @@ type settings struct {
 // it has its default.
 type recordSettings struct {
 	transformSettings
+	OnTruncate configs.OnTruncate `json:"on_truncate,omitempty"`
+
 	Schema    string `json:"schema,omitempty"`
 	KeySchema string `json:"key_schema,omitempty"`
 	Message   string `json:"message,omitempty"`
@@ -91,6 +93,7 @@ func settingsOf(k configs.Connector) settings {
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull,
 	}
 	s.transformSettings = transformsOf(k)
+	s.OnTruncate = k.OnTruncate
 	s.Schema, s.KeySchema, s.Message = k.Schema.Text, k.KeySchema.Text, k.Message
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
@@ -142,6 +145,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Unit: timestampUnits[cmp.Or(form.Unit, s.TimestampUnit)], Zone: cmp.Or(form.Zone, s.TimeZone),
 		}
 	}
+	out.Truncations = truncations[s.OnTruncate]
 	if s.Write == configs.WriteInsert {
 		out.Op = batch.Insert
 	}
@@ -166,6 +170,8 @@ func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rule
 	}
 	return out
 }
+
+var truncations = map[configs.OnTruncate]ingest.Truncations{configs.TruncateApply: ingest.TruncateAlways, configs.TruncateSkip: ingest.TruncateNever}
 
 var timestampUnits = map[configs.TimestampUnit]decode.Unit{
 	configs.Seconds: decode.Seconds, configs.Milliseconds: decode.Milliseconds,

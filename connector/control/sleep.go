@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
-	"nyala/connector/read"
 	"nyala/offsets"
 	"nyala/store"
 )
@@ -158,8 +157,8 @@ func (s *Sleepers) patience(l led, now catalog.Micros, crowded bool) time.Durati
 func (s *Sleepers) isRested(l led, late map[offsets.Source]time.Time) (rested bool) {
 	_, rested = l.tablet.Rested()
 	for source, next := range l.tablet.Ledger().All() {
-		if strings.HasPrefix(source.Connector, read.ReplayPrefix) {
-			continue // the replay knows what it has done
+		if !source.OfKafka() {
+			continue // a replay or a writer knows what it has done
 		}
 		if checkpoint, _ := s.Node.Checkpoint(source); checkpoint < next {
 			late[source], rested = time.Now(), false

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"nyala/connector/api"
 	"nyala/connector/read"
@@ -82,7 +81,7 @@ func (s *Server) sources(ctx context.Context, t *read.SettledTable, past bool) [
 		}
 	}
 	for source := range t.Nothing {
-		if !strings.HasPrefix(source.Connector, read.ReplayPrefix) { // a replay is no partition that one could read on from
+		if source.OfKafka() { // a replay or a writer is no partition that one could read on from
 			all[source] = true
 		}
 	}

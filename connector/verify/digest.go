@@ -22,6 +22,7 @@ type digest struct {
 	op     batch.Op
 	open   bool // a record that may have had its effect or not: it was on its way when the snapshot was taken
 	source uint32
+	part   uint16 // 0: of the row; else of one column: its position in Options.Kept plus one
 }
 
 // kind says what a digest is of.
@@ -41,7 +42,7 @@ func (d *digest) appendTo(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint64(b, d.key[1])
 	b = binary.LittleEndian.AppendUint64(b, d.row)
 	b = binary.LittleEndian.AppendUint64(b, uint64(d.offset))
-	tag := uint64(d.kind) | uint64(d.op)<<8 | uint64(d.source)<<32
+	tag := uint64(d.kind) | uint64(d.op)<<8 | uint64(d.part)<<17 | uint64(d.source)<<32
 	if d.open {
 		tag |= 1 << 16
 	}
@@ -54,6 +55,7 @@ func parseDigest(b []byte) (d digest) {
 	d.row, d.offset = binary.LittleEndian.Uint64(b[16:]), int64(binary.LittleEndian.Uint64(b[24:]))
 	tag := binary.LittleEndian.Uint64(b[32:])
 	d.kind, d.op, d.open, d.source = kind(tag), batch.Op(tag>>8), tag&(1<<16) != 0, uint32(tag>>32)
+	d.part = uint16(uint32(tag) >> 17)
 	return d
 }
 

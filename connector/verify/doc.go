@@ -22,6 +22,9 @@
 // has for it. Once that is applied and forgotten, it is the row that the connector makes of the
 // letter today. If neither is known, the row is not checkable.
 //
+// A column that some records keep is judged by itself, in a second run. A truncation is a delete of
+// every key. Each row that was written by hand excuses one difference (changes.go).
+//
 // Only differences cost a second reading. The table is scanned once more for their keys, and Kafka
 // is asked for their records, to name the record and the column.
 //

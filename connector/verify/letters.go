@@ -113,6 +113,9 @@ func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) erro
 
 // compare judges all keys, one bucket after the other.
 func (r *Run) compare(ctx context.Context) error {
+	if len(r.kept) > len(r.o.Kept) {
+		return errKept
+	}
 	for i := range r.sources {
 		s := &r.sources[i]
 		slices.SortFunc(s.gaps, func(a, b gap) int { return int(a.First - b.First) })
@@ -144,8 +147,20 @@ func (r *Run) compare(ctx context.Context) error {
 	return nil
 }
 
-// judgeKey judges the digests of one key. They are sorted by kind, source and offset.
+// judgeKey judges the digests of one key. They are sorted by part, kind, source and offset.
 func (r *Run) judgeKey(list []digest) {
+	for right := true; right && len(list) > 0; {
+		n := 1
+		for n < len(list) && list[n].part == list[0].part {
+			n++
+		}
+		right, list = r.judgePart(list[:n]), list[n:]
+	}
+}
+
+// judgePart judges those of one part, and tells whether there is a row that is right in it.
+func (r *Run) judgePart(list []digest) bool {
+	first := list[0]
 	var of [letterKind + 1][]digest
 	for len(list) > 0 {
 		n := 1
@@ -156,24 +171,26 @@ func (r *Run) judgeKey(list []digest) {
 	}
 	if len(of[badKind])+len(of[letterKind]) > 0 {
 		r.judgeLetter(of[badKind], of[letterKind])
-		return
+		return false
 	}
-	records, rows := of[recordKind], of[rowKind]
+	records, rows := r.withTruncations(of[recordKind], first), of[rowKind]
+	if first.part > 0 {
+		records = withoutKeeping(records)
+	}
 	v, culprit := judge(records, rows, r.evidence)
-	switch v {
-	case fine:
-		return
-	case unchecked:
+	switch {
+	case v == fine:
+		return len(rows) > 0
+	case v == unchecked:
 		r.result.NotCheckable++
-		return
+	case r.byHand(v):
+		r.result.ByHand++
+	case culprit >= 0:
+		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: int(records[culprit].source), offset: records[culprit].offset})
+	default:
+		r.differ(found{kind: rowKinds[v], key: first.key, source: -1})
 	}
-	f := found{kind: rowKinds[v], source: -1}
-	if culprit >= 0 {
-		f.source, f.offset, f.key = int(records[culprit].source), records[culprit].offset, records[culprit].key
-	} else {
-		f.key = rows[0].key
-	}
-	r.differ(f)
+	return false
 }
 
 var rowKinds = map[verdict]string{

@@ -161,7 +161,7 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 	}
 	if row != nil && record != nil && f.kind == api.OtherRow {
 		for i, c := range r.o.Table.Schema.Columns {
-			if !same(c.Type, record[i], row[i]) {
+			if slices.Index(r.o.Kept, i)+1 == int(f.part) && !same(c.Type, record[i], row[i]) {
 				d.Columns = append(d.Columns, c.Name)
 			}
 		}

@@ -134,7 +134,7 @@ var operations = map[string]batch.Op{"upsert": batch.Upsert, "insert": batch.Ins
 // its tablet has applied the replay further than that.
 func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Batch) error {
 	s := &r.sources[at]
-	hashes := r.hash.hash(row, r.columns)
+	hashes := r.hashParts(row)
 	r.hash.encode(row)
 	r.place(row)
 	p, place := r.placeOf(row, 0)
@@ -145,7 +145,7 @@ func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Bat
 	s.wanted.Next = max(s.wanted.Next, sequence+1)
 	d := digest{key: r.hash.keyOf(r.hash.keys.At(0)), row: hashes[0], offset: sequence, kind: recordKind, op: op, source: at}
 	d.open = sequence >= s.Applied[p.Tablets[schema.BucketOf(r.placing[0], len(p.Tablets))]] || r.isDropped(p)
-	return r.buckets.add(&d)
+	return r.add(d, row, 0)
 }
 
 // readLetters makes a digest of every dead letter of the table's connectors, and a record of each

@@ -31,6 +31,7 @@ type Options struct {
 	Cluster   string
 	Timestamp int64
 	Sources   []Source
+	Writers   []catalog.Writer // that have written the table by hand, up to the snapshot at least
 	// Connectors are those whose topics are read, with their settings.
 	Connectors []ingest.Options
 	// SettingsSince is when a connector's present settings came into force, in microseconds since
@@ -41,8 +42,9 @@ type Options struct {
 	System   func(ctx context.Context, table string) (query.Stream, error)            // all columns of a system table, by primary key, as of now
 	Began    func(context.Context, offsets.Source) bool                               // whether a source is known by now; one that is not takes a while
 	Progress func(api.VerifyProgress)
-	Limit    int  // differences that are looked up and listed; the others are counted
-	Values   bool // list values, too
+	Limit    int   // differences that are looked up and listed; the others are counted
+	Values   bool  // list values, too
+	Kept     []int // positions of the columns that some records keep; an earlier run has found them
 }
 
 // Source is a source of the table, with what is known of its records before they are read.
@@ -72,9 +74,14 @@ type Run struct {
 	total     int64 // offsets to read
 	result    api.Verification
 	found     []found            // at most Limit
-	columns   []int              // all positions of the schema's columns
+	columns   []int              // positions of the schema's columns, but for Options.Kept
 	lastPlace *catalog.Partition // the range of the row before: the next one is mostly in it
 	placing   []uint64           // hashes of the present batch's rows: they choose the bucket
+
+	kept             []int      // Options.Kept, and those that this run has found
+	parts            [][]uint64 // by column of Options.Kept: hashes of the present batch's values
+	truncations      []digest   // without keys
+	written, deleted int64      // rows by hand that have explained no difference yet
 }
 
 // source is a Source with what the run finds out about it.
@@ -103,6 +110,7 @@ type found struct {
 	source int   // -1: none
 	offset int64 // of the record or dead letter
 	tablet catalog.TabletID
+	part   uint16 // of the digests that differ
 }
 
 // Prepare asks Kafka which records there are to read. The caller closes the run.
@@ -111,7 +119,13 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.hash, r.letters = newHasher(o.Table.Schema), newLetterHasher()
 	for i := range o.Table.Schema.Columns {
-		r.columns = append(r.columns, i)
+		if !slices.Contains(o.Kept, i) {
+			r.columns = append(r.columns, i)
+		}
+	}
+	r.kept, r.parts = slices.Clone(o.Kept), make([][]uint64, len(o.Kept))
+	for _, w := range o.Writers {
+		r.written, r.deleted = r.written+w.Written, r.deleted+w.Deleted
 	}
 	for i, s := range o.Sources {
 		r.sources = append(r.sources, source{Source: s, unknown: "no connector that writes the table reads this topic now"})
@@ -142,7 +156,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 			r.total += s.wanted.Next - s.wanted.First
 		}
 	}
-	r.buckets = newBuckets(&o, 2*r.total, !inserts || !deletes)
+	r.buckets = newBuckets(&o, 2*r.total*int64(1+len(o.Kept)), !inserts || !deletes)
 	return r, nil
 }
 
@@ -232,7 +246,7 @@ func (r *Run) finish() *api.Verification {
 		})
 	}
 	v.Exact = v.Differences == 0
-	v.Complete = v.Exact && v.NotCheckable == 0
+	v.Complete = v.Exact && v.NotCheckable == 0 && v.ByHand == 0
 	v.Seconds = time.Since(r.began).Seconds()
 	return v
 }
@@ -284,12 +298,12 @@ func (r *Run) readTable(ctx context.Context) error {
 }
 
 func (r *Run) addRows(b *batch.Batch, partition, bucket int) error {
-	hashes := r.hash.hash(b, r.columns)
+	hashes := r.hashParts(b)
 	r.hash.encode(b)
 	r.checkPlaces(b, partition, bucket)
 	for i := range b.Rows {
 		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], kind: rowKind}
-		if err := r.buckets.add(&d); err != nil {
+		if err := r.add(d, b, i); err != nil {
 			return err
 		}
 	}
@@ -338,6 +352,9 @@ func (r *Run) readTopics(ctx context.Context) error {
 				return nil
 			}
 			s.records += int64(in.Records)
+			for _, offset := range in.Truncations {
+				r.addTruncation(i, offset)
+			}
 			if s.compact && in.Holes > 0 {
 				s.holes += in.Holes
 				r.evidence[i].holes = true
@@ -354,7 +371,7 @@ func (r *Run) readTopics(ctx context.Context) error {
 // addRecords makes digests of records that are rows, or that delete rows.
 func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 	b := &in.Rows
-	hashes := r.hash.hash(b, r.columns)
+	hashes := r.hashParts(b)
 	r.hash.encode(b)
 	r.place(b)
 	var refused, dropped []int
@@ -383,7 +400,7 @@ func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 			r.result.Open++
 		}
 		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], offset: offset, kind: recordKind, op: in.Op(i), open: open || late, source: at}
-		if err := r.buckets.add(&d); err != nil {
+		if err := r.add(d, b, i); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ package verify
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -93,24 +94,33 @@ func (s *Server) verify(ctx context.Context, w *web.Answer, table string, o Opti
 		return err
 	}
 	defer budget.Release(o.MemoryBytes)
+	return s.run(ctx, w, table, o)
+}
+
+// run answers with a verification. It begins again if records keep more columns than o knows of.
+func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options) error {
 	if err := s.settle(ctx, table, &o); err != nil {
-		return err
+		return w.Fail(err)
 	}
 	out := &eventStream{w: w, encoder: json.NewEncoder(w)}
 	o.Progress = out.progress
 	o.FS, o.Dir = s.FS, s.Dir
 	if err := Clean(o.FS, o.Dir); err != nil {
-		return err
+		return w.Fail(err)
 	}
 	run, err := Prepare(ctx, o)
 	if err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "kafka_unavailable", "table %s cannot be verified by node %s: %s", table, s.node(), strings.TrimPrefix(err.Error(), "ingest: "))
+		return w.Fail(web.Errorf(http.StatusServiceUnavailable, "kafka_unavailable", "table %s cannot be verified by node %s: %s", table, s.node(), strings.TrimPrefix(err.Error(), "ingest: ")))
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(o.Timestamp, 10))
 	result, err := run.Do(ctx, func(d *api.Difference) error { return out.send(api.VerifyEvent{Difference: d}) })
 	if cerr := run.Close(); err == nil {
 		err = cerr
+	}
+	if errors.Is(err, errKept) {
+		o.Kept = run.kept
+		return s.run(ctx, w, table, o)
 	}
 	if err == nil {
 		err = out.send(api.VerifyEvent{Result: result})
@@ -200,6 +210,14 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		if !slices.ContainsFunc(o.Sources, func(s Source) bool { return s.NothingFrom > s.CompleteBelow }) {
 			break
 		}
+	}
+	// A write by hand may have begun after the table's view was taken, and be in the snapshot.
+	view, err := s.Reader.Node.Barrier(ctx, o.Timestamp)
+	if err != nil {
+		return err
+	}
+	if t, ok := view.TableByID(o.Table.ID); ok {
+		o.Writers = t.Writers
 	}
 	o.SettingsSince = s.settingsSince(o.Connectors)
 	plan, err := query.Bind(table, o.Table.Schema, query.Request{})
@@ -297,6 +315,9 @@ func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[ca
 	}
 	out := make([]Source, 0, len(sources))
 	for _, source := range sources {
+		if strings.HasPrefix(source.Connector, offsets.WriterPrefix) {
+			continue // the catalog says how many rows they wrote
+		}
 		source.NothingFrom = max(source.NothingFrom, source.CompleteBelow)
 		out = append(out, *source)
 	}

@@ -97,7 +97,8 @@ func (row *Row) Init(o Options) error {
 }
 
 // Decode appends r as one row to rows, whose columns are the schema's in their order. After an
-// error, which is a *BadRecord, ErrNoRow or ErrWait, rows is as it was before.
+// error, which is a *BadRecord, ErrNoRow or ErrWait, rows is as it was before. So it is after
+// batch.Truncate, which has no row.
 func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row := f.AsRow()
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
@@ -115,7 +116,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		row.Fault.Got = "a record without a value"
 		reason = NoValue
 	}
-	if reason == "" {
+	if op == batch.Truncate {
+		rows.Truncate(row.Above)
+	} else if reason == "" {
 		reason = row.complete(r, op == batch.Delete)
 	}
 	row.Record = nil

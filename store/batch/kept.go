@@ -21,6 +21,11 @@ func (b *Batch) Keeps() bool {
 	return false
 }
 
+// Keeps tells whether some cell that was appended may be kept.
+func (b *Builder) Keeps() bool {
+	return slices.ContainsFunc(b.Columns, func(c ColumnBuilder) bool { return c.kept != nil })
+}
+
 // KeepLast marks the cell that was appended last as kept.
 func (c *ColumnBuilder) KeepLast() {
 	row := c.rows - 1

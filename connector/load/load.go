@@ -1,0 +1,196 @@
+package load
+
+// Loader: checks a file, and writes it from where it stands.
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/rowfile"
+	"nyala/connector/wait"
+	"nyala/store/schema"
+)
+
+// Options say what is loaded, and how.
+type Options struct {
+	Table, Op     string
+	TimestampUnit string
+	File          rowfile.Options // without Columns and BatchBytes
+	Again         bool            // also a file that was loaded before
+	Dry           bool            // only check
+	// Connect finds a node to ask: at first, and after one has failed.
+	Connect func(context.Context) (*api.Client, error)
+	// Progress is told after each part how many rows are checked or written; of is 0 while checking.
+	Progress func(rows, of int64)
+}
+
+// Loader loads files into one table.
+type Loader struct {
+	Options
+	client *api.Client
+}
+
+// Result is what became of a file.
+type Result struct {
+	Rows      int64 // of the file
+	Before    int64 // of them: written by an earlier run
+	Ignored   int64 // of the others: those that changed nothing
+	Timestamp int64 // as of which all are there
+	Begun     bool  // rows may have been written, by this run or an earlier one
+}
+
+// position is how far a load has come. Its sequence number has the three in its decimal digits.
+type position struct {
+	pass int64 // how often the file was loaded before
+	rows int64
+	last bool // the file ends there
+}
+
+const passStep = 1e13
+
+func positionOf(sequence int64) position {
+	return position{sequence / passStep, sequence % passStep / 10, sequence%10 == 1}
+}
+
+func (p position) sequence() int64 {
+	if p.last {
+		return p.pass*passStep + p.rows*10 + 1
+	}
+	return p.pass*passStep + p.rows*10
+}
+
+const (
+	batchBytes   = 2 << 30
+	retryFor     = 30 * time.Second // after a request has failed
+	requestLimit = 30 * time.Minute // a part may have to make hundreds of ranges
+)
+
+// New asks for the table's columns.
+func New(ctx context.Context, o Options) (l *Loader, err error) {
+	l = &Loader{Options: o}
+	if l.client, err = o.Connect(ctx); err != nil {
+		return nil, err
+	}
+	var table api.TableDetail
+	if err := l.client.Get(ctx, l.path(""), nil, &table); err != nil {
+		return nil, err
+	}
+	l.File.BatchBytes = batchBytes
+	for _, c := range table.Schema.Columns {
+		t, err := schema.ParseType(c.Type)
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", c.Name, err)
+		}
+		l.File.Columns = append(l.File.Columns, schema.Column{Name: c.Name, Type: t, Nullable: c.Nullable})
+	}
+	return l, nil
+}
+
+func (l *Loader) path(below string) string { return "/api/v1/tables/" + l.Table + below }
+
+// Load loads one file.
+func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, err error) {
+	source, err := l.sourceOf(file)
+	if err != nil {
+		return r, err
+	}
+	var known api.WriteSource
+	if err := l.retry(ctx, func() error { return l.client.Get(ctx, l.path("/sources/"+source), nil, &known) }); err != nil {
+		return r, err
+	}
+	var at position
+	if n := len(known.Writes); n > 0 {
+		last := known.Writes[n-1]
+		switch at = positionOf(last.Sequence); {
+		case last.Timestamp == 0: // this part is sent again
+			r.Before, r.Begun = at.rows-last.Rows, true
+		case !at.last:
+			r.Before, r.Begun = at.rows, true
+		case l.Again:
+			at = position{pass: at.pass + 1}
+		default:
+			return Result{Rows: at.rows, Before: at.rows, Timestamp: last.Timestamp}, nil
+		}
+	}
+	if r.Rows, err = l.check(ctx, file, at.rows); err != nil || l.Dry {
+		return r, err
+	}
+	p, err := openParts(file, l.File, r.Before)
+	for err == nil && !p.ended {
+		if err = p.cut(at.rows); err != nil {
+			break
+		}
+		var w api.Written
+		r.Begun, at.rows, at.last = true, p.rows, p.ended
+		if w, err = l.send(ctx, p, url.Values{"source": {source}, "sequence": {strconv.FormatInt(at.sequence(), 10)}}); err == nil {
+			r.Ignored, r.Timestamp = r.Ignored+w.Ignored, max(r.Timestamp, w.Timestamp)
+			l.Progress(p.rows, r.Rows)
+		}
+	}
+	return r, err
+}
+
+// sourceOf names a file by its bytes and by the options that change its rows.
+func (l *Loader) sourceOf(file *io.SectionReader) (string, error) {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q %q %q %q %q %t\n", l.Op, l.TimestampUnit, l.File.TimeZone, l.File.Encoding, l.File.Null, l.File.DecimalComma)
+	_, err := io.Copy(h, io.NewSectionReader(file, 0, file.Size()))
+	return fmt.Sprintf("load-%x", h.Sum(nil)[:12]), err
+}
+
+// check has a node read all rows but the first ones, and counts all.
+func (l *Loader) check(ctx context.Context, file *io.SectionReader, skip int64) (int64, error) {
+	p, err := openParts(file, l.File, skip)
+	for err == nil && !p.ended {
+		if err = p.cut(0); err == nil {
+			_, err = l.send(ctx, p, url.Values{"dry_run": {"true"}})
+			l.Progress(p.rows, 0)
+		}
+	}
+	return p.rows, err
+}
+
+// send sends the part at hand until it is answered.
+func (l *Loader) send(ctx context.Context, p *parts, q url.Values) (w api.Written, err error) {
+	for name, value := range map[string]string{
+		"op": l.Op, "timestamp_unit": l.TimestampUnit, "time_zone": l.File.TimeZone, "null": nullWord, "ignore_unknown": strconv.FormatBool(l.File.IgnoreUnknown),
+	} {
+		q.Set(name, value)
+	}
+	err = l.retry(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, requestLimit)
+		defer cancel()
+		res, err := l.client.Send(ctx, http.MethodPost, l.path("/rows"), q, p.contentType(), bytes.NewReader(p.body))
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+		return json.NewDecoder(res.Body).Decode(&w)
+	})
+	return w, p.locate(err)
+}
+
+// retry asks again for a while, and another node if there is one, unless the request was refused.
+func (l *Loader) retry(ctx context.Context, ask func() error) error {
+	err := ask()
+	for end := time.Now().Add(retryFor); err != nil && ctx.Err() == nil && time.Now().Before(end); err = ask() {
+		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Status != http.StatusServiceUnavailable {
+			break
+		}
+		wait.Sleep(ctx, time.Second)
+		if other, err := l.Connect(ctx); err == nil {
+			l.client = other
+		}
+	}
+	return err
+}

@@ -1,0 +1,126 @@
+package load
+
+// A file cut into the bodies of requests.
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"nyala/connector/api"
+	"nyala/connector/rowfile"
+	"nyala/store/schema"
+)
+
+const (
+	partBytes = 4 << 20
+	partRows  = 50_000
+	cellBytes = 16   // that a column may take on the node although the file lacks it
+	nullWord  = `\N` // in the CSV that is sent; all values have quotes
+)
+
+// parts cuts a file. NDJSON is sent as it is, all else as CSV.
+type parts struct {
+	in      *rowfile.Reader
+	columns []schema.Column
+	ahead   rowfile.Row // the first that is in no part
+	ended   bool        // there is none
+	rows    int64       // before it
+
+	// Of the part at hand.
+	body   []byte
+	lines  []int64 // per row: its line in the body
+	places []int64 // and its place in the file
+}
+
+// openParts begins behind some rows.
+func openParts(file *io.SectionReader, o rowfile.Options, skip int64) (*parts, error) {
+	in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), o)
+	p := &parts{in: in, columns: o.Columns, rows: -1}
+	for err == nil && !p.ended && p.rows < skip {
+		err = p.advance()
+	}
+	return p, err
+}
+
+func (p *parts) advance() (err error) {
+	p.rows++
+	if p.ahead, err = p.in.Next(); err == io.EOF {
+		p.ended, err = true, nil
+	}
+	return err
+}
+
+// cut makes the next part. It ends behind row until, if that lies ahead; else when it is full.
+func (p *parts) cut(until int64) error {
+	p.body, p.lines, p.places = nil, p.lines[:0], p.places[:0] // a request that failed may still read the last body
+	line, fixed := int64(1), until > p.rows
+	if p.in.Format != rowfile.NDJSON {
+		var names [][]byte
+		for _, i := range p.in.Columns {
+			names = append(names, []byte(p.columns[i].Name))
+		}
+		p.body, line = appendRecord(p.body, names), 2
+	}
+	for full := false; !full && !p.ended; {
+		from := len(p.body)
+		p.body = appendRecord(append(p.body, p.ahead.Object...), p.ahead.Cells)
+		if n := len(p.body) - from; n > api.WriteBytesMax-partBytes {
+			return fmt.Errorf("%s %d: got a row of %d bytes, want at most %d", p.in.Unit(), p.ahead.Place, n, api.WriteBytesMax-partBytes)
+		}
+		p.lines, p.places = append(p.lines, line), append(p.places, p.ahead.Place)
+		line += countLines(p.body[from:])
+		if err := p.advance(); err != nil {
+			return err
+		}
+		if full = p.rows == until; !fixed {
+			full = len(p.lines) == partRows || len(p.body) >= partBytes || len(p.lines)*len(p.columns)*cellBytes >= 2*partBytes
+		}
+	}
+	return nil
+}
+
+// appendRecord appends cells as CSV, and ends the line.
+func appendRecord(b []byte, cells [][]byte) []byte {
+	for i, cell := range cells {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		if cell == nil {
+			b = append(b, nullWord...)
+			continue
+		}
+		for piece := range bytes.SplitSeq(cell, []byte{'"'}) {
+			b = append(append(append(b, '"'), piece...), '"')
+		}
+	}
+	return append(b, '\n')
+}
+
+func countLines(b []byte) int64 {
+	return int64(bytes.Count(b, []byte("\n")) + bytes.Count(b, []byte("\r")) - bytes.Count(b, []byte("\r\n")))
+}
+
+func (p *parts) contentType() string {
+	if p.in.Format == rowfile.NDJSON {
+		return "application/x-ndjson"
+	}
+	return "text/csv"
+}
+
+// locate makes an error that names a line of the part name the place in the file.
+func (p *parts) locate(err error) error {
+	var remote *api.RemoteError
+	if !errors.As(err, &remote) || remote.Code != "bad_row" {
+		return err
+	}
+	var line int64
+	place, cause, _ := strings.Cut(remote.Message, ": ")
+	if _, no := fmt.Sscanf(place, "line %d", &line); no == nil && slices.Contains(p.lines, line) {
+		return fmt.Errorf("%s %d: %s", p.in.Unit(), p.places[slices.Index(p.lines, line)], cause)
+	}
+	return err
+}

@@ -1,0 +1,143 @@
+package rowfile
+
+// The counts in the metadata of an Arrow stream.
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+)
+
+var le = binary.LittleEndian
+
+const (
+	metadataMax = 4 << 20 // bytes, of one message
+	itemsMax    = 1 << 16 // in all lists of one message
+	nestingMax  = 64
+)
+
+// checkArrowStream walks through the messages of a stream. The library allocates lists by the counts
+// that it finds, outside of its allocator: one damaged byte would end the process. Like the library
+// it panics at an offset that leads nowhere.
+func checkArrowStream(file *io.SectionReader) error {
+	for at := int64(0); at < file.Size(); {
+		var head [8]byte
+		if n, _ := file.ReadAt(head[:], at); n < len(head) || le.Uint32(head[:]) != 1<<32-1 {
+			return fmt.Errorf("no message begins at byte %d", at)
+		}
+		size := int64(le.Uint32(head[4:]))
+		if at += 8; size == 0 && at < file.Size() {
+			return errors.New("something follows the end of the stream")
+		} else if size == 0 {
+			return nil
+		}
+		m := flatBuffer{b: make([]byte, min(size, metadataMax))}
+		if n, _ := file.ReadAt(m.b, at); int64(n) < size {
+			return fmt.Errorf("got %d bytes of metadata at byte %d, want %d", n, at, size)
+		}
+		body := m.message()
+		if at += size; body < 0 || body > file.Size()-at {
+			return fmt.Errorf("got %d bytes of a batch, want %d", file.Size()-at, body)
+		}
+		at += body
+	}
+	return nil
+}
+
+// flatBuffer is the metadata of a message. The numbers of fields are those of Arrow's Message.fbs
+// and Schema.fbs. Positions of 0 stand for what is absent.
+type flatBuffer struct {
+	b           []byte
+	items, text int // seen so far
+}
+
+// message checks all lists, and returns the length of the body.
+func (m *flatBuffer) message() (body int64) {
+	const isSchema, isDictionary = 1, 2
+	message := int(le.Uint32(m.b))
+	header := m.follow(m.field(message, 2))
+	if header == 0 || m.field(message, 1) == 0 {
+		panic("a message has no header")
+	}
+	m.pairs(message, 4)
+	switch m.b[m.field(message, 1)] {
+	case isSchema:
+		m.pairs(header, 2)
+		m.columns(header, 1, 0)
+	case isDictionary:
+		header = m.follow(m.field(header, 1))
+		fallthrough
+	default:
+		for _, at := range m.list(header, 4, 8) { // how many buffers each column of views has
+			m.count(le.Uint64(m.b[at:]))
+		}
+	}
+	if at := m.field(message, 3); at != 0 {
+		body = int64(le.Uint64(m.b[at:]))
+	}
+	return body
+}
+
+func (m *flatBuffer) columns(table, number, depth int) {
+	if depth > nestingMax {
+		panic("columns are nested too deeply")
+	}
+	for _, at := range m.list(table, number, 4) {
+		column := m.follow(at)
+		m.name(column, 0)
+		m.pairs(column, 6)
+		m.columns(column, 5, depth+1)
+	}
+}
+
+func (m *flatBuffer) pairs(table, number int) {
+	for _, at := range m.list(table, number, 4) {
+		m.name(m.follow(at), 0)
+		m.name(m.follow(at), 1)
+	}
+}
+
+// name counts a string, which the library copies each time that it is named.
+func (m *flatBuffer) name(table, number int) {
+	if at := m.follow(m.field(table, number)); at != 0 {
+		if m.text += int(le.Uint32(m.b[at:])); m.text > metadataMax {
+			panic("its names are too long")
+		}
+	}
+}
+
+// list returns where the items of a list are.
+func (m *flatBuffer) list(table, number, width int) (items []int) {
+	at := m.follow(m.field(table, number))
+	if at == 0 {
+		return nil
+	}
+	for i := range m.count(uint64(le.Uint32(m.b[at:]))) {
+		items = append(items, at+4+i*width)
+	}
+	return items
+}
+
+func (m *flatBuffer) count(n uint64) int {
+	if n > uint64(itemsMax-m.items) {
+		panic(fmt.Sprintf("its metadata list more than %d items", itemsMax))
+	}
+	m.items += int(n)
+	return int(n)
+}
+
+func (m *flatBuffer) field(table, number int) int {
+	index := m.b[table-int(int32(le.Uint32(m.b[table:]))):]
+	if at := 4 + 2*number; at < int(le.Uint16(index)) && le.Uint16(index[at:]) != 0 {
+		return table + int(le.Uint16(index[at:]))
+	}
+	return 0
+}
+
+func (m *flatBuffer) follow(at int) int {
+	if at == 0 {
+		return 0
+	}
+	return at + int(le.Uint32(m.b[at:]))
+}

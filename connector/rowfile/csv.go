@@ -1,0 +1,221 @@
+package rowfile
+
+// CSV as people and spreadsheets save it.
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"nyala/connector/api"
+	"nyala/store/schema"
+)
+
+// csvFile reads the records below a header. encoding/csv would not do: it tells no empty text ("")
+// from null (nothing), and changes line ends in quotes.
+type csvFile struct {
+	*Reader
+	lines     *lines
+	separator byte
+	names     []string // of the header
+	padded    bool     // they have spaces around them, so those around values mean nothing either
+	text      []byte   // of the fields of the record at hand
+	record    []csvField
+	cells     [][]byte
+}
+
+type csvField struct {
+	text   []byte
+	quoted bool
+}
+
+const (
+	separators    = ",;\t|"
+	titleLinesMax = 20 // above the header
+	fieldsMax     = 1 << 14
+)
+
+// openCSV finds the header: the first line in which a separator gives names of the table's columns.
+func (r *Reader) openCSV(l *lines) error {
+	f := &csvFile{Reader: r, lines: l, text: []byte{}}
+	for range titleLinesMax {
+		line, err := l.next()
+		if err == io.EOF {
+			break
+		} else if err != nil {
+			return err
+		}
+		if !f.takeHeader(line) {
+			continue
+		}
+		if err := r.bind(f.names); err != nil {
+			return fmt.Errorf("line %d: %w", l.number, err)
+		}
+		r.next = f.nextRow
+		return nil
+	}
+	return fmt.Errorf("found no header: want a first line with names of the table's columns, such as %.200s", strings.Join(namesOf(r.options.Columns), ","))
+}
+
+func (f *csvFile) takeHeader(line []byte) bool {
+	most, best := 0, separators[0]
+	for _, f.separator = range []byte(separators) {
+		if f.split(line, func() ([]byte, error) { return nil, io.EOF }) != nil {
+			continue
+		}
+		names, known := make([]string, len(f.record)), 0
+		for i, field := range f.record {
+			if names[i] = string(bytes.TrimSpace(field.text)); f.position(names[i]) >= 0 {
+				known++
+			}
+		}
+		if known > most {
+			most, best, f.names = known, f.separator, names
+			f.padded = bytes.Contains(line, []byte{f.separator, ' '}) || bytes.Contains(line, []byte{' ', f.separator})
+		}
+	}
+	f.separator = best
+	return most > 0
+}
+
+// split cuts a record into fields. more gives the next line, where one ends in quotes.
+func (f *csvFile) split(line []byte, more func() ([]byte, error)) (err error) {
+	f.text, f.record = f.text[:0], f.record[:0]
+	line = bytes.TrimPrefix(line, []byte(byteOrderMark))
+	for goesOn := true; goesOn; {
+		if len(f.record) == fieldsMax {
+			return fmt.Errorf("want at most %d fields", fieldsMax)
+		}
+		from := len(f.text)
+		inside, quoted := bytes.CutPrefix(bytes.TrimLeft(line, " "), []byte{'"'})
+		if quoted {
+			if line, err = f.unquote(inside, more); err != nil {
+				return err
+			}
+		}
+		var plain []byte
+		plain, line, goesOn = bytes.Cut(line, []byte{f.separator})
+		if !quoted {
+			f.text = append(f.text, bytes.TrimRight(plain, "\r\n")...)
+		} else if len(bytes.TrimSpace(plain)) > 0 {
+			return fmt.Errorf(`field %d goes on behind its closing quote: write a quote in quotes as ""`, len(f.record)+1)
+		}
+		f.record = append(f.record, csvField{f.text[from:], quoted})
+	}
+	return nil
+}
+
+// unquote appends text up to the closing quote, and returns the rest of that line.
+func (f *csvFile) unquote(line []byte, more func() ([]byte, error)) (_ []byte, err error) {
+	for {
+		text, rest, found := bytes.Cut(line, []byte{'"'})
+		f.text = append(f.text, text...)
+		switch {
+		case found && len(rest) > 0 && rest[0] == '"':
+			f.text, line = append(f.text, '"'), rest[1:]
+		case found:
+			return rest, nil
+		default:
+			if line, err = more(); err == io.EOF || len(f.text) > api.WriteBytesMax {
+				return nil, fmt.Errorf("the quote that opens field %d is not closed", len(f.record)+1)
+			} else if err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+func (f *csvFile) nextRow() (Row, error) {
+	for {
+		line, err := f.lines.next()
+		if err != nil {
+			return Row{}, err
+		}
+		place := f.lines.number
+		if err = f.split(line, f.lines.next); err == nil {
+			if !slices.ContainsFunc(f.record, func(k csvField) bool { return k.quoted || len(bytes.TrimSpace(k.text)) > 0 }) {
+				continue
+			}
+			err = f.fillCells()
+		}
+		if err != nil {
+			return Row{}, fmt.Errorf("line %d: %w", place, err)
+		}
+		return Row{Place: place, Cells: f.cells}, nil
+	}
+}
+
+func (f *csvFile) fillCells() error {
+	fits := len(f.record) > f.fields[len(f.fields)-1]
+	for i, field := range f.record { // the first column has no name if pandas or R numbered the rows
+		if len(bytes.TrimSpace(field.text)) > 0 && (i >= len(f.names) || i > 0 && f.names[i] == "" && !f.options.IgnoreUnknown) {
+			fits = false
+		}
+	}
+	if !fits {
+		return fmt.Errorf("its fields do not fit the header: got %d, want %d; a value with %q in it needs quotes", len(f.record), len(f.names), f.separator)
+	}
+	f.cells = f.cells[:0]
+	for k, i := range f.Columns {
+		c := &f.options.Columns[i]
+		cell, err := f.cell(f.record[f.fields[k]], c)
+		if err != nil {
+			return fmt.Errorf("column %s: %w", c.Name, err)
+		}
+		f.cells = append(f.cells, cell)
+	}
+	return nil
+}
+
+// cell is the value of a field for a column. In a column of text only the word that the options
+// name is null: NA may be Namibia.
+func (f *csvFile) cell(field csvField, c *schema.Column) ([]byte, error) {
+	text, kind := field.text, c.Type.Kind
+	if !field.quoted && (f.padded || kind != schema.String) {
+		if text = bytes.TrimSpace(text); text == nil {
+			text = []byte{}
+		}
+	}
+	switch {
+	case !field.quoted && len(text) > 0 && string(text) == f.options.Null:
+		return nil, nil
+	case kind == schema.String || kind == schema.Binary:
+		if len(text) == 0 && !field.quoted && c.Nullable {
+			return nil, nil
+		}
+		return text, nil
+	case kind == schema.JSON && string(text) == "null":
+		return text, nil
+	}
+	switch string(text) {
+	case "", `\N`, "NULL", "null", "NA", "N/A", "n/a", "#N/A", "None":
+		return nil, nil
+	}
+	if kind == schema.Float32 || kind == schema.Float64 || kind == schema.Decimal {
+		return f.number(text)
+	}
+	return text, nil
+}
+
+var (
+	withComma      = regexp.MustCompile(`^[+-]?(\d*|\d{1,3}(\.\d{3})+)(,\d+)?([eE][+-]?\d+)?$`)
+	maybeThousands = regexp.MustCompile(`^[+-]?[1-9]\d{0,2},\d{3}$`)
+)
+
+// number writes a decimal comma as a point, if the options say so or it can be nothing else.
+func (f *csvFile) number(text []byte) ([]byte, error) {
+	told := f.options.DecimalComma
+	switch {
+	case !told && bytes.IndexByte(text, ',') < 0:
+	case !told && maybeThousands.Match(text):
+		return nil, fmt.Errorf("the comma of %q may stand before decimals or thousands: for decimals use nyala load --decimal-comma, else save numbers without it", text)
+	case withComma.Match(text):
+		return bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1), nil
+	case told && bytes.IndexByte(text, '.') >= 0:
+		return nil, fmt.Errorf("got %.60q, want a number with a decimal comma", text)
+	}
+	return text, nil
+}

@@ -1,0 +1,9 @@
+// Package rowfile reads the rows of NDJSON, CSV, Parquet and Arrow, one after the other, and finds
+// the table's column for each of the file's.
+//
+// It gives values as text and judges none. So one decoder says what a column takes, whatever the
+// format. The text loses nothing: floats have all their digits, times their zone, and bytes for a
+// binary column are in base64. Lists, maps and structs are JSON.
+//
+// The package has no goroutines.
+package rowfile

@@ -1,0 +1,29 @@
+package rowfile
+
+// Parquet.
+
+import (
+	"errors"
+	"io"
+
+	"nyala/store/parquetin"
+)
+
+func (r *Reader) openParquet(file *io.SectionReader) error {
+	f, err := parquetin.Open(file)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return err
+	} else if err != nil {
+		return r.damaged(err)
+	}
+	rows := &typedRows{Reader: r}
+	r.next = func() (Row, error) {
+		if err := f.Next(); err == io.EOF {
+			return Row{}, err
+		} else if err != nil {
+			return Row{}, r.damaged(err)
+		}
+		return rows.nextRow(f.Take)
+	}
+	return r.bind(f.Names)
+}

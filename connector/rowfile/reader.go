@@ -1,0 +1,179 @@
+package rowfile
+
+// Reader: the format of a file, and the table's columns in it.
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+
+	"nyala/configs"
+	"nyala/store/schema"
+)
+
+// Format is how a file is written.
+type Format string
+
+// The formats.
+const (
+	NDJSON  Format = "ndjson"
+	CSV     Format = "csv"
+	Parquet Format = "parquet"
+	Arrow   Format = "arrow"
+)
+
+// Options say how a file is read.
+type Options struct {
+	Columns       []schema.Column // of the table
+	Format        Format          // of text; "": NDJSON if it begins with a bracket, else CSV
+	IgnoreUnknown bool            // leave out columns that the table lacks
+	TimeZone      string          // "": typed times without a zone are UTC; else they stay without one
+	Encoding      string          // of text without a byte order mark; "" means UTF-8
+	Null          string          // the unquoted word for null in CSV
+	DecimalComma  bool            // numbers in CSV have a comma in front of their decimals
+	BatchBytes    int             // of memory for one batch of Arrow
+}
+
+// Row is one row of a file. It is valid until the next one is read.
+type Row struct {
+	Place  int64    // its line, or its number in a file without lines, from 1
+	Object []byte   // of NDJSON
+	Cells  [][]byte // of other formats, as Reader.Columns; nil is null
+}
+
+// Reader reads the rows of a file.
+type Reader struct {
+	Format  Format
+	Columns []int // per cell: the position of its column in the table
+
+	options Options
+	fields  []int // per cell: the position of its column in the file
+	next    func() (Row, error)
+}
+
+// ByMagic is the format that a file's first bytes name; "": it may be text.
+func ByMagic(head []byte) Format {
+	switch {
+	case bytes.HasPrefix(head, []byte("PAR1")):
+		return Parquet
+	case bytes.HasPrefix(head, []byte(ArrowFileMagic)), bytes.HasPrefix(head, []byte("\xff\xff\xff\xff")):
+		return Arrow
+	}
+	return ""
+}
+
+// Open reads a file up to its first row.
+func Open(file *io.SectionReader, o Options) (r *Reader, err error) {
+	head := make([]byte, 8)
+	n, err := file.ReadAt(head, 0)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
+	r = &Reader{Format: cmp.Or(ByMagic(head[:n]), o.Format), options: o}
+	defer r.recoverDamage(&err)
+	switch r.Format {
+	case Parquet:
+		err = r.openParquet(file)
+	case Arrow:
+		err = r.openArrow(file, head)
+	default:
+		err = r.openText(file, head)
+	}
+	return r, err
+}
+
+// Next returns the next row, or io.EOF.
+func (r *Reader) Next() (_ Row, err error) {
+	defer r.recoverDamage(&err)
+	return r.next()
+}
+
+// recoverDamage makes an error of a panic: the libraries trust the offsets in a file.
+func (r *Reader) recoverDamage(err *error) {
+	if r.Format != Parquet && r.Format != Arrow {
+		return
+	}
+	if p := recover(); p != nil {
+		*err = r.damaged(p)
+	}
+}
+
+func (r *Reader) damaged(cause any) error {
+	return fmt.Errorf("cannot read it as %s; is it whole? %v", r.Format, cause)
+}
+
+// Unit is what Row.Place counts.
+func (r *Reader) Unit() string {
+	if r.Format == Parquet || r.Format == Arrow {
+		return "row"
+	}
+	return "line"
+}
+
+// bind finds the table's columns for those of the file. One without a name has none.
+func (r *Reader) bind(names []string) error {
+	for field, name := range names {
+		i := r.position(name)
+		switch {
+		case i < 0 && (name == "" || r.options.IgnoreUnknown || strings.HasPrefix(name, "__index_level_")): // of pandas
+		case i < 0:
+			return UnknownColumn(name, r.options.Columns)
+		case slices.Contains(r.Columns, i):
+			return fmt.Errorf("column %s is there twice, want it once", r.options.Columns[i].Name)
+		default:
+			r.Columns, r.fields = append(r.Columns, i), append(r.fields, field)
+		}
+	}
+	if len(r.Columns) == 0 {
+		return errors.New("none of its columns is one of the table's")
+	}
+	return nil
+}
+
+// position finds a column by its name or, if only one fits, by its letters and digits: "Event Time"
+// is event_time. -1: there is none.
+func (r *Reader) position(name string) int {
+	found, fitting, letters := -1, 0, fold(name)
+	for i, c := range r.options.Columns {
+		if c.Name == name {
+			return i
+		}
+		if letters != "" && fold(c.Name) == letters {
+			found, fitting = i, fitting+1
+		}
+	}
+	if fitting != 1 {
+		return -1
+	}
+	return found
+}
+
+func fold(name string) string {
+	return strings.Map(func(c rune) rune {
+		if c == '_' || c == '-' || c == '\ufeff' || unicode.IsSpace(c) {
+			return -1
+		}
+		return unicode.ToLower(c)
+	}, name)
+}
+
+func namesOf(columns []schema.Column) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// UnknownColumn is the error of a name that none of the table's columns has.
+func UnknownColumn(name string, columns []schema.Column) error {
+	name = fmt.Sprintf("%.100s", name)
+	if near := configs.Nearest(name, namesOf(columns)); near != "" {
+		return fmt.Errorf("the table has no column %q: did you mean %s? To leave it out, set ignore_unknown", name, near)
+	}
+	return fmt.Errorf("the table has no column %q: to leave it out, set ignore_unknown", name)
+}

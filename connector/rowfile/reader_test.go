@@ -1,0 +1,120 @@
+package rowfile
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"nyala/store/schema"
+)
+
+// readAll prints the rows of a file, each behind its place, and then the error.
+func readAll(file string, o Options) (out string) {
+	for name, kind := range map[string]schema.Kind{
+		"id": schema.Int64, "text": schema.String, "event_time": schema.Timestamp, "day": schema.Date,
+		"price": schema.Decimal, "value": schema.Float64, "data": schema.Binary, "nested": schema.JSON,
+	} {
+		o.Columns = append(o.Columns, schema.Column{Name: name, Type: schema.Type{Kind: kind}, Nullable: true})
+	}
+	o.BatchBytes = 1 << 20
+	r, err := Open(io.NewSectionReader(strings.NewReader(file), 0, int64(len(file))), o)
+	for err == nil && len(out) < 1<<12 {
+		var row Row
+		if row, err = r.Next(); err != nil {
+			break
+		}
+		out += fmt.Sprintf("%d:%s", row.Place, row.Object)
+		for _, cell := range row.Cells {
+			if cell == nil {
+				cell = []byte("∅")
+			}
+			out += string(cell) + "|"
+		}
+	}
+	return fmt.Sprint(out, err)
+}
+
+func sample(t testing.TB, name string) string {
+	b, err := os.ReadFile("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+func TestOtherWriters(t *testing.T) {
+	const want = "1:1|é \"a\",\r\n" + `|1969-12-31T23:59:59.999999Z|1960-02-29|-0.05|5e-324|/wA=|{"a":[[1,null],[],null],"b":true}|` +
+		`2:2|∅|∅|∅|∅|∅|∅|∅|3:4000000000||2026-03-01T00:00:00Z|2026-03-01|1234.50|-Inf||{"a":[],"b":null}|EOF`
+	for _, name := range []string{"pyarrow.parquet", "int96.parquet", "duckdb.parquet", "polars.parquet", "polars.arrows", "polars.arrow", "pyarrow.arrows"} {
+		file := sample(t, name)
+		if got := readAll(file, Options{}); got != want {
+			t.Errorf("%s:\ngot  %q\nwant %q", name, got, want)
+		}
+		if got := readAll(file[:len(file)-20], Options{}); !strings.Contains(got, "is it whole?") {
+			t.Errorf("%s, cut short: got %q", name, got)
+		}
+	}
+	if got := readAll(sample(t, "lz4.parquet"), Options{}); !strings.Contains(got, "compressed with LZ4") {
+		t.Errorf("got %q, want LZ4 refused", got)
+	}
+}
+
+func TestText(t *testing.T) {
+	for _, k := range []struct {
+		file, want string
+		options    Options
+	}{
+		{file: "id,text\n1, a \n2,\n3,\"\"\nNA,NA", want: "2:1| a |3:2|∅|4:3||5:∅|NA|EOF"},
+		{file: "\ufeffsep=;\r\nSales\r\n\r\nID;Event Time;Price;\r\n;;;\r\n1;x;1.234,5;\r\n", want: "6:1|x|1234.5|EOF"},
+		{file: "id\ttext\r1\t\"a\r\n\"\"b\"\r2\t5\" disk\r", want: "2:1|a\r\n\"b|4:2|5\" disk|EOF"},
+		{file: "id, text\n1, a\n2, \" b\"", want: "2:1|a|3:2| b|EOF"},
+		{file: ",id\n0,7", want: "2:7|EOF"},
+		{file: "\xff\xfei\x00d\x00\n\x001\x00", want: "2:1|EOF"},
+		{file: "text\n\xe9", want: "line 2: the text is not UTF-8"},
+		{file: "text\n\xe9", want: "2:é|EOF", options: Options{Encoding: "windows-1252"}},
+		{file: "text\nNULL\n\"NULL\"", want: "2:∅|3:NULL|EOF", options: Options{Null: "NULL"}},
+		{file: "id;price\n1;1,500", want: "line 2: column price: the comma"},
+		{file: "id;price\n1;1,500\n2;1.500\n3;1.5", want: "2:1|1.500|3:2|1500|line 4: column price: got", options: Options{DecimalComma: true}},
+		{file: "id,text\n1,a,b", want: "line 2: its fields do not fit the header: got 3"},
+		{file: "id,text\n1", want: "line 2: its fields do not fit the header: got 1"},
+		{file: "id,text\n1,\"a\n2,b", want: "line 2: the quote that opens field 2 is not closed"},
+		{file: "id,txt\n1,a", want: `line 1: the table has no column "txt": did you mean text?`},
+		{file: "id,txt\n1,a", want: "2:1|EOF", options: Options{IgnoreUnknown: true}},
+		{file: "id,ID\n1,2", want: "line 1: column id is there twice"},
+		{file: "1,a\n2,b", want: "found no header"},
+		{file: "\ufeff{\"id\":1}\r\n\r\n {}", want: `1:{"id":1}3:{}EOF`},
+		{file: `[{"id":1}]`, want: "line 1: got an array"},
+		{file: "\n", want: "EOF"},
+	} {
+		if got := readAll(k.file, k.options); !strings.HasPrefix(got, k.want) {
+			t.Errorf("%q: got %q, want %q", k.file, got, k.want)
+		}
+	}
+}
+
+// TestDamagedArrow makes each number of a stream huge in turn. The process must live.
+func TestDamagedArrow(t *testing.T) {
+	file, counts := sample(t, "polars.arrows"), 0
+	for at := 7; at < len(file); at += 4 {
+		if strings.Contains(readAll(file[:at]+"\x7f"+file[at+1:], Options{}), "its metadata list more") {
+			counts++
+		}
+	}
+	if counts == 0 {
+		t.Error("no count was refused")
+	}
+}
+
+// FuzzBody reads the formats that a node takes.
+func FuzzBody(f *testing.F) {
+	f.Add(sample(f, "polars.arrows"))
+	f.Add(sample(f, "pyarrow.arrows"))
+	f.Add("id;text;price\r\n1;\"a\n\"\"\";1,5\n")
+	f.Fuzz(func(_ *testing.T, file string) {
+		if ByMagic([]byte(file)) != Parquet && !strings.HasPrefix(file, ArrowFileMagic) {
+			readAll(file, Options{})
+		}
+	})
+}

@@ -1,0 +1,28 @@
+"""Writes the same rows with pyarrow 26.0.1, DuckDB 1.5.5 and Polars 2.2.0, into the current folder."""
+import datetime as dt
+from decimal import Decimal
+
+import duckdb
+import polars as pl
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+rows = pa.table({
+    "id": pa.array([1, 2, 4_000_000_000], pa.uint32()),
+    "text": pa.array(['é "a",\r\n', None, ""]).dictionary_encode(),
+    "event_time": pa.array([dt.datetime(1969, 12, 31, 23, 59, 59, 999999), None, dt.datetime(2026, 3, 1)], pa.timestamp("us")),
+    "day": [dt.date(1960, 2, 29), None, dt.date(2026, 3, 1)],
+    "price": pa.array([Decimal("-0.05"), None, Decimal("1234.50")], pa.decimal128(20, 2)),
+    "value": [5e-324, None, float("-inf")],
+    "data": [b"\xff\x00", None, b""],
+    "nested": [{"a": [[1, None], [], None], "b": True}, None, {"a": [], "b": None}],
+})
+pq.write_table(rows, "pyarrow.parquet", row_group_size=2, compression="zstd", data_page_version="2.0")
+pq.write_table(rows, "int96.parquet", flavor="spark", store_schema=False, use_compliant_nested_type=False)
+pq.write_table(rows.select(["id"]), "lz4.parquet", compression="lz4")
+duckdb.connect(config={"autoinstall_known_extensions": False}).sql("copy rows to 'duckdb.parquet'")
+pl.from_arrow(rows).write_parquet("polars.parquet")
+pl.from_arrow(rows).write_ipc_stream("polars.arrows")
+pl.from_arrow(rows).write_ipc("polars.arrow", compression="lz4")
+with pa.ipc.new_stream("pyarrow.arrows", rows.schema, options=pa.ipc.IpcWriteOptions(compression="zstd")) as out:
+    out.write_table(rows, max_chunksize=2)

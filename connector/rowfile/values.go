@@ -1,0 +1,93 @@
+package rowfile
+
+// Typed values as text.
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"nyala/store/parquetin"
+	"nyala/store/schema"
+)
+
+// typedRows makes cells of the values of Parquet and Arrow. A value is nil, a string, bytes, an
+// integer, a float, a time.Time, a parquetin.LocalTime, or anything that has a form in JSON.
+type typedRows struct {
+	*Reader
+	text []byte
+	row  Row
+}
+
+// nextRow makes the next row. value gives that of a column of the file.
+func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
+	t.text, t.row.Cells = append(t.text[:0], 0), t.row.Cells[:0] // never nil, which is null
+	t.row.Place++
+	for k, field := range t.fields {
+		var cell []byte
+		if v, from, c := value(field), len(t.text), &t.options.Columns[t.Columns[k]]; v != nil {
+			if t.text, err = t.appendText(t.text, v, c.Type.Kind); err != nil {
+				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
+			}
+			if cell = t.text[from:]; !utf8.Valid(cell) {
+				return Row{}, fmt.Errorf("row %d: column %s: got bytes that are no UTF-8, want %s", t.row.Place, c.Name, c.Type)
+			}
+		}
+		t.row.Cells = append(t.row.Cells, cell)
+	}
+	return t.row, nil
+}
+
+// appendText appends a value as a column of a kind reads it.
+func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, error) {
+	switch v := value.(type) {
+	case string:
+		if kind == schema.Binary {
+			return base64.StdEncoding.AppendEncode(b, []byte(v)), nil
+		}
+		return append(b, v...), nil
+	case []byte:
+		if kind == schema.UUID && len(v) == 16 {
+			return append(b, parquetin.UUIDText(v)...), nil
+		}
+		return t.appendText(b, string(v), kind)
+	case int64:
+		return strconv.AppendInt(b, v, 10), nil
+	case float32:
+		if kind == schema.Float64 {
+			return appendFloat(b, float64(v), 64), nil
+		}
+		return appendFloat(b, float64(v), 32), nil
+	case float64:
+		return appendFloat(b, v, 64), nil
+	case parquetin.LocalTime:
+		if t.options.TimeZone == "" || kind == schema.Date {
+			return t.appendText(b, time.Time(v), kind)
+		}
+		return v.AppendText(b)
+	case time.Time:
+		if kind == schema.Date && v.Equal(v.Truncate(24*time.Hour)) { // pandas has no other dates
+			return v.AppendFormat(b, time.DateOnly), nil
+		}
+		return v.AppendFormat(b, time.RFC3339Nano), nil
+	}
+	out := bytes.NewBuffer(b)
+	e := json.NewEncoder(out)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(value); err != nil {
+		return b, err
+	}
+	return out.Bytes()[:out.Len()-1], nil // without the line end
+}
+
+// appendFloat writes whole numbers without an exponent: pandas keeps integers with nulls as floats.
+func appendFloat(b []byte, v float64, bits int) []byte {
+	if v > -1e19 && v < 1e19 && (v >= 1 || v <= -1) {
+		return strconv.AppendFloat(b, v, 'f', -1, bits)
+	}
+	return strconv.AppendFloat(b, v, 'g', -1, bits)
+}

@@ -1,0 +1,77 @@
+package write
+
+// A write may take long, but not stand still.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"nyala/connector/web"
+	"nyala/ingest"
+)
+
+// stallLimit is how long a write waits for its next step. A new range may have to wait more than a
+// minute for others to fall asleep.
+const stallLimit = 2 * time.Minute
+
+var errStalled = errors.New("no memory, room on disk or majority of replicas; nyala status says which")
+
+// progress ends a context when no range was made and no entry applied for stallLimit.
+type progress struct {
+	ingest.Router
+	timer  *time.Timer
+	cancel context.CancelCauseFunc
+	fault  atomic.Pointer[error] // of the last attempt that failed by itself
+}
+
+func watchProgress(ctx context.Context) (context.Context, *progress) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	p := &progress{cancel: cancel, timer: time.AfterFunc(stallLimit, func() { cancel(errStalled) })}
+	p.fault.Store(&errStalled)
+	return ctx, p
+}
+
+func (p *progress) stop() {
+	p.timer.Stop()
+	p.cancel(nil)
+}
+
+// watch returns a writer whose steps count as progress.
+func (p *progress) watch(w ingest.TableWriter) ingest.TableWriter {
+	write := w.Write
+	p.Router, w.Router = w.Router, p
+	w.Write = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+		a, err := write(ctx, tablet, entry)
+		return a, p.note(ctx, err)
+	}
+	return w
+}
+
+// EnsureRange implements ingest.Router.
+func (p *progress) EnsureRange(ctx context.Context, table string, value int64) error {
+	if _, err := p.Layout(table); err != nil { // it was dropped, and its name may be another's
+		return ingest.ErrRangeRefused
+	}
+	return p.note(ctx, p.Router.EnsureRange(ctx, table, value))
+}
+
+func (p *progress) note(ctx context.Context, err error) error {
+	if err == nil {
+		p.timer.Reset(stallLimit)
+	} else if ctx.Err() == nil {
+		p.fault.Store(&err)
+	}
+	return err
+}
+
+// explain is the error of a write for its client.
+func (p *progress) explain(ctx context.Context, err error) error {
+	if context.Cause(ctx) != errStalled {
+		return err
+	}
+	return web.Errorf(http.StatusServiceUnavailable, "write_unfinished",
+		"the write stood still for %s, and some rows may be in the table: send the same request again. The cause: %v", stallLimit, *p.fault.Load())
+}

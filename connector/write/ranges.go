@@ -1,0 +1,59 @@
+package write
+
+// Rows whose time the table does not take.
+
+import (
+	"math"
+	"slices"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/store/schema"
+)
+
+const microsPerDay = 24 * 60 * 60 * 1_000_000
+
+// checkRanges refuses rows that retention would drop, and those further from now than the range's
+// past and future allow: a number in another unit would make ranges that nobody needs.
+func (s *Server) checkRanges(t *catalog.Table, b *body) error {
+	r := t.Schema.Range
+	if r == nil {
+		return nil
+	}
+	now, c, values := s.Now().UnixMicro(), t.Schema.Columns[r.Column], b.rows.Columns[r.Column].View()
+	low, high := s.bounds(t.Name, now)
+	if c.Type.Kind == schema.Date {
+		low, high = low/microsPerDay, high/microsPerDay
+	}
+	kept := max(t.Floor, t.Retained(catalog.Micros(now)))
+	text := func(v int64) []byte { return schema.AppendText(nil, c.Type, schema.Value{Int: v}) }
+	const advice = "if it is a number in another unit, set timestamp_unit; if it is right, raise %s in the range of the table"
+	for row := range values.Rows {
+		switch v := values.Int(row); {
+		case v < low:
+			return b.refuse(row, "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
+		case v > high:
+			return b.refuse(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
+		case v < kept && r.RangeOf(v)+r.Every <= kept:
+			return b.refuse(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)", c.Name, text(v), text(r.RangeOf(kept)))
+		}
+	}
+	return nil
+}
+
+// bounds are the earliest and the latest time of a table's rows, in microseconds since 1970.
+func (s *Server) bounds(table string, now int64) (low, high int64) {
+	low, high = math.MinInt64, math.MaxInt64
+	i := slices.IndexFunc(s.Tables, func(t configs.Table) bool { return t.Name == table })
+	if i < 0 || s.Tables[i].Range == nil {
+		return low, high
+	}
+	r := s.Tables[i].Range
+	if r.Past > 0 {
+		low = now - r.Past
+	}
+	if r.Future > 0 {
+		high = now + r.Future
+	}
+	return low, high
+}

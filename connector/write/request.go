@@ -1,0 +1,118 @@
+package write
+
+// What a request says: its parameters and its body.
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/rowfile"
+	"nyala/connector/web"
+	"nyala/ingest/decode"
+	"nyala/store/batch"
+)
+
+// request is a write as its client gave it.
+type request struct {
+	table, source string
+	sequence      int64
+	op            batch.Op
+	unit          decode.Unit
+	dry           bool
+	file          rowfile.Options // without Columns
+	body          []byte
+	sum           string
+}
+
+// bodyLimit is the time for a client to send the body. It holds one of few places meanwhile.
+const bodyLimit = 2 * time.Minute
+
+var (
+	sourceName = regexp.MustCompile(`^[\pL\pN_.:/@+-]+$`)
+	operations = map[string]batch.Op{"": batch.Upsert, "upsert": batch.Upsert, "insert": batch.Insert, "update": batch.Update, "delete": batch.Delete}
+	units      = map[string]decode.Unit{"": decode.Milliseconds, "s": decode.Seconds, "ms": decode.Milliseconds, "us": decode.Microseconds, "ns": decode.Nanoseconds}
+)
+
+const sourceBytesMax = 128
+
+// parseRequest reads all but the body.
+func parseRequest(r *http.Request) (*request, error) {
+	// Browsers send Origin with every POST, and no page of a node writes. To compare it with Host
+	// would let in a page whose name was pointed at this node.
+	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		return nil, web.Errorf(http.StatusForbidden, "from_browser", "a page in a browser may not write rows: send them from a program, without the header Origin")
+	}
+	v, err := web.Parameters(r, "op", "source", "sequence", "dry_run", "timestamp_unit", "time_zone", "ignore_unknown", "null")
+	if err != nil {
+		return nil, err
+	}
+	q := &request{table: r.PathValue("table"), source: v.Get("source"), file: rowfile.Options{TimeZone: v.Get("time_zone"), Null: v.Get("null")}}
+	var ok bool
+	if q.op, ok = operations[strings.ToLower(v.Get("op"))]; !ok {
+		return nil, web.BadRequest("op %q: want insert, upsert, update or delete", v.Get("op"))
+	}
+	if q.unit, ok = units[v.Get("timestamp_unit")]; !ok {
+		return nil, web.BadRequest("timestamp_unit %q: want s, ms, us or ns", v.Get("timestamp_unit"))
+	}
+	for name, to := range map[string]*bool{"dry_run": &q.dry, "ignore_unknown": &q.file.IgnoreUnknown} {
+		if *to, err = strconv.ParseBool(v.Get(name)); err != nil && v.Has(name) {
+			return nil, web.BadRequest("%s %q: want true or false", name, v.Get(name))
+		}
+	}
+	if q.dry {
+		return q, nil
+	}
+	if !sourceName.MatchString(q.source) || len(q.source) > sourceBytesMax {
+		return nil, web.BadRequest("source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in ?source=fixes&sequence=1", q.source, sourceBytesMax)
+	}
+	if q.sequence, err = strconv.ParseInt(v.Get("sequence"), 10, 64); err != nil || q.sequence < 0 {
+		return nil, web.BadRequest("sequence %q: want a whole number from 0 on, higher for each new request of the source", v.Get("sequence"))
+	}
+	return q, nil
+}
+
+func tooLarge(format string, args ...any) error {
+	return web.Errorf(http.StatusRequestEntityTooLarge, "too_large", format+": send several requests, or use nyala load", args...)
+}
+
+// readBody reads the body and finds its format. curl calls every body a form, so the first bytes
+// count for more than Content-Type.
+func (q *request) readBody(w http.ResponseWriter, r *http.Request) (err error) {
+	if r.ContentLength > api.WriteBytesMax {
+		return tooLarge("got a body of %d bytes, want at most %d", r.ContentLength, api.WriteBytesMax)
+	}
+	conn := http.NewResponseController(w)
+	_ = conn.SetReadDeadline(time.Now().Add(bodyLimit)) // a broken connection fails the read
+	q.body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, api.WriteBytesMax))
+	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
+		return tooLarge("got a body of more than %d bytes", large.Limit)
+	} else if err != nil {
+		return web.BadRequest("the body did not arrive whole, and nothing was written: %v", err)
+	}
+	_ = conn.SetReadDeadline(time.Time{})
+	text := rowfile.NDJSON
+	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "text/csv" {
+		text = rowfile.CSV
+	}
+	q.file.Format = cmp.Or(rowfile.ByMagic(q.body), text)
+	if q.file.Format == rowfile.Parquet || bytes.HasPrefix(q.body, []byte(rowfile.GzipMagic)) || bytes.HasPrefix(q.body, []byte(rowfile.ArrowFileMagic)) { // a few bytes of them may need any memory
+		return web.Errorf(http.StatusUnsupportedMediaType, "unsupported_format", "got Parquet, Feather or gzip, want NDJSON, CSV or an Arrow stream: nyala load reads such files")
+	}
+	h := sha256.New()
+	fmt.Fprintf(h, "%d %d %q %q %q\n", q.op, q.unit, q.file.Format, q.file.TimeZone, q.file.Null)
+	h.Write(q.body)
+	q.sum = hex.EncodeToString(h.Sum(nil)[:12])
+	return nil
+}

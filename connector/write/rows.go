@@ -1,0 +1,183 @@
+package write
+
+// The body of a request becomes rows of its table.
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"nyala/connector/api"
+	"nyala/connector/rowfile"
+	"nyala/connector/web"
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// rowsBytesMax bounds the rows of a request. They may be larger than its body: columns that it does
+// not name take room, and Arrow may be compressed.
+const rowsBytesMax = 32 << 20
+
+// body is the rows of a request.
+type body struct {
+	rows   *batch.Builder
+	unit   string  // what places count: line or row
+	places []int64 // per row
+}
+
+// refuse is the error of a request with a bad row.
+func (b *body) refuse(row int, format string, args ...any) error {
+	return web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, b.places[row], fmt.Sprintf(format, args...))
+}
+
+// decode reads all rows.
+func (q *request) decode(s *schema.Schema) (*body, error) {
+	d, err := json.New(decode.Options{Schema: s, Op: q.op, TimestampUnit: q.unit, TimeZone: q.file.TimeZone, RefuseUnknownFields: !q.file.IgnoreUnknown})
+	if err != nil {
+		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))
+	}
+	o := q.file
+	o.Columns, o.BatchBytes = s.Columns, 2*rowsBytesMax
+	in, err := rowfile.Open(io.NewSectionReader(bytes.NewReader(q.body), 0, int64(len(q.body))), o)
+	if err != nil {
+		return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
+	}
+	f, b := &format{Decoder: d, in: in}, &body{rows: batch.NewBuilder(s.Columns, 64), unit: in.Unit()}
+	record := &decode.Record{Value: []byte{}} // the format reads f.row
+	for {
+		if f.row, err = in.Next(); err == io.EOF {
+			return b, nil
+		} else if err != nil {
+			return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
+		}
+		b.places = append(b.places, f.row.Place)
+		if _, err := decode.Decode(f, record, b.rows); err != nil {
+			return nil, b.refuse(len(b.places)-1, "%s", f.explain(err))
+		}
+		if len(b.places) > api.WriteRowsMax || b.rows.Bytes() > rowsBytesMax {
+			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns", b.unit, f.row.Place, api.WriteRowsMax, rowsBytesMax)
+		}
+	}
+}
+
+// format is a decode.Format for the rows of a file. Columns take what they take of Kafka's records.
+type format struct {
+	*json.Decoder
+	in  *rowfile.Reader
+	row rowfile.Row
+}
+
+// Value implements decode.Format.
+func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
+	if op = f.Options.Op; f.in.Format == rowfile.NDJSON {
+		reason = f.object()
+	} else {
+		reason = f.cells()
+	}
+	for i := 0; op == batch.Update && reason == "" && i < len(f.Columns); i++ {
+		switch {
+		case f.Columns[i].Rows() > f.Above:
+		case slices.Contains(f.Options.Schema.Key, i): // its default would name another row
+			f.Fault.Got = "no value"
+			reason = f.Stop(decode.BadKey, i, 0, "all of the primary key")
+		default:
+			f.Keep(i)
+		}
+	}
+	return op, reason
+}
+
+// object reads a line of NDJSON. Only to an update is null not the same as absent.
+func (f *format) object() decode.Reason {
+	text := f.row.Object
+	if _, reason := f.Decoder.Value(text); reason != "" || f.Options.Op != batch.Update {
+		return reason
+	}
+	for name, at := range json.Members(text) {
+		if text[at] != 'n' {
+			continue
+		}
+		if i := f.Options.Schema.Position(string(name)); i >= 0 && f.Columns[i].Rows() == f.Above {
+			if reason := f.null(i); reason != "" {
+				return reason
+			}
+		}
+	}
+	return ""
+}
+
+func (f *format) cells() decode.Reason {
+	for k, i := range f.in.Columns {
+		var reason decode.Reason
+		switch cell := f.row.Cells[k]; {
+		case cell == nil:
+			if reason = f.null(i); reason != "" {
+				return reason
+			}
+			continue
+		case !utf8.Valid(cell):
+			reason = decode.BadUTF8
+		case f.Columns[i].Type.Kind == schema.JSON:
+			reason = f.BareText(i, cell)
+		default:
+			reason = f.Text(i, cell)
+		}
+		if reason != "" {
+			return f.Stop(reason, i, 0, "")
+		}
+		f.Filled++
+	}
+	return ""
+}
+
+// null sets a column to null. One that takes none is left to its default, but not by an update.
+func (f *format) null(column int) decode.Reason {
+	if f.Options.Schema.Columns[column].Nullable {
+		f.Columns[column].AppendNull()
+		f.Filled++
+	} else if f.Options.Op == batch.Update {
+		f.Fault.Got = "null"
+		return f.Stop(decode.MissingValue, column, 0, "")
+	}
+	return ""
+}
+
+// Describe implements decode.Format. It shows the value: only its sender gets the message.
+func (f *format) Describe(_ []byte, at int) string {
+	if k := slices.Index(f.in.Columns, f.Fault.Column); k >= 0 {
+		return fmt.Sprintf("%.60q", f.row.Cells[k])
+	}
+	text := f.row.Object
+	if f.Fault.Column >= 0 && at < len(text) {
+		if next, fault := decode.SkipValue(text, at, 1); fault == "" {
+			return fmt.Sprintf("%.60s", text[at:next])
+		}
+	}
+	return fmt.Sprintf("%s at byte %d", f.Decoder.Describe(text, at), at)
+}
+
+// explain says why the row at hand is bad.
+func (f *format) explain(err error) string {
+	var bad *decode.BadRecord
+	if !errors.As(err, &bad) {
+		return err.Error()
+	}
+	if bad.Reason == decode.UnknownField {
+		for name := range json.Members(f.row.Object) {
+			if f.Options.Schema.Position(string(name)) < 0 {
+				return rowfile.UnknownColumn(string(name), f.Options.Schema.Columns).Error()
+			}
+		}
+	}
+	if bad.Column == "" {
+		return fmt.Sprintf("got %s, want %s", bad.Got, bad.Want)
+	}
+	return fmt.Sprintf("column %s: got %s, want %s", bad.Column, bad.Got, bad.Want)
+}

@@ -1,0 +1,231 @@
+package write
+
+// The steps of a write, and its answer.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/wait"
+	"nyala/connector/web"
+	"nyala/ingest"
+	"nyala/offsets"
+	"nyala/store/batch"
+)
+
+// Options are what a node gives its Server.
+type Options struct {
+	Tables []configs.Table
+	Now    func() time.Time
+	// Barrier returns a catalog with all that was committed before.
+	Barrier func(ctx context.Context, at int64) (*catalog.Snapshot, error)
+	// Propose runs a command, and returns a catalog that shows it.
+	Propose func(context.Context, catalog.Command) (*catalog.Snapshot, error)
+	// Writer writes the tables of a catalog, and none that has their name later.
+	Writer      func(*catalog.Snapshot) ingest.TableWriter
+	Acquire     func(ctx context.Context, bytes int64) error
+	Release     func(bytes int64)
+	MemoryBytes int64 // of the node
+}
+
+// Server answers the writes that come to a node.
+type Server struct {
+	Options
+	places chan struct{} // one for each request whose body is in memory
+}
+
+const (
+	memoryPerPlace = 512 << 20 // of the node, for each request at a time
+	placesMax      = 16
+)
+
+// New makes a Server.
+func New(o Options) *Server {
+	return &Server{o, make(chan struct{}, min(max(o.MemoryBytes/memoryPerPlace, 1), placesMax))}
+}
+
+// ServeRows writes the rows of a request.
+func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
+	q, err := parseRequest(r)
+	if err != nil {
+		return err
+	}
+	select {
+	case s.places <- struct{}{}:
+		defer func() { <-s.places }()
+	case <-time.After(stallLimit):
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again", cap(s.places))
+	case <-r.Context().Done():
+		return r.Context().Err()
+	}
+	if err := q.readBody(w, r); err != nil {
+		return err
+	}
+	ctx, p := watchProgress(r.Context())
+	defer p.stop()
+	done, repeated, err := s.write(ctx, q, p)
+	if err != nil {
+		return p.explain(ctx, err)
+	}
+	if !q.dry {
+		w.Header().Set(api.TimestampHeader, strconv.FormatInt(int64(done.Timestamp), 10))
+		w.Header().Set(api.RepeatedHeader, strconv.FormatBool(repeated))
+	}
+	return web.WriteJSON(w, answerOf(q.table, q.source, done))
+}
+
+// ServeSource says how far a source has come.
+func (s *Server) ServeSource(w http.ResponseWriter, r *http.Request) error {
+	_, t, err := s.table(r.Context(), r.PathValue("table"))
+	if err != nil {
+		return err
+	}
+	writer := t.Writer(r.PathValue("source"))
+	out := api.WriteSource{Writes: []api.Written{}}
+	for _, k := range writer.Writes {
+		out.Writes = append(out.Writes, answerOf(t.Name, writer.Name, k))
+	}
+	return web.WriteJSON(w, out)
+}
+
+func answerOf(table, source string, k catalog.Write) api.Written {
+	return api.Written{Table: table, Source: source, Sequence: k.Sequence, Rows: k.Rows, Timestamp: int64(k.Timestamp), Ignored: k.Ignored}
+}
+
+// catalogLimit is how long a request waits for the catalog before it has written anything.
+const catalogLimit = 20 * time.Second
+
+// table finds a table that may be written, as it is now.
+func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *catalog.Table, error) {
+	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
+	defer cancel()
+	view, err := s.Barrier(ctx, s.Now().UnixMicro())
+	for err == nil && view.Format < catalog.FormatRecords { // a new cluster raises it in a moment
+		select {
+		case <-view.Superseded():
+			view, err = s.Barrier(ctx, s.Now().UnixMicro())
+		case <-ctx.Done():
+			err = web.Errorf(http.StatusServiceUnavailable, "not_ready", "rows can be written as soon as every node has run this version of nyala")
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	t, ok := view.Table(name)
+	if !ok {
+		return nil, nil, web.NoTable(name)
+	}
+	if strings.HasPrefix(name, "nyala.") {
+		return nil, nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is written by nyala alone", name)
+	}
+	return view, t, nil
+}
+
+// write takes a request through its steps.
+func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.Write, repeated bool, err error) {
+	view, t, err := s.table(ctx, q.table)
+	if err != nil {
+		return k, false, err
+	}
+	k, begun, err := q.standing(t)
+	if err != nil || k.Timestamp != 0 {
+		return k, true, err
+	}
+	writer := p.watch(s.Writer(view))
+	layout, err := writer.Router.Layout(q.table)
+	if err != nil {
+		return k, false, web.NoTable(q.table)
+	}
+	b, err := q.decode(layout.Schema)
+	// What was begun must be finished, although time has passed and ranges may have gone.
+	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert)
+	if err == nil && needsRanges {
+		err = s.checkRanges(t, b)
+	}
+	if err != nil {
+		return k, false, err
+	}
+	if k.Rows = int64(b.rows.Rows()); q.dry {
+		return k, false, nil
+	}
+	q.body = nil
+	held := int64(b.rows.Capacity())
+	if err := s.Acquire(ctx, held); err != nil {
+		return k, false, err
+	}
+	defer s.Release(held)
+	rows, err := writer.Place(ctx, q.table, layout, b.rows, q.op)
+	if err == nil && needsRanges && len(rows.Unplaced) > 0 {
+		err = b.refuse(int(rows.Unplaced[0]), "column %s: the table has no place for a row of this range", t.Schema.Columns[t.Schema.Range.Column].Name)
+	}
+	if err == nil && !begun {
+		k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows, Deletes: q.op == batch.Delete})
+	}
+	if err != nil || k.Timestamp != 0 {
+		return k, true, err
+	}
+	a, err := writer.Apply(ctx, rows, offsets.Source{Connector: offsets.WriterPrefix + q.source}, k.First)
+	if err == nil {
+		k, err = s.note(ctx, q, t.ID, catalog.FinishWrite{
+			Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp), Ignored: k.Rows - int64(a.Rows+a.Seen),
+		})
+	}
+	return k, false, err
+}
+
+// note proposes a command until it is answered, and returns what the catalog has of the request
+// then. A refusal may be that of a second copy, so only the catalog's state counts.
+func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c catalog.Command) (catalog.Write, error) {
+	var view *catalog.Snapshot
+	err := wait.Retry(ctx, 20*time.Millisecond, time.Second, func() (err error) {
+		view, err = s.Propose(ctx, c)
+		if no := (*catalog.RefusedError)(nil); errors.As(err, &no) {
+			view, err = s.Barrier(ctx, s.Now().UnixMicro())
+		}
+		return err
+	})
+	if err != nil {
+		return catalog.Write{}, err
+	}
+	t, ok := view.TableByID(table)
+	if !ok {
+		return catalog.Write{}, web.NoTable(q.table)
+	}
+	k, begun, err := q.standing(t)
+	if err == nil && !begun {
+		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was under way: send this one again", q.source)
+	}
+	return k, err
+}
+
+// standing finds the request in the catalog. The error says why it cannot be carried out.
+func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err error) {
+	w := t.Writer(q.source)
+	k, begun = w.Find(q.sequence)
+	last, wrote := w.Last()
+	conflict := func(code, format string, args ...any) error {
+		return web.Errorf(http.StatusConflict, code, "source %s, sequence %d: nothing of this request was written: "+format, append([]any{q.source, q.sequence}, args...)...)
+	}
+	switch {
+	case q.dry:
+		return catalog.Write{}, false, nil
+	case begun && k.Sum != q.sum:
+		err = conflict("sequence_reused", "the number was used with another body, op or option. Give new rows a number above %d", last.Sequence)
+	case begun:
+	case !wrote && len(t.Writers) >= catalog.WritersMax:
+		err = conflict("too_many_sources", "the table has its limit of %d sources. Use the name of an earlier one, with a higher number", catalog.WritersMax)
+	case !wrote:
+	case q.sequence < last.Sequence:
+		err = conflict("sequence_out_of_order", "the source is at %d, and this number is not among the %d that are remembered of it. Give new rows a higher number", last.Sequence, len(w.Writes))
+	case last.Timestamp == 0:
+		err = conflict("sequence_unfinished", "sequence %d is under way or was interrupted, and may be written in part. Send that again first; if its body is lost, go on under another source", last.Sequence)
+	}
+	return k, begun, err
+}

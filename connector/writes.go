@@ -1,0 +1,30 @@
+package connector
+
+// What writes by hand ask of this node.
+
+import (
+	"context"
+
+	"nyala/connector/catalog"
+	"nyala/connector/write"
+	"nyala/ingest"
+)
+
+func (n *Node) newWriteServer() *write.Server {
+	return write.New(write.Options{
+		Tables: n.options.Config.Tables, Now: n.options.Now, Barrier: readNode{n}.Barrier,
+		Acquire: n.acquire, Release: n.tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
+		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
+			ctx, cancel := context.WithTimeout(ctx, n.system.timeout())
+			defer cancel()
+			result, err := n.system.propose(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			return n.catalog.Await(ctx, result.Generation)
+		},
+		Writer: func(view *catalog.Snapshot) ingest.TableWriter {
+			return ingest.TableWriter{Router: &sameTables{n.router, view}, Write: n.writeRows, EntryRows: n.options.rows}
+		},
+	})
+}

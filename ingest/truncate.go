@@ -1,0 +1,98 @@
+package ingest
+
+// A record that deletes all rows of the table.
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"nyala/offsets"
+	"nyala/store/batch"
+)
+
+// Truncations says what becomes of a record that empties the table. Kafka orders it only with the
+// records of its own partition. With other sources it may delete rows that came after it, and leave
+// some that came before.
+type Truncations uint8
+
+// The policies.
+const (
+	TruncateAlone  Truncations = iota // apply it if its partition is the table's only source, else wait
+	TruncateAlways                    // apply it
+	TruncateNever                     // leave it out
+)
+
+// truncation is the outcome for such a record. Its message is for the replay of a dead letter that
+// has become one.
+var truncation = refusal{stage: "decode", code: "truncate", message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
+
+// truncate makes a chunk of a truncation. The first time it has the record wait, which ends the
+// chunk before it. So the record comes again as the first of a chunk.
+func (w *worker) truncate(c *chunk, offset int64) (waits *refusal) {
+	if w.mayTruncate == offset+1 {
+		c.truncates = true
+		return nil
+	}
+	return &refusal{message: "a truncation is being prepared", await: func(ctx context.Context) error {
+		err := w.checkTruncation(ctx, offset)
+		if err == nil {
+			w.mayTruncate = offset + 1
+		}
+		return err
+	}}
+}
+
+// checkTruncation makes sure that the next layout has all tablets that earlier owners wrote, and
+// that the truncation is in order or was allowed. To wait decides nothing, so the newest settings
+// count here. If they say "never" and the record's own do not, a tablet has applied it already.
+func (w *worker) checkTruncation(ctx context.Context, offset int64) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	o := w.session.options
+	connectors, err := o.TableConnectors(ctx)
+	if err != nil || w.versions.Each[len(w.versions.Each)-1].Settings.Truncations != TruncateAlone || offset < o.Decided(w.source) {
+		return err
+	}
+	topics, err := kadm.NewClient(w.session.client).ListTopics(ctx, w.session.client.GetConsumeTopics()...)
+	if err == nil {
+		err = topics[w.topic].Err
+	}
+	if err != nil {
+		return fmt.Errorf("the partitions of topic %s cannot be counted for a truncation: %w", w.topic, err)
+	}
+	sources, what := 0, "partitions"
+	topics.EachPartition(func(kadm.PartitionDetail) { sources++ })
+	if connectors > 1 {
+		sources, what = connectors, "connectors"
+	}
+	if sources == 1 {
+		return nil
+	}
+	return fmt.Errorf("offset %d truncates table %s, which %d %s write in no common order: set on_truncate to apply, which may also delete newer rows of the others, or to skip, which keeps the old rows",
+		offset, o.Table, sources, what)
+}
+
+// sendTruncation queues a piece without rows for every tablet, behind the owner's earlier ones.
+func (w *worker) sendTruncation(c *chunk) {
+	c.span.Next = w.mayTruncate // offsets without a record may follow, and a tablet goes by the last one
+	w.session.options.Logger.Info("table is truncated", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition, "offset", c.span.Next-1)
+	for _, r := range w.layout.Ranges {
+		for _, tablet := range r.Tablets {
+			c.pending.Add(1)
+			w.session.options.Sender.send(tablet, piece{chunk: c, lane: w.laneTo(tablet)})
+		}
+	}
+}
+
+// truncationEntry is the entry of such a piece.
+func truncationEntry(p *piece) []byte {
+	return batch.AppendWrite(nil, &batch.Write{
+		Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: p.chunk.schema.Version}, Op: batch.Truncate,
+		Segments: []offsets.Segment{{
+			Source: p.lane.owner.source, Start: p.lane.owner.start, Settings: p.chunk.settingsVersion,
+			Range: offsets.Range{First: p.lane.next, Next: p.chunk.span.Next},
+		}},
+	})
+}
