@@ -293,6 +293,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 		if p.Batch.Rows > 0 || p.Truncates() {
 			t.quiet, t.expects = time.Now(), false
 		}
+		s.progress.note(p, s.ledger, r.Timestamp)
 		for _, g := range p.Segments {
 			s.ledger.Advance(g)
 		}

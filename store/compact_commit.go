@@ -279,6 +279,7 @@ func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *disk
 	before := s.usage()
 	directory := s.directory.without(disks)
 	t.mu.Lock()
+	t.manager.replaced.add(&t.spec, disks)
 	s.waiting = slices.DeleteFunc(slices.Clone(s.waiting), func(o waitingCommit) bool { return o.index == w.index })
 	s.disks, s.committed, s.saved, s.directory = after, w.index, saved, directory
 	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return slices.Contains(disks, f.disk) })

@@ -172,6 +172,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	if now := t.Durable().Index; m.durable.Index < now {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least that of this replica, %d", t.spec.ID, m.durable.Index, now)
 	}
+	t.manager.replaced.forget(t.spec.ID)
 	have, need := t.durableFiles(), m.files()
 	for name, want := range need {
 		if have[name] == want {

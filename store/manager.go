@@ -120,6 +120,7 @@ type Manager struct {
 		refillAt time.Time     // when what refill has copied is within the rate
 	}
 	pool        memoryPool
+	replaced    replacedRowSets
 	listAtLeast int   // DiskRowSets of a tablet before their keys are listed (keyDirectory)
 	listAlways  bool  // also those of which little was asked; only tests set it
 	filterAfter int64 // keys that are looked for without a Bloom filter before it is loaded again
@@ -232,7 +233,7 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	if err != nil {
 		return nil, damaged(errors.Join(err, f.close()))
 	}
-	if err := m.removeGarbage(dir, from.files()); err != nil {
+	if err := m.removeGarbage(dir, m.replaced.withFiles(spec.ID, from.files())); err != nil {
 		releaseAll(t.mu.disks)
 		return nil, errors.Join(err, f.close())
 	}
@@ -306,6 +307,7 @@ func (m *Manager) Drop(id ID) error {
 	if err := m.CloseTablet(id); err != nil {
 		return err
 	}
+	m.replaced.forget(id)
 	return RemoveDirectory(m.options.FS, m.dirOf(id))
 }
 
@@ -346,6 +348,7 @@ func (m *Manager) Close() error {
 	for _, t := range m.Tablets() {
 		errs = append(errs, m.CloseTablet(t.spec.ID))
 	}
+	m.replaced.drop(func(replacedRowSet) bool { return true })
 	return errors.Join(errs...)
 }
 
@@ -382,6 +385,7 @@ func (m *Manager) run(ctx context.Context) {
 				t.wake()
 			}
 			m.evict()
+			m.expireReplaced()
 		}
 	}
 }

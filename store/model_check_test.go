@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"nyala/offsets"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -32,6 +33,7 @@ func (m *model) check(r *modelReplica) {
 		return
 	}
 	h := m.at[r.applied-1]
+	m.checkParts(r, h)
 	var lowest Timestamp = 995
 	for at := max(h.horizon, lowest); at <= h.last; at++ {
 		ordered := m.rng.IntN(2) == 0
@@ -66,9 +68,13 @@ func (m *model) scan(t *Tablet, o ScanOptions, ordered bool) (string, error) {
 		return "", err
 	}
 	defer s.Close()
+	return modelText(s.Next, ordered)
+}
+
+func modelText(next func() (*batch.Batch, error), ordered bool) (string, error) {
 	var out []string
 	for {
-		b, err := s.Next()
+		b, err := next()
 		if err == io.EOF {
 			break
 		}

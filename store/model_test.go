@@ -64,6 +64,7 @@ type model struct {
 	files     map[string]rowset.Hash
 	manifests map[[2]uint64][]byte // by durable index and that of the last Commit or Compact
 	replicas  []*modelReplica
+	encoder   rowset.Encoder
 	fault     error
 }
 

@@ -32,6 +32,7 @@ func isMissing(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 // that ends before it, so the tablet never loses what it has acknowledged. The log and its votes
 // stay as they are. A manifest may be ahead of the log, for all that it says is committed.
 func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
+	m.replaced.forget(spec.ID)
 	dir := m.dirOf(spec.ID)
 	file, own, err := openManifest(m.options.FS, dir)
 	if err == nil {

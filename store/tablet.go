@@ -109,6 +109,7 @@ type state struct {
 	directory *keyDirectory // of disks; nil: there are few. Changed under turn alone
 	resident  int64         // what disks and directory hold in memory
 	ledger    *offsets.Ledger
+	progress  progress
 	applied   uint64
 	term      uint64
 	last      Timestamp
@@ -245,6 +246,9 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		schema: sc, mem: newMemRowSet(sc, 0, &t.manager.pool), ledger: m.ledger.Clone(), applied: m.durable.Index, term: m.durable.Term,
 		last: m.timestamp, horizon: m.horizon, members: m.durable.Members, membersAt: m.durable.MembersIndex,
 		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
+	}
+	if m.durable.Index > 0 { // else the log brings all that ever happened
+		s.progress.since = m.timestamp
 	}
 	s.mem.flushAt = firstFlush(t.spec.ID, t.manager.options.FlushBytes)
 	for _, r := range m.rowsets {

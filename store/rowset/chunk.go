@@ -35,6 +35,8 @@ type columnPlan struct {
 	dict      bool            // try a dictionary; it is given up where it does not pay
 	text      bool            // bounds must be valid UTF-8
 	pageBytes int
+
+	dictAlways bool // keep the dictionary even where it does not pay
 }
 
 // planColumns chooses by LIMITS: integers DELTA_BINARY_PACKED, text DELTA_LENGTH_BYTE_ARRAY, the
@@ -179,7 +181,7 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
 		rows, nulls := w.takeIDs(c, &t, at, n, page)
-		if at == 0 && (rows == 0 || !t.pays(w.dict.size(c.plan.kind), w.dict.n)) {
+		if at == 0 && (rows == 0 || !c.plan.dictAlways && !t.pays(w.dict.size(c.plan.kind), w.dict.n)) {
 			return 0
 		}
 		if rows > 0 {

@@ -1,0 +1,281 @@
+package rowset
+
+// Parquet files for other engines: the stored pages with a tail of their own, or rows from memory.
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/parquet-go/parquet-go/encoding/thrift"
+	"github.com/parquet-go/parquet-go/format"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Served is a Parquet file as other engines get it: the pages of a DiskRowSet, if there is one, and
+// then Tail. It differs from a stored file in two ways:
+//
+//   - A json column is a string column, because Polars refuses Parquet's JSON type.
+//   - It has the columns that were added with a default. Engines would show null for them.
+//
+// Both need only another tail. So no file is written again, and replicas store what they always did.
+type Served struct {
+	Tail  []byte
+	Stats []ColumnStats
+}
+
+// appender collects what a parquetWriter writes, which comes in order.
+type appender struct{ bytes []byte }
+
+// WriteAt implements io.WriterAt.
+func (a *appender) WriteAt(b []byte, _ int64) (int, error) {
+	a.bytes = append(a.bytes, b...)
+	return len(b), nil
+}
+
+// Encoder makes Served files. It keeps its buffers, which cost more than a small file. The zero value
+// is ready. It belongs to one goroutine.
+type Encoder struct{ parquet *parquetWriter }
+
+func (e *Encoder) writer(s *schema.Schema) (_ *parquetWriter, err error) {
+	if e.parquet == nil {
+		if e.parquet, err = newParquetWriter(Fastest); err != nil {
+			return nil, err
+		}
+	}
+	return e.parquet, e.parquet.setSchema(s, nil)
+}
+
+// errWidened is the error of a caller whose schema is behind the tablet's.
+func errWidened(c schema.Column) error {
+	return fmt.Errorf("rowset: column %s is being widened from %s: read again", c.Name, c.Type)
+}
+
+func isJSON(c schema.Column) bool { return c.Type.Kind == schema.JSON }
+
+// withoutJSON is s with string columns in the place of its json columns.
+func withoutJSON(s *schema.Schema) *schema.Schema {
+	out := *s
+	out.Columns = slices.Clone(s.Columns)
+	for i, c := range out.Columns {
+		if isJSON(c) {
+			out.Columns[i].Type = schema.Type{Kind: schema.String}
+		}
+	}
+	return &out
+}
+
+// Rows makes a whole file of rows that need not be in key order.
+func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Served, error) {
+	if err := checkRefs(batches, refs); err != nil {
+		return Served{}, err
+	}
+	w, err := e.writer(withoutJSON(s))
+	if err != nil {
+		return Served{}, err
+	}
+	filled := make([]*batch.Batch, len(batches))
+	for i, b := range batches {
+		filled[i] = Fill(b, s.Columns)
+		for k, c := range s.Columns {
+			if own := b.Column(c.ID); own != nil && !own.Fits(c.Type) {
+				return Served{}, errWidened(c)
+			}
+			if isJSON(c) {
+				filled[i].Columns[k].Type = w.schema.Columns[k].Type
+			}
+		}
+	}
+	var out appender
+	w.begin(&out, false)
+	if err := w.writeGroup(filled, refs); err != nil {
+		return Served{}, err
+	}
+	w.groups[0].SortingColumns = nil
+	stats := w.stats()
+	_, err = w.end()
+	return Served{out.bytes, stats}, err
+}
+
+// PagesEnd is where the pages of the Parquet file end, and the tail begins.
+func (r *RowSet) PagesEnd() int64 { return r.parquet.tail }
+
+// RowSet returns the tail of r for a table that has the schema s by now.
+func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
+	p := r.parquet
+	out := Served{Tail: make([]byte, p.size-p.tail), Stats: r.Stats()}
+	if err := p.readSummed(out.Tail, p.tail, p.sums[len(p.sums)-1]); err != nil {
+		return Served{}, err
+	}
+	whole := *p.schema
+	for _, c := range s.Columns {
+		at := p.schema.PositionOf(c.ID)
+		if at >= 0 && p.schema.Columns[at].Widened > s.Version {
+			return Served{}, errWidened(c)
+		}
+		if at < 0 && c.Default != nil && !c.Default.Null {
+			whole.Version, whole.Columns = s.Version, append(slices.Clip(whole.Columns), c)
+		}
+	}
+	if len(whole.Columns) == len(p.schema.Columns) && !slices.ContainsFunc(whole.Columns, isJSON) {
+		return out, nil
+	}
+	if err := e.extendTail(p, &out, withoutJSON(&whole)); err != nil {
+		return Served{}, fmt.Errorf("rowset: %s: %w", p.name, err)
+	}
+	return out, nil
+}
+
+// extendTail replaces the footer by one of the schema whole. The chunks of the columns that the file
+// lacks stand before it.
+func (e *Encoder) extendTail(p *parquetFile, f *Served, whole *schema.Schema) error {
+	end := len(f.Tail) - parquetEnd
+	start := end - int(binary.LittleEndian.Uint32(f.Tail[end:]))
+	var stored format.FileMetaData
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), bytes.Clone(f.Tail[start:end]), &stored); err != nil {
+		return err
+	}
+	w, err := e.writer(&schema.Schema{Columns: whole.Columns[len(p.schema.Columns):]})
+	if err != nil {
+		return err
+	}
+	out := appender{f.Tail[:start]}
+	w.begin(&out, false)
+	w.out.block, w.out.off = w.out.block[:0], p.tail+int64(start) // the file has its magic
+	for i := range stored.RowGroups {
+		if err := w.appendDefaults(&stored.RowGroups[i]); err != nil {
+			return err
+		}
+	}
+	f.Stats = append(f.Stats, w.stats()...)
+	if err := w.setSchema(whole, nil); err != nil {
+		return err
+	}
+	w.groups, w.chunks, w.rows = stored.RowGroups, nil, stored.NumRows
+	_, err = w.end()
+	f.Tail = out.bytes
+	return err
+}
+
+// appendDefaults adds the writer's columns to a row group, with their defaults in all rows.
+func (w *parquetWriter) appendDefaults(to *format.RowGroup) error {
+	if len(w.plans) == 0 {
+		return nil
+	}
+	w.chunks = nil
+	if err := w.writeGroup([]*batch.Batch{{Rows: 1}}, make([]Ref, to.NumRows)); err != nil {
+		return err
+	}
+	put := func(v any) (off int64, size int32) {
+		off = w.out.size()
+		w.out.put(w.marshal(v))
+		return off, int32(w.out.size() - off)
+	}
+	g := &w.groups[len(w.groups)-1]
+	for i, c := range g.Columns {
+		if !w.chunks[i].noIndex {
+			c.ColumnIndexOffset, c.ColumnIndexLength = put(&w.chunks[i].cix)
+		}
+		c.OffsetIndexOffset, c.OffsetIndexLength = put(&w.chunks[i].oix)
+		to.Columns = append(to.Columns, c)
+	}
+	to.TotalByteSize += g.TotalByteSize
+	to.TotalCompressedSize += g.TotalCompressedSize
+	return nil
+}
+
+// readSummed fills b with bytes that have the checksum, from here or else from another copy.
+func (p *parquetFile) readSummed(b []byte, off int64, want uint32) error {
+	check := func() error {
+		if got := crc32.Checksum(b, castagnoli); got != want {
+			return corrupt("rowset: %s: %d bytes at %d: got crc %08x, want %08x", p.name, len(b), off, got, want)
+		}
+		return nil
+	}
+	err := p.read(b, off)
+	if err == nil {
+		err = check()
+	}
+	return p.readOtherCopy(off, len(b), err, func(other []byte) error {
+		copy(b, other)
+		return check()
+	})
+}
+
+// ReadPages fills b from the Parquet file, below PagesEnd. It checks each page that it touches:
+// most engines do not.
+func (r *RowSet) ReadPages(b []byte, off int64) error {
+	p, end := r.parquet, off+int64(len(b))
+	if off < 0 || end > p.tail {
+		return fmt.Errorf("rowset: %s: got a read of bytes %d to %d, want a part of 0 to %d", p.name, off, end, p.tail)
+	}
+	copy(b, parquetMagic[min(off, int64(len(parquetMagic))):])
+	for page := range p.allPages {
+		var err error
+		switch {
+		case page.off+page.size <= off:
+		case page.off >= end:
+			return nil
+		case page.off >= off && page.off+page.size <= end:
+			err = p.readSummed(b[page.off-off:][:page.size], page.off, page.sum)
+		default:
+			whole := make([]byte, page.size)
+			err = p.readSummed(whole, page.off, page.sum)
+			copy(b[max(page.off-off, 0):], whole[max(off-page.off, 0):])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type summedPage struct {
+	off, size int64
+	sum       uint32
+}
+
+// allPages lists the pages in the order of the file. Nothing stands between them.
+func (p *parquetFile) allPages(yield func(summedPage) bool) {
+	for _, g := range p.groups {
+		for i := range g.chunks {
+			c := &g.chunks[i]
+			if off, size := c.dictionaryAt(); off > 0 && !yield(summedPage{off, size, p.sums[c.sum]}) {
+				return
+			}
+			for k, l := range c.pages {
+				if !yield(summedPage{l.Offset, int64(l.CompressedPageSize), p.sums[c.sum+c.dictionaryPages()+k]}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// BornIn lists the rows that were born from first to last. They ascend, or with byBirth they are in
+// the order of (birth, key).
+func (r *RowSet) BornIn(first, last int64, byBirth bool) (rows []uint32, err error) {
+	if least, greatest := r.Births(); greatest < first || least > last {
+		return nil, nil
+	}
+	births, err := r.keys.Load().allBirths()
+	if err != nil {
+		return nil, err
+	}
+	for row := range births.rows {
+		if at := births.at(row); at >= first && at <= last {
+			rows = append(rows, uint32(row))
+		}
+	}
+	if byBirth {
+		slices.SortFunc(rows, func(a, b uint32) int {
+			return cmp.Or(cmp.Compare(births.at(int(a)), births.at(int(b))), cmp.Compare(a, b))
+		})
+	}
+	return rows, nil
+}
