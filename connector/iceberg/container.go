@@ -6,6 +6,7 @@ import (
 	"bytes"
 	_ "embed"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/twmb/avro"
@@ -25,6 +26,9 @@ var (
 // syncMarker stands between blocks. It is random in other writers' files.
 var syncMarker = [16]byte([]byte("\x9d\x03nyala\xf1\x00iceberg"))
 
+// nullCodec is a block of the header's map. Package ocf leaves it out, and PyIceberg then expects gzip.
+const nullCodec = "\x02\x14avro.codec\x08null"
+
 // container returns a file of n records. header has keys and values in turn.
 func container(s *avro.Schema, header []string, n int, record func(i int) any) ([]byte, error) {
 	options := []ocf.WriterOpt{ocf.WithSyncMarker(syncMarker)}
@@ -42,5 +46,5 @@ func container(s *avro.Schema, header []string, n int, record func(i int) any) (
 	if err != nil {
 		return nil, fmt.Errorf("iceberg: %w", err)
 	}
-	return out.Bytes(), nil
+	return slices.Insert(out.Bytes(), len("Obj\x01"), []byte(nullCodec)...), nil
 }
