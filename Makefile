@@ -88,6 +88,18 @@ test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv
 	$(GO) test -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
 	$(GO) test -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
+	$(GO) test -tags foreign -run EnginesReadLive -count 1 -timeout 15m ./test/engines
+
+.PHONY: test-spark tpch bench-live
+test-spark: ## Spark reads live tables while nodes are killed; needs python3 with venv, a JDK and mvn
+	$(GO) test -tags foreign -run SparkReadsLive -count 1 -timeout 20m ./test/engines
+
+SCALE ?= 1
+tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SCALE=1
+	$(GO) test -tags foreign -run TPCH -count 1 -timeout 0 -v ./test/engines -tpch.scale $(SCALE)
+
+bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
+	$(GO) test -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
 
 kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C; PORT=9093
 	@mkdir -p $(BIN)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/live"
 	"nyala/connector/web"
 )
 
@@ -113,6 +114,8 @@ func (s *site) addRoutes() {
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
 	handle(s.users, "GET /api/v1/recovery", (&recoverer{s.n}).get)
 	handle(s.users, "POST /api/v1/recovery", (&recoverer{s.n}).post)
+	engines := live.New(s.n.reader, s.n.tablets)
+	s.users.Handle(live.CatalogPath+"/", engines.Catalog())
 	s.users.Handle("GET /metrics", s.n.metrics.handler())
 	handle(s.peers, "POST /internal/v1/exports/{location}", s.n.postExportHere)
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/flush", flushTablet.postHere(s))
@@ -123,7 +126,14 @@ func (s *site) addRoutes() {
 		handle(mux, "GET /internal/v1/local", s.getLocal)
 		handle(mux, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRows)
 		handle(mux, "GET /internal/v1/tablets/{tablet}/ledger", s.n.reader.ServeTabletLedger)
-		handle(mux, "/", func(_ http.ResponseWriter, r *http.Request) error {
+		handle(mux, "GET "+live.ListingPath, engines.ServeListing)
+		handle(mux, "GET "+live.PiecePath, engines.ServePiece)
+		handle(mux, "GET "+live.KeepPath, engines.ServeKeep)
+		handle(mux, "/", func(w http.ResponseWriter, r *http.Request) error {
+			if live.IsObject(r) {
+				engines.ServeObject(w, r)
+				return nil
+			}
 			return web.Errorf(http.StatusNotFound, "not_found", "there is nothing at %s %s", r.Method, r.URL.Path)
 		})
 	}

@@ -5,7 +5,6 @@ package foreign
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -162,25 +161,8 @@ func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
 
 // python makes, once, an environment that has the engines, and returns its interpreter.
 func python(t *testing.T) string {
-	want, err := os.ReadFile("requirements.txt")
+	interpreter, err := Python("requirements.txt")
 	if err != nil {
-		t.Fatal(err)
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	env := filepath.Join(cache, "nyala", fmt.Sprintf("engines-%x", sha256.Sum256(want))[:24])
-	interpreter, done := filepath.Join(env, "bin", "python"), filepath.Join(env, "complete")
-	if _, err := os.Stat(done); err == nil {
-		return interpreter
-	}
-	for _, args := range [][]string{{"python3", "-m", "venv", "--clear", env}, {interpreter, "-m", "pip", "install", "--quiet", "-r", "requirements.txt"}} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
-	}
-	if err := os.WriteFile(done, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return interpreter

@@ -1,0 +1,107 @@
+package live
+
+// A cache that is bounded in bytes, and makes each value once however many ask.
+
+import (
+	"container/list"
+	"context"
+	"sync"
+
+	"nyala/store"
+)
+
+// cache forgets what was not used for the longest time. The newest value stays even if it is larger
+// than the limit: it would be made again for each piece that is read of it.
+type cache struct {
+	limit  int64
+	budget *store.Budget
+	mu     struct {
+		sync.Mutex
+		bytes  int64
+		byKey  map[any]*list.Element
+		byUse  list.List             // of *cached, the last used first
+		making map[any]chan struct{} // closed when the maker has returned
+	}
+}
+
+type cached struct {
+	key, value any
+	bytes      int64
+}
+
+// cachedOverhead is about what a key and its places in the cache take.
+const cachedOverhead = 320
+
+func newCache(limit int64, budget *store.Budget) *cache {
+	c := &cache{limit: limit, budget: budget}
+	c.mu.byKey, c.mu.making = map[any]*list.Element{}, map[any]chan struct{}{}
+	return c
+}
+
+// get returns the value of a key, or nil.
+func (c *cache) get(key any) any {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.getLocked(key)
+}
+
+func (c *cache) getLocked(key any) any {
+	e := c.mu.byKey[key]
+	if e == nil {
+		return nil
+	}
+	c.mu.byUse.MoveToFront(e)
+	return e.Value.(*cached).value
+}
+
+// put adds a value, unless the key has one.
+func (c *cache) put(key, value any, bytes int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.getLocked(key) != nil {
+		return
+	}
+	before, fresh := c.mu.bytes, &cached{key, value, int64(bytes) + cachedOverhead}
+	c.mu.byKey[key] = c.mu.byUse.PushFront(fresh)
+	for c.mu.bytes += fresh.bytes; c.mu.bytes > c.limit && c.mu.byUse.Len() > 1; {
+		old := c.mu.byUse.Remove(c.mu.byUse.Back()).(*cached)
+		delete(c.mu.byKey, old.key)
+		c.mu.bytes -= old.bytes
+	}
+	c.budget.Lend(c.mu.bytes - before)
+}
+
+// obtain returns the value of a key, and makes it if there is none. Others wait meanwhile. If the
+// maker fails, the next of them tries: the maker's client may just have gone.
+func obtain[V any](ctx context.Context, c *cache, key any, create func() (value V, bytes int, err error)) (value V, err error) {
+	for {
+		c.mu.Lock()
+		known, done := c.getLocked(key), c.mu.making[key]
+		if known == nil && done == nil {
+			c.mu.making[key] = make(chan struct{})
+		}
+		c.mu.Unlock()
+		if known != nil {
+			return known.(V), nil
+		}
+		if done == nil {
+			break
+		}
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return value, context.Cause(ctx)
+		}
+	}
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		close(c.mu.making[key])
+		delete(c.mu.making, key)
+	}()
+	value, bytes, err := create()
+	if err == nil {
+		c.put(key, value, bytes)
+	}
+	return value, err
+}

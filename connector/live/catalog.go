@@ -1,0 +1,203 @@
+package live
+
+// The REST catalog: namespaces, tables, and the loading of one.
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"nyala/connector/catalog"
+	"nyala/connector/read/query"
+	"nyala/connector/web"
+)
+
+// CatalogPath is what engines are given behind a node's address.
+const CatalogPath = "/iceberg"
+
+// The tables whose names begin with systemPrefix are in a namespace of their own, without it.
+const (
+	mainNamespace   = "main"
+	systemNamespace = "system"
+	systemPrefix    = "nyala."
+)
+
+const readOnly = "nyala's tables are read-only for Iceberg engines: write to Kafka, or use nyala load"
+
+// endpoints has no POST, so engines send no reports of their scans.
+var endpoints = []string{
+	"GET /v1/{prefix}/namespaces", "GET /v1/{prefix}/namespaces/{namespace}", "HEAD /v1/{prefix}/namespaces/{namespace}",
+	"GET /v1/{prefix}/namespaces/{namespace}/tables",
+	"GET /v1/{prefix}/namespaces/{namespace}/tables/{table}", "HEAD /v1/{prefix}/namespaces/{namespace}/tables/{table}",
+}
+
+// object is one of JSON.
+type object = map[string]any
+
+// Catalog returns the routes below CatalogPath.
+func (s *Server) Catalog() http.Handler {
+	mux := http.NewServeMux()
+	handle := func(pattern, notFound string, answer func(*http.Request) (object, error)) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			body, err := answer(r)
+			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set("Cache-Control", "no-store")
+			if err != nil {
+				w.WriteHeader(statusOf(err))
+				body = object{"error": object{"message": err.Error(), "type": exceptionOf(statusOf(err), notFound), "code": statusOf(err)}}
+			} else if r.Method == http.MethodHead {
+				w.WriteHeader(http.StatusNoContent)
+			}
+			_ = json.NewEncoder(w).Encode(body) // who is gone needs no answer
+		})
+	}
+	const get = "GET " + CatalogPath + "/v1/"
+	handle(get+"config", "", getConfig)
+	handle(get+"namespaces", "", getNamespaces)
+	handle(get+"namespaces/{namespace}", "NoSuchNamespaceException", getNamespace)
+	handle(get+"namespaces/{namespace}/tables", "NoSuchNamespaceException", s.getTables)
+	// Spark asks for main.events.snapshots as a table of the namespace main.events, and goes on only
+	// after this exception.
+	handle(get+"namespaces/{namespace}/tables/{table}", "NoSuchTableException", s.getTable)
+	handle("/", "NotFoundException", func(r *http.Request) (object, error) {
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			return nil, web.Errorf(http.StatusMethodNotAllowed, "read_only", readOnly+"; they need no credentials")
+		}
+		return nil, web.Errorf(http.StatusNotFound, "not_found", "there is nothing at %s: give engines the address http://%s%s", r.URL.Path, r.Host, CatalogPath)
+	})
+	return mux
+}
+
+func exceptionOf(status int, notFound string) string {
+	switch status {
+	case http.StatusNotFound:
+		return notFound
+	case http.StatusMethodNotAllowed:
+		return "UnsupportedOperationException"
+	case http.StatusServiceUnavailable:
+		return "ServiceUnavailableException"
+	}
+	return "BadRequestException"
+}
+
+func getConfig(*http.Request) (object, error) {
+	return object{"defaults": object{}, "overrides": object{}, "endpoints": endpoints}, nil
+}
+
+func getNamespaces(r *http.Request) (object, error) {
+	if r.URL.Query().Get("parent") != "" {
+		return object{"namespaces": [][]string{}}, nil
+	}
+	return object{"namespaces": [][]string{{mainNamespace}, {systemNamespace}}}, nil
+}
+
+func namespaceOf(r *http.Request) (string, error) {
+	namespace := strings.ToLower(r.PathValue("namespace"))
+	if namespace != mainNamespace && namespace != systemNamespace {
+		return "", web.Errorf(http.StatusNotFound, "namespace_not_found", "there is no namespace %q: tables are in %s", r.PathValue("namespace"), mainNamespace)
+	}
+	return namespace, nil
+}
+
+func getNamespace(r *http.Request) (object, error) {
+	namespace, err := namespaceOf(r)
+	return object{"namespace": []string{namespace}, "properties": object{}}, err
+}
+
+// tablesOf lists the tables in the namespace of a request.
+func (s *Server) tablesOf(r *http.Request) (namespace string, tables []*catalog.Table, err error) {
+	namespace, err = namespaceOf(r)
+	for _, t := range s.reader.Node.Catalog().Tables {
+		if strings.HasPrefix(t.Name, systemPrefix) == (namespace == systemNamespace) {
+			tables = append(tables, t)
+		}
+	}
+	return namespace, tables, err
+}
+
+func shortName(t *catalog.Table) string { return strings.TrimPrefix(t.Name, systemPrefix) }
+
+func (s *Server) getTables(r *http.Request) (object, error) {
+	namespace, tables, err := s.tablesOf(r)
+	all := []object{}
+	for _, t := range tables {
+		all = append(all, object{"namespace": []string{namespace}, "name": shortName(t)})
+	}
+	return object{"identifiers": all}, err
+}
+
+// findTable ignores letter case, as SQL does, where that leaves one table.
+func (s *Server) findTable(r *http.Request, wanted string) (*catalog.Table, error) {
+	_, tables, err := s.tablesOf(r)
+	if err != nil {
+		return nil, err
+	}
+	tables = slices.DeleteFunc(tables, func(t *catalog.Table) bool { return !strings.EqualFold(shortName(t), wanted) })
+	for _, t := range tables {
+		if len(tables) == 1 || shortName(t) == wanted {
+			return t, nil
+		}
+	}
+	return nil, web.NoTable(wanted)
+}
+
+// getTable loads TABLE, TABLE@TIME or TABLE@OFFSETS.
+func (s *Server) getTable(r *http.Request) (answer object, err error) {
+	wanted, asOf, pinned := strings.Cut(r.PathValue("table"), "@")
+	t, err := s.findTable(r, wanted)
+	if err != nil || r.Method == http.MethodHead {
+		return nil, err
+	}
+	err = patiently(r.Context(), func(ctx context.Context) error {
+		p, err := s.settle(ctx, t.Name)
+		if err != nil {
+			return err
+		}
+		instants := p.instants()
+		if pinned {
+			at, err := s.pin(ctx, p, asOf)
+			if err != nil {
+				return err
+			}
+			instants = []int64{at}
+		}
+		l, err := s.load(ctx, p, instants)
+		config := storageConfig(r)
+		answer = object{
+			"metadata-location": l.location, "metadata": json.RawMessage(l.metadata), "config": config,
+			"storage-credentials": []object{{"prefix": "s3://" + p.bucket + "/", "config": config}},
+		}
+		return err
+	})
+	return answer, err
+}
+
+// pin returns the instant that stands behind the @ of a table's name.
+func (s *Server) pin(ctx context.Context, p *present, asOf string) (int64, error) {
+	if at, err := query.ParseTime(asOf); err == nil && at != 0 {
+		return at, p.reaches(at)
+	}
+	wanted, ok := parseOffsets(asOf)
+	if !ok {
+		return 0, web.BadRequest("got %q behind the @, want a time as 2026-11-20T10:00:00Z, a snapshot's id, or TOPIC:PARTITION:OFFSET with commas between several", asOf)
+	}
+	return s.instantOf(ctx, p, wanted)
+}
+
+// storageConfig sends an engine for the files to the address at which it has reached the catalog.
+// The keys protect nothing. Without any, S3 clients would look for the user's.
+func storageConfig(r *http.Request) map[string]string {
+	scheme := "http"
+	if r.Header.Get("X-Forwarded-Proto") == "https" {
+		scheme = "https"
+	}
+	return map[string]string{
+		"s3.endpoint":          fmt.Sprintf("%s://%s/", scheme, r.Host), // ClickHouse needs the last slash
+		"s3.path-style-access": "true", "s3.region": "us-east-1", "client.region": "us-east-1",
+		"s3.access-key-id": "nyala", "s3.secret-access-key": "nyala",
+		"s3.session-token": "nyala", // Trino ignores keys without one
+	}
+}

@@ -1,0 +1,205 @@
+package live
+
+// The files of one tablet as of an instant.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"nyala/connector/catalog"
+	"nyala/connector/iceberg"
+	"nyala/connector/web"
+	"nyala/store"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// listingRequest asks a replica for a listing. Between nodes it is JSON, as the listing.
+type listingRequest struct {
+	Table   catalog.TableID
+	Version uint32 // of its schema
+	Tablet  catalog.TabletID
+	At      int64
+	Settled int64  // the replica must have applied all up to here, so that it knows what came after At
+	Closed  uint64 // index of the Close of a tablet that sleeps
+	NoFiles bool   // only the positions are wanted
+}
+
+// listing is a tablet as of an instant. Nobody changes it.
+type listing struct {
+	RowSets, Runs, Deletes []iceberg.File
+	Positions              []store.Position
+}
+
+// bytes is about the memory of l.
+func (l *listing) bytes() int {
+	n := 80 * len(l.Positions)
+	for _, files := range [][]iceberg.File{l.RowSets, l.Runs, l.Deletes} {
+		for i := range files {
+			n += fileBytes(&files[i])
+		}
+	}
+	return n
+}
+
+func fileBytes(f *iceberg.File) int { return 256 + len(f.Path) + len(f.Of) + 112*len(f.Columns) }
+
+// list lists a tablet. One that sleeps is the same at each instant, so its files are opened once.
+func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequest) (*listing, error) {
+	t, ok := view.Tablet(q.Tablet)
+	if !ok || t.Asleep == nil {
+		return s.listAnywhere(ctx, q)
+	}
+	if q.Closed = t.Asleep.Closed; q.At < int64(t.Asleep.Last) {
+		return s.listAnywhere(ctx, q)
+	}
+	key := q
+	key.At, key.Settled = int64(t.Asleep.Last), 0
+	return obtain(ctx, s.facts, key, func() (*listing, int, error) {
+		l, err := s.listAnywhere(ctx, q)
+		if err != nil {
+			return nil, 0, err
+		}
+		return l, l.bytes(), nil
+	})
+}
+
+func (s *Server) listAnywhere(ctx context.Context, q listingRequest) (*listing, error) {
+	l, here := s.listHere(ctx, q)
+	if here == nil || errors.Is(here, store.ErrTooOld) {
+		return l, here
+	}
+	text, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	err = s.reader.AskReplicas(q.Tablet, func(node *catalog.Node) error {
+		return s.ask(ctx, node, ListingPath, url.Values{"request": {string(text)}}, func(res *http.Response) error {
+			l = &listing{}
+			return json.NewDecoder(res.Body).Decode(l)
+		})
+	})
+	if err != nil {
+		return nil, errors.Join(err, here)
+	}
+	return l, nil
+}
+
+// ServeListing answers other nodes with the listing of a replica here.
+func (s *Server) ServeListing(w http.ResponseWriter, r *http.Request) error {
+	var q listingRequest
+	if err := json.Unmarshal([]byte(r.URL.Query().Get("request")), &q); err != nil {
+		return web.BadRequest("request: %v", err)
+	}
+	l, err := s.listHere(r.Context(), q)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(l)
+}
+
+func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, error) {
+	of := name{table: q.Table, version: q.Version, tablet: q.Tablet}
+	table, columns, err := s.tableOf(of)
+	if err != nil {
+		return nil, err
+	}
+	tablet, ok := s.reader.LocalTablet(ctx, q.Tablet, q.Settled, q.Closed)
+	if !ok {
+		return nil, s.behind()
+	}
+	at := min(q.At, tablet.LastTimestamp()) // a sleeping tablet has no time of now
+	l := &listing{Positions: tablet.Positions(at)}
+	if q.NoFiles {
+		return l, nil
+	}
+	s.tablets.KeepFiles(table.Name, keptFor+keepEvery)
+	parts, err := tablet.Parts(at)
+	for _, p := range parts {
+		if err == nil {
+			err = s.addPart(ctx, l, of.withPart(p.ID, digest{}), columns, p, at)
+		}
+		p.Close()
+	}
+	return l, err
+}
+
+// addPart adds the files of a part to a listing, unless all of its rows are hidden.
+func (s *Server) addPart(ctx context.Context, l *listing, n name, columns *schema.Schema, p *store.Part, at int64) error {
+	data, err := s.describe(ctx, n, columns, p)
+	if err != nil || data.Rows == 0 {
+		return err
+	}
+	if since := p.HiddenSince(at); since != 0 {
+		deletes, err := s.describe(ctx, data.name.deletes(since), columns, p)
+		if err != nil || deletes.Rows == data.Rows {
+			return err
+		}
+		if deletes.Rows > 0 {
+			l.Deletes = append(l.Deletes, deletes.File)
+		}
+	}
+	if n.kind == kindRun {
+		l.Runs = append(l.Runs, data.File)
+	} else {
+		l.RowSets = append(l.RowSets, data.File)
+	}
+	return nil
+}
+
+// file is a data file or a delete file. One without rows does not exist.
+type file struct {
+	iceberg.File
+	name name
+}
+
+// describe returns what a manifest says of a file, whose name has no digest yet.
+func (s *Server) describe(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (*file, error) {
+	return obtain(ctx, s.facts, n, func() (*file, int, error) {
+		f, made, err := s.makeFile(ctx, n, columns, p)
+		if err != nil {
+			return nil, 0, err
+		}
+		s.files.put(f.name.digest, made, cap(made))
+		return f, fileBytes(&f.File), nil
+	})
+}
+
+// makeFile makes the bytes of a file that are not stored.
+func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (f *file, made []byte, err error) {
+	var encoder *rowset.Encoder
+	select {
+	case encoder = <-s.encoders:
+		defer func() { s.encoders <- encoder }()
+	case <-ctx.Done():
+		return nil, nil, context.Cause(ctx)
+	}
+	f = &file{}
+	bucket := bucketOf(s.reader.Node.Catalog().Cluster)
+	if n.isDeletes() {
+		hidden, err := p.Hidden(n.at)
+		if err != nil || len(hidden) == 0 {
+			return f, nil, err
+		}
+		f.Of, f.Rows = n.withPart(n.part, n.of).uri(bucket), int64(len(hidden))
+		if made, err = iceberg.PositionDeletesBy(encoder, f.Of, hidden); err != nil {
+			return nil, nil, err
+		}
+		n.digest = digestOf(0, made)
+	} else {
+		if f.Rows = int64(p.Rows()); f.Rows == 0 {
+			return f, nil, nil
+		}
+		served, err := p.Serve(encoder, columns)
+		if err != nil {
+			return nil, nil, err
+		}
+		made, f.Columns = served.Tail, iceberg.BoundsOf(columns, served.Stats)
+		n.digest = digestOf(p.Stored(), made)
+	}
+	f.name, f.Path, f.Size = n, n.uri(bucket), n.size
+	return f, made, nil
+}

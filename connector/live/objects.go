@@ -1,0 +1,208 @@
+package live
+
+// Pieces of objects: from the cache, from this node's replicas, or from other nodes.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/web"
+	"nyala/store"
+)
+
+// pieceBytes is how much of an object a request holds at a time. Each piece is looked for anew. So a
+// slow client keeps nothing else in memory, and an answer goes on when a replica dies in the middle.
+const pieceBytes = 256 << 10
+
+var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+
+// sizeHeader has the size of the whole object, in an answer to another node.
+const sizeHeader = "Nyala-Size"
+
+// within is the part of b that an object has bytes for, from off on.
+func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b)), size-off))] }
+
+// read fills b with bytes of an object from off on, as far as it has some, and returns its size.
+func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
+	err = patiently(ctx, func(ctx context.Context) error {
+		var here error
+		if size, here = s.readHere(ctx, n, b, off); here == nil {
+			return nil
+		}
+		var unsure error // of a node that may have the object
+		ask := func(node *catalog.Node) (err error) {
+			size, err = s.readThere(ctx, node, n, b, off)
+			if remote := (*api.RemoteError)(nil); err != nil && !(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
+				unsure = err
+			}
+			return err
+		}
+		if n.tablet == 0 {
+			for _, node := range s.otherNodes() {
+				if ask(node) == nil {
+					return nil
+				}
+			}
+			return here // a node that is down has lost what it had made
+		}
+		if err := s.reader.AskReplicas(n.tablet, ask); err == nil || unsure != nil {
+			return err
+		}
+		return here
+	})
+	return size, err
+}
+
+func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []byte, off int64) (size int64, err error) {
+	query := url.Values{"name": {n.String()}, "offset": {strconv.FormatInt(off, 10)}, "bytes": {strconv.Itoa(len(b))}}
+	err = s.ask(ctx, node, PiecePath, query, func(res *http.Response) (err error) {
+		if size, err = strconv.ParseInt(res.Header.Get(sizeHeader), 10, 64); err == nil {
+			_, err = io.ReadFull(res.Body, within(b, off, size))
+		}
+		return err
+	})
+	return size, err
+}
+
+// ServePiece answers other nodes with a piece of an object.
+func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
+	query := r.URL.Query()
+	n, ok := parseName(query.Get("name"))
+	off, offErr := strconv.ParseUint(query.Get("offset"), 10, 63)
+	length, lengthErr := strconv.ParseUint(query.Get("bytes"), 10, 31)
+	if !ok || offErr != nil || lengthErr != nil || length > pieceBytes {
+		return web.BadRequest("got %q, want the name of an object, an offset and at most %d bytes", r.URL.RawQuery, pieceBytes)
+	}
+	piece := pieces.Get().(*[pieceBytes]byte)
+	defer pieces.Put(piece)
+	size, err := s.readHere(r.Context(), n, piece[:length], int64(off))
+	if err != nil {
+		return err
+	}
+	b := within(piece[:length], int64(off), size)
+	w.Header().Set(sizeHeader, strconv.FormatInt(size, 10))
+	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
+	_, _ = w.Write(b) // who is gone needs no answer
+	return nil
+}
+
+// readHere is read without other nodes' caches and files.
+func (s *Server) readHere(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
+	if n.tablet != 0 {
+		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size))
+	}
+	body, err := s.tableObject(ctx, n)
+	copy(b, body[min(off, int64(len(body))):])
+	return int64(len(body)), err
+}
+
+// readFile fills b from a data file or a delete file.
+func (s *Server) readFile(ctx context.Context, n name, b []byte, off int64) error {
+	_, columns, err := s.tableOf(n)
+	if err != nil {
+		return err
+	}
+	if made, ok := s.files.get(n.digest).([]byte); ok && off >= n.size-int64(len(made)) {
+		copy(b, made[off-(n.size-int64(len(made))):])
+		return nil
+	}
+	p, err := s.openPart(ctx, n)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	made, err := obtain(ctx, s.files, n.digest, func() ([]byte, int, error) {
+		f, made, err := s.makeFile(ctx, n, columns, p)
+		if err == nil && f.name != n {
+			err = errGone
+		}
+		return made, cap(made), err
+	})
+	if err != nil {
+		return err
+	}
+	stored := n.size - int64(len(made))
+	pages := within(b, off, stored)
+	copy(b[len(pages):], made[max(0, off-stored):])
+	switch {
+	case len(pages) == 0:
+		return nil
+	case stored != p.Stored():
+		return errGone
+	}
+	return p.ReadStored(pages, off)
+}
+
+// openPart opens the rows of a file in this node's replica.
+func (s *Server) openPart(ctx context.Context, n name) (*store.Part, error) {
+	t, ok := s.reader.Node.Catalog().Tablet(n.tablet)
+	if !ok || t.Table != n.table {
+		return nil, errGone
+	}
+	if _, here := t.Replica(s.reader.Member); !here {
+		return nil, errGone
+	}
+	closed := uint64(0)
+	if t.Asleep != nil {
+		closed = t.Asleep.Closed
+	}
+	tablet, ok := s.reader.LocalTablet(ctx, n.tablet, max(n.at, n.part.Last), closed)
+	if !ok {
+		return nil, s.behind()
+	}
+	p, err := tablet.Part(n.part)
+	if errors.Is(err, store.ErrNoPart) {
+		return nil, errGone
+	}
+	return p, err
+}
+
+// tableObject returns a manifest, a manifest list or table metadata. The first two are made again if
+// the cache lacks them. That gives the same bytes while the tablets have the same files.
+func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
+	want, known := n.digest, true
+	if n.kind == kindTicket {
+		if n.ticket.process != s.tickets.process {
+			return nil, errGone
+		}
+		want, known = s.tickets.known(n)
+	}
+	if body, ok := s.metadata.get(want).([]byte); ok {
+		return body, nil
+	}
+	if n.kind == kindMetadata {
+		return nil, errGone
+	}
+	table, _, err := s.tableOf(n)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.settle(ctx, table.Name)
+	if err != nil {
+		return nil, err
+	}
+	if p.Table.ID != n.table {
+		return nil, errGone
+	}
+	if err := p.reaches(n.at); err != nil {
+		return nil, err
+	}
+	list, _, err := s.makeList(ctx, p, n)
+	if err != nil {
+		return nil, err
+	}
+	if !known {
+		want, known = s.tickets.redeem(n, list.digest)
+	}
+	if body, ok := s.metadata.get(want).([]byte); ok && known {
+		return body, nil
+	}
+	return nil, errGone
+}

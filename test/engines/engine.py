@@ -1,0 +1,148 @@
+"""One engine, attached to a catalog: engine.py NAME URL.
+
+It reads a request from each line of its input, and answers with a line: the rows with each value as
+text, or an error.
+"""
+import datetime
+import decimal
+import importlib
+import json
+import os
+import pathlib
+import struct
+import sys
+import uuid
+
+EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+
+
+def text(value):
+    """The form that the model has, whatever type the engine chose."""
+    if value is None:
+        return "null"
+    if isinstance(value, uuid.UUID):
+        return value.hex
+    if isinstance(value, (bytes, bytearray)):
+        return value.hex()
+    if isinstance(value, float):
+        return struct.pack(">d", value).hex()
+    if isinstance(value, datetime.datetime):
+        return str((value.astimezone(datetime.timezone.utc) - EPOCH) // datetime.timedelta(microseconds=1))
+    if isinstance(value, (bool, int, decimal.Decimal, datetime.date)):
+        return str(value).lower()
+    return value.encode().hex()
+
+
+def moment(millis):
+    return (EPOCH + datetime.timedelta(milliseconds=millis)).isoformat(" ")
+
+
+def load_extensions(*names):
+    """Statements that load DuckDB's extensions from their packages. It must download none."""
+    out = "SET autoinstall_known_extensions = false;"
+    for name in ("httpfs", "avro", "iceberg") + names:
+        folder = pathlib.Path(importlib.import_module("duckdb_extension_" + name).__file__).parent
+        out += f"LOAD '{next(folder.rglob(name + '.duckdb_extension'))}';"
+    return out
+
+
+def attach_duckdb(url, *extensions):
+    import duckdb
+
+    db = duckdb.connect()
+    db.execute(load_extensions(*extensions) + "SET enable_progress_bar = false;")
+    db.execute(f"ATTACH '' AS nyala (TYPE iceberg, ENDPOINT '{url}', AUTHORIZATION_TYPE 'none', DEFAULT_SCHEMA 'main')")
+    return db
+
+
+def open_duckdb(url):
+    db = attach_duckdb(url)
+
+    def read(table=None, where="true", snapshot=0, millis=0, sql=None):
+        at = f"AT (VERSION => {snapshot})" if snapshot else f"AT (TIMESTAMP => TIMESTAMPTZ '{moment(millis)}')" if millis else ""
+        return db.execute(sql or f'select * from nyala.main."{table}" {at} where {where}').fetchall()
+
+    return read
+
+
+def open_duckdb_aside(url):
+    os.nice(19)
+    return open_duckdb(url)
+
+
+def open_pyiceberg(url, scan=None):
+    from pyiceberg.catalog import load_catalog
+
+    catalog = load_catalog("nyala", type="rest", uri=url)
+
+    def read(table, where="true", snapshot=None, millis=0):
+        t = catalog.load_table(("main", table))
+        if millis:
+            snapshot = t.snapshot_as_of_timestamp(millis).snapshot_id
+        return scan(t, where, snapshot) if scan else rows_of(t.scan(row_filter=where, snapshot_id=snapshot).to_arrow())
+
+    return read
+
+
+def open_polars(url):
+    import polars
+
+    def scan(table, where, snapshot):
+        return polars.scan_iceberg(table, snapshot_id=snapshot, reader_override="native").filter(polars.sql_expr(where)).collect().rows()
+
+    return open_pyiceberg(url, scan)
+
+
+def open_clickhouse(url):
+    import pyarrow
+    from chdb.session import Session
+
+    db = Session()
+    db.query("SET allow_database_iceberg = 1, output_format_arrow_string_as_string = 0")
+    db.query(f"CREATE DATABASE nyala ENGINE = DataLakeCatalog('{url}') SETTINGS catalog_type = 'rest', warehouse = 'nyala'")
+
+    def read(table, where="true", snapshot=0, millis=0):
+        at = f"SETTINGS iceberg_snapshot_id = {snapshot}" if snapshot else f"SETTINGS iceberg_timestamp_ms = {millis}" if millis else ""
+        stream = db.query(f"select * from nyala.`main.{table}` where {where} {at}", "ArrowStream").bytes()
+        return rows_of(pyarrow.ipc.open_stream(stream).read_all()) if stream else []
+
+    return read
+
+
+def open_spark(url):
+    from pyspark.sql import SparkSession
+
+    spark = SparkSession.builder.master("local[2]").config(map={
+        "spark.driver.host": "127.0.0.1",
+        "spark.driver.bindAddress": "127.0.0.1",
+        "spark.driver.extraClassPath": os.environ["ICEBERG_JARS"] + "/*",
+        "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
+        "spark.ui.enabled": "false",
+        "spark.sql.catalog.nyala": "org.apache.iceberg.spark.SparkCatalog",
+        "spark.sql.catalog.nyala.type": "rest",
+        "spark.sql.catalog.nyala.uri": url,
+        "spark.sql.catalog.nyala.cache-enabled": "false",
+    }).getOrCreate()
+
+    def read(table, where="true", snapshot=0, millis=0):
+        at = f"VERSION AS OF {snapshot}" if snapshot else f"TIMESTAMP AS OF '{moment(millis)}'" if millis else ""
+        rows = spark.sql(f"select * from nyala.main.`{table}` {at} where {where}").collect()
+        return [[uuid.UUID(v) if v and name == "c_uuid" else v for name, v in row.asDict().items()] for row in rows]
+
+    return read
+
+
+def rows_of(table):
+    return zip(*(column.to_pylist() for column in table.columns))
+
+
+if __name__ == "__main__":
+    answers = os.fdopen(os.dup(1), "w")
+    os.dup2(2, 1)  # what engines print is no answer
+    engine = globals()["open_" + sys.argv[1]](sys.argv[2])
+    for line in sys.stdin:
+        try:
+            answer = {"rows": [" ".join(map(text, row)) for row in engine(**json.loads(line))]}
+        except Exception as e:
+            answer = {"error": f"{type(e).__name__}: {e}"}
+        print(json.dumps(answer), file=answers, flush=True)

@@ -1,0 +1,73 @@
+//go:build foreign
+
+package engines
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"nyala/test/foreign"
+	"nyala/tools/child"
+)
+
+// engine is a process of engine.py. It keeps its session, and so its caches.
+type engine struct {
+	name, log string
+	requests  *json.Encoder
+	answers   *json.Decoder
+}
+
+type request struct {
+	Table    string `json:"table,omitempty"`
+	Where    string `json:"where,omitempty"`
+	Snapshot int64  `json:"snapshot,omitempty"`
+	Millis   int64  `json:"millis,omitempty"`
+	SQL      string `json:"sql,omitempty"` // for DuckDB alone
+}
+
+// python makes a command that runs in the environment of a requirements file.
+func python(t testing.TB, requirements string, args ...string) *exec.Cmd {
+	interpreter, err := foreign.Python(requirements)
+	check(t, err)
+	cmd := exec.Command(interpreter, args...)
+	cmd.Env = append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true", "TZ=UTC", "SPARK_LOCAL_IP=127.0.0.1",
+		"PATH="+filepath.Dir(interpreter)+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	return cmd
+}
+
+func startEngine(t testing.TB, requirements, name, server string) *engine {
+	cmd := python(t, requirements, "engine.py", name, "http://"+server+"/iceberg")
+	log, err := os.Create(filepath.Join(t.TempDir(), name+".log"))
+	check(t, err)
+	defer log.Close()
+	cmd.Stderr, cmd.Env = log, append(cmd.Env, "TMPDIR="+filepath.Dir(log.Name()))
+	in, err := cmd.StdinPipe()
+	check(t, err)
+	out, err := cmd.StdoutPipe()
+	check(t, err)
+	p, err := child.Start(cmd)
+	check(t, err)
+	t.Cleanup(p.Kill)
+	return &engine{name, log.Name(), json.NewEncoder(in), json.NewDecoder(out)}
+}
+
+// ask returns sorted rows.
+func (e *engine) ask(q request) ([]string, error) {
+	var answer struct {
+		Rows  []string
+		Error string
+	}
+	if err := errors.Join(e.requests.Encode(q), e.answers.Decode(&answer)); err != nil {
+		return nil, errors.Join(err, errors.New(child.Tail(e.log, 20)))
+	}
+	if answer.Error != "" {
+		return nil, errors.New(answer.Error)
+	}
+	slices.Sort(answer.Rows)
+	return answer.Rows, nil
+}

@@ -1,0 +1,302 @@
+//go:build foreign
+
+package engines
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var rounds = flag.Int("live.rounds", 1, "how often each node is killed")
+
+const second = int64(time.Second / time.Microsecond)
+
+func TestEnginesReadLiveTables(t *testing.T) {
+	r := runTrial(t, "requirements.txt", "duckdb", "pyiceberg", "polars", "clickhouse")
+	r.checkFreshness()
+	r.checkSQLCommand()
+}
+
+func TestSparkReadsLiveTables(t *testing.T) {
+	jars := t.TempDir()
+	for _, jar := range []string{"iceberg-spark-runtime-4.1_2.13", "iceberg-aws-bundle"} {
+		mvn := exec.Command("mvn", "--batch-mode", "--quiet", "dependency:copy", "-Dartifact=org.apache.iceberg:"+jar+":1.12.0", "-DoutputDirectory="+jars)
+		mvn.Dir = jars
+		if out, err := mvn.CombinedOutput(); err != nil {
+			t.Fatalf("mvn could not fetch %s: %v\n%s", jar, err, out)
+		}
+	}
+	t.Setenv("ICEBERG_JARS", jars)
+	runTrial(t, "requirements-spark.txt", "spark")
+}
+
+// trial is engines that read a table while it changes. Each of their requests goes to another node.
+type trial struct {
+	*cluster
+	model   *model
+	engines []*engine
+}
+
+func runTrial(t *testing.T, requirements string, engines ...string) *trial {
+	r := &trial{cluster: startCluster(t, fmt.Sprintf(eventsConfig, ""), "events"), model: &model{rng: rand.New(rand.NewPCG(1, 2))}}
+	for _, name := range engines {
+		r.engines = append(r.engines, startEngine(t, requirements, name, r.balancer))
+	}
+	r.awaitAll("events", 3*time.Minute)
+	r.during("no rows", false, func() {})
+	check(t, r.model.produce(r.producer, 1500))
+	r.awaitAll("events", 3*time.Minute)
+	stop := r.keepProducing()
+	defer stop()
+	r.during("flushes", false, func() { r.tablets("flush", "events") })
+	r.change(func(m *model) { m.late = 1 })
+	r.during("a compaction", false, func() { r.tablets("flush", "events"); r.tablets("compact", "events") })
+	r.configure(fmt.Sprintf(eventsConfig, addedColumns))
+	for i := range 3 * *rounds {
+		r.during("a kill", true, r.nodes[i%3].Kill)
+		r.start(i % 3)
+		r.awaitReady()
+	}
+	r.await(3*time.Minute, func() error {
+		if s, err := r.load("events"); err != nil || s.columns != allColumns {
+			return fmt.Errorf("got %d columns, want %d: %v", s.columns, allColumns, err)
+		}
+		return nil
+	})
+	r.awaitAll("events", 3*time.Minute)
+	r.change(func(m *model) { m.added = true })
+	check(t, r.model.produce(r.producer, 50))
+	r.during("new columns", false, func() { r.awaitAll("events", 3*time.Minute); r.tablets("flush", "events") })
+	r.checkPast()
+	if e := r.engines[0]; e.name == "duckdb" {
+		r.checkOneInstant(e)
+	}
+	stop()
+	r.checkFilters(r.awaitAll("events", 3*time.Minute))
+	return r
+}
+
+func (r *trial) change(f func(*model)) {
+	r.model.Lock()
+	defer r.model.Unlock()
+	f(r.model)
+}
+
+func (r *trial) keepProducing() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for tick := time.Tick(150 * time.Millisecond); ctx.Err() == nil; <-tick {
+			if err := r.model.produce(r.producer, 6); err != nil {
+				r.t.Errorf("produce: %v", err)
+			}
+		}
+	})
+	return func() { cancel(); wg.Wait() }
+}
+
+// during has each engine query while an event happens, and again after it. A query may fail in the
+// moment at which a node dies with its manifests. None may be wrong.
+func (r *trial) during(what string, deadly bool, event func()) {
+	var wg sync.WaitGroup
+	r.t.Logf("%s: %s", time.Now().Format(time.TimeOnly), what)
+	over := make(chan struct{})
+	for _, e := range r.engines {
+		wg.Go(func() {
+			if err := r.checkNow(e); err != nil && deadly {
+				r.t.Logf("%s, during %s: %v", e.name, what, err)
+			} else if err != nil {
+				r.t.Errorf("%s, during %s: %v", e.name, what, err)
+			}
+			<-over
+			if err := r.checkNow(e); err != nil {
+				r.t.Errorf("%s, after %s: %v", e.name, what, err)
+			}
+		})
+	}
+	defer wg.Wait()
+	defer close(over)
+	time.Sleep(rand.N(300 * time.Millisecond)) // to hit another step of the queries each time
+	event()
+}
+
+// checkNow wants the rows of an instant from the query's beginning to its end. So no query is older
+// than one before it.
+func (r *trial) checkNow(e *engine) error {
+	began := time.Now().Truncate(time.Second).UnixMicro()
+	got, err := e.ask(request{Table: "events"})
+	if err != nil {
+		return err
+	}
+	var first string
+	for at, ended := began, time.Now().UnixMicro(); at <= ended; at += second {
+		want, err := r.rowsAt(fmt.Sprint("events@", at))
+		if err != nil {
+			return err
+		}
+		if d := difference(got, want); d == "" {
+			return nil
+		} else if at == began {
+			first = d
+		}
+	}
+	r.t.Errorf("%s: its rows are those of no instant of its query; as of %d: %s", e.name, began, first)
+	return nil
+}
+
+// rowsAt returns what the model has for a table's name with an @.
+func (r *trial) rowsAt(table string) ([][]string, error) {
+	s, err := r.load(table)
+	if err != nil {
+		return nil, err
+	}
+	text, err := r.nyala("scan", "events", "--at", fmt.Sprint(s.id), "--columns", "id,version", "--format", "csv")
+	if err != nil {
+		return nil, err
+	}
+	versions := map[int]int{}
+	for _, line := range strings.Split(text, "\n")[1:] {
+		var id, version int
+		if _, err := fmt.Sscanf(line, "%d,%d", &id, &version); err != nil {
+			return nil, err
+		}
+		versions[id] = version
+	}
+	rows, err := r.model.rowsAt(s, versions)
+	if err != nil {
+		r.t.Error(err)
+	}
+	return rows, err
+}
+
+// difference is "" if an engine's rows are the model's, with or without the added columns.
+func difference(got []string, rows [][]string) string {
+	if len(got) != len(rows) {
+		return fmt.Sprintf("got %d rows, want %d", len(got), len(rows))
+	}
+	var want []string
+	for _, cells := range rows {
+		if strings.Count(got[0], " ")+1 < allColumns {
+			cells = cells[:allColumns-strings.Count(addedColumns, "\n")]
+		}
+		want = append(want, strings.Join(cells, " "))
+	}
+	slices.Sort(want)
+	for i := range want {
+		if got[i] != want[i] {
+			return fmt.Sprintf("got the row\n%s, want\n%s", got[i], want[i])
+		}
+	}
+	return ""
+}
+
+func (r *trial) expect(e *engine, q request, want [][]string) {
+	got, err := e.ask(q)
+	if d := difference(got, want); err != nil || d != "" || len(want) == 0 {
+		r.t.Errorf("%s, %+v: %s: %v", e.name, q, d, err)
+	}
+}
+
+// checkPast travels in time: by id, by a time between two snapshots, and by name to any microsecond.
+func (r *trial) checkPast() {
+	for _, e := range r.engines {
+		at := time.Now().Truncate(time.Second).UnixMicro() - 3*second
+		want, err := r.rowsAt(fmt.Sprint("events@", at))
+		check(r.t, err)
+		r.expect(e, request{Table: "events", Snapshot: at}, want)
+		r.expect(e, request{Table: "events", Millis: at/1000 + 999}, want)
+		name := fmt.Sprint("events@", at-second/2)
+		want, err = r.rowsAt(name)
+		check(r.t, err)
+		r.expect(e, request{Table: name}, want)
+	}
+}
+
+// checkOneInstant has DuckDB load a table seconds after its transaction began, as it may the second
+// table of a join. It must get the instant of that beginning.
+func (r *trial) checkOneInstant(e *engine) {
+	began, err := e.ask(request{SQL: "begin; select date_trunc('second', now()) from nyala.system.gaps right join (select 1) on true"})
+	check(r.t, err)
+	want, err := r.rowsAt("events@" + began[0])
+	check(r.t, err)
+	check(r.t, r.model.produce(r.producer, 20))
+	r.awaitAll("events", 3*time.Minute)
+	r.expect(e, request{Table: "events"}, want)
+	_, err = e.ask(request{SQL: "rollback"})
+	check(r.t, err)
+}
+
+// checkFilters reads the table as of offsets, and with conditions by which engines skip files.
+func (r *trial) checkFilters(table string) {
+	all, err := r.rowsAt(table)
+	check(r.t, err)
+	some := all[slices.IndexFunc(all, func(cells []string) bool { return cells[6] != "null" })]
+	for _, e := range r.engines {
+		r.expect(e, request{Table: table}, all)
+		for _, f := range []struct {
+			where  string
+			column int
+			cell   string
+		}{
+			{"id = " + some[0], 0, some[0]}, {"c_int32 = " + some[6], 6, some[6]}, {"c_string = ''", 12, ""},
+			{"tier = 'free'", 17, fmt.Sprintf("%x", "free")}, {"score > 6", 18, "7"}, {"note is null", 19, "null"},
+		} {
+			r.expect(e, request{Table: "events", Where: f.where}, slices.DeleteFunc(slices.Clone(all), func(cells []string) bool { return cells[f.column] != f.cell }))
+		}
+	}
+}
+
+// checkFreshness wants a row in the queries that begin 2 s after Kafka has acknowledged it. A busy
+// machine may hold up any one row, so there are a few attempts.
+func (r *trial) checkFreshness() {
+	for id := -1; id >= -5; id-- {
+		value := fmt.Appendf(nil, `{"id":%d,"event_time":%d,"version":0}`, id, time.Now().UnixMilli())
+		check(r.t, r.producer.ProduceSync(r.t.Context(), &kgo.Record{Topic: "events", Value: value}).FirstErr())
+		time.Sleep(2 * time.Second)
+		found := make([]bool, len(r.engines))
+		var wg sync.WaitGroup
+		for i, e := range r.engines {
+			wg.Go(func() {
+				rows, err := e.ask(request{Table: "events", Where: fmt.Sprint("id = ", id)})
+				found[i] = err == nil && len(rows) == 1
+			})
+		}
+		if wg.Wait(); !slices.Contains(found, false) {
+			return
+		}
+		r.t.Logf("2 s after its record, the engines found the row: %v", found)
+	}
+	r.t.Error("no row was in all queries that began 2 s after it")
+}
+
+func (r *trial) checkSQLCommand() {
+	cmd := python(r.t, "requirements.txt", "-B", "-c", "import engine; print(engine.load_extensions())")
+	statements, err := cmd.Output()
+	check(r.t, err)
+	check(r.t, os.WriteFile(filepath.Join(r.dir, ".duckdbrc"), statements, 0o600))
+	r.t.Setenv("HOME", r.dir)
+	r.t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	r.t.Setenv("PATH", filepath.Dir(cmd.Path))
+	count, err := r.nyala("scan", "events", "--count", "--where", "id >= 0")
+	check(r.t, err)
+	for format, want := range map[string]string{"csv": "n,x\n" + count + ",", "ndjson": `{"n":` + count + `,"x":null}`} {
+		if got, err := r.nyala("sql", "select count(*) n, null x from events where id >= 0", "--format", format); got != want {
+			r.t.Errorf("nyala sql: got %q, want %q: %v", got, want, err)
+		}
+	}
+	if _, err := r.nyala("sql", "delete from events"); err == nil {
+		r.t.Error("nyala sql: a delete has ended well")
+	}
+}
