@@ -21,18 +21,23 @@ var pom []byte
 // later nothing is asked of the network. dir is the folder; "" means nyala-test/kafka-<version> in
 // the user's cache folder (XDG_CACHE_HOME).
 func Fetch(ctx context.Context, dir string) (string, error) {
+	return FetchProject(ctx, dir, "kafka-"+Version, pom)
+}
+
+// FetchProject is Fetch for the dependencies of any Maven project. name is its folder in the cache.
+func FetchProject(ctx context.Context, dir, name string, pom []byte) (string, error) {
 	if dir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
 			return "", fmt.Errorf("kafka: cache folder: %w", err)
 		}
-		dir = filepath.Join(cache, "nyala-test", "kafka-"+Version)
+		dir = filepath.Join(cache, "nyala-test", name)
 	}
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
-		return "", fmt.Errorf("kafka: fetching Apache Kafka %s needs mvn (apt-get install maven, or brew install maven): %w", Version, err)
+		return "", fmt.Errorf("kafka: fetching %s needs mvn (apt-get install maven, or brew install maven): %w", name, err)
 	}
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return "", fmt.Errorf("kafka: %w", err)
@@ -43,7 +48,7 @@ func Fetch(ctx context.Context, dir string) (string, error) {
 		return "", fmt.Errorf("kafka: %w", err)
 	}
 	defer os.RemoveAll(partial)
-	if err := copyJars(ctx, partial); err != nil {
+	if err := copyJars(ctx, partial, name, pom); err != nil {
 		return "", err
 	}
 	if err := os.Rename(filepath.Join(partial, "libs"), dir); err != nil {
@@ -54,7 +59,7 @@ func Fetch(ctx context.Context, dir string) (string, error) {
 	return dir, nil
 }
 
-func copyJars(ctx context.Context, dir string) error {
+func copyJars(ctx context.Context, dir, name string, pom []byte) error {
 	file := filepath.Join(dir, "pom.xml")
 	if err := os.WriteFile(file, pom, 0o644); err != nil {
 		return fmt.Errorf("kafka: %w", err)
@@ -62,7 +67,7 @@ func copyJars(ctx context.Context, dir string) error {
 	mvn := exec.CommandContext(ctx, "mvn", "--batch-mode", "--quiet", "--file", file, "dependency:copy-dependencies",
 		"-DincludeScope=runtime", "-DoutputDirectory="+filepath.Join(dir, "libs"))
 	if out, err := mvn.CombinedOutput(); err != nil {
-		return fmt.Errorf("kafka: mvn could not fetch Apache Kafka %s: %w\n%s", Version, err, out)
+		return fmt.Errorf("kafka: mvn could not fetch %s: %w\n%s", name, err, out)
 	}
 	return nil
 }

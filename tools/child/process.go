@@ -22,10 +22,14 @@ type Process struct {
 	err  error
 }
 
-// Start starts a command, whose SysProcAttr it sets.
+// Start starts a command, whose SysProcAttr it sets, all but the Credential.
 func Start(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{cmd: cmd, done: make(chan struct{})}
-	cmd.SysProcAttr = endsWithUs()
+	attributes := endsWithUs()
+	if cmd.SysProcAttr != nil {
+		attributes.Credential = cmd.SysProcAttr.Credential
+	}
+	cmd.SysProcAttr = attributes
 	running := make(chan error)
 	go func() {
 		runtime.LockOSThread()

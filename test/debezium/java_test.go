@@ -1,0 +1,176 @@
+//go:build debezium
+
+package debezium
+
+// The programs in Java: Kafka, the registry, and Kafka Connect with Debezium.
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"nyala/test/kafka"
+)
+
+// quickJava is for programs that live a minute: the optimizing compiler would cost more than it saves.
+const quickJava = "-XX:TieredStopAtLevel=1"
+
+func java(args ...string) *exec.Cmd {
+	return exec.Command("java", append([]string{quickJava, "-XX:+UseSerialGC", "-Xms256m", "-Xmx1g"}, args...)...)
+}
+
+// fetch returns the folder with the dependencies of the Maven project NAME.xml.
+func fetch(t *testing.T, name string) string {
+	t.Helper()
+	pom, err := os.ReadFile(name + ".xml")
+	check(t, err)
+	dir, err := kafka.FetchProject(t.Context(), "", fmt.Sprintf("%s-%.6x", name, sha256.Sum256(pom)), pom)
+	check(t, err)
+	return dir
+}
+
+// startKafka returns the address of a broker that makes topics of one partition when they are
+// written.
+func startKafka(t *testing.T) string {
+	t.Helper()
+	t.Setenv("JDK_JAVA_OPTIONS", quickJava)
+	broker, err := kafka.Start(t.Context(), kafka.Options{Settings: map[string]string{
+		"auto.create.topics.enable": "true", "broker.session.timeout.ms": "60000",
+	}})
+	check(t, err)
+	t.Cleanup(func() { check(t, broker.Close()) })
+	return broker.Addr()
+}
+
+// registry is Apicurio Registry.
+type registry struct {
+	*server
+	own, confluent string // the URLs of its two APIs
+}
+
+// startRegistry does not wait until it answers, so that others can start meanwhile.
+func startRegistry(t *testing.T) *registry {
+	t.Helper()
+	dir, port := t.TempDir(), strconv.Itoa(freePort(t))
+	if out, err := exec.Command("tar", "-xzf", only(t, fetch(t, "registry"), "*.tar.gz"), "-C", dir).CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v\n%s", err, out)
+	}
+	cmd := java("-Dquarkus.http.host=127.0.0.1", "-Dquarkus.http.port="+port, "-jar", only(t, dir, "*-runner.jar"))
+	cmd.Dir = dir
+	apis := "http://127.0.0.1:" + port + "/apis/"
+	return &registry{startServer(t, "registry", cmd), apis + "registry/v2", apis + "ccompat/v7"}
+}
+
+func (r *registry) awaitAnswer(t *testing.T) {
+	t.Helper()
+	r.await(t, func() error {
+		answer, err := http.Get(r.confluent + "/subjects")
+		if err != nil {
+			return err
+		}
+		defer answer.Body.Close()
+		if answer.StatusCode != http.StatusOK {
+			return fmt.Errorf("the registry answers %s", answer.Status)
+		}
+		return nil
+	})
+}
+
+// only is the one file of a folder that matches a pattern.
+func only(t *testing.T, dir, pattern string) string {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(dir, pattern))
+	if len(files) != 1 {
+		t.Fatalf("%s in %s: got %v, want one file", pattern, dir, files)
+	}
+	return files[0]
+}
+
+// converters are the same settings for keys and values. Each line begins behind "key.converter".
+func converters(lines ...string) string {
+	return "key.converter" + strings.Join(lines, "\nkey.converter") + "\nvalue.converter" + strings.Join(lines, "\nvalue.converter") + "\n"
+}
+
+func asJSON(schemas bool) string {
+	return converters("=org.apache.kafka.connect.json.JsonConverter", ".schemas.enable="+strconv.FormatBool(schemas))
+}
+
+// asAvro has Apicurio's converter write what Confluent's does: a zero and an id of four bytes.
+func (r *registry) asAvro() string {
+	const p = ".apicurio.registry."
+	return "schema.name.adjustment.mode=avro\n" + converters("=io.apicurio.registry.utils.converter.AvroConverter",
+		p+"url="+r.own, p+"auto-register=true", p+"as-confluent=true", p+"use-id=contentId", p+"headers.enabled=false")
+}
+
+const connectLogging = `appender.out.type=Console
+appender.out.name=out
+rootLogger.level=warn
+rootLogger.appenderRef.out.ref=out
+`
+
+const connectWorker = `bootstrap.servers=%s
+listeners=http://127.0.0.1:%d
+offset.storage.file.filename=%s
+offset.flush.interval.ms=10000
+plugin.discovery=service_load
+producer.compression.type=lz4
+producer.batch.size=524288
+producer.linger.ms=50
+`
+
+const connectSource = `name=%[1]s
+topic.prefix=%[1]s
+slot.name=%[1]s
+connector.class=io.debezium.connector.postgresql.PostgresConnector
+plugin.name=pgoutput
+publication.name=everything
+publication.autocreate.mode=disabled
+skipped.operations=none
+database.hostname=127.0.0.1
+database.port=%[2]s
+database.user=postgres
+database.dbname=postgres
+`
+
+// connect is a standalone worker of Kafka Connect.
+type connect struct {
+	*server
+	args    []string
+	offsets string // the file in which it keeps how far its connectors are
+}
+
+// startConnect runs one Debezium connector for each of sources. Its key is the prefix of its
+// topics, and its value has further settings.
+func startConnect(t *testing.T, broker string, db *postgres, sources map[string]string) *connect {
+	t.Helper()
+	db.run(t, "create publication everything for all tables")
+	dir := t.TempDir()
+	c := &connect{offsets: filepath.Join(dir, "offsets")}
+	c.args = []string{"-Dlog4j2.configurationFile=" + writeFile(t, dir, "log4j2.properties", connectLogging),
+		"-cp", filepath.Join(fetch(t, "connect"), "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
+		writeFile(t, dir, "worker.properties", fmt.Sprintf(connectWorker, broker, freePort(t), c.offsets)+asJSON(true))}
+	for name, settings := range sources {
+		c.args = append(c.args, writeFile(t, dir, name+".properties", fmt.Sprintf(connectSource, name, db.port)+settings))
+	}
+	c.start(t)
+	return c
+}
+
+func (c *connect) start(t *testing.T) { c.server = startServer(t, "connect", java(c.args...)) }
+
+// awaitStreams waits until so many connectors have ended their snapshots.
+func (c *connect) awaitStreams(t *testing.T, db *postgres, want int) {
+	t.Helper()
+	c.await(t, func() error {
+		if got := db.run(t, "select count(*) from pg_stat_replication where state in ('catchup', 'streaming')"); got != strconv.Itoa(want) {
+			return fmt.Errorf("%s connectors stream, want %d", got, want)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,96 @@
+//go:build debezium
+
+package debezium
+
+// A PostgreSQL server with logical replication.
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+type postgres struct {
+	*server
+	bin  string // the folder of its programs
+	port string
+}
+
+func startPostgres(t *testing.T) *postgres {
+	t.Helper()
+	p := &postgres{bin: postgresPrograms(t), port: strconv.Itoa(freePort(t))}
+	dir, err := os.MkdirTemp("", "nyala-postgres-") // another user cannot reach t.TempDir
+	check(t, err)
+	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
+	owner := giveAway(t, dir)
+	command := func(name string, args ...string) *exec.Cmd {
+		cmd := exec.Command(filepath.Join(p.bin, name), append([]string{"-D", dir}, args...)...)
+		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: owner}
+		return cmd
+	}
+	if out, err := command("initdb", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync").CombinedOutput(); err != nil {
+		t.Fatalf("initdb: %v\n%s", err, out)
+	}
+	p.server = startServer(t, "postgres", command("postgres", "-p", p.port, "--listen_addresses=127.0.0.1", "--unix_socket_directories=",
+		"--wal_level=logical", "--fsync=off", "--timezone=UTC", "--wal_sender_timeout=0"))
+	t.Cleanup(func() {
+		p.Signal(syscall.SIGQUIT) // its children are in groups of their own: it ends them, and waits
+		<-p.Done()
+	})
+	p.await(t, func() error { _, err := p.try("select 1"); return err })
+	return p
+}
+
+// postgresPrograms finds the server where Debian puts it, or on the PATH.
+func postgresPrograms(t *testing.T) string {
+	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(found) > 0 {
+		return filepath.Dir(found[len(found)-1])
+	}
+	initdb, err := exec.LookPath("initdb")
+	if err != nil {
+		t.Fatalf("the test needs PostgreSQL's server (apt-get install postgresql, or brew install postgresql): %v", err)
+	}
+	return filepath.Dir(initdb)
+}
+
+// giveAway gives a folder of root to the user nobody, because PostgreSQL does not run as root. It
+// returns that user, or nil if the test does not run as root.
+func giveAway(t *testing.T, dir string) *syscall.Credential {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	nobody, err := user.Lookup("nobody")
+	check(t, err)
+	var c syscall.Credential
+	_, err = fmt.Sscan(nobody.Uid+" "+nobody.Gid, &c.Uid, &c.Gid)
+	check(t, err)
+	check(t, os.Chown(dir, int(c.Uid), int(c.Gid)))
+	return &c
+}
+
+// run runs statements and returns the rows that they print, one a line.
+func (p *postgres) run(t *testing.T, sql string) string {
+	t.Helper()
+	out, err := p.try(sql)
+	check(t, err)
+	return out
+}
+
+func (p *postgres) try(sql string) (string, error) {
+	cmd := exec.Command(filepath.Join(p.bin, "psql"), "--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--set=ON_ERROR_STOP=1",
+		"host=127.0.0.1 user=postgres dbname=postgres client_encoding=UTF8 port="+p.port)
+	var words bytes.Buffer
+	cmd.Stdin, cmd.Stderr = strings.NewReader(sql), &words
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("psql: %w: %s", err, &words)
+	}
+	return strings.TrimSpace(string(out)), nil
+}

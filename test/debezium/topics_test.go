@@ -1,0 +1,35 @@
+//go:build debezium
+
+package debezium
+
+// How many records Kafka's topics have.
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// recordCounts counts the records of each topic. A partition without a leader yet has none.
+func recordCounts(t *testing.T, broker string) map[string]int64 {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker))
+	check(t, err)
+	defer client.Close()
+	ends, err := kadm.NewClient(client).ListEndOffsets(t.Context())
+	if err != nil {
+		t.Logf("ends of topics: %v", err)
+	}
+	counts := map[string]int64{}
+	ends.Each(func(end kadm.ListedOffset) { counts[end.Topic] += max(end.Offset, 0) })
+	return counts
+}
+
+func hasRecords(t *testing.T, broker, topic string) error {
+	if recordCounts(t, broker)[topic] == 0 {
+		return fmt.Errorf("topic %s has no records", topic)
+	}
+	return nil
+}
