@@ -14,6 +14,8 @@ ROUNDS   ?= 1
 FOR      ?= 10m
 RATE     ?= 1000
 PACKAGES ?= ./...
+# Of make test-debezium.
+CHANGES  ?= 100000
 # Of make bench: which, how long and how often. Those skipped measure disk and network rather than code.
 BENCH     ?= .
 SKIP      ?= Disk|Propose
@@ -32,7 +34,7 @@ DESTDIR  ?=
 VERSION  ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo "0.0.0-dev+$$(git rev-parse --short=12 HEAD)")
 ARCHS    ?= amd64 arm64
 
-.PHONY: help build install package test-package demo test test-kafka test-overload chaos nemesis test-nemesis test-foreign kafka soak soak-healing failpoints mistakes race bench bench-store lint cross clean
+.PHONY: help build install package test-package demo test test-kafka test-debezium test-overload chaos nemesis test-nemesis test-foreign kafka soak soak-healing failpoints mistakes race bench bench-store lint cross clean
 
 help: ## these lines
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -61,7 +63,7 @@ demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS=
 	./nyala demo $(ARGS)
 
 test: ## vet, and all tests that need Go only
-	$(GO) vet -tags invariants,kafka,overload,nemesis ./...
+	$(GO) vet -tags invariants,kafka,debezium,overload,nemesis ./...
 	$(GO) test -tags invariants -timeout 30m $(PACKAGES)
 	@mkdir -p $(BIN)
 	@# each benchmark once, so that none ends with an error unnoticed
@@ -69,6 +71,9 @@ test: ## vet, and all tests that need Go only
 
 test-kafka: ## tests with a real Apache Kafka, which is fetched once into a cache folder; needs a JDK and mvn
 	$(GO) test -tags invariants,kafka -timeout 25m -count 1 ./test/...
+
+test-debezium: ## PostgreSQL, Debezium, a schema registry; needs postgresql, a JDK, mvn, python3 with venv; CHANGES=100000 SEED=17
+	$(GO) test -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/debezium -changes $(CHANGES) -seed $(SEED)
 
 test-overload: ## tests of memory, with nodes that have more to do than they can; Linux only
 	$(GO) test -tags overload -timeout 20m -count 1 -v ./test/overload
@@ -138,15 +143,15 @@ bench-store: bench ## the same, and writes docs/bench.txt anew
 lint: ## gofmt, vet and staticcheck, at the versions of tools/lint/go.mod
 	@unformatted="$$(gofmt -s -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "gofmt -s -w is needed for:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags invariants,kafka,overload,nemesis ./...
+	$(GO) vet -tags invariants,kafka,debezium,overload,nemesis ./...
 	GOBIN=$(BIN) $(GO) install -C tools/lint tool
-	$(BIN)/staticcheck -tags invariants,kafka,overload,nemesis ./...
+	$(BIN)/staticcheck -tags invariants,kafka,debezium,overload,nemesis ./...
 	$(BIN)/staticcheck ./...
 
 cross: ## builds and vets for every platform, into bin
 	@for platform in $(PLATFORMS); do \
 		export GOOS=$${platform%/*} GOARCH=$${platform#*/}; echo "cross: $$platform"; \
-		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -tags invariants,kafka,overload,nemesis ./... || exit 1; \
+		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -tags invariants,kafka,debezium,overload,nemesis ./... || exit 1; \
 	done
 
 clean: ## removes what was built here

@@ -84,6 +84,7 @@ func (c *connectorSettings) read(known tables) {
 		choice("connectors[].on_unknown_field", UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)).value
 	c.readDeadLetterTopic()
 	c.readFields()
+	c.checkDebezium()
 	c.readAdd()
 	c.readTransforms()
 	c.checkDecoding(len(c.faults) == faults)

@@ -31,6 +31,8 @@ var formats = []formatTraits{
 	{name: FormatProtobuf, schemas: true, message: true},
 	{name: FormatCSV},
 	{name: FormatRaw},
+	{name: FormatDebeziumJSON},
+	{name: FormatDebeziumAvro, schemas: true},
 }
 
 // GivenSchema is a schema of records that name none.

@@ -7,10 +7,7 @@ package configs
 // line here, and reads the key, or adds the value to its choices.
 //
 // An entry without a value refuses the key itself, whatever it holds.
-var unbuilt = []struct{ key, value, instead string }{
-	{"connectors[].format", "debezium-json", "only json is read"},
-	{"connectors[].format", "debezium-avro", "only json is read"},
-}
+var unbuilt = []struct{ key, value, instead string }{}
 
 // isUnbuilt reports whether the key, or this value of it, is refused, and what to do instead.
 func isUnbuilt(key, value string) (instead string, yes bool) {

@@ -8,6 +8,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
 	"nyala/ingest/decode/csv"
+	"nyala/ingest/decode/debezium"
 	"nyala/ingest/decode/json"
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/decode/raw"
@@ -26,6 +27,10 @@ func newFormat(o decode.Options) (decode.Format, error) {
 		return csv.New(o)
 	case "raw":
 		return raw.New(o)
+	case "debezium-json":
+		return debezium.NewJSON(o)
+	case "debezium-avro":
+		return debezium.NewAvro(o)
 	}
 	return nil, fmt.Errorf("ingest: format %q is of a newer release: update nyala on this node", o.Format)
 }

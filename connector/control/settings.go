@@ -98,7 +98,8 @@ func settingsOf(k configs.Connector) settings {
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
 		form := timeForm{f.Unit, f.Zone}
-		if form.Unit == k.TimestampUnit {
+		// Debezium's JSON takes no unit by default, so it matters that a column names one.
+		if form.Unit == k.TimestampUnit && k.Format != configs.FormatDebeziumJSON {
 			form.Unit = ""
 		}
 		if form.Zone == k.TimeZone {

@@ -78,18 +78,17 @@ func TestCapture(t *testing.T) {
 	registry, broker, db := startRegistry(t), startKafka(t), startPostgres(t)
 	db.run(t, captureTables)
 	registry.awaitAnswer(t)
-	const chatty = "heartbeat.interval.ms=60000\nprovide.transaction.metadata=true\n"
 	sources := map[string]string{
-		"schemas": asJSON(true) + chatty, "bare": asJSON(false) + chatty, "avro": registry.asAvro() + chatty,
+		"schemas": asJSON(true) + notices, "bare": asJSON(false) + notices, "avro": registry.asAvro() + notices,
 		"flat_schemas": asJSON(true) + flatten + "time.precision.mode=connect\nhstore.handling.mode=map\nbinary.handling.mode=hex\n",
 		"flat_bare":    asJSON(false) + flatten + "time.precision.mode=isostring\ndecimal.handling.mode=string\n",
 		"flat_avro":    registry.asAvro() + flatten,
 	}
 	connect := startConnect(t, broker, db, sources)
-	connect.awaitStreams(t, db, len(sources))
+	connect.awaitStreams(t, db)
 	db.run(t, captureChanges)
 	for name := range sources {
-		connect.await(t, func() error { return hasRecords(t, broker, name+".public.last") })
+		connect.await(t, func() error { return hasRecords(t, broker, name+".public.last", 1) })
 	}
 	var out bytes.Buffer
 	zipped := gzip.NewWriter(&out)

@@ -108,6 +108,9 @@ func (r *registry) asAvro() string {
 		p+"url="+r.own, p+"auto-register=true", p+"as-confluent=true", p+"use-id=contentId", p+"headers.enabled=false")
 }
 
+// notices makes a connector write heartbeats and the borders of transactions.
+const notices = "heartbeat.interval.ms=60000\nprovide.transaction.metadata=true\n"
+
 const connectLogging = `appender.out.type=Console
 appender.out.name=out
 rootLogger.level=warn
@@ -115,9 +118,11 @@ rootLogger.appenderRef.out.ref=out
 `
 
 const connectWorker = `bootstrap.servers=%s
-listeners=http://127.0.0.1:%d
+listeners=%s
 offset.storage.file.filename=%s
-offset.flush.interval.ms=10000
+offset.flush.interval.ms=86400000
+task.shutdown.graceful.timeout.ms=60000
+offset.flush.timeout.ms=60000
 plugin.discovery=service_load
 producer.compression.type=lz4
 producer.batch.size=524288
@@ -132,6 +137,7 @@ plugin.name=pgoutput
 publication.name=everything
 publication.autocreate.mode=disabled
 skipped.operations=none
+poll.interval.ms=50
 database.hostname=127.0.0.1
 database.port=%[2]s
 database.user=postgres
@@ -142,7 +148,8 @@ database.dbname=postgres
 type connect struct {
 	*server
 	args    []string
-	offsets string // the file in which it keeps how far its connectors are
+	url     string
+	sources map[string]string
 }
 
 // startConnect runs one Debezium connector for each of sources. Its key is the prefix of its
@@ -151,10 +158,10 @@ func startConnect(t *testing.T, broker string, db *postgres, sources map[string]
 	t.Helper()
 	db.run(t, "create publication everything for all tables")
 	dir := t.TempDir()
-	c := &connect{offsets: filepath.Join(dir, "offsets")}
+	c := &connect{url: fmt.Sprint("http://127.0.0.1:", freePort(t)), sources: sources}
 	c.args = []string{"-Dlog4j2.configurationFile=" + writeFile(t, dir, "log4j2.properties", connectLogging),
 		"-cp", filepath.Join(fetch(t, "connect"), "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
-		writeFile(t, dir, "worker.properties", fmt.Sprintf(connectWorker, broker, freePort(t), c.offsets)+asJSON(true))}
+		writeFile(t, dir, "worker.properties", fmt.Sprintf(connectWorker, broker, c.url, filepath.Join(dir, "offsets"))+asJSON(true))}
 	for name, settings := range sources {
 		c.args = append(c.args, writeFile(t, dir, name+".properties", fmt.Sprintf(connectSource, name, db.port)+settings))
 	}
@@ -164,13 +171,32 @@ func startConnect(t *testing.T, broker string, db *postgres, sources map[string]
 
 func (c *connect) start(t *testing.T) { c.server = startServer(t, "connect", java(c.args...)) }
 
-// awaitStreams waits until so many connectors have ended their snapshots.
-func (c *connect) awaitStreams(t *testing.T, db *postgres, want int) {
+// crash kills the worker, starts it again, and waits until it streams.
+func (c *connect) crash(t *testing.T, db *postgres) {
 	t.Helper()
-	c.await(t, func() error {
-		if got := db.run(t, "select count(*) from pg_stat_replication where state in ('catchup', 'streaming')"); got != strconv.Itoa(want) {
-			return fmt.Errorf("%s connectors stream, want %d", got, want)
+	c.Kill()
+	db.await(t, func() error { return db.hasStreams(t, 0) })
+	c.start(t)
+	c.awaitStreams(t, db)
+}
+
+// saveOffsets restarts the tasks, which saves their offsets. Nothing else does, so that a test knows
+// from where changes come again after a crash.
+func (c *connect) saveOffsets(t *testing.T, db *postgres) {
+	t.Helper()
+	for name := range c.sources {
+		answer, err := http.Post(c.url+"/connectors/"+name+"/tasks/0/restart", "application/json", nil)
+		check(t, err)
+		check(t, answer.Body.Close())
+		if answer.StatusCode != http.StatusNoContent {
+			t.Fatalf("restart of %s: %s", name, answer.Status)
 		}
-		return nil
-	})
+	}
+	c.awaitStreams(t, db)
+}
+
+// awaitStreams waits until all connectors have ended their snapshots.
+func (c *connect) awaitStreams(t *testing.T, db *postgres) {
+	t.Helper()
+	c.await(t, func() error { return db.hasStreams(t, len(c.sources)) })
 }

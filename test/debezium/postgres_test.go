@@ -94,3 +94,11 @@ func (p *postgres) try(sql string) (string, error) {
 	}
 	return strings.TrimSpace(string(out)), nil
 }
+
+// hasStreams tells whether so many clients read the log.
+func (p *postgres) hasStreams(t *testing.T, want int) error {
+	if got := p.run(t, "select count(*) from pg_stat_replication where state in ('catchup', 'streaming')"); got != strconv.Itoa(want) {
+		return fmt.Errorf("%s clients read PostgreSQL's log, want %d", got, want)
+	}
+	return nil
+}

@@ -27,9 +27,9 @@ func recordCounts(t *testing.T, broker string) map[string]int64 {
 	return counts
 }
 
-func hasRecords(t *testing.T, broker, topic string) error {
-	if recordCounts(t, broker)[topic] == 0 {
-		return fmt.Errorf("topic %s has no records", topic)
+func hasRecords(t *testing.T, broker, topic string, want int64) error {
+	if got := recordCounts(t, broker)[topic]; got < want {
+		return fmt.Errorf("topic %s has %d records, want %d", topic, got, want)
 	}
 	return nil
 }

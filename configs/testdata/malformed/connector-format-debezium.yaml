@@ -18,4 +18,5 @@ connectors:
     topics: [app-events]
     table: events
     format: debezium-json
-    write: changes
+    write: upsert
+    fields: {user_id: after.user}

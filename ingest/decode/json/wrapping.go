@@ -181,10 +181,10 @@ func envelope(s []byte, i int, n *fieldTree) (got, want string) {
 	switch {
 	case schema && payload:
 		return "an envelope of schema and payload, as Kafka Connect writes it",
-			"the payload alone: set value.converter.schemas.enable to false, or name paths such as payload.id in the connector's fields"
+			"the payload alone: set format: debezium-json for Debezium's records, or value.converter.schemas.enable to false, or name paths such as payload.id in the connector's fields"
 	case before && after && op:
 		return "an envelope of before, after and op, as Debezium writes it",
-			"the row alone: add ExtractNewRecordState to Debezium's transforms, or name paths such as after.id in the connector's fields"
+			"the row alone: set format: debezium-json, or name paths such as after.id in the connector's fields"
 	}
 	return "", ""
 }

@@ -1,0 +1,31 @@
+package configs
+
+// What Debezium's formats ask of a connector's other settings.
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Formats of Debezium's change events.
+const (
+	FormatDebeziumJSON Format = "debezium-json"
+	FormatDebeziumAvro Format = "debezium-avro"
+)
+
+// checkDebezium makes changes the default of write, and refuses what would give a wrong table.
+func (c *connectorSettings) checkDebezium() {
+	if c.Format != FormatDebeziumJSON && c.Format != FormatDebeziumAvro {
+		return
+	}
+	if n := c.node("write"); n != nil && (n.text == string(WriteUpsert) || n.text == string(WriteInsert)) {
+		c.fault(n.at, c.object("write"), problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, c.Format), "set write: changes, or leave it out"})
+	}
+	c.Write = WriteChanges
+	for _, f := range c.Fields {
+		if inRow, ok := strings.CutPrefix(strings.TrimPrefix(f.Path, "payload."), "after."); ok {
+			c.fault(c.node("fields").at, c.object("fields")+" of "+f.Column,
+				problem{fmt.Sprintf("got %s, but %s finds the row by itself", quote(f.Path), c.Format), "write " + quote(inRow)})
+		}
+	}
+}

@@ -1,0 +1,227 @@
+package debezium
+
+// Events in Avro.
+
+import (
+	"errors"
+	"slices"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/avro"
+	"nyala/store/batch"
+)
+
+// Avro decodes the format debezium-avro. It passes a record twice, as JSON does.
+type Avro struct {
+	*decode.Row
+	plain  *avro.Decoder // has the Row, and reads all values
+	events events
+	plans  *decode.Plans[*avroPlan]
+
+	// Of the record at hand. Value resets them.
+	plan   *avroPlan
+	at     int // where its first field begins
+	parts  [parts]avroValue
+	listed []decode.Field
+}
+
+// avroValue is where a value begins, behind the choice of a union. t is nil if there is none.
+type avroValue struct {
+	t  *avro.Type
+	at int
+}
+
+// avroPlan is what is compiled of one schema of values.
+type avroPlan struct {
+	shape
+	root, record     *avro.Type // record is root, or its branch
+	parts            []part     // by field of record
+	upsert, deletion avroSide
+	fields           []decode.Field
+}
+
+// avroSide says how an upsert or a deletion is read.
+type avroSide struct {
+	part     part       // of an envelope, that has the row
+	t        *avro.Type // of the row; nil: the schema has none
+	row      *avro.Plan
+	envelope *avro.Plan // nil: no column is read from it
+}
+
+// NewAvro makes a decoder. The error names what is wrong with the options.
+func NewAvro(o decode.Options) (*Avro, error) {
+	plain, err := avro.New(forEvents(o))
+	if err != nil {
+		return nil, err
+	}
+	d := &Avro{Row: plain.AsRow(), plain: plain}
+	d.events = events{row: d.Row, encoding: d, key: d.KeyColumns()}
+	plain.Withheld, plain.Ignored = d.events.withhold, isAdded
+	if d.plans, err = decode.NewPlans(d.Row, decode.OfValue, decode.Avro, d.compile); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// recordOf is the type itself if it is a record, or the first record of a union, or nil.
+func recordOf(t *avro.Type) *avro.Type {
+	for _, t := range append([]*avro.Type{t}, t.Branches...) {
+		if t.Kind == avro.Record {
+			return t
+		}
+	}
+	return nil
+}
+
+func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
+	root, err := avro.Parse(s)
+	if err != nil {
+		return nil, err
+	}
+	p := &avroPlan{root: root, record: recordOf(root)}
+	if p.record == nil {
+		return nil, errors.New("it is no record, as each event of Debezium is")
+	}
+	var records [parts]*avro.Type
+	for _, f := range p.record.Fields {
+		part := partsByName[f.Name]
+		p.parts, records[part] = append(p.parts, part), recordOf(f.Type)
+		p.add(part, records[part] != nil)
+	}
+	if !p.isEnvelope() {
+		records[before], records[after] = p.record, p.record
+	}
+	p.upsert, p.deletion = d.bind(p, after, records[after]), d.bind(p, before, records[before])
+	if p.upsert.t != nil {
+		p.fields = withoutAdded(p.upsert.t.Columns())
+	}
+	return p, nil
+}
+
+// bind makes the plans for the row of type t, which an envelope has in before or after.
+func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
+	side := avroSide{part: in, t: t}
+	if t == nil {
+		return side
+	}
+	inRow, inEnvelope := map[int][]string{}, map[int][]string{}
+	for column := range d.Options.Schema.Columns {
+		if in == before && !slices.Contains(d.events.key, column) {
+			continue
+		}
+		path, outer := paths(&d.Options, column)
+		inRow[column] = path
+		if outer != nil && !slices.ContainsFunc(t.Fields, func(f avro.Field) bool { return f.Name == path[0] }) {
+			inEnvelope[column] = outer
+		}
+	}
+	side.row = d.plain.BindPaths(t, in == after && d.Options.RefuseUnknownFields, func(column int) []string { return inRow[column] })
+	if len(inEnvelope) > 0 && p.isEnvelope() {
+		side.envelope = d.plain.BindPaths(p.record, false, func(column int) []string { return inEnvelope[column] })
+	}
+	return side
+}
+
+// Value implements decode.Format.
+func (d *Avro) Value(value []byte) (batch.Op, decode.Reason) {
+	d.listed = nil
+	if reason := d.outline(value); reason != "" {
+		return 0, reason
+	}
+	switch {
+	case d.plan.isNotice():
+		return 0, decode.NoRow
+	case d.plan.isEnvelope():
+		return d.events.change(value, d.word(value, operation))
+	}
+	return d.events.change(value, d.events.flatOp(d.word(value, flatDeleted), d.word(value, flatOperation)))
+}
+
+// Key implements decode.Format.
+func (d *Avro) Key(key []byte) decode.Reason {
+	d.listed = nil
+	return d.events.tombstone(key)
+}
+
+// Describe implements decode.Format.
+func (d *Avro) Describe(data []byte, at int) string { return d.plain.Describe(data, at) }
+
+// Fields implements decode.FieldLister.
+func (d *Avro) Fields() []decode.Field { return d.listed }
+
+// outline checks a whole value, and finds its plan and its parts.
+func (d *Avro) outline(value []byte) decode.Reason {
+	p, frame, reason := d.plans.For(value)
+	if reason == decode.BadSyntax && byteAt(value, 0) == '{' {
+		d.Fault.Want = "Avro: this looks like JSON, which format: debezium-json reads"
+	}
+	if reason != "" {
+		return reason
+	}
+	t, at, reason := d.plain.Branch(p.root, value, frame.At)
+	if reason != "" {
+		return reason
+	}
+	if t != p.record {
+		return d.Stop(decode.BadType, -1, at, "an Avro record")
+	}
+	d.plan, d.at, d.parts = p, at, [parts]avroValue{}
+	for i := range t.Fields {
+		v := &d.parts[p.parts[i]]
+		if v.t, v.at, reason = d.plain.Branch(t.Fields[i].Type, value, at); reason != "" {
+			return reason
+		}
+		if at, reason = d.plain.Skip(v.t, value, v.at); reason != "" {
+			return reason
+		}
+	}
+	if at != len(value) {
+		return d.Stop(decode.BadSyntax, -1, at, "nothing behind the last field: was the record written with this schema?")
+	}
+	return ""
+}
+
+var wordTrue = []byte("true")
+
+// word is the text of a part that is a string or true, else nil.
+func (d *Avro) word(value []byte, p part) (text []byte) {
+	switch v := d.parts[p]; {
+	case v.t == nil:
+	case v.t.Kind == avro.String:
+		text, _ = avro.ReadBytes(value, v.at)
+	case v.t.Kind == avro.Boolean && value[v.at] == 1:
+		text = wordTrue
+	}
+	return text
+}
+
+func (d *Avro) side(deletion bool) *avroSide {
+	if deletion {
+		return &d.plan.deletion
+	}
+	return &d.plan.upsert
+}
+
+func (d *Avro) readRow(value []byte, deletion bool) (found bool, reason decode.Reason) {
+	side, row := d.side(deletion), avroValue{d.plan.record, d.at}
+	if d.plan.isEnvelope() {
+		row = d.parts[side.part]
+	}
+	if row.t == nil || row.t != side.t {
+		return false, ""
+	}
+	if !deletion {
+		d.listed = d.plan.fields
+	}
+	_, reason = d.plain.Read(side.row, value, row.at)
+	return true, reason
+}
+
+func (d *Avro) readEnvelope(value []byte, deletion bool) (reason decode.Reason) {
+	if p := d.side(deletion).envelope; p != nil {
+		_, reason = d.plain.Read(p, value, d.at)
+	}
+	return reason
+}
+
+func (d *Avro) readKey(key []byte) decode.Reason { return d.plain.Key(key) }

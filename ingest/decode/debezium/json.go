@@ -1,0 +1,230 @@
+package debezium
+
+// Events in JSON, with or without schemas: finds the parts of a record.
+
+import (
+	"bytes"
+	"fmt"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+)
+
+// JSON decodes the format debezium-json.
+//
+// It passes a record twice. The first pass checks the syntax and finds the parts, because op stands
+// behind the row whose meaning it decides. The second reads the columns.
+type JSON struct {
+	*decode.Row
+	plain   *json.Decoder // has the Row; it reads bare keys, and lists fields that have no schema
+	events  events
+	schemas connectSchemas
+	all     trees // of an upsert
+	keyOnly trees // of a deletion
+
+	// Of the record at hand. Value resets them.
+	event   document
+	inRow   []bool // by column: the row has its field, so the envelope's does not count
+	unknown bool   // the row has a field that no column takes
+	listed  []decode.Field
+
+	text, binary, nested []byte // room for one value: without escapes, without base64, as JSON
+}
+
+// roomMax bounds each buffer that a decoder keeps between records. Each partition has a decoder.
+const roomMax = 64 << 10
+
+// span is a part of a record's value or key. The zero value is an absent one.
+type span struct{ at, end int }
+
+func (s span) of(text []byte) []byte { return text[s.at:s.end] }
+
+// document is a value or key, without the wrapping of schema and payload.
+type document struct {
+	span
+	shape
+	parts  [parts]span
+	schema *connectType
+}
+
+// NewJSON makes a decoder. The error names everything that is wrong with the options.
+func NewJSON(o decode.Options) (*JSON, error) {
+	plain, err := json.New(forEvents(o))
+	if err != nil {
+		return nil, err
+	}
+	d := &JSON{Row: plain.AsRow(), plain: plain, inRow: make([]bool, len(o.Schema.Columns))}
+	d.events = events{row: d.Row, encoding: d, key: d.KeyColumns()}
+	for column := range o.Schema.Columns {
+		d.all.add(&d.Options, column)
+	}
+	for _, column := range d.events.key {
+		d.keyOnly.add(&d.Options, column)
+	}
+	return d, nil
+}
+
+// Value implements decode.Format.
+func (d *JSON) Value(value []byte) (batch.Op, decode.Reason) {
+	defer d.dropLargeRoom()
+	d.listed, d.unknown = nil, false
+	clear(d.inRow)
+	e := &d.event
+	if reason := d.open(value, e); reason != "" {
+		return 0, reason
+	}
+	switch {
+	case value[e.at] == 'n': // older converters wrap tombstones, too
+		return batch.Delete, d.events.tombstone(d.Record.Key)
+	case value[e.at] != '{':
+		return 0, d.Stop(decode.Envelope, -1, e.at, "an object as the payload")
+	case e.isNotice():
+		return 0, decode.NoRow
+	case e.isEnvelope():
+		return d.events.change(value, word(e.parts[operation].of(value)))
+	}
+	return d.events.change(value, d.events.flatOp(word(e.parts[flatDeleted].of(value)), word(e.parts[flatOperation].of(value))))
+}
+
+// Key implements decode.Format.
+func (d *JSON) Key(key []byte) decode.Reason {
+	defer d.dropLargeRoom()
+	d.listed = nil
+	return d.events.tombstone(key)
+}
+
+// Describe implements decode.Format.
+func (d *JSON) Describe(text []byte, at int) string { return d.plain.Describe(text, at) }
+
+// Fields implements decode.FieldLister. It needs Options.Evolve.
+func (d *JSON) Fields() []decode.Field { return d.listed }
+
+func (d *JSON) dropLargeRoom() {
+	if max(cap(d.text), cap(d.binary), cap(d.nested)) > roomMax {
+		d.text, d.binary, d.nested = nil, nil, nil
+	}
+}
+
+// beginning is the position behind a schema registry's header, a byte-order mark and white space.
+func beginning(text []byte) int {
+	const headerBytes, byteOrderMark = 5, "\xef\xbb\xbf"
+	if byteAt(text, headerBytes) == '{' && text[0] == 0 {
+		return headerBytes
+	}
+	return decode.Space(text, len(text)-len(bytes.TrimPrefix(text, []byte(byteOrderMark))))
+}
+
+// open checks a whole value or key, and finds its parts and its schema.
+func (d *JSON) open(text []byte, doc *document) decode.Reason {
+	at := beginning(text)
+	if len(text) > 0 && text[0] == 0 && at == 0 {
+		d.Fault.Got = fmt.Sprintf("%d bytes that begin with a zero, as Avro of a schema registry does", len(text))
+		return d.Stop(decode.BadSyntax, -1, 0, "JSON, or the format debezium-avro")
+	}
+	if byteAt(text, at) != '{' {
+		return d.Stop(decode.BadSyntax, -1, at, "a JSON object")
+	}
+	var payload document
+	if reason := d.outline(text, at, doc, &payload); reason != "" {
+		return reason
+	}
+	if end := decode.Space(text, doc.end); end < len(text) {
+		return d.Stop(decode.BadSyntax, -1, end, "nothing behind the object")
+	}
+	schema := doc.parts[wrappedSchema]
+	if doc.fields != 2 || !doc.has[wrappedPayload] || !doc.nested[wrappedSchema] && string(schema.of(text)) != "null" {
+		return ""
+	}
+	if doc.nested[wrappedSchema] {
+		var err error
+		if payload.schema, err = d.schemas.parse(schema.of(text)); err != nil {
+			d.Fault.Got = err.Error()
+			return d.Stop(decode.BadSchema, -1, schema.at, "a schema as Kafka Connect's JsonConverter writes it")
+		}
+	}
+	payload.span = doc.parts[wrappedPayload]
+	*doc = payload
+	return ""
+}
+
+// outline finds the parts of the object at a byte, and those of its payload unless that is nil.
+func (d *JSON) outline(text []byte, at int, doc, payload *document) decode.Reason {
+	*doc = document{}
+	c := enter(text, at)
+	for c.next() {
+		p, nested := partsByName[string(c.name)], c.first() == '{'
+		switch {
+		case p == wrappedSchema:
+			if known := d.schemas.find(text[c.at:]); known != nil {
+				c.end = c.at + len(known.text)
+			}
+		case p == wrappedPayload && nested && payload != nil:
+			if reason := d.outline(text, c.at, payload, nil); reason != "" {
+				return reason
+			}
+			c.end = payload.end
+		}
+		doc.add(p, nested)
+		doc.parts[p] = span{c.at, c.at + len(c.value())}
+	}
+	if c.fault != "" {
+		return d.Stop(c.fault, -1, c.at, "")
+	}
+	doc.span = span{at, c.end}
+	return ""
+}
+
+func (d *JSON) readRow(value []byte, deletion bool) (found bool, reason decode.Reason) {
+	at, t := d.event.at, d.event.schema
+	if d.event.isEnvelope() {
+		p, name := after, "after"
+		if deletion {
+			p, name = before, "before"
+		}
+		if !d.event.nested[p] {
+			return false, ""
+		}
+		at, t = d.event.parts[p].at, t.member([]byte(name))
+	}
+	if deletion {
+		return true, d.object(value, at, t, &d.keyOnly.row, someOfRow)
+	}
+	reason = d.object(value, at, t, &d.all.row, allOfRow)
+	if d.Options.Evolve && t != nil {
+		d.listed = t.rowFields()
+	} else if d.Options.Evolve && (d.unknown || reason != "") {
+		d.listed = withoutAdded(d.plain.FieldsAt(value, at))
+	}
+	return true, reason
+}
+
+func (d *JSON) readEnvelope(value []byte, deletion bool) decode.Reason {
+	wanted := &d.all.envelope
+	if deletion {
+		wanted = &d.keyOnly.envelope
+	}
+	if len(wanted.below) == 0 || !d.event.isEnvelope() {
+		return ""
+	}
+	return d.object(value, d.event.at, d.event.schema, wanted, ofEnvelope)
+}
+
+func (d *JSON) readKey(key []byte) decode.Reason {
+	if byteAt(key, beginning(key)) != '{' {
+		return d.plain.Key(key)
+	}
+	var doc document
+	reason := d.open(key, &doc)
+	switch {
+	case reason != "":
+	case key[doc.at] == '{':
+		reason = d.object(key, doc.at, doc.schema, &d.keyOnly.row, someOfRow)
+	case len(d.events.key) == 1:
+		reason = d.Took(d.events.key[0], doc.at, d.cell(d.events.key[0], doc.of(key), doc.schema))
+	}
+	if reason != "" {
+		return decode.BadKey
+	}
+	return ""
+}

@@ -1,0 +1,112 @@
+package debezium
+
+// Steps through the members of a JSON object or array.
+
+import (
+	"bytes"
+
+	"nyala/ingest/decode"
+)
+
+// cursor is at one member of an object or array. It checks all that it passes.
+type cursor struct {
+	text   []byte
+	closer byte
+	name   []byte // of the member, without escapes; empty in an array
+	at     int    // where the member's value begins; 0 before the first
+	// behind that value, and at last behind the closer; 0: not known yet. A caller that has read
+	// the value sets it, which spares a second pass.
+	end   int
+	fault decode.Reason // why next has stopped early, at at
+}
+
+// enter puts a cursor before the first member of the object or array at i.
+func enter(text []byte, i int) cursor {
+	return cursor{text: text, closer: text[i] + 2, end: i + 1} // } and ] are two behind { and [
+}
+
+// value is the text of the member's value; nil after a fault.
+func (c *cursor) value() []byte {
+	if c.end == 0 && c.fault == "" {
+		c.end, c.fault = decode.SkipValue(c.text, c.at, 1)
+	}
+	if c.fault != "" {
+		return nil
+	}
+	return c.text[c.at:c.end]
+}
+
+// next goes to the next member, if there is one.
+func (c *cursor) next() bool {
+	if c.value() == nil {
+		return false
+	}
+	i := decode.Space(c.text, c.end)
+	if byteAt(c.text, i) == c.closer {
+		c.end = i + 1
+		return false
+	}
+	if c.at > 0 {
+		if byteAt(c.text, i) != ',' {
+			return c.stop(i, decode.BadSyntax)
+		}
+		i = decode.Space(c.text, i+1)
+	}
+	if c.closer == '}' {
+		var room []byte
+		name, end, fault := stringAt(c.text, i, &room)
+		if fault != "" {
+			return c.stop(i, fault)
+		}
+		if i = decode.Space(c.text, end); byteAt(c.text, i) != ':' {
+			return c.stop(i, decode.BadSyntax)
+		}
+		c.name, i = name, decode.Space(c.text, i+1)
+	}
+	c.at, c.end = i, 0
+	return true
+}
+
+func (c *cursor) stop(at int, fault decode.Reason) bool {
+	c.at, c.fault = at, fault
+	return false
+}
+
+// first is the byte with which the member's value begins.
+func (c *cursor) first() byte { return byteAt(c.text, c.at) }
+
+// byteAt is 0 behind the end.
+func byteAt(text []byte, i int) byte {
+	if i < len(text) {
+		return text[i]
+	}
+	return 0
+}
+
+// stringAt is the content of the string at i. If that has escapes, it is written to room.
+func stringAt(text []byte, i int, room *[]byte) (content []byte, end int, fault decode.Reason) {
+	if byteAt(text, i) != '"' {
+		return nil, 0, decode.BadSyntax
+	}
+	raw, escaped, end, fault := decode.RawString(text, i)
+	if fault != "" || !escaped {
+		return raw, end, fault
+	}
+	if cap(*room) < len(raw) {
+		*room = make([]byte, 0, len(raw))
+	}
+	content, ok := decode.AppendUnescaped((*room)[:0], raw)
+	if !ok {
+		return nil, 0, decode.BadUTF8
+	}
+	return content, end, ""
+}
+
+// word is the content of a string, or the text of another value. It is empty for null.
+func word(value []byte) []byte {
+	var room []byte
+	if content, _, fault := stringAt(value, 0, &room); fault == "" {
+		return content
+	}
+	return bytes.TrimPrefix(value, []byte("null"))
+}

@@ -1,0 +1,106 @@
+package debezium
+
+// The way from the fields of a JSON object to their columns.
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"nyala/ingest/decode"
+)
+
+// tree is a field that leads to columns, or the object that has such fields.
+type tree struct {
+	path     []string
+	columns  []int // that take the field's value
+	below    []int // those, and the columns of all fields within
+	children map[string]*tree
+}
+
+// trees are the fields of a row and of the envelope around it.
+type trees struct{ row, envelope tree }
+
+func (t *trees) add(o *decode.Options, column int) {
+	inRow, inEnvelope := paths(o, column)
+	t.row.add(inRow, column)
+	t.envelope.add(inEnvelope, column)
+}
+
+func (t *tree) add(path []string, column int) {
+	if path == nil {
+		return
+	}
+	for i, name := range path {
+		if t.children == nil {
+			t.children = map[string]*tree{}
+		}
+		if t.children[name] == nil {
+			t.children[name] = &tree{path: path[:i+1]}
+		}
+		t.below = append(t.below, column)
+		t = t.children[name]
+	}
+	t.columns, t.below = append(t.columns, column), append(t.below, column)
+}
+
+// reading is what is wanted of an object.
+type reading uint8
+
+const (
+	allOfRow   reading = iota // a field that no column takes is unknown
+	someOfRow                 // other fields do not matter
+	ofEnvelope                // the same, and columns that the row has stay as they are
+)
+
+// object reads the object at a byte, which is valid JSON, into the columns of wanted.
+func (d *JSON) object(text []byte, at int, t *connectType, wanted *tree, how reading) (reason decode.Reason) {
+	for c := enter(text, at); reason == "" && c.next(); {
+		if field := wanted.children[string(c.name)]; field != nil {
+			reason = d.field(&c, t.member(c.name), field, how)
+		} else if how == allOfRow && !bytes.HasPrefix(c.name, []byte(flatPrefix)) {
+			d.unknown = true
+			if d.Options.RefuseUnknownFields && !d.Options.Dropped(append(slices.Clip(wanted.path), string(c.name))) {
+				d.Fault.Got = fmt.Sprintf("an unknown field with a name of %d bytes", len(c.name))
+				reason = d.Stop(decode.UnknownField, -1, c.at, "only fields that a column takes")
+			}
+		}
+	}
+	return reason
+}
+
+// field reads the member at the cursor. If a field comes twice, the last one counts.
+func (d *JSON) field(c *cursor, t *connectType, wanted *tree, how reading) decode.Reason {
+	for i, column := range wanted.below {
+		if how != ofEnvelope {
+			d.inRow[column] = true
+		} else if d.inRow[column] {
+			continue
+		}
+		d.ClearColumns(wanted.below[i : i+1])
+	}
+	for _, column := range wanted.columns {
+		if how == ofEnvelope && d.inRow[column] {
+			continue
+		}
+		if reason := d.Took(column, c.at, d.cell(column, c.value(), t)); reason != "" {
+			return reason
+		}
+	}
+	switch {
+	case wanted.children == nil || c.first() == 'n':
+		return ""
+	case how == allOfRow && len(wanted.columns) > 0:
+		how = someOfRow // a column has all its fields
+	}
+	if c.first() != '{' {
+		return d.Stop(decode.BadType, wanted.below[len(wanted.below)-1], c.at, "an object on the way to it; a column of type json takes the source's JSON whole")
+	}
+	if isUnavailable(c.value()) {
+		for _, column := range wanted.below {
+			d.events.withhold(column, c.value())
+		}
+		return ""
+	}
+	return d.object(c.text, c.at, t, wanted, how)
+}

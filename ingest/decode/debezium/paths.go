@@ -1,0 +1,65 @@
+package debezium
+
+// Where a column's value is: in the row, or in the envelope around it.
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"nyala/ingest/decode"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// envelopeTimes are the fields whose names say their unit.
+var envelopeTimes = map[string]decode.Unit{"ts_ms": decode.Milliseconds, "ts_us": decode.Microseconds, "ts_ns": decode.Nanoseconds}
+
+// paths says where a column's value is. The envelope counts only if the row has no such field.
+// Both paths are nil for a column that is not read from the value.
+func paths(o *decode.Options, column int) (inRow, inEnvelope []string) {
+	path := o.Path(column)
+	if len(path) == 0 {
+		return nil, nil
+	}
+	if len(path) > 1 {
+		if slices.Contains([]string{"source", "transaction", "before"}, path[0]) {
+			return []string{flatPrefix + strings.Join(path, "_")}, path
+		}
+		return path, nil
+	}
+	name, flat := strings.CutPrefix(path[0], flatPrefix)
+	if field, ok := strings.CutPrefix(name, "source_"); ok && flat {
+		return path, []string{"source", field}
+	}
+	// Without a path of its own, a column op is one that the source's table had, or will have.
+	_, named := o.Fields[o.Schema.Columns[column].Name]
+	if _, isTime := envelopeTimes[name]; (isTime || name == "op") && (named || flat) {
+		return path, []string{name}
+	}
+	return path, nil
+}
+
+// forEvents returns the options with what always holds for change events.
+func forEvents(o decode.Options) decode.Options {
+	o.Changes, o.Op = true, batch.Upsert
+	times := map[string]decode.TimeForm{}
+	for i, c := range o.Schema.Columns {
+		if _, path := paths(&o, i); path != nil && c.Type.Kind == schema.Timestamp {
+			if unit, ok := envelopeTimes[path[len(path)-1]]; ok {
+				times[c.Name] = decode.TimeForm{Unit: unit}
+			}
+		}
+	}
+	maps.Copy(times, o.Times)
+	o.Times = times
+	return o
+}
+
+// isAdded tells whether ExtractNewRecordState has added a field. It is then never unknown.
+func isAdded(name string) bool { return strings.HasPrefix(name, flatPrefix) }
+
+// withoutAdded is the fields that the source's table has.
+func withoutAdded(fields []decode.Field) []decode.Field {
+	return slices.DeleteFunc(slices.Clone(fields), func(f decode.Field) bool { return isAdded(f.Name) })
+}
