@@ -2,8 +2,10 @@ package connector
 
 import (
 	"context"
+	"encoding/binary"
 	"flag"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -184,6 +186,47 @@ connectors:
 			reasons := c.nodes["n1"].status(context.Background()).Reasons
 			return len(reasons) == 1 && strings.Contains(reasons[0], "topic app.new cannot be read: there is no table app_new")
 		})
+		c.stopAll()
+	})
+}
+
+// TestEvolveWithTwoSchemasInTurn: the second schema of Avro has a wider field and a new one. The table
+// changes once, and each tablet has the rows of both in one file.
+func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newEvolving(t, 1, 1, 1)
+		registry := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			rest := map[string]string{"/schemas/ids/1": `"int"}`, "/schemas/ids/2": `"long"},{"name":"more","type":["null","int"]}`}[r.URL.Path]
+			fmt.Fprintf(w, `{"schema":%q}`, `{"type":"record","name":"E","fields":[{"name":"tenant","type":"long"},{"name":"id","type":"long"},{"name":"count","type":`+rest+`]}`)
+		})}
+		go registry.Serve(c.net.Host("nr:8081").Listen())
+		defer registry.Close()
+		c.config.Kafka.SchemaRegistry, c.config.Connectors[0].Format = &configs.SchemaRegistry{URL: "http://nr:8081"}, configs.FormatAvro
+		c.flush = FlushOptions{Bytes: 64 << 20, Age: time.Minute}
+		c.startAll()
+		record := func(schema byte, numbers ...int64) string {
+			b := []byte{0, 0, 0, 0, schema}
+			for _, n := range numbers {
+				b = binary.AppendVarint(b, n)
+			}
+			return string(b)
+		}
+		var values, want []string
+		for id := int64(0); id < 400; id += 2 {
+			values = append(values, record(1, 1, id, -id), record(2, 1, id+1, id<<40, 1, 7))
+			want = append(want, fmt.Sprintf("%d|%d|NULL", id, -id), fmt.Sprintf("%d|%d|7", id+1, id<<40))
+		}
+		c.send(0, values...)
+		c.await("n1", 400)
+		time.Sleep(2 * time.Minute)
+		c.wantEvents("n1", want, "id", "count", "more")
+		table, _ := c.nodes["n1"].catalog.Snapshot().Table("events")
+		for _, id := range table.Partitions[0].Tablets {
+			if files := c.nodes["n1"].replica(id).tablet.Status().RowSets; files != 1 || table.Schema.Version != 2 {
+				t.Errorf("tablet %d has %d files in schema version %d, want 1 and 2", id, files, table.Schema.Version)
+			}
+		}
+		c.wantExact("n1", "events", 400)
 		c.stopAll()
 	})
 }

@@ -40,5 +40,5 @@ that are allowed but may not be what you meant. Starts nothing. The exit status 
 			return c.Print(p.stdout)
 		},
 	}
-	return onlyCommands(&cobra.Command{Use: "config", Short: "Check or print a configuration"}, check, printing)
+	return onlyCommands(&cobra.Command{Use: "config", Short: "Check or print a configuration, or infer one from a topic"}, check, printing, p.inferCommand())
 }

@@ -1,0 +1,44 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// TestConfigInfer: the last thousand records count, however partitions share them, and what is
+// printed completes a file that has no tables.
+func TestConfigInfer(t *testing.T) {
+	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(3, "shop.orders", "empty"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kafka.Close()
+	address := kafka.ListenAddrs()[0]
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic("shop.orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	records := []*kgo.Record{{Value: []byte(`{"ancient":1}`)}, {Partition: 1, Value: []byte(`{"seldom":1}`)}}
+	for i := range 999 {
+		records = append(records, &kgo.Record{Value: fmt.Appendf(nil, `{"id":%d}`, i)})
+	}
+	if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	head := fmt.Sprintf("cluster: {name: c, nodes: [{id: n1, peer: 'h:1', http: 'h:2', data: d}]}\nkafka: {brokers: ['%s']}\n", address)
+	got := nyala(nil, "config", "infer", "--topic", "shop.orders", "--config", writeConfig(t, head))
+	if !strings.Contains(got.stdout, "takes 1000 of its last 1000") || !strings.Contains(got.stdout, "seldom") || strings.Contains(got.stdout, "ancient") {
+		t.Fatalf("got %+v", got)
+	}
+	nyala(nil, "config", "check", writeConfig(t, head+got.stdout)).want(t, 0, "", "1 table, 1 connector")
+	nyala(nil, "config", "infer", "--topic", "shop.orders", "--brokers", address).want(t, 0, got.stdout, "")
+	nyala(nil, "config", "infer", "--topic", "shop.order", "--brokers", address).want(t, 1, "", `has no topic "shop.order"`)
+	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address).want(t, 1, "", "has no records")
+	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address, "--schema-registry", address).want(t, 2, "", "want http://")
+	nyala(nil, "config", "infer", "--topic", "empty").want(t, 2, "", "give --brokers")
+}

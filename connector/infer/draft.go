@@ -1,0 +1,160 @@
+package infer
+
+// A table and its connector in the making, and their text.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"nyala/configs"
+	"nyala/ingest/evolve"
+	"nyala/store/schema"
+)
+
+// nameMax leaves room for the prefix of the consumer group.
+const nameMax = 120
+
+// column is a column of a draft.
+type column struct {
+	name  string
+	kind  schema.Type
+	field string // name of its field, if add is empty
+	add   configs.AddFrom
+	unit  configs.TimestampUnit // of a time that is a number
+	why   string
+}
+
+// draft is a table and its connector. Each field that ends in Why is a comment.
+type draft struct {
+	head, topic     string
+	format          configs.Format
+	formatWhy       string
+	columns         []*column // of fields; the table has those of the key that are added behind them
+	leftOut         []string
+	names           evolve.Names
+	place           []*column // partition and offset
+	key             []*column
+	keyWhy          string
+	changes         bool
+	buckets         int
+	bucketsWhy      string
+	every, everyWhy string // of ranges by the key's first column; "": none
+}
+
+// newDraft has a column for each field, and keeps every record.
+func newDraft(topic string, s *shape) *draft {
+	d := &draft{topic: topic, format: s.format, formatWhy: s.why, names: evolve.Names{}, buckets: 1, changes: isDebezium(s.format)}
+	for _, f := range s.fields {
+		if path, err := evolve.Path(f.Name); err != nil {
+			d.leftOut = append(d.leftOut, "Records are dead letters unless on_unknown_field is ignore: "+err.Error())
+		} else if !f.Type.Valid() || !configs.IsPath(path) {
+			d.leftOut = append(d.leftOut, fmt.Sprintf("Field %q gets its column with its first value.", f.Name))
+		} else {
+			d.columns = append(d.columns, &column{name: d.names.For(f.Name), kind: f.Type, field: f.Name, why: s.mixed[f.Name]})
+		}
+	}
+	d.place = []*column{d.added(configs.AddPartition, schema.Int32), d.added(configs.AddOffset, schema.Int64)}
+	d.key = d.place
+	return d
+}
+
+// added makes a column for a part of the record. It is in the table while it is in the key.
+func (d *draft) added(from configs.AddFrom, kind schema.Kind) *column {
+	return &column{name: d.names.For("kafka", string(from)), kind: schema.Type{Kind: kind}, add: from}
+}
+
+// all are the columns of the table.
+func (d *draft) all() []*column {
+	return slices.Concat(d.columns, slices.DeleteFunc(slices.Clone(d.key), func(c *column) bool { return c.add == "" }))
+}
+
+func listOf(columns []*column) string {
+	var names []string
+	for _, c := range columns {
+		names = append(names, configs.Written(c.name))
+	}
+	return "[" + strings.Join(names, ", ") + "]"
+}
+
+// page is YAML with comments.
+type page struct{ strings.Builder }
+
+func (p *page) line(text, why string) {
+	if why != "" {
+		text += "  # " + printable(why)
+	}
+	p.WriteString(text + "\n")
+}
+
+func (p *page) comment(indent, text string) {
+	for line := range strings.Lines(text) {
+		p.line(indent+"# "+printable(line), "")
+	}
+}
+
+// printable keeps text from ending its comment.
+func printable(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+}
+
+func (d *draft) text() string {
+	var p page
+	name := configs.TableOfTopic(d.topic)
+	name = configs.Written(name[:min(len(name), nameMax)])
+	p.comment("", d.head)
+	d.table(&p, name)
+	d.connector(&p, name)
+	return p.String()
+}
+
+func (d *draft) table(p *page, name string) {
+	p.line("tables:\n  - name: "+name, "")
+	p.line("    columns:", "nullable, so that producers may drop a field")
+	for _, c := range d.all() {
+		nullable := ", nullable: true"
+		if slices.Contains(d.key, c) {
+			nullable = ""
+		}
+		p.line(fmt.Sprintf("      - {name: %s, type: %s%s}", configs.Written(c.name), configs.Written(c.kind.String()), nullable), c.why)
+	}
+	p.comment("      ", strings.Join(d.leftOut, "\n"))
+	p.comment("    ", d.keyWhy)
+	p.line("    primary_key: "+listOf(d.key), "")
+	hashed := d.key
+	if d.every != "" {
+		hashed = d.key[1:]
+		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(d.key[0].name), d.every), d.everyWhy)
+	}
+	p.line(fmt.Sprintf("    hash: {columns: %s, buckets: %d}", listOf(hashed), d.buckets), d.bucketsWhy)
+}
+
+func (d *draft) connector(p *page, name string) {
+	p.line(fmt.Sprintf("connectors:\n  - name: %s\n    topics: [%s]\n    table: %[1]s", name, configs.Written(d.topic)), "")
+	p.line("    format: "+string(d.format), d.formatWhy)
+	if d.changes {
+		p.line("    write: changes", "a tombstone deletes the row of its key")
+	}
+	if d.format != configs.FormatRaw {
+		p.line("    on_unknown_field: evolve", "fields that come later become columns")
+	}
+	var fields, add []string
+	for _, c := range d.all() {
+		path, _ := evolve.Path(c.field) // newDraft has checked it
+		switch name := configs.Written(c.name); {
+		case c.add != "":
+			add = append(add, fmt.Sprintf("%s: %s", name, c.add))
+		case c.unit != "":
+			fields = append(fields, fmt.Sprintf("%s: {path: %s, unit: %s}", name, configs.Written(path), c.unit))
+		case path != c.name:
+			fields = append(fields, name+": "+configs.Written(path))
+		}
+	}
+	if len(fields) > 0 {
+		p.line("    fields:\n      "+strings.Join(fields, "\n      "), "")
+	}
+	if len(add) > 0 {
+		p.line("    add: {"+strings.Join(add, ", ")+"}", "")
+	}
+}

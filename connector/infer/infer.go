@@ -1,0 +1,88 @@
+package infer
+
+// The steps from a sample to a draft, and the trial of a draft.
+
+import (
+	"context"
+	"fmt"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/ingest/registry"
+)
+
+// Records is how many records a sample should have.
+const Records = 1000
+
+// inference is one look at a topic.
+type inference struct {
+	*ingest.Sample
+	registry *registry.Client // nil: none was named
+	taken    []int            // positions of the records that are rows if all are kept; guessKey sets it
+}
+
+// Sections returns the sections tables and connectors for a topic. schemas may be nil.
+func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (string, error) {
+	d, err := (&inference{Sample: s, registry: schemas}).draft(ctx)
+	if err != nil {
+		return "", fmt.Errorf("infer: topic %s: %w", s.Topic, err)
+	}
+	return d.text(), nil
+}
+
+func (in *inference) draft(ctx context.Context) (*draft, error) {
+	values, err := in.shapeOf(ctx, in.Records, "-value")
+	if err != nil {
+		return nil, err
+	}
+	d := newDraft(in.Topic, values)
+	if len(d.columns) == 0 {
+		return nil, fmt.Errorf("its %d last records, read as %s, have no field with a value: try again when there are more", len(in.Records), d.format)
+	}
+	if err := in.guessTypes(ctx, d, values.typed); err != nil {
+		return nil, err
+	}
+	if err := in.guessKey(ctx, d); err != nil {
+		return nil, err
+	}
+	d.buckets = max(1, min(in.Partitions, bucketsMax))
+	d.bucketsWhy = fmt.Sprintf("as many as the topic has partitions (%d), at most %d", in.Partitions, bucketsMax)
+	t, err := in.try(ctx, d, in.Records, nil)
+	if err != nil {
+		return nil, err
+	}
+	d.head = fmt.Sprintf("For topic %s. This takes %d of its last %d records.", in.Topic, len(in.Records)-len(t.Refused), len(in.Records))
+	if len(in.Records) == 0 {
+		d.head = fmt.Sprintf("For topic %s, from its schema. It has no records to try this with.", in.Topic)
+	} else if len(t.Refused) > 0 {
+		d.head += "\nThe others would be dead letters, such as: " + t.Refused[0]
+	}
+	return d, nil
+}
+
+// bucketsMax is enough to keep a cluster of three busy. Each bucket is a tablet in each range.
+const bucketsMax = 4
+
+// restOfFile makes a whole configuration of a draft. Nothing connects to its addresses.
+const restOfFile = `
+cluster: {name: c, nodes: [{id: n1, peer: "node.invalid:1", http: "node.invalid:2", data: d}]}
+kafka: {brokers: ["kafka.invalid:1"], schema_registry: {url: "http://registry.invalid"}}
+`
+
+// try gives records to the connector that the draft describes.
+func (in *inference) try(ctx context.Context, d *draft, records []decode.Record, listed func([]decode.Field)) (*ingest.Trial, error) {
+	c, err := configs.Parse("the draft", []byte(d.text()+restOfFile), nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	w, err := control.Wanted(c, decode.NewestRules)
+	if err != nil {
+		return nil, err
+	}
+	k := &catalog.Connector{Versions: []catalog.SettingsVersion{{Version: 1, Schema: 1, Settings: w.Connectors[0].Settings}}}
+	versions := control.SettingsVersions(k, &catalog.Table{TableSpec: w.Tables[len(w.Tables)-1]}, decode.NewestRules)
+	return ingest.Try(ctx, &versions.Each[0], in.registry, records, listed)
+}

@@ -1,0 +1,71 @@
+package infer
+
+// Guesses the time by which a table of events is cut into ranges.
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"nyala/configs"
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+const (
+	day = 24 * time.Hour
+	// eventLag is how far the time of an event is from its record's at most. A birthday is further.
+	eventLag = 7 * day
+	// dailyRecords are enough for a range of their own.
+	dailyRecords = 1_000_000
+)
+
+func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
+	if slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Timestamp < secondsFirst*1000 || r.Timestamp >= secondsNext*1000 }) {
+		return // the producers set no usable timestamp
+	}
+	by := in.eventTime(d, plain)
+	d.everyWhy = "the time that is nearest to Kafka's in every record"
+	if by == nil {
+		by, d.everyWhy = d.added(configs.AddTimestamp, schema.Timestamp), "no field is known to have the time of every record"
+	}
+	d.key, d.every = append([]*column{by}, d.place...), "30d"
+	if rate := in.recordsADay(); rate >= dailyRecords {
+		d.every = "1d"
+		d.everyWhy += fmt.Sprintf("; they came at a rate of %.0f million a day", rate/1e6)
+	} else {
+		d.everyWhy += "; use 1d from a million records a day"
+	}
+}
+
+// eventTime is the column of times that is nearest to the records' timestamps; nil if none is near.
+func (in *inference) eventTime(d *draft, t *ingest.Trial) (best *column) {
+	least := eventLag
+	for i, c := range d.columns {
+		values := &t.Rows.Columns[i]
+		if c.kind.Kind != schema.Timestamp || values.Nulls > 0 || values.Rows == 0 {
+			continue
+		}
+		var lag time.Duration
+		for row, r := range t.Records {
+			lag = max(lag, time.UnixMilli(in.Records[r].Timestamp).Sub(time.UnixMicro(values.Int(row))).Abs())
+		}
+		if lag < least {
+			best, least = c, lag
+		}
+	}
+	return best
+}
+
+// recordsADay is the rate at which the sample came; 0 if it is too small to tell.
+func (in *inference) recordsADay() float64 {
+	if len(in.Records) < Records/4 {
+		return 0
+	}
+	first, last := in.Records[0].Timestamp, in.Records[0].Timestamp
+	for _, r := range in.Records {
+		first, last = min(first, r.Timestamp), max(last, r.Timestamp)
+	}
+	return float64(len(in.Records)) * float64(day.Milliseconds()) / float64(max(last-first, 1000))
+}

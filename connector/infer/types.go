@@ -1,0 +1,83 @@
+package infer
+
+// Guesses times, dates and UUIDs from values.
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+
+	"nyala/configs"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+var (
+	dateText = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
+	timeText = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d`)
+	uuidText = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	timeName = regexp.MustCompile(`(?i:time|epoch|(^|_)(ts|at|date|created|updated|modified)($|_))|[a-z](At|Ts|Date)$`)
+)
+
+// The seconds since 1970 between which a number looks like a time: the years 2000 to 2099.
+const secondsFirst, secondsNext = 946_684_800, 4_102_444_800
+
+// guessTypes gives columns the types that their values look like, where the decoder agrees. typed
+// says that a schema calls them what they are. Only times are guessed then: many schemas do not mark them.
+func (in *inference) guessTypes(ctx context.Context, d *draft, typed bool) error {
+	plain, err := in.try(ctx, d, in.Records, nil)
+	if err != nil {
+		return err
+	}
+	for i, c := range d.columns {
+		before := *c
+		if c.guess(&plain.Rows.Columns[i], typed); *c == before {
+			continue
+		}
+		t, err := in.try(ctx, d, in.Records, nil)
+		if err != nil {
+			return err
+		}
+		if len(t.Refused) > len(plain.Refused) {
+			if c.kind.Kind == schema.Timestamp && c.unit == "" {
+				before.why = "looks like a time; if it names no zone, type timestamp needs the connector's time_zone"
+			}
+			*c = before
+		}
+	}
+	return nil
+}
+
+func (c *column) guess(values *batch.Column, typed bool) {
+	all := func(holds func(schema.Value) bool) bool {
+		for row := range values.Rows {
+			if !values.IsNull(row) && !holds(values.Value(row)) {
+				return false
+			}
+		}
+		return values.Nulls < values.Rows
+	}
+	match := func(p *regexp.Regexp) bool {
+		return c.kind.Kind == schema.String && all(func(v schema.Value) bool { return p.Match(v.Bytes) })
+	}
+	switch {
+	case match(timeText):
+		c.kind.Kind, c.why = schema.Timestamp, "all its values are times"
+	case !typed && match(dateText):
+		c.kind.Kind, c.why = schema.Date, "all its values are dates"
+	case !typed && match(uuidText):
+		c.kind.Kind, c.why = schema.UUID, "all its values are UUIDs"
+	case (c.kind.Kind == schema.Int64 || c.kind.Kind == schema.Float64) && timeName.MatchString(c.name):
+		scale := 1.0
+		for _, unit := range []configs.TimestampUnit{configs.Seconds, configs.Milliseconds, configs.Microseconds, configs.Nanoseconds} {
+			if all(func(v schema.Value) bool {
+				seconds := (float64(v.Int) + v.Float) / scale
+				return seconds >= secondsFirst && seconds < secondsNext
+			}) {
+				c.kind.Kind, c.unit = schema.Timestamp, unit
+				c.why = fmt.Sprintf("named like a time, and as %s since 1970 all its values are in this century", unit)
+			}
+			scale *= 1000
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package ingest
+
+// The last records of a topic, read without a consumer group.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/decode"
+	"nyala/offsets"
+)
+
+// sampleBytesMax bounds the records of a sample.
+const sampleBytesMax = 64 << 20
+
+// Sample is a look at a topic.
+type Sample struct {
+	Topic      string
+	Partitions int
+	Compacted  bool            // false also if the topic's settings may not be read
+	Records    []decode.Record // committed ones, by partition and offset
+}
+
+// TakeSample reads the records at the last n offsets of a topic, from all partitions alike.
+func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, error) {
+	client, err := kgo.NewClient(append(k.clientOptions(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait),
+		kgo.FetchMaxBytes(4<<20), kgo.MaxConcurrentFetches(2), kgo.MaxDecompressBatchBytes(sampleBytesMax))...)
+	if err != nil {
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
+	defer client.Close()
+	s := &Sample{Topic: topic}
+	spans, err := s.describe(ctx, kadm.NewClient(client))
+	if err == nil {
+		err = s.read(ctx, client, lastOffsets(spans, int64(n)))
+	}
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, fmt.Errorf("ingest: Kafka at %s has no topic %q", strings.Join(k.Brokers, ","), topic)
+	} else if err != nil {
+		return nil, fmt.Errorf("ingest: topic %s cannot be read from %s: %w", topic, strings.Join(k.Brokers, ","), err)
+	}
+	slices.SortStableFunc(s.Records, func(a, b decode.Record) int { return int(a.Partition - b.Partition) })
+	return s, nil
+}
+
+// describe asks for the topic's settings, and returns the offsets that each partition has.
+func (s *Sample) describe(ctx context.Context, admin *kadm.Client) ([]offsets.Range, error) {
+	starts, err := admin.ListStartOffsets(ctx, s.Topic)
+	if err = errors.Join(err, starts.Error()); err != nil {
+		return nil, err
+	}
+	ends, err := admin.ListCommittedOffsets(ctx, s.Topic)
+	if err = errors.Join(err, ends.Error()); err != nil {
+		return nil, err
+	}
+	s.Partitions = len(starts[s.Topic])
+	var spans []offsets.Range
+	for p := range int32(s.Partitions) {
+		spans = append(spans, offsets.Range{First: starts[s.Topic][p].Offset, Next: ends[s.Topic][p].Offset})
+	}
+	if all, err := admin.DescribeTopicConfigs(ctx, s.Topic); err == nil && len(all) == 1 {
+		s.Compacted = slices.ContainsFunc(all[0].Configs, func(c kadm.Config) bool {
+			return c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "compact")
+		})
+	}
+	return spans, nil
+}
+
+// lastOffsets deals n offsets out to the partitions, from their ends. What one lacks, the others give.
+func lastOffsets(spans []offsets.Range, n int64) map[int32]offsets.Range {
+	const atOnce = 2 // the last offset may be the marker of a transaction
+	last := map[int32]offsets.Range{}
+	for before := int64(0); n != before; {
+		before = n
+		for p, all := range spans {
+			first := all.Next
+			if taken, ok := last[int32(p)]; ok {
+				first = taken.First
+			}
+			if more := min(atOnce, n, first-all.First); more > 0 {
+				last[int32(p)], n = offsets.Range{First: first - more, Next: all.Next}, n-more
+			}
+		}
+	}
+	return last
+}
+
+// read reads until each partition is at its end. If ctx ends before, some records are enough.
+func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]offsets.Range) error {
+	for p, span := range left {
+		client.AddConsumePartitions(map[string]map[int32]kgo.Offset{s.Topic: {p: kgo.NewOffset().At(span.First)}})
+	}
+	for size := 0; len(left) > 0 && size < sampleBytesMax; {
+		fetches := client.PollFetches(ctx)
+		if err := fetches.Err(); errors.Is(err, context.DeadlineExceeded) && len(s.Records) > 0 {
+			break
+		} else if err != nil {
+			return err
+		}
+		for r := range fetches.RecordsAll() {
+			span, wanted := left[r.Partition]
+			if wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < sampleBytesMax {
+				s.Records, size = append(s.Records, copyOf(r)), size+kafkaBytes(r)
+			}
+			if wanted && r.Offset >= span.Next-1 {
+				delete(left, r.Partition)
+				client.PauseFetchPartitions(map[string][]int32{s.Topic: {r.Partition}})
+			}
+		}
+	}
+	return nil
+}
+
+// copyOf is a record that does not hold on to its fetch.
+func copyOf(r *kgo.Record) decode.Record {
+	out := decode.Record{
+		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(),
+		Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value),
+	}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, decode.Header{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)})
+	}
+	return out
+}

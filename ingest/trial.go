@@ -1,0 +1,51 @@
+package ingest
+
+// What settings would make of records, without a table or a connector.
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/registry"
+	"nyala/store/batch"
+)
+
+// Trial is what became of some records.
+type Trial struct {
+	Rows    batch.Batch
+	Records []int    // per row: position of its record
+	Refused []string // the reason of each dead letter
+}
+
+// Try converts records as a connector would under a settings version, but the table does not
+// change. listed gets the fields of each upsert, as decode.FieldLister has them; it may be nil.
+func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field)) (*Trial, error) {
+	c, err := v.converter(v.Schema, schemas)
+	if err != nil {
+		return nil, err
+	}
+	t, rows, follower := &Trial{}, batch.NewBuilder(v.Schema.Columns, 16), c.follower
+	c.follower = nil
+	for i, in := range records {
+		r := &kgo.Record{Topic: in.Topic, Partition: in.Partition, Offset: in.Offset, Timestamp: time.UnixMilli(in.Timestamp), Key: in.Key, Value: in.Value}
+		for _, h := range in.Headers {
+			r.Headers = append(r.Headers, kgo.RecordHeader(h))
+		}
+		switch op, why, err := c.convertWaiting(ctx, r, rows); {
+		case err != nil:
+			return nil, err
+		case why != nil && !why.skip:
+			t.Refused = append(t.Refused, why.message)
+		case why == nil && op != batch.Truncate:
+			t.Records = append(t.Records, i)
+			if listed != nil && follower != nil && op != batch.Delete {
+				listed(follower.format.Fields())
+			}
+		}
+	}
+	t.Rows = rows.View()
+	return t, nil
+}
