@@ -57,7 +57,7 @@ func (r *reader) readShares(s *section, known tables, all []*node) (list []*conn
 			c.Watches = c.TopicsRegex
 		}
 		c.Name, c.ConsumerGroup = c.Name+"."+h.table, c.ConsumerGroup+"."+h.table
-		c.Table, c.Topics, c.TopicsRegex = h.table, h.topics, h.pattern
+		c.Topics, c.TopicsRegex = h.topics, h.pattern
 		if n := max(len(c.Name), len(c.ConsumerGroup)); n > maxNameLength {
 			c.fault(c.name.at, c.label, problem{fmt.Sprintf("with table %s its name or group has %d characters, want at most %d", h.table, n, maxNameLength),
 				"give that topic a connector of its own"})

@@ -139,6 +139,10 @@ func (c *connectorSettings) readTableName(known tables) {
 		return
 	}
 	found := required(c.section, "table", "name the table to write to", anyText)
+	if c.table != nil { // one of those that byTopic stands for
+		c.Table = c.table.Name
+		return
+	}
 	c.Table = found.value
 	if !found.ok || c.Table == byTopic {
 		return

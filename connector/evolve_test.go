@@ -230,3 +230,29 @@ func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
 		c.stopAll()
 	})
 }
+
+// TestEvolveWhileTabletsSleep: they are read in the new types, and get them when late rows wake them.
+func TestEvolveWhileTabletsSleep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.Replace(rangedConfig, "type: string", "type: int32", 1) + "    on_unknown_field: evolve\n    drop_fields: [pin, more.pin]\n"
+		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
+		c.sleep = 20 * time.Second
+		c.startAll()
+		now, old := time.Now().UnixMilli(), time.Now().AddDate(0, 0, -5).UnixMilli()
+		c.send(0, fmt.Sprintf(`{"id":0,"at":%d,"text":-1}`, old))
+		c.await("n1", 1)
+		want := []string{"-1|NULL"}
+		for i, at := range []int64{now, old} {
+			c.awaitAsleep(1, 2)
+			c.send(0, fmt.Sprintf(`{"id":1,"at":%d,"text":5000000000,"pin":1,"more":{"pin":2,"a":3}}`, at))
+			c.await("n1", 2+i)
+			want = append(want, `5000000000|{"a":3}`)
+			c.wantEvents("n1", want, "text", "more")
+		}
+		if c.eventsSchema("n1").Position("pin") >= 0 {
+			t.Error("a dropped field became a column")
+		}
+		c.wantExact("n1", "events", 3)
+		c.stopAll()
+	})
+}

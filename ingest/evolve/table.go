@@ -20,7 +20,7 @@ const fittingMax = 128
 
 // Table is a table as one settings version reads records into it. Not safe for concurrent use.
 type Table struct {
-	schema  *schema.Schema
+	options *decode.Options
 	root    place
 	fitting map[*decode.Field]bool // lists that need no change, by their first field
 }
@@ -33,7 +33,7 @@ type place struct {
 
 // New prepares the comparison with o.Schema.
 func New(o *decode.Options) *Table {
-	t := &Table{schema: o.Schema, fitting: map[*decode.Field]bool{}}
+	t := &Table{options: o, fitting: map[*decode.Field]bool{}}
 	for i := range o.Schema.Columns {
 		if path := o.Path(i); path != nil {
 			t.root.add(path, i)
@@ -62,7 +62,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 	if len(fields) == 0 || t.fitting[&fields[0]] {
 		return nil, nil
 	}
-	c := change{old: t.schema}
+	c := change{old: t.options.Schema, dropped: t.options.Dropped}
 	if err := c.compare(fields, &t.root, nil, false); err != nil {
 		return nil, err
 	}
@@ -77,16 +77,20 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 
 // change is the next version of a schema in the making.
 type change struct {
-	old   *schema.Schema
-	next  *schema.Schema // nil until something changes
-	names Names
-	last  schema.ColumnID
-	added int // columns that records have brought, in any version
+	old     *schema.Schema
+	next    *schema.Schema // nil until something changes
+	dropped func(path []string) bool
+	names   Names
+	last    schema.ColumnID
+	added   int // columns that records have brought, in any version
 }
 
 // compare goes through the fields of one object. held says that a column takes the whole object.
 func (c *change) compare(fields []decode.Field, in *place, path []string, held bool) error {
 	for _, f := range fields {
+		if c.dropped(append(path, f.Name)) {
+			continue
+		}
 		var err error
 		if p := in.below[f.Name]; p != nil {
 			c.widen(p.columns, f.Type)

@@ -18,7 +18,8 @@ func testOptions() decode.Options {
 		t, _ := schema.ParseType(kind)
 		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: name, Type: t, Nullable: i > 0})
 	}
-	return decode.Options{Schema: s, Evolve: true, Fields: map[string]string{"user_id": "user.id", "doc_a": "doc.a"}, Add: map[string]string{"offset": "offset"}}
+	return decode.Options{Schema: s, Evolve: true, Drop: []string{"secret", "user.pin", "new.pin"},
+		Fields: map[string]string{"user_id": "user.id", "doc_a": "doc.a"}, Add: map[string]string{"offset": "offset"}}
 }
 
 // follow changes the table until it needs no more change for a record, and tells the story.
@@ -62,6 +63,7 @@ var stories = map[string]string{
 	`"a":1,"b":1.0,"c":"x","d":true,"e":[1],"g":{"h":1}`: "a int64, b float64, c string, d bool, e json, g json",
 	`"a":NaN,"b":18446744073709551615,"c":1,"c":"x"`:     "a float64, b string, c string",
 	`"n":3000000000,"f":1e300,"user":{"id":"-3e9"}`:      "n int64, f float64, user_id int64",
+	`"secret":1,"user":{"pin":1},"new":{"pin":1}`:        "new json",
 	`"n":1e30`:                          "out_of_range",
 	`"small":70000`:                     "out_of_range",
 	`"id":3000000000`:                   "out_of_range",
@@ -103,4 +105,20 @@ func FuzzFollow(f *testing.F) {
 		f.Add(`{"id":1,` + fields + `}`)
 	}
 	f.Fuzz(func(t *testing.T, value string) { follow(t, value) })
+}
+
+// TestTableFollowsSchema: a format with schemas lists all fields, the dropped ones too.
+func TestTableFollowsSchema(t *testing.T) {
+	o, long := testOptions(), schema.Type{Kind: schema.Int64}
+	fields := []decode.Field{
+		{Name: "id", Type: long}, {Name: "f", Type: long}, {Name: "secret", Type: long},
+		{Name: "user", Fields: []decode.Field{{Name: "pin", Type: long}}}, {Name: "doc", Fields: []decode.Field{{Name: "b", Type: long}}},
+	}
+	table := New(&o)
+	if next, err := table.Next(fields); next != nil || err != nil {
+		t.Fatalf("got %v, %v, want no change", next, err)
+	}
+	if n := testing.AllocsPerRun(10, func() { _, _ = table.Next(fields) }); n > 0 {
+		t.Errorf("got %v allocations for a schema that was seen", n)
+	}
 }
