@@ -151,7 +151,14 @@ func TestDebezium(t *testing.T) {
 		for _, table := range []string{"keyed", "kinds", "last", "toast"} {
 			s := &ingest.Sample{Topic: form + ".public." + table, Partitions: 1}
 			s.Records = captured.Topics[s.Topic]
-			wantWords(t, s, schemas, fmt.Sprintf("takes %d of", len(s.Records)), "format: debezium-", "write: changes", "These columns are the records' key")
+			taken, why := len(s.Records), ""
+			switch {
+			case table == "toast": // a key changed, and the large values were not sent
+				taken, why = taken-1, "REPLICA IDENTITY FULL"
+			case table == "kinds" && !strings.HasSuffix(form, "bare"): // a time is infinity
+				taken, why = taken-1, "out_of_range: column at"
+			}
+			wantWords(t, s, schemas, fmt.Sprintf("takes %d of", taken), why, "format: debezium-", "write: changes", "These columns are the records' key")
 		}
 	}
 }
