@@ -33,7 +33,7 @@ kafka:
   brokers: [127.0.0.1:9092]
   tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key, server_name: kafka}
   sasl: {mechanism: SCRAM-SHA-512, username: u, password_file: secret}
-  schema_registry: {url: https://registry:8081/, username: u, password_file: secret, ca_file: ca.pem}
+  schema_registry: {url: https://registry:8081/, username: key, password: hunter2}
 tables:
   - name: events
     columns:

@@ -70,8 +70,8 @@ type Plans[T any] struct {
 	part       Part
 	schemaType string
 	compile    func(*WriterSchema) (T, error)
-	given      *compiled[T] // nil: records name their schemas
-	last       *compiled[T]
+	given      *compiled[T]    // nil: records name their schemas
+	recent     [8]*compiled[T] // in front of byID, by the low bits of the id
 	byID       map[SchemaID]*compiled[T]
 	bytes      int // of the texts of byID
 }
@@ -125,12 +125,13 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	if !f.read(p.row.Record.Header(parts[p.part].header), data) {
 		return plan, f, p.unframed(data, f.InHeader)
 	}
-	c := p.last
+	recent := &p.recent[int(byte(f.ID.Number)^f.ID.GUID[0])%len(p.recent)]
+	c := *recent
 	if c == nil || c.id != f.ID {
 		if c, reason = p.find(f.ID); reason != "" {
 			return plan, f, reason
 		}
-		p.last = c
+		*recent = c
 	}
 	if c.fault != "" {
 		p.row.Fault.Got = c.fault

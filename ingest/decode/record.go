@@ -2,10 +2,7 @@ package decode
 
 // Records, and the reasons of bad records.
 
-import (
-	"errors"
-	"fmt"
-)
+import "fmt"
 
 // Record is one record of a Kafka partition. The decoder keeps none of its bytes.
 type Record struct {
@@ -55,18 +52,6 @@ const (
 	UnknownSchema Reason = "unknown_schema" // the registry has no schema of the record's id
 	BadSchema     Reason = "bad_schema"     // the record's schema is of another format, or invalid
 	TooLarge      Reason = "too_large"      // the record, or what it becomes, is beyond a bound
-)
-
-// What a format answers in place of a reason if a record is neither a row nor bad.
-const (
-	NoRow Reason = "no_row" // the record is left out on purpose
-	Wait  Reason = "wait"   // Options.Schemas does not have its schema at hand
-)
-
-// The errors of Decode for NoRow and Wait.
-var (
-	ErrNoRow = errors.New("decode: the record is left out on purpose")
-	ErrWait  = errors.New("decode: the record's schema is not at hand")
 )
 
 // Reasons lists all reasons.
