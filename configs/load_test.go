@@ -140,7 +140,7 @@ func TestWholeFile(t *testing.T) {
 func TestWholeFileUsesEveryKey(t *testing.T) {
 	for section, known := range keys {
 		for _, key := range known {
-			if _, refused := isUnbuilt(join(section, key), ""); !refused && key != "password" && !strings.Contains(whole, key+":") {
+			if _, refused := isUnbuilt(join(section, key), ""); !refused && key != "password" && !strings.Contains(transformed+whole, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}
 		}
@@ -156,7 +156,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 		t.Errorf("got flags %v, want one for each of %v", flags, keys["node"])
 	}
 	for key := range secretKeys {
-		if section, name, _ := strings.Cut(key, ".password"); name != "" || !slices.Contains(keys[section], "password") {
+		if dot := strings.LastIndex(key, "."); !slices.Contains(keys[key[:dot]], key[dot+1:]) {
 			t.Errorf("secret key %s is not in the table of keys", key)
 		}
 	}

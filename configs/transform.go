@@ -30,10 +30,19 @@ const hashSecretBytesMin = 16
 // readTransforms needs the connector's fields and added columns.
 func (c *connectorSettings) readTransforms() {
 	c.CloudEvents = optional(c.section, "cloudevents", false, parseBool).value
-	c.Where = strings.TrimSpace(optional(c.section, "where", "", parseText).value)
+	c.Where = optional(c.section, "where", "", parseCondition).value
 	c.readConstants()
 	c.readDropFields()
 	c.readHashColumns()
+}
+
+// parseCondition takes text of any number of lines. DecodingChecks know its language.
+func parseCondition(v value) (string, error) {
+	text := strings.TrimSpace(strings.ReplaceAll(v.text, "\r\n", "\n"))
+	if text == "" {
+		return "", got(v, wants["connectors[].where"])
+	}
+	return text, nil
 }
 
 // column finds a column of the connector's table. It is nil if that or its type is unknown.
@@ -86,7 +95,7 @@ func parseConstant(v value, t Type) (any, error) {
 
 func (c *connectorSettings) readDropFields() {
 	found, _ := list(c.section, "drop_fields", parsePath)
-	if c.DropFields = values(found); c.table == nil {
+	if c.DropFields = values(found); c.table == nil || c.Format == FormatRaw {
 		return
 	}
 	for _, drop := range found {

@@ -15,7 +15,7 @@ import (
 func droppedColumns(o *decode.Options) map[int]bool {
 	columns := map[int]bool{}
 	for i := range o.Schema.Columns {
-		if o.Dropped(o.Path(i)) {
+		if o.Format != "raw" && o.Dropped(o.Path(i)) { // a raw value is no field
 			columns[i] = true
 		}
 	}

@@ -192,6 +192,9 @@ func (b *binder) fail(o Operand, err error) error {
 
 func (b *binder) column(o Operand) (*schema.Column, error) {
 	i, err := Column(b.table, b.s, o.Text)
+	if err != nil && b.lasting {
+		return nil, b.fail(o, err) // a file's fault points at the name
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -48,8 +48,9 @@ func newLayout(o *decode.Options, names []string) *layout {
 		}
 	}
 	for at, name := range names {
-		dropped := o.Dropped([]string{name}) || slices.ContainsFunc(o.Drop, func(path string) bool { return strings.EqualFold(path, name) })
-		if l.columns[at] == nil && name != "" && !dropped {
+		if o.Dropped([]string{name}) || slices.ContainsFunc(o.Drop, func(path string) bool { return strings.EqualFold(path, name) }) {
+			l.columns[at] = nil
+		} else if l.columns[at] == nil && name != "" {
 			l.unknown = append(l.unknown, decode.Field{Name: name, Type: schema.Type{Kind: schema.String}, Optional: true})
 		}
 	}

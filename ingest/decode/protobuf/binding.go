@@ -16,6 +16,10 @@ type binding struct {
 	targets []*target
 	strict  bool     // a field that no column takes makes a bad record
 	unknown []*field // those fields, if strict
+
+	// Of a value among changes, if it has a deletedField; else nil.
+	deleted  *field
+	deletion *binding // reads the primary key alone
 }
 
 // target is a field that leads to columns.
@@ -91,7 +95,7 @@ func (b *binding) refuseUnknown(o *decode.Options, above []string) {
 		f := &b.message.fields[i]
 		path := append(slices.Clip(above), f.name)
 		switch t := b.find(f); {
-		case t == nil && !o.Dropped(path):
+		case t == nil && f != b.deleted && !o.Dropped(path):
 			b.unknown = append(b.unknown, f)
 		case t != nil && t.below != nil && len(t.columns) == 0:
 			t.below.refuseUnknown(o, path)
@@ -106,6 +110,9 @@ func (d *Decoder) bindValue(m *message) *binding {
 		if path := d.Options.Path(column); path != nil {
 			b.add(path, column)
 		}
+	}
+	if f := m.byName(deletedField); f != nil && d.Options.Changes {
+		b.deleted, b.deletion = f, d.bindKey(m)
 	}
 	if d.Options.RefuseUnknownFields {
 		b.refuseUnknown(&d.Options, nil)

@@ -115,7 +115,7 @@ func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) d
 }
 
 // keyColumn fills a column that takes the record's key. A binary column takes the bytes, a json
-// column the message, and any other column the message's only field.
+// column the message, and any other column the field of its name, or else the only one.
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	kind := d.Columns[column].Type.Kind
 	if kind == schema.Binary || !d.hasSchema(column, key) {
@@ -125,9 +125,17 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	m := *r.message
-	if kind != schema.JSON && len(m.fields) == 1 && (len(body) > 0 || m.fields[0].always) {
-		m.meaning = wrapper
+	m, at := r.message, len(key)-len(body)
+	f := m.byName(d.Options.Schema.Columns[column].Name)
+	if len(m.fields) == 1 {
+		f = &m.fields[0]
 	}
-	return d.finish(d.messageCell(column, &m, body), len(key)-len(body))
+	if f == nil || kind == schema.JSON {
+		return d.finish(d.messageCell(column, m, body), at)
+	}
+	slots, reason := d.scan(m, body, false)
+	if reason == "" && (slots[f.slot].count > 0 || f.always) {
+		reason = d.cell(column, f, body, &slots[f.slot])
+	}
+	return d.finish(reason, at)
 }

@@ -77,6 +77,9 @@ func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
 	if d.last = r; reason != "" {
 		return 0, reason
 	}
+	if r.deleted != nil && d.isTrue(r.message, r.deleted, body) {
+		return batch.Delete, d.finish(d.read(r.deletion, body), len(data)-len(body))
+	}
 	return d.Options.Op, d.finish(d.read(r.binding, body), len(data)-len(body))
 }
 

@@ -213,6 +213,7 @@ func TestKeys(t *testing.T) {
 		{"a int64 key", nil, prefix + "\x02\x02\x08\x07", "!bad_key column a"},
 		{"a int64 key", nil, prefix + "\x00\x08", "!bad_key"},
 		{"k int64 key; j json", map[string]string{"k": "key", "j": "key"}, prefix + "\x00\x08\x07", `delete k=7 j={"a":7}`},
+		{"b int64 key", map[string]string{"b": "key"}, prefix + "\x02\x02\x08\x07", "delete b=7"},
 		{"k string key", map[string]string{"k": "key"}, "text", "delete k=text"},
 	} {
 		d := registered(nested, c.table, decode.Options{Changes: true, Add: c.add})
@@ -223,6 +224,22 @@ func TestKeys(t *testing.T) {
 	d := must(New(decode.Options{Schema: decodetest.Table("a int64 key"), Changes: true, Given: decode.Given{Value: nested, Key: nested}}))
 	if got := decodetest.Outcome(d, decode.Record{}); !decodetest.Matches(got, "!bad_key") {
 		t.Errorf("a tombstone without a key: got %s", got)
+	}
+}
+
+func TestAValueSaysThatItWasDeleted(t *testing.T) {
+	for _, c := range [][3]string{
+		{"string", "\x1a\x04true", "delete a=7"},
+		{"string", "\x1a\x05false", "a=7 b=0"},
+		{"bool", "\x18\x01", "delete a=7"},
+		{"bool", "", "a=7 b=0"},
+		{"google.protobuf.StringValue", "\x1a\x06\x0a\x04true", "delete a=7"},
+	} {
+		text := proto3 + `import "google/protobuf/wrappers.proto"; message M { int32 a = 1; int32 b = 2; ` + c[0] + " __deleted = 3; }"
+		d := registered(text, "a int32 key; b int32 null", decode.Options{Changes: true, RefuseUnknownFields: true})
+		if got := decodetest.Outcome(d, decode.Record{Value: []byte(prefix + "\x00\x08\x07" + c[1])}); got != c[2] || len(d.Fields()) != 2 {
+			t.Errorf("%q: got %s and the fields %v, want %s", c[1], got, d.Fields(), c[2])
+		}
 	}
 }
 

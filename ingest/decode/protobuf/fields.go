@@ -35,6 +35,9 @@ func (d *Decoder) Fields() []decode.Field {
 func (r *root) list() []decode.Field {
 	if r.fields == nil {
 		r.fields = r.message.list(nil, new(nestedFieldsMax))
+		if r.deleted != nil {
+			r.fields = slices.Delete(r.fields, r.deleted.slot, r.deleted.slot+1)
+		}
 	}
 	return r.fields
 }

@@ -1,0 +1,24 @@
+package protobuf
+
+// Values that say that their row was deleted.
+
+import "google.golang.org/protobuf/reflect/protoreflect"
+
+// deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
+const deletedField = "__deleted"
+
+// isTrue tells whether a field of a message is true, as a bool or as text, also within a wrapper. A
+// message that is damaged says nothing: reading it finds the fault again.
+func (d *Decoder) isTrue(m *message, f *field, data []byte) bool {
+	defer func(before progress) { d.progress = before }(d.progress)
+	slots, reason := d.scan(m, data, false)
+	if reason != "" || f.repeated {
+		d.ClearFault()
+		return false
+	}
+	s := slots[f.slot]
+	if data = data[s.from:s.to]; f.message != nil {
+		return f.message.meaning == wrapper && d.isTrue(f.message, &f.message.fields[0], data)
+	}
+	return string(data) == "true" || f.kind == protoreflect.BoolKind && s.n != 0
+}
