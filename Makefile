@@ -92,6 +92,7 @@ test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv
 	$(GO) test -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
+	$(GO) test -tags foreign -count 1 ./test/serializers
 	$(GO) test -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
 	$(GO) test -tags foreign -run EnginesReadLive -count 1 -timeout 15m ./test/engines
 

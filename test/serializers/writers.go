@@ -1,0 +1,133 @@
+package serializers
+
+// Runs the writers of Python and Java.
+
+import (
+	"bytes"
+	"context"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/protobuf"
+	"nyala/store/schema"
+	"nyala/test/foreign"
+	"nyala/test/kafka"
+)
+
+//go:embed write.py requirements.txt Write.java
+var programs embed.FS
+
+//go:embed pom.xml
+var pom []byte
+
+// Case is the events as one serializer has written them.
+type Case struct {
+	Topic   string
+	Format  string           // as a connector names it
+	Records []decode.Record  // with key, value and headers
+	Rows    [][]schema.Value // by record: what Table must have
+	Schemas []Registered     // that the records name, as the registry returns them
+}
+
+// Registered is a schema of a registry.
+type Registered struct {
+	ID     decode.SchemaID
+	Schema *decode.WriterSchema
+}
+
+// job is what a writer gets.
+type job struct {
+	Avro   string
+	Files  [][]byte // descriptors of Protobuf, the event's last
+	Events []event
+}
+
+// Python lets Confluent's serializers write the events, with the registry at a URL. "mock://" is
+// their own one, in memory. If the registry gives GUIDs, there are also cases with ids in headers.
+func Python(ctx context.Context, registryURL string) ([]Case, error) {
+	return write(func(dir string) (*exec.Cmd, error) {
+		interpreter, err := foreign.Python(filepath.Join(dir, "requirements.txt"))
+		return exec.CommandContext(ctx, interpreter, "write.py", registryURL), err
+	})
+}
+
+// Java lets Apache's Avro and Google's Protobuf write the events: values without an id, and no keys.
+func Java(ctx context.Context) ([]Case, error) {
+	return write(func(string) (*exec.Cmd, error) {
+		jars, err := kafka.FetchProject(ctx, "", "avro-1.12.0-protobuf-3.25.5", pom)
+		return exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(jars, "*"), "Write.java"), err
+	})
+}
+
+// write runs a writer in a folder with the programs. It reads a job and prints cases, both in JSON.
+func write(command func(dir string) (*exec.Cmd, error)) (cases []Case, err error) {
+	input, rows, err := prepare()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp("", "serializers")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, programs); err != nil {
+		return nil, err
+	}
+	writer, err := command(dir)
+	if err != nil {
+		return nil, err
+	}
+	var words bytes.Buffer
+	writer.Dir, writer.Stdin, writer.Stderr = dir, bytes.NewReader(input), &words
+	output, err := writer.Output()
+	if err == nil {
+		err = json.Unmarshal(output, &cases)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("serializers: %s: %w\n%s", writer, err, &words)
+	}
+	for i := range cases {
+		cases[i].Rows = rows
+	}
+	return cases, nil
+}
+
+// prepare makes the job, and the rows of its events.
+func prepare() (input []byte, rows [][]schema.Value, err error) {
+	j := job{Avro: avroSchema().Text}
+	if j.Events, err = events(); err != nil {
+		return nil, nil, err
+	}
+	for _, e := range j.Events {
+		row, err := e.row(Table())
+		if err != nil {
+			return nil, nil, err
+		}
+		rows = append(rows, row)
+	}
+	file, err := protobuf.Descriptor(protobufSchema())
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := 0; i <= file.Imports().Len(); i++ {
+		d := protodesc.ToFileDescriptorProto(file)
+		if d.Name = new("event.proto"); i < file.Imports().Len() {
+			d = protodesc.ToFileDescriptorProto(file.Imports().Get(i))
+		}
+		raw, err := proto.Marshal(d)
+		if err != nil {
+			return nil, nil, err
+		}
+		j.Files = append(j.Files, raw)
+	}
+	input, err = json.Marshal(j)
+	return input, rows, err
+}
