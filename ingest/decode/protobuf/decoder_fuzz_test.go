@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -142,14 +143,20 @@ func FuzzRecords(f *testing.F) {
 	for _, d := range decoders {
 		builders = append(builders, batch.NewBuilder(d.Options.Schema.Columns, 1))
 	}
+	f.Add(bytes.Repeat([]byte("\xb2\x01\x00"), 2000))
+	var text []byte // grown before, so that what append leaves behind does not count
 	f.Fuzz(func(t *testing.T, data []byte) {
-		decodetest.Bounded(t, len(data), growthFreeBytes, func() {
-			for i, d := range decoders {
-				builders[i].Reset()
-				decode.Decode(d, &decode.Record{Value: data}, builders[i]) // a bad record leaves no row
+		bound := growthMax*len(data) + growthFreeBytes
+		text = slices.Grow(text, bound)
+		for i, rows := range builders {
+			decodetest.Bounded(t, len(data), growthFreeBytes, func() {
+				rows.Reset()
+				decoders[i].text = text
+				decode.Decode(decoders[i], &decode.Record{Value: data}, rows) // a bad record leaves no row
+			})
+			if decoders[i].Expanded > bound {
+				t.Fatalf("%d bytes have become %d", len(data), decoders[i].Expanded)
 			}
-		})
-		for _, rows := range builders {
 			for _, c := range rows.View().Columns {
 				if c.Rows != rows.Rows() || c.Type.Kind == schema.JSON && c.Rows > c.Nulls && !json.Valid(c.Bytes(0)) {
 					t.Fatalf("column %d has %d rows: %q", c.ID, c.Rows, c.Values)
