@@ -9,14 +9,18 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/csv"
+	"nyala/ingest/decode/debezium"
 	"nyala/ingest/decode/decodetest"
 	"nyala/ingest/decode/json"
 	"nyala/store/batch"
 )
 
 func newFormat(o decode.Options) (decode.Format, error) {
-	if o.Format == "csv" {
+	switch o.Format {
+	case "csv":
 		return csv.New(o)
+	case "debezium-json":
+		return debezium.NewJSON(o)
 	}
 	return json.New(o)
 }
@@ -30,6 +34,11 @@ func outcome(d *Decoder, text string) string {
 	s := d.Format.AsRow().Options.Schema
 	rows := batch.NewBuilder(s.Columns, 1)
 	op, err := d.Decode(&r, rows)
+	if k := &rows.Columns[len(s.Columns)-1]; err == nil {
+		if _, kept := last(k); kept {
+			return decodetest.Text(s, rows, op, err) + " (kept)"
+		}
+	}
 	return decodetest.Text(s, rows, op, err)
 }
 
@@ -41,6 +50,7 @@ const (
 )
 
 func TestRecords(t *testing.T) {
+	const update, withheld = `{"op":"u","source":{},"before":null,"after":{"id":1,`, `"__debezium_unavailable_value"`
 	const orders = "id int64 key; kind string null; n int32"
 	for name, c := range map[string]struct {
 		table      string
@@ -78,6 +88,14 @@ func TestRecords(t *testing.T) {
 			`{"k":"` + plain + `","s":{},"n":1}`:        "delete k=" + hashed,
 			"-" + plain:                                 "delete k=" + hashed,
 		}},
+		"Debezium": {orders + "; mail string", Options{Where: "kind = order", Hash: []string{"mail"}, Secret: secret}, decode.Options{Format: "debezium-json", Changes: true}, map[string]string{
+			update + `"kind":"order","n":2,"mail":"` + plain + `"}}`:                "id=1 kind=order n=2 mail=" + hashed,
+			update + `"kind":"order","n":2,"mail":` + withheld + `}}`:               "id=1 kind=order n=2 mail= (kept)",
+			update + `"kind":"gone","n":2,"mail":` + withheld + `}}`:                "delete id=1 n=0 mail=",
+			update + `"kind":"gone","n":"x","mail":"a"}}`:                           "delete id=1 n=0 mail=",
+			update + `"kind":` + withheld + `,"n":2,"mail":"a"}}`:                   "!missing_value did not send",
+			`{"op":"d","source":{},"after":null,"before":{"id":1,"kind":"","n":0}}`: "delete id=1 n=0 mail=",
+		}},
 		"constant": {"site string key; id int64 key", Options{}, decode.Options{Changes: true, Add: map[string]string{"site": decode.ConstantPrefix + "eu"}}, map[string]string{
 			`{"id":1,"site":"us"}`: "site=eu id=1", "-1": "delete site=eu id=1",
 		}},
@@ -105,29 +123,6 @@ func TestRecords(t *testing.T) {
 			if got := outcome(d, record); !decodetest.Matches(got, want) {
 				t.Errorf("%s: %s: got %s, want %s", name, record, got, want)
 			}
-		}
-	}
-}
-
-// withholding is a source that never sends the second column.
-type withholding struct{ decode.Format }
-
-func (w withholding) Value(value []byte) (batch.Op, decode.Reason) {
-	defer w.AsRow().Keep(1)
-	return w.Format.Value(value)
-}
-
-func TestAValueThatWasNotSentIsNeitherHashedNorTested(t *testing.T) {
-	for want, o := range map[string]Options{"id=1 s=": {Hash: []string{"s"}}, "!missing_value did not send": {Where: "s = a"}} {
-		d, err := New(o, decode.Options{Schema: decodetest.Table("id int64 key; s string"), Changes: true}, func(o decode.Options) (decode.Format, error) {
-			f, err := json.New(o)
-			return withholding{f}, err
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := outcome(d, `{"id":1}`); !decodetest.Matches(got, want) {
-			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }
