@@ -18,6 +18,9 @@ func TestReasonsAreComplete(t *testing.T) {
 	}
 	found := 0
 	for _, name := range names {
+		if name == "outcomes.go" {
+			continue // they make no dead letters
+		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
