@@ -112,9 +112,11 @@ func (a *answer) Next() (*batch.Batch, error) {
 		return nil, err
 	}
 	for i := range min(len(b.Columns), len(a.columns)) { // a column may have been widened since the command began
-		if c, t := &b.Columns[i], a.columns[i].Type; c.Fits(t) {
-			*c = *c.As(t)
+		c, want := &b.Columns[i], &a.columns[i]
+		if !c.Fits(want.Type) {
+			return nil, fmt.Errorf("column %s became %s meanwhile: run the command again", want.Name, c.Type)
 		}
+		*c = *c.As(want.Type)
 	}
 	same := slices.EqualFunc(b.Columns, a.columns, func(got batch.Column, want schema.Column) bool {
 		return got.ID == want.ID && got.Type == want.Type
