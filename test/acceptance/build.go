@@ -28,9 +28,9 @@ func FindRelease(commit string) error {
 	return nil
 }
 
-// BuildRelease builds a commit of the repository's history into a folder. edit may change its source
-// first.
-func BuildRelease(dir, commit string, edit func(source string)) (binary string, err error) {
+// BuildRelease builds a commit of the repository's history into a folder. Its source stays there, in
+// "before".
+func BuildRelease(dir, commit string) (binary string, err error) {
 	root, err := runIn("", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return "", err
@@ -42,7 +42,6 @@ func BuildRelease(dir, commit string, edit func(source string)) (binary string, 
 	if _, err := runIn(dir, "tar", "-xf", archive); err != nil {
 		return "", err
 	}
-	edit(source)
 	binary = filepath.Join(dir, "nyala-before")
 	_, err = runIn(source, "go", "build", "-trimpath", "-o", binary, ".")
 	return binary, err

@@ -32,26 +32,38 @@ var releases = []release{
 // build builds the release from the repository's history.
 func (r release) build(t *testing.T, dir string) string {
 	t.Helper()
-	binary, err := BuildRelease(dir, r.commit, func(source string) {
-		if r.files > 0 {
-			flushOften(t, source)
-		}
-	})
+	binary, err := BuildRelease(dir, r.commit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return binary
 }
 
-// flushOften has the first release flush each entry. So it leaves the files of days within a minute.
-func flushOften(t *testing.T, source string) {
+// leaveSmallFiles has the first release write the files of days within a minute. For that time the
+// nodes run a build of it that flushes each entry.
+func (r *trial) leaveSmallFiles(files int) {
+	source, plain, hasty := filepath.Join(r.dir, "before"), r.cluster.Binary, filepath.Join(r.dir, "nyala-hasty")
 	name := filepath.Join(source, "store", "manager.go")
 	text, err := os.ReadFile(name)
-	if err == nil {
-		err = os.WriteFile(name, bytes.Replace(text, []byte("min(64<<20, o.MemoryBytes/8)"), []byte("1"), 1), 0o644)
+	r.must(err)
+	r.must(os.WriteFile(name, bytes.Replace(text, []byte("min(64<<20, o.MemoryBytes/8)"), []byte("1"), 1), 0o644))
+	_, err = runIn(source, "go", "build", "-trimpath", "-o", hasty, ".")
+	r.must(err)
+	r.restartWith(hasty)
+	for r.cluster.Nodes[0].files() < files {
+		_, err := r.producer.Transaction(r.ctx, 40, true)
+		r.must(err)
 	}
-	if err != nil {
-		t.Fatal(err)
+	r.restartWith(plain)
+	r.say("n1 has %d DiskRowSets", r.cluster.Nodes[0].files())
+}
+
+func (r *trial) restartWith(binary string) {
+	r.cluster.Binary = binary
+	for _, p := range r.cluster.Nodes {
+		r.must(p.Stop())
+		r.must(p.Start())
+		r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 	}
 }
 
@@ -84,11 +96,9 @@ func upgrade(t *testing.T, from release) {
 	}
 	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, from.build)
 	before, today := r.cluster.Binary, build(t, r.dir)
-	for r.cluster.Nodes[0].files() < from.files {
-		_, err := r.producer.Transaction(r.ctx, 40, true)
-		r.must(err)
+	if from.files > 0 {
+		r.leaveSmallFiles(from.files)
 	}
-	r.say("n1 has %d DiskRowSets", r.cluster.Nodes[0].files())
 	steps := []step{{name: "the old release alone", do: calm}}
 	for _, p := range r.cluster.Nodes {
 		steps = append(steps, step{name: "upgrade " + p.ID, do: func(r *trial) {

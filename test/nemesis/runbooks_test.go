@@ -82,7 +82,7 @@ func newOperator(t *testing.T, today string, old bool) *operator {
 		if err != nil {
 			t.Skip(err)
 		}
-		if first, err = acceptance.BuildRelease(t.TempDir(), acceptance.NewestRelease, func(string) {}); err != nil {
+		if first, err = acceptance.BuildRelease(t.TempDir(), acceptance.NewestRelease); err != nil {
 			t.Fatal(err)
 		}
 	}
