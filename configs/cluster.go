@@ -214,7 +214,7 @@ func (r *reader) readNode(top *section) Node {
 		s.fault(memory.at, s.object("memory"), problem{fmt.Sprintf("got %s, want %s to %s",
 			formatSize(memory.value), formatSize(minMemoryBytes), formatSize(maxMemoryBytes)), ""})
 	}
-	durability := optional(s, "durability", defaultDurability, choice("node.durability", Fsync, PageCache))
+	durability := optional(s, "durability", defaultDurability, choice(Fsync, PageCache))
 	disk := optional(s, "disk", defaultDiskPercent, parsePercent)
 	if disk.ok && (disk.value < minDiskPercent || disk.value > 100) {
 		s.fault(disk.at, s.object("disk"), problem{fmt.Sprintf("got %d%%, want %d%% to 100%%", disk.value, minDiskPercent), ""})

@@ -70,18 +70,18 @@ func (c *connectorSettings) read(known tables) {
 	c.ConsumerGroup = c.group.value
 	c.readTableName(known)
 	c.readFormat()
-	c.Write = optional(s, "write", defaultWrite, choice("connectors[].write", WriteUpsert, WriteInsert, WriteChanges)).value
+	c.Write = optional(s, "write", defaultWrite, choice(WriteUpsert, WriteInsert, WriteChanges)).value
 	c.TimestampUnit = optional(s, "timestamp_unit", defaultTimestampUnit,
-		choice("connectors[].timestamp_unit", timestampUnits...)).value
+		choice(timestampUnits...)).value
 	c.TimeZone = optional(s, "time_zone", "", parseZone).value
 	c.EmptyAsNull = optional(s, "empty_as_null", false, parseBool).value
 	c.StartFrom = optional(s, "start_from", StartFrom{At: defaultStartPosition}, parseStartFrom).value
 	c.OnOffsetOutOfRange = optional(s, "on_offset_out_of_range", defaultOnOffsetOutOfRange,
-		choice("connectors[].on_offset_out_of_range", OutOfRangeFail, OutOfRangeSkip)).value
+		choice(OutOfRangeFail, OutOfRangeSkip)).value
 	c.OnBadRecord = optional(s, "on_bad_record", defaultOnBadRecord,
-		choice("connectors[].on_bad_record", BadRecordDeadLetter, BadRecordFail)).value
+		choice(BadRecordDeadLetter, BadRecordFail)).value
 	c.OnUnknownField = optional(s, "on_unknown_field", defaultOnUnknownField,
-		choice("connectors[].on_unknown_field", UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)).value
+		choice(UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)).value
 	c.readDeadLetterTopic()
 	c.readFields()
 	c.checkDebezium()
@@ -222,7 +222,7 @@ func (c *connectorSettings) readField(e entry) (f Field, ok bool) {
 	}
 	s := c.reader.section(e.value, "connectors[].fields.COLUMN", object, e.value.at)
 	path := optional(s, "path", f.Column, parsePath)
-	unit := optional(s, "unit", "", choice("connectors[].fields.COLUMN.unit", timestampUnits...))
+	unit := optional(s, "unit", "", choice(timestampUnits...))
 	zone := optional(s, "zone", "", parseZone)
 	c.onlyOfTimes(s, f.Column, "unit", "zone")
 	f.Path, f.Unit, f.Zone = path.value, unit.value, zone.value

@@ -10,8 +10,7 @@
 // # What is strict
 //
 // An unknown key, a key given twice, a value of the wrong type and a reference
-// to something that does not exist are faults. So is a key that Nyala knows but
-// whose feature is not built yet: unbuilt.go has the one table of these. YAML's
+// to something that does not exist are faults. YAML's
 // anchors, aliases, merge keys, tags and second documents are refused, because a
 // fault inside a value that is written once and used five times has no one
 // position.

@@ -49,7 +49,7 @@ func (c *connectorSettings) readFormat() {
 	for _, f := range formats {
 		names = append(names, f.name)
 	}
-	format := optional(c.section, "format", defaultFormat, choice("connectors[].format", names...))
+	format := optional(c.section, "format", defaultFormat, choice(names...))
 	c.Format = format.value
 	if !format.ok {
 		return

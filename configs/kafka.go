@@ -119,7 +119,7 @@ func (r *reader) readSASL(kafka *section) *SASL {
 	s := r.section(n, "kafka.sasl", "kafka: sasl", kafka.at)
 	a := &SASL{
 		Mechanism: required(s, "mechanism", "want PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
-			choice("kafka.sasl.mechanism", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")).value,
+			choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")).value,
 		Username: required(s, "username", "name the user", parseText).value,
 	}
 	a.Password, a.PasswordFile = s.readPassword()

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// whole uses every key that is built.
+// whole uses every key.
 const whole = `
 cluster:
   name: tracking
@@ -140,7 +140,7 @@ func TestWholeFile(t *testing.T) {
 func TestWholeFileUsesEveryKey(t *testing.T) {
 	for section, known := range keys {
 		for _, key := range known {
-			if _, refused := isUnbuilt(join(section, key), ""); !refused && key != "password" && !strings.Contains(transformed+whole, key+":") {
+			if key != "password" && !strings.Contains(transformed+whole, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}
 		}
@@ -259,33 +259,6 @@ func TestOverride(t *testing.T) {
 		}
 		if strings.Contains(text, "memory") && !strings.Contains(got, "nyala.yaml:2:16: node: memory: got the number 1") {
 			t.Errorf("an override hides the fault in the file:\n%s", got)
-		}
-	}
-}
-
-// TestUnbuiltIsRefused checks every entry of the table of unbuilt features.
-func TestUnbuiltIsRefused(t *testing.T) {
-	w := worldOf(t)
-	for _, u := range unbuilt {
-		text, name := "", u.key[strings.LastIndexAny(u.key, ".")+1:]
-		value := u.value
-		if value == "" {
-			value = "1"
-		}
-		line := name + ": " + value
-		switch section := strings.TrimSuffix(strings.TrimSuffix(u.key, name), "."); section {
-		case "":
-			text = whole + line + "\n"
-		case "tables[].range":
-			text = strings.Replace(whole, "every: 1d12h", "every: 1d, "+line, 1)
-		case "connectors[]":
-			text = whole + "  - {name: new, topics: [new], table: events, " + line + "}\n"
-		default:
-			t.Fatalf("the test does not know the section %q", section)
-		}
-		_, faults := w.parse(t, "etc/nyala.yaml", text)
-		if len(faults) != 1 || !strings.Contains(faults[0].Message, "is not built yet") || faults[0].Hint != u.instead {
-			t.Errorf("%s: got %v, want one fault that says that it is not built yet", line, faults)
 		}
 	}
 }

@@ -34,10 +34,7 @@ func TestReferenceHasEveryKey(t *testing.T) {
 		if path == "" {
 			section = "top level"
 		}
-		want := slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool {
-			_, refused := isUnbuilt(join(path, name), "")
-			return refused
-		})
+		want := slices.Sorted(slices.Values(names))
 		slices.Sort(got[section])
 		if !slices.Equal(got[section], want) {
 			t.Errorf("docs/configuration.md, %s: got the keys %v, want %v", section, got[section], want)

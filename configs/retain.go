@@ -25,7 +25,7 @@ func (s *section) keeping(kind string, every int64) (retain int64, late Late) {
 		return 0, ""
 	}
 	retain = optional(s, "retain", 0, func(v value) (int64, error) { return parseRetain(v, kind, every) }).value
-	return retain, optional(s, "late", defaultLate, choice("tables[].range.late", LateSkip, LateDeadLetter)).value
+	return retain, optional(s, "late", defaultLate, choice(LateSkip, LateDeadLetter)).value
 }
 
 // parseRetain reads a time in the unit of the range column; 0 is for ever.

@@ -63,9 +63,8 @@ func parseWhole(least, most int, what string) func(value) (int, error) {
 	}
 }
 
-// choice returns a judge of texts out of a few. Key is the path of the key, under which values
-// that are not built yet are refused by name.
-func choice[T ~string](key string, options ...T) func(value) (T, error) {
+// choice takes one of the options.
+func choice[T ~string](options ...T) func(value) (T, error) {
 	var names []string
 	for _, option := range options {
 		names = append(names, string(option))
@@ -75,9 +74,6 @@ func choice[T ~string](key string, options ...T) func(value) (T, error) {
 			if v.text == string(option) {
 				return option, nil
 			}
-		}
-		if instead, yes := isUnbuilt(key, v.text); yes {
-			return "", problem{fmt.Sprintf("%s is not built yet", quote(v.text)), instead}
 		}
 		return "", problem{got(v, enumerate(names, "or")).message, suggest(v.text, names)}
 	}

@@ -89,7 +89,7 @@ type section struct {
 }
 
 // section reads the keys of a mapping. A node of nil is an absent section. Every fault of the
-// mapping itself is reported: what it is, its unknown, doubled and unbuilt keys.
+// mapping itself is reported: what it is, its unknown and doubled keys.
 func (r *reader) section(n *node, path, label string, at place) *section {
 	s := &section{reader: r, path: path, label: label, at: at, values: map[string]*node{}, excuse: map[string]bool{}, whole: true}
 	if n == nil {
@@ -104,10 +104,6 @@ func (r *reader) section(n *node, path, label string, at place) *section {
 	s.whole = !slices.ContainsFunc(n.entries, func(e entry) bool { return e.key.kind == kindRefused })
 	for _, e := range r.unique(n, label, "key") {
 		name := e.key.text
-		if instead, yes := isUnbuilt(join(path, name), ""); yes {
-			s.fault(e.key.at, label, problem{name + " is not built yet", instead})
-			continue
-		}
 		if !slices.Contains(keys[path], name) {
 			p, meant := unknownKey(path, name, sectionKeys(n))
 			s.fault(e.key.at, label, p)
@@ -136,20 +132,14 @@ func unknownKey(path, name string, present []string) (p problem, meant string) {
 		p.hint = "a colon needs a space after it"
 		return p, key
 	}
-	var built, missing []string
+	var missing []string
 	for _, key := range keys[path] {
-		if _, refused := isUnbuilt(join(path, key), ""); !refused {
-			built = append(built, key)
-		}
 		if !slices.Contains(present, key) {
 			missing = append(missing, key)
 		}
 	}
 	if meant = nearest(name, missing); meant != "" {
 		p.hint = didYouMean(meant)
-		if !slices.Contains(built, meant) {
-			p.hint += " It is not built yet"
-		}
 		return p, meant
 	}
 	if section := owner(name); section != "" {
@@ -157,7 +147,7 @@ func unknownKey(path, name string, present []string) (p problem, meant string) {
 	} else if hint := suggest(name, keys[path]); hint != "" {
 		p.hint = hint
 	} else {
-		p.hint = "the keys here are " + enumerate(built, "and")
+		p.hint = "the keys here are " + enumerate(keys[path], "and")
 	}
 	return p, ""
 }

@@ -19,5 +19,5 @@ func (c *connectorSettings) readOnTruncate() {
 		c.notOfFormat("on_truncate")
 		return
 	}
-	c.OnTruncate = optional(c.section, "on_truncate", "", choice("connectors[].on_truncate", TruncateApply, TruncateSkip)).value
+	c.OnTruncate = optional(c.section, "on_truncate", "", choice(TruncateApply, TruncateSkip)).value
 }
