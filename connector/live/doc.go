@@ -24,7 +24,7 @@
 //
 // # Memory and goroutines
 //
-// Three caches take a tenth of the node's memory at most, and the budget counts them. A request holds
+// Three caches take a tenth of the store's budget at most, which counts them. A request holds
 // one piece of an object. The package has no goroutine that outlives a request, but for the short
 // ones that tell other nodes to keep files. No lock is held while another of this package is taken.
 package live

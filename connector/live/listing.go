@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math"
 	"net/http"
 	"net/url"
 
@@ -62,6 +63,9 @@ func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequ
 		l, err := s.listAnywhere(ctx, q)
 		if err != nil {
 			return nil, 0, err
+		}
+		for i := range l.Positions { // the catalog knows that, even if the replica was opened later
+			l.Positions[i].LaterFrom = math.MaxInt64
 		}
 		return l, l.bytes(), nil
 	})

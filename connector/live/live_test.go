@@ -274,6 +274,9 @@ func TestMemoryDoesNotGrowWithClients(t *testing.T) {
 	if grown := budget.Used() - one; grown > n.server.metadata.limit {
 		t.Errorf("20 snapshots take %d bytes, want at most the cache's %d", grown, n.server.metadata.limit)
 	}
+	n.forgetAll()
+	n.server.metadata.limit, n.server.files.limit, n.server.facts.limit = 1, 1, 1
+	query() // a table that is too large for the caches is still read
 }
 
 // BenchmarkLoad1000Files loads a new snapshot and reads its manifests. Half of the files have dead rows.

@@ -142,7 +142,11 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off int64) erro
 
 // openPart opens the rows of a file in this node's replica.
 func (s *Server) openPart(ctx context.Context, n name) (*store.Part, error) {
-	t, ok := s.reader.Node.Catalog().Tablet(n.tablet)
+	view := s.reader.Node.Catalog()
+	t, ok := view.Tablet(n.tablet)
+	if !ok && n.tablet >= view.NextTablet {
+		return nil, s.behind()
+	}
 	if !ok || t.Table != n.table {
 		return nil, errGone
 	}
@@ -194,12 +198,16 @@ func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
 	if err := p.reaches(n.at); err != nil {
 		return nil, err
 	}
-	list, _, err := s.makeList(ctx, p, n)
+	made, err := s.makeList(ctx, p, n)
 	if err != nil {
 		return nil, err
 	}
 	if !known {
-		want, known = s.tickets.redeem(n, list.digest)
+		want, known = s.tickets.redeem(n, made.list.digest)
+	}
+	if body, ok := made.bodies[want]; ok {
+		s.metadata.put(want, body, cap(body)) // in a small cache the others have pushed it out
+		return body, nil
 	}
 	if body, ok := s.metadata.get(want).([]byte); ok && known {
 		return body, nil

@@ -57,7 +57,7 @@ func New(reader *read.Reader, tablets *store.Manager) *Server {
 	b := reader.Budget
 	s := &Server{
 		reader: reader, tablets: tablets, tickets: newTickets(), encoders: make(chan *rowset.Encoder, max(1, runtime.GOMAXPROCS(0)/4)),
-		files: newCache(b.Limit()/16, b), metadata: newCache(b.Limit()/64, b), facts: newCache(b.Limit()/64, b),
+		files: newCache(b.Limit()/20, b), metadata: newCache(b.Limit()/64, b), facts: newCache(b.Limit()/32, b),
 	}
 	for range cap(s.encoders) {
 		s.encoders <- &rowset.Encoder{}

@@ -87,7 +87,7 @@ func (p *present) nameAt(k kind, at int64) name {
 	return name{kind: k, table: p.Table.ID, version: p.Table.Schema.Version, at: at}
 }
 
-// snapshotOf is the snapshot that has a manifest list. Its time is the true one. DuckDB takes the last
+// snapshotOf is the snapshot that has a manifest list. Its time is the true one. DuckDB 1.5 takes the last
 // snapshot from before its transaction, and each second has one: so all tables of a join have the same
 // instant, even if a new second begins between their loads.
 func (p *present) snapshotOf(list name) iceberg.Snapshot {
@@ -101,32 +101,43 @@ func (s *Server) publish(n name, body []byte) name {
 	return n
 }
 
+// madeList is a manifest list, and what it was made of.
+type madeList struct {
+	list     name
+	bodies   map[digest][]byte // of the list and its manifests
+	listings []*listing
+}
+
 // makeList makes the manifests and the manifest list of the instant and the schema that n has.
 // DiskRowSets have a manifest of their own: it is large and seldom changes, so the cache has it once.
-func (s *Server) makeList(ctx context.Context, p *present, n name) (list name, listings []*listing, err error) {
+func (s *Server) makeList(ctx context.Context, p *present, n name) (made madeList, err error) {
 	s.keep(p.Table.Name)
-	if listings, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
-		return name{}, nil, err
+	if made.listings, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
+		return madeList{}, err
 	}
 	var all listing
-	for _, l := range listings {
+	for _, l := range made.listings {
 		all.RowSets, all.Runs, all.Deletes = append(all.RowSets, l.RowSets...), append(all.Runs, l.Runs...), append(all.Deletes, l.Deletes...)
 	}
 	n.kind, n.ticket = kindAvro, ticket{}
+	made.bodies = map[digest][]byte{}
 	var manifests []iceberg.ManifestFile
 	for _, files := range [][]iceberg.File{all.RowSets, all.Runs, all.Deletes} {
 		m, err := iceberg.Manifest("", iceberg.SchemaOf(p.Table.Schema.At(n.version)), files)
 		if err != nil {
-			return name{}, nil, err
+			return madeList{}, err
 		}
-		m.Path = s.publish(n, m.Body).uri(p.bucket)
+		published := s.publish(n, m.Body)
+		m.Path, made.bodies[published.digest] = published.uri(p.bucket), m.Body
 		manifests = append(manifests, m)
 	}
 	body, err := iceberg.ManifestList(p.snapshotOf(n), manifests...)
 	if err != nil {
-		return name{}, nil, err
+		return madeList{}, err
 	}
-	return s.publish(n, body), listings, nil
+	made.list = s.publish(n, body)
+	made.bodies[made.list.digest] = body
+	return made, nil
 }
 
 // loaded is what an engine gets that loads a table.
@@ -144,15 +155,15 @@ func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded
 		first, newest int64
 	}{n, instants[0], p.newest()}
 	return obtain(ctx, s.metadata, key, func() (loaded, int, error) {
-		list, listings, err := s.makeList(ctx, p, n)
+		made, err := s.makeList(ctx, p, n)
 		if err != nil {
 			return loaded{}, 0, err
 		}
-		current := p.snapshotOf(list)
+		current := p.snapshotOf(made.list)
 		if len(instants) == 1 { // DuckDB's transaction may have begun before the offsets were reached
 			current.TimeMillis -= time.Minute.Milliseconds()
 		}
-		if current.Summary, err = s.summary(ctx, p, listings); err != nil {
+		if current.Summary, err = s.summary(ctx, p, made.listings); err != nil {
 			return loaded{}, 0, err
 		}
 		t := iceberg.Table{
