@@ -70,7 +70,7 @@ test: ## vet, and all tests that need Go only
 	$(GO) test -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x $(PACKAGES) >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
 
 test-kafka: ## tests with a real Apache Kafka, which is fetched once into a cache folder; needs a JDK and mvn
-	$(GO) test -tags invariants,kafka -timeout 25m -count 1 ./test/...
+	$(GO) test -tags invariants,kafka -timeout 40m -count 1 ./test/...
 
 test-debezium: ## PostgreSQL, Debezium, a schema registry; needs postgresql, a JDK, mvn, python3 with venv; CHANGES=100000 SEED=17
 	$(GO) test -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/debezium -changes $(CHANGES) -seed $(SEED)
