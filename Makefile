@@ -90,11 +90,12 @@ nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17
 test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
 	$(GO) test -tags nemesis -timeout 20m -count 1 -short -parallel 3 ./test/nemesis -nemesis.seed 1
 
-test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv
+test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
 	$(GO) test -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
 	$(GO) test -tags foreign -count 1 ./test/serializers
 	$(GO) test -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
 	$(GO) test -tags foreign -run EnginesReadLive -count 1 -timeout 15m ./test/engines
+	$(GO) test -tags foreign -count 1 -timeout 15m ./test/lake
 
 .PHONY: test-spark tpch bench-live
 test-spark: ## Spark reads live tables while nodes are killed; needs python3 with venv, a JDK and mvn

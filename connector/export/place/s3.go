@@ -8,10 +8,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
+	"syscall"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -113,10 +116,28 @@ func (s *s3) put(ctx context.Context, name string, data []byte, o minio.PutObjec
 	return s.failed("write", name, err)
 }
 
+// again repeats a request where minio-go does not: if the body of the answer breaks off, and if a
+// HEAD is refused, which cannot say that the keys have expired.
+func again(request func() error) error {
+	for attempt := 1; ; attempt++ {
+		err := request()
+		broke := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+		repeat := broke && !errors.As(err, new(*url.Error)) || minio.ToErrorResponse(err).Code == "400 Bad Request"
+		if !repeat || attempt == attempts {
+			return err
+		}
+	}
+}
+
 func (s *s3) List(ctx context.Context, dir string) (names []string, _ error) {
+	err := again(func() (err error) { names, err = s.list(ctx, dir); return err })
+	return names, s.failed("list", dir, err)
+}
+
+func (s *s3) list(ctx context.Context, dir string) (names []string, _ error) {
 	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.below(dir)}) {
 		if o.Err != nil {
-			return nil, s.failed("list", dir, o.Err)
+			return nil, o.Err
 		}
 		if name := strings.TrimPrefix(o.Key, s.below(dir)); name != "" { // consoles make an object for a folder
 			names = append(names, name)
@@ -136,7 +157,11 @@ func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) e
 		return err
 	}
 	// One page is enough: a crash leaves one upload, and the next sweep goes on.
-	begun, err := s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000)
+	var begun minio.ListMultipartUploadsResult
+	err = again(func() (err error) {
+		begun, err = s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000)
+		return err
+	})
 	err = s.failed("list unfinished uploads in", dir, err)
 	for _, u := range begun.Uploads {
 		if name, ok := strings.CutPrefix(u.Key, s.below(dir)); ok && garbage(name) {

@@ -33,11 +33,19 @@ type window struct {
 }
 
 func (s *s3) Open(ctx context.Context, name string) (rowset.ReaderAt, int64, error) {
-	info, err := s.core.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
+	info, err := s.stat(ctx, name)
 	if err != nil {
 		return nil, 0, s.failed("read", name, err)
 	}
 	return &object{s: s, ctx: ctx, name: name, size: info.Size}, info.Size, nil
+}
+
+func (s *s3) stat(ctx context.Context, name string) (info minio.ObjectInfo, _ error) {
+	err := again(func() (err error) {
+		info, err = s.core.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
+		return err
+	})
+	return info, err
 }
 
 func (o *object) Close() error { return nil }
@@ -54,28 +62,25 @@ func (o *object) ReadAt(b []byte, at int64) (int, error) {
 	}
 	from := max(0, min(at, o.size-windowBytes)) // a footer is read from its end
 	w := window{from, make([]byte, min(o.size, max(end, from+windowBytes))-from)}
-	if err := o.fill(w); err != nil {
+	if err := again(func() error { return o.fill(w) }); err != nil {
 		return 0, o.s.failed("read", o.name, err)
 	}
 	o.windows = append(o.windows[max(0, len(o.windows)+1-windowsMax):], w)
 	return copy(b, w.data[at-from:]), nil
 }
 
-// fill asks again if a body breaks off. minio-go does so only until an answer begins.
 func (o *object) fill(w window) error {
 	var options minio.GetObjectOptions
 	if err := options.SetRange(w.at, w.at+int64(len(w.data))-1); err != nil {
 		return err
 	}
-	for attempt := 1; ; attempt++ {
-		body, _, _, err := o.s.core.GetObject(o.ctx, o.s.bucket, o.s.key(o.name), options)
-		if err != nil {
-			return err
-		}
-		_, err = io.ReadFull(body, w.data)
-		body.Close()
-		if err == nil || attempt == attempts {
-			return err
-		}
+	body, _, _, err := o.s.core.GetObject(o.ctx, o.s.bucket, o.s.key(o.name), options)
+	if err != nil {
+		return err
 	}
+	defer body.Close()
+	if _, err = io.ReadFull(body, w.data); err == io.EOF { // a reader would take that for the end of the file
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }

@@ -76,7 +76,7 @@ func (u *upload) Commit() error {
 		_, err = s.core.CompleteMultipartUpload(u.ctx, s.bucket, key, u.id, u.parts, minio.PutObjectOptions{})
 	}
 	if minio.ToErrorResponse(err).Code == minio.NoSuchUpload { // the first answer may have been lost
-		_, err = s.core.StatObject(u.ctx, s.bucket, key, minio.StatObjectOptions{})
+		_, err = s.stat(u.ctx, u.name)
 	}
 	if err != nil {
 		return errors.Join(s.failed("write", u.name, err), u.Abort())
