@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -47,7 +49,7 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 		return nil, err
 	}
 	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp, KeptFrom: t.Table.KeptFrom()}
-	out.TableID = fmt.Sprintf("%s/%d", t.View.Cluster.ID, t.Table.ID)
+	s.confirm(ctx, out, t.Table.ID)
 	for _, p := range t.Table.Partitions {
 		for _, id := range p.Tablets {
 			tablet := Tablet{ID: uint64(id), Low: p.Low}
@@ -59,6 +61,22 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 	}
 	out.Sources = s.sources(ctx, t, at > 0)
 	return out, nil
+}
+
+// confirmLimit is how long a snapshot waits for the catalog.
+const confirmLimit = 5 * time.Second
+
+// confirm gives a snapshot the newest columns, and the TableID by which later exports build on it.
+// This node's catalog may lack a column in which rows have values already, and an export of changes
+// would never write these rows again. Without the catalog, a snapshot still serves a whole export.
+func (s *Server) confirm(ctx context.Context, out *Snapshot, table catalog.TableID) {
+	ctx, cancel := context.WithTimeout(ctx, confirmLimit)
+	defer cancel()
+	if view, err := s.Reader.Node.Barrier(ctx, out.Timestamp); err == nil {
+		if t, ok := view.TableByID(table); ok {
+			out.Schema, out.TableID = t.Schema, fmt.Sprintf("%s/%d", view.Cluster.ID, table)
+		}
+	}
 }
 
 // Rows begins a read of a snapshot. The caller closes the stream.

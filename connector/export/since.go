@@ -94,8 +94,10 @@ func (c Chain) check(s *Snapshot, written *schema.Schema) error {
 		switch {
 		case l.Table != s.Table || l.Cluster != s.Cluster:
 			return fmt.Errorf("export: %s is of table %s of cluster %s, want table %s of cluster %s", l.uri(), l.Table, l.Cluster, s.Table, s.Cluster)
-		case l.TableID == "" || s.TableID == "":
-			return fmt.Errorf("export: an older nyala wrote %s, or runs on the node: upgrade, make a whole export without --since, and go on from that", l.uri())
+		case s.TableID == "":
+			return errors.New("export: the node cannot reach the catalog, or its nyala is too old for --since: see nyala status")
+		case l.TableID == "":
+			return fmt.Errorf("export: %s was written by an older nyala, or while the catalog was away: make a whole export without --since, and go on from that", l.uri())
 		case l.TableID != s.TableID:
 			return fmt.Errorf("export: table %s was made anew after %s: make a whole export without --since", s.Table, l.uri())
 		case i > 0 && l.Timestamp != c[i-1].Since.Timestamp:

@@ -100,6 +100,9 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 		return err
 	}
 	s := a.snapshot
+	if s.TableID == "" {
+		return errors.New("the catalog does not answer, so the table's columns are not certain")
+	}
 	if err := a.claim(ctx); err != nil {
 		return err
 	}

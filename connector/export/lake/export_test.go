@@ -242,6 +242,8 @@ func TestWhatIsNotOursIsLeftAlone(t *testing.T) {
 		t.Errorf("a version stays beyond its time: %v", err)
 	}
 	refused(w, unconditional{on(w.disk)}, "ignores If-None-Match")
+	w.ID = ""
+	refused(w, on(w.disk), "the catalog does not answer")
 	w.ID = "c/2"
 	refused(w, on(w.disk), "holds table events of cluster c (c/1)")
 }
