@@ -70,20 +70,6 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 	return o, nil
 }
 
-// countConnectors counts those that write a table, once this node's catalog has all that was committed.
-func (n *Node) countConnectors(ctx context.Context, table string) (count int, err error) {
-	view, err := readNode{n}.Barrier(ctx, n.options.Now().UnixMicro())
-	if err != nil {
-		return 0, err
-	}
-	for _, c := range view.Connectors {
-		if c.Table == table {
-			count++
-		}
-	}
-	return count, nil
-}
-
 // clientID is what Kafka knows a node by.
 func clientID(node string) string { return "nyala-" + node }
 
@@ -140,4 +126,18 @@ func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
 		out.Certificates = []tls.Certificate{pair}
 	}
 	return out, nil
+}
+
+// countConnectors counts those that write a table, once this node's catalog has all that was committed.
+func (n *Node) countConnectors(ctx context.Context, table string) (count int, err error) {
+	view, err := readNode{n}.Barrier(ctx, n.options.Now().UnixMicro())
+	if err != nil {
+		return 0, err
+	}
+	for _, c := range view.Connectors {
+		if c.Table == table {
+			count++
+		}
+	}
+	return count, nil
 }

@@ -77,6 +77,9 @@ func (w *worker) checkTruncation(ctx context.Context, offset int64) error {
 // sendTruncation queues a piece without rows for every tablet, behind the owner's earlier ones.
 func (w *worker) sendTruncation(c *chunk) {
 	c.span.Next = w.mayTruncate // offsets without a record may follow, and a tablet goes by the last one
+	if next, _ := w.session.options.Checkpoint(w.source); next >= c.span.Next {
+		return // another owner has applied it, and a tablet that was made since cannot know that
+	}
 	w.session.options.Logger.Info("table is truncated", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition, "offset", c.span.Next-1)
 	for _, r := range w.layout.Ranges {
 		for _, tablet := range r.Tablets {

@@ -71,7 +71,7 @@ func filesToLoad(names []string) (files []string, err error) {
 	for _, name := range names {
 		info, err := os.Stat(name)
 		if err != nil && name != "-" {
-			return nil, fmt.Errorf("cannot read %s: %w", name, errors.Unwrap(err))
+			return nil, fmt.Errorf("cannot read the file %s: %w", name, errors.Unwrap(err))
 		}
 		if name == "-" || !info.IsDir() {
 			files = append(files, name)
@@ -107,6 +107,9 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
 	if isTerminal(p.stderr) {
 		fmt.Fprint(p.stderr, "\r\033[K")
+	}
+	if name == "-" {
+		name = "the standard input"
 	}
 	text := plural(int(r.Rows), "row")
 	switch {

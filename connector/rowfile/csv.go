@@ -25,6 +25,9 @@ type csvFile struct {
 	text      []byte   // of the fields of the record at hand
 	record    []csvField
 	cells     [][]byte
+
+	decimalComma bool   // a number had one
+	doubtful     string // a number such as 1.234, which was read with a decimal point
 }
 
 type csvField struct {
@@ -202,7 +205,7 @@ func (f *csvFile) cell(field csvField, c *schema.Column) ([]byte, error) {
 
 var (
 	withComma      = regexp.MustCompile(`^[+-]?(\d*|\d{1,3}(\.\d{3})+)(,\d+)?([eE][+-]?\d+)?$`)
-	maybeThousands = regexp.MustCompile(`^[+-]?[1-9]\d{0,2},\d{3}$`)
+	maybeThousands = regexp.MustCompile(`^[+-]?[1-9]\d{0,2}[,.]\d{3}$`)
 )
 
 // number writes a decimal comma as a point, if the options say so or it can be nothing else.
@@ -210,12 +213,18 @@ func (f *csvFile) number(text []byte) ([]byte, error) {
 	told := f.options.DecimalComma
 	switch {
 	case !told && bytes.IndexByte(text, ',') < 0:
+		if f.doubtful == "" && len(text) <= len("-123.456") && maybeThousands.Match(text) {
+			f.doubtful = string(text)
+		}
 	case !told && maybeThousands.Match(text):
 		return nil, fmt.Errorf("the comma of %q may stand before decimals or thousands: for decimals use nyala load --decimal-comma, else save numbers without it", text)
 	case withComma.Match(text):
-		return bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1), nil
+		text, f.decimalComma = bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1), true
 	case told && bytes.IndexByte(text, '.') >= 0:
 		return nil, fmt.Errorf("got %.60q, want a number with a decimal comma", text)
+	}
+	if f.decimalComma && f.doubtful != "" {
+		return nil, fmt.Errorf("the file has decimal commas, and also %q: if that point stands before thousands, use nyala load --decimal-comma", f.doubtful)
 	}
 	return text, nil
 }

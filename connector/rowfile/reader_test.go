@@ -77,6 +77,7 @@ func TestText(t *testing.T) {
 		{file: "text\nNULL\n\"NULL\"", want: "2:∅|3:NULL|EOF", options: Options{Null: "NULL"}},
 		{file: "id;price\n1;1,500", want: "line 2: column price: the comma"},
 		{file: "id;price\n1;1,500\n2;1.500\n3;1.5", want: "2:1|1.500|3:2|1500|line 4: column price: got", options: Options{DecimalComma: true}},
+		{file: "id;price\n1;1.500\n2;1,5", want: "2:1|1.500|line 3: column price: the file has decimal commas"},
 		{file: "id,text\n1,a,b", want: "line 2: its fields do not fit the header: got 3"},
 		{file: "id,text\n1", want: "line 2: its fields do not fit the header: got 1"},
 		{file: "id,text\n1,\"a\n2,b", want: "line 2: the quote that opens field 2 is not closed"},

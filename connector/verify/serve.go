@@ -212,7 +212,9 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		}
 	}
 	// A write by hand may have begun after the table's view was taken, and be in the snapshot.
-	view, err := s.Reader.Node.Barrier(ctx, o.Timestamp)
+	brief, cancel := context.WithTimeout(ctx, beginPatience)
+	defer cancel()
+	view, err := s.Reader.Node.Barrier(brief, 0)
 	if err != nil {
 		return err
 	}

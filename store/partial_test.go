@@ -1,0 +1,116 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"testing"
+
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// textEntry writes the keys from 0 to n of the model's table. Without text it keeps that column.
+func textEntry(s *schema.Schema, n int, value int64, text func(key int) []byte) []byte {
+	b := batch.NewBuilder(s.Columns, n)
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: 1}}
+	for key := range n {
+		b.Columns[0].AppendInt(int64(key))
+		b.Columns[1].AppendInt(value)
+		if text != nil {
+			b.Columns[2].AppendBytes(text(key))
+		} else {
+			b.Columns[2].AppendNull()
+			b.Columns[2].KeepLast()
+		}
+		w.Refs = append(w.Refs, batch.Ref{Row: uint32(key)})
+	}
+	w.Batches = []batch.Batch{b.View()}
+	return batch.AppendWrite(nil, w)
+}
+
+// numberedModel is a model whose keys are numbers, and one of its replicas.
+func numberedModel(t *testing.T) (*model, *modelReplica) {
+	m := newModel(t, 1)
+	t.Cleanup(m.close)
+	m.schema = modelSchemas()[0]
+	m.open(m.replicas[0])
+	return m, m.replicas[0]
+}
+
+// put applies an entry of so many rows, and returns its time.
+func (m *model) put(r *modelReplica, entry []byte, rows int) Timestamp {
+	stamp, h := m.tick()
+	h.rows = uint32(rows)
+	m.append(entry, stamp, h)
+	m.apply(r, len(m.log))
+	return h.last
+}
+
+func (m *model) putInFiles(r *modelReplica) {
+	m.flushAll(r)
+	for m.apply(r, len(m.log)); m.fault == nil && len(r.tablet.mu.frozen) > 0; {
+		m.step(r)
+	}
+	if m.fault != nil {
+		m.t.Fatal(m.fault)
+	}
+}
+
+// TestKeptTextsOutgrowABatch has a small entry keep many pages of a file.
+func TestKeptTextsOutgrowABatch(t *testing.T) {
+	const rows = 10_000
+	text := func(key int) []byte { return bytes.Repeat([]byte{'a' + byte(key%23)}, 400+key%101) }
+	m, r := numberedModel(t)
+	m.put(r, textEntry(m.schema, rows, 1, text), rows)
+	m.putInFiles(r)
+	m.put(r, textEntry(m.schema, rows, 2, nil), rows)
+	if n := len(r.tablet.mu.batches); n != 2 {
+		t.Errorf("got %d batches, want 2", n)
+	}
+	m.put(r, textEntry(m.schema, rows, 3, nil), rows)
+	m.putInFiles(r)
+	s, err := r.tablet.Scan(ScanOptions{Columns: []schema.ColumnID{1, 7, 9}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	seen := 0
+	b, err := s.Next()
+	for ; err == nil; b, err = s.Next() {
+		for i := range b.Rows {
+			if key := int(b.Columns[0].Int(i)); b.Columns[1].Int(i) != 3 || !bytes.Equal(b.Columns[2].Bytes(i), text(key)) {
+				t.Fatalf("key %d: got %d and %q", key, b.Columns[1].Int(i), b.Columns[2].Bytes(i))
+			}
+		}
+		seen += b.Rows
+	}
+	if err != io.EOF || seen != rows {
+		t.Errorf("got %d rows and %v, want %d", seen, err, rows)
+	}
+}
+
+// TestTruncationWhileCompacting: rows die after a compaction has carried over the deaths, and before
+// it swaps. A second handle of the file stands for the compacted one.
+func TestTruncationWhileCompacting(t *testing.T) {
+	m, r := numberedModel(t)
+	m.put(r, textEntry(m.schema, 2, 1, nil), 2)
+	m.putInFiles(r)
+	tablet, disks := r.tablet, r.tablet.diskRowSets()
+	fresh, err := openDisk(tablet.fs, tablet.dir, manifestRowSet{added: disks[0].added})
+	if err != nil {
+		t.Fatal(err)
+	}
+	tablet.follow(disks, true)
+	buried, err := tablet.carryDeaths(context.Background(), disks, fresh, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := [2]Timestamp{m.put(r, textEntry(m.schema, 1, 2, nil), 1), m.put(r, truncation(offsets.Source{Connector: "a"}, 0), 0)}
+	m.put(r, truncation(offsets.Source{Connector: "a"}, 1), 0)
+	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, buried)
+	if got := [2]Timestamp{fresh.deaths.at(0), fresh.deaths.at(1)}; got != want || err != nil || m.fault != nil {
+		t.Errorf("got deaths at %v, want %v: %v %v", got, want, err, m.fault)
+	}
+}
