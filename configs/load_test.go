@@ -140,7 +140,7 @@ func TestWholeFile(t *testing.T) {
 func TestWholeFileUsesEveryKey(t *testing.T) {
 	for section, known := range keys {
 		for _, key := range known {
-			if key != "password" && !strings.Contains(transformed+whole, key+":") {
+			if key != "password" && !strings.Contains(truncating+transformed+whole, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}
 		}
