@@ -16,6 +16,7 @@ type binding struct {
 	targets []*target
 	strict  bool     // a field that no column takes makes a bad record
 	unknown []*field // those fields, if strict
+	steps   []step   // of a value; nil: it has no fast way
 
 	// Of a value among changes, if it has a deletedField; else nil.
 	deleted  *field
@@ -116,6 +117,9 @@ func (d *Decoder) bindValue(m *message) *binding {
 	}
 	if d.Options.RefuseUnknownFields {
 		b.refuseUnknown(&d.Options, nil)
+	}
+	if b.unknown == nil {
+		b.steps = d.stepsOf(b)
 	}
 	return b
 }

@@ -80,7 +80,10 @@ func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
 	if r.deleted != nil && d.isTrue(r.message, r.deleted, body) {
 		return batch.Delete, d.finish(d.read(r.deletion, body), len(data)-len(body))
 	}
-	return d.Options.Op, d.finish(d.read(r.binding, body), len(data)-len(body))
+	if r.steps == nil || !d.run(r.steps, body) {
+		reason = d.read(r.binding, body)
+	}
+	return d.Options.Op, d.finish(reason, len(data)-len(body))
 }
 
 // Key implements decode.Format.
@@ -144,27 +147,29 @@ func (d *Decoder) read(b *binding, data []byte) decode.Reason {
 		}
 	}
 	for _, t := range b.targets {
-		s := &slots[t.field.slot]
-		if s.count == 0 && !t.field.always {
-			continue
-		}
-		if d.depth == 1 {
-			d.at = int(s.first)
-		}
-		for _, column := range t.columns {
-			if reason := d.cell(column, t.field, data, s); reason != "" {
-				return d.refused(reason, column, t.field)
-			}
-			d.Filled += d.Columns[column].Rows() - d.Above
-		}
-		if t.below != nil || t.keys != nil || t.blocked != nil {
-			if reason := d.descend(t, data, s); reason != "" {
-				return reason
-			}
+		if reason := d.fill(t, data, &slots[t.field.slot]); reason != "" {
+			return reason
 		}
 	}
 	d.release(slots)
 	return ""
+}
+
+// fill fills the columns that a field leads to.
+func (d *Decoder) fill(t *target, data []byte, s *slot) decode.Reason {
+	if s.count == 0 && !t.field.always {
+		return ""
+	}
+	if d.depth == 1 {
+		d.at = int(s.first)
+	}
+	for _, column := range t.columns {
+		if reason := d.cell(column, t.field, data, s); reason != "" {
+			return d.refused(reason, column, t.field)
+		}
+		d.Filled += d.Columns[column].Rows() - d.Above
+	}
+	return d.descend(t, data, s)
 }
 
 // descend fills the columns whose paths go through a field.

@@ -129,6 +129,32 @@ func TestAgreesWithTheLibrary(t *testing.T) {
 	})
 }
 
+// TestTheFastWayAgrees has fields in order, also twice, and values that are cut short.
+func TestTheFastWayAgrees(t *testing.T) {
+	fast, careful, plain := wholeDecoder("Plain", true), wholeDecoder("Plain", true), descriptorOf(allText, "Plain")
+	f, _, _ := careful.values.For(nil)
+	f.usual.steps = nil
+	rapid.Check(t, func(t *rapid.T) {
+		var fields [][]byte
+		for data := drawMessage(t, plain, 30); len(data) > 0; {
+			_, _, size := protowire.ConsumeField(data)
+			fields, data = append(fields, data[:size]), data[size:]
+		}
+		slices.SortStableFunc(fields, func(a, b []byte) int {
+			x, _, _ := protowire.ConsumeTag(a)
+			y, _, _ := protowire.ConsumeTag(b)
+			return int(x - y)
+		})
+		data := bytes.Join(fields, nil)
+		for _, end := range []int{len(data), rapid.IntRange(0, len(data)).Draw(t, "end")} {
+			r := decode.Record{Value: data[:end]}
+			if got, want := decodetest.Outcome(fast, r), decodetest.Outcome(careful, r); got != want {
+				t.Fatalf("got  %s\nwant %s", got, want)
+			}
+		}
+	})
+}
+
 // FuzzRecords: memory is bounded, JSON is valid, and a record that the library reads too has its values.
 func FuzzRecords(f *testing.F) {
 	for name, cases := range valueCases {

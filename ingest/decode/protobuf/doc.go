@@ -4,8 +4,8 @@
 // A schema is compiled once for its id (source.go, message.go), and a message of it is bound to the
 // table's columns when the first record names it (binding.go). A message is then read in two steps.
 // The first notes where each field stands (scan.go). The second gives the values to columns
-// (decoder.go, cell.go) or writes them as JSON (jsontext.go). One step would not do: a later field
-// may replace or extend an earlier one, and a field that is not written has a value too.
+// (decoder.go, cell.go) or writes them as JSON (jsontext.go). It takes two, because a later field
+// may replace or extend an earlier one. A value whose fields are in order needs only one (run.go).
 //
 // # Values that are not written
 //

@@ -186,7 +186,7 @@ func (f *field) integer(n uint64) int64 {
 	return int64(n)
 }
 
-// packable tells whether several values of the field may stand behind one length.
-func (f *field) packable() bool {
-	return f.repeated && f.wire != protowire.BytesType && f.wire != protowire.StartGroupType
+// takes tells whether the field may have a wire type. Repeated numbers may stand behind one length.
+func (f *field) takes(wire protowire.Type) bool {
+	return wire == f.wire || wire == protowire.BytesType && f.repeated && f.wire != protowire.StartGroupType
 }

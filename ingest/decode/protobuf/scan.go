@@ -43,7 +43,7 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 		case f == nil:
 			at = next
 			continue
-		case wire != f.wire && (wire != protowire.BytesType || !f.packable()):
+		case !f.takes(wire):
 			return nil, d.broken(decode.BadSyntax, at, fmt.Sprintf("wire type %d for field %s", wire, f.name),
 				fmt.Sprintf("its kind %s: the record is no message %s", f.kind, m.name))
 		}
