@@ -52,6 +52,7 @@ type cluster struct {
 
 	flush   FlushOptions
 	sleep   time.Duration // without a row, until a tablet sleeps; 0: the default
+	beat    time.Duration // of consumer groups; 0: the default
 	segment int64
 	timings raftlog.Timings
 	replays replayBreaks
@@ -178,7 +179,7 @@ func (c *cluster) tryStart(id string) error {
 		Config: cmp.Or(c.given[id], c.config), Node: id, FS: c.files(id), Dial: c.dial(id), Entropy: c.entropy(), Now: c.clocks[id].now, Logger: c.logger(),
 		Listen: func(addr string) (net.Listener, error) { return c.net.Host(addr).Listen(), nil },
 		Flush:  c.flush, Segment: c.segment, Timings: c.timings,
-		rules: c.knows[id], format: int(c.knows[id]), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays, sleepAfter: c.sleep,
+		rules: c.knows[id], format: int(c.knows[id]), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays, sleepAfter: c.sleep, heartbeat: c.beat,
 	})
 	if err == nil {
 		c.nodes[id] = n

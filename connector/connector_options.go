@@ -56,7 +56,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: reached[ingest.Point](n.options.reached),
 		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
-		ChunkRows:       n.options.rows,
+		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
 	}
 	for _, node := range n.options.Config.Cluster.Nodes {
 		o.Members = append(o.Members, clientID(node.ID))

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"nyala/configs"
@@ -27,6 +28,7 @@ type connectors struct {
 	catalog    *catalog.Catalog
 	faults     *control.Faults
 	start      func(configs.Connector) (*ingest.Connector, error)
+	cutOff     atomic.Pointer[error] // why none may run; contact sets and resets it
 
 	mu struct {
 		sync.Mutex
@@ -46,8 +48,12 @@ func newConnectors(configured []configs.Connector, c *catalog.Catalog, faults *c
 func (s *connectors) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := s.catalog.Snapshot()
-		for _, c := range s.configured {
-			s.follow(view, c)
+		if why := s.cutOff.Load(); why != nil {
+			s.abandon(ctx, *why)
+		} else {
+			for _, c := range s.configured {
+				s.follow(view, c)
+			}
 		}
 		select {
 		case <-view.Superseded():
@@ -127,6 +133,22 @@ func (s *connectors) drop(name string) {
 	if running != nil {
 		running.Close(ctx)
 	}
+}
+
+// abandon has the connectors leave their consumer groups without finishing what they have read: this
+// node cannot write it.
+func (s *connectors) abandon(ctx context.Context, why error) {
+	s.mu.Lock()
+	running := s.mu.running
+	s.mu.running = map[string]*runningConnector{}
+	s.mu.Unlock()
+	var all sync.WaitGroup
+	for name, c := range running {
+		s.faults.Set(connectorFault+name, why)
+		c.SkipDrain()
+		all.Go(func() { c.Close(ctx) })
+	}
+	all.Wait()
 }
 
 // all returns the running connectors by name.

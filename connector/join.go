@@ -122,7 +122,7 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 }
 
 // hello answers methodHello.
-func (j *joiner) hello() hello { return hello{j.identity, j.initialised()} }
+func (j *joiner) hello() hello { return hello{Identity: j.identity, Initialised: j.initialised()} }
 
 func (j *joiner) ask(ctx context.Context, node configs.ClusterNode) (h hello, err error) {
 	if node.ID == j.self.ID {

@@ -57,6 +57,7 @@ type Options struct {
 	format       int                // the newest format that the node knows (catalog/format.go); 0 means the newest
 	reached      func(point string) // is told of each step that a room's Points lists
 	sleepAfter   time.Duration      // without a row, before a tablet whose time is over goes to sleep; 0 means the default
+	heartbeat    time.Duration      // of consumer groups; 0 means the default
 	openFiles    int                // of tablets; 0 means what the machine allows
 	rows         int                // of a chunk and of an entry; 0 means the defaults
 	replays      replayBreaks       // makes the steps of replays small, and interrupts them
@@ -82,7 +83,7 @@ type FlushOptions struct {
 //
 // Its goroutines are watch, which notices when the node cannot go on; diskRoom.watch; join, which
 // starts the others once the system group runs; saveCatalog; those of control.Leader, control.Groups,
-// control.Sleepers, replicas and connectors; and those of the HTTP server.
+// control.Sleepers, replicas, connectors and contact; and those of the HTTP server.
 type Node struct {
 	options  Options
 	self     configs.ClusterNode
@@ -101,6 +102,7 @@ type Node struct {
 	catalog    *catalog.Catalog
 	system     *systemGroup
 	joiner     *joiner
+	contact    *contact
 	replicas   *replicas
 	connectors *connectors
 	router     *router
@@ -154,6 +156,7 @@ func Start(o Options) (*Node, error) {
 		return n.raft.DialHTTP(ctx, node)
 	})
 	n.metrics = newMetrics(n)
+	n.contact = &contact{n: n}
 	n.router = &router{n: n}
 	sender := ingest.SenderOptions{Write: n.writeRows, EntryRows: o.rows, Logger: n.log, Reached: reached[ingest.Point](o.reached)}
 	n.sender = ingest.NewSender(sender)
@@ -265,6 +268,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.groups.Run)
 	n.background(n.sleepers.Run)
 	n.background(n.connectors.run)
+	n.background(n.contact.run)
 	n.background(n.scheduler.Run)
 	n.background(n.clearDropped)
 	n.background(n.holdHistory)
@@ -349,6 +353,9 @@ func (n *Node) watch(ctx context.Context) {
 				n.log.Error("the node cannot go on", "error", err)
 				if errors.Is(err, errRemoved) { // else the others would wait for it
 					ctx, cancel := context.WithTimeout(ctx, leaveLimit)
+					for _, c := range n.connectors.all() {
+						c.SkipDrain()
+					}
 					n.connectors.stop(ctx)
 					cancel()
 				}
@@ -374,7 +381,7 @@ func (n *Node) broken() error {
 	}
 	select {
 	case <-n.ready:
-		if n.catalog.Snapshot().IsRemoved(n.member()) { // after a start it is refused, and never ready
+		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a start it is refused, and never ready
 			return errRemoved
 		}
 	default:

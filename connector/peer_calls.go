@@ -25,7 +25,8 @@ const (
 // hello is a node's answer to methodHello.
 type hello struct {
 	Identity    Identity `json:"identity"`
-	Initialised bool     `json:"initialised"` // it has, or had, a part of the system group's log
+	Initialised bool     `json:"initialised"`       // it has, or had, a part of the system group's log
+	Removed     bool     `json:"removed,omitempty"` // the caller was, with the incarnation that it sent
 }
 
 // peerCalls answers the calls of other nodes.
@@ -48,7 +49,9 @@ func (c *peerCalls) answer(ctx context.Context, from string, method uint8, body 
 	}
 	switch method {
 	case methodHello:
-		return json.Marshal(c.joiner.hello())
+		h := c.joiner.hello()
+		h.Removed = c.catalog.Snapshot().IsRemoved(catalog.Member{Node: from, Incarnation: string(body)})
+		return json.Marshal(h)
 	case methodRegister:
 		var command catalog.RegisterNode
 		if err := json.Unmarshal(body, &command); err != nil {

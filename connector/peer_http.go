@@ -52,7 +52,11 @@ func newPeerClient(nodes []configs.ClusterNode, dial func(ctx context.Context, a
 			IdleConnTimeout:     time.Minute,
 		}}
 	}
-	c := &peerClient{nodes: nodes, users: client(dial)}
+	c := &peerClient{nodes: nodes, users: client(func(ctx context.Context, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, callLimit) // then another replica is asked
+		defer cancel()
+		return dial(ctx, addr)
+	})}
 	c.mu.silent = map[string]time.Time{}
 	c.peers = client(func(ctx context.Context, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, peerDialLimit)

@@ -120,7 +120,8 @@ func (r *replicas) damaged() map[catalog.TabletID]api.Replica {
 }
 
 // otherReplicas lists the other nodes that have a replica of a tablet. Each call begins with
-// another node: what one gives may be damaged.
+// another node: what one gives may be damaged. Nodes that are down come last, or each file might wait
+// for seconds.
 func (r *replicas) otherReplicas(id store.ID) ([]string, error) {
 	t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(id))
 	if !ok {
@@ -139,7 +140,15 @@ func (r *replicas) otherReplicas(id store.ID) ([]string, error) {
 	r.mu.fetches++
 	first := r.mu.fetches % len(nodes)
 	r.mu.Unlock()
-	return append(nodes[first:], nodes[:first]...), nil
+	var up, down []string
+	for _, name := range append(nodes[first:], nodes[:first]...) {
+		if n, ok := r.catalog.Snapshot().Node(name); ok && n.State == catalog.NodeDown {
+			down = append(down, name)
+		} else {
+			up = append(up, name)
+		}
+	}
+	return append(up, down...), nil
 }
 
 // fetchFile reads a tablet's file from offset off on, from the first other replica that has it.

@@ -107,7 +107,7 @@ func (n *Node) write(ctx context.Context, id catalog.TabletID, entry []byte) ([]
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog: %w", id, ingest.ErrTabletGone)
 	}
 	errs := []error{fmt.Errorf("connector: no replica of tablet %d took the entry: a majority of the nodes that have one must run", id)}
-	for _, r := range t.Replicas {
+	for _, r := range connectedFirst(n.raft, t.Replicas) {
 		if r.Member == n.member() {
 			continue // it is being opened
 		}

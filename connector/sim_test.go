@@ -121,6 +121,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	}
 	// What groups without work do is the greater part of a seed's cost.
 	s.timings.Heartbeat, s.timings.Commit = time.Duration(1+seed%2)*time.Second, time.Second
+	s.beat = 2 * time.Second
 	s.segment = []int64{0, 256 << 10}[s.rng.IntN(2)]
 	s.sleep = []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[seed/2%3] // ranges sleep, and are woken by the next records
 	if s.rng.IntN(2) == 0 {                                                             // those who lag are sent files, not the log

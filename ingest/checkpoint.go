@@ -178,8 +178,13 @@ func (s *session) revoke(parts map[string][]int32, orderly bool) {
 	}
 }
 
-// finish drains all owners.
+// finish drains all owners. It waits no longer than revoke: nobody reads the partitions meanwhile.
 func (s *session) finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, s.options.DrainTimeout)
+	defer cancel()
+	if s.connector.skipsDrain.Load() {
+		cancel()
+	}
 	s.mu.Lock()
 	places := make([]topicPartition, 0, len(s.mu.owners))
 	for p := range s.mu.owners {

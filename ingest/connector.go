@@ -29,6 +29,7 @@ type Connector struct {
 	closing  sync.Once
 	// fetches wait for remoteWait; set once, when short ones brought nothing
 	longFetchWait atomic.Bool
+	skipsDrain    atomic.Bool // set once, by SkipDrain
 	// when the supervisor last found another cluster in the group; zero: the group is free
 	otherClusterSeen time.Time
 
@@ -73,6 +74,10 @@ func (c *Connector) Close(ctx context.Context) {
 	})
 	<-c.done
 }
+
+// SkipDrain has Close leave the group without waiting for the rows that are on their way. The next
+// owner reads them again.
+func (c *Connector) SkipDrain() { c.skipsDrain.Store(true) }
 
 // Life is that of the options.
 func (c *Connector) Life() uint32 { return c.options.Life }

@@ -87,7 +87,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.ConsumerGroup(o.Group),
 		kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.SessionTimeout(o.SessionTimeout),
-		kgo.HeartbeatInterval(o.SessionTimeout/5),
+		kgo.HeartbeatInterval(o.Heartbeat),
 		kgo.RebalanceTimeout(o.DrainTimeout+requestTimeout+rebalanceSlack),
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),

@@ -138,6 +138,9 @@ type Options struct {
 	DrainTimeout    time.Duration // how long a revoked partition may wait for answers; 0 means 5 s
 	// after which the group gives a silent member's partitions away; 0 means 10 s
 	SessionTimeout time.Duration
+	// Members learn of a rebalance by their heartbeats, so partitions that move wait for up to two. 0
+	// means a twentieth of SessionTimeout.
+	Heartbeat time.Duration
 	// until a refused owner or a failed client is started again; 0 means 1 s
 	RestartDelay time.Duration
 }
@@ -207,6 +210,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.CheckpointEvery, time.Second)
 	setDefault(&o.DrainTimeout, 5*time.Second)
 	setDefault(&o.SessionTimeout, 10*time.Second)
+	setDefault(&o.Heartbeat, o.SessionTimeout/20)
 	setDefault(&o.RestartDelay, time.Second)
 	return o
 }

@@ -86,9 +86,36 @@ func (c *Connector) mayJoinGroup() bool {
 	return false
 }
 
-// askForOtherClusters asks with a client of its own, because a session's client is a member from
-// its beginning. Describing a group needs no more rights than reading with it.
 func (c *Connector) askForOtherClusters() ([]otherMember, error) {
+	group, err := c.describeGroup()
+	if err != nil {
+		return nil, err
+	}
+	return c.options.otherMembers(group), nil
+}
+
+// NodesInGroup asks Kafka which nodes of this cluster are members of the consumer group. It returns
+// none if Kafka does not answer.
+func (c *Connector) NodesInGroup() (nodes []string) {
+	group, err := c.describeGroup()
+	if err != nil {
+		return nil
+	}
+	for _, m := range group.Members {
+		if m.InstanceID == nil {
+			continue
+		}
+		if node, of, ok := parseInstance(*m.InstanceID); ok && of.ID == c.options.Cluster.ID {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+// describeGroup asks with a client of its own, because a session's client is a member from
+// its beginning. Describing a group needs no more rights than reading with it.
+func (c *Connector) describeGroup() (*kadm.DescribedGroup, error) {
 	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithHooks(brokerHook{c}), kgo.WithLogger(clientLogger{c.options.Logger}))...)
 	if err != nil {
 		return nil, err
@@ -101,7 +128,7 @@ func (c *Connector) askForOtherClusters() ([]otherMember, error) {
 		return nil, err
 	}
 	group := groups[c.options.Group]
-	return c.options.otherMembers(&group), nil
+	return &group, nil
 }
 
 // exclude notes why the connector does not join its group. An empty reason says that it does.

@@ -238,7 +238,7 @@ func (e *election) giveUp(stuck Member, match, last uint64) {
 //
 // It does not use raft's own transfer. A leader that steps down during one waits for ever for a
 // goroutine that has ended; when it leads again it refuses every write, because it still believes
-// in the transfer. Here the proposer refuses writes, for as long as this call lasts.
+// in the transfer. Here the proposer refuses writes, at most as long as this call lasts.
 func (g *Group) TransferLeadership(ctx context.Context, node string) error {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -259,25 +259,40 @@ func (g *Group) TransferLeadership(ctx context.Context, node string) error {
 	if err := g.checkLag(target.id(), transferLagMax); err != nil {
 		return err
 	}
-	if !g.transferring.CompareAndSwap(false, true) {
-		return fmt.Errorf("raftlog: group %d: transfer to %s: another one is under way: %w", g.id, node, ErrUnavailable)
-	}
-	defer g.transferring.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, min(g.log.o.Timings.Transfer, 6*g.log.o.Timings.Heartbeat))
 	defer cancel()
-	term, leader := r.CurrentTerm(), raft.ServerID("")
+	if err := g.transfer(ctx, r, *target); err != nil {
+		return fmt.Errorf("raftlog: group %d: transfer to %s: %w", g.id, node, err)
+	}
+	return nil
+}
+
+// transfer refuses writes only once the target has all entries from before the call. One that has just
+// stopped or started lacks few, and may take none for seconds.
+func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error {
+	term, before, leader := r.CurrentTerm(), r.LastIndex(), raft.ServerID("")
 	// With a slow disk the election would take long, and nobody could write meanwhile.
-	slow := func() bool { return g.log.peerSlow(node) && !g.log.o.test.without(10) }
-	err := g.waitUntil(ctx, func() bool {
-		return g.tr.progressOf(target.id(), r.CurrentTerm()).match >= r.LastIndex() || r.State() != raft.Leader || slow()
-	})
-	if err == nil && r.State() == raft.Leader && !slow() {
+	unfit := func() bool {
+		return (g.log.peerSlow(target.Node) || !g.log.Connected(target.Node)) && !g.log.o.test.without(10)
+	}
+	over := func(index uint64) bool {
+		return g.tr.progressOf(target.id(), r.CurrentTerm()).match >= index || r.State() != raft.Leader || unfit()
+	}
+	if err := g.waitUntil(ctx, func() bool { return over(before) || g.log.o.test.without(10) }); err != nil {
+		return err
+	}
+	if !g.transferring.CompareAndSwap(false, true) {
+		return fmt.Errorf("another one is under way: %w", ErrUnavailable)
+	}
+	defer g.transferring.Store(false)
+	err := g.waitUntil(ctx, func() bool { return over(r.LastIndex()) })
+	if err == nil && r.State() == raft.Leader && !unfit() {
 		err = g.tr.TimeoutNow(target.id(), raft.ServerAddress(target.id()), nil, &raft.TimeoutNowResponse{})
 	}
 	if err == nil {
 		err = g.waitUntil(ctx, func() bool {
 			_, leader = r.LeaderWithID()
-			return leader == target.id() || leader != "" && r.CurrentTerm() > term || slow()
+			return leader == target.id() || leader != "" && r.CurrentTerm() > term || unfit()
 		})
 	}
 	switch {
@@ -285,12 +300,9 @@ func (g *Group) TransferLeadership(ctx context.Context, node string) error {
 	case leader != "" && r.CurrentTerm() > term:
 		err = fmt.Errorf("%s was elected: %w", leader, ErrUnavailable)
 	default:
-		err = fmt.Errorf("its disk is slow: %w", ErrLagging)
+		err = fmt.Errorf("its disk is slow, or it is away: %w", ErrLagging)
 	}
-	if err != nil {
-		return fmt.Errorf("raftlog: group %d: transfer to %s: %w", g.id, node, err)
-	}
-	return nil
+	return err
 }
 
 // waitUntil waits until done, ctx or the group ends it.

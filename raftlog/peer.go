@@ -43,6 +43,7 @@ type peer struct {
 	node  string
 	wake  chan struct{} // capacity 1: a request came while there was no connection
 	beats chan struct{} // capacity 1: the first heartbeat of a tick came
+	back  chan struct{} // capacity 1: it has connected to this node, which ends a pause of run
 	slow  atomic.Bool   // its last answer to a ping said that its disk is slow
 	ended atomic.Bool   // its process has ended: it refused the last connection, and has sent nothing since
 	mu    struct {
@@ -66,7 +67,7 @@ type request struct {
 }
 
 func newPeer(l *Log, node string) *peer {
-	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), beats: make(chan struct{}, 1)}
+	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), beats: make(chan struct{}, 1), back: make(chan struct{}, 1)}
 	p.mu.pending = map[uint64]*request{}
 	p.mu.shrunk = make(chan struct{})
 	return p
@@ -287,8 +288,13 @@ func (p *peer) run() {
 			level = slog.LevelError
 		}
 		p.log.logger.Log(p.log.ctx, level, "peer connection ended", "peer", p.node, "err", err, "pause", wait)
+		back := p.back
+		if stood {
+			back = nil // or two nodes whose connections break at once would hurry each other for ever
+		}
 		timer := time.NewTimer(wait)
 		select {
+		case <-back:
 		case <-timer.C:
 		case <-p.log.ctx.Done():
 		}
@@ -300,6 +306,18 @@ func (p *peer) run() {
 		}
 		p.mu.Unlock()
 	}
+}
+
+// Connected tells whether this node has a connection to another one. Without one a request may wait for
+// seconds: a machine that has no power refuses nothing.
+func (l *Log) Connected(node string) bool {
+	p := l.knownPeer(node)
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.incarnation != ""
 }
 
 // redial connects to a node whose connection to this one has ended, unless there is a connection.

@@ -98,6 +98,10 @@ func (l *Log) serve(conn net.Conn) {
 	}
 	if p := l.knownPeer(h.node); p != nil {
 		p.ended.Store(false)
+		select {
+		case p.back <- struct{}{}:
+		default:
+		}
 	}
 	c := &inbound{log: l, conn: conn, from: h, link: newLink()}
 	var w sync.WaitGroup

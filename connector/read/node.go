@@ -60,6 +60,8 @@ type Options struct {
 	Go      func(func(ctx context.Context)) // runs a function in a goroutine; the node ends ctx and waits for it when it closes
 	Scanned func(rows int)                  // is told of the rows that tablets gave
 	Reading func(at int64) (done func())    // is told of each read of a replica here as of a time, and of its end
+	// Order puts those replicas last whose nodes may not answer; nil: none.
+	Order func([]catalog.Replica) []catalog.Replica
 }
 
 // Reader reads tables. Any number of goroutines may use it.

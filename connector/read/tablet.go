@@ -124,6 +124,9 @@ func (r *Reader) askReplicas(id catalog.TabletID, ask func(*catalog.Node) error)
 	if i := slices.IndexFunc(replicas, func(r catalog.Replica) bool { return r.Node == leader }); i > 0 {
 		replicas[0], replicas[i] = replicas[i], replicas[0]
 	}
+	if r.Order != nil {
+		replicas = r.Order(replicas)
+	}
 	errs := []error{fmt.Errorf("no replica of tablet %d can be read", id)}
 	for _, replica := range replicas {
 		node, ok := view.Node(replica.Node)

@@ -32,6 +32,7 @@ var faults = map[string]func(*nemesis){
 	"clocks":       lasting((*nemesis).clocks),
 	"lost-disk":    (*nemesis).loseDisk,
 	"away":         (*nemesis).stayAway,
+	"cut-off":      (*nemesis).cutOff,
 	"drain":        (*nemesis).drain,
 	"replace":      (*nemesis).replace,
 	"resize":       (*nemesis).resize,
@@ -171,6 +172,18 @@ func (n *nemesis) loseDisk() {
 func (n *nemesis) stayAway() {
 	oneOf(n, n.kill, n.freeze)(n.some(1))
 	n.pass(n.between(32*time.Second, 40*time.Second))
+}
+
+// cutOff leaves a node nothing but Kafka. The others must read all partitions all the same.
+func (n *nemesis) cutOff() {
+	n.awaitHealthy()
+	n.awaitStatus("all replicas", checkWhole)
+	one, all := []string{oneOf(n, n.cluster.Nodes[1:]...).ID}, ids(n.cluster.Nodes) // the first one is asked
+	l := oneOf(n, link{cut: true}, link{walled: true})
+	n.say("from %v: %+v", one, l)
+	n.link(one, all, l)
+	n.pass(time.Second)
+	n.awaitRead()
 }
 
 func (n *nemesis) operate(args ...string) {
