@@ -233,7 +233,7 @@ func (n *Node) open() (err error) {
 	n.raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: r.preferredLeader, Gone: n.isGone, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
+		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: r.preferredLeader, Gone: n.isGone, VotesFrom: r.votesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.tablets.Budget().Await, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: reached[raftlog.Point](o.reached),
 	})
 	if err != nil {

@@ -14,7 +14,7 @@
 // snapshot is the manifest as of F. A follower that needs entries which are gone gets the manifest,
 // fetches the files that it lacks, and goes on with the entry behind F. hashicorp/raft was not made
 // for this. These rules keep it safe. Each is explained where it is kept, and has its test,
-// TestRule01 to TestRule14:
+// TestRule01 to TestRule16:
 //
 //	 1  the entry at F is always there, at least as (F, its term); an install drops all at or below it  logStore
 //	 2  an append that begins below F is made to begin at F                                          shiftAppend
@@ -30,6 +30,8 @@
 //	12  pipelines neither block nor lose an error; raft.Restore is never called                         pipeline
 //	13  raft's memory of a last entry that an install replaced at F is not compared with             shiftAppend
 //	14  the sentinel is compared with, and never sent as an entry                              refuseSentinel
+//	15  a replica that joins does not vote before its log is past its last removal                      mayVote
+//	16  a candidate with more of the log is heard, though it is no voter by the log here           admitUnknown
 //
 // # Goroutines
 //

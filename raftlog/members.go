@@ -42,11 +42,30 @@ func (g *Group) Promote(ctx context.Context, m Member) error {
 	if err := g.checkLag(m.id(), promoteLagMax); err != nil {
 		return err
 	}
+	if err := g.awaitEntries(ctx, m); err != nil {
+		return err
+	}
 	return g.change(ctx, "promote "+m.Node, func(r *raft.Raft, limit time.Duration) raft.Future {
 		f := r.AddVoter(m.id(), raft.ServerAddress(m.id()), 0, limit)
 		r.Barrier(limit) // whether it is committed is of no interest: the change is what is waited for
 		return f
 	})
+}
+
+// awaitEntries waits until a member has all entries that are here now. With fewer it might be a voter that
+// may not vote (rule 15).
+func (g *Group) awaitEntries(ctx context.Context, m Member) error {
+	r := g.running()
+	if r == nil || g.log.o.test.without(10) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, g.log.o.Timings.Transfer)
+	defer cancel()
+	term, last := r.CurrentTerm(), r.LastIndex()
+	if err := g.waitUntil(ctx, func() bool { return g.tr.progressOf(m.id(), term).match >= last }); err != nil {
+		return fmt.Errorf("raftlog: group %d: %s lacks entry %d: %w: %w", g.id, m.Node, last, ErrLagging, err)
+	}
+	return nil
 }
 
 // Remove removes a member. A removed follower never learns of it: its node must be told to drop the

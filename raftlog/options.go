@@ -44,6 +44,11 @@ type Options struct {
 	// recovery. nil: none was.
 	Gone func(node, incarnation string) bool
 
+	// VotesFrom returns, for a replica here that is joining, the index of committed members among which
+	// it has no vote; otherwise 0. It must not be older than the replica's last removal. nil: no replica
+	// that was dropped joins again.
+	VotesFrom func(group GroupID) uint64
+
 	// Files opens a file of a group at an offset, for another node. nil: there are none.
 	Files func(group GroupID, name string, off int64) (io.ReadCloser, error)
 	// Requests answers the calls of other nodes. nil: they are refused.

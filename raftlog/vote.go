@@ -3,6 +3,8 @@ package raftlog
 // What a voter answers a candidate, beyond what raft says.
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +14,10 @@ import (
 // that, a leader that is silent here does not count, a yes is remembered, and this replica stands
 // for election itself if the candidate cannot win.
 func (e *election) answerVote(q any) (answer any, err error) {
+	if err := e.mayVote(); err != nil {
+		return nil, err
+	}
+	e.admitUnknown(q)
 	if e.leaderSilent() {
 		e.hideLeader(q)
 	}
@@ -19,6 +25,47 @@ func (e *election) answerVote(q any) (answer any, err error) {
 	e.rememberPromise(q, answer)
 	e.standInstead(q, answer)
 	return answer, err
+}
+
+// mayVote keeps rule 15. A replica that was removed and deleted may join again, with the same server id.
+// It has forgotten what it acknowledged. A member that lags still counts it as a voter, and the two
+// would elect a second leader. So a replica that joins votes only when its log is past any removal.
+func (e *election) mayVote() error {
+	g := e.group
+	if g.log.o.VotesFrom == nil {
+		return nil
+	}
+	last, _ := g.Last()
+	if from := g.log.o.VotesFrom(g.id); last < from {
+		return fmt.Errorf("raftlog: group %d: %s is joining: it has entries up to %d, and votes from %d on", g.id, g.log.o.Node, last, from)
+	}
+	return nil
+}
+
+// admitUnknown keeps rule 16. raft refuses a candidate that is no voter by the log here. If the
+// candidate has more of the log, it may have become one in entries that this replica lacks. Then no
+// leader could ever bring them. So the request gets the id of a known voter: raft looks at the id for
+// this check alone, and gives its vote to the address.
+func (e *election) admitUnknown(q any) {
+	var from *raft.RPCHeader
+	var candidate entryID
+	switch q := q.(type) {
+	case *raft.RequestVoteRequest:
+		from, candidate = &q.RPCHeader, entryID{q.LastLogIndex, q.LastLogTerm}
+	case *raft.RequestPreVoteRequest:
+		from, candidate = &q.RPCHeader, entryID{q.LastLogIndex, q.LastLogTerm}
+	}
+	g := e.group
+	voters := slices.DeleteFunc(g.Members(), func(m Member) bool { return !m.Voter })
+	known := slices.ContainsFunc(voters, func(m Member) bool { return m.id() == raft.ServerID(from.ID) })
+	if !known && len(voters) > 0 && candidate.after(g.lastEntry()) && !g.log.o.test.without(16) {
+		from.ID = []byte(voters[0].id())
+	}
+}
+
+// after tells whether a log that ends with this entry has more than one that ends with the other.
+func (e entryID) after(other entryID) bool {
+	return e.term > other.term || e.term == other.term && e.index > other.index
 }
 
 // leaderSilent tells whether this replica stands for election, or follows a leader whose process
@@ -74,8 +121,7 @@ func (e *election) standInstead(q, answer any) {
 		candidate = entryID{q.LastLogIndex, q.LastLogTerm}
 	}
 	r := e.group.running()
-	last := e.group.lastEntry()
-	if r != nil && (last.term > candidate.term || last.term == candidate.term && last.index > candidate.index) {
+	if r != nil && e.group.lastEntry().after(candidate) {
 		e.stand(event{cause: candidateBehind, term: r.CurrentTerm() + 1})
 	}
 }

@@ -71,6 +71,7 @@ type node struct {
 	appendMax   int
 	recovery    *Recovery // nil: its groups start with all of their members
 	ignores     func(node, incarnation string) bool
+	votesFrom   func(GroupID) uint64
 	gates       map[GroupID]chan struct{} // of machines that do not apply until it is closed
 }
 
@@ -178,7 +179,7 @@ func (n *node) tryUp(bootstrap []Member) error {
 		Requests: func(ctx context.Context, from string, method uint8, body []byte) ([]byte, error) {
 			return []byte(fmt.Sprintf("%s %d %s", from, method, body)), nil
 		},
-		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, AppendMax: n.appendMax, Gone: n.ignores,
+		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,
 		test: n.test,
 	}
 	l, err := Open(options)

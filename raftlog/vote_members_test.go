@@ -1,0 +1,80 @@
+package raftlog
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"nyala/store/vfs"
+)
+
+// moveBehindOne replaces a replica and writes, while another follower hears nothing. Then the leader dies.
+// index is that of the entry with the new members.
+func moveBehindOne(w *world) (lagging, removed, added *node, index uint64) {
+	w.boot("n1", "n2", "n3")
+	l := w.waitLeader()
+	w.writes(5)
+	for _, n := range w.nodes {
+		if n != l {
+			lagging, removed = removed, n
+		}
+	}
+	w.net.Isolate(lagging.name)
+	lagging.crash(1)
+	added = w.add("n4")
+	added.up(nil)
+	g, ctx := l.group(), w.t.Context()
+	if g.AddNonvoter(ctx, added.member(false)) != nil || !w.until(10*time.Second, func() bool { return g.Promote(ctx, added.member(true)) == nil }) ||
+		g.Remove(ctx, removed.member(true)) != nil || w.write(l, time.Second) != nil {
+		w.t.Fatalf("the replica did not move: %s", w.describe())
+	}
+	_, index = g.Committed()
+	l.crash(1)
+	removed.crash(1)
+	w.net.Rejoin(lagging.name)
+	lagging.up(nil)
+	return lagging, removed, added, index
+}
+
+// TestRule15: a replica that was deleted and joins again must not vote as its old self. The run without
+// the rule shows why.
+func TestRule15(t *testing.T) {
+	for _, kept := range []bool{true, false} {
+		t.Run(fmt.Sprintf("kept %v", kept), func(t *testing.T) {
+			sim(t, func(t *testing.T) {
+				w := newWorld(t, 1)
+				_, removed, added, index := moveBehindOne(w)
+				w.net.Isolate(added.name)
+				if removed.mem = vfs.NewMem(); kept {
+					removed.votesFrom = func(GroupID) uint64 { return index }
+				}
+				removed.up(nil)
+				if elected := w.until(10*time.Second, func() bool { return w.leader() != nil }); elected == kept {
+					t.Errorf("a leader that lacks an acknowledged write: got %v: %s", elected, w.describe())
+				}
+				w.closeAll()
+			})
+		})
+	}
+}
+
+// TestRule16: a voter that lags elects a member that it has not heard of. The two are a majority.
+func TestRule16(t *testing.T) {
+	for _, kept := range []bool{true, false} {
+		t.Run(fmt.Sprintf("kept %v", kept), func(t *testing.T) {
+			sim(t, func(t *testing.T) {
+				w := newWorld(t, 1)
+				if !kept {
+					w.test = without(16)
+				}
+				_, _, added, _ := moveBehindOne(w)
+				if elected := w.until(10*time.Second, func() bool { return w.leader() == added }); elected != kept {
+					t.Errorf("the new member leads: got %v: %s", elected, w.describe())
+				} else if kept {
+					w.writes(1)
+				}
+				w.finish()
+			})
+		})
+	}
+}
