@@ -25,7 +25,7 @@ const (
 	systemPrefix    = "nyala."
 )
 
-const readOnly = "nyala's tables are read-only for Iceberg engines: write to Kafka, or use nyala load"
+const readOnly = "the tables are read-only for Iceberg engines: write to Kafka, or use nyala load"
 
 // endpoints has no POST, so engines send no reports of their scans.
 var endpoints = []string{
