@@ -64,6 +64,8 @@ type mirror struct {
 func TestRealPrograms(t *testing.T) {
 	registry, broker := startRegistry(t), startKafka(t)
 	registry.awaitAnswer(t)
+	t.Run("UnknownSchema", func(t *testing.T) { testUnknownSchema(t, registry) })
+	t.Run("Python", func(t *testing.T) { testPython(t, broker, registry) })
 	t.Run("PostgreSQL", func(t *testing.T) { testMirror(t, startMirror(t, broker, registry)) })
 }
 

@@ -55,7 +55,7 @@ func NewAvro(o decode.Options) (*Avro, error) {
 		return nil, err
 	}
 	d := &Avro{Row: plain.AsRow(), plain: plain}
-	d.events = events{row: d.Row, encoding: d, key: d.KeyColumns()}
+	d.events = newEvents(d.Row, d)
 	plain.Withheld, plain.Ignored = d.events.withhold, isAdded
 	if d.plans, err = decode.NewPlans(d.Row, decode.OfValue, decode.Avro, d.compile); err != nil {
 		return nil, err

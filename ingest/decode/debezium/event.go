@@ -31,6 +31,11 @@ type events struct {
 	withheld []int // columns for which the record at hand has the placeholder
 }
 
+func newEvents(row *decode.Row, e encoding) events {
+	unread := func(column int) bool { return row.Options.Path(column) == nil }
+	return events{row: row, encoding: e, key: slices.DeleteFunc(row.KeyColumns(), unread)}
+}
+
 // oldKeyHeader is on the insert that follows the delete when a row's key changes.
 const oldKeyHeader = "__debezium.oldkey"
 

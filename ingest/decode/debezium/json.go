@@ -55,7 +55,7 @@ func NewJSON(o decode.Options) (*JSON, error) {
 		return nil, err
 	}
 	d := &JSON{Row: plain.AsRow(), plain: plain, inRow: make([]bool, len(o.Schema.Columns))}
-	d.events = events{row: d.Row, encoding: d, key: d.KeyColumns()}
+	d.events = newEvents(d.Row, d)
 	for column := range o.Schema.Columns {
 		d.all.add(&d.Options, column)
 	}

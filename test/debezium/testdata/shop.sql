@@ -16,9 +16,10 @@ create function moment() returns timestamp language sql as $$select timestamp '1
 create function size() returns int language sql as 'select case when random() < 0.03 then 600 else below(3) end';
 create function words() returns text language sql as $$select repeat(below(1e4) || (array['', ' ', E'\n', '"', '\', 'é', '🦌'])[1 + below(7)], size())$$;
 
+-- Debezium drops the zeros at the end of a numeric without a scale, so there are none.
 create procedure add_item() language plpgsql as $$ begin
 	insert into items values (nextval('ids'), below(4e9) - 2e9, maybe(random() < 0.5), maybe(below(65536) - 32768), maybe(random()),
-		maybe((random() - 0.5) * 10 ^ (below(80) - 40)), (below(1e12) - 5e11) / 100, maybe(round(random()::numeric * 1e20 / 7, below(9)::int)),
+		maybe((random() - 0.5) * 10 ^ (below(80) - 40)), (below(1e12) - 5e11) / 100, maybe(trim_scale(round(random()::numeric * 1e20 / 7, below(9)::int))),
 		left(words(), 20), maybe(moment()), maybe(moment()), maybe(moment()), maybe(moment()), maybe(moment()),
 		maybe(md5(random()::text)::uuid), maybe((enum_range(null::mood))[1 + below(3)]), words(), maybe(convert_to(words(), 'UTF8') || '\x00ff'),
 		maybe(jsonb_build_object('a', words())), maybe(array_fill(below(100)::int, array[size()])));
