@@ -97,9 +97,12 @@ test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of othe
 	$(GO) test -tags foreign -run EnginesReadLive -count 1 -timeout 15m ./test/engines
 	$(GO) test -tags foreign -count 1 -timeout 15m ./test/lake
 
-.PHONY: test-spark tpch bench-live
+.PHONY: test-spark test-trino tpch bench-live
 test-spark: ## Spark reads live tables while nodes are killed; needs python3 with venv, a JDK and mvn
 	$(GO) test -tags foreign -run SparkReadsLive -count 1 -timeout 20m ./test/engines
+
+test-trino: ## the same with Trino; needs python3 with venv, mvn and micromamba
+	$(GO) test -tags foreign -run TrinoReadsLive -count 1 -timeout 20m ./test/engines
 
 SCALE ?= 1
 tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SCALE=1

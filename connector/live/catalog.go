@@ -144,9 +144,9 @@ func (s *Server) findTable(r *http.Request, wanted string) (*catalog.Table, erro
 	return nil, web.NoTable(wanted)
 }
 
-// getTable loads TABLE, TABLE@TIME or TABLE@OFFSETS.
+// getTable loads TABLE, TABLE@TIME or TABLE@OFFSETS. Trino asks for no name with an @, so ~ does the same.
 func (s *Server) getTable(r *http.Request) (answer object, err error) {
-	wanted, asOf, pinned := strings.Cut(r.PathValue("table"), "@")
+	wanted, asOf, pinned := strings.Cut(strings.Replace(r.PathValue("table"), "~", "@", 1), "@")
 	t, err := s.findTable(r, wanted)
 	if err != nil || r.Method == http.MethodHead {
 		return nil, err

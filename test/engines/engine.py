@@ -132,6 +132,27 @@ def open_spark(url):
     return read
 
 
+def open_trino(url):
+    import trino
+
+    db = trino.dbapi.connect(host="127.0.0.1", port=int(os.environ["TRINO_PORT"]), user="test", timezone="UTC").cursor()
+    db.execute(f"""CREATE CATALOG nyala USING iceberg WITH (
+        "iceberg.catalog.type" = 'rest', "iceberg.rest-catalog.uri" = '{url}', "iceberg.rest-catalog.vended-credentials-enabled" = 'true',
+        "fs.native-s3.enabled" = 'true', "s3.endpoint" = '{url.removesuffix("/iceberg")}', "s3.region" = 'us-east-1', "s3.path-style-access" = 'true')""").fetchall()
+
+    def exact(value, column):  # the client gets the shortest digits of a float32
+        return struct.unpack("f", struct.pack("f", value))[0] if value is not None and column.type_code == "real" else value
+
+    def read(table, where="true", snapshot=0, millis=0):
+        at = f"FOR VERSION AS OF {snapshot}" if snapshot else f"FOR TIMESTAMP AS OF TIMESTAMP '{moment(millis)}'" if millis else ""
+        table = table.replace("@", "~")
+        rows = db.execute(f'select * from nyala.main."{table}" {at} where {where}').fetchall()
+        columns = db.description
+        return [map(exact, row, columns) for row in rows]
+
+    return read
+
+
 def rows_of(table):
     return zip(*(column.to_pylist() for column in table.columns))
 

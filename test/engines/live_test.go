@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,15 +29,7 @@ func TestEnginesReadLiveTables(t *testing.T) {
 }
 
 func TestSparkReadsLiveTables(t *testing.T) {
-	jars := t.TempDir()
-	for _, jar := range []string{"iceberg-spark-runtime-4.1_2.13", "iceberg-aws-bundle"} {
-		mvn := exec.Command("mvn", "--batch-mode", "--quiet", "dependency:copy", "-Dartifact=org.apache.iceberg:"+jar+":1.12.0", "-DoutputDirectory="+jars)
-		mvn.Dir = jars
-		if out, err := mvn.CombinedOutput(); err != nil {
-			t.Fatalf("mvn could not fetch %s: %v\n%s", jar, err, out)
-		}
-	}
-	t.Setenv("ICEBERG_JARS", jars)
+	t.Setenv("ICEBERG_JARS", fetchArtifacts(t, "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0", "org.apache.iceberg:iceberg-aws-bundle:1.12.0"))
 	runTrial(t, "requirements-spark.txt", "spark")
 }
 

@@ -12,7 +12,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -22,6 +21,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"nyala/test/foreign"
 	"nyala/tools/child"
 )
 
@@ -36,12 +36,9 @@ func minioProgram(t *testing.T) string {
 	if found, err := exec.LookPath("minio"); err == nil {
 		return found
 	}
-	dir := filepath.Join(must(os.UserCacheDir()), "nyala", "minio-"+minioVersion)
-	program := filepath.Join(dir, "bin", "minio")
-	if _, err := os.Stat(program); err != nil {
-		if out, err := exec.Command("micromamba", "create", "-q", "-y", "-p", dir, "-c", "conda-forge", "minio-server="+minioVersion).CombinedOutput(); err != nil {
-			t.Fatalf("put minio on the PATH, or micromamba to install it: %v\n%s", err, out)
-		}
+	program, err := foreign.Conda("minio-server", minioVersion, "minio")
+	if err != nil {
+		t.Fatalf("there is no minio on the PATH: %v", err)
 	}
 	return program
 }
