@@ -3,6 +3,8 @@ package store
 // A tablet at an instant as Parquet files, and the rows in them that a reader must not see.
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -42,15 +44,17 @@ type PartID struct {
 // A Part belongs to one goroutine, which closes it.
 type Part struct {
 	ID      PartID
-	mem     memView     // of a run in memory
-	disk    *diskRowSet // else
-	flushed []uint32    // of a run on disk: its rows there
+	mem     memView        // of a run in memory
+	schema  *schema.Schema // with mem: says what the key is
+	disk    *diskRowSet    // else
+	flushed []uint32       // of a run on disk: its rows there
 }
 
 // Parts lists the parts that have all rows as of a time.
 func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	var s Scanner
-	if _, err := t.snapshot(&s, at); err != nil {
+	columns, err := t.snapshot(&s, at)
+	if err != nil {
 		return nil, err
 	}
 	for _, d := range s.disks {
@@ -63,7 +67,7 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	for _, m := range s.mems {
 		for left := m.bornIn(0, s.at).batches; len(left) > 0; {
 			n := runLength(left)
-			parts = append(parts, &Part{ID: PartID{First: left[0].birth, Last: left[n-1].birth}, mem: memView{left[:n], m.deaths}})
+			parts = append(parts, &Part{ID: PartID{First: left[0].birth, Last: left[n-1].birth}, mem: memView{left[:n], m.deaths}, schema: columns})
 			left = left[n:]
 		}
 	}
@@ -100,22 +104,41 @@ func (m memView) bornIn(first, last Timestamp) memView {
 	return m
 }
 
-// rows lists the rows that were ever alive, each with its death or 0.
-func (m memView) rows(yield func(batch.Ref, Timestamp) bool) {
+// rows lists the rows that were ever alive.
+func (m memView) rows(yield func(batch.Ref) bool) {
 	for i, b := range m.batches {
 		for row := range uint32(b.rows.Rows) {
-			if died := m.deaths.at(b.first + row); died != b.birth && !yield(batch.Ref{Batch: uint32(i), Row: row}, died) {
+			if m.deaths.at(b.first+row) != b.birth && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
 				return
 			}
 		}
 	}
 }
 
+// inOrder lists the rows of a run in memory as its file has them. Senders sort their entries by key,
+// but a tablet takes any order.
+func (p *Part) inOrder() []batch.Ref {
+	if p.disk != nil {
+		return nil
+	}
+	batches, keys := p.mem.batches, batch.NewKeys(p.schema)
+	starts := make([]int, len(batches))
+	for i, b := range batches {
+		starts[i] = keys.Len()
+		keys.Append(b.rows, 0, b.rows.Rows)
+	}
+	return slices.SortedFunc(p.mem.rows, func(a, b batch.Ref) int {
+		return cmp.Or(cmp.Compare(batches[a.Batch].birth, batches[b.Batch].birth),
+			bytes.Compare(keys.At(starts[a.Batch]+int(a.Row)), keys.At(starts[b.Batch]+int(b.Row))))
+	})
+}
+
 // Part finds a part that Parts has listed, on this replica or another. A run may lack rows that are
 // older than the history: the caller compares the file with the one that it expects.
 func (t *Tablet) Part(id PartID) (*Part, error) {
 	var s Scanner
-	if _, err := t.snapshot(&s, 0); err != nil {
+	columns, err := t.snapshot(&s, 0)
+	if err != nil {
 		return nil, err
 	}
 	disks := append(s.disks, t.manager.replaced.hold(t.spec.ID)...)
@@ -132,7 +155,7 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 	}
 	for _, m := range s.mems {
 		if m = m.bornIn(id.First, id.Last); len(m.batches) > 0 {
-			return &Part{ID: id, mem: m}, nil
+			return &Part{ID: id, mem: m, schema: columns}, nil
 		}
 	}
 	for _, d := range disks { // the rows of one MemRowSet stay together
@@ -186,13 +209,10 @@ func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error)
 		return p.serveFlushed(e, s)
 	}
 	var batches []*batch.Batch
-	var refs []batch.Ref
 	for _, b := range p.mem.batches {
 		batches = append(batches, withoutDeletes(s, b.rows))
 	}
-	for ref := range p.mem.rows {
-		refs = append(refs, ref)
-	}
+	refs := p.inOrder()
 	if len(refs) == 0 {
 		return rowset.Served{}, ErrNoPart
 	}
@@ -261,8 +281,8 @@ func (p *Part) Hidden(at Timestamp) (hidden []uint32, err error) {
 		}
 		position++
 	}
-	for _, died := range p.mem.rows {
-		next(died)
+	for _, ref := range p.inOrder() {
+		next(p.mem.deaths.at(p.mem.batches[ref.Batch].first + ref.Row))
 	}
 	for _, row := range p.flushed {
 		next(p.disk.deaths.at(row))
