@@ -2,6 +2,7 @@ package connector
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -48,6 +49,9 @@ func (s *simulation) renewClients() {
 
 // makeTopics makes those that newSimulation did not, with a first record that no compaction takes:
 // kfake moves the start of a log to the first record that is left, as Kafka does not.
+//
+// That record is in a transaction. kfake drops the markers of a producer that has no record left, and
+// still names its aborted transactions. Clients would take all its later ones for aborted, too.
 func (s *simulation) makeTopics() {
 	for _, t := range topicsOf(s.streams) {
 		if !t.compacted {
@@ -59,7 +63,8 @@ func (s *simulation) makeTopics() {
 		for p := range t.begun {
 			key := keysRepeated + int64(p)
 			r := &kgo.Record{Topic: t.name, Partition: p, Key: []byte{byte(p)}, Value: t.value(s.rng, key)}
-			if err := s.producer().ProduceSync(context.Background(), r).FirstErr(); err != nil {
+			client, ctx := s.transactional(), context.Background()
+			if err := errors.Join(client.BeginTransaction(), client.ProduceSync(ctx, r).FirstErr(), client.EndTransaction(ctx, kgo.TryCommit)); err != nil {
 				s.t.Fatal(err)
 			}
 			t.sent(r, key, false, false)
