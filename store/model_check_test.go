@@ -33,7 +33,7 @@ func (m *model) check(r *modelReplica) {
 		return
 	}
 	h := m.at[r.applied-1]
-	m.checkParts(r, h)
+	defer m.checkParts(r, h) // last: a scan says more plainly what is wrong
 	var lowest Timestamp = 995
 	for at := max(h.horizon, lowest); at <= h.last; at++ {
 		ordered := m.rng.IntN(2) == 0

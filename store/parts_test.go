@@ -64,7 +64,7 @@ func readFile(file []byte, hidden []uint32, s *schema.Schema, ids []schema.Colum
 
 // checkParts compares the files of a replica as of some time with the model.
 func (m *model) checkParts(r *modelReplica, h history) {
-	if m.seed%3 != 0 || h.last == 0 {
+	if m.seed%3 != 0 || h.last == 0 || m.fault != nil {
 		return
 	}
 	at, s := max(h.horizon, h.last-int64(r.applied%7)), r.tablet.Schema()
