@@ -45,7 +45,7 @@ func newParquetRows(columns []schema.Column, w io.Writer) (query.RowWriter, erro
 			return nil, web.BadRequest("column %s is asked for twice: a Parquet file can have it once", c.Name)
 		}
 	}
-	s := query.JSONAsString(&schema.Schema{Version: 1, Columns: columns, Buckets: 1})
+	s := rowset.JSONAsString(&schema.Schema{Version: 1, Columns: columns, Buckets: 1})
 	file, err := rowset.NewStreamTo(w, s, rowset.Options{GroupBytes: answerGroupBytes})
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)

@@ -58,8 +58,8 @@ func errWidened(c schema.Column) error {
 
 func isJSON(c schema.Column) bool { return c.Type.Kind == schema.JSON }
 
-// withoutJSON is s with string columns in the place of its json columns.
-func withoutJSON(s *schema.Schema) *schema.Schema {
+// JSONAsString is s with string columns in the place of its json columns.
+func JSONAsString(s *schema.Schema) *schema.Schema {
 	out := *s
 	out.Columns = slices.Clone(s.Columns)
 	for i, c := range out.Columns {
@@ -75,7 +75,7 @@ func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Se
 	if err := checkRefs(batches, refs); err != nil {
 		return Served{}, err
 	}
-	w, err := e.writer(withoutJSON(s))
+	w, err := e.writer(JSONAsString(s))
 	if err != nil {
 		return Served{}, err
 	}
@@ -125,7 +125,7 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 	if len(whole.Columns) == len(p.schema.Columns) && !slices.ContainsFunc(whole.Columns, isJSON) {
 		return out, nil
 	}
-	if err := e.extendTail(p, &out, withoutJSON(&whole)); err != nil {
+	if err := e.extendTail(p, &out, JSONAsString(&whole)); err != nil {
 		return Served{}, fmt.Errorf("rowset: %s: %w", p.name, err)
 	}
 	return out, nil

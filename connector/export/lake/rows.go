@@ -63,7 +63,7 @@ func (a *attempt) writeRows(ctx context.Context, tablet uint64, since int64) (fi
 // left, nil if none is.
 func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*batch.Batch, error) {
 	s := a.snapshot.Schema
-	out, err := rowset.NewStreamTo(w, query.JSONAsString(s), rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2)})
+	out, err := rowset.NewStreamTo(w, rowset.JSONAsString(s), rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2)})
 	for err == nil && b != nil && out.Size() < a.FileBytes && out.Rows() < fileRowsMax {
 		if !slices.EqualFunc(b.Columns, s.Columns, func(got batch.Column, want schema.Column) bool { return got.Type == want.Type }) {
 			return nil, errors.New("a column was widened meanwhile")
