@@ -8,6 +8,8 @@ type Storage struct {
 	Bytes map[TabletID]int64     // of a replica of each tablet that is awake
 	// Fresh says that no replica has moved since shortly before the nodes were asked.
 	Fresh bool
+	// Returning says that a node is back after its repair, and may not have told its spare files yet.
+	Returning bool
 }
 
 // NodeStorage is the disks of a node's tablets together.

@@ -31,9 +31,10 @@ type Healer struct {
 	whole  *catalog.Snapshot        // in which there was nothing to do while all nodes answered
 	status atomic.Pointer[catalog.Healing]
 
-	storage catalog.Storage // as the nodes said it last; of Run
-	asked   time.Time       // when they did
-	moved   time.Time       // when a round last had something to do
+	storage  catalog.Storage // as the nodes said it last; of Run
+	asked    time.Time       // when they did
+	moved    time.Time       // when a round last had something to do
+	returned time.Time       // when a node whose replicas were given away answered again
 }
 
 // Status is what the cluster does to stay whole, and what waits, for the status of the cluster. It is
@@ -102,6 +103,11 @@ func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now 
 	for _, p := range peers {
 		if n, ok := view.Node(p.Node); ok && n.Incarnation == p.Incarnation && p.Contact > silentAfter {
 			silent[p.Node] = max(h.silent[p.Node]+passed, 1)
+		}
+	}
+	for name, away := range h.silent {
+		if away >= h.RepairAfter && silent[name] == 0 {
+			h.returned, h.asked = now, time.Time{}
 		}
 	}
 	h.silent = silent

@@ -13,8 +13,9 @@ import (
 
 const (
 	storageEvery  = 30 * time.Second
-	storageMoving = 2 * time.Second // while replicas move
-	storageSettle = 5 * time.Second // after a move, until the old replica's files are gone
+	storageMoving = 2 * time.Second  // while replicas move
+	storageSettle = 5 * time.Second  // after a move, until the old replica's files are gone
+	storageReturn = 15 * time.Second // after a node is back, until it knows which replicas it has lost
 )
 
 // askStorage asks the nodes if it is time, and tells whether it did. Where each node has each tablet,
@@ -22,6 +23,9 @@ const (
 func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
 	h.storage.Fresh = false
 	every := storageEvery
+	if h.storage.Returning {
+		every = storageMoving
+	}
 	if s := h.Status(); s != nil && len(s.Commands)+s.Changing > 0 {
 		if h.moved = time.Now(); len(h.silent) == 0 { // each question waits for a silent node
 			every = storageMoving
@@ -32,6 +36,7 @@ func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
 	}
 	h.storage = h.Node.Nodes(ctx).storage(h.DiskPercent)
 	h.asked, h.storage.Fresh = time.Now(), time.Since(h.moved) > storageSettle
+	h.storage.Returning = time.Since(h.returned) < storageReturn
 	return true
 }
 
