@@ -133,7 +133,7 @@ mistakes: ## breaks each rule on purpose: the simulation must notice
 # -cpu 1: a timer of a synctest bubble that is due when someone looks at its channel runs there, in a race context that
 # all of the bubble shares; two at once, and Go 1.26's race detector crashes. It finds races by order, not by chance.
 race: ## short tests under the race detector; needs a C compiler
-	CGO_ENABLED=1 $(GO) test -race -short -cpu 1 -tags invariants -timeout 30m $(RACED)
+	CGO_ENABLED=1 $(GO) test -race -short -cpu 1 -tags invariants -timeout 45m $(RACED)
 
 bench: ## benchmarks, compared with docs/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
 	@mkdir -p $(BIN)

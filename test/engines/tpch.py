@@ -29,7 +29,7 @@ def records(folder, scale):
         columns = [c[:2] for c in db.execute(f"describe from {raw}").fetchall()]
         tables.append({
             "name": table, "columns": [{"name": name, "type": TYPES.get(kind, kind.lower())} for name, kind in columns],
-            "primary_key": key.split(", "), "hash": {"columns": key.split(", "), "buckets": 2 if table == "lineitem" else 1},
+            "history": "1m", "primary_key": key.split(", "), "hash": {"columns": key.split(", "), "buckets": 2 if table == "lineitem" else 1},
         })
         connectors.append({"name": table, "topics": [table], "table": table, "write": "changes"})
         # Of 20 rows two are updated and one is deleted. The nation that goes is in no query's text.

@@ -16,8 +16,8 @@ import (
 
 var scale = flag.String("tpch.scale", "0.01", "the scale factor of TPC-H")
 
-// TestTPCH sends TPC-H through Kafka, with updates and deletes. The dead rows stay in the merged
-// files, because the tables' history has not passed them.
+// TestTPCH sends TPC-H through Kafka, with updates and deletes. It compares twice: while the files
+// have the dead rows, and when they were merged after the tables' history.
 func TestTPCH(t *testing.T) {
 	dir := t.TempDir()
 	run := func(step, argument string) []byte {
@@ -38,9 +38,14 @@ func TestTPCH(t *testing.T) {
 	for _, table := range tables {
 		c.awaitAll(table, 30*time.Minute)
 		c.tablets("flush", table)
+	}
+	catalog, history := "http://"+c.servers[0]+"/iceberg", time.After(time.Minute)
+	t.Logf("scale %s, before merging\n%s", *scale, run("compare", catalog))
+	<-history
+	for _, table := range tables {
 		c.tablets("compact", table)
 	}
-	t.Logf("scale %s\n%s", *scale, run("compare", "http://"+c.servers[0]+"/iceberg"))
+	t.Logf("after merging\n%s", run("compare", catalog))
 }
 
 func (c *cluster) produceFile(topic, name string) {
