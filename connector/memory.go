@@ -6,7 +6,7 @@ package connector
 // grows with the load takes from rows, which is a Budget that those wait for who can; the other
 // parts are bounds of what lies beside it. What no part names is for the rest of the process and
 // for the collector's garbage: connections, goroutines, a fetch from Kafka on its way, files that
-// are being encoded, pages that are read, and some 20 MiB of program.
+// are being encoded, pages that are read, and programBytes.
 //
 // The parts and where they end are in docs/operations.md, "Sizing".
 type division struct {
@@ -19,6 +19,8 @@ type division struct {
 
 const (
 	mib = 1 << 20
+
+	programBytes = 30 * mib // about what is resident of the binary
 
 	cacheMax   = 64 * mib  // more is only read again by followers that lag far behind
 	recordsMax = 256 * mib // more is only latency: it is what waits between Kafka and the tablets
@@ -43,5 +45,5 @@ func divide(memory int64) division {
 
 // MemoryLimit is what Go's collector is told to stay below for a node of so much memory
 // (GOMEMLIMIT). The kernel counts the pages of the program, too, and a collector that is behind
-// goes beyond its limit: so it is a tenth less.
-func MemoryLimit(memory int64) int64 { return memory - memory/10 }
+// goes beyond its limit: so it is a tenth less, and up to a fifth on small nodes.
+func MemoryLimit(memory int64) int64 { return memory - max(memory/10, min(memory/5, programBytes)) }

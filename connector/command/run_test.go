@@ -155,7 +155,7 @@ func TestTuning(t *testing.T) {
 			t.Errorf("%d cores: got %d, want %d", cores, got, want)
 		}
 	}
-	if got := connector.MemoryLimit(4000); got != 3600 {
+	if got := connector.MemoryLimit(4000<<20) >> 20; got != 3600 {
 		t.Errorf("got %d", got)
 	}
 	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
