@@ -156,7 +156,7 @@ lint: ## gofmt, vet and staticcheck, at the versions of tools/lint/go.mod
 cross: ## builds and vets for every platform, into bin
 	@for platform in $(PLATFORMS); do \
 		export GOOS=$${platform%/*} GOARCH=$${platform#*/}; echo "cross: $$platform"; \
-		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -tags invariants,kafka,debezium,overload,nemesis ./... || exit 1; \
+		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -trimpath -tags invariants,kafka,debezium,overload,nemesis ./... || exit 1; \
 	done
 
 clean: ## removes what was built here
