@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -80,9 +81,9 @@ func (c *cluster) wantExported(id string, records int) {
 	}
 }
 
-// TestADayOfExports has updates, deletes, late rows, and ranges that sleep and go. The history is
-// shorter than the time between two exports. Writers lose their power, or hang and are cut off, in
-// the middle of an export.
+// TestADayOfExports has updates, deletes, late rows, and ranges that sleep and go. Writers lose
+// their power, or hang and are cut off, in the middle of an export. The history is long enough to
+// compare such an export with the table. With -export-every 1h it is shorter than the interval.
 func TestADayOfExports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hour, hours := *exportEvery, 24
@@ -91,7 +92,7 @@ func TestADayOfExports(t *testing.T) {
 		}
 		seconds := int(hour.Seconds())
 		config := retainConfig(fmt.Sprintf("every: %ds, ahead: 0, retain: %ds", 4*seconds, 10*seconds))
-		config = strings.Replace(config, "connectors:", "    hash: {columns: [id], buckets: 1}\n    history: 20s\nconnectors:", 1) +
+		config = strings.Replace(config, "connectors:", "    hash: {columns: [id], buckets: 1}\n    history: 3m\nconnectors:", 1) +
 			fmt.Sprintf("    write: changes\nexports: [{table: events, to: /lake, every: %ds, keep: %ds}]\n", seconds, 3*seconds)
 		c := newClusterOf(t, 3, 3, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.shared, c.sleep = vfs.NewFaulty(vfs.NewMem()), 10*time.Second
@@ -171,15 +172,18 @@ func (c *cluster) exportThroughAFailure(records int) {
 	mend := c.shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("the disk is full")})
 	time.Sleep(2 * *exportEvery)
 	c.wantWarning("n1", "the disk is full")
-	lag := 0.0
+	e := c.nodes["n1"].status(c.t.Context()).Exports[0]
+	want := e.LagSeconds // of a node that became the writer during the failure: how long it has tried
+	if e.Last != nil {
+		want = time.Since(time.UnixMicro(e.Last.Timestamp)).Seconds()
+	}
+	if lag := c.metric(e.Node, "nyala_export_lag_seconds"); lag <= 0 || math.Abs(lag-want) > statusLimit.Seconds()+1 {
+		c.t.Errorf("got a lag of %.0f s, want %.0f s", lag, want)
+	}
 	for id := range c.nodes {
-		lag += c.metric(id, "nyala_export_lag_seconds")
 		if _, err := post(id); err == nil || !strings.Contains(err.Error(), "the disk is full") {
 			c.t.Errorf("%s: got %v, want the cause", id, err)
 		}
-	}
-	if hours := lag / exportEvery.Seconds(); hours < 1.9 || hours > 3.5 {
-		c.t.Errorf("got a lag of %.1f intervals, want 2 to 3", hours)
 	}
 	mend()
 	for id := range c.nodes {
