@@ -96,6 +96,7 @@ type Process struct {
 	ID, Peer, HTTP, Data string
 	Log                  string // the file of its words, of all its lives
 	cluster              *Cluster
+	enter                []string       // the command that runs another one on its host
 	life                 *child.Process // nil when it was stopped or killed
 	frozen               bool           // by SIGSTOP
 	deaths               []string       // how lives ended that nobody ended
@@ -140,6 +141,13 @@ func (c *Cluster) Add() (*Process, error) {
 	return p, c.Replace(last, last+p.line())
 }
 
+// MoveTo gives a node that has not run yet another host. The command enter runs others there.
+func (p *Process) MoveTo(host string, enter ...string) error {
+	was := p.line()
+	p.Peer, p.HTTP, p.enter = strings.Replace(p.Peer, "127.0.0.1", host, 1), strings.Replace(p.HTTP, "127.0.0.1", host, 1), enter
+	return p.cluster.Replace(was, p.line())
+}
+
 // TakeOut kills a node, and takes it out of the configuration.
 func (c *Cluster) TakeOut(p *Process) error {
 	p.Kill()
@@ -161,7 +169,8 @@ func (c *Cluster) Replace(old, new string) error {
 
 // Start runs the node; its output is appended to its log.
 func (p *Process) Start() error {
-	life, err := child.StartLogged(p.Log, p.cluster.Binary, "run", "--config", p.cluster.Config, "--node", p.ID)
+	command := append(slices.Clone(p.enter), p.cluster.Binary, "run", "--config", p.cluster.Config, "--node", p.ID)
+	life, err := child.StartLogged(p.Log, command[0], command[1:]...)
 	if err != nil {
 		return fmt.Errorf("acceptance: %s: %w", p.ID, err)
 	}

@@ -125,10 +125,10 @@ func (n *nemesis) oneWay(l link) {
 	n.link(from, to, l)
 }
 
-// delay makes all nodes far from each other, and one much farther.
+// delay makes all nodes far from each other, and one much farther. Packets may be lost, too.
 func (n *nemesis) delay() {
 	all := ids(n.cluster.Nodes)
-	n.link(all, all, link{delay: n.between(10*time.Millisecond, 100*time.Millisecond)})
+	n.link(all, all, link{delay: n.between(10*time.Millisecond, 100*time.Millisecond), loss: oneOf(n, 0, 0.05)})
 	n.oneWay(link{delay: n.between(200*time.Millisecond, 2*time.Second)})
 }
 
@@ -213,6 +213,7 @@ func (n *nemesis) add() *node {
 	n.awaitHealthy()
 	p, err := n.cluster.Add()
 	n.must(err)
+	n.must(n.wiring.place(p))
 	n.say("%s is added", p.ID)
 	n.restart()
 	n.mend()

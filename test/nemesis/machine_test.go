@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 
 // condition is how a node's machine is. It lies in a file, so it outlasts the node's process.
 type condition struct {
-	Proxy string        // the address of the network
+	Proxy string        // through which the node dials; "": none
 	Clock time.Duration // how far the clock is ahead
 	Disk  diskFault
 }

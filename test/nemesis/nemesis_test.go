@@ -33,6 +33,7 @@ type nemesis struct {
 	*trial
 	rng      *rand.Rand
 	network  *network
+	wiring   wiring
 	clients  *clients
 	machines map[*node]condition
 	excused  map[*node]bool // its present process has had a disk that fails
@@ -43,6 +44,9 @@ type nemesis struct {
 func TestNemesis(t *testing.T) {
 	t.Parallel()
 	names := chosenFaults(t)
+	if ranApart(t) {
+		return
+	}
 	n := newNemesis(t)
 	n.awaitHealthy()
 	n.clients.start()
@@ -88,8 +92,12 @@ func newNemesis(t *testing.T) *nemesis {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &nemesis{rng: rand.New(rand.NewPCG(seed, 0)), network: newNetwork(t), machines: map[*node]condition{}, excused: map[*node]bool{}}
-	n.trial = newTrial(t, binary, nodesFirst)
+	n := &nemesis{rng: rand.New(rand.NewPCG(seed, 0)), network: newNetwork(), machines: map[*node]condition{}, excused: map[*node]bool{}}
+	n.wiring = newWiring(t, n.network)
+	n.trial = newTrial(t, binary, n.wiring.testHost(), nodesFirst)
+	for _, p := range n.cluster.Nodes {
+		n.must(n.wiring.place(p))
+	}
 	n.clients, n.tend = &clients{trial: n.trial}, n.supervise
 	n.network.name("kafka", n.broker.Addresses()...)
 	n.mend()
@@ -102,7 +110,7 @@ func (n *nemesis) mend() {
 	n.clients.follow(n.cluster.Nodes)
 	for _, p := range n.cluster.Nodes {
 		n.network.name(p.ID, p.Peer, p.HTTP)
-		n.change(p, func(c *condition) { *c = condition{Proxy: n.network.address()} })
+		n.change(p, func(c *condition) { *c = condition{Proxy: n.wiring.proxyAddress()} })
 	}
 	n.supervise()
 	for _, p := range n.cluster.Nodes {

@@ -86,7 +86,7 @@ func newOperator(t *testing.T, today string, old bool) *operator {
 			t.Fatal(err)
 		}
 	}
-	o := &operator{trial: newTrial(t, first, replicas), today: today, installed: map[*node]string{}, started: map[*node]string{}}
+	o := &operator{trial: newTrial(t, first, loopback, replicas), today: today, installed: map[*node]string{}, started: map[*node]string{}}
 	for _, p := range o.cluster.Nodes {
 		o.installed[p] = first
 		o.start(p)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -66,8 +67,10 @@ type trial struct {
 	load     sync.WaitGroup
 }
 
-// newTrial starts all but the nodes. The folder of a trial that fails stays.
-func newTrial(t *testing.T, binary string, nodes int) *trial {
+const loopback = "127.0.0.1"
+
+// newTrial starts all but the nodes, the broker at a host. The folder of a trial that fails stays.
+func newTrial(t *testing.T, binary, host string, nodes int) *trial {
 	r := &trial{T: t, began: time.Now(), tend: func() {}, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
 	r.loading, r.stopLoad = context.WithCancel(t.Context())
 	dir, err := os.MkdirTemp("", "nyala-nemesis-")
@@ -79,7 +82,8 @@ func newTrial(t *testing.T, binary string, nodes int) *trial {
 		}
 		r.must(os.RemoveAll(dir))
 	})
-	r.broker, err = broker.Start(broker.Options{Partitions: partitions, Topics: []string{"events", "registers"}})
+	listen := func(network, _ string) (net.Listener, error) { return net.Listen(network, host+":0") }
+	r.broker, err = broker.Start(broker.Options{Partitions: partitions, Topics: []string{"events", "registers"}, Listen: listen})
 	r.must(err)
 	t.Cleanup(r.broker.Close)
 	r.cluster, err = acceptance.New(binary, dir, r.broker.Addresses()[0], nodes)

@@ -1,0 +1,9 @@
+//go:build nemesis && !linux
+
+package nemesis
+
+import "testing"
+
+func ranApart(*testing.T) bool { return false }
+
+func newWiring(t *testing.T, n *network) wiring { return newProxy(t, n) }
