@@ -12,11 +12,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read"
+	"nyala/connector/wait"
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/offsets"
@@ -418,8 +420,8 @@ func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
 		return errors.New("connector: the catalog is being recovered already")
 	}
 	defer n.system.recovering.Store(false)
-	if leader, known := n.system.group().Leader(); known {
-		return fmt.Errorf("connector: node %s leads the system group, which needs no recovery", leader)
+	if err := r.awaitNoLeader(ctx); err != nil {
+		return err
 	}
 	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: n.member()}}
 	now := n.options.Now().UnixMicro()
@@ -444,6 +446,24 @@ func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
 	n.system.member.Store(group)
 	n.log.Warn("the catalog goes on after a majority was lost", "lost", command.Lost)
 	return nil
+}
+
+// leaderLapse is longer than a node believes in a leader that has lost its majority.
+const leaderLapse = 10 * time.Second
+
+// awaitNoLeader refuses if the system group keeps a leader.
+func (r *recoverer) awaitNoLeader(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderLapse)
+	defer cancel()
+	for ; ; wait.Sleep(ctx, 50*time.Millisecond) {
+		leader, known := r.n.system.group().Leader()
+		if !known {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("connector: node %s leads the system group, which needs no recovery", leader)
+		}
+	}
 }
 
 // carryOut has the catalog go on without what is lost, and waits until this node knows.

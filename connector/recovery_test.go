@@ -213,3 +213,45 @@ func recoverCatalog(t *testing.T, cut time.Duration) {
 		t.Errorf("%d dead letters, want 1", v.result.DeadLetters)
 	}
 }
+
+// TestRecoverAtOnce: the command comes while the node that is left still believes in a leader, itself or
+// a dead one.
+func TestRecoverAtOnce(t *testing.T) {
+	all := []string{"n1", "n2", "n3"}
+	for i, left := range all {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3, 3, 1)
+			c.recoverWithout(left, slices.Delete(slices.Clone(all), i, i+1)...)
+		})
+	}
+}
+
+// TestCatalogFromOtherNodes: all nodes that vote on the catalog are lost. It is made anew from what the
+// others know.
+func TestCatalogFromOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { newCluster(t, 5, 5, 1).recoverWithout("n5", "n1", "n2", "n3") })
+}
+
+func (c *cluster) recoverWithout(asked string, lost ...string) {
+	c.startAll()
+	defer c.stopAll()
+	c.produce(0, 100)
+	c.await(asked, 100)
+	c.awaitHealthy(asked)
+	c.awaitFormat(asked)
+	time.Sleep(2 * time.Second)
+	for _, id := range lost {
+		c.kill(id, 0)
+	}
+	if _, err := c.recovery(asked, http.MethodPost, lost...); err != nil {
+		c.t.Fatalf("without %v: %v", lost, err)
+	}
+	for _, id := range lost {
+		c.disks[id] = newDisk(vfs.NewMem())
+		c.start(id)
+	}
+	c.produce(100, 200)
+	c.await(asked, 200)
+	c.awaitHealthy(asked)
+	c.wantExact(asked, "events", 200)
+}
