@@ -2,8 +2,8 @@ package connector
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -20,7 +20,6 @@ import (
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/connector/read/query"
-	"nyala/store/schema"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
 )
@@ -68,21 +67,12 @@ func (c *cluster) wantExported(id string, records int) {
 		c.t.Fatal(err)
 	}
 	last := snapshots[len(snapshots)-1]
-	var want []string
-	var columns []schema.Column
-	err1 := errors.New("not read")
-	for try := 0; err1 != nil && try < 10; try++ { // a read may fail right after a node was cut off
-		if try > 0 {
-			c.t.Logf("read %d of export %d: %v", try, last.Sequence, err1)
-			time.Sleep(time.Second)
-		}
-		rows, err := c.nodes[id].reader.Rows(ctx, "events", query.Request{At: last.ID})
-		if err1 = err; err == nil {
-			columns = rows.Columns
-			want, err1 = exported.Texts(rows.Stream)
-		}
+	rows, err := c.nodes[id].reader.Rows(ctx, "events", query.Request{At: last.ID})
+	if err != nil {
+		c.t.Fatal(err)
 	}
-	got, err2 := exported.Rows(ctx, p, last, columns)
+	want, err1 := exported.Texts(rows.Stream)
+	got, err2 := exported.Rows(ctx, p, last, rows.Columns)
 	if slices.Sort(want); err1 != nil || err2 != nil || len(want) == 0 || !slices.Equal(got, want) {
 		c.t.Fatalf("export %d has %d rows that are not the table's %d: %v, %v", last.Sequence, len(got), len(want), err1, err2)
 	}

@@ -4,11 +4,14 @@ package read
 
 import (
 	"context"
+	"errors"
 	"io"
+	"net/http"
 	"time"
 
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
+	"nyala/connector/web"
 	"nyala/store/batch"
 )
 
@@ -44,6 +47,36 @@ func (r *Reader) replicaAt(ctx context.Context, id catalog.TabletID, at int64, c
 		}
 	}
 	return local, caughtUp(ctx, local, at, until)
+}
+
+// wakePatience is how long a read waits for a tablet that was woken to find a leader.
+const wakePatience = 10 * time.Second
+
+// settledAgain tells whether a tablet of which no replica answered is worth another try. It may have been
+// woken since the time at was settled: then nobody has told its log that time. Or it may have fallen
+// asleep, and this node has not heard of it.
+func (r *Reader) settledAgain(ctx context.Context, id catalog.TabletID, at int64, failed error) bool {
+	if known, ok := errors.AsType[*web.Error](failed); !ok || known.Status != http.StatusServiceUnavailable {
+		return false
+	}
+	if table, ok := tableOfTablet(r.Node.Catalog(), id); !ok || table.Schema.Range == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, wakePatience)
+	defer cancel()
+	view, err := r.Node.Barrier(ctx, at)
+	if err != nil {
+		return false
+	}
+	t, ok := view.Tablet(id)
+	if !ok || t.Asleep != nil {
+		return true
+	}
+	if t.Wakes == 0 {
+		return false
+	}
+	_, err = r.advance(ctx, id, at)
+	return err == nil
 }
 
 // countAsleep answers a scan that only counts the rows of a sleeping tablet, without its files.

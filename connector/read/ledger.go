@@ -51,6 +51,13 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 			continue
 		}
 		ledger, err := r.Ledger(ctx, id, s.Timestamp)
+		if r.settledAgain(ctx, id, s.Timestamp, err) {
+			if contentOf(r.Node.Catalog(), id) != nil {
+				sleeps = true
+				continue
+			}
+			ledger, err = r.Ledger(ctx, id, s.Timestamp)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -80,7 +87,7 @@ func (r *Reader) Ledger(ctx context.Context, id catalog.TabletID, at int64) ([]L
 		return ledgerOf(local), nil
 	}
 	var answer []ledgerJSON
-	err := r.askReplicas(id, func(node *catalog.Node) error {
+	err := r.AskReplicas(id, func(node *catalog.Node) error {
 		res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/ledger", id), query.Request{At: at}.Values())
 		if err != nil {
 			return err

@@ -16,8 +16,3 @@ func (r *Reader) LocalTablet(ctx context.Context, id catalog.TabletID, at int64,
 	local, ok := r.replicaAt(ctx, id, at, closed, time.Now().Add(localPatience))
 	return local.Tablet, ok
 }
-
-// AskReplicas asks the other nodes that have a tablet until one answers.
-func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error) error {
-	return r.askReplicas(id, ask)
-}

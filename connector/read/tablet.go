@@ -44,9 +44,19 @@ func (r *Reader) Tablet(ctx context.Context, id catalog.TabletID, plan *query.Pl
 	return r.openTablet(ctx, id, tabletScan{plan: plan, at: at, localUntil: time.Now().Add(localPatience)})
 }
 
-// openTablet reads this node's replica if it has one that is up to date and whose disk answers.
-// Otherwise it asks other nodes.
+// openTablet reads a tablet, whether it sleeps, is awake, or goes from one to the other.
 func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
+	s, err := r.openReplica(ctx, id, scan)
+	if r.settledAgain(ctx, id, scan.at, err) {
+		scan.localUntil = time.Now().Add(localPatience)
+		return r.openReplica(ctx, id, scan)
+	}
+	return s, err
+}
+
+// openReplica reads this node's replica if it has one that is up to date and whose disk answers.
+// Otherwise it asks other nodes.
+func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	if content := contentOf(r.Node.Catalog(), id); content != nil {
 		if s, ok := countAsleep(content, &scan); ok {
 			return s, nil
@@ -67,7 +77,7 @@ func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan table
 		}
 	}
 	var out query.Stream
-	err := r.askReplicas(id, func(node *catalog.Node) (err error) {
+	err := r.AskReplicas(id, func(node *catalog.Node) (err error) {
 		out, err = r.openRemote(ctx, node, id, scan)
 		return err
 	})
@@ -106,9 +116,9 @@ func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) 
 	return &diskStream{r: r, ctx: ctx, from: s, done: r.Reading(scan.at)}, nil
 }
 
-// askReplicas asks the other nodes that have a tablet, one after the other, until one answers. The
+// AskReplicas asks the other nodes that have a tablet, one after the other, until one answers. The
 // leader comes first: it has applied everything.
-func (r *Reader) askReplicas(id catalog.TabletID, ask func(*catalog.Node) error) error {
+func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error) error {
 	view := r.Node.Catalog()
 	t, ok := view.Tablet(id)
 	if !ok {

@@ -1,0 +1,47 @@
+package connector
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/read/query"
+)
+
+// TestReadAcrossWake: a tablet sleeps when the time of a read is settled, and is woken before the read
+// comes to it. No row follows, as when it is woken to be moved.
+func TestReadAcrossWake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.sleep = 20 * time.Second
+		c.startAll()
+		defer c.stopAll()
+		c.produceAt(time.Now().AddDate(0, 0, -5).UnixMilli())
+		c.await("n1", 1)
+		n := c.nodes["n1"]
+		for _, after := range []time.Duration{0, 5 * time.Second} {
+			c.awaitAsleep(1, 2)
+			_, at := c.count("n1", 0)
+			table, _ := n.catalog.Snapshot().Table("events")
+			tablet, _ := n.catalog.Snapshot().Tablet(table.Partitions[0].Tablets[0])
+			plan, err := query.Bind("events", table.Schema, query.Request{})
+			if err == nil {
+				err = n.wake(t.Context(), tablet, tablet.Wakes)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(after)
+			rows, err := n.reader.Tablet(t.Context(), tablet.ID, plan, at)
+			if err != nil {
+				t.Fatalf("%s after the wake: %v", after, err)
+			}
+			if b, err := rows.Next(); err != nil || b.Rows != 1 {
+				t.Errorf("%s after the wake: got %v, %v, want a row", after, b, err)
+			}
+			rows.Close()
+		}
+	})
+}
