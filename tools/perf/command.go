@@ -144,12 +144,14 @@ func scanCommand() *cobra.Command {
 		Long: `Measures how fast a table is read over HTTP: its rows counted, 3 of its 11 columns, rows that meet a condition, and single
 rows by primary key. The rows are in Parquet files. The CPU time is that of the nodes and the reader together.`,
 		Example: `  nyala perf scan
+  nyala perf scan --rate 100k
   nyala perf scan --replicas 1 --events 20M --memory 2GiB --json`,
 	}
 	o.shared(c, "1GiB")
 	f := c.Flags()
 	f.IntVar(&o.tablets, "tablets", 4, "tablets of the table")
 	countFlag(c, &o.events, "events", 2e6, "rows of the table")
+	countFlag(c, &o.rate, "rate", 0, "produce this many events a second meanwhile")
 	f.DurationVar(&o.reads, "for", 3*time.Second, "measure each kind of read for this long")
 	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) { return scan(ctx, o, p) })
 }

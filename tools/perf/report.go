@@ -212,6 +212,8 @@ type scanReport struct {
 	Reads    map[string]*readReport `json:"reads"`
 	Points   *pointReport           `json:"points"`
 	Machine  machine                `json:"machine"`
+
+	EventsPerSecond float64 `json:"events_per_second,omitempty"` // that became readable meanwhile; Rows is without them
 }
 
 // readReport is of one kind of read. A row counts that the table has, whether or not the read had
@@ -239,7 +241,7 @@ func (r *scanReport) rounded() any {
 		roundAll(0, &one.RowsPerSecond, &one.RowsPerSecondPerCore)
 		roundAll(2, &one.P50, &one.P99)
 	}
-	roundAll(1, &r.Points.ReadsPerSecond, &r.Points.CPUMicrosPerRead)
+	roundAll(1, &r.EventsPerSecond, &r.Points.ReadsPerSecond, &r.Points.CPUMicrosPerRead)
 	roundAll(2, &r.Points.P50, &r.Points.P99)
 	return r
 }
@@ -258,6 +260,9 @@ func (r *scanReport) write(w io.Writer) error {
 	}
 	p := r.Points
 	t.AppendRow(table.Row{"one row by its primary key", "", "", fmt.Sprintf("%.1f", p.P50), fmt.Sprintf("%.1f", p.P99), p.Reads})
+	if r.EventsPerSecond > 0 {
+		t.SetCaption("\n%s events/s came in meanwhile", perSecond(r.EventsPerSecond))
+	}
 	_, err := fmt.Fprintf(w, "%s rows in files, %s, %d tablets; one read at a time, of rows of the whole table\n%s\n\n%s\n",
 		perSecond(float64(r.Rows)), replicas(r.Replicas), r.Tablets, strings.Join(r.Machine.facts(), ", "), t.Render())
 	return err

@@ -54,18 +54,32 @@ func scan(ctx context.Context, o options, p *progress) (result, error) {
 		if s.report.Rows, err = m.check(ctx); err != nil {
 			return err
 		}
-		for _, r := range readings {
-			if err := s.read(ctx, r); err != nil {
-				return fmt.Errorf("perf: scan, %s: %w", r.text, err)
-			}
-		}
-		return s.points(ctx)
+		return s.readAll(ctx)
 	})
 	if err != nil {
 		return nil, err
 	}
 	s.report.Machine.LoadEnd = loadAverage()
 	return s.report, nil
+}
+
+// readAll measures each kind of read, while events come at the rate of the options. The table grows then,
+// so the count comes first.
+func (s *scanning) readAll(ctx context.Context) error {
+	keys, err := s.someKeys(ctx)
+	if err != nil {
+		return fmt.Errorf("perf: scan, keys: %w", err)
+	}
+	meanwhile, err := s.ingestWhile(ctx, "reading", func(ctx context.Context) error {
+		for _, r := range readings {
+			if err := s.read(ctx, r); err != nil {
+				return fmt.Errorf("perf: scan, %s: %w", r.text, err)
+			}
+		}
+		return s.points(ctx, keys)
+	})
+	s.report.EventsPerSecond = meanwhile.EventsPerSecond
+	return err
 }
 
 // read repeats a read for the time that is asked for.
@@ -83,7 +97,7 @@ func (s *scanning) read(ctx context.Context, r reading) error {
 		if err != nil {
 			return err
 		}
-		if out.Rows = rows; r.query.Has("where") == (rows == s.report.Rows) {
+		if out.Rows = rows; s.options.rate == 0 && r.query.Has("where") == (rows == s.report.Rows) || !r.query.Has("where") && rows < s.report.Rows {
 			return fmt.Errorf("%d rows of %d", rows, s.report.Rows)
 		}
 		d.add(float64(time.Since(one).Microseconds())/1000, 1)
@@ -136,12 +150,8 @@ func withBatches(q url.Values) url.Values {
 }
 
 // points reads single rows by their primary key, one after the other.
-func (s *scanning) points(ctx context.Context) error {
+func (s *scanning) points(ctx context.Context, keys []eventKey) (err error) {
 	s.progress.begin("rows by primary key", 0, "")
-	keys, err := s.someKeys(ctx)
-	if err != nil {
-		return fmt.Errorf("perf: scan, keys: %w", err)
-	}
 	var d distribution
 	client := s.cluster.alive()
 	begin := used()
