@@ -4,6 +4,7 @@ package connector
 
 import (
 	"context"
+	"sync/atomic"
 
 	"nyala/connector/catalog"
 	"nyala/raftlog"
@@ -45,10 +46,16 @@ func (m catalogMachine) Restore(d raftlog.Durable, manifest []byte) error {
 }
 
 // tabletMachine is a tablet as raftlog's state machine.
-type tabletMachine struct{ *store.Tablet }
+type tabletMachine struct {
+	*store.Tablet
+	applied *atomic.Int64 // counts the bytes of entries
+}
 
 // Apply implements raftlog.StateMachine.
 func (m tabletMachine) Apply(entries []raftlog.Entry) [][]byte {
+	for _, e := range entries {
+		m.applied.Add(int64(len(e.Data)))
+	}
 	out := make([]store.Entry, len(entries))
 	for i, e := range entries {
 		out[i] = store.Entry{Index: e.Index, Term: e.Term, Membership: e.Kind == raftlog.Membership, Data: e.Data}

@@ -131,7 +131,7 @@ func (c *peerCalls) giveManifest(ctx context.Context, body []byte) ([]byte, erro
 			err = tablet.Err()
 		}
 		if err == nil {
-			a.Durable, a.Manifest, err = tabletMachine{tablet}.Manifest()
+			a.Durable, a.Manifest, err = tabletMachine{Tablet: tablet}.Manifest()
 		}
 	}
 	if err == nil && a.Durable.Index < q.Least {

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"nyala/connector/catalog"
@@ -22,12 +23,13 @@ import (
 
 // replica is a tablet that runs on this node.
 type replica struct {
-	id     catalog.TabletID
-	tablet *store.Tablet
-	group  *raftlog.Group
-	began  time.Time
-	sleepy time.Time // since when the catalog says that the tablet sleeps; of run
-	told   time.Time // when this node, as its leader, has told the others that all is committed; of run
+	id      catalog.TabletID
+	tablet  *store.Tablet
+	group   *raftlog.Group
+	applied *atomic.Int64 // bytes of entries since began
+	began   time.Time
+	sleepy  time.Time // since when the catalog says that the tablet sleeps; of run
+	told    time.Time // when this node, as its leader, has told the others that all is committed; of run
 }
 
 // replicas runs the replicas that the catalog places on this node. It repairs damaged ones from
@@ -244,20 +246,21 @@ func (r *replicas) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	for _, m := range t.BootstrapFor(r.self) {
 		founders = append(founders, raftlog.Member{Node: m.Node, Incarnation: m.Incarnation, Voter: true})
 	}
+	machine := tabletMachine{tablet, new(atomic.Int64)}
 	var group *raftlog.Group
 	if recovery := r.recoveryOf(t); recovery != nil {
 		for _, f := range view.Floors(spec.Table) {
 			recovery.Entries = append(recovery.Entries, store.FenceEntry(f))
 		}
-		group, err = r.raft.StartAlone(raftlog.GroupID(t.ID), tabletMachine{tablet}, *recovery)
+		group, err = r.raft.StartAlone(raftlog.GroupID(t.ID), machine, *recovery)
 	} else {
-		group, err = r.raft.StartGroup(raftlog.GroupID(t.ID), tabletMachine{tablet}, founders)
+		group, err = r.raft.StartGroup(raftlog.GroupID(t.ID), machine, founders)
 	}
 	if err != nil {
 		return errors.Join(err, r.tablets.CloseTablet(store.ID(t.ID)))
 	}
 	r.mu.Lock()
-	r.mu.running[t.ID] = &replica{id: t.ID, tablet: tablet, group: group, began: time.Now()}
+	r.mu.running[t.ID] = &replica{id: t.ID, tablet: tablet, group: group, applied: machine.applied, began: time.Now()}
 	r.mu.Unlock()
 	delete(r.slept, t.ID)
 	r.logger.Info("replica started", "tablet", t.ID, "table", spec.Table, "durable", tablet.Durable().Index)

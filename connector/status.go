@@ -113,7 +113,9 @@ func (n *Node) local() api.Local {
 	for id, damaged := range n.replicas.damaged() {
 		out.Replicas[tabletID(id)] = damaged
 	}
+	out.Applied = map[uint64]int64{}
 	for _, r := range n.replicas.all() {
+		out.Applied[uint64(r.id)] = r.applied.Load()
 		s := r.status(n.options.Node)
 		out.Replicas[tabletID(r.id)] = s
 		out.Node.Replicas++

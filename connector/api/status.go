@@ -244,6 +244,7 @@ type Local struct {
 	Clock      int64                    `json:"clock,omitempty"`    // microseconds since 1970 when it said so; 0: an older release
 	Format     int                      `json:"format,omitempty"`   // of logs and manifests: the newest that it knows; 0 means 1
 	Spare      []uint64                 `json:"spare,omitempty"`    // tablets that it gave away, and of which it still has files
+	Applied    map[uint64]int64         `json:"applied,omitempty"`  // by tablet: bytes of entries since its replica was started
 	Exports    []Export                 `json:"exports,omitempty"`  // that it writes
 	Failures   map[string]string        `json:"failures,omitempty"` // what cannot run here, and why
 }

@@ -57,7 +57,7 @@ func (h *healer) replicaToMove() (found *Tablet, old Member, to *carrier) {
 		from := p.most.Member()
 		var best [4]int
 		for _, t := range h.Tablets {
-			if !h.mayMove(t, p) || !h.hasRoom(t, p) {
+			if !h.mayMove(t, p) || !h.hasRoom(t, p) || burdens(p.most.applied, p.least.applied, h.Load.Rates[t.ID]) {
 				continue
 			}
 			worse := h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most)

@@ -16,6 +16,7 @@ type Presence struct {
 	Silent      map[string]time.Duration
 	RepairAfter time.Duration // the replicas of a node that is silent for so long are made anew on others
 	Storage     Storage
+	Load        Load
 }
 
 // Healing is what is to be done now, and what waits.
@@ -33,7 +34,7 @@ const (
 
 // Heal decides the next steps: first replicas of nodes that are gone, then those of nodes that are
 // drained, then tables with another number of replicas than they want. Only when nothing of that is
-// left it evens out space, replicas and leaders.
+// left it evens out space, load, replicas and leaders.
 //
 // Each step is decided from the catalog as it is, and the present heartbeats. So whoever leads next
 // goes on, and a node that returns keeps what was not given away yet.
@@ -46,6 +47,7 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.fitCounts()
 	if len(h.out.Waits) == 0 && !h.uneasy {
 		h.relieve()
+		h.relieveBusy()
 		h.balance()
 		h.spreadLeaders()
 	}
@@ -72,6 +74,8 @@ type carrier struct {
 	replicas int // that stay or join
 	joining  int
 	leads    int
+	applied  int64 // the rates of its replicas together
+	led      int64 // those of the tablets that it leads
 	storage  NodeStorage
 }
 
@@ -91,6 +95,7 @@ func newHealer(s *Snapshot, p Presence) *healer {
 		for _, r := range t.Replicas {
 			if c := h.carrier(r.Node); c != nil && !r.Leaving {
 				c.replicas++
+				c.applied += p.Load.Rates[t.ID]
 				if r.isJoining() {
 					c.joining++
 				}
@@ -98,6 +103,7 @@ func newHealer(s *Snapshot, p Presence) *healer {
 		}
 		if c := h.carrier(t.Leader); c != nil {
 			c.leads++
+			c.led += p.Load.Rates[t.ID]
 		}
 		if t.replicasChange() {
 			h.changing++
@@ -264,10 +270,12 @@ func (h *healer) change(t *Tablet, old Member, to *carrier) bool {
 	h.do(t, command)
 	to.joining++
 	to.replicas++
+	to.applied += h.Load.Rates[t.ID]
 	to.storage.Used += h.bytesOf(t)
 	h.here()[place{t.Table, t.Low, to.Name}]++
 	if from := h.carrier(old.Node); from != nil {
 		from.replicas--
+		from.applied -= h.Load.Rates[t.ID]
 		from.storage.Used -= h.bytesOf(t)
 		h.here()[place{t.Table, t.Low, from.Name}]--
 	}

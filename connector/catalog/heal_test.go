@@ -18,6 +18,7 @@ type healed struct {
 	moves   int             // replicas that joined anywhere
 	left    map[string]bool // nodes that replicas left
 	storage func() Storage
+	load    Load
 }
 
 // newHealed makes a cluster with a flat table and some ranges.
@@ -55,7 +56,7 @@ func (h *healed) settle() []string {
 	h.t.Helper()
 	for range 2000 {
 		view := h.Snapshot()
-		now := Heal(view, Presence{Silent: h.silent, RepairAfter: 5 * time.Minute, Storage: h.storage()})
+		now := Heal(view, Presence{Silent: h.silent, RepairAfter: 5 * time.Minute, Storage: h.storage(), Load: h.load})
 		if len(now.Commands) == 0 && now.Changing == 0 {
 			return now.Waits
 		}

@@ -47,25 +47,36 @@ func (h *healer) spreadLeaders() {
 		return
 	}
 	for range leadersAtOnce {
-		t, to := h.leaderToMove()
+		t, p := h.leaderToMove()
 		if t == nil {
 			return
 		}
-		h.out.Commands = append(h.out.Commands, SetLeader{t.ID, to.Name})
-		h.touched[t.ID] = true
-		h.carrier(t.Leader).leads--
-		to.leads++
+		h.setLeader(t, p)
 	}
 }
 
+// mayLead tells whether the lead of t can go from one node to the other.
+func (h *healer) mayLead(t *Tablet, p pair) bool {
+	return t.ID != SystemTablet && t.Leader == p.most.Name && !h.touched[t.ID] && t.votesOn(p.least.Name)
+}
+
+func (h *healer) setLeader(t *Tablet, p pair) {
+	h.out.Commands = append(h.out.Commands, SetLeader{t.ID, p.least.Name})
+	h.touched[t.ID] = true
+	p.most.leads--
+	p.least.leads++
+	p.most.led -= h.Load.Rates[t.ID]
+	p.least.led += h.Load.Rates[t.ID]
+}
+
 // leaderToMove finds a tablet of the node that leads the most, for the one that leads the fewest.
-func (h *healer) leaderToMove() (*Tablet, *carrier) {
-	for _, pair := range unevenPairs(h.nodes, leadersSlack, func(c *carrier) int { return c.leads }) {
+func (h *healer) leaderToMove() (*Tablet, pair) {
+	for _, p := range unevenPairs(h.nodes, leadersSlack, func(c *carrier) int { return c.leads }) {
 		for _, t := range h.Tablets {
-			if t.ID != SystemTablet && t.Leader == pair.most.Name && !h.touched[t.ID] && t.votesOn(pair.least.Name) {
-				return t, pair.least
+			if h.mayLead(t, p) && !burdens(p.most.led, p.least.led, h.Load.Rates[t.ID]) {
+				return t, p
 			}
 		}
 	}
-	return nil, nil
+	return nil, pair{}
 }

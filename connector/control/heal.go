@@ -35,6 +35,7 @@ type Healer struct {
 	asked    time.Time       // when they did
 	moved    time.Time       // when a round last had something to do
 	returned time.Time       // when a node whose replicas were given away answered again
+	load     loadMeter
 }
 
 // Status is what the cluster does to stay whole, and what waits, for the status of the cluster. It is
@@ -61,15 +62,16 @@ func (h *Healer) Run(ctx context.Context) {
 func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	system := h.Node.Group(catalog.SystemTablet)
 	if view.Cluster.ID == "" || !system.IsLeader() {
-		h.silent, h.last = nil, time.Time{} // the next time begins anew: late is safe
+		h.silent, h.last, h.load = nil, time.Time{}, loadMeter{asked: time.Now()} // the next time begins anew: late is safe
 		h.status.Store(nil)
 		return
 	}
 	h.listen(view, system.Status().Peers, time.Now())
-	if !h.askStorage(ctx, view) && len(h.silent) == 0 && h.whole == view && h.Status() != nil {
+	h.load.ask(ctx, h.Node)
+	if !h.askStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.whole == view && h.Status() != nil {
 		return
 	}
-	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage})
+	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load})
 	h.status.Store(&healing)
 	if h.whole = nil; len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
 		h.whole = view

@@ -1,0 +1,100 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// nodeCase is how a node can be for Heal.
+type nodeCase struct {
+	state  NodeState
+	silent time.Duration
+}
+
+const gone = 5 * time.Minute
+
+var nodeCases = []nodeCase{
+	{NodeUp, 0}, {NodeDown, 0}, {NodeDraining, 0}, // it answers
+	{NodeUp, time.Second}, {NodeUp, time.Minute}, // it restarts, or is away
+	{NodeDown, gone}, {NodeDraining, gone},
+}
+
+// TestEveryCombination gives Heal every combination of nodeCases for three to five nodes, with and without racks.
+// Some tablets sleep.
+func TestEveryCombination(t *testing.T) {
+	for nodes := 3; nodes <= 5; nodes++ {
+		for _, racks := range []int{0, 3} {
+			h := newHealed(t, nodes, racks, 2, 3)
+			h.settle()
+			h.putToSleep("ranged")
+			var combine func([]nodeCase)
+			combine = func(cases []nodeCase) {
+				if len(cases) < nodes {
+					for _, c := range nodeCases {
+						combine(append(cases, c))
+					}
+				} else if wrong := wrongHealing(*h.Snapshot(), cases); wrong != "" {
+					t.Fatalf("%d racks, nodes %v: %s", racks, cases, wrong)
+				}
+			}
+			combine(nil)
+		}
+	}
+}
+
+// wrongHealing says which rule of docs/operations.md Heal breaks; "": none.
+func wrongHealing(s Snapshot, cases []nodeCase) string {
+	p, is := Presence{Silent: map[string]time.Duration{}, RepairAfter: gone}, map[string]nodeCase{}
+	s.Nodes = slices.Clone(s.Nodes)
+	inRack, silentInRack, due := map[string]int{}, map[string]int{}, false
+	for i, c := range cases {
+		n := *s.Nodes[i]
+		n.State, s.Nodes[i], is[n.Name] = c.state, &n, c
+		if inRack[n.Rack]++; c.silent > 0 {
+			p.Silent[n.Name] = c.silent
+			silentInRack[n.Rack]++
+		}
+		due = due || c.silent >= time.Minute || c.state == NodeDraining
+	}
+	mayRepair := 2*len(p.Silent) < len(cases)
+	for rack, n := range inRack {
+		mayRepair = mayRepair && (rack == "" || n == 1 || silentInRack[rack] < n)
+	}
+	leaves := func(node string) bool {
+		return is[node] == nodeCase{NodeDraining, 0} || is[node].silent == gone && mayRepair
+	}
+	takes := func(t *Tablet, node string) bool {
+		return is[node].silent == 0 && is[node].state != NodeDraining && !t.votesOn(node)
+	}
+	moves := func(t *Tablet) bool {
+		answer := slices.DeleteFunc(slices.Clone(t.Replicas), func(r Replica) bool { return is[r.Node].silent > 0 })
+		return len(answer) >= 2 && slices.ContainsFunc(t.Replicas, func(r Replica) bool { return leaves(r.Node) }) &&
+			slices.ContainsFunc(s.Nodes, func(n *Node) bool { return takes(t, n.Name) })
+	}
+	got, changed := Heal(&s, p), map[TabletID]bool{}
+	for _, command := range got.Commands {
+		right := false
+		switch c := command.(type) {
+		case SetNodeState:
+			right = is[c.Name] == nodeCase{NodeDown, 0} && c.State == NodeUp || is[c.Name] == nodeCase{NodeUp, time.Minute} && c.State == NodeDown
+		case Wake:
+			t, _ := s.Tablet(c.Tablet)
+			right, changed[t.ID] = !changed[t.ID] && t.Asleep != nil && moves(t), true
+		case ReplaceReplica:
+			t, _ := s.Tablet(c.Tablet)
+			right, changed[t.ID] = !changed[t.ID] && t.Asleep == nil && moves(t) && leaves(c.Old.Node) && takes(t, c.New.Node), true
+		}
+		if !right {
+			return fmt.Sprintf("got %s %+v", command.Kind(), command)
+		}
+	}
+	switch {
+	case len(changed) == 0 && slices.ContainsFunc(s.Tablets, moves):
+		return "a replica could move, and none does"
+	case due != (len(changed)+len(got.Waits) > 0):
+		return fmt.Sprintf("got %d changes and the waits %q", len(changed), got.Waits)
+	}
+	return ""
+}

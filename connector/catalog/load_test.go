@@ -1,0 +1,62 @@
+package catalog
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// TestBusyNodeIsRelieved: all tablets that one node leads are written, and no others. Replicas and leaders
+// move until no node has much more than another one, and then nothing does. A trickle moves nothing.
+func TestBusyNodeIsRelieved(t *testing.T) {
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 19))
+		h := newHealed(t, 3+rng.IntN(5), 0, 6+rng.IntN(3), 3)
+		h.settle()
+		before := h.Snapshot()
+		write := func(rate int64) {
+			h.load = Load{Rates: map[TabletID]int64{}, Fresh: true}
+			for _, t := range before.Tablets[1:] {
+				if t.Leader == "n1" {
+					h.load.Rates[t.ID] = rate
+				}
+			}
+			h.settle()
+		}
+		if write(1000); h.Snapshot() != before {
+			t.Fatalf("seed %d: a trickle changed the catalog", seed)
+		}
+		write(busyFrom)
+		applies, leads := map[string]int{}, map[string]int{}
+		for id := range h.load.Rates {
+			tablet, _ := h.Snapshot().Tablet(id)
+			leads[tablet.Leader]++
+			for _, r := range tablet.Replicas {
+				applies[r.Node]++
+			}
+		}
+		most := slices.Max(slices.Collect(maps.Values(applies)))
+		for _, n := range before.Nodes {
+			if has := applies[n.Name]; most > has+1 && 2*most > 3*has || leads["n1"] > (len(h.load.Rates)+1)/2 {
+				t.Fatalf("seed %d: of %d busy tablets the nodes have %v, and lead %v", seed, len(h.load.Rates), applies, leads)
+			}
+		}
+	}
+}
+
+// TestLoadsComeToRest: whatever the rates are, evening out loads and evening out numbers do not undo each other.
+func TestLoadsComeToRest(t *testing.T) {
+	for seed := range uint64(100) {
+		rng := rand.New(rand.NewPCG(seed, 20))
+		h := newHealed(t, 3+rng.IntN(5), rng.IntN(4), 1+rng.IntN(8), 1+2*rng.IntN(2))
+		h.load = Load{Rates: map[TabletID]int64{}, Fresh: true}
+		for _, t := range h.Snapshot().Tablets[1:] {
+			h.load.Rates[t.ID] = rng.Int64N(8 * busyFrom >> rng.IntN(12))
+		}
+		h.settle()
+		if _, all := h.loads(); h.moves > all {
+			t.Errorf("seed %d: %d moves of %d replicas", seed, h.moves, all)
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package control
+
+// Asks the nodes how much their tablets are written, for the Healer.
+
+import (
+	"context"
+	"time"
+
+	"nyala/connector/catalog"
+)
+
+// loadEvery is long enough that a burst moves no replica.
+const loadEvery = 5 * time.Minute
+
+// loadMeter measures from one question to the next.
+type loadMeter struct {
+	catalog.Load
+	said  Nodes
+	asked time.Time
+}
+
+// ask asks the nodes if it is time.
+func (m *loadMeter) ask(ctx context.Context, n Node) {
+	passed := time.Since(m.asked)
+	if m.Fresh = passed >= loadEvery; m.Fresh {
+		now := n.Nodes(ctx)
+		m.Rates = now.ratesSince(m.said, passed)
+		m.said, m.asked = now, time.Now()
+	}
+}
+
+// ratesSince is the rate of each tablet, by the replica that applied least: others may have caught up.
+func (n Nodes) ratesSince(before Nodes, passed time.Duration) map[catalog.TabletID]int64 {
+	rates := map[catalog.TabletID]int64{}
+	for name, l := range n.Said {
+		for id, now := range l.Applied {
+			was, ran := before.Said[name].Applied[id]
+			rate := int64(float64(now-was) / passed.Seconds())
+			if least, known := rates[catalog.TabletID(id)]; ran && now >= was && (!known || rate < least) {
+				rates[catalog.TabletID(id)] = rate
+			}
+		}
+	}
+	return rates
+}
