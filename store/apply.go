@@ -395,8 +395,10 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	base := m.rows
 	assert.That(uint64(base)+uint64(n) < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, uint64(base)+uint64(n))
 	at, ts := m.footprint(), r.Timestamp
+	m.lookups.Lock()
 	m.reserve(max(n, t.rowsAhead(n, bytes)))
 	m.keys.Append(&p.Batch, 0, n)
+	m.lookups.Unlock()
 	x := &t.scratch
 	x.hashes = hashKeys(m.keys, int(base), x.hashes[:0])
 	x.sum += m.index.touch(x.hashes)
@@ -407,6 +409,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.batches = append(m.batches, memBatch{&p.Batch, base, ts, p.Sum})
 	m.rows += uint32(n)
 	partial := t.beginCompletion(p)
+	m.lookups.Lock()
 	for i, h := range x.hashes {
 		row := base + uint32(i)
 		if p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]] {
@@ -446,6 +449,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		m.index.put(slot, h, row)
 		r.Rows++
 	}
+	m.lookups.Unlock()
 	m.bytes.Add(m.footprint() - at)
 	if partial != nil {
 		return r, partial.finish()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -51,7 +52,8 @@ func TestScansWhileApplying(t *testing.T) {
 					return
 				default:
 				}
-				if err := scanOneValue(tablet, keys, n%2 == i%2); err != nil {
+				oneKey := []rowset.Predicate{{Column: 1, Op: rowset.Equal, Values: []schema.Value{{Int: int64(n % keys)}}}}
+				if err := errors.Join(scanOneValue(tablet, keys, n%2 == i%2), scanOneValue(tablet, 1, false, oneKey...)); err != nil {
 					t.Error(err)
 					return
 				}
@@ -101,8 +103,9 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-func scanOneValue(t *Tablet, keys int, ordered bool) error {
-	sc, err := t.Scan(ScanOptions{Columns: []schema.ColumnID{1, 2}, Ordered: ordered})
+func scanOneValue(t *Tablet, keys int, ordered bool, where ...rowset.Predicate) error {
+	written := t.Status().Rows > 0
+	sc, err := t.Scan(ScanOptions{Columns: []schema.ColumnID{1, 2}, Ordered: ordered, Where: where})
 	if err != nil {
 		return err
 	}
@@ -128,7 +131,7 @@ func scanOneValue(t *Tablet, keys int, ordered bool) error {
 			seen[k] = true
 		}
 	}
-	if len(seen) != keys && value >= 0 {
+	if len(seen) != keys && (written || value >= 0) {
 		return fmt.Errorf("at %d: %d keys of value %d, want %d", sc.At(), len(seen), value, keys)
 	}
 	return nil

@@ -5,6 +5,7 @@ package store
 import (
 	"math"
 	"sort"
+	"sync"
 	"sync/atomic"
 	"unsafe"
 
@@ -35,6 +36,9 @@ type memBatch struct {
 // Only Apply changes it, until it is frozen; after that only rows die. Readers copy the slice
 // header of batches under Tablet.mu, and what it shows never changes.
 type memRowSet struct {
+	// lookups is held while keys and index change, and never while a disk is asked. Only scans read under it.
+	lookups sync.RWMutex
+
 	batches []memBatch
 	keys    *batch.Keys // of all rows, by number
 	piece   []uint64    // that the keys are in, if all have one length
@@ -82,6 +86,8 @@ func (m *memRowSet) growKeys(bytes int) {
 // release gives the memory of the index and the keys back. Lookups are over; scans go on with the
 // batches.
 func (m *memRowSet) release() {
+	m.lookups.Lock()
+	defer m.lookups.Unlock()
 	m.index.release()
 	if m.piece != nil {
 		m.keys.Data = nil
@@ -108,6 +114,25 @@ func (m *memRowSet) alive(row uint32, t Timestamp) bool {
 func (m *memRowSet) find(h uint64, key []byte) uint32 {
 	_, row1 := m.index.find(m.keys, h, key)
 	return row1
+}
+
+// batchesWith returns those of a scan's batches that may have the row of a key as of a time. Any goroutine
+// may call it.
+func (m *memRowSet) batchesWith(key []byte, at Timestamp, all []memBatch) []memBatch {
+	m.lookups.RLock()
+	defer m.lookups.RUnlock()
+	if len(all) == 0 || m.index.slots == nil { // it is released
+		return all
+	}
+	row1 := m.find(xxhash.Sum64(key), key)
+	if row1 == 0 {
+		return nil
+	}
+	i := batchOf(all, row1-1)
+	if b := &all[i]; b.birth <= at && row1 <= b.first+uint32(b.rows.Rows) {
+		return all[i : i+1] // older rows of the key were dead when this one was born
+	}
+	return all
 }
 
 // footprint is the memory of m without the entries.

@@ -45,8 +45,9 @@ type Scanner struct {
 	asked   []schema.Column // columns, in the types that the reader knows
 	fetch   []schema.Column // columns, and the key's where the order needs them
 	filter  *rowset.Filter
-	key     []byte // encoded, if the predicates name one primary key: DiskRowSets know where it is
+	key     []byte // encoded, if the predicates name one primary key: rowsets know where it is
 	mems    []memView
+	indexes []*memRowSet // of mems, until the scan begins
 	disks   []*diskRowSet
 	scan    *rowset.Scan // of disks[0]
 	merge   *merge       // when ordered
@@ -78,6 +79,12 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if err := s.bind(table, &o); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: tablet %d: %w", t.spec.ID, err), s.Close())
 	}
+	if s.key != nil {
+		for i, m := range s.indexes {
+			s.mems[i].batches = m.batchesWith(s.key, s.at, s.mems[i].batches)
+		}
+	}
+	s.indexes = nil
 	if o.Ordered && s.key == nil { // else there is one row at most
 		s.order(table, o.Memory, o.Limit)
 	}
@@ -122,8 +129,10 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w", t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
 	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deaths})
+	s.indexes = append(s.indexes, t.mu.mem)
 	for _, f := range t.mu.frozen {
 		s.mems = append(s.mems, memView{f.batches, &f.deaths})
+		s.indexes = append(s.indexes, f.memRowSet)
 	}
 	s.disks = slices.Clone(t.mu.disks)
 	for _, d := range s.disks {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -43,6 +44,27 @@ func BenchmarkScan(b *testing.B) {
 	b.Run("memory", all)
 	installNow(b, t)
 	b.Run("disk", all)
+}
+
+// BenchmarkKeyInMemory is the cost of one row by its key, among rows that are not flushed.
+func BenchmarkKeyInMemory(b *testing.B) {
+	s := eventSchema()
+	t := benchTablet(b, s)
+	t.Apply(eventEntries(s, 1<<18, 256, false))
+	o := ScanOptions{Columns: []schema.ColumnID{4}}
+	for _, c := range t.mu.batches[len(t.mu.batches)-1].rows.Columns[:3] {
+		o.Where = append(o.Where, rowset.Predicate{Column: c.ID, Op: rowset.Equal, Values: []schema.Value{c.Value(0)}})
+	}
+	for b.Loop() {
+		in, err := t.Scan(o)
+		if err == nil {
+			_, err = in.Next()
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+		in.Close()
+	}
 }
 
 // BenchmarkMerge is the cost of a row in key order of files that all have the same range of keys.
