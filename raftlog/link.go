@@ -55,12 +55,9 @@ type writer struct {
 	size int
 }
 
-// run writes until the link is broken or a write fails. A signal on arm starts a timer; when it
-// fires, run calls tick, which queues the heartbeats.
-func (w *writer) run(arm <-chan struct{}, interval time.Duration, tick func()) error {
-	timer := time.NewTimer(time.Hour)
-	timer.Stop()
-	defer timer.Stop()
+// run writes until the link is broken or a write fails. When heartbeats are due, run calls tick, which
+// queues them.
+func (w *writer) run(due <-chan time.Time, tick func()) error {
 	for {
 		if w.fill(); w.size > 0 {
 			if err := w.flush(); err != nil {
@@ -69,10 +66,8 @@ func (w *writer) run(arm <-chan struct{}, interval time.Duration, tick func()) e
 			select {
 			case <-w.l.broken:
 				return net.ErrClosed
-			case <-timer.C:
+			case <-due:
 				tick()
-			case <-arm:
-				timer.Reset(interval)
 			default:
 			}
 			continue
@@ -82,9 +77,7 @@ func (w *writer) run(arm <-chan struct{}, interval time.Duration, tick func()) e
 			w.begin(m)
 		case m := <-w.l.bulk:
 			w.begin(m)
-		case <-arm:
-			timer.Reset(interval)
-		case <-timer.C:
+		case <-due:
 			tick()
 		case <-w.l.broken:
 			return net.ErrClosed

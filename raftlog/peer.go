@@ -42,7 +42,7 @@ type peer struct {
 	log   *Log
 	node  string
 	wake  chan struct{} // capacity 1: a request came while there was no connection
-	beats chan struct{} // capacity 1: the first heartbeat of a tick came
+	beats *time.Timer   // fires a tick after the last heartbeat came; each group has one under way at most
 	back  chan struct{} // capacity 1: it has connected to this node, which ends a pause of run
 	slow  atomic.Bool   // its last answer to a ping said that its disk is slow
 	ended atomic.Bool   // its process has ended: it refused the last connection, and has sent nothing since
@@ -67,7 +67,8 @@ type request struct {
 }
 
 func newPeer(l *Log, node string) *peer {
-	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), beats: make(chan struct{}, 1), back: make(chan struct{}, 1)}
+	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), beats: time.NewTimer(time.Hour), back: make(chan struct{}, 1)}
+	p.beats.Stop()
 	p.mu.pending = map[uint64]*request{}
 	p.mu.shrunk = make(chan struct{})
 	return p
@@ -206,10 +207,7 @@ func (p *peer) heartbeat(meta []byte, to string, done func(*message, error)) uin
 	p.mu.pending[id] = &request{done: done}
 	p.mu.heartbeats = append(p.mu.heartbeats, &message{id: id, meta: meta, to: to})
 	p.mu.Unlock()
-	select {
-	case p.beats <- struct{}{}:
-	default:
-	}
+	p.beats.Reset(p.log.o.Timings.tick()) // this wakes nobody: waking is most of what an idle node costs
 	return id
 }
 
@@ -383,7 +381,7 @@ func (p *peer) connect() (stood bool, err error) {
 	pings.Go(func() { p.ping(l) })
 	p.tick()
 	w := &writer{l: l, conn: conn, take: p.take}
-	err = w.run(p.beats, p.log.o.Timings.tick(), p.tick)
+	err = w.run(p.beats.C, p.tick)
 	conn.Close()
 	reader.Wait()
 	pings.Wait()

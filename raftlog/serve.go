@@ -107,7 +107,7 @@ func (l *Log) serve(conn net.Conn) {
 	var w sync.WaitGroup
 	w.Go(func() {
 		out := &writer{l: c.link, conn: conn}
-		if err := out.run(nil, 0, nil); err != nil {
+		if err := out.run(nil, nil); err != nil {
 			c.close()
 		}
 	})
