@@ -41,6 +41,8 @@ type request struct {
 	Hold       bool  `json:"hold,omitempty"`    // consumers must wait again
 	Rate       int64 `json:"rate,omitempty"`    // events a second, for Millis
 	Millis     int64 `json:"millis,omitempty"`
+	Flow       bool  `json:"flow,omitempty"` // the events of Rate go on after the answer, until Stop; Millis is a guess
+	Stop       bool  `json:"stop,omitempty"`
 	Again      int64 `json:"again,omitempty"`      // events to produce as fast as possible, with keys of Upserts, each once
 	Partitions int   `json:"partitions,omitempty"` // first line: what to start
 	Upserts    int64 `json:"upserts,omitempty"`    // first line: how many random keys to remember, of the first Stored events
@@ -98,11 +100,15 @@ type brokerServer struct {
 	partitions int
 	produced   int64
 	release    func()
+	stop       func() (answer, error) // ends the flow; nil: there is none
 	keys       *keySample
 	commits    []int64 // of each partition: below, records have been given back
 }
 
 func (s *brokerServer) close() {
+	if s.stop != nil {
+		_, _ = s.stop() // nobody is left to tell
+	}
 	if s.broker != nil {
 		s.release()
 		s.broker.Close()
@@ -139,6 +145,10 @@ func (s *brokerServer) serve(ctx context.Context, r request) (a answer, err erro
 		return s.produce(ctx, r.Year.Rows, broker.ProducerOptions{
 			Run: int(r.Year.Rows)/s.partitions + 1, Linger: 20 * time.Millisecond, Each: r.Year.keys(r.Day),
 		})
+	case r.Flow:
+		return a, s.flow(ctx, r.Rate*r.Millis/1000, r.Rate)
+	case r.Stop:
+		return s.stop()
 	case r.Rate > 0:
 		return s.send(ctx, max(r.Rate*r.Millis/1000, 1), r.Rate)
 	}

@@ -77,17 +77,17 @@ func (m *run) heal(ctx context.Context, r *healReport) (err error) {
 	if err := m.release(); err != nil {
 		return err
 	}
-	if r.Undisturbed, err = m.ingestWhile(ctx, "ingesting", m.rest); err != nil {
+	if r.Undisturbed, err = m.ingestWhile(ctx, "ingesting", m.options.freshness, m.rest); err != nil {
 		return err
 	}
-	if r.Restart, err = m.ingestWhile(ctx, "restarting nodes", m.restartEach); err != nil {
+	if r.Restart, err = m.ingestWhile(ctx, "restarting nodes", 4*m.options.freshness, m.restartEach); err != nil {
 		return err
 	}
 	emptied := m.cluster.nodes[len(m.cluster.nodes)-1]
 	if r.RefillBytes, err = m.empty(ctx, emptied); err != nil {
 		return err
 	}
-	if r.Refill, err = m.ingestWhile(ctx, "filling a node", func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
+	if r.Refill, err = m.ingestWhile(ctx, "filling a node", 4*m.options.freshness, func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
 		return err
 	}
 	r.RefillMBPerSecond = float64(r.RefillBytes) / 1e6 / r.Refill.Seconds
@@ -96,21 +96,22 @@ func (m *run) heal(ctx context.Context, r *healReport) (err error) {
 	return err
 }
 
-// ingestWhile produces events while something is done. Freshness is that of all of them, also of those
-// that become readable only afterwards.
-func (m *run) ingestWhile(ctx context.Context, what string, do func(context.Context) error) (period, error) {
+// ingestWhile produces events while something is done that takes about so long. Freshness is that of all
+// of them, also of those that become readable only afterwards.
+func (m *run) ingestWhile(ctx context.Context, what string, about time.Duration, do func(context.Context) error) (period, error) {
 	m.progress.begin(what, 0, "")
 	var all, meanwhile distribution
 	m.cluster.measureFreshness(&all)
 	m.cluster.recently(&meanwhile)
-	producing, stop := context.WithCancel(ctx)
-	done, began := make(chan error, 1), time.Now()
-	go func() { done <- m.produceUntil(producing) }()
-	err := do(ctx)
-	seconds := time.Since(began).Seconds()
-	m.cluster.recently(nil)
-	stop()
-	if err = cmp.Or(err, <-done); err == nil {
+	var seconds float64
+	err := m.produceWhile(about, func() error {
+		began := time.Now()
+		err := do(ctx)
+		seconds = time.Since(began).Seconds()
+		m.cluster.recently(nil)
+		return err
+	})
+	if err == nil {
 		err = m.cluster.awaitCommitted(ctx, m.produced, func(int64) {})
 	}
 	m.cluster.measureFreshness(nil)

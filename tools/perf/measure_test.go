@@ -134,8 +134,13 @@ func TestRecover(t *testing.T) {
 	equal(t, r, map[string]float64{"replicas": 3, "tablets": 4, "resume_ms.kills": 1, "resume_ms.rate": 2000, "restart_ms.restarts": 1, "restart_ms.unflushed_rows": 20_000})
 }
 
+func TestScanUnderLoad(t *testing.T) {
+	r := perf(t, "scan", "--events", "20k", "--replicas", "1", "--for", "1s", "--rate", "1k")
+	above0(t, r, "events_per_second", "points.reads")
+}
+
 func TestHeal(t *testing.T) {
-	r := perf(t, "heal", "--stored", "20k", "--rate", "1k", "--for", "200ms")
+	r := perf(t, "heal", "--stored", "20k", "--rate", "1k", "--for", "500ms")
 	for _, period := range []string{"undisturbed", "rolling_restart", "refill"} {
 		ordered(t, r, period+".freshness_ms")
 	}

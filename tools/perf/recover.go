@@ -52,32 +52,17 @@ func (m *run) killUnderLoad(ctx context.Context) (*resumed, error) {
 	if err := m.release(); err != nil {
 		return nil, err
 	}
-	producing, stop := context.WithCancel(ctx)
-	done := make(chan error, 1)
-	go func() { done <- m.produceUntil(producing) }()
-	r, err := m.killLeaders(ctx)
-	stop()
-	if produced := <-done; err == nil {
-		err = produced
-	}
+	var r *resumed
+	err := m.produceWhile(time.Second, func() (err error) {
+		r, err = m.killLeaders(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	r.Rate = m.options.rate
 	r.Rows, err = m.check(ctx)
 	return r, err
-}
-
-// produceUntil produces at the rate, a second at a time.
-func (m *run) produceUntil(ctx context.Context) error {
-	for ctx.Err() == nil && m.options.rate > 0 {
-		a, err := m.broker.ask(request{Rate: m.options.rate, Millis: 1000}, nil)
-		m.produced += a.Done
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // killAll kills all nodes at once, with rows that are only in the log. It measures the time from

@@ -70,7 +70,7 @@ func (s *scanning) readAll(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("perf: scan, keys: %w", err)
 	}
-	meanwhile, err := s.ingestWhile(ctx, "reading", func(ctx context.Context) error {
+	meanwhile, err := s.ingestWhile(ctx, "reading", time.Duration(len(readings)+2)*s.options.reads, func(ctx context.Context) error {
 		for _, r := range readings {
 			if err := s.read(ctx, r); err != nil {
 				return fmt.Errorf("perf: scan, %s: %w", r.text, err)
