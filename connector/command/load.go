@@ -17,6 +17,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/load"
+	"nyala/ingest/decode"
 )
 
 func (p *program) loadCommand() *cobra.Command {
@@ -49,7 +50,7 @@ where it stood. A file that was loaded before is left out.`,
 		if o.Op = strings.ToLower(o.Op); !slices.Contains([]string{"upsert", "insert", "update", "delete"}, o.Op) {
 			return wrongUse("got --op %q, want upsert, insert, update or delete", o.Op)
 		}
-		if !slices.Contains([]string{"s", "ms", "us", "ns"}, o.TimestampUnit) {
+		if _, err := decode.ParseUnit(o.TimestampUnit); err != nil {
 			return wrongUse("got --timestamp-unit %q, want s, ms, us or ns", o.TimestampUnit)
 		}
 		files, err := filesToLoad(args[1:])

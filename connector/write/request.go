@@ -42,7 +42,6 @@ const bodyLimit = 2 * time.Minute
 var (
 	sourceName = regexp.MustCompile(`^[\pL\pN_.:/@+-]+$`)
 	operations = map[string]batch.Op{"": batch.Upsert, "upsert": batch.Upsert, "insert": batch.Insert, "update": batch.Update, "delete": batch.Delete}
-	units      = map[string]decode.Unit{"": decode.Milliseconds, "s": decode.Seconds, "ms": decode.Milliseconds, "us": decode.Microseconds, "ns": decode.Nanoseconds}
 )
 
 const sourceBytesMax = 128
@@ -63,7 +62,7 @@ func parseRequest(r *http.Request) (*request, error) {
 	if q.op, ok = operations[strings.ToLower(v.Get("op"))]; !ok {
 		return nil, web.BadRequest("op %q: want insert, upsert, update or delete", v.Get("op"))
 	}
-	if q.unit, ok = units[v.Get("timestamp_unit")]; !ok {
+	if q.unit, err = decode.ParseUnit(cmp.Or(v.Get("timestamp_unit"), "ms")); err != nil {
 		return nil, web.BadRequest("timestamp_unit %q: want s, ms, us or ns", v.Get("timestamp_unit"))
 	}
 	for name, to := range map[string]*bool{"dry_run": &q.dry, "ignore_unknown": &q.file.IgnoreUnknown} {
