@@ -12,6 +12,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/read"
 	"nyala/store/schema"
 )
 
@@ -230,5 +231,30 @@ func TestWrongClockDropsNothing(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		c.await("n1", 0)
 		c.stopAll()
+	})
+}
+
+// TestReadOfDeletedRange: a range is dropped, and deleted after the table's history. A read as of before has
+// all rows or is refused. The other tablets are idle, so their own history still reaches back.
+func TestReadOfDeletedRange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.Replace(retainConfig("every: 1m, ahead: 1, retain: 2m"), "connectors:", "    history: 1m\nconnectors:", 1)
+		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.produceAt(time.Now().Add(-90 * time.Second).UnixMilli())
+		c.await("n1", 1)
+		_, at := c.count("n1", 0)
+		for range 30 {
+			time.Sleep(10 * time.Second)
+			_, err := c.nodes["n1"].reader.Settle(t.Context(), "events", at, read.AllTablets)
+			if err != nil && strings.Contains(err.Error(), "the oldest possible time") {
+				return
+			}
+			if rows, _ := c.count("n1", at); rows != 1 {
+				t.Fatalf("got %d rows as of a time when there was one", rows)
+			}
+		}
+		t.Error("the range was never deleted")
 	})
 }

@@ -215,6 +215,9 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
+	if at <= int64(t.Forgotten) {
+		return nil, store.ErrTooOld
+	}
 	scan := store.ScanOptions{At: at, Schema: t.Schema}
 	for _, name := range rowColumns {
 		scan.Columns = append(scan.Columns, t.Schema.Columns[t.Schema.Position(name)].ID)

@@ -65,6 +65,9 @@ func (cmd DropRanges) apply(c *change) Result {
 	s := c.edit()
 	for _, d := range t.Dropped[:old] {
 		s.dropTablets(d.Tablets)
+		if s.Format >= FormatRecords {
+			next.Forgotten = d.Dropped
+		}
 	}
 	s.Tables = put(s.Tables, &next, tableID)
 	return c.done()

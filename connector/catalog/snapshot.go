@@ -106,6 +106,9 @@ type Table struct {
 	Refused []int64 `json:"refused,omitempty"`
 	// Dropped are ranges below Floor that reads of the past may still ask for, the oldest first.
 	Dropped []DroppedRange `json:"dropped,omitempty"`
+	// Forgotten is when the last range was dropped that is deleted by now. A read as of then or before would
+	// lack its rows. It is noted from FormatRecords on.
+	Forgotten Micros `json:"forgotten,omitempty"`
 	// Writers have written the table by hand. The one that wrote last is the last.
 	Writers []Writer `json:"writers,omitempty"`
 	// Change is a new version of the schema on its way; nil when none is.

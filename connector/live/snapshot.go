@@ -50,7 +50,7 @@ func (p *present) newest() int64 { return roundDown(p.Timestamp, time.Second) }
 // oldest is where the table's history begins; tablets keep a minute at least. A table counts as empty
 // for a minute before it was made, for engines whose clocks are behind.
 func (p *present) oldest() int64 {
-	return max(p.newest()-max(p.Table.History, time.Minute).Microseconds(), int64(p.Table.Created)-time.Minute.Microseconds())
+	return max(p.newest()-max(p.Table.History, time.Minute).Microseconds(), int64(p.Table.Created)-time.Minute.Microseconds(), int64(p.Table.Forgotten)+1)
 }
 
 // instants lists the snapshots of the table, the oldest first.
@@ -70,6 +70,9 @@ func (p *present) instants() []int64 {
 
 // listAll lists all tablets that the table had at an instant. q says the rest.
 func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) ([]*listing, error) {
+	if forgotten := int64(p.Table.Forgotten); forgotten > 0 && q.At <= forgotten {
+		return nil, store.ErrTooOld
+	}
 	tablets := read.AllTablets(p.Table.AsOf(q.At))
 	out := make([]*listing, len(tablets))
 	g, ctx := errgroup.WithContext(ctx)

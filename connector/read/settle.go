@@ -141,6 +141,8 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		if err != nil {
 			return nil, err
 		}
+		// The catalog's clock may be ahead. The read must be repeatable all the same, also as of a whole second.
+		at = max(at, int64(s.Table.Forgotten)+time.Second.Microseconds())
 		var ask []catalog.TabletID
 		for _, id := range s.Tablets {
 			if content := contentOf(s.View, id); content != nil {
@@ -201,10 +203,14 @@ func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to int64) (re
 	return reached, nil
 }
 
-// reachesBack refuses a time from before the table was made, or from before the history that this
-// node's replicas keep. A read as of then would find nothing, or too little, and look right.
+// reachesBack refuses a time from before the table was made, from when it had ranges that are deleted,
+// or from before the history that this node's replicas keep. A read as of then would
+// find nothing, or too little, and look right.
 func (r *Reader) reachesBack(s *Settled) error {
 	oldest, why := int64(s.Table.Created), "when it was made"
+	if forgotten := int64(s.Table.Forgotten); forgotten > 0 {
+		oldest, why = forgotten+1, fmt.Sprintf("its history is %s, and ranges of before are deleted", s.Table.History)
+	}
 	for _, id := range s.Tablets {
 		if local, ok := r.Node.Replica(id); ok {
 			if horizon := local.Tablet.Horizon(); horizon > oldest {
