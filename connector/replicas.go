@@ -328,6 +328,9 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 		return
 	}
 	for _, id := range ids {
+		if !slices.Contains(r.unplaced, id) { // the next round must find it, if this one fails
+			r.unplaced = append(r.unplaced, id)
+		}
 		if err := r.stop(id); err != nil {
 			r.logger.Error("replica not stopped", "tablet", id, "error", err)
 			return
@@ -337,6 +340,10 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	if err != nil {
 		r.logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
 		return // run starts them again if the catalog still places them here
+	}
+	// After a crash an older catalog would take what is half deleted for damage, and have it copied again.
+	if err := r.catalog.Save(ctx); err != nil { // the disk may be full, and wait for this very room
+		r.logger.Warn("catalog not saved before replicas are deleted", "error", err)
 	}
 	for _, id := range result.Tablets {
 		r.takeAsleep(id)

@@ -65,7 +65,7 @@ func (s *simulation) compareReplicas() {
 				err = s.checkTable(table, rows, s.final(gaps))
 			}
 			if err == nil {
-				err = s.compareLedgers(id, table)
+				err = s.compareLedgers(id, settled)
 			}
 			if err != nil {
 				s.t.Fatalf("replicas of %s: %v", id, err)
@@ -195,7 +195,7 @@ func (s *simulation) holder(id string, tablet catalog.TabletID) *Node {
 	if !ok {
 		return s.nodes[id]
 	}
-	has := func(id string) bool { _, has := t.Replica(s.nodes[id].member()); return has }
+	has := func(id string) bool { r, has := t.Replica(s.nodes[id].member()); return has && !r.Leaving }
 	if !has(id) {
 		if i := slices.IndexFunc(s.ids(), has); i >= 0 {
 			id = s.ids()[i]
@@ -316,9 +316,9 @@ func (s *simulation) raiseLedger(tablet catalog.TabletID, now map[offsets.Source
 }
 
 // compareLedgers holds the ledgers of a node's replicas against all that was seen of them before.
-func (s *simulation) compareLedgers(id, table string) error {
-	for _, tablet := range s.tablets(id, table) {
-		r, err := s.holder(id, tablet).replicas.open(tablet)
+func (s *simulation) compareLedgers(id string, settled *read.Settled) error {
+	for _, tablet := range settled.Tablets {
+		r, err := upToDate(s.holder(id, tablet), tablet, settled.Timestamp)
 		if err != nil {
 			return err
 		}
