@@ -10,9 +10,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/wait"
 	"nyala/connector/web"
 )
 
@@ -79,7 +81,8 @@ func (n *Node) removeNode(w http.ResponseWriter, r *http.Request) error {
 			return web.Errorf(http.StatusConflict, "node_in_use", "node %s still has replicas, or a vote on the catalog: drain it first", node.Name)
 		}
 	}
-	if err := n.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation}); err != nil {
+	err := n.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation})
+	if err != nil && !n.catalog.Snapshot().IsRemoved(node.Member()) { // a second try finds no such node
 		return err
 	}
 	return web.WriteJSON(w, api.RemovedNode{ID: node.Name})
@@ -119,10 +122,19 @@ func noNode(nodes []api.Node, name string) error {
 	return web.Errorf(http.StatusNotFound, "node_not_found", "there is no node %q, want one of %s", name, strings.Join(names, ", "))
 }
 
-// changeCatalog carries out a command of a user, and waits until this node's catalog has it.
+// electionLimit is how long a user's command is tried again. A drain itself may move the catalog's leader.
+const electionLimit = 5 * time.Second
+
+// changeCatalog carries out a command of a user, and waits until this node's catalog has it. The command may
+// be applied twice.
 func (n *Node) changeCatalog(ctx context.Context, c catalog.Command) error {
+	var refused *catalog.RefusedError
 	done, err := n.system.propose(ctx, c)
-	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) {
+	for end := time.Now().Add(electionLimit); err != nil && !errors.As(err, &refused) && ctx.Err() == nil && time.Now().Before(end); {
+		wait.Sleep(ctx, 100*time.Millisecond)
+		done, err = n.system.propose(ctx, c)
+	}
+	if refused != nil {
 		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)
 	} else if err != nil {
 		return err

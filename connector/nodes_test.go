@@ -137,3 +137,22 @@ func TestCannotSpare(t *testing.T) {
 		}
 	}
 }
+
+// TestDrainInElection: a command waits for the catalog's next leader.
+func TestDrainInElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		if _, err := c.askNode(http.MethodPost, "n1/drain"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		leader, _ := c.nodes["n1"].system.group().Leader()
+		c.kill(leader, 1)
+		if node, err := c.askNode(http.MethodPost, "n1/undrain"); err != nil || node.Draining {
+			t.Errorf("right after the end of %s: got %+v, %v", leader, node, err)
+		}
+	})
+}

@@ -50,8 +50,8 @@ type replicas struct {
 	reached    func(point)                 // is told of each step; tests end the node there
 
 	look chan struct{} // holds an element when run has to look at the replicas now
-	// unplaced are the tablets that were on the disk at the start, until run has seen whether the
-	// catalog places them here.
+	// unplaced are the tablets that were on the disk at the start, or were stopped to be deleted. They
+	// stay until they are deleted, or the catalog places them here.
 	unplaced []catalog.TabletID
 	// slept are the replicas that do not run because their tablets sleep; of run.
 	slept map[catalog.TabletID]bool

@@ -34,7 +34,8 @@
 // # perf scan
 //
 // Rows are flushed. Then each kind of read is repeated over HTTP, one read at a time. The rate
-// counts all rows of the table, whether or not the read had to look at them.
+// counts all rows of the table, whether or not the read had to look at them. With --rate, events
+// come in meanwhile.
 //
 // # perf recover
 //
