@@ -270,7 +270,7 @@ func drawConnector(t *rapid.T, number int, known []Table) Connector {
 	for _, column := range table.Columns {
 		switch rapid.IntRange(0, 2).Draw(t, "source") {
 		case 0:
-			path := escapeName(oneLine.Filter(func(s string) bool { _, other := otherPath(escapeName(s) + ".x"); return other == "" }).Draw(t, "path"))
+			path := escapeName(oneLine.Filter(func(s string) bool { _, other := otherPath(escapeName(s) + "." + escapeName(s)); return other == "" }).Draw(t, "path"))
 			f := Field{Column: column.Name, Path: path + "." + path}
 			if column.Type.Kind == kindTimestamp {
 				f.Unit = rapid.SampledFrom(append([]TimestampUnit{""}, timestampUnits...)).Draw(t, "unit of column")
