@@ -99,11 +99,11 @@ func (d *dataDirectory) compareAges(raft *raftlog.Log, c *catalog.Catalog, r *re
 		return err
 	}
 	for id := range whole {
-		r.unplaced = append(r.unplaced, catalog.TabletID(id))
+		r.held[catalog.TabletID(id)] = true
 	}
 	for _, id := range raft.Stored() {
 		if id != raftlog.GroupID(catalog.SystemTablet) && !whole[store.ID(id)] {
-			r.unplaced = append(r.unplaced, catalog.TabletID(id))
+			r.held[catalog.TabletID(id)] = true
 			if raft.Begin(id) > 1 {
 				r.mu.missing[catalog.TabletID(id)] = true // nobody else has r yet
 			}

@@ -1,11 +1,13 @@
 package connector
 
 import (
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/store/vfs"
 )
 
 // TestPowerCutInDeletion: a drained node loses its power between the files of a replica and its log. It must
@@ -17,6 +19,7 @@ func TestPowerCutInDeletion(t *testing.T) {
 		defer c.stopAll()
 		c.awaitHealthy("n1")
 		c.awaitFormat("n1")
+		time.Sleep(30 * time.Second) // replicas are evened out
 		n := c.nodes["n4"]
 		if err := n.catalog.Save(t.Context()); err != nil {
 			t.Fatal(err)
@@ -33,6 +36,37 @@ func TestPowerCutInDeletion(t *testing.T) {
 		c.start("n4")
 		if has := len(c.nodes["n4"].catalog.Snapshot().ReplicasOn(n.member())); has >= had {
 			t.Errorf("n4 starts with %d of its %d replicas", has, had)
+		}
+	})
+}
+
+// TestReplicaThatCannotStartLeaves: its files and its fault go when it is given to another node.
+func TestReplicaThatCannotStartLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 5, 3, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.produce(0, 100)
+		c.await("n4", 100)
+		c.awaitFormat("n1")
+		time.Sleep(30 * time.Second) // replicas are evened out
+		if err := c.nodes["n4"].Checkpoint(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.kill("n4", 1)
+		c.disks["n4"].add(vfs.Rule{Op: vfs.OpRead, Path: "manifest*", Err: errDisk})
+		c.start("n4")
+		time.Sleep(5 * time.Second)
+		if len(c.nodes["n4"].faults.All()) == 0 {
+			t.Fatal("all replicas run")
+		}
+		if _, err := c.askNode(http.MethodPost, "n4/drain"); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitPlaced("n1", func(loads map[string]int) bool { return loads["n4"] == 0 })
+		time.Sleep(repairPauseMax)
+		if faults, groups := c.nodes["n4"].faults.All(), c.nodes["n4"].raft.Stored(); len(faults) > 0 || len(groups) > 1 {
+			t.Errorf("n4 still has the faults %v, and the logs %v", faults, groups)
 		}
 	})
 }

@@ -50,9 +50,9 @@ type replicas struct {
 	reached    func(point)                 // is told of each step; tests end the node there
 
 	look chan struct{} // holds an element when run has to look at the replicas now
-	// unplaced are the tablets that were on the disk at the start, or were stopped to be deleted. They
-	// stay until they are deleted, or the catalog places them here.
-	unplaced []catalog.TabletID
+	// held are the tablets of which something may be here: they were on the disk at the start, or were placed
+	// here since, and are not deleted. Of run.
+	held map[catalog.TabletID]bool
 	// slept are the replicas that do not run because their tablets sleep; of run.
 	slept map[catalog.TabletID]bool
 	// placed are the replicas that run has to look at as long as the catalog is view; of run.
@@ -80,7 +80,7 @@ func newReplicas() *replicas {
 	r.mu.repairs = map[catalog.TabletID]*repair{}
 	r.mu.asleep = map[catalog.TabletID]*asleepReplica{}
 	r.mu.missing = map[catalog.TabletID]bool{}
-	r.slept = map[catalog.TabletID]bool{}
+	r.held, r.slept = map[catalog.TabletID]bool{}, map[catalog.TabletID]bool{}
 	return r
 }
 
@@ -117,6 +117,7 @@ func (r *replicas) startSaved(ctx context.Context) {
 		if ctx.Err() != nil || t.ID == catalog.SystemTablet || t.Asleep != nil || r.raft.Next(raftlog.GroupID(t.ID)) == 0 {
 			continue
 		}
+		r.held[t.ID] = true
 		if err := r.start(view, t); err != nil {
 			r.logger.Warn("replica not started yet", "tablet", t.ID, "error", err)
 		}
@@ -173,6 +174,7 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		if ctx.Err() != nil || t.ID == catalog.SystemTablet || r.underRepair(t.ID) {
 			continue
 		}
+		r.held[t.ID] = true
 		if running := r.get(t.ID); running != nil {
 			logErr, tabletErr := running.group.Err(), running.tablet.Err()
 			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil {
@@ -197,6 +199,7 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		// After a crash the log may still have what it had let go. It runs once more for that.
 		if t.Asleep != nil && r.raft.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
 			r.slept[t.ID] = true
+			r.faults.Set(tabletFault(t.ID), nil) // nobody tries to start it any more
 			continue
 		}
 		err := r.start(view, t)
@@ -287,8 +290,7 @@ func (r *replicas) stop(id catalog.TabletID) error {
 	return errors.Join(r.raft.StopGroup(raftlog.GroupID(id)), r.tablets.CloseTablet(store.ID(id)))
 }
 
-// findUnplaced lists the replicas that run here, or were on the disk at the start, and that the
-// catalog does not place here.
+// findUnplaced lists the replicas that are held, and that the catalog does not place here.
 func (r *replicas) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 	if r.tidy == view {
 		return nil
@@ -300,23 +302,12 @@ func (r *replicas) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 		}
 		return ok || id >= view.NextTablet // this node's catalog is behind
 	}
-	r.unplaced = slices.DeleteFunc(r.unplaced, placed)
-	found := slices.Clone(r.unplaced)
-	for _, running := range r.all() {
-		if !placed(running.id) {
-			found = append(found, running.id)
-		}
-	}
-	for id := range r.slept {
-		if !placed(id) {
-			found = append(found, id)
-		}
-	}
+	found := slices.DeleteFunc(slices.Collect(maps.Keys(r.held)), placed)
 	if len(found) == 0 {
 		r.tidy = view
 	}
 	slices.Sort(found)
-	return slices.DeleteFunc(slices.Compact(found), r.underRepair)
+	return slices.DeleteFunc(found, r.underRepair)
 }
 
 // deleteUnplaced deletes the replicas that the catalog no longer places here. This node's catalog
@@ -328,9 +319,6 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 		return
 	}
 	for _, id := range ids {
-		if !slices.Contains(r.unplaced, id) { // the next round must find it, if this one fails
-			r.unplaced = append(r.unplaced, id)
-		}
 		if err := r.stop(id); err != nil {
 			r.logger.Error("replica not stopped", "tablet", id, "error", err)
 			return
@@ -358,7 +346,7 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 		}
 		r.endRepair(id)
 		delete(r.slept, id)
-		r.unplaced = slices.DeleteFunc(r.unplaced, func(o catalog.TabletID) bool { return o == id })
+		delete(r.held, id)
 		r.reached(replicaDeleted)
 		r.logger.Info("replica deleted", "tablet", id)
 	}
