@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"syscall"
@@ -65,6 +66,10 @@ type answer struct {
 // machine.
 const brokerGarbage = 15
 
+// brokerBallast counts as heap and is never touched. Without it a broker that holds few events would collect
+// garbage all the time.
+const brokerBallast = 512 << 20
+
 // brokerCommand runs the broker's process. It ends when its standard input ends.
 func brokerCommand() *cobra.Command {
 	return &cobra.Command{
@@ -72,6 +77,8 @@ func brokerCommand() *cobra.Command {
 		Short: "Run an embedded broker for perf, which talks to it through this process's standard input and output",
 		RunE: func(c *cobra.Command, _ []string) error {
 			debug.SetGCPercent(brokerGarbage)
+			ballast := make([]byte, brokerBallast)
+			defer runtime.KeepAlive(ballast)
 			s := &brokerServer{out: json.NewEncoder(c.OutOrStdout())}
 			defer s.close()
 			in := json.NewDecoder(bufio.NewReader(c.InOrStdin()))
