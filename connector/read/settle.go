@@ -204,8 +204,8 @@ func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to int64) (re
 }
 
 // reachesBack refuses a time from before the table was made, from when it had ranges that are deleted,
-// or from before the history that this node's replicas keep. A read as of then would
-// find nothing, or too little, and look right.
+// or from before the history that this node's replicas keep. A read as of then would find nothing, or too
+// little, and look right.
 func (r *Reader) reachesBack(s *Settled) error {
 	oldest, why := int64(s.Table.Created), "when it was made"
 	if forgotten := int64(s.Table.Forgotten); forgotten > 0 {
