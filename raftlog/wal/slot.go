@@ -262,10 +262,10 @@ func (w *WAL) tidyUp(s *slot, keep bool) error {
 	return nil
 }
 
-// fill writes a file to its full size, with zeros, and makes it durable. It syncs often, so that
-// the writer's syncs never wait behind much of it.
+// fill writes a file to its full size, with zeros, and makes it durable. It writes little at a time
+// and syncs often, so that the writer's syncs never wait behind much of it.
 func (w *WAL) fill(s *slot) error {
-	const chunk, syncEvery = 1 << 20, 4 << 20
+	const chunk, syncEvery = 256 << 10, 1 << 20
 	if s.size >= w.opts.SegmentBytes {
 		return nil
 	}
@@ -287,12 +287,7 @@ func (w *WAL) fill(s *slot) error {
 		clear(header)
 	}
 	for s.size < w.opts.SegmentBytes {
-		select {
-		case <-w.closing:
-			return ErrClosed
-		default:
-		}
-		before := s.size
+		before, began := s.size, time.Now()
 		if err := s.append(zeros[:min(int64(len(zeros)), w.opts.SegmentBytes-s.size)]); err != nil {
 			return err
 		}
@@ -301,11 +296,35 @@ func (w *WAL) fill(s *slot) error {
 				return err
 			}
 		}
+		if s.size < w.opts.SegmentBytes && !w.leaveDisk(time.Since(began)) {
+			return ErrClosed
+		}
 	}
 	if err := s.direct.Sync(); err != nil {
 		return err
 	}
 	return w.fs.SyncDir(w.dir)
+}
+
+// A file that is filled at the disk's speed holds up every commit until it is full. So the tidier
+// rests fillRest times as long as it wrote, and at most fillRestMax.
+const fillRest, fillRestMax = 15, 10 * time.Millisecond
+
+// leaveDisk leaves the disk to the writer for a moment, unless the file that is being filled is the
+// next one needed, or other work waits. It returns false if the log is being closed.
+func (w *WAL) leaveDisk(wrote time.Duration) bool {
+	w.mu.Lock()
+	hurry := len(w.mu.spares) == 0 || len(w.mu.freed) > 0 || w.mu.syncFirst
+	w.mu.Unlock()
+	if !hurry {
+		time.Sleep(min(fillRest*wrote, fillRestMax))
+	}
+	select {
+	case <-w.closing:
+		return false
+	default:
+		return true
+	}
 }
 
 func (s *slot) append(p []byte) error {
