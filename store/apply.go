@@ -19,6 +19,7 @@ import (
 type scratch struct {
 	hashes []uint64
 	older  []storedRow
+	lists  []*deathList
 	floors []int64
 	hits   []rowset.Hit
 	found  []bool    // keys of which older has the newest version
@@ -76,6 +77,9 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	}
 	t.mu.Lock() // others copy the state meanwhile
 	t.mu.resident += t.scratch.resident
+	if t.readers.Load() > 0 {
+		t.notifyLocked()
+	}
 	t.mu.Unlock()
 	t.scratch.resident = 0
 	used := t.mu.usage()

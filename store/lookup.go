@@ -31,12 +31,12 @@ func (t *Tablet) kill(p storedRow, ts Timestamp, key []byte) {
 		}
 		return
 	}
-	before := p.disk.deaths.pages.Load()
+	before := p.disk.deaths.bytes.Load()
 	p.disk.deaths.set(p.row, ts)
 	if p.disk.leaving {
 		p.disk.late = append(p.disk.late, lateDeath{bytes.Clone(key), ts})
 	}
-	t.scratch.resident += (p.disk.deaths.pages.Load() - before) * deathPageBytes
+	t.scratch.resident += p.disk.deaths.bytes.Load() - before
 }
 
 // findOlder finds the newest version of each key of b outside of the MemRowSet, and puts it into
@@ -73,7 +73,28 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys, base int) error {
 			}
 		}
 	}
-	return t.findOnDisk(b, part(keys, base, n))
+	err := t.findOnDisk(b, part(keys, base, n))
+	x.touchDeaths()
+	return err
+}
+
+// touchDeaths loads the memory to which the deaths of the older rows will be written. Here the cache
+// misses overlap; kill would wait for one after the other.
+func (x *scratch) touchDeaths() {
+	x.lists = x.lists[:0]
+	for _, p := range x.older {
+		if p.disk != nil {
+			x.lists = append(x.lists, p.disk.deaths.listOf(p.row))
+		}
+	}
+	for _, l := range x.lists {
+		x.sum += uint64(len(l.rows))
+	}
+	for _, l := range x.lists {
+		if last := min(int(l.n.Load()), len(l.rows)-1); last >= 0 {
+			x.sum += uint64(l.rows[last]) + uint64(l.times[last])
+		}
+	}
 }
 
 // findOnDisk looks up the keys that no frozen MemRowSet had, from the newest DiskRowSet to the
@@ -173,7 +194,7 @@ func (x *scratch) left() (n int64) {
 // take notes which of the rows [row, row+count) of d is alive. Only one version of a key can be.
 func (x *scratch) take(key int, d *diskRowSet, row, count uint32) {
 	for k := row; k < row+count; k++ {
-		if d.deaths.at(k) == 0 {
+		if !d.deaths.has(k) {
 			x.older[key], x.found[key] = storedRow{disk: d, row: k}, true
 		}
 	}

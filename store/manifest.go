@@ -166,10 +166,7 @@ const deathBytes = 7
 func (m *manifest) appendDeaths(b []byte, d *diskRowSet, since Timestamp) ([]byte, uint32) {
 	at, n, last := len(b), uint32(0), -1
 	b = append(b, 0, 0, 0, 0)
-	d.deaths.each(uint32(d.added.rows), m.timestamp, func(row uint32, died Timestamp) {
-		if died <= since {
-			return
-		}
+	d.deaths.between(0, d.added.rows, since, m.timestamp, func(row uint32, died Timestamp) {
 		b = binary.AppendUvarint(b, uint64(int(row)-last))
 		b = binary.AppendUvarint(b, uint64(m.timestamp-died))
 		n, last = n+1, int(row)

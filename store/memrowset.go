@@ -137,7 +137,7 @@ func (m *memRowSet) batchesWith(key []byte, at Timestamp, all []memBatch) []memB
 
 // footprint is the memory of m without the entries.
 func (m *memRowSet) footprint() int64 {
-	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)) + m.deaths.pages.Load()*deathPageBytes
+	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)) + m.deaths.bytes.Load()
 }
 
 // entryBytes is the memory of an entry that is kept for its rows: its bytes, and what describes

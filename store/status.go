@@ -38,10 +38,22 @@ type Status struct {
 // Status describes the tablet.
 func (t *Tablet) Status() Status {
 	s := t.stateNow()
+	out := t.statusOf(&s)
+	out.Hash = t.hashOf(&s)
+	return out
+}
+
+// Brief is Status without the Hash, which takes a pass over all dead rows after each flush.
+func (t *Tablet) Brief() Status {
+	s := t.stateNow()
+	return t.statusOf(&s)
+}
+
+func (t *Tablet) statusOf(s *state) Status {
 	out := Status{
 		ID: t.spec.ID, Table: t.spec.Table, MemBytes: s.mem.bytes.Load(), RowSets: len(s.disks), Height: overlap(s.disks), Frozen: len(s.frozen),
 		Applied: s.applied, Durable: s.durable.Index, Committed: s.committed, Last: s.last, Horizon: s.horizon,
-		Hash: t.hashOf(&s), Failed: s.failed, Fault: s.fault, Differs: s.differs, Damage: s.damage(),
+		Failed: s.failed, Fault: s.fault, Differs: s.differs, Damage: s.damage(),
 	}
 	alive := func(batches []memBatch, d *deaths) {
 		if n := len(batches); n > 0 {
@@ -62,7 +74,7 @@ func (t *Tablet) Status() Status {
 		out.FilesSize += d.fileBytes()
 		out.Resident += d.residentBytes()
 	}
-	out.Behind = t.behind(&s)
+	out.Behind = t.behind(s)
 	out.Resident += s.directory.bytes()
 	out.Bytes = out.MemBytes + out.FilesSize
 	return out

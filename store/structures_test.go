@@ -72,6 +72,43 @@ func TestDeaths(t *testing.T) {
 	}
 }
 
+// TestDeathsMemory: a few deaths all over a rowset cost little for the rows that live. Else they push
+// its keys out of memory.
+func TestDeathsMemory(t *testing.T) {
+	const rows = 1 << 18
+	var d deaths
+	for i, row := range rand.New(rand.NewPCG(1, 2)).Perm(rows) {
+		d.set(uint32(row), int64(i+1))
+		if got, most := d.bytes.Load(), rows+11*d.count.Load(); got > most || got < 8*d.count.Load() {
+			t.Fatalf("%d deaths take %d bytes, want at most %d", i+1, got, most)
+		}
+	}
+}
+
+// TestDeathsWhileSet: a reader finds all deaths up to its time, while later ones make the lists grow.
+func TestDeathsWhileSet(t *testing.T) {
+	const rows = 1 << 14
+	var d deaths
+	order := rand.New(rand.NewPCG(1, 2)).Perm(rows)
+	go func() {
+		for i, row := range order {
+			d.set(uint32(row), int64(i+1))
+		}
+	}()
+	for now := int64(0); now < rows; {
+		now = d.count.Load()
+		found := now / 2
+		d.between(0, rows, now/2, now, func(row uint32, at Timestamp) {
+			if found++; order[at-1] != int(row) || d.at(row) != at {
+				t.Fatalf("row %d died at %d, or at %d", row, at, d.at(row))
+			}
+		})
+		if found != now {
+			t.Fatalf("%d deaths up to %d", found, now)
+		}
+	}
+}
+
 // TestKeyIndex grows an index from its least size, with keys of fixed and of other lengths, and
 // with hashes that collide.
 func TestKeyIndex(t *testing.T) {

@@ -69,8 +69,9 @@ type Tablet struct {
 	turn    chan struct{}
 	disk    chan struct{}
 	stamped atomic.Int64
-	scratch scratch // Apply's
-	ahead   int64   // bytes of entries that the log has above the manifest; Expect sets it, the first rows reset it
+	readers atomic.Int32 // that wait in AwaitTimestamp
+	scratch scratch      // Apply's
+	ahead   int64        // bytes of entries that the log has above the manifest; Expect sets it, the first rows reset it
 
 	manifest *manifestFile   // under disk
 	prepared map[string]file // files that Prepare has fetched for a Restore; under disk
@@ -95,7 +96,7 @@ type Tablet struct {
 	mu struct {
 		sync.RWMutex
 		state
-		changed chan struct{} // closed and replaced when durable or failed change
+		changed chan struct{} // closed and replaced when durable or failed change, and after entries while readers wait
 	}
 }
 
@@ -334,6 +335,13 @@ func (t *Tablet) LastTimestamp() Timestamp {
 	return t.mu.last
 }
 
+// AwaitTimestamp returns when LastTimestamp is at least at, or when the tablet has failed.
+func (t *Tablet) AwaitTimestamp(ctx context.Context, at Timestamp) error {
+	t.readers.Add(1)
+	defer t.readers.Add(-1)
+	return t.awaitState(ctx, func(s *state) bool { return s.last >= at })
+}
+
 // Horizon is the oldest time that can be read.
 func (t *Tablet) Horizon() Timestamp {
 	t.mu.RLock()
@@ -368,7 +376,7 @@ func (t *Tablet) Err() error {
 	return t.mu.failed
 }
 
-// notifyLocked wakes whoever waits for durable or failed to change.
+// notifyLocked wakes whoever waits in awaitState.
 func (t *Tablet) notifyLocked() {
 	close(t.mu.changed)
 	t.mu.changed = make(chan struct{})
@@ -400,5 +408,5 @@ func residentBytes(disks []*diskRowSet) (n int64) {
 }
 
 func (d *diskRowSet) residentBytes() int64 {
-	return d.MemoryBytes() + d.deaths.pages.Load()*deathPageBytes
+	return d.MemoryBytes() + d.deaths.bytes.Load()
 }

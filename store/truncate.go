@@ -22,9 +22,9 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) Result {
 		}
 	}
 	for _, d := range s.disks {
-		pages := d.deaths.pages.Load()
+		before := d.deaths.bytes.Load()
 		d.deaths.setAll(uint32(d.rows), at)
-		t.scratch.resident += (d.deaths.pages.Load() - pages) * deathPageBytes
+		t.scratch.resident += d.deaths.bytes.Load() - before
 		if d.leaving && d.truncated == 0 {
 			d.truncated = at
 		}

@@ -15,7 +15,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
-	"nyala/connector/wait"
 	"nyala/connector/web"
 	"nyala/store"
 )
@@ -87,13 +86,15 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 // caughtUp waits until a replica has applied all entries up to at, and tells whether it has. It
 // does not wait for a replica that applies its log again after a start: that takes seconds.
 func caughtUp(ctx context.Context, local Replica, at int64, until time.Time) bool {
-	for local.Tablet.LastTimestamp() < at {
-		if ctx.Err() != nil || time.Now().After(until) || local.Group == nil || local.Group.Replaying() {
-			return false
-		}
-		wait.Sleep(ctx, time.Millisecond)
+	if local.Tablet.LastTimestamp() >= at {
+		return true
 	}
-	return true
+	if local.Group == nil || local.Group.Replaying() {
+		return false
+	}
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	return local.Tablet.AwaitTimestamp(ctx, at) == nil
 }
 
 // openLocal reads this node's replica.

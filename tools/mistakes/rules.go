@@ -276,7 +276,7 @@ var flushRules = []rule{
 			break
 		}`}}},
 	{"a manifest has later deaths", []edit{{"store/manifest.go",
-		`d.deaths.each(uint32(d.added.rows), m.timestamp,`, `d.deaths.each(uint32(d.added.rows), map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
+		`d.deaths.between(0, d.added.rows, since, m.timestamp,`, `d.deaths.between(0, d.added.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
 	{"a manifest has the deaths of the new file only", []edit{{"store/manifest_changes.go",
 		`since := before.timestamp`, `$code
 		if $broken && i < kept {
