@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/live"
 	"nyala/connector/web"
+	"nyala/store"
 )
 
 const headerLimit = 10 * time.Second // for a client to send a request's header
@@ -153,8 +154,11 @@ func (s *site) getStatus(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, s.n.status(r.Context()))
 }
 
-func (s *site) getLocal(w http.ResponseWriter, _ *http.Request) error {
-	return web.WriteJSON(w, s.n.local())
+func (s *site) getLocal(w http.ResponseWriter, r *http.Request) error {
+	if r.URL.Query().Has("brief") {
+		return web.WriteJSON(w, s.n.local((*store.Tablet).Brief))
+	}
+	return web.WriteJSON(w, s.n.local((*store.Tablet).Status))
 }
 
 func (s *site) getOffsets(w http.ResponseWriter, r *http.Request) error {

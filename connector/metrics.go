@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/ingest"
 	"nyala/raftlog"
+	"nyala/store"
 )
 
 // metrics are what GET /metrics shows. Counters and gauges that a room keeps by itself are read
@@ -112,7 +113,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if n.tablets == nil || n.disks == nil {
 		return // still opening
 	}
-	l := n.local()
+	l := n.local((*store.Tablet).Brief)
 	states := map[string]int{api.ReplicaRunning: 0, api.ReplicaFailed: 0}
 	for _, r := range l.Replicas {
 		states[r.State]++

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/store"
 )
 
 // askNode sends a request about nodes to n1, as a command does.
@@ -50,7 +51,7 @@ func TestDrain(t *testing.T) {
 		c.await("n1", 300)
 		c.awaitHealthy("n1")
 		leads := func(node string) bool {
-			l := c.nodes[node].local().Node
+			l := c.nodes[node].local((*store.Tablet).Brief).Node
 			return l.Leaders > 0 || l.Catalog != ""
 		}
 		awaitLeads := func(node string, want bool) {

@@ -18,6 +18,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/export"
 	"nyala/connector/read"
+	"nyala/store"
 	"nyala/store/schema"
 )
 
@@ -66,8 +67,8 @@ func (n *Node) notReady() string {
 	return ""
 }
 
-// local is what this node knows of itself.
-func (n *Node) local() api.Local {
+// local is what this node knows of itself. describe is Status or Brief of a tablet.
+func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 	out := api.Local{Replicas: map[string]api.Replica{}, Connectors: n.connectorStatus(), Failures: n.faults.All(), Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{}, Rules: int(n.rules()), Format: n.format(), Clock: n.options.Now().UnixMicro(), Awake: n.sleepers.Awake()}
 	for _, c := range n.wanted.Connectors {
 		out.Settings[c.Name] = control.Fingerprint(c.Settings)
@@ -116,7 +117,7 @@ func (n *Node) local() api.Local {
 	out.Applied = map[uint64]int64{}
 	for _, r := range n.replicas.all() {
 		out.Applied[uint64(r.id)] = r.applied.Load()
-		s := r.status(n.options.Node)
+		s := r.status(n.options.Node, describe(r.tablet))
 		out.Replicas[tabletID(r.id)] = s
 		out.Node.Replicas++
 		if s.Leader {
@@ -126,8 +127,8 @@ func (n *Node) local() api.Local {
 	return out
 }
 
-func (r *replica) status(node string) api.Replica {
-	t, g := r.tablet.Status(), r.group.Status()
+func (r *replica) status(node string, t store.Status) api.Replica {
+	g := r.group.Status()
 	out := api.Replica{
 		Node: node, State: api.ReplicaRunning, Leader: g.State == "Leader",
 		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed, Hash: hex.EncodeToString(t.Hash[:]),
@@ -158,7 +159,7 @@ func (n *Node) nodes(ctx context.Context) control.Nodes {
 	for i, c := range nodes {
 		g.Go(func() error {
 			if c.ID == n.options.Node {
-				answers[i] = n.local()
+				answers[i] = n.local((*store.Tablet).Status)
 				return nil
 			}
 			if err := n.peers.get(ctx, c.ID, c.HTTP, "/internal/v1/local", &answers[i]); err != nil {

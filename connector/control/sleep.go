@@ -227,7 +227,7 @@ func (s *Sleepers) sleep(ctx context.Context, rested []led) {
 			continue
 		}
 		s.reached(TabletRested)
-		status := l.tablet.Status()
+		status := l.tablet.Brief()
 		err := s.Node.ProposeCommand(ctx, catalog.Sleep{Tablet: l.ID, Wakes: l.wakes, Content: catalog.Content{
 			Closed: l.closed, Last: catalog.Micros(status.Last), Rows: status.Rows, Dead: status.Deleted, Bytes: status.Bytes,
 		}})
