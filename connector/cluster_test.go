@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"runtime/pprof"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -212,6 +213,11 @@ func (c *cluster) killApart(id string, blocks, entries float64) {
 	c.goOn(id)
 	c.net.Host(id + ":7401").Crash()
 	c.net.Host(id + ":7481").Crash()
+	defer time.AfterFunc(2*time.Minute, func() {
+		var stacks strings.Builder
+		pprof.Lookup("goroutine").WriteTo(&stacks, 1)
+		c.t.Errorf("node %s does not close:\n%s", id, &stacks)
+	}).Stop()
 	c.nodes[id].Close() // of a dead disk and network: it can only end
 	delete(c.nodes, id)
 }

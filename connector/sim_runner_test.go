@@ -178,6 +178,6 @@ func (r *runner) ended(seed uint64, passed bool, said string) {
 		return
 	}
 	fmt.Fprintf(os.Stderr, "seed %d failed; again: go test -tags invariants -run '^%s$' ./connector -sim.seed %d\n%s\n",
-		seed, r.t.Name(), seed, said[:min(len(said), 40_000)]) // now, for whoever is watching
+		seed, r.t.Name(), seed, said[:min(len(said), 400_000)]) // now, for whoever is watching
 	r.t.Errorf("seed %d failed, see above", seed)
 }

@@ -127,8 +127,11 @@ func (w *witness) reached(id, point string) {
 func (w *witness) manifestLocked(id string, n *Node, t *store.Tablet) {
 	d, body, err := t.Manifest()
 	last := w.mu.newest[n][t.Spec().ID]
+	if err != nil || bytes.Equal(body, w.mu.manifests[manifestKey{t.Spec().ID, last}].body) {
+		return
+	}
 	has := extentOf(body)
-	if err != nil || has == last {
+	if has == last {
 		return
 	}
 	if w.mu.newest[n] == nil {
