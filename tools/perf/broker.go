@@ -281,7 +281,7 @@ func startBroker(o options) (*brokerProcess, error) {
 	if b.process, err = child.Start(cmd); err != nil {
 		return nil, fmt.Errorf("perf: broker: %w", err)
 	}
-	a, err := b.ask(request{Partitions: o.partitions, Upserts: o.upserts, Stored: o.stored}, nil)
+	a, err := b.ask(request{Partitions: o.partitions, Upserts: o.upserts * o.rounds, Stored: o.stored}, nil)
 	if err != nil {
 		b.close()
 		return nil, err

@@ -379,7 +379,7 @@ func (c *cluster) committed(ctx context.Context) (n int64, err error) {
 		}
 		var l api.Local
 		client := api.Client{Server: m.http, HTTP: c.http}
-		if err := client.Get(ctx, "/internal/v1/local", nil, &l); err != nil {
+		if err := client.Get(ctx, "/internal/v1/local", url.Values{"brief": {"true"}}, &l); err != nil {
 			return 0, err
 		}
 		for _, f := range l.Connectors {

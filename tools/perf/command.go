@@ -103,6 +103,7 @@ how long writes stop when a leader is cut off. All replicas run on this machine.
 	f.DurationVar(&o.sustain, "for", 0, "measure for at least this long: after --events, which are not counted, ingest as many as that takes")
 	countsFlag(c, &stored, "stored", 0, "rows that are stored before the measurement; a list measures each")
 	countFlag(c, &o.upserts, "upserts", 0, "at the end write this many of the --stored rows again, in random order")
+	countFlag(c, &o.rounds, "rounds", 1, "do the --upserts this many times, with rows drawn anew; the last time counts")
 	countFlag(c, &o.rate, "rate", 0, "events a second while freshness is measured (default: --share of the measured rate)")
 	f.Float64Var(&o.share, "share", 0.5, "part of the measured rate at which freshness is measured")
 	f.DurationVar(&o.freshness, "freshness", 10*time.Second, "measure freshness for this long; 0: not at all")

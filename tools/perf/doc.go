@@ -26,10 +26,12 @@
 //   - bytes_per_event: DiskRowSets (Parquet and keys) and manifests of one replica.
 //   - freshness_ms: events are produced at --rate, or at --share of events_per_second. Each batch
 //     of rows counts with the age of its oldest record when it becomes readable.
-//   - upserts: a random sample of the stored keys is written again, measured like new events.
+//   - upserts: a random sample of the stored keys is written again, measured like new events. Of
+//     several --rounds the last one counts, so the table has the dead rows and files of the others.
 //   - resume_ms: the node that leads the most tablets loses its network. The time is until each of
 //     these tablets has accepted a write through its log. With one replica it is a restart.
 //   - samples: a line for each second of the throughput and freshness phases, see the type second.
+//   - merging: with --samples, the seconds in which a node merged files beside those in which none did.
 //
 // # perf scan
 //

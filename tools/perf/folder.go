@@ -55,7 +55,7 @@ func (m *run) roomOnDisk() error {
 	if err != nil {
 		return fmt.Errorf("perf: --dir %s: cannot find out how much space is free: %w", m.dir, err)
 	}
-	need := int64(o.replicas) * (nodeBytes + (logBytes+rowSetBytes)*max(o.events, o.unflushed) + rowSetBytes*(o.stored+o.upserts))
+	need := int64(o.replicas) * (nodeBytes + (logBytes+rowSetBytes)*max(o.events, o.unflushed) + rowSetBytes*(o.stored+o.upserts*o.rounds))
 	if free < need {
 		return fmt.Errorf("perf: %s has %s free, and the measurement may need %s: give another --dir, or fewer events or replicas", filepath.Dir(m.dir), bytesText(free), bytesText(need))
 	}

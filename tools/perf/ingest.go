@@ -65,6 +65,7 @@ func ingest(ctx context.Context, o options, p *progress) (r *report, err error) 
 		return nil, err
 	}
 	i.report.Machine.LoadEnd = loadAverage()
+	i.report.Merging = i.sampler.merging
 	i.report.RSSMax = residentMax(os.Getpid())
 	return i.report, nil
 }
@@ -241,18 +242,22 @@ func (i *ingestion) freshness(ctx context.Context) error {
 }
 
 // rewrite measures updates: each key is looked up in its file, and its old row is marked deleted.
-func (i *ingestion) rewrite(ctx context.Context) error {
+func (i *ingestion) rewrite(ctx context.Context) (err error) {
 	if i.options.upserts == 0 {
 		return nil
 	}
-	i.again += i.options.upserts
-	p, err := i.pass(ctx, "upserting", request{Again: i.options.upserts}, nil)
-	if err != nil {
-		return err
+	var p passed
+	var rounds []float64
+	for range i.options.rounds {
+		i.again += i.options.upserts
+		if p, err = i.pass(ctx, "upserting", request{Again: i.options.upserts}, nil); err != nil {
+			return err
+		}
+		rounds = append(rounds, round(float64(p.events)/p.took.Seconds(), 0))
 	}
 	n := float64(p.events)
 	u := &upserts{Events: i.options.upserts, EventsPerSecond: n / p.took.Seconds(), CommittedPerSecond: n / p.committed.Seconds(), CPUMicrosPerEvent: float64(p.cpu.Microseconds()) / n}
-	u.ToInserts = u.EventsPerSecond / i.report.EventsPerSecond
+	u.Rounds, u.ToInserts = rounds, u.EventsPerSecond/i.report.EventsPerSecond
 	i.report.Upserts = u
 	return nil
 }

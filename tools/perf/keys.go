@@ -43,12 +43,15 @@ func (s *keySample) add(k eventKey) {
 	}
 }
 
-// shuffle puts the keys into a random order, and returns an error if there are fewer than n.
+// shuffle draws the next n keys, and returns an error if there are fewer.
 func (s *keySample) shuffle(n int64) error {
 	if n > int64(len(s.keys)) {
 		return fmt.Errorf("perf: broker: want %d stored keys, got %d", n, len(s.keys))
 	}
-	s.random.Shuffle(len(s.keys), func(i, j int) { s.keys[i], s.keys[j] = s.keys[j], s.keys[i] })
+	for i := range int(n) {
+		j := i + s.random.IntN(len(s.keys)-i)
+		s.keys[i], s.keys[j] = s.keys[j], s.keys[i]
+	}
 	s.next = 0
 	return nil
 }

@@ -85,7 +85,7 @@ func TestIngest(t *testing.T) {
 		t.Run(fmt.Sprintf("replicas=%d", replicas), func(t *testing.T) {
 			samples := filepath.Join(t.TempDir(), "samples")
 			r := perf(t, "ingest", "--events", "20k", "--replicas", fmt.Sprint(replicas), "--tablets", "2", "--partitions", "4",
-				"--freshness", "2300ms", "--rate", "1000", "--kills", "1", "--stored", "5000", "--upserts", "3k", "--samples", samples)
+				"--freshness", "2300ms", "--rate", "1000", "--kills", "1", "--stored", "5000", "--upserts", "3k", "--rounds", "2", "--samples", samples)
 			above0(t, r, "events_per_second", "committed_per_second", "seconds", "cpu_us_per_event", "allocated_bytes_per_event", "bytes_per_event", "machine.cores", "upserts.events_per_second", "upserts.to_inserts")
 			ordered(t, r, "freshness_ms")
 			ordered(t, r, "resume_ms")
@@ -161,6 +161,7 @@ func TestWrongUseIsRefused(t *testing.T) {
 		"ingest --rate -1":                         "want a number, such as",
 		"ingest --memory lots":                     `--memory "lots": want a size`,
 		"ingest --share 2":                         "--share 2: want more than 0 and at most 1",
+		"ingest --rounds 5":                        "--rounds 5: want --upserts",
 		"ingest --upserts 5":                       "--upserts 5: want at most --stored, which is 0",
 		"ingest more":                              `takes only flags, got "more"`,
 		"scan --for 0s":                            "--for 0s: want more than 0",

@@ -32,6 +32,7 @@ type options struct {
 	sustain   time.Duration // ingest as many events as take this long; 0: ingest events
 	stored    int64         // rows that the table has before
 	upserts   int64         // of these written again, in the end
+	rounds    int64         // of upserts
 	rate      int64         // of the freshness phase; 0: share of the measured maximum
 	share     float64
 	freshness time.Duration // how long that phase is; 0: it is left out
@@ -72,6 +73,8 @@ func (o *options) validate() error {
 	memory, err := parseMemory(o.memory)
 	need(err == nil, "--memory %q: want a size of at least 64MiB, such as 1GiB", o.memory)
 	need(o.sustain >= 0, "--for %s: want 0 or more", o.sustain)
+	need(o.upserts == 0 || o.rounds > 0, "--rounds 0: want 1 or more")
+	need(o.upserts > 0 || o.rounds <= 1, "--rounds %d: want --upserts, which it repeats", o.rounds)
 	need(o.upserts <= o.stored, "--upserts %d: want at most --stored, which is %d, since each writes a stored row again", o.upserts, o.stored)
 	need(o.share > 0 && o.share <= 1, "--share %g: want more than 0 and at most 1, such as 0.5", o.share)
 	need(o.freshness >= 0 && o.kills >= 0, "--freshness %s and --kills %d: want 0 or more", o.freshness, o.kills)

@@ -85,7 +85,7 @@ func (p *plug) connection(c net.Conn) (net.Conn, error) {
 	if err := p.add(c); err != nil {
 		return nil, err
 	}
-	return &plugged{c, p}, nil
+	return &plugged{c.(*net.TCPConn), p}, nil
 }
 
 type pluggedListener struct {
@@ -103,9 +103,10 @@ func (l *pluggedListener) Accept() (net.Conn, error) {
 
 func (l *pluggedListener) Close() error { return l.plug.close(l.Listener) }
 
+// plugged embeds the connection's own type: only then net.Buffers are written in one call, as a node's are.
 type plugged struct {
-	net.Conn
+	*net.TCPConn
 	plug *plug
 }
 
-func (c *plugged) Close() error { return c.plug.close(c.Conn) }
+func (c *plugged) Close() error { return c.plug.close(c.TCPConn) }

@@ -39,6 +39,8 @@ type report struct {
 	Upserts   *upserts   `json:"upserts,omitempty"`
 	Resume    *resumed   `json:"resume_ms,omitempty"`
 	Machine   machine    `json:"machine"`
+
+	Merging map[string]*merging `json:"merging,omitempty"` // by phase of the samples
 }
 
 type freshness struct {
@@ -51,11 +53,12 @@ type freshness struct {
 
 // upserts are rows that were written again.
 type upserts struct {
-	Events             int64   `json:"events"`
-	EventsPerSecond    float64 `json:"events_per_second"`
-	CommittedPerSecond float64 `json:"committed_per_second"`
-	CPUMicrosPerEvent  float64 `json:"cpu_us_per_event"`
-	ToInserts          float64 `json:"to_inserts"` // its events_per_second to that of fresh rows
+	Rounds             []float64 `json:"rounds"` // events a second of each; the rest is of the last one
+	Events             int64     `json:"events"`
+	EventsPerSecond    float64   `json:"events_per_second"`
+	CommittedPerSecond float64   `json:"committed_per_second"`
+	CPUMicrosPerEvent  float64   `json:"cpu_us_per_event"`
+	ToInserts          float64   `json:"to_inserts"` // its events_per_second to that of fresh rows
 }
 
 type resumed struct {
@@ -144,6 +147,12 @@ func (r *report) write(w io.Writer) error {
 	if f := r.Freshness; f != nil {
 		add("fresh, p50", fmt.Sprintf("%.1f", f.P50), fmt.Sprintf("ms, at %s events/s", perSecond(float64(f.Rate))))
 		add("fresh, p99", fmt.Sprintf("%.1f", f.P99), fmt.Sprintf("ms, at most %.0f", f.Max))
+	}
+	if m := r.Merging[phaseIngest]; m != nil {
+		add("while merging", perSecond(m.With.EventsPerSecond), fmt.Sprintf("events/s in %d s; %s in %d s without", m.With.Seconds, perSecond(m.Without.EventsPerSecond), m.Without.Seconds))
+	}
+	if m := r.Merging[phaseFreshness]; m != nil {
+		add("while merging, fresh, p99", fmt.Sprintf("%.1f", m.With.FreshP99), fmt.Sprintf("ms in %d s; %.1f in %d s without", m.With.Seconds, m.Without.FreshP99, m.Without.Seconds))
 	}
 	if u := r.Upserts; u != nil {
 		add("upserts flushed", perSecond(u.EventsPerSecond), fmt.Sprintf("events/s of %s old keys: %.2f of fresh ones", perSecond(float64(u.Events)), u.ToInserts))

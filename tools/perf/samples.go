@@ -40,13 +40,14 @@ type second struct {
 // sampler writes a sample of the nodes every second of a phase. Its goroutine runs from begin to
 // end.
 type sampler struct {
-	file   *os.File // nil: nobody asks for samples
-	cancel context.CancelFunc
-	done   chan error
+	file    *os.File // nil: nobody asks for samples
+	cancel  context.CancelFunc
+	done    chan error
+	merging map[string]*merging // by phase, once it has ended
 }
 
 func newSampler(file string) (s *sampler, err error) {
-	s = &sampler{}
+	s = &sampler{merging: map[string]*merging{}}
 	if file == "" {
 		return s, nil
 	}
@@ -73,7 +74,12 @@ func (s *sampler) begin(phase string, c *cluster) {
 	c.recently(&distribution{})
 	go func() {
 		defer c.recently(nil)
-		s.done <- s.run(ctx, phase, c)
+		m := &merging{}
+		err := s.run(ctx, phase, c, m)
+		if m.finish() {
+			s.merging[phase] = m
+		}
+		s.done <- err
 	}()
 }
 
@@ -87,7 +93,7 @@ func (s *sampler) end() error {
 	return <-s.done
 }
 
-func (s *sampler) run(ctx context.Context, phase string, c *cluster) error {
+func (s *sampler) run(ctx context.Context, phase string, c *cluster, merges *merging) error {
 	out := json.NewEncoder(s.file)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -119,6 +125,7 @@ func (s *sampler) run(ctx context.Context, phase string, c *cluster) error {
 			x.Files, x.DiskBytes, x.WALBytes = x.Files+tablets.files+wal.files, x.DiskBytes+tablets.bytes, x.WALBytes+wal.bytes
 			x.Merging = x.Merging || tablets.merging
 		}
+		merges.add(x, d)
 		if err := out.Encode(x); err != nil {
 			return fmt.Errorf("perf: --samples: %w", err)
 		}
