@@ -86,14 +86,17 @@ func (t *Tablet) evict(d *diskRowSet, filter bool) (freed int64) {
 	return freed
 }
 
-// evictOldest does so for DiskRowSets that are being opened, which the budget does not count yet.
-func (m *Manager) evictOldest(disks []*diskRowSet) {
-	excess := m.excess() + residentBytes(disks)
-	for _, d := range disks {
-		if excess <= 0 {
-			return
-		}
-		excess -= d.Evict(true)
+// opening is the DiskRowSets of a tablet that is being opened, which the budget does not count yet. The
+// oldest give up their keys as others come: all keys of a tablet may be more than the node's memory.
+type opening struct {
+	excess int64         // bytes above KeysBytes
+	whole  []*diskRowSet // that have their keys, oldest first
+}
+
+func (o *opening) add(d *diskRowSet) {
+	o.excess += d.residentBytes()
+	for o.whole = append(o.whole, d); o.excess > 0 && len(o.whole) > 0; o.whole = o.whole[1:] {
+		o.excess -= o.whole[0].Evict(true)
 	}
 }
 

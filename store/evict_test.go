@@ -195,3 +195,19 @@ func TestEvictedKeysDamaged(t *testing.T) {
 		}
 	})
 }
+
+// TestEvictedWhileOpened: a tablet that is opened never holds more keys than fit, and one file's.
+func TestEvictedWhileOpened(t *testing.T) {
+	tablet, _ := evictTablet(t, 6, 2000)
+	disks := tablet.mu.disks
+	room := residentBytes(disks) / 2
+	o := opening{excess: -room}
+	for i, d := range disks {
+		if o.add(d); residentBytes(disks[:i+1]) > room {
+			t.Errorf("%d rowsets hold %d bytes, want at most %d", i+1, residentBytes(disks[:i+1]), room)
+		}
+	}
+	if keys, _ := evicted(tablet); !slices.Equal(keys, []int{0, 1, 2, 3}) {
+		t.Errorf("keys of %v are evicted, want those of the four oldest", keys)
+	}
+}

@@ -252,6 +252,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		s.progress.since = m.timestamp
 	}
 	s.mem.flushAt = firstFlush(t.spec.ID, t.manager.options.FlushBytes)
+	opened := opening{excess: t.manager.excess()}
 	for _, r := range m.rowsets {
 		d, err := openDisk(t.fs, t.dir, r)
 		if err != nil {
@@ -260,8 +261,8 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		}
 		t.guard(d)
 		s.disks = append(s.disks, d)
+		opened.add(d)
 	}
-	t.manager.evictOldest(s.disks)
 	s.resident = residentBytes(s.disks)
 	return s, nil
 }
