@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/store/vfs"
 )
 
 // awaitReads waits until a node reads a partition.
@@ -156,6 +157,33 @@ func TestRollingRestartDelaysNoRow(t *testing.T) {
 		}
 		if t.Logf("the latest row came after %s", latest); latest >= 2*time.Second {
 			t.Fail()
+		}
+	})
+}
+
+// TestHealthyMeansCaughtUp: an operator stops the next node as soon as the status is healthy. The node that
+// came back must then take entries, although it had to copy files first.
+func TestHealthyMeansCaughtUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, 1)
+		c.flush = FlushOptions{Age: time.Second}
+		c.startAll()
+		defer c.stopAll()
+		c.produce(0, 100)
+		c.await("n1", 100)
+		time.Sleep(5 * time.Minute) // n3 has nothing left to apply at its start
+		c.stop("n3")
+		c.produce(100, 200)
+		time.Sleep(10 * time.Second) // the others flush, and cut their logs
+		c.disks["n3"].add(vfs.Rule{Op: vfs.OpCreate, Path: "*.parquet*", Delay: 20 * time.Second})
+		c.start("n3")
+		c.awaitHealthy("n1")
+		c.disks["n3"].heal()
+		began := time.Now()
+		c.stop("n2")
+		c.produce(200, 300)
+		if c.await("n1", 300); time.Since(began) >= 2*time.Second {
+			t.Errorf("rows came after %s", time.Since(began))
 		}
 	})
 }

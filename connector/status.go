@@ -60,6 +60,9 @@ func (n *Node) notReady() string {
 		} else if g.Replaying() { // it may not have been told yet that they are committed
 			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Applied, s.Last)
 		}
+		if !g.Arrived() && slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && r.Member == n.member() }) {
+			return fmt.Sprintf("tablet %d gets what was written while it was away", t.ID)
+		}
 	}
 	for what, reason := range n.faults.All() {
 		return what + ": " + reason

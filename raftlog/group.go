@@ -120,6 +120,7 @@ type Group struct {
 	wg           sync.WaitGroup
 	cut          atomic.Bool // Cut sets it: the housekeeper shall cut the log; it resets it
 	election     election
+	arrival      arrival
 	transferring atomic.Bool // TransferLeadership is under way, and proposals are refused
 	watch        watch       // only the housekeeper uses it
 	mu           struct {

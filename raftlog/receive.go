@@ -120,12 +120,7 @@ func (t *transport) refuseRest() {
 func (t *transport) deliver(r *received) {
 	switch q := r.rpc.(type) {
 	case *raft.AppendEntriesRequest:
-		if !isHeartbeat(q) {
-			t.awaitMemory(q)
-			t.shiftAppend(q)
-			t.hideCommits(q)
-		}
-		r.reply(encodeAnswer(t.pass(q, nil)))
+		r.reply(encodeAnswer(t.passAppend(q)))
 	case *raft.InstallSnapshotRequest:
 		t.startInstall(r, q)
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
@@ -158,6 +153,22 @@ func (t *transport) pass(q any, data io.Reader) (any, error) {
 	case <-t.closed:
 		return nil, errGroupClosed
 	}
+}
+
+// passAppend is pass for an append or a heartbeat.
+func (t *transport) passAppend(q *raft.AppendEntriesRequest) (any, error) {
+	if isHeartbeat(q) {
+		return t.pass(q, nil)
+	}
+	sent := *q
+	t.awaitMemory(q)
+	t.shiftAppend(q)
+	t.hideCommits(q)
+	answer, err := t.pass(q, nil)
+	if a, ok := answer.(*raft.AppendEntriesResponse); ok && err == nil && a.Success {
+		t.group.arrival.took(&sent)
+	}
+	return answer, err
 }
 
 // shiftAppend changes an append so that raft does with it what is right here.
