@@ -26,7 +26,8 @@ var releases = []release{
 	{"9e26a73", 2, 2000},  // the first one: connectors get newer rules of the decoder
 	{"ae27b39", 1, 0},     // before tablets slept
 	{"3eec91b", 1, 0},     // before replicas moved by themselves
-	{NewestRelease, 1, 0}, // before other formats than JSON
+	{"f31ee6e", 1, 0},     // before other formats than JSON
+	{NewestRelease, 1, 0}, // format 5 of the catalog
 }
 
 // build builds the release from the repository's history.
