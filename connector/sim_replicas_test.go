@@ -142,10 +142,24 @@ func (s *simulation) checkSums() {
 	}
 }
 
-// checkMembers wants every group to have as many nodes as it should, each as it is now and as a
-// voter, and nobody else but who follows the system group; and the catalog to say so.
+// checkMembers gives the nodes a moment to agree on the members. Ranges are made and tablets fall
+// asleep in a calm cluster too, and one node hears of it before another.
 func (s *simulation) checkMembers() {
 	s.t.Helper()
+	for end := time.Now().Add(5 * time.Second); ; time.Sleep(300 * time.Millisecond) {
+		err := s.compareMembers()
+		if err == nil {
+			return
+		}
+		if time.Now().After(end) {
+			s.t.Fatal(err)
+		}
+	}
+}
+
+// compareMembers wants every group to have as many nodes as it should, each as it is now and as a
+// voter, and nobody else but who follows the system group; and the catalog to say so.
+func (s *simulation) compareMembers() error {
 	view := s.nodes["n1"].catalog.Snapshot()
 	for _, t := range view.Tablets {
 		if view.IsDropped(t) {
@@ -155,7 +169,7 @@ func (s *simulation) checkMembers() {
 		for _, r := range t.Replicas {
 			want = append(want, raftlog.Member{Node: r.Node, Incarnation: r.Incarnation, Voter: true})
 			if !r.Voter || r.Leaving || r.Incarnation != s.nodes[r.Node].identity.Incarnation {
-				s.t.Fatalf("tablet %d has the replica %+v, and the node is %s", t.ID, r, s.nodes[r.Node].identity.Incarnation)
+				return fmt.Errorf("tablet %d has the replica %+v, and the node is %s", t.ID, r, s.nodes[r.Node].identity.Incarnation)
 			}
 		}
 		number := s.config.Cluster.Replicas
@@ -166,14 +180,18 @@ func (s *simulation) checkMembers() {
 			if t.Asleep != nil {
 				continue
 			}
-			members := s.nodes[m.Node].group(t.ID).Members()
-			members = slices.DeleteFunc(members, func(m raftlog.Member) bool { return !m.Voter && t.ID == catalog.SystemTablet })
+			group := s.nodes[m.Node].group(t.ID)
+			if group == nil {
+				return fmt.Errorf("tablet %d is awake and does not run on %s", t.ID, m.Node)
+			}
+			members := slices.DeleteFunc(group.Members(), func(m raftlog.Member) bool { return !m.Voter && t.ID == catalog.SystemTablet })
 			slices.SortFunc(members, func(a, b raftlog.Member) int { return strings.Compare(a.Node, b.Node) })
 			if !slices.Equal(members, want) || len(want) != number {
-				s.t.Fatalf("tablet %d: members %v on %s, replicas in the catalog %v, want %d", t.ID, members, m.Node, want, number)
+				return fmt.Errorf("tablet %d: members %v on %s, replicas in the catalog %v, want %d", t.ID, members, m.Node, want, number)
 			}
 		}
 	}
+	return nil
 }
 
 func (s *simulation) tablets(id, table string) []catalog.TabletID {
