@@ -1,6 +1,6 @@
 package ingest
 
-// A limit of entries a second, so that those of hundreds of tablets are not tiny.
+// Limits of entries a second, for all tablets and for each, so that entries are not tiny.
 
 import (
 	"context"
@@ -40,5 +40,45 @@ func (p *entryLimiter) wait(ctx context.Context) {
 	p.mu.Unlock()
 	if wait := turn.Sub(now); wait > 0 {
 		pause(ctx, wait)
+	}
+}
+
+// A queue that sends as soon as the last entry is applied keeps processors and disks busy at any
+// steady rate, with a few rows an entry. Reads wait behind those entries. So after a small entry a
+// queue rests for restTrips times its round trip: hardly at all where commits are quick, and longer
+// as they become slow. The round trip and the rest together take at most restMax.
+const (
+	restTrips = 7
+	restMax   = 20 * time.Millisecond
+
+	smallRows, smallBytes = 256, 64 << 10 // from here on rows cost more than their entry does
+)
+
+// load is the size of some pieces.
+type load struct{ rows, bytes int }
+
+func (l *load) add(p piece) { l.rows, l.bytes = l.rows+p.rows, l.bytes+p.bytes }
+
+func (l load) small() bool { return l.rows < smallRows && l.bytes < smallBytes }
+
+func loadOf(pieces []piece) (l load) {
+	for _, p := range pieces {
+		l.add(p)
+	}
+	return l
+}
+
+// rest lets rows gather after a small entry. It ends early when there are enough of them.
+func rest(ctx context.Context, trip time.Duration, enough <-chan struct{}) {
+	wait := min(restTrips*trip, restMax-trip)
+	if wait <= 0 {
+		return
+	}
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-enough:
+	case <-ctx.Done():
 	}
 }

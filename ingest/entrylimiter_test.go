@@ -3,6 +3,7 @@ package ingest
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,47 @@ func TestPace(t *testing.T) {
 		}
 		if waited := time.Since(began); waited > 0 {
 			t.Errorf("an idle sender waited for %s", waited)
+		}
+	})
+}
+
+// TestRest has a record come every 100 us to tablets that answer in 1 ms: they get an entry every
+// 8 ms. A backlog of full entries goes without a rest, however few rows fill one.
+func TestRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tablets, trickle, backlog, entryRows = 4, 1000, 20_000, 100
+		w := newWorld(t, map[string]int32{"app": 1})
+		var entries, last atomic.Int64
+		sender := NewSender(SenderOptions{EntryRows: entryRows, EntryRate: 1e6, Write: func(_ context.Context, tablet uint64, entry []byte) (Answer, error) {
+			time.Sleep(time.Millisecond)
+			entries.Add(1)
+			last.Store(time.Now().UnixNano())
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return w.apply(w.mu.tablets[tablet], entry), nil
+		}})
+		defer sender.Close()
+		defer w.connector(func(o *Options) { o.Sender, o.ChunkRows = sender, entryRows }).stop()
+		w.produce("app", 0, 0, 1)
+		w.awaitRows(1)
+		// period is the mean time from one entry of a tablet to the next.
+		period := func(rows int, produce func()) time.Duration {
+			began := time.Now()
+			entries.Store(0)
+			produce()
+			w.awaitRows(rows)
+			return time.Unix(0, last.Load()).Sub(began) * tablets / time.Duration(entries.Load())
+		}
+		if got := period(trickle, func() {
+			for id := 1; id < trickle; id++ {
+				w.produce("app", 0, id, 1)
+				time.Sleep(100 * time.Microsecond)
+			}
+		}); got < 7*time.Millisecond || got > 9*time.Millisecond {
+			t.Errorf("a trickle: an entry every %s, want 8ms", got)
+		}
+		if got := period(trickle+backlog, func() { w.produce("app", 0, trickle, backlog) }); got > 2*time.Millisecond {
+			t.Errorf("a backlog: an entry every %s, want about 1ms", got)
 		}
 	})
 }

@@ -47,10 +47,10 @@ type SenderOptions struct {
 
 // Sender brings rows to tablets. It has a queue for each tablet, and one entry in flight for each.
 //
-// The size of entries follows the load without a timer. A tablet without an entry in flight gets
-// its rows at once. While an entry is in flight the queue gathers, and the next entry takes all of
-// it up to a bound. So latency is one round trip under low load, and entries are large under high
-// load. With hundreds of tablets, limiter keeps them from being tiny.
+// The size of entries follows the load. An idle tablet gets its rows at once. While an entry is in
+// flight the queue gathers, and the next entry takes all of it up to a bound. So latency is one
+// round trip under low load, and entries are large under high load. Between the two, and with
+// hundreds of tablets, entrylimiter.go keeps them from being tiny.
 type Sender struct {
 	options SenderOptions
 	limiter entryLimiter
@@ -123,9 +123,11 @@ func (s *Sender) Close() {
 type tabletQueue struct {
 	sender *Sender
 	tablet uint64
+	filled chan struct{} // has a token while the pieces are worth an entry
 	mu     struct {
 		sync.Mutex
 		pieces  []piece
+		queued  load // since the last take
 		running bool
 	}
 }
@@ -140,11 +142,14 @@ func (s *Sender) send(tablet uint64, p piece) {
 	}
 	q := s.mu.queues[tablet]
 	if q == nil {
-		q = &tabletQueue{sender: s, tablet: tablet}
+		q = &tabletQueue{sender: s, tablet: tablet, filled: make(chan struct{}, 1)}
 		s.mu.queues[tablet] = q
 	}
 	q.mu.Lock()
 	q.mu.pieces = append(q.mu.pieces, p)
+	if q.mu.queued.add(p); !q.mu.queued.small() {
+		q.fillLocked()
+	}
 	start := !q.mu.running
 	q.mu.running = true
 	q.mu.Unlock()
@@ -160,8 +165,19 @@ func (q *tabletQueue) run() {
 	defer q.sender.wg.Done()
 	for q.more() {
 		q.sender.limiter.wait(q.sender.ctx)
-		pieces := q.take()
+		pieces, began := q.take(), time.Now()
+		small := loadOf(pieces).small()
 		q.deliver(pieces)
+		if small {
+			rest(q.sender.ctx, time.Since(began), q.filled)
+		}
+	}
+}
+
+func (q *tabletQueue) fillLocked() {
+	select {
+	case q.filled <- struct{}{}:
+	default:
 	}
 }
 
@@ -194,9 +210,12 @@ func (q *tabletQueue) take() []piece {
 		n++
 	}
 	out := append([]piece(nil), q.mu.pieces[:n]...)
-	rest := copy(q.mu.pieces, q.mu.pieces[n:])
-	clear(q.mu.pieces[rest:])
-	q.mu.pieces = q.mu.pieces[:rest]
+	q.mu.pieces, q.mu.queued = slices.Delete(q.mu.pieces, 0, n), load{}
+	if len(q.mu.pieces) > 0 { // they did not fit, so a rest would only let the queue grow
+		q.fillLocked()
+	} else if len(q.filled) > 0 {
+		<-q.filled
+	}
 	return out
 }
 
