@@ -3,6 +3,8 @@ package connector
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,4 +63,41 @@ func TestReadFromHungDisk(t *testing.T) {
 			c.stopAll()
 		})
 	}
+}
+
+// TestLongSearch: a read that takes long to find its first row is no disk that hangs. With one
+// replica, some tablets are read on this node and some on others.
+func TestLongSearch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const files, each = 3, 200
+		c := newCluster(t, 3, 1, 1)
+		c.startAll()
+		defer c.stopAll()
+		for file := range files {
+			var values []string
+			for id := file * each; id < (file+1)*each; id++ {
+				values = append(values, fmt.Sprintf(`{"tenant":%d,"id":%d,"text":"%c%d"}`, id%7, id, "az"[id%2], id))
+			}
+			c.produceValues(values...)
+			c.await("n1", (file+1)*each)
+			for _, n := range c.nodes {
+				if err := n.Checkpoint(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		for _, d := range c.disks {
+			d.add(vfs.Rule{Op: vfs.OpRead, Path: "*.parquet", Delay: 1400 * time.Millisecond})
+			defer d.heal()
+		}
+		begin := time.Now()
+		r, err := c.nodes["n1"].reader.Rows(t.Context(), "events", query.Request{Where: []string{"text = 'm'"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Stream.Close()
+		if _, err := r.Stream.Next(); err != io.EOF || time.Since(begin) < 4*time.Second {
+			t.Errorf("got %v after %s, want the end after a long search", err, time.Since(begin))
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"sync/atomic"
 
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -51,7 +52,9 @@ type Scanner struct {
 	disks   []*diskRowSet
 	scan    *rowset.Scan // of disks[0]
 	merge   *merge       // when ordered
+	counts  bool         // all rows, and nothing of them
 	closed  bool
+	steps   atomic.Int64
 
 	selection []uint64
 	refs      []batch.Ref
@@ -106,6 +109,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 		s.asked = append(s.asked, c)
 	}
 	s.fetch = s.columns
+	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
 	if s.filter, err = rowset.NewFilter(o.Where, table.Columns); err != nil {
 		return err
 	}
@@ -144,6 +148,9 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 // At is the timestamp of the scan.
 func (s *Scanner) At() Timestamp { return s.at }
 
+// Steps grows while the scan gets on, whether it finds rows or not. Any goroutine may call it.
+func (s *Scanner) Steps() int64 { return s.steps.Load() }
+
 // Columns are those of the batches that Next returns.
 func (s *Scanner) Columns() []schema.Column { return s.asked }
 
@@ -154,12 +161,34 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.counts {
+		return s.countOn(b)
+	}
 	for i := range s.asked {
 		c := &s.asked[i]
 		if !b.Columns[i].Fits(c.Type) {
 			return nil, fmt.Errorf("store: column %s became %s while it was read: read again", c.Name, c.Type.Wide())
 		}
 		b.Columns[i] = *b.Columns[i].As(c.Type)
+	}
+	return b, nil
+}
+
+// A batch of a count sums up to countBatches others, until it has countRows. To hand a batch on
+// costs more than to count its rows.
+const countBatches, countRows = 64, 1 << 16
+
+// countOn adds the rows of the next batches to b.
+func (s *Scanner) countOn(b *batch.Batch) (*batch.Batch, error) {
+	for n := 1; n < countBatches && b.Rows < countRows; n++ {
+		more, err := s.next()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		b.Rows += more.Rows
 	}
 	return b, nil
 }
@@ -204,7 +233,8 @@ func (s *Scanner) next() (*batch.Batch, error) {
 // nextOnDisk returns rows of d, or io.EOF.
 func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 	if s.scan == nil {
-		part := rowset.ScanOptions{}
+		s.steps.Add(1)
+		part := rowset.ScanOptions{Count: len(s.columns) == 0}
 		if s.key != nil {
 			first, versions, err := d.Lookup(s.key)
 			if err != nil {
@@ -243,8 +273,9 @@ func (s *Scanner) Close() error {
 // scanDisk scans the part of d that First, Next and Rows of o say.
 func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, error) {
 	o.Columns, o.Where, o.At, o.After = s.fetch, s.filter, s.at, s.after
-	if d.deaths.count.Load() > 0 {
-		o.Mask = func(first int, selection []uint64) { d.deaths.mask(first, selection, s.at) }
+	o.Mask = func(first int, selection []uint64) {
+		s.steps.Add(1)
+		d.deaths.mask(first, selection, s.at)
 	}
 	scan, err := d.RowSet.Scan(o)
 	if err != nil {
@@ -270,6 +301,7 @@ func wholeKey(table *schema.Schema, where []rowset.Predicate) (key []byte) {
 // choose fills s.selection with the rows of b that the scan sees and that fulfil its predicates,
 // and returns their number.
 func (s *Scanner) choose(b *memBatch, dead *deaths) (n int) {
+	s.steps.Add(1)
 	if b.birth > s.at || b.birth <= s.after {
 		return 0
 	}

@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"nyala/connector/read/query"
+	"nyala/store"
 	"nyala/store/batch"
 )
 
@@ -18,7 +18,7 @@ const diskPatience = 3 * time.Second
 type diskStream struct {
 	r    *Reader
 	ctx  context.Context
-	from query.Stream
+	from *store.Scanner
 	next chan diskBatch // gets the batch that is being read; nil: none is
 	done func()         // is called when nobody reads it any more
 }
@@ -41,17 +41,24 @@ func (d *diskStream) read() {
 	})
 }
 
-// answers tells whether the disk gives the first batch in time. Next returns that batch.
+// answers waits for the first batch, which Next returns then. It gives up when the scan has stood
+// still for limit. A search for a rare value may take far longer than that, and gets on all the time.
 func (d *diskStream) answers(limit time.Duration) bool {
 	d.read()
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case r := <-d.next:
-		d.next <- r
-		return true
-	case <-timer.C:
-	case <-d.ctx.Done():
+	tick := time.NewTicker(limit / 16)
+	defer tick.Stop()
+	for steps, moved := int64(0), time.Now(); time.Since(moved) < limit; {
+		select {
+		case r := <-d.next:
+			d.next <- r
+			return true
+		case <-tick.C:
+			if now := d.from.Steps(); now != steps {
+				steps, moved = now, time.Now()
+			}
+		case <-d.ctx.Done():
+			return false
+		}
 	}
 	return false
 }

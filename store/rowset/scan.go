@@ -20,6 +20,7 @@ type ScanOptions struct {
 	At      int64 // only rows born at or before it; 0: all
 	After   int64 // only rows born after it; 0: all
 	Rows    int   // looked at for one ScanBatch at most, and pages are read for these alone; 0: as many as is fast
+	Count   bool  // a ScanBatch has neither columns nor Numbers
 	// Mask clears the bits of rows that are not wanted, before any column is read: bit i of
 	// selection is row first+i. It is how the tablet takes out rows that are dead. Some bits may be
 	// clear already.
@@ -175,6 +176,9 @@ func (s *Scan) Next() (*ScanBatch, error) {
 		left, err := s.filter(first, n, until)
 		if err != nil {
 			return nil, err
+		}
+		if left > 0 && s.options.Count {
+			return &ScanBatch{Batch: batch.Batch{Rows: left}}, nil
 		}
 		if left > 0 {
 			return s.read(first, n, left, until)
