@@ -20,7 +20,7 @@ import (
 // Reads in key order hold memory for as long as their clients take (Lend). The lender bounds it. It
 // is counted here and leaves alone the quarter that is reserved for work.
 //
-// A flush cannot free the memory of DiskRowSets. Above three eighths of the limit they give up
+// A flush cannot free the memory of DiskRowSets. Above a share of the limit they give up
 // their keys (evict.go), which are most of it. If the rest grows beyond three quarters of the
 // limit, the reserved quarter stays and the limit is exceeded, because a node that stops would help
 // nobody. Usage.Crowded says so.

@@ -115,7 +115,7 @@ func (t *Tablet) hasRoomFor(disks []*diskRowSet) bool {
 	}
 	inputs, _ := mergeInputs(disks, 0)
 	space, err := vfs.SpaceOf(t.fs, t.dir)
-	return t.manager.budget.hasRoom(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*size)
+	return t.manager.hasRoom(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*size)
 }
 
 // isFinal tells whether the tablet takes no rows, or nobody has written to it for a while.

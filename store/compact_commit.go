@@ -248,7 +248,7 @@ func (d *diskRowSet) buryKeys(late []lateDeath) error {
 			return err
 		}
 		for i := row; i < row+n; i++ {
-			if d.deaths.at(uint32(i)) == 0 {
+			if !d.deaths.has(uint32(i)) {
 				d.deaths.set(uint32(i), k.at)
 			}
 		}

@@ -21,16 +21,30 @@ const (
 // excess is by how many bytes DiskRowSets exceed KeysBytes.
 func (m *Manager) excess() int64 { return m.budget.Usage().Resident - m.options.KeysBytes }
 
+// hotRoom is by how many bytes they may exceed it while keys are looked for in them: by default
+// they have five eighths of the memory then. Earlier flushes cost less than a read for each update.
+// Merges and reads come first, and so does what is reserved for work.
+func (m *Manager) hotRoom() int64 {
+	left := m.budget.limit - m.budget.limit/workShare - m.budget.Usage().Lent - m.options.KeysBytes
+	return max(0, min(left, m.options.KeysBytes/3*2))
+}
+
+// hasRoom tells whether a merge may take n bytes. Keys in the hotRoom would make way for it.
+func (m *Manager) hasRoom(n int64) bool {
+	return m.budget.hasRoom(n - min(max(m.excess(), 0), m.hotRoom()))
+}
+
 // openRowSet is a DiskRowSet of an open tablet.
 type openRowSet struct {
 	tablet *Tablet
 	disk   *diskRowSet
 }
 
-// evict makes DiskRowSets give up the memory of their keys while they hold more than KeysBytes. It
-// begins with those in which the fewest keys a row were looked for lately; of equal ones with the
-// oldest. Only an unused DiskRowSet gives up its Bloom filter, because every lookup without one
-// reads the disk. The manager's goroutine calls it at every tick.
+// evict makes DiskRowSets give up the memory of their keys while they hold more than KeysBytes;
+// those that are in use have hotRoom more. It begins with those in which the fewest keys a row were
+// looked for lately; of equal ones with the oldest. Only an unused DiskRowSet gives up its Bloom
+// filter, because every lookup without one reads the disk. The manager's goroutine calls it at
+// every tick.
 func (m *Manager) evict() {
 	var all []openRowSet
 	for _, t := range m.Tablets() {
@@ -57,7 +71,7 @@ func (m *Manager) evict() {
 	})
 	count, freed := 0, int64(0)
 	for _, o := range all {
-		if freed >= excess {
+		if freed >= excess || o.disk.heat > 0 && freed >= excess-m.hotRoom() {
 			break
 		}
 		if n := o.tablet.evict(o.disk, o.disk.heat == 0); n > 0 {

@@ -84,7 +84,33 @@ func TestEvictColdest(t *testing.T) {
 	tablet.Apply(numbered(tablet, all[:1])) // which all others are asked for, too
 	m.options.KeysBytes = tablet.mu.resident - half
 	m.evict()
+	check("keys that are asked for have more room", []int{0}, nil)
+	m.options.KeysBytes = (tablet.mu.resident - half) / 5 * 3
+	m.evict()
 	check("all are asked", []int{0, 1}, nil)
+}
+
+// TestHotKeysYieldToMerge: keys that are in use keep no merge from running. Only a merge would free
+// the memory of the rows that their updates kill.
+func TestHotKeysYieldToMerge(t *testing.T) {
+	tablet, all := evictTablet(t, 6, 2000)
+	m := tablet.manager
+	tablet.Apply(numbered(tablet, all[:1]))
+	used := m.budget.Usage()
+	m.options.KeysBytes = used.Resident / 4 * 3
+	m.evict()
+	if keys, _ := evicted(tablet); len(keys) > 0 {
+		t.Fatalf("keys of %v are evicted before the merge", keys)
+	}
+	room := m.budget.limit/4*3 - m.options.KeysBytes
+	if !m.hasRoom(room-used.Rows) || m.hasRoom(room-used.Rows+1) {
+		t.Errorf("want room for a merge of %d bytes, and for no larger one", room-used.Rows)
+	}
+	m.budget.Lend(room)
+	defer m.budget.Lend(-room)
+	if m.evict(); m.excess() > 0 {
+		t.Errorf("keys keep %d bytes of the merge's", m.excess())
+	}
 }
 
 // TestEvictAll: more than all there is to give up must go, and all is still found.

@@ -201,9 +201,11 @@ func (t *Tablet) findListed(b *batch.Batch, keys *batch.Keys) error {
 }
 
 // unlisted returns the DiskRowSet to be listed next. It is nil if there are too few to make it
-// worth while, or memory is short. To list a key costs about as much as to ask two filters. So a
-// DiskRowSet is listed when its filter was asked for as many keys as it has. If fresh keys are
-// beyond its ranges (keyRanges), that never happens.
+// worth while, or memory is short: half of the hotRoom is left to the keys themselves.
+//
+// To list a key costs about as much as to ask two filters. So a DiskRowSet is listed when its
+// filter was asked for as many keys as it has. If fresh keys are beyond its ranges (keyRanges),
+// that never happens.
 func (t *Tablet) unlisted(s *state) *diskRowSet {
 	var first *diskRowSet
 	n, rows := 0, 0
@@ -216,7 +218,7 @@ func (t *Tablet) unlisted(s *state) *diskRowSet {
 		}
 	}
 	few := s.directory == nil && (n < t.manager.listAtLeast || rows < listRows && !t.manager.listAlways)
-	if first == nil || few || t.manager.excess() > 0 {
+	if first == nil || few || t.manager.excess() > t.manager.hotRoom()/2 {
 		return nil
 	}
 	return first

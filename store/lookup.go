@@ -161,7 +161,7 @@ func (t *Tablet) checkSkipped(d *diskRowSet, b *batch.Batch, keys *batch.Keys) {
 		row, n, _ := d.Lookup(keys.At(i))
 		assert.That(n == 0 || !outside, "store: tablet %d: rowset %d has a key at row %d, which is beyond its ranges", t.spec.ID, d.id, row)
 		for k := row; k < row+n; k++ {
-			assert.That(d.deaths.at(uint32(k)) != 0, "store: tablet %d: rowset %d has a key at row %d, which the directory does not know", t.spec.ID, d.id, k)
+			assert.That(d.deaths.has(uint32(k)), "store: tablet %d: rowset %d has a key at row %d, which the directory does not know", t.spec.ID, d.id, k)
 		}
 	}
 }

@@ -29,7 +29,7 @@ type ManagerOptions struct {
 	RefillRate  int64            // bytes a second that new and damaged replicas copy together; 0: no limit
 	Replica     string           // the node's name: it decides which flushes this replica encodes to compare them
 	MemoryBytes int64            // of the Budget; 0 means 1 GiB
-	KeysBytes   int64            // of it: above that DiskRowSets give up their keys; 0 means three eighths
+	KeysBytes   int64            // of it: above that unused DiskRowSets give up their keys; 0 means three eighths
 	FlushBytes  int64            // a MemRowSet of this size is flushed; 0 means 64 MiB, at most an eighth of MemoryBytes
 	FlushAge    time.Duration    // or of this age, so that the log can be cut; 0 means 2 minutes
 	Workers     int              // flushes that are encoded at once; 0 means half of the processors

@@ -103,7 +103,7 @@ func (c *completion) finish() error {
 // find follows a kept cell back to the row that has its value.
 func (c *completion) find(row, column int, read map[storedRow]cell) cell {
 	// Nobody sees a row that died in its own entry. So many updates of one key cost one copy.
-	seen := c.mem.deaths.at(c.own.first+uint32(row)) == 0
+	seen := !c.mem.deaths.has(c.own.first + uint32(row))
 	for seen && c.keeps(row, column) && c.replaced[row] != (replacedRow{}) {
 		switch r := c.replaced[row]; {
 		case r.inMem > c.own.first:
