@@ -48,7 +48,8 @@ type cluster struct {
 
 	mu struct {
 		sync.Mutex
-		freshness, recent *distribution // nil: nobody measures
+		freshness, recent *distribution   // nil: nobody measures
+		decided           map[int32]int64 // the highest watermarks seen, by partition
 	}
 }
 
@@ -388,10 +389,22 @@ func (c *cluster) committed(ctx context.Context) (n int64, err error) {
 			}
 		}
 	}
-	for _, w := range low {
-		n += w
+	return c.raiseDecided(low), nil
+}
+
+// raiseDecided notes watermarks, and returns the sum of all. A partition that goes from one node to
+// another is in no answer meanwhile, and must not count as unread.
+func (c *cluster) raiseDecided(now map[int32]int64) (sum int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for partition, w := range c.mu.decided {
+		now[partition] = max(now[partition], w)
 	}
-	return n, nil
+	c.mu.decided = now
+	for _, w := range now {
+		sum += w
+	}
+	return sum
 }
 
 // awaitCommitted waits until n offsets are decided.

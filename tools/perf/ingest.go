@@ -113,7 +113,7 @@ type passed struct {
 // pass loads the broker while consumers are held. Then it releases them, and measures until all
 // events are committed and flushed. It calls begun, if that is not nil, when the measurement
 // begins.
-func (i *ingestion) pass(ctx context.Context, what string, load request, begun func()) (p passed, err error) {
+func (i *ingestion) pass(ctx context.Context, what string, load request, begun func(events int64)) (p passed, err error) {
 	i.progress.begin("loading the broker", max(load.Load, load.Again), "events")
 	if err := i.produce(load); err != nil {
 		return p, err
@@ -125,7 +125,7 @@ func (i *ingestion) pass(ctx context.Context, what string, load request, begun f
 	p.events = i.produced - before
 	i.progress.begin(what, p.events, "events")
 	if begun != nil {
-		begun()
+		begun(p.events)
 	}
 	begin := used()
 	if err := i.release(); err != nil {
@@ -148,9 +148,9 @@ func (i *ingestion) pass(ctx context.Context, what string, load request, begun f
 func (i *ingestion) throughput(ctx context.Context) error {
 	var profile bytes.Buffer
 	profiled := false
-	p, err := i.pass(ctx, "ingesting", request{Load: i.options.events}, func() {
+	p, err := i.pass(ctx, "ingesting", request{Load: i.options.events}, func(events int64) {
 		profiled = pprof.StartCPUProfile(&profile) == nil // someone else may be profiling
-		i.sampler.begin(phaseIngest, i.cluster)
+		i.sampler.begin(phaseIngest, events, i.cluster)
 	})
 	if profiled {
 		pprof.StopCPUProfile()
@@ -224,10 +224,14 @@ func (i *ingestion) freshness(ctx context.Context) error {
 	if err := i.produce(request{Rate: rate, Millis: settle.Milliseconds()}); err != nil {
 		return err
 	}
+	if err := i.cluster.awaitCommitted(ctx, i.produced, func(int64) {}); err != nil {
+		return err
+	}
+	events := rate * o.freshness.Milliseconds() / 1000
 	var d distribution
 	i.cluster.measureFreshness(&d)
-	i.sampler.begin(phaseFreshness, i.cluster)
-	i.progress.begin("freshness", rate*o.freshness.Milliseconds()/1000, "events")
+	i.sampler.begin(phaseFreshness, events, i.cluster)
+	i.progress.begin("freshness", events, "events")
 	err := i.produce(request{Rate: rate, Millis: o.freshness.Milliseconds()})
 	err = errors.Join(err, i.sampler.end())
 	if err == nil {

@@ -64,8 +64,8 @@ func (s *sampler) close() error {
 	return errors.Join(s.end(), s.file.Close())
 }
 
-// begin begins a phase, for which the clock starts now.
-func (s *sampler) begin(phase string, c *cluster) {
+// begin begins a phase of so many events, for which the clock starts now.
+func (s *sampler) begin(phase string, events int64, c *cluster) {
 	if s.file == nil {
 		return
 	}
@@ -74,7 +74,7 @@ func (s *sampler) begin(phase string, c *cluster) {
 	c.recently(&distribution{})
 	go func() {
 		defer c.recently(nil)
-		m := &merging{}
+		m := &merging{all: events}
 		err := s.run(ctx, phase, c, m)
 		if m.finish() {
 			s.merging[phase] = m
