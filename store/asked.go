@@ -74,7 +74,8 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	for _, d := range t.diskRowSets() {
 		theirs[d.id] = true
 	}
-	w := merger{rest: func(worked time.Duration) { rest(ctx, compactRest*worked) }}
+	pace := mergePace{t, time.Now()}
+	w := merger{step: func() { pace.step(ctx) }}
 	for {
 		fresh, err := t.compactNext(ctx, theirs, &w)
 		c.After = t.filesNow()

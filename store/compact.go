@@ -34,25 +34,17 @@ const (
 	compactedName = "compacted"
 	// A compaction that failed is not tried again on this node for compactAgain.
 	compactAgain = time.Minute
-	// While files are made, a node rests for compactRest times as long as it works: fresh rows come
-	// first. It does not rest for a tablet with more than compactBehind DiskRowSets.
-	compactRest   = 3
-	compactBehind = 64
 )
 
 // compactFiles compacts the tablets that this node leads, one after the other. Manager.run waits
 // for it.
 func (m *Manager) compactFiles(ctx context.Context) {
-	var present *Tablet
-	w := merger{rest: func(worked time.Duration) {
-		if len(present.diskRowSets()) <= compactBehind {
-			rest(ctx, compactRest*worked)
-		}
-	}}
+	var pace mergePace
+	w := merger{step: func() { pace.step(ctx) }}
 	failed := map[ID]time.Time{}
 	for rest(ctx, tick); ctx.Err() == nil; rest(ctx, tick) {
 		for t := m.nextCompaction(failed); t != nil && ctx.Err() == nil; t = m.nextCompaction(failed) {
-			present = t
+			pace = mergePace{t, time.Now()}
 			done, err := t.compactOnce(ctx, &w)
 			t.setCompactFault(err)
 			if err != nil && ctx.Err() == nil {
@@ -231,7 +223,7 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, horizon Ti
 	if err := written.Sync(); err != nil {
 		return nil, fmt.Errorf("store: compaction: %w", err)
 	}
-	if err := rowset.Verify(t.fs, base); err != nil {
+	if err := rowset.VerifyInSteps(t.fs, base, w.step); err != nil {
 		return nil, fmt.Errorf("store: compaction: what was written reads back wrong: %w", err)
 	}
 	t.manager.reached(CompactWritten)
@@ -245,7 +237,7 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, horizon Ti
 // merger has the buffers for making one DiskRowSet of several. It belongs to one goroutine.
 type merger struct {
 	writer *rowset.Writer
-	rest   func(worked time.Duration) // nil: it does not rest
+	step   rowset.Step // nil: it does not rest
 }
 
 func (w *merger) writerFor(s *schema.Schema) (*rowset.Writer, error) {
@@ -253,7 +245,7 @@ func (w *merger) writerFor(s *schema.Schema) (*rowset.Writer, error) {
 		return w.writer, w.writer.SetSchema(s)
 	}
 	var err error
-	w.writer, err = rowset.NewWriter(s, rowset.Options{Rest: w.rest})
+	w.writer, err = rowset.NewWriter(s, rowset.Options{Step: w.step})
 	return w.writer, err
 }
 

@@ -9,7 +9,7 @@ import (
 
 // Compaction is behind in a tablet that has more than compactBehind small DiskRowSets, each older
 // than behindAfter. At most 21 are left when nothing is due: seven of each size.
-const behindAfter = 10 * time.Minute
+const compactBehind, behindAfter = 64, 10 * time.Minute
 
 // behind says why compaction is behind, "" if it is not.
 func (t *Tablet) behind(s *state) string {

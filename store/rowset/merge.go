@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -81,7 +80,7 @@ func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error 
 		return err
 	}
 	defer order.close()
-	group, err := newMergedGroup(ctx, inputs, w.options.Rest)
+	group, err := newMergedGroup(ctx, inputs, w.options.Step)
 	if err != nil {
 		return err
 	}
@@ -98,7 +97,9 @@ func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error 
 			if err := w.keys.add(c.key, c.birth); err != nil {
 				return err
 			}
-			group.add(c.input, c.row)
+			if group.add(c.input, c.row); len(group.order)%keyBlockRows == 0 {
+				w.options.Step.take()
+			}
 			if err := order.next(); err != nil {
 				return err
 			}
@@ -138,16 +139,12 @@ func blockBytes(inputs []Input) (n int64) {
 	return n
 }
 
-// pause lets the caller of a merge rest.
-type pause struct {
-	rest  func(worked time.Duration) // nil: no rest
-	since time.Time
-}
+// Step is called by long work at each page and each block of keys, so that it may wait. It may be nil.
+type Step func()
 
-func (p *pause) now() {
-	if p.rest != nil {
-		p.rest(time.Since(p.since))
-		p.since = time.Now()
+func (s Step) take() {
+	if s != nil {
+		s()
 	}
 }
 

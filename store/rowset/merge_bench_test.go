@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-	"time"
 
 	"nyala/store/vfs"
 )
@@ -35,7 +34,7 @@ func eventInputs(t testing.TB, fsys vfs.FS, files, rows int, random bool) (input
 	return inputs, bytes
 }
 
-// TestMergeBytes measures what a merge holds behind each column.
+// TestMergeBytes measures what a merge holds on its way.
 func TestMergeBytes(t *testing.T) {
 	inputs, _ := eventInputs(t, vfs.NewMem(), 8, 20_000, true)
 	live := func() int64 {
@@ -45,7 +44,12 @@ func TestMergeBytes(t *testing.T) {
 		return int64(m.HeapAlloc)
 	}
 	before, most := live(), int64(0)
-	w, err := NewWriter(eventSchema(), Options{Rest: func(time.Duration) { most = max(most, live()-before) }})
+	steps := 0
+	w, err := NewWriter(eventSchema(), Options{Step: func() {
+		if steps++; steps%64 == 0 {
+			most = max(most, live()-before)
+		}
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 	"unsafe"
 
 	"nyala/store/batch"
@@ -21,7 +20,7 @@ type mergedGroup struct {
 	tools *pageTools
 	parts []mergedPart // by input
 	order []Ref        // an input and its row
-	pause pause
+	step  Step
 
 	column *schema.Column
 	source source // gathers from the pages
@@ -43,12 +42,12 @@ type mergedPart struct {
 	ids         []int32      // of the page's rows, where the piece is a dictionary
 }
 
-func newMergedGroup(ctx context.Context, inputs []Input, rest func(time.Duration)) (*mergedGroup, error) {
+func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGroup, error) {
 	tools, err := newPageTools()
 	if err != nil {
 		return nil, err
 	}
-	m := &mergedGroup{ctx: ctx, tools: tools, parts: make([]mergedPart, len(inputs)), pause: pause{rest, time.Now()}}
+	m := &mergedGroup{ctx: ctx, tools: tools, parts: make([]mergedPart, len(inputs)), step: step}
 	for i := range inputs {
 		m.parts[i].file = inputs[i].parquet
 	}
@@ -93,12 +92,7 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 }
 
 // finish implements columns.
-func (m *mergedGroup) finish() error {
-	if m.err == nil {
-		m.pause.now()
-	}
-	return m.err
-}
+func (m *mergedGroup) finish() error { return m.err }
 
 // take implements columns. It gathers as many rows at a time as the pages have that are there.
 func (m *mergedGroup) take(at, n, limit int) span {
@@ -171,6 +165,7 @@ func (m *mergedGroup) locate(order []Ref) ([]Ref, error) {
 
 // turn reads the page of an input that has a row.
 func (m *mergedGroup) turn(p *mergedPart, piece *piece, row int) error {
+	m.step.take()
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -298,12 +297,12 @@ func TestMergeCancelled(t *testing.T) {
 	s := everyType()
 	c := newMergeCase(t, seeded(6), fsys, []*schema.Schema{s, s}, []int{500, 300}, 0)
 	defer c.close()
-	columns := 0
+	steps := 0
 	for stop := 1; ; stop++ {
 		ctx, cancel := context.WithCancel(context.Background())
-		columns = 0
-		w, err := NewWriter(s, Options{Rest: func(worked time.Duration) {
-			if columns++; columns == stop {
+		steps = 0
+		w, err := NewWriter(s, Options{Step: func() {
+			if steps++; steps == stop {
 				cancel()
 			}
 		}})
@@ -320,7 +319,7 @@ func TestMergeCancelled(t *testing.T) {
 			t.Fatalf("got %v, want %v", err, context.Canceled)
 		}
 	}
-	if columns != len(s.Columns) {
-		t.Errorf("%d rests, want one for each of %d columns", columns, len(s.Columns))
+	if steps < len(c.inputs)*len(s.Columns) {
+		t.Errorf("%d steps, want at least one for each input of %d columns", steps, len(s.Columns))
 	}
 }

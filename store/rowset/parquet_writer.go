@@ -10,7 +10,6 @@ import (
 	"hash/crc32"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/deprecated"
@@ -40,12 +39,12 @@ type Pair struct{ Key, Value string }
 // all of it.
 type Options struct {
 	Level      Level
-	GroupRows  int                        // rows of a row group at most; 0 means 500,000
-	GroupBytes int64                      // bytes of rows, before encoding, of a row group of a Stream, and about those of a merge; 0 means 128 MiB
-	SHA256     bool                       // compute FileInfo.SHA256 too
-	Footer     []Pair                     // keys must begin with "nyala."
-	Written    func(suffix string)        // told when a Writer has handed a file's bytes to the file system; nil: nobody asks
-	Rest       func(worked time.Duration) // called by Merge behind each column of a row group, so that it may wait; nil: no rest
+	GroupRows  int                 // rows of a row group at most; 0 means 500,000
+	GroupBytes int64               // bytes of rows, before encoding, of a row group of a Stream, and about those of a merge; 0 means 128 MiB
+	SHA256     bool                // compute FileInfo.SHA256 too
+	Footer     []Pair              // keys must begin with "nyala."
+	Written    func(suffix string) // told when a Writer has handed a file's bytes to the file system; nil: nobody asks
+	Step       Step                // of Merge
 }
 
 const (

@@ -18,16 +18,19 @@ import (
 // Verify reads everything of both files: checksums, encodings, bounds, null counts, that no byte
 // lies between, and that keys, order, filter and births agree with the rows. Open has been passed;
 // the keys file is read again.
-func Verify(fsys vfs.FS, base string) error {
+func Verify(fsys vfs.FS, base string) error { return VerifyInSteps(fsys, base, nil) }
+
+// VerifyInSteps is Verify for a caller that may want to wait in between.
+func VerifyInSteps(fsys vfs.FS, base string, step Step) error {
 	r, err := Open(fsys, base)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if err := r.parquet.verify(); err != nil {
+	if err := r.parquet.verify(step); err != nil {
 		return err
 	}
-	if err := r.verifyKeys(); err != nil {
+	if err := r.verifyKeys(step); err != nil {
 		return fmt.Errorf("rowset: %s: %w", r.keys.Load().name, err)
 	}
 	return nil
@@ -40,11 +43,11 @@ func VerifyFile(fsys vfs.FS, name string) error {
 		return err
 	}
 	defer f.Close()
-	return f.parquet.verify()
+	return f.parquet.verify(nil)
 }
 
 // verify reads every page.
-func (p *parquetFile) verify() error {
+func (p *parquetFile) verify(step Step) error {
 	tools, err := newPageTools()
 	if err != nil {
 		return err
@@ -68,7 +71,7 @@ func (p *parquetFile) verify() error {
 				}
 				at += int64(l.CompressedPageSize)
 			}
-			if err := c.verify(); err != nil {
+			if err := c.verify(step); err != nil {
 				return err
 			}
 		}
@@ -80,10 +83,11 @@ func (p *parquetFile) verify() error {
 }
 
 // verify decodes the chunk and compares it with its index.
-func (c *cursor) verify() error {
+func (c *cursor) verify(step Step) error {
 	rows := c.file.groups[c.group].rows
 	nulls := int64(0)
 	for i := range c.chunk.pages {
+		step.take()
 		if err := c.verifyCRC(i); err != nil {
 			return err
 		}
@@ -155,7 +159,7 @@ func (p *page) value(dict *batch.Column, row int) schema.Value {
 }
 
 // verifyKeys compares the keys file with the rows.
-func (r *RowSet) verifyKeys() error {
+func (r *RowSet) verifyKeys(step Step) error {
 	s := r.Schema()
 	columns := make([]schema.Column, len(s.Key))
 	for i, k := range s.Key {
@@ -190,6 +194,7 @@ func (r *RowSet) verifyKeys() error {
 	blocks := newBlockReader()
 	defer blocks.free()
 	for i := range k.count {
+		step.take()
 		b, err := blocks.at(k, i)
 		if err != nil {
 			return fmt.Errorf("block %d: %w", i, err)
