@@ -150,14 +150,14 @@ func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, disks []*
 	if merged {
 		return leadersNames, nil
 	}
-	alone := t.manager.options.Fetch == nil
-	if !alone && !t.checks(w.index) && t.copyFiles(ctx, a) {
+	alone, step := t.manager.options.Fetch == nil, t.followPace(ctx)
+	if !alone && !t.checks(w.index) && t.copyFiles(ctx, a, step) {
 		return copied, nil
 	}
 	if ctx.Err() != nil {
 		return names, ctx.Err()
 	}
-	own, err := t.mergeFiles(ctx, disks, w.compact.horizon, baseName(a.id)+flushSuffix, &merger{})
+	own, err := t.mergeFiles(ctx, disks, w.compact.horizon, baseName(a.id)+flushSuffix, &merger{step: step})
 	if err != nil {
 		return names, err
 	}
@@ -210,7 +210,11 @@ func (t *Tablet) follow(disks []*diskRowSet, on bool) {
 // over by their keys. buried is how many of these are done, by rowset; the few that are left follow
 // while nothing is applied.
 func (t *Tablet) carryDeaths(ctx context.Context, disks []*diskRowSet, fresh *diskRowSet, horizon Timestamp) (buried []int, err error) {
-	if fresh == nil {
+	rows, dead := uint64(0), int64(0)
+	for _, d := range disks {
+		rows, dead = rows+d.rows, dead+d.deaths.count.Load()
+	}
+	if fresh == nil || dead == 0 && rows == fresh.rows { // no need to go over all keys
 		return make([]int, len(disks)), nil
 	}
 	inputs, _ := mergeInputs(disks, horizon)

@@ -4,6 +4,7 @@ package store
 
 import (
 	"context"
+	"io"
 	"time"
 )
 
@@ -36,6 +37,33 @@ func (p *mergePace) step(ctx context.Context) {
 	}
 	rest(ctx, restAfter(worked, small, len(workers) < cap(workers)))
 	p.since = time.Now()
+}
+
+// followPace returns the step for a replica that copies the files of a Compact, or makes them to
+// compare. The tablet's flushes queue behind that. So it rests only while none waits, and only in
+// the first half of copyLimit.
+func (t *Tablet) followPace(ctx context.Context) func() {
+	p := mergePace{t, time.Now()}
+	end := p.since.Add(copyLimit / 2)
+	return func() {
+		t.mu.RLock()
+		waits := len(t.mu.waiting) > 1
+		t.mu.RUnlock()
+		if !waits && p.since.Before(end) {
+			p.step(ctx)
+		}
+	}
+}
+
+// pacedReader takes a step before each read.
+type pacedReader struct {
+	io.ReadCloser
+	step func()
+}
+
+func (r pacedReader) Read(b []byte) (int, error) {
+	r.step()
+	return r.ReadCloser.Read(b)
 }
 
 // restAfter is how long a merge rests in a tablet with so many small DiskRowSets. From half of

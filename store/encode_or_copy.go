@@ -62,7 +62,7 @@ func (t *Tablet) obtain(ctx context.Context, f *frozenRowSet, w *waitingCommit) 
 		return o, nil
 	}
 	if f.encoded == nil && !f.copied && !t.encodes(f) {
-		if f.copied = t.copyFiles(ctx, w.added[0]); !f.copied && ctx.Err() != nil {
+		if f.copied = t.copyFiles(ctx, w.added[0], nil); !f.copied && ctx.Err() != nil {
 			return o, ctx.Err()
 		}
 		f.copyFailed = !f.copied
@@ -106,7 +106,7 @@ func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
 
 // copyFiles copies the files of a new DiskRowSet from a replica that has them, and tells whether
 // they are here, complete and synced. If not, it leaves none.
-func (t *Tablet) copyFiles(ctx context.Context, a added) bool {
+func (t *Tablet) copyFiles(ctx context.Context, a added, step func()) bool {
 	begin := time.Now()
 	t.manager.reached(Copying)
 	ctx, cancel := context.WithTimeout(ctx, copyLimit+time.Duration(a.fileBytes())*time.Second/copyBytesMin)
@@ -127,6 +127,9 @@ func (t *Tablet) copyFiles(ctx context.Context, a added) bool {
 		in, err := t.manager.options.Fetch(ctx, id, name, off)
 		if err != nil && !isCompacted(err) {
 			wait()
+		}
+		if err == nil && step != nil {
+			in = pacedReader{in, step}
 		}
 		return in, err
 	}
