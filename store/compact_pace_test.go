@@ -1,27 +1,46 @@
 package store
 
 import (
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestRestOfMerge(t *testing.T) {
 	const ms = time.Millisecond
-	for _, c := range []struct {
-		name     string
-		worked   time.Duration
-		small    int
-		flushing bool
-		want     time.Duration
-	}{
-		{"it keeps up", 2 * ms, 21, false, 6 * ms},
-		{"a flush comes first", 2 * ms, 21, true, 60 * ms},
-		{"files pile up", 2 * ms, 48, false, 3 * ms},
-		{"it is behind", 2 * ms, 3000, true, 0},
-		{"the disk hung", time.Hour, 8, false, 250 * ms},
-	} {
-		if got := restAfter(c.worked, c.small, c.flushing); got != c.want {
-			t.Errorf("%s: got a rest of %s, want %s", c.name, got, c.want)
+	tablet, _ := evictTablet(t, 1, 100)
+	synctest.Test(t, func(t *testing.T) {
+		pace := mergePace{tablet, time.Now()}
+		step := func() { pace.step(t.Context()) }
+		check := func(what string, worked, want time.Duration) {
+			t.Helper()
+			time.Sleep(worked)
+			begin := time.Now()
+			if step(); time.Since(begin) != want {
+				t.Errorf("%s: got a rest of %s, want %s", what, time.Since(begin), want)
+			}
 		}
-	}
+		check("within a slice", ms, 0)
+		check("at its end", ms, 6*ms)
+		check("the disk hung", time.Hour, 250*ms)
+		w := <-tablet.manager.workers
+		check("a flush is encoded", 2*ms, 60*ms)
+		tablet.manager.returnWorker(w)
+
+		one := tablet.mu.disks
+		tablet.mu.disks = slices.Repeat(one, 48)
+		check("files pile up", 2*ms, 3*ms)
+		tablet.mu.disks = slices.Repeat(one, 3000)
+		check("it is behind", 2*ms, 0)
+		tablet.mu.disks = one
+
+		step = tablet.followPace(t.Context())
+		tablet.mu.waiting = make([]waitingCommit, 2)
+		check("a follower's flush waits", 2*ms, 0)
+		tablet.mu.waiting = nil
+		check("none waits", 0, 6*ms)
+		check("a slow copy", copyLimit/2, 250*ms)
+		check("it has no time left", 2*ms, 0)
+	})
 }
