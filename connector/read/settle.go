@@ -142,7 +142,7 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 			return nil, err
 		}
 		// The catalog's clock may be ahead. The read must be repeatable all the same, also as of a whole second.
-		at = max(at, int64(s.Table.Forgotten)+time.Second.Microseconds())
+		at = max(at, int64(s.Table.Created), int64(s.Table.Forgotten)+time.Second.Microseconds())
 		var ask []catalog.TabletID
 		for _, id := range s.Tablets {
 			if content := contentOf(s.View, id); content != nil {

@@ -300,3 +300,20 @@ func TestTabletsWokenMeanwhileAreAsked(t *testing.T) {
 		}
 	})
 }
+
+// A read of now can be repeated, also if it asks no tablet and this node's clock is so far behind
+// that the table is not made yet.
+func TestClockBeforeTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, r := newLogs(t, true)
+		r.Now = func() time.Time { return time.Now().Add(-time.Minute) }
+		none := func(*catalog.Table) []catalog.TabletID { return nil }
+		first, err := r.Settle(t.Context(), "events", 0, none)
+		if err == nil {
+			_, err = r.Settle(t.Context(), "events", first.Timestamp, none)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}
