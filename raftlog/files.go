@@ -24,7 +24,7 @@ const fileBuffer = 4 << 10
 // Fetch opens a file of another node's group at an offset. Each frame must come within
 // Timings.Stall. ctx ends the stream at any time.
 func (l *Log) Fetch(ctx context.Context, node string, group GroupID, name string, off int64) (io.ReadCloser, error) {
-	if l.ctx.Err() != nil {
+	if l.ending.Load() {
 		return nil, ErrStopped
 	}
 	dialCtx, cancel := context.WithTimeout(ctx, dialLimit)

@@ -48,6 +48,7 @@ type Log struct {
 	o      Options
 	self   raft.ServerID
 	logger *slog.Logger
+	ending atomic.Bool // since Hurry
 	wal    *wal.WAL
 	opened time.Time
 
@@ -132,8 +133,12 @@ func (l *Log) Close() error {
 }
 
 // Hurry makes the WAL fail if it finds no room on its disk, now or later, instead of waiting: the node
-// is about to end, and cannot while its groups wait for the WAL.
-func (l *Log) Hurry() { l.wal.Hurry() }
+// is about to end, and cannot while its groups wait for the WAL. Fetch fails from now on, too: a state
+// machine whose disk has failed would ask other nodes for every key of the entries that are left.
+func (l *Log) Hurry() {
+	l.ending.Store(true)
+	l.wal.Hurry()
+}
 
 // pause waits for d and reports whether the log goes on.
 func (l *Log) pause(d time.Duration) bool { return pause(d, l.ctx.Done()) }

@@ -197,6 +197,10 @@ func TestCallAndFetch(t *testing.T) {
 		if _, err := w.nodes[0].log.Fetch(t.Context(), "n2", 7, "none", 0); err == nil {
 			t.Error("fetch of a missing file succeeds")
 		}
+		w.nodes[0].log.Hurry()
+		if _, err := w.nodes[0].log.Fetch(t.Context(), "n2", 7, "big", 0); !errors.Is(err, ErrStopped) {
+			t.Errorf("fetch of a node that is about to end: %v, want ErrStopped", err)
+		}
 		w.finish()
 	})
 }
