@@ -2,6 +2,7 @@ package rowset
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"nyala/store/schema"
@@ -31,6 +32,37 @@ func put(t testing.TB, fsys vfs.FS, name string, data []byte) {
 	}
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// checkWrongBounds moves each bound of the first page of each column onto the other bound. Readers would
+// skip rows by such an index, and no checksum knows: Verify must.
+func checkWrongBounds(t *testing.T, fsys vfs.FS, base string) {
+	t.Helper()
+	r := open(t, fsys, base)
+	defer r.Close()
+	tools, err := newPageTools()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tools.close()
+	for i, column := range r.Schema().Columns {
+		x := r.parquet.groups[0].chunks[i].index
+		if x == nil || x.NullPages[0] {
+			continue
+		}
+		lo, hi := x.MinValues[0], x.MaxValues[0]
+		if slices.Equal(lo, hi) || !isBytes(column.Type) && plainOrdinal(column.Type, lo) == plainOrdinal(column.Type, hi) {
+			continue
+		}
+		for _, both := range [][]byte{lo, hi} {
+			x.MinValues[0], x.MaxValues[0] = both, both
+			c := newCursor(r.parquet, i, tools, 1)
+			c.enter(0)
+			if err := c.verify(nil); !errors.Is(err, ErrCorrupt) {
+				t.Errorf("column %s, values from %x to %x, both bounds %x: got %v, want damage", column.Name, lo, hi, both, err)
+			}
+		}
 	}
 }
 

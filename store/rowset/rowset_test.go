@@ -159,6 +159,7 @@ func TestEveryType(t *testing.T) {
 			if err := Verify(fsys, "1"); err != nil {
 				t.Fatal(err)
 			}
+			checkWrongBounds(t, fsys, "1")
 			checkWithParquetGo(t, fsys, "1"+ParquetSuffix, s, rows)
 			if err := r.Dump(io.Discard); err != nil {
 				t.Fatal(err)

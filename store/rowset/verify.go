@@ -130,24 +130,44 @@ func (c *cursor) verifyBounds(i int, p *page) error {
 	if x.NullPages[i] {
 		return nil
 	}
-	t := p.col.Type
+	values, checked := &p.col, []bool(nil)
+	if p.ids != nil {
+		values, checked = c.dict, make([]bool, c.dict.Rows)
+	}
+	inside := within(values, x.MinValues[i], x.MaxValues[i])
 	for r := range p.rows {
 		if p.col.IsNull(r) {
 			continue
 		}
-		v := p.value(c.dict, r)
-		ok := false
-		if isBytes(t) {
-			ok = bytes.Compare(x.MinValues[i], v.Bytes) <= 0 && bytes.Compare(v.Bytes, x.MaxValues[i]) <= 0
-		} else {
-			o := ordinal(t, v)
-			ok = plainOrdinal(t, x.MinValues[i]) <= o && o <= plainOrdinal(t, x.MaxValues[i])
+		at := r
+		if p.ids != nil {
+			if at = int(p.ids[r]); checked[at] {
+				continue
+			}
+			checked[at] = true
 		}
-		if !ok {
+		if !inside(at) {
 			return corrupt("row %d: got a value outside of the page's bounds, want it from %x to %x", r, x.MinValues[i], x.MaxValues[i])
 		}
 	}
 	return nil
+}
+
+// within returns the test whether a row of c lies between two bounds in Parquet's plain form. A merge
+// asks it for every value that it has written.
+func within(c *batch.Column, lo, hi []byte) func(row int) bool {
+	between := func(v []byte) bool { return bytes.Compare(lo, v) <= 0 && bytes.Compare(v, hi) <= 0 }
+	switch c.Type.Layout() {
+	case schema.Bytes:
+		return func(row int) bool { return between(c.Bytes(row)) }
+	case schema.Fixed16:
+		return func(row int) bool { return between(c.Values[16*row : 16*row+16]) }
+	}
+	least, most := plainOrdinal(c.Type, lo), plainOrdinal(c.Type, hi)
+	if c.Type.Integral() {
+		return func(row int) bool { v := c.Int(row); return least <= v && v <= most }
+	}
+	return func(row int) bool { v := ordinal(c.Type, c.Value(row)); return least <= v && v <= most }
 }
 
 // value is a row of a page in the general form.
