@@ -1,6 +1,6 @@
 package store
 
-// Which DiskRowSets give up the memory of their keys when it is short.
+// Which DiskRowSets give up the memory of their keys when it is short, and which get it back.
 
 import (
 	"cmp"
@@ -98,6 +98,39 @@ func (t *Tablet) evict(d *diskRowSet, filter bool) (freed int64) {
 	t.unlockTurn()
 	t.manager.budget.add(usage{resident: -freed})
 	return freed
+}
+
+// missed returns a DiskRowSet whose evicted keys should come back, nil if there is none. Keys go when
+// nobody asks for them, at night or at a start. Updates would read a block each for ever after.
+func (t *Tablet) missed(s *state) (d *diskRowSet, size int64) {
+	for _, d := range s.disks {
+		if size, missed := d.KeysMissed(); missed && !d.unreadable && t.manager.excess()+size <= t.manager.hotRoom() {
+			return d, size
+		}
+	}
+	return nil, 0
+}
+
+// loadKeys reads the keys of d again, while entries are applied. The budget counts them from the
+// beginning, so that other tablets do not take the same room.
+func (t *Tablet) loadKeys(d *diskRowSet, size int64) error {
+	t.manager.budget.add(usage{resident: size})
+	taken := int64(0)
+	defer func() { t.manager.budget.add(usage{resident: taken - size}) }()
+	keys, err := d.ReadKeys()
+	if err != nil {
+		d.unreadable = true
+		return err
+	}
+	t.lockTurn()
+	defer t.unlockTurn()
+	if slices.Contains(t.mu.disks, d) {
+		taken = d.UseKeys(keys)
+		t.mu.Lock()
+		t.mu.resident += taken
+		t.mu.Unlock()
+	}
+	return nil
 }
 
 // opening is the DiskRowSets of a tablet that is being opened, which the budget does not count yet. The

@@ -13,13 +13,19 @@ import (
 	"nyala/store/vfs"
 )
 
-// evict has a few DiskRowSets of a replica give up their keys. It draws from numbers of its own:
-// what a seed does else is what it did before.
+// evict has a few DiskRowSets of a replica give up their keys, and one read them again. It draws
+// from numbers of its own: what a seed does else is what it did before.
 func (m *model) evict(r *modelReplica) {
 	rng := rand.New(rand.NewPCG(m.seed, uint64(len(m.log))))
 	for _, d := range r.tablet.mu.disks {
 		if rng.IntN(3) == 0 {
 			r.tablet.evict(d, rng.IntN(2) == 0)
+		}
+	}
+	s := r.tablet.stateNow()
+	if d, size := r.tablet.missed(&s); d != nil {
+		if err := r.tablet.loadKeys(d, size); err != nil {
+			m.t.Fatal(err)
 		}
 	}
 }
@@ -141,6 +147,39 @@ func TestEvictAll(t *testing.T) {
 	if _, filters := evicted(tablet); len(filters) != 0 {
 		t.Errorf("filters of %v are not loaded, of which %d keys or more were asked", filters, per)
 	}
+}
+
+// TestEvictedKeysComeBack: keys that went while nobody asked for them are read again once updates miss
+// them, as far as there is room.
+func TestEvictedKeysComeBack(t *testing.T) {
+	const disks, per = 4, 2000
+	tablet, all := evictTablet(t, disks, per)
+	m := tablet.manager
+	room := m.options.KeysBytes
+	m.options.KeysBytes = 1
+	m.evict()
+	check := func(what string, want ...int) {
+		t.Helper()
+		for more := true; more; {
+			var err error
+			if more, err = tablet.step(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if keys, _ := evicted(tablet); !slices.Equal(keys, want) {
+			t.Errorf("%s: keys of %v are evicted, want %v", what, keys, want)
+		}
+		if got, held := m.budget.Usage().Resident, residentBytes(tablet.mu.disks)+tablet.mu.directory.bytes(); got != held || tablet.mu.resident != held {
+			t.Errorf("%s: the budget counts %d bytes and the tablet %d, %d are held", what, got, tablet.mu.resident, held)
+		}
+	}
+	m.options.KeysBytes = room
+	check("nobody asks", 0, 1, 2, 3)
+	tablet.Apply(numbered(tablet, all[disks-1:])) // all of it is in the newest
+	m.options.KeysBytes = 1
+	check("there is no room", 0, 1, 2, 3)
+	m.options.KeysBytes = room
+	check("they are missed", 0, 1, 2)
 }
 
 // TestEvictedAtStart: a tablet whose keys are more than there is room for opens with those of its

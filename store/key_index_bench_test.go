@@ -1,6 +1,7 @@
 package store
 
 import (
+	"flag"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -40,11 +41,14 @@ func BenchmarkKeyIndex(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*rows), "ns/row")
 }
 
+var upsertRows = flag.Int("upsert.rows", 1<<17, "rows of each DiskRowSet in BenchmarkUpsertStored; a multiple of 4096")
+
 // BenchmarkUpsertStored is the cost of a row that takes the place of one in a file: entries of
-// random keys out of eight DiskRowSets.
+// random keys out of eight DiskRowSets. With -upsert.rows 1048576 their keys are in no cache.
 func BenchmarkUpsertStored(b *testing.B) {
 	s := eventSchema()
-	const sets, rows, per = 8, 1 << 17, 4096
+	const sets, per = 8, 4096
+	rows := *upsertRows
 	m, err := NewManager(ManagerOptions{FS: vfs.OS(), Dir: b.TempDir(), FlushBytes: 1 << 40, MemoryBytes: 8 << 30})
 	if err != nil {
 		b.Fatal(err)

@@ -81,6 +81,9 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if d := t.unlisted(&s); d != nil {
 		return true, t.list(&s, d)
 	}
+	if d, size := t.missed(&s); d != nil {
+		return true, t.loadKeys(d, size)
+	}
 	now := time.Now()
 	if err := t.whenIdle(ctx, &s, now); err != nil {
 		return false, err

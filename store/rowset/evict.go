@@ -1,6 +1,6 @@
 package rowset
 
-// Gives up the memory of N.keys, and reads blocks, filter and births from the file.
+// Gives up the memory of N.keys, and reads blocks, filter and births from the file, or all of it again.
 
 import (
 	"encoding/binary"
@@ -8,21 +8,22 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/parquet-go/parquet-go/bloom"
 )
 
 // Evict gives up the memory of keys, births and, if filter is true, the Bloom filter, and returns
 // how many bytes that was. Lookups then read a block of keys from the file for each key that passes
-// the filter, or for each if that is evicted, too; a scan of the past reads the births. Evict and
-// LoadFilter must not run at the same time; all else may.
+// the filter, or for each if that is evicted, too; a scan of the past reads the births. Evict,
+// LoadFilter and UseKeys must not run at the same time; all else may.
 func (r *RowSet) Evict(filter bool) (freed int64) {
 	k := r.keys.Load()
 	if k.blocks == nil && (k.filter == nil || !filter) {
 		return 0
 	}
 	e := *k
-	e.blocks = nil
+	e.blocks, e.blocksRead = nil, new(atomic.Int64)
 	e.births = &births{table: k.births.table, rows: k.births.rows}
 	e.entries, e.firsts, e.lo, e.hi = slices.Clone(k.entries), slices.Clone(k.firsts), slices.Clone(k.lo), slices.Clone(k.hi)
 	switch {
@@ -56,6 +57,41 @@ func (r *RowSet) LoadFilter() (taken int64, err error) {
 	f.filter = bloom.MakeSplitBlockFilter(b)
 	r.keys.Store(&f)
 	return f.memoryBytes() - k.memoryBytes(), nil
+}
+
+// KeysMissed tells whether as many blocks were read from the file since the keys were evicted as it
+// has. By then it would have cost no more to read all of it. size is what that takes of memory.
+func (r *RowSet) KeysMissed() (size int64, missed bool) {
+	k := r.keys.Load()
+	return k.size, k.blocks == nil && k.blocksRead.Load() >= int64(k.count)
+}
+
+// Keys is a keys file that was read again, and is not in use yet.
+type Keys struct{ file *keysFile }
+
+// ReadKeys reads and checks all of the keys file. That takes a while, so UseKeys is a step of its own.
+func (r *RowSet) ReadKeys() (Keys, error) {
+	old := r.keys.Load()
+	k := &keysFile{sharedFile: old.sharedFile, sum: old.sum}
+	data := make([]byte, k.size, k.size+packedSlack)
+	err := k.readChecked(data, 0, func(d []byte) error {
+		if got := HashOf(d); got != k.sum {
+			return corrupt("got hash %s, want %s", got, k.sum)
+		}
+		return nil
+	})
+	if err == nil {
+		err = k.parse(data)
+	}
+	if err != nil {
+		return Keys{}, fmt.Errorf("rowset: %s: %w", k.name, err)
+	}
+	return Keys{k}, nil
+}
+
+// UseKeys undoes Evict, and returns how many bytes that took.
+func (r *RowSet) UseKeys(k Keys) (taken int64) {
+	return k.file.memoryBytes() - r.keys.Swap(k.file).memoryBytes()
 }
 
 // memoryBytes is about what is held.
@@ -126,6 +162,8 @@ type blockReader struct {
 	of   *keysFile
 	read int // the block that buf has, plus one
 	buf  []byte
+
+	touched byte // keeps the compiler from dropping loads that only warm the cache
 }
 
 var blockReaders = sync.Pool{New: func() any { return new(blockReader) }}
@@ -159,6 +197,7 @@ func (r *blockReader) at(k *keysFile, i int) (keyBlock, error) {
 			return keyBlock{}, err
 		}
 		r.read = i + 1
+		k.blocksRead.Add(1)
 	}
 	return keyBlock{data: r.buf[:n], rows: k.rowsOf(i), widths: k.widths}, nil
 }

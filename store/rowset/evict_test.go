@@ -21,7 +21,16 @@ var evictions = []struct {
 	{"keys", func(r *RowSet) error { r.Evict(false); return nil }, true, false},
 	{"all", func(r *RowSet) error { r.Evict(true); return nil }, true, true},
 	{"filter loaded", func(r *RowSet) error { _, err := r.LoadFilter(); return err }, true, false},
+	{"keys loaded", loadKeys, false, false},
 	{"all again", func(r *RowSet) error { r.Evict(true); return nil }, true, true},
+}
+
+func loadKeys(r *RowSet) error {
+	k, err := r.ReadKeys()
+	if err == nil {
+		r.UseKeys(k)
+	}
+	return err
 }
 
 // TestEvicted: whatever of the keys file is in memory, the answers are the same, and MemoryBytes
@@ -125,6 +134,9 @@ func TestEvictedDamaged(t *testing.T) {
 		case got != want:
 			t.Fatalf("byte %d: got %s, want %s", i, got, want)
 		}
+		if err := loadKeys(r); !errors.Is(err, ErrCorrupt) {
+			t.Fatalf("byte %d: got %v for all of the file, want damage", i, err)
+		}
 		r.SetOtherCopies(nil, func(b []byte, off int64, cause error) error {
 			if !errors.Is(cause, ErrCorrupt) {
 				t.Errorf("byte %d: asked for another copy because of %v", i, cause)
@@ -135,6 +147,12 @@ func TestEvictedDamaged(t *testing.T) {
 		})
 		if got, err := answers(s, rows, r); err != nil || got != want {
 			t.Fatalf("byte %d, with another copy: got %s, want %s (%v)", i, got, want, err)
+		}
+		if err := loadKeys(r); err != nil {
+			t.Fatalf("byte %d, all of another copy: %v", i, err)
+		}
+		if got, err := answers(s, rows, r); err != nil || got != want {
+			t.Fatalf("byte %d, read again: got %s, want %s (%v)", i, got, want, err)
 		}
 		bad[i] = data[i]
 		r.Close()

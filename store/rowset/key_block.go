@@ -171,6 +171,21 @@ func (b *keyBlock) parts(out []partReader) ([]partReader, error) {
 	return out, nil
 }
 
+// blockTouchMax is the largest block that is loaded whole. A search reads too little of a larger one.
+const blockTouchMax = 32 * cacheLine
+
+// touch loads the block into the processor's cache. Here the cache misses overlap; search would wait
+// for one after the other, a dozen times.
+func (b *keyBlock) touch() (sum byte) {
+	if len(b.data) > blockTouchMax {
+		return 0
+	}
+	for i := 0; i < len(b.data); i += cacheLine {
+		sum += b.data[i]
+	}
+	return sum
+}
+
 // search returns the first row whose key is at or above key, and how many rows from there have that
 // very key.
 func (b *keyBlock) search(key []byte) (row, equal int, err error) {

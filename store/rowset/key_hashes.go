@@ -43,7 +43,7 @@ func (k *keysFile) lookupSome(keys *batch.Keys, hashes []uint64, at []uint32, hi
 	blocks := newBlockReader()
 	defer blocks.free()
 	for _, i := range at {
-		if !k.mayContain(hashes[i]) {
+		if k.blocks == nil && !k.mayContain(hashes[i]) { // in memory the filter would cost more than it saves
 			continue
 		}
 		if near > 0 && bytes.Compare(k.first(near), keys.At(int(i))) >= 0 {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync/atomic"
 
 	"github.com/parquet-go/parquet-go/bloom"
 
@@ -37,6 +38,8 @@ type keysFile struct {
 	births   *births // without ids where blocks are evicted
 	tail     int64
 	sums     []uint32
+
+	blocksRead *atomic.Int64 // from the file, since it was evicted; nil before
 }
 
 // section is where a part of the file is.
@@ -187,6 +190,9 @@ func (k *keysFile) lookup(key []byte, near int, blocks *blockReader) (row, equal
 	var b keyBlock
 	if k.blocks != nil {
 		b = k.block(block)
+		if block != near {
+			blocks.touched += b.touch()
+		}
 	} else if b, err = blocks.at(k, block); err != nil {
 		return 0, 0, block, err
 	}
