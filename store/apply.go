@@ -305,6 +305,9 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 			s.mem.bytes.Add(entryBytes(data, &p.Batch))
 			s.batches = s.mem.batches
 		}
+		if len(data) >= queuedBytes {
+			t.manager.largeEntries.Add(1)
+		}
 	}
 	s.last, s.applied, s.term = r.Timestamp, e.Index, e.Term
 	return r

@@ -74,7 +74,7 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	for _, d := range t.diskRowSets() {
 		theirs[d.id] = true
 	}
-	pace := mergePace{t, time.Now()}
+	pace := newMergePace(t)
 	w := merger{step: func() { pace.step(ctx) }}
 	for {
 		fresh, err := t.compactNext(ctx, theirs, &w)

@@ -44,7 +44,7 @@ func (m *Manager) compactFiles(ctx context.Context) {
 	failed := map[ID]time.Time{}
 	for rest(ctx, tick); ctx.Err() == nil; rest(ctx, tick) {
 		for t := m.nextCompaction(failed); t != nil && ctx.Err() == nil; t = m.nextCompaction(failed) {
-			pace = mergePace{t, time.Now()}
+			pace = newMergePace(t)
 			done, err := t.compactOnce(ctx, &w)
 			t.setCompactFault(err)
 			if err != nil && ctx.Err() == nil {

@@ -11,7 +11,7 @@ func TestRestOfMerge(t *testing.T) {
 	const ms = time.Millisecond
 	tablet, _ := evictTablet(t, 1, 100)
 	synctest.Test(t, func(t *testing.T) {
-		pace := mergePace{tablet, time.Now()}
+		pace := newMergePace(tablet)
 		step := func() { pace.step(t.Context()) }
 		check := func(what string, worked, want time.Duration) {
 			t.Helper()
@@ -27,6 +27,15 @@ func TestRestOfMerge(t *testing.T) {
 		w := <-tablet.manager.workers
 		check("a flush is encoded", 2*ms, 60*ms)
 		tablet.manager.returnWorker(w)
+
+		tablet.Apply(numbered(tablet, eventEntries(eventSchema(), 100, 100, false)))
+		check("rows come", 2*ms, 6*ms)
+		tablet.Apply(numbered(tablet, eventEntries(eventSchema(), 8000, 8000, false)))
+		check("rows queue", 2*ms, 60*ms)
+		check("between their bursts", 2*ms, 60*ms)
+		time.Sleep(queuedFor)
+		pace.since = time.Now()
+		check("the backlog is over", 2*ms, 6*ms)
 
 		one := tablet.mu.disks
 		tablet.mu.disks = slices.Repeat(one, 48)

@@ -124,6 +124,8 @@ type Manager struct {
 	listAtLeast int   // DiskRowSets of a tablet before their keys are listed (keyDirectory)
 	listAlways  bool  // also those of which little was asked; only tests set it
 	filterAfter int64 // keys that are looked for without a Bloom filter before it is loaded again
+
+	largeEntries atomic.Int64 // applied so far, of queuedBytes or more; merges make way while it rises
 }
 
 // tick is how often tablets look at their age.
