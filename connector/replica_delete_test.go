@@ -11,33 +11,41 @@ import (
 )
 
 // TestPowerCutInDeletion: a drained node loses its power between the files of a replica and its log. It must
-// remember that the replica has left, or it takes it for damaged and copies it again.
+// remember that the replica has left, or it takes it for damaged and copies it again. So it deletes
+// nothing while its catalog cannot be saved (seed 294 of healing).
 func TestPowerCutInDeletion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 5, 3, 1)
-		c.startAll()
-		defer c.stopAll()
-		c.awaitHealthy("n1")
-		c.awaitFormat("n1")
-		time.Sleep(30 * time.Second) // replicas are evened out
-		n := c.nodes["n4"]
-		if err := n.catalog.Save(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		had := len(n.catalog.Snapshot().ReplicasOn(n.member()))
-		cut := c.arm(filesDeleted.String(), "n4", 0, 0)
-		if _, err := n.system.propose(t.Context(), catalog.SetNodeState{Name: "n4", Incarnation: n.member().Incarnation, State: catalog.NodeDraining}); err != nil {
-			t.Fatal(err)
-		}
-		if !cut.await(time.Minute) {
-			t.Fatal("no replica was deleted")
-		}
-		c.kill("n4", 0)
-		c.start("n4")
-		if has := len(c.nodes["n4"].catalog.Snapshot().ReplicasOn(n.member())); has >= had {
-			t.Errorf("n4 starts with %d of its %d replicas", has, had)
-		}
-	})
+	for name, failures := range map[string]time.Duration{"saved": 0, "not saved at first": 30 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { cutPowerInDeletion(t, failures) })
+		})
+	}
+}
+
+// cutPowerInDeletion lets no file of the drained node get its name for the time of failures.
+func cutPowerInDeletion(t *testing.T, failures time.Duration) {
+	c := newCluster(t, 5, 3, 1)
+	c.startAll()
+	defer c.stopAll()
+	c.awaitHealthy("n1")
+	c.awaitFormat("n1")
+	n := c.nodes["n4"]
+	if err := n.catalog.Save(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	had := len(n.catalog.Snapshot().ReplicasOn(n.member()))
+	cut := c.arm(filesDeleted.String(), "n4", 0, 0)
+	defer time.AfterFunc(failures, c.disks["n4"].faulty.Add(vfs.Rule{Op: vfs.OpRename, Err: errDisk})).Stop()
+	if _, err := n.system.propose(t.Context(), catalog.SetNodeState{Name: "n4", Incarnation: n.member().Incarnation, State: catalog.NodeDraining}); err != nil {
+		t.Fatal(err)
+	}
+	if !cut.await(time.Minute) {
+		t.Fatal("no replica was deleted")
+	}
+	c.kill("n4", 0)
+	c.start("n4")
+	if has := len(c.nodes["n4"].catalog.Snapshot().ReplicasOn(n.member())); has >= had {
+		t.Errorf("n4 starts with %d of its %d replicas", has, had)
+	}
 }
 
 // TestReplicaThatCannotStartLeaves: its files and its fault go when it is given to another node.

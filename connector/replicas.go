@@ -19,6 +19,7 @@ import (
 	"nyala/connector/disks"
 	"nyala/raftlog"
 	"nyala/store"
+	"nyala/store/vfs"
 )
 
 // replica is a tablet that runs on this node.
@@ -330,8 +331,11 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 		return // run starts them again if the catalog still places them here
 	}
 	// After a crash an older catalog would take what is half deleted for damage, and have it copied again.
-	if err := r.catalog.Save(ctx); err != nil { // the disk may be full, and wait for this very room
+	if err := r.catalog.Save(ctx); vfs.IsFull(err) { // the disk may wait for this very room
 		r.logger.Warn("catalog not saved before replicas are deleted", "error", err)
+	} else if err != nil {
+		r.logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
+		return
 	}
 	for _, id := range result.Tablets {
 		r.takeAsleep(id)
