@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,47 @@ func TestCompaction(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestWrittenOver: rows that were written over 20 times take little more space than at first, once their
+// history has ended. What merges write for that depends on real sizes: see TestCompactionPolicy.
+func TestWrittenOver(t *testing.T) {
+	const rows, times, flushes = 4000, 20, 60
+	for name, key := range map[string]func(rng *rand.Rand, n int64) int64{
+		"in turn":   func(_ *rand.Rand, n int64) int64 { return n % rows },
+		"at random": func(rng *rand.Rand, _ int64) int64 { return rng.Int64N(rows) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := newGroup(t, ManagerOptions{FlushAge: time.Hour, Merges: func() bool { return true }})
+				defer g.close()
+				rng, n := rand.New(rand.NewPCG(1, 2)), int64(0)
+				flush := func(count int, key func(*rand.Rand, int64) int64) {
+					var values []int64
+					for range count {
+						values, n = append(values, key(rng, n), rng.Int64()), n+1
+					}
+					g.write(values...)
+					if err := g.managers[0].Flush(t.Context(), 3); err != nil {
+						t.Fatal(err)
+					}
+				}
+				flush(rows, func(_ *rand.Rand, n int64) int64 { return n })
+				live := g.tablets[0].Status().FilesSize
+				for range flushes {
+					time.Sleep(2 * time.Minute)
+					flush(rows*times/flushes, key)
+				}
+				time.Sleep(time.Hour + 3*idleQuiet) // the history, and until the tablet looks
+				synctest.Wait()
+				s := g.tablets[0].Status()
+				if s.Rows != rows || s.FilesSize > live*16/10 {
+					t.Errorf("got %d rows in %d bytes, want %d in at most 1.6 times %d", s.Rows, s.FilesSize, rows, live)
+				}
+				t.Logf("%.2f times the space", float64(s.FilesSize)/float64(live))
+			})
+		})
+	}
 }
 
 // TestCompactWhatDied: a rowset whose rows are dead for all readers goes, with its files.
