@@ -59,13 +59,14 @@ func (s *simulation) compareReplicas() {
 		if err != nil {
 			s.t.Fatal(err)
 		}
+		seen := map[catalog.TabletID]int64{}
 		for _, id := range s.ids() {
 			rows, err := s.localRows(id, table, settled.Timestamp)
 			if err == nil {
 				err = s.checkTable(table, rows, s.final(gaps))
 			}
 			if err == nil {
-				err = s.compareLedgers(id, settled)
+				err = s.compareLedgers(id, settled, seen)
 			}
 			if err != nil {
 				s.t.Fatalf("replicas of %s: %v", id, err)
@@ -334,9 +335,11 @@ func (s *simulation) raiseLedger(tablet catalog.TabletID, now map[offsets.Source
 }
 
 // compareLedgers holds the ledgers of a node's replicas against all that was seen of them before.
-func (s *simulation) compareLedgers(id string, settled *read.Settled) error {
+// A note may raise a ledger after the settled time. So seen has the time of the last replica that was
+// asked, and the next one gets there first.
+func (s *simulation) compareLedgers(id string, settled *read.Settled, seen map[catalog.TabletID]int64) error {
 	for _, tablet := range settled.Tablets {
-		r, err := upToDate(s.holder(id, tablet), tablet, settled.Timestamp)
+		r, err := upToDate(s.holder(id, tablet), tablet, max(settled.Timestamp, seen[tablet]))
 		if err != nil {
 			return err
 		}
@@ -344,6 +347,7 @@ func (s *simulation) compareLedgers(id string, settled *read.Settled) error {
 		for source, next := range r.Ledger().All() {
 			now[source] = next
 		}
+		seen[tablet] = r.LastTimestamp()
 		if err := s.raiseLedger(tablet, now); err != nil {
 			return err
 		}
