@@ -284,9 +284,15 @@ func (s *Snapshot) Table(name string) (*Table, bool) {
 	return s.Tables[i], true
 }
 
-// Tablet finds a tablet by its id.
+// Tablet finds a tablet by its id. Ids rise by at least one, so the first and the last say where it can
+// be. Few are missing, and loops ask for each of 40,000.
 func (s *Snapshot) Tablet(id TabletID) (*Tablet, bool) {
-	return find(s.Tablets, id, func(t *Tablet) TabletID { return t.ID })
+	n := TabletID(len(s.Tablets))
+	if n == 0 || id < s.Tablets[0].ID || id > s.Tablets[n-1].ID {
+		return nil, false
+	}
+	from, to := n-1-min(s.Tablets[n-1].ID-id, n-1), min(id-s.Tablets[0].ID, n-1)
+	return find(s.Tablets[min(from, to):to+1], id, func(t *Tablet) TabletID { return t.ID })
 }
 
 // Connector finds a connector by its name.
