@@ -73,7 +73,7 @@ type carrier struct {
 	silent   time.Duration
 	replicas int // that stay or join
 	joining  int
-	leads    int
+	leads    int   // tablets that are awake
 	applied  int64 // the rates of its replicas together
 	led      int64 // those of the tablets that it leads
 	storage  NodeStorage
@@ -101,7 +101,7 @@ func newHealer(s *Snapshot, p Presence) *healer {
 				}
 			}
 		}
-		if c := h.carrier(t.Leader); c != nil {
+		if c := h.carrier(t.Leader); c != nil && t.Asleep == nil {
 			c.leads++
 			c.led += p.Load.Rates[t.ID]
 		}

@@ -41,7 +41,8 @@ func (t *Tablet) votesOn(node string) bool {
 }
 
 // spreadLeaders evens out how many tablets each node should lead. It comes last: moving a replica
-// moves a leader as well.
+// moves a leader as well. Tablets that sleep have no leader, and do not count: beside a year of them,
+// one node could lead all that are written.
 func (h *healer) spreadLeaders() {
 	if h.Format < FormatMembers || h.changing > 0 {
 		return
@@ -57,7 +58,7 @@ func (h *healer) spreadLeaders() {
 
 // mayLead tells whether the lead of t can go from one node to the other.
 func (h *healer) mayLead(t *Tablet, p pair) bool {
-	return t.ID != SystemTablet && t.Leader == p.most.Name && !h.touched[t.ID] && t.votesOn(p.least.Name)
+	return t.ID != SystemTablet && t.Asleep == nil && t.Leader == p.most.Name && !h.touched[t.ID] && t.votesOn(p.least.Name)
 }
 
 func (h *healer) setLeader(t *Tablet, p pair) {

@@ -13,3 +13,35 @@ func TestSetLeader(t *testing.T) {
 	r.want(Conflict, SetLeader{2, "n2"}) // it leaves
 	r.want(Conflict, SetLeader{2, "n4"}) // it has no vote yet
 }
+
+// TestLeadersOfAwakeTablets: most tablets of an old table sleep, and one node leads all others. Those are
+// spread. The sleeping ones stay as they are, however uneven.
+func TestLeadersOfAwakeTablets(t *testing.T) {
+	h := newHealed(t, 3, 0, 4, 3)
+	young := h.Snapshot().NextTablet
+	for d := 10; d < 110; d++ {
+		h.want(Done, EnsureRange{Table: "ranged", Value: day(2 * d)})
+	}
+	asleep := map[TabletID]string{}
+	for _, tablet := range h.Snapshot().Tablets {
+		if tablet.ID < young {
+			h.propose(SetLeader{tablet.ID, "n1"})
+			continue
+		}
+		asleep[tablet.ID] = []string{"n2", "n2", "n3"}[tablet.ID%3]
+		h.propose(SetLeader{tablet.ID, asleep[tablet.ID]})
+		h.want(Done, Sleep{Tablet: tablet.ID})
+	}
+	h.settle()
+	leads, moved := map[string]int{}, 0
+	for _, tablet := range h.Snapshot().Tablets {
+		if tablet.Asleep == nil {
+			leads[tablet.Leader]++
+		} else if tablet.Leader != asleep[tablet.ID] {
+			moved++
+		}
+	}
+	if leads["n1"] > min(leads["n2"], leads["n3"])+leadersSlack || moved > 0 {
+		t.Errorf("awake tablets are led by %v, and %d that sleep got another leader", leads, moved)
+	}
+}
