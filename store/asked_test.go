@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +15,8 @@ import (
 // nobody may read any more. Then there is nothing to do.
 func TestAskedCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, ManagerOptions{FlushAge: 1000 * time.Hour})
+		var merges atomic.Bool
+		g := newGroup(t, ManagerOptions{FlushAge: 1000 * time.Hour, Merges: merges.Load})
 		defer g.close()
 		leader := g.managers[0]
 		g.write(1, 1, 2, 2)
@@ -32,9 +34,7 @@ func TestAskedCompaction(t *testing.T) {
 		if _, err := leader.CompactAll(t.Context(), 3); err == nil {
 			t.Error("files were merged though a node does not know it")
 		}
-		for _, m := range g.managers {
-			m.options.Merges = func() bool { return true }
-		}
+		merges.Store(true)
 		g.write(1, 10, 3, 3)
 		c, err = leader.CompactAll(t.Context(), 3)
 		want("merge", c, err, true, Files{RowSets: 1, DeadRows: 1}, Files{RowSets: 1, DeadRows: 1})

@@ -33,6 +33,8 @@ func (m *model) evict(r *modelReplica) {
 // evictTablet is a tablet with DiskRowSets of per rows of events each, and the entries of these.
 func evictTablet(t *testing.T, disks, per int) (*Tablet, []Entry) {
 	tablet := benchTablet(t, eventSchema())
+	tablet.manager.cancel() // tests change its options, and evict by themselves
+	<-tablet.manager.done
 	all := eventEntries(eventSchema(), disks*per, per, true)
 	for k := range disks {
 		tablet.Apply(numbered(tablet, all[k:k+1]))
