@@ -11,8 +11,8 @@ import (
 
 // A tablet would have a DiskRowSet more with every flush, and the space of dead rows would never
 // come back. So fanIn rowsets of one size become one of the next. Every row is written again once
-// for each size, which is three times at most: from 128 MiB on only rowsets with keys in common are
-// worth it, because a lookup has to ask all of these.
+// for each size, which is three times at most if a flush has 1 MiB. From 128 MiB on only rowsets with
+// keys in common are worth it, because a lookup has to ask all of these.
 const (
 	fanIn        = 8
 	levels       = 3         // below 8, 64 and 512 MiB
@@ -46,6 +46,9 @@ func pickCompaction(disks []*diskRowSet, horizon Timestamp, final bool) []*diskR
 			}
 			last = c
 			if same = append(same, c.diskRowSet); len(same) == fanIn {
+				if level == 0 {
+					return withoutLargest(same)
+				}
 				return same
 			}
 		}
@@ -67,6 +70,21 @@ func pickCompaction(disks []*diskRowSet, horizon Timestamp, final bool) []*diskR
 		}
 	}
 	return nil
+}
+
+// withoutLargest leaves out each rowset that is larger than all smaller ones together, but keeps two.
+// The lowest level has sizes from a few bytes on. Without this a quiet stream would have its whole
+// tablet written again for every seven flushes, 50 times a day.
+func withoutLargest(disks []*diskRowSet) []*diskRowSet {
+	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
+	var sum, most int64
+	for i, d := range bySize {
+		if i < 2 || d.fileBytes() <= sum {
+			most = d.fileBytes()
+		}
+		sum += d.fileBytes()
+	}
+	return slices.DeleteFunc(disks, func(d *diskRowSet) bool { return d.fileBytes() > most })
 }
 
 // candidates are the rowsets in the order of the column that tells them apart best.

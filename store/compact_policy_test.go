@@ -12,6 +12,7 @@ type tabletLife struct {
 	flushMiB int
 	flushes  int
 	keysMiB  int // of all rows if each key is there once; 0: every key is new, and keys rise with time
+	smaller  int // the files have only 1/2^smaller of all these sizes
 
 	rng     *rand.Rand
 	disks   []*diskRowSet
@@ -26,7 +27,7 @@ const rowsPerMiB = 64 // a death is a row: enough of them for shares
 func (l *tabletLife) add(mib int, lo, hi int64) {
 	l.next++
 	l.disks = append(l.disks, &diskRowSet{
-		added:  added{id: l.next, rows: uint64(mib * rowsPerMiB), parquet: file{size: int64(mib) << 20}},
+		added:  added{id: l.next, rows: uint64(mib * rowsPerMiB), parquet: file{size: int64(mib) << (20 - l.smaller)}},
 		ranges: keyRanges{{lo: lo, hi: hi}},
 	})
 }
@@ -117,6 +118,8 @@ func TestCompactionPolicy(t *testing.T) {
 	}{
 		"times, a large flush":     {tabletLife{flushMiB: 30, flushes: 700}, 100, 2, 1.1, 21_000},
 		"times, a trickle":         {tabletLife{flushMiB: 1, flushes: 4000}, 30, 2, 3, 4000},
+		"times, a day of 8 KiB":    {tabletLife{flushMiB: 1, flushes: 720, smaller: 7}, 10, 2, 5, 720},
+		"few rows, 20 times":       {tabletLife{flushMiB: 3, flushes: 720, keysMiB: 108, smaller: 9}, 10, 10, 4, 172},
 		"random keys, 2.5 GiB":     {tabletLife{flushMiB: 30, flushes: 1500, keysMiB: 2500}, 25, 25, 4, 4200},
 		"one day's rows, 20 times": {tabletLife{flushMiB: 10, flushes: 2000, keysMiB: 1000}, 25, 25, 4, 1700},
 	} {
@@ -124,7 +127,7 @@ func TestCompactionPolicy(t *testing.T) {
 		l.run()
 		space := int64(0)
 		for _, d := range l.disks {
-			space += d.parquet.size >> 20
+			space += d.parquet.size >> (20 - l.smaller)
 		}
 		again := float64(l.written) / float64(l.flushMiB*l.flushes)
 		got := fmt.Sprintf("%d files, height %d, written again %.1f times, %d MiB", l.files, l.height, again, space)

@@ -55,7 +55,7 @@ func TestCompaction(t *testing.T) {
 }
 
 // TestWrittenOver: rows that were written over 20 times take little more space than at first, once their
-// history has ended. What merges write for that depends on real sizes: see TestCompactionPolicy.
+// history has ended. TestCompactionPolicy holds what merges write for that.
 func TestWrittenOver(t *testing.T) {
 	const rows, times, flushes = 4000, 20, 60
 	for name, key := range map[string]func(rng *rand.Rand, n int64) int64{
