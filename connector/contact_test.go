@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -91,6 +92,9 @@ func TestNodeRemovedWhileAway(t *testing.T) {
 		c.isolate("n4", false)
 		select {
 		case <-c.nodes["n4"].Done():
+			if err := c.nodes["n4"].Err(); !errors.Is(err, ErrRemoved) {
+				t.Errorf("n4 ends for %v, want %v", err, ErrRemoved)
+			}
 		case <-time.After(time.Minute):
 			t.Error("n4 was removed, and goes on")
 		}

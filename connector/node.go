@@ -127,6 +127,7 @@ type Node struct {
 	opened chan struct{} // closed when all parts above are there
 	ready  chan struct{} // closed when the node is registered
 	ended  chan struct{} // closed when the node cannot go on
+	cause  error         // why; written before ended is closed
 
 	phase phase
 }
@@ -334,8 +335,18 @@ func (n *Node) saveCatalog(ctx context.Context) {
 // leaveLimit is how long a node that was removed may take to give back what it reads from Kafka.
 const leaveLimit = 5 * time.Second
 
-// Done is closed when the node cannot go on, as after a failed fsync; Close says why.
+// Done is closed when the node cannot go on, as after a failed fsync.
 func (n *Node) Done() <-chan struct{} { return n.ended }
+
+// Err says why Done is closed; nil while it is not.
+func (n *Node) Err() error {
+	select {
+	case <-n.ended:
+		return n.cause
+	default:
+		return nil
+	}
+}
 
 // watch closes ended when the log of the node has failed, or that of the system group could not be
 // read: without the catalog a node is none, and what it has in memory of it cannot be made anew but
@@ -343,33 +354,35 @@ func (n *Node) Done() <-chan struct{} { return n.ended }
 func (n *Node) watch(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for {
+	for n.cause == nil {
 		select {
 		case <-n.raft.Done():
-			close(n.ended)
-			return
+			n.cause = cmp.Or(n.raft.Err(), errors.New("connector: the log is closed"))
 		case <-tick.C:
-			if err := n.broken(); err != nil {
-				n.log.Error("the node cannot go on", "error", err)
-				if errors.Is(err, errRemoved) { // else the others would wait for it
-					ctx, cancel := context.WithTimeout(ctx, leaveLimit)
-					for _, c := range n.connectors.all() {
-						c.SkipDrain()
-					}
-					n.connectors.stop(ctx)
-					cancel()
-				}
-				close(n.ended)
-				return
+			if n.cause = n.broken(); errors.Is(n.cause, ErrRemoved) {
+				n.leave(ctx)
+			} else if n.cause != nil {
+				n.log.Error("the node cannot go on", "error", n.cause)
 			}
 		case <-ctx.Done():
 			return
 		}
 	}
+	close(n.ended)
 }
 
-// errRemoved ends a node that a user has removed.
-var errRemoved = errors.New("connector: the node was removed from the cluster: take it out of the configuration file")
+// leave gives back what a removed node reads from Kafka, or the others would wait for it.
+func (n *Node) leave(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
+	defer cancel()
+	for _, c := range n.connectors.all() {
+		c.SkipDrain()
+	}
+	n.connectors.stop(ctx)
+}
+
+// ErrRemoved ends a node that a user has removed.
+var ErrRemoved = errors.New("connector: the node was removed from the cluster")
 
 // broken says why the node cannot go on, beside a log that cannot be written.
 func (n *Node) broken() error {
@@ -382,7 +395,7 @@ func (n *Node) broken() error {
 	select {
 	case <-n.ready:
 		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a start it is refused, and never ready
-			return errRemoved
+			return ErrRemoved
 		}
 	default:
 	}

@@ -2,6 +2,7 @@ package connector
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"testing"
@@ -71,6 +72,9 @@ func TestReplaceNode(t *testing.T) {
 		}
 		select {
 		case <-c.nodes["n2"].Done():
+			if err := c.nodes["n2"].Err(); !errors.Is(err, ErrRemoved) {
+				t.Errorf("n2 ends for %v, want %v", err, ErrRemoved)
+			}
 		case <-time.After(time.Minute):
 			t.Error("n2 was removed, and goes on")
 		}

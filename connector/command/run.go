@@ -97,7 +97,11 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 				logger.Info("node ready", "node", self.ID, "http", self.HTTP, "peer", self.Peer, "data", self.Data, "took", time.Since(began).Round(time.Millisecond))
 			}
 		case <-node.Done():
-			return fmt.Errorf("node %s cannot go on: %w", self.ID, cmp.Or(node.Close(), errors.New("it stopped by itself")))
+			if errors.Is(node.Err(), connector.ErrRemoved) { // as a user asked: no failure
+				logger.Warn("node was removed from the cluster", "node", self.ID, "next", "take it out of the configuration file")
+				return node.Close()
+			}
+			return fmt.Errorf("node %s cannot go on: %w", self.ID, cmp.Or(node.Close(), node.Err()))
 		case <-ctx.Done():
 			logger.Info("node stops", "node", self.ID, "within", stopLimit)
 			return stop(node, self.ID, logger)

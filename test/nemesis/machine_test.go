@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -152,7 +151,7 @@ func runNode(file, id string) error {
 	}
 	select {
 	case <-node.Done():
-		return cmp.Or(node.Close(), errors.New("it stopped by itself"))
+		return cmp.Or(node.Close(), node.Err())
 	case <-ctx.Done():
 		return node.Stop(context.Background())
 	}

@@ -4,6 +4,7 @@ package nemesis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -126,8 +127,10 @@ func (o *operator) do(machine, command, comment string) {
 	switch command {
 	case "systemctl start" + unit, "systemctl enable --now" + unit:
 		o.start(p)
-	case "systemctl stop" + unit, "systemctl disable --now" + unit:
+	case "systemctl stop" + unit:
 		o.must(p.Stop())
+	case "systemctl disable --now" + unit:
+		o.awaitRemoved(p)
 	case "systemctl restart" + unit:
 		o.must(p.Stop())
 		o.start(p)
@@ -138,6 +141,20 @@ func (o *operator) do(machine, command, comment string) {
 	default:
 		o.run(machine, command)
 	}
+}
+
+// awaitRemoved waits until a node that was removed ends by itself, as the page says.
+func (o *operator) awaitRemoved(p *node) {
+	o.await("the end of "+p.ID, func(context.Context) error {
+		cause, died := p.Died()
+		if !died {
+			return errors.New("it was removed, and goes on")
+		}
+		if cause != "exit status 0" {
+			o.Fatalf("%s was removed, and ends with %s:\n%s", p.ID, cause, p.Tail())
+		}
+		return nil
+	})
 }
 
 func (o *operator) run(machine, command string) {
