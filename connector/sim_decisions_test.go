@@ -83,16 +83,13 @@ func (s *simulation) changeSettings(string) {
 	}
 }
 
-// renew restarts a node, which reads its file then.
+// renew restarts a node, which reads its file then. One that cannot stop in order is killed.
 func (s *simulation) renew(id string, orderly bool) {
 	if orderly {
 		s.stopGracefully(id)
-	} else {
-		s.crash(id)
 	}
-	if s.nodes[id] == nil {
-		s.boot(id)
-	}
+	s.crash(id)
+	s.boot(id)
 }
 
 // finishSettings restarts the nodes that still have an older file, or an older nyala.
