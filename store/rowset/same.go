@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 
+	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -79,6 +80,14 @@ func (c *cursor) same(o *cursor) (bool, error) {
 		row += n
 	}
 	return true, nil
+}
+
+// value is a row of a page in the general form.
+func (p *page) value(dict *batch.Column, row int) schema.Value {
+	if p.ids == nil || p.col.IsNull(row) {
+		return p.col.Value(row)
+	}
+	return dict.Value(int(p.ids[row]))
 }
 
 // sameValue compares two values of one type bit by bit.

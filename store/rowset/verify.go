@@ -170,14 +170,6 @@ func within(c *batch.Column, lo, hi []byte) func(row int) bool {
 	return func(row int) bool { v := ordinal(c.Type, c.Value(row)); return least <= v && v <= most }
 }
 
-// value is a row of a page in the general form.
-func (p *page) value(dict *batch.Column, row int) schema.Value {
-	if p.ids == nil || p.col.IsNull(row) {
-		return p.col.Value(row)
-	}
-	return dict.Value(int(p.ids[row]))
-}
-
 // verifyKeys compares the keys file with the rows.
 func (r *RowSet) verifyKeys(step Step) error {
 	s := r.Schema()
