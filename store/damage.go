@@ -118,6 +118,7 @@ func (t *Tablet) repairOne(ctx context.Context) (done bool) {
 		return false
 	}
 	t.mu.damagedFiles = slices.DeleteFunc(slices.Clone(t.mu.damagedFiles), func(o *damagedFile) bool { return o == f })
+	f.disk.unreadable = false
 	t.log.Info("damaged file copied from another replica", "file", f.disk.names()[f.file])
 	return true
 }

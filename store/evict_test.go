@@ -245,10 +245,16 @@ func TestEvictedKeysDamaged(t *testing.T) {
 		if err := d.RenewKeys(mem); err != nil { // as if the disk had changed what was opened
 			t.Fatal(err)
 		}
+		synctest.Wait()
+		d.unreadable = true // as if they had been missed while no other replica answered
 		if _, err := g.propose(t.Context(), 0, pairs(batch.Upsert, 1, 10)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
+		synctest.Wait()
+		if d.unreadable {
+			t.Error("the keys of the mended file would never be loaded")
+		}
 		if err := hurt.Err(); err != nil || d.deaths.count.Load() != 1 {
 			t.Errorf("%v; %d rows of the file are dead, want 1", err, d.deaths.count.Load())
 		}

@@ -174,7 +174,7 @@ type diskRowSet struct {
 	heat       float64 // keys that were looked for lately; of the manager's goroutine (evict.go)
 	askedThen  int64   // asked, at its last tick
 	unfiltered int64   // asked, when its Bloom filter was evicted; under turn
-	unreadable bool    // its evicted keys could not be read whole, which is not tried again; of the tablet's goroutine
+	unreadable bool    // its evicted keys could not be read whole, and no file was mended since; of the tablet's goroutine
 }
 
 func (d *diskRowSet) release() {
