@@ -38,21 +38,27 @@ func (s *simulation) awaitSleep() {
 // Ranges go to sleep one after the other while time goes on, and are dropped when they sleep.
 const sleepsWithin, goneWithin = 90 * time.Second, time.Minute
 
-// findTooOld looks for rows that retention must have removed by a time.
+// findTooOld looks for rows that retention must have removed by a time. A node whose clock is behind
+// may read as of before a drop, and finds the rows of that.
 func (s *simulation) findTooOld(now time.Time) error {
 	for _, st := range s.streams {
 		if !st.retained {
 			continue
 		}
-		stream, _, err := s.readAt("n1", st.table, 0, rowColumns, 20*time.Second)
+		stream, at, err := s.readAt("n1", st.table, 0, rowColumns, 20*time.Second)
 		if err != nil {
 			return err
 		}
 		rows, err := readRows(stream)
 		stream.Close()
+		table, _ := s.nodes["n1"].catalog.Snapshot().Table(st.table)
+		early := len(table.AsOf(at).Partitions) > len(table.Partitions)
 		for key, r := range rows {
+			if early && st.isBefore(key, table.Floor) {
+				continue
+			}
 			if st.isBefore(key, st.keptFrom(now)) {
-				return fmt.Errorf("%s: the row %d of %v is still there", st.table, key, r.place)
+				return fmt.Errorf("%s: the row %d of %v is still there at %d, the floor is %d", st.table, key, r.place, at, table.Floor)
 			}
 		}
 		if err != nil {
