@@ -136,7 +136,7 @@ func pickAll(disks []*diskRowSet, horizon Timestamp) []*diskRowSet {
 
 // awaitRoom waits until there is room to merge disks.
 func (t *Tablet) awaitRoom(ctx context.Context, disks []*diskRowSet) error {
-	for begin := time.Now(); t.manager.budget.pressed() || !t.hasRoomFor(disks); rest(ctx, tick) {
+	for begin := time.Now(); !t.hasRoomFor(disks); rest(ctx, tick) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

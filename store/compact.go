@@ -62,7 +62,7 @@ func (m *Manager) compactFiles(ctx context.Context) {
 // nextCompaction is the tablet with the most DiskRowSets among those that have something to
 // compact, nil if there is none.
 func (m *Manager) nextCompaction(failed map[ID]time.Time) *Tablet {
-	if !m.options.Merges() || m.budget.pressed() {
+	if !m.options.Merges() {
 		return nil
 	}
 	var next *Tablet
@@ -107,7 +107,18 @@ func (t *Tablet) hasRoomFor(disks []*diskRowSet) bool {
 	}
 	inputs, _ := mergeInputs(disks, 0)
 	space, err := vfs.SpaceOf(t.fs, t.dir)
-	return t.manager.hasRoom(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*size)
+	return t.hasMemoryFor(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*size)
+}
+
+// hasMemoryFor tells whether a merge may take n bytes. Fresh rows come first, until the tablet has
+// too many files: on a small node they may fill the memory for ever. Then they are flushed to make room.
+func (t *Tablet) hasMemoryFor(n int64) bool {
+	m := t.manager
+	if t.smallFiles() > compactBehind {
+		u := m.budget.Usage()
+		return m.hasRoom(n - u.Rows - u.Acquired)
+	}
+	return !m.budget.pressed() && m.hasRoom(n)
 }
 
 // isFinal tells whether the tablet takes no rows, or nobody has written to it for a while.

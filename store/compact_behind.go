@@ -11,6 +11,16 @@ import (
 // than behindAfter. At most 21 are left when nothing is due: seven of each size.
 const compactBehind, behindAfter = 64, 10 * time.Minute
 
+// smallFiles counts the tablet's DiskRowSets that are merged for their size alone.
+func (t *Tablet) smallFiles() (n int) {
+	for _, d := range t.diskRowSets() {
+		if d.fileBytes() < overlapBytes {
+			n++
+		}
+	}
+	return n
+}
+
 // behind says why compaction is behind, "" if it is not.
 func (t *Tablet) behind(s *state) string {
 	small, before := 0, t.manager.options.Now().Add(-behindAfter).UnixMicro()
@@ -25,7 +35,7 @@ func (t *Tablet) behind(s *state) string {
 	why := "rows come faster than this node merges files"
 	if failed := t.compactFault.Load(); failed != nil {
 		why = (*failed).Error()
-	} else if t.manager.budget.pressed() || !t.hasRoomFor(pickCompaction(s.disks, s.saved.horizon, false)) {
+	} else if !t.hasRoomFor(pickCompaction(s.disks, s.saved.horizon, false)) {
 		why = "the disk has no room for new files beside the old ones, or memory none for a merge"
 	}
 	return fmt.Sprintf("%d small files are older than %d minutes: %s", small, int(behindAfter.Minutes()), why)

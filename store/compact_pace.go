@@ -50,13 +50,7 @@ func (p *mergePace) step(ctx context.Context) {
 	if worked < mergeSlice {
 		return
 	}
-	small := 0
-	for _, d := range p.tablet.diskRowSets() {
-		if d.fileBytes() < overlapBytes {
-			small++
-		}
-	}
-	rest(ctx, restAfter(worked, small, p.busy()))
+	rest(ctx, restAfter(worked, p.tablet.smallFiles(), p.busy()))
 	p.since = time.Now()
 }
 

@@ -298,3 +298,24 @@ func TestNoRoomToCompact(t *testing.T) {
 	fsys.SetTotal(1 << 40)
 	due(fanIn, "with room again")
 }
+
+// TestCompactInBacklog: fresh rows fill the memory for as long as a backlog lasts. A merge waits for
+// them only until its tablet has many files.
+func TestCompactInBacklog(t *testing.T) {
+	s := newSingle(t, vfs.NewMem())
+	budget := s.manager.budget
+	for k := range int64(compactBehind + 1) {
+		s.apply(pairs(batch.Upsert, k, k), 0)
+		s.flush(0)
+		budget.add(usage{rows: budget.limit})
+		if due := len(s.dueCompaction()) > 0; due != (k == compactBehind) {
+			t.Errorf("%d files: got due %t", k+1, due)
+		}
+		budget.add(usage{rows: -budget.limit})
+	}
+	budget.Lend(budget.limit)
+	defer budget.Lend(-budget.limit)
+	if len(s.dueCompaction()) > 0 {
+		t.Error("a merge is due, and no flush can free memory for it")
+	}
+}
