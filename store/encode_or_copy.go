@@ -253,15 +253,15 @@ func (t *Tablet) firstSum() uint64 {
 	return xxhash.Sum64(body)
 }
 
-// before is what this replica has for the sum before of a Commit, of whichever release that is.
+// before is what this replica has for the sum before of a Commit, of whichever release that is. A
+// proposer may not know yet that the cluster merges. Its sum says nothing about a manifest that was
+// written while idle, or that a Compact may have changed since the Freeze.
 func (t *Tablet) before(f *frozenRowSet, want uint64) uint64 {
-	t.mu.RLock()
-	saved := t.mu.saved
-	t.mu.RUnlock()
+	s := t.stateNow()
 	switch {
 	case want>>32 == frozenMark:
 		return frozenSum(f)
-	case saved.freeze != saved.durable.Index: // the proposer did not know yet that replicas may do so
+	case s.savedIdle() || s.committed > f.freeze:
 		return want
 	}
 	return t.firstSum()
@@ -269,8 +269,8 @@ func (t *Tablet) before(f *frozenRowSet, want uint64) uint64 {
 
 // commitOf is the Commit of the files that this replica has encoded, if it is the next one.
 func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
-	s := t.sumsOf(f)
-	if s.before = frozenSum(f); !t.manager.options.Merges() {
+	s, now := t.sumsOf(f), t.stateNow()
+	if s.before = frozenSum(f); !t.manager.options.Merges() && !now.savedIdle() {
 		s.before = t.firstSum()
 	}
 	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added}

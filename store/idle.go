@@ -109,6 +109,10 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	return true, nil
 }
 
+// savedIdle tells whether the manifest is of an idle tablet, here or where it was copied from. Then all
+// nodes know such manifests, whatever this node's catalog has heard.
+func (s *state) savedIdle() bool { return s.saved.freeze != s.saved.durable.Index }
+
 // onDisk tells whether the files have all rows of s, and no flush is under way. s may be a copy: so it
 // counts batches, and not the rows of a MemRowSet that Apply goes on with.
 func (s *state) onDisk() bool {

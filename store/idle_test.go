@@ -114,3 +114,47 @@ func TestFirstReleaseLeads(t *testing.T) {
 		}
 	}
 }
+
+// TestLeaderLearnsOfMergesLate: a leader's catalog may lag behind its tablet, which has a manifest of
+// the newer kind already, or a Compact on its way. No replica differs for that.
+func TestLeaderLearnsOfMergesLate(t *testing.T) {
+	for _, idle := range []bool{true, false} {
+		a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
+		a.manager.options.Merges = func() bool { return false }
+		both := func(data []byte) {
+			for _, s := range []*single{a, b} {
+				s.apply(bytes.Clone(data), 0)
+				if err := s.work(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		freeze := func(key int64) (commit []byte) {
+			both(pairs(batch.Upsert, key, key))
+			both(freezeCommand{after: a.mu.lastFreeze}.entry())
+			return a.commitOf(a.mu.frozen[0]).entry()
+		}
+		both(freeze(1))
+		both(freeze(2))
+		if idle {
+			if saved, err := a.saveIdle(); !saved {
+				t.Fatal(err)
+			}
+		}
+		commit := freeze(3)
+		if !idle {
+			var c *compactCommand
+			for _, s := range []*single{a, b} {
+				var err error
+				if c, err = s.compact(t.Context(), s.mu.disks, &merger{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			both(c.entry())
+		}
+		both(commit)
+		if x, y := a.Status(), b.Status(); x.Differs != nil || y.Differs != nil || x.Frozen+y.Frozen > 0 {
+			t.Errorf("idle %t: got\n%+v\n%+v", idle, x, y)
+		}
+	}
+}
