@@ -58,8 +58,19 @@ func (r *replicas) putToSleep(running *replica) {
 		return
 	}
 	r.reached(replicaStopped)
-	r.slept[running.id] = true
+	r.noteSleeps(running.id)
 	r.logger.Info("replica sleeps", "tablet", running.id)
+}
+
+// noteSleeps has run pass over a replica while its tablet sleeps. Its last repair would never end then, so
+// openMissing looks whether the files are whole.
+func (r *replicas) noteSleeps(id catalog.TabletID) {
+	r.slept[id] = true
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.repairs[id] != nil {
+		r.mu.missing[id] = true
+	}
 }
 
 // asleep opens the files of a tablet that sleeps. It returns nil if the tablet is awake or has no

@@ -17,6 +17,7 @@ import (
 	"nyala/ingest"
 	"nyala/raftlog"
 	"nyala/store/batch"
+	"nyala/store"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -208,6 +209,28 @@ func TestDamageAsleep(t *testing.T) {
 			n.replicas.mu.Unlock()
 		}
 		c.stopAll()
+	})
+}
+
+// TestSleepAfterRepair: a replica that was repaired shortly before its tablet fell asleep is whole, and the
+// status says so.
+func TestSleepAfterRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.sleep, c.timings.Heartbeat, c.timings.Commit = 20*time.Second, 2*time.Second, time.Second
+		c.startAll()
+		defer c.stopAll()
+		c.produceAt(time.Now().AddDate(0, 0, -5).UnixMilli())
+		c.await("n2", 1)
+		table, _ := c.nodes["n2"].catalog.Snapshot().Table("events")
+		r := c.nodes["n2"].replica(table.Partitions[0].Tablets[0])
+		broken := store.AdvanceEntry(1)
+		broken[len(broken)-1] ^= 1
+		if r.tablet.Apply([]store.Entry{{Index: r.group.Applied() + 1, Term: 99, Data: broken}}); r.tablet.Err() == nil {
+			t.Fatal("the tablet took a damaged entry")
+		}
+		c.awaitAsleep(1, 2)
+		c.awaitHealthy("n1")
 	})
 }
 

@@ -70,7 +70,7 @@ type replicas struct {
 		running map[catalog.TabletID]*replica
 		repairs map[catalog.TabletID]*repair
 		asleep  map[catalog.TabletID]*asleepReplica // whose files are open
-		missing map[catalog.TabletID]bool           // that have a log and no files, until they are opened
+		missing map[catalog.TabletID]bool           // that have a log and no files, or sleep after a repair, until they are opened
 		fetches int                                 // counts calls of otherReplicas
 	}
 }
@@ -199,7 +199,7 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		}
 		// After a crash the log may still have what it had let go. It runs once more for that.
 		if t.Asleep != nil && r.raft.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
-			r.slept[t.ID] = true
+			r.noteSleeps(t.ID)
 			r.faults.Set(tabletFault(t.ID), nil) // nobody tries to start it any more
 			continue
 		}
