@@ -3,6 +3,7 @@ package connector
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -491,6 +492,23 @@ func TestDamageAlone(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRefusedStartFreesAddresses: a start that fails has given back its addresses when it returns.
+func TestRefusedStartFreesAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &damageRun{cluster: newCluster(t, 1, 1, 5)}
+		defer d.end()
+		d.startAll()
+		time.Sleep(time.Minute)
+		d.kill("n1", 1)
+		put(t, d.disks["n1"].Mem, path.Join("data/n1", catalogDir, catalog.File), []byte("no catalog"))
+		for range 100 {
+			if err := d.tryStart("n1"); !errors.Is(err, catalog.ErrCorrupt) { // the network panics if an address is in use
+				t.Fatalf("got %v, want a damaged catalog", err)
+			}
+		}
+	})
 }
 
 // TestLeftovers: directories and logs of tablets that the catalog does not place here are deleted

@@ -163,6 +163,7 @@ func Start(o Options) (*Node, error) {
 	n.sender = ingest.NewSender(sender)
 	if err := n.open(); err != nil {
 		n.cancel(err)
+		n.work.Wait() // the HTTP server gives back its address
 		return nil, errors.Join(err, n.closeParts())
 	}
 	n.site.addRoutes()
