@@ -16,8 +16,8 @@ import (
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/raftlog"
-	"nyala/store/batch"
 	"nyala/store"
+	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
