@@ -152,7 +152,8 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 		case isRow && letters[at]:
 			return &wrongRows{fmt.Sprintf("%s: the record at %v is a row and a dead letter; %+v", c.Name, at, c.Versions)}
 		case !isRow && !letters[at] && !gone:
-			return fmt.Errorf("%s: the record at %v is neither a row nor a dead letter", c.Name, at)
+			return fmt.Errorf("%s: the record at %v of %s is neither a row nor a dead letter; its settings want a row: %v; %+v", c.Name, at,
+				micros(st.millis(st.odd[at].key)*1000), wanted, c.Versions)
 		case isRow != wanted && (isRow || letters[at]):
 			return &wrongRows{fmt.Sprintf("%s: the record at %v is a row: %v, its settings want one: %v; %+v", c.Name, at, isRow, wanted, c.Versions)}
 		}

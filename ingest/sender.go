@@ -240,6 +240,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 				return
 			}
 		case err != nil:
+			q.restartOwners(pieces, nil, "its entry was given up") // their next segments would cover these rows
 			releaseAll(pieces, false)
 			return
 		case answer.Status == Applied && distant != nil:
@@ -296,7 +297,7 @@ func (q *tabletQueue) restartOwners(pieces []piece, only *owner, why string) boo
 const triesQuiet = 4
 
 // write sends an entry until it is answered. It fails with ErrTabletGone, or if the sender is
-// closed.
+// closed or the write is cancelled.
 func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err error) {
 	tries := 0
 	err = retry(q.sender.ctx, func() error {

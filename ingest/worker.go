@@ -51,6 +51,9 @@ func (o *owner) run() {
 }
 
 // process turns the records of one poll into chunks and recycles them.
+//
+// An owner that leaves records out stops: its next segment would cover their offsets. Its context
+// may have ended with the session's, and then nobody has stopped it yet.
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
 		if w.prepareFor(records[0].Offset) != nil || w.recallUnknown(records[0].Offset) != nil {
@@ -70,6 +73,9 @@ func (w *worker) process(records []*kgo.Record) {
 		if waits != nil && w.await(waits, records[0].Offset) != nil {
 			break
 		}
+	}
+	if len(records) > 0 {
+		w.stop()
 	}
 	if w.converter != nil {
 		w.converter.schemas.forget()
@@ -197,6 +203,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
 	if err != nil {
 		c.abandoned.Store(true)
+		w.stop() // the next segment would cover this chunk
 	} else if failure = w.refuseRows(c, records, left.refused, failure); !c.abandoned.Load() {
 		w.decideLate(c, records, left.late)
 		w.session.options.reached(Routed)

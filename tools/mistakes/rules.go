@@ -29,6 +29,10 @@ var senderRules = []rule{
 		`a.Status, a.Segment = ingest.Refused, int(r.Segment)`, `if !$broken {
 			$code
 		}`}}},
+	{"an owner is not told that its entry was given up", []edit{{"ingest/sender.go",
+		`q.restartOwners(pieces, nil, "its entry was given up")`, `if !$broken {
+			$code
+		}`}}},
 	{"an owner goes on behind an entry that was given up", []edit{{"ingest/sender.go",
 		`		case err != nil:`, `$code
 			for _, p := range pieces {
