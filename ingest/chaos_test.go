@@ -1,10 +1,13 @@
 package ingest
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,8 +20,9 @@ import (
 
 // TestChaos lets nodes come, go and crash, leaders move, answers get lost, tablets refuse, the
 // system group fall silent and the network break, all at random, while records are produced,
-// garbage and transactions among them. In the end every record is there once. NYALA_SEED replays
-// one seed, NYALA_SEEDS runs more of them.
+// garbage and transactions among them. Owners wait for memory and for ranges, and sessions end
+// meanwhile. In the end every record is there once. NYALA_SEED replays one seed, NYALA_SEEDS runs
+// more of them.
 func TestChaos(t *testing.T) {
 	seeds := 10
 	if n, err := strconv.Atoi(os.Getenv("NYALA_SEEDS")); err == nil {
@@ -43,7 +47,8 @@ type chaos struct {
 	nodes  []*node
 	want   map[int32][]int // by partition and offset: the id, or -1
 	id     int
-	bad    int // dead letters to come
+	bad    int         // dead letters to come
+	scarce atomic.Bool // some chunks wait for memory
 }
 
 func newChaos(t *testing.T, seed uint64) *chaos {
@@ -55,9 +60,9 @@ func newChaos(t *testing.T, seed uint64) *chaos {
 }
 
 func (c *chaos) run() {
-	for step := range 40 {
+	for range 40 {
 		c.faults()
-		c.move(step)
+		c.move()
 		for range c.random.IntN(4) {
 			c.produceSome()
 		}
@@ -69,6 +74,8 @@ func (c *chaos) run() {
 	c.setWrite(nil)
 	c.setStuck(false)
 	c.setDown(false)
+	c.setNoRange(nil)
+	c.scarce.Store(false)
 	if len(c.nodes) == 0 {
 		c.start()
 	}
@@ -87,6 +94,7 @@ func (c *chaos) run() {
 		}
 	}()
 	time.Sleep(time.Minute)
+	c.endRebalance()
 	c.evict()
 	c.checkpointed(ends)
 	c.exactlyOnce(c.want)
@@ -108,7 +116,7 @@ func (c *chaos) faults() {
 	random := rand.New(rand.NewPCG(c.random.Uint64(), 1))
 	c.setWrite(func(uint64, int) writeFault {
 		if holes && random.IntN(20) == 0 {
-			return writeHole
+			return []writeFault{writeHole, writeCancelled}[random.IntN(2)]
 		}
 		if random.IntN(100) < bad {
 			return writeFault(1 + random.IntN(2))
@@ -117,11 +125,23 @@ func (c *chaos) faults() {
 	})
 	c.setStuck(c.random.IntN(6) == 0)
 	c.setDown(c.random.IntN(8) == 0)
+	c.setNoRange([]error{nil, nil, errors.New("three nodes are needed")}[c.random.IntN(3)])
+	c.scarce.Store(c.random.IntN(4) > 0)
+}
+
+// acquireScarce has some chunks wait while memory is scarce. Others get theirs whatever the context says.
+func (c *chaos) acquireScarce(ctx context.Context, bytes int64) error {
+	for bytes%3 == 0 && c.scarce.Load() {
+		if !pause(ctx, time.Second) {
+			return ctx.Err()
+		}
+	}
+	return c.acquireAtOnce(ctx, bytes)
 }
 
 // move changes the cluster.
-func (c *chaos) move(step int) {
-	switch k := c.random.IntN(8); {
+func (c *chaos) move() {
+	switch k := c.random.IntN(9); {
 	case len(c.nodes) == 0 || k == 0 && len(c.nodes) < 4:
 		c.start()
 	case k == 1:
@@ -138,9 +158,24 @@ func (c *chaos) move(step int) {
 		}
 	case k == 5:
 		c.nodes[c.random.IntN(len(c.nodes))].Restart()
-	case k == 6 && step < 0:
-		c.cluster.RehashCoordinators()
+	case k == 6 || k == 7:
+		c.nodes[c.random.IntN(len(c.nodes))].endSession()
 	}
+}
+
+// endRebalance takes the nodes away until a rebalance has timed out. The fake broker begins that time
+// anew with each join, so nodes that try again and again would wait for a lost member for ever.
+func (c *chaos) endRebalance() {
+	if info := c.cluster.GroupInfo("nyala-app"); info == nil || info.State != "PreparingRebalance" {
+		return
+	}
+	for _, n := range c.nodes {
+		n.crash()
+	}
+	c.nodes = nil
+	time.Sleep(time.Minute)
+	c.start()
+	time.Sleep(time.Minute)
 }
 
 // evict removes members of the group that are no node of ours. A broker does that by their session
@@ -178,7 +213,7 @@ func (c *chaos) evict() {
 func (c *chaos) start() {
 	c.nodes = append(c.nodes, c.connector(func(o *Options) {
 		o.ChunkRows = 1 + c.random.IntN(100)
-		o.PartitionBytes = 5000
+		o.PartitionBytes, o.Acquire = []int64{5000, 1 << 20}[c.random.IntN(2)], c.acquireScarce
 		o.DrainTimeout = time.Duration(1+c.random.IntN(3000)) * time.Millisecond
 	}))
 }

@@ -18,7 +18,9 @@ import (
 func (n *node) endSession() {
 	n.Connector.mu.Lock()
 	defer n.Connector.mu.Unlock()
-	n.Connector.mu.session.cancel()
+	if s := n.Connector.mu.session; s != nil {
+		s.cancel()
+	}
 }
 
 // produceEach produces records of some ids, each for a poll of its own.
@@ -85,14 +87,13 @@ func TestWriteIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		var cancelled atomic.Bool
-		sender := NewSender(SenderOptions{Logger: w.logger, Write: func(ctx context.Context, tablet uint64, entry []byte) (Answer, error) {
-			if !cancelled.Swap(true) {
-				return Answer{}, context.Canceled
+		w.setWrite(func(uint64, int) writeFault {
+			if cancelled.Swap(true) {
+				return writeWorks
 			}
-			return w.write(ctx, tablet, entry)
-		}})
-		t.Cleanup(sender.Close)
-		n := w.connector(func(o *Options) { o.Sender = sender })
+			return writeCancelled
+		})
+		n := w.connector()
 		w.produce("app", 0, 0, 10)
 		w.await("a cancelled write", cancelled.Load)
 		w.produceEach(ids(40)[10:])

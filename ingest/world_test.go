@@ -70,6 +70,7 @@ const (
 	writeUnknown            // after it was applied
 	writeGone
 	writeHole
+	writeCancelled // nothing is applied, and the sender gives the entry up
 )
 
 // eventTable is keyed by (tenant, id), four buckets, and records where each row came from.
@@ -193,6 +194,8 @@ func (w *world) write(ctx context.Context, id uint64, entry []byte) (Answer, err
 		return Answer{}, fmt.Errorf("tablet %d: %w", id, ErrTabletGone)
 	case writeHole:
 		return Answer{Status: Refused}, nil
+	case writeCancelled:
+		return Answer{}, context.Canceled
 	}
 	a := w.apply(w.mu.tablets[id], entry)
 	if fault == writeUnknown {
