@@ -151,7 +151,7 @@ func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, disks []*
 		return leadersNames, nil
 	}
 	alone, step := t.manager.options.Fetch == nil, t.followPace(ctx)
-	if !alone && !t.checks(w.index) && t.copyFiles(ctx, a, step) {
+	if !alone && !t.checks(w.index) && t.copyFiles(ctx, w.index, a, step) {
 		return copied, nil
 	}
 	if ctx.Err() != nil {

@@ -62,7 +62,7 @@ func (t *Tablet) obtain(ctx context.Context, f *frozenRowSet, w *waitingCommit) 
 		return o, nil
 	}
 	if f.encoded == nil && !f.copied && !t.encodes(f) {
-		if f.copied = t.copyFiles(ctx, w.added[0], nil); !f.copied && ctx.Err() != nil {
+		if f.copied = t.copyFiles(ctx, w.index, w.added[0], nil); !f.copied && ctx.Err() != nil {
 			return o, ctx.Err()
 		}
 		f.copyFailed = !f.copied
@@ -105,8 +105,14 @@ func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
 }
 
 // copyFiles copies the files of a new DiskRowSet from a replica that has them, and tells whether
-// they are here, complete and synced. If not, it leaves none.
-func (t *Tablet) copyFiles(ctx context.Context, a added, step func()) bool {
+// they are here, complete and synced. If not, it leaves none. The entry at index names them.
+//
+// Once it has waited in vain, it does not try for the jobs that queued up behind. Their leader may
+// be gone with its files. Then all replicas would wait for each other, copyLimit for each job.
+func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func()) bool {
+	if index <= t.noCopiesTo {
+		return false
+	}
 	begin := time.Now()
 	t.manager.reached(Copying)
 	ctx, cancel := context.WithTimeout(ctx, copyLimit+time.Duration(a.fileBytes())*time.Second/copyBytesMin)
@@ -142,6 +148,9 @@ func (t *Tablet) copyFiles(ctx context.Context, a added, step func()) bool {
 			t.log.Warn("files not copied, they are made here", "job", a.id, "took", time.Since(begin), "error", err)
 			t.manager.reached(CopyFailed)
 			t.removeCopies(a)
+			if ctx.Err() != nil {
+				t.noCopiesTo = t.stateNow().applied
+			}
 			return false
 		}
 		wait() // also when this node's disk fails

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,6 +92,46 @@ func TestEncodesWhatCannotBeCopied(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestWaitsOnceForFilesThatNobodyHas: jobs that queued up meanwhile do not each wait as long again.
+// Later ones are copied.
+func TestWaitsOnceForFilesThatNobodyHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
+		defer g.close()
+		var reached atomic.Bool
+		fetch := g.managers[2].options.Fetch
+		g.managers[2].options.Fetch = func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
+			if !reached.Load() {
+				return nil, errors.New("no such file")
+			}
+			return fetch(ctx, id, name, off)
+		}
+		flush := func(key int64) {
+			g.write(key, 1)
+			for g.checked() {
+				g.write(key, 1)
+			}
+			if err := g.managers[0].Flush(t.Context(), 3); err != nil {
+				t.Fatal(err)
+			}
+		}
+		const flushes = 3
+		for key := range int64(flushes) {
+			flush(key)
+		}
+		time.Sleep(copyLimit + time.Second)
+		if got, want := g.tablets[2].Durable().Index, g.tablets[0].Durable().Index; got != want {
+			t.Fatalf("durable to %d, want %d", got, want)
+		}
+		reached.Store(true)
+		flush(flushes)
+		g.equal(flushes + 1)
+		if n := g.points[2][Copied].Load(); n != 1 {
+			t.Errorf("copied %d flushes, want the last one", n)
+		}
+	})
 }
 
 // TestNextLeaderEncodes: while no Commit comes the followers wait. The next leader encodes, and

@@ -88,6 +88,7 @@ type Tablet struct {
 		freeze uint64 // the Freeze that the MemRowSet began with
 	}
 	idle         idle                  // of the tablet's goroutine
+	noCopiesTo   uint64                // jobs up to this index make their files here; of the tablet's goroutine
 	compactFault atomic.Pointer[error] // why the last compaction failed that this replica made; nil: it did not
 	quiet        time.Time             // since when nobody has written; under mu
 	hash         savedHash
