@@ -38,8 +38,23 @@ func (c *cluster) awaitPlaced(id string, want func(loads map[string]int) bool) {
 	c.t.Fatalf("got %v, whole %v; status %v %+v", loads, whole, c.nodes[id].status(context.Background()).Reasons, c.nodes[id].healer.Status())
 }
 
+// remove has n1 drain a node, and remove it when it has no replicas.
+func (c *cluster) remove(gone catalog.Member) {
+	c.t.Helper()
+	for _, command := range []catalog.Command{
+		catalog.SetNodeState{Name: gone.Node, Incarnation: gone.Incarnation, State: catalog.NodeDraining},
+		catalog.RemoveNode{Name: gone.Node, Incarnation: gone.Incarnation},
+	} {
+		if _, err := c.nodes["n1"].system.propose(c.t.Context(), command); err != nil {
+			c.t.Fatal(err)
+		}
+		c.awaitPlaced("n1", func(loads map[string]int) bool { return loads[gone.Node] == 0 })
+	}
+}
+
 // TestClusterHeals: a node is gone for good, and the others have all of its replicas soon, also that of
-// the catalog. Then a new node gets its share.
+// the catalog. The next leader of the catalog gives it none. A new node gets a few replicas, and its
+// share when the other is removed.
 func TestClusterHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 3, 1)
@@ -57,6 +72,7 @@ func TestClusterHeals(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 
+		gone := c.nodes["n2"].member()
 		c.kill("n2", 1)
 		time.Sleep(four.Cluster.RepairAfter / 2)
 		if loads, _ := c.placed("n1"); loads["n2"] == 0 {
@@ -77,6 +93,16 @@ func TestClusterHeals(t *testing.T) {
 			c.start(id)
 		}
 		c.start("n5")
+		for range 200 {
+			time.Sleep(100 * time.Millisecond)
+			n2, _ := c.nodes["n1"].catalog.Snapshot().Node("n2")
+			if loads, _ := c.placed("n1"); n2 != nil && (loads["n2"] > 0 || n2.State != catalog.NodeDown) {
+				t.Errorf("n2 is gone, and the catalog has it as %v with %d replicas", n2.State, loads["n2"])
+				break
+			}
+		}
+		c.awaitPlaced("n1", func(loads map[string]int) bool { return loads["n5"] > 0 })
+		c.remove(gone)
 		c.awaitPlaced("n1", func(loads map[string]int) bool { return loads["n5"] >= 3 })
 		c.produce(1500, 2000)
 		c.await("n5", 2000)
@@ -93,16 +119,7 @@ func TestRemovedNodeStaysAway(t *testing.T) {
 		defer c.stopAll()
 		c.awaitHealthy("n1")
 		c.awaitFormat("n1")
-		gone := c.nodes["n2"].member()
-		for _, command := range []catalog.Command{
-			catalog.SetNodeState{Name: gone.Node, Incarnation: gone.Incarnation, State: catalog.NodeDraining},
-			catalog.RemoveNode{Name: gone.Node, Incarnation: gone.Incarnation},
-		} {
-			if _, err := c.nodes["n1"].system.propose(t.Context(), command); err != nil {
-				t.Fatal(err)
-			}
-			c.awaitPlaced("n1", func(loads map[string]int) bool { return loads["n2"] == 0 })
-		}
+		c.remove(c.nodes["n2"].member())
 		c.kill("n2", 1)
 		c.start("n2")
 		time.Sleep(10 * time.Second)

@@ -333,6 +333,7 @@ type PeerStatus struct {
 	Match      uint64        // it holds the log up to here
 	Lag        uint64        // entries it lacks
 	Contact    time.Duration // since it last answered a heartbeat or an append, or since this node leads
+	Unheard    bool          // it has not answered since this node leads
 	Stalled    time.Duration // since it last accepted an append, 0 when it has all
 	Installing bool          // it is being sent a manifest
 }
@@ -356,7 +357,7 @@ func (g *Group) Status() GroupStatus {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), s.Term)
-		status := PeerStatus{Member: m, Match: p.match, Installing: p.installing > 0}
+		status := PeerStatus{Member: m, Match: p.match, Unheard: later(p.beaten, p.appended).IsZero(), Installing: p.installing > 0}
 		if contact := later(later(p.beaten, p.appended), p.since); !contact.IsZero() {
 			status.Contact = now.Sub(contact)
 		}

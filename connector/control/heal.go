@@ -94,7 +94,8 @@ func (h *Healer) propose(ctx context.Context, c catalog.Command) {
 }
 
 // listen adds up how long each node has been silent. Only time counts in which this node listened: after
-// it has stood still itself, all others seem to be away for as long.
+// it has stood still itself, all others seem to be away for as long. A node is silent until its first
+// answer to a new leader: it may have been gone for weeks.
 func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now time.Time) {
 	passed := time.Duration(0)
 	if !h.last.IsZero() {
@@ -103,7 +104,7 @@ func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now 
 	h.last = now
 	silent := map[string]time.Duration{}
 	for _, p := range peers {
-		if n, ok := view.Node(p.Node); ok && n.Incarnation == p.Incarnation && p.Contact > silentAfter {
+		if n, ok := view.Node(p.Node); ok && n.Incarnation == p.Incarnation && (p.Unheard || p.Contact > silentAfter) {
 			silent[p.Node] = max(h.silent[p.Node]+passed, 1)
 		}
 	}

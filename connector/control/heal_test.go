@@ -17,9 +17,10 @@ func TestListen(t *testing.T) {
 	for i, c := range []struct {
 		name    string
 		after   time.Duration // since the round before
-		contact time.Duration // with a
+		contact time.Duration // with a; below 0: none since this node leads
 		want    map[string]time.Duration
 	}{
+		{"this node begins to lead", 0, -1, map[string]time.Duration{"a": 1}},
 		{"a answers", 0, time.Second, nil},
 		{"a restarts", time.Second, 2 * time.Second, nil},
 		{"a is silent", time.Second, 4 * time.Second, map[string]time.Duration{"a": time.Second}},
@@ -29,7 +30,7 @@ func TestListen(t *testing.T) {
 	} {
 		now = now.Add(c.after)
 		h.listen(view, []raftlog.PeerStatus{
-			{Member: raftlog.Member{Node: "a", Incarnation: "1"}, Contact: c.contact},
+			{Member: raftlog.Member{Node: "a", Incarnation: "1"}, Contact: max(c.contact, 0), Unheard: c.contact < 0},
 			{Member: raftlog.Member{Node: "b", Incarnation: "1"}, Contact: time.Hour}, // its directory was replaced
 			{Member: raftlog.Member{Node: "x"}, Contact: time.Hour},                   // never registered
 		}, now)
