@@ -22,7 +22,8 @@ import (
 //   - A manifest is the state as of its durable index and of nothing later, but for the rowsets that
 //     a compaction replaced. So all manifests of a tablet with one durable index and the same last
 //     compaction are equal, whoever writes them and when; its members are not of later; the next one
-//     is further.
+//     is further. It may lack compactions behind its durable index, if it is that of another replica
+//     which was idle before them: the log brings them again.
 //   - The log goes no further than the manifest.
 //   - No node ever sees a checkpoint go back.
 //   - No range is dropped before a majority of the clocks allows it.
@@ -138,10 +139,11 @@ func (w *witness) manifestLocked(id string, n *Node, t *store.Tablet) {
 		w.mu.newest[n] = map[store.ID]extent{}
 	}
 	w.mu.newest[n][t.Spec().ID] = has
+	undone := last.durable < has.durable && has.durable < last.committed
 	switch {
 	case d.Index > has.durable:
 		w.accuseLocked("tablet %d on %s lets its log go up to %d, and its manifest is durable to %d", t.Spec().ID, id, d.Index, has.durable)
-	case has.durable < last.durable || has.committed < last.committed:
+	case has.durable < last.durable || has.committed < last.committed && !undone:
 		w.accuseLocked("a manifest of tablet %d on %s is %+v, one before was %+v", t.Spec().ID, id, has, last)
 	case d.MembersIndex > d.Index:
 		w.accuseLocked("a manifest of tablet %d on %s is durable to %d and has the members of %d", t.Spec().ID, id, d.Index, d.MembersIndex)

@@ -120,6 +120,7 @@ func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) 
 	for i, name := range a.names() {
 		temp := path.Join(t.dir, temporary[i])
 		final := path.Join(t.dir, name)
+		t.manager.leaving.keep(final)
 		if _, err := t.fs.Stat(temp); err != nil {
 			if size, err := t.fs.Stat(final); err == nil && size == a.files()[i].size {
 				continue // renamed by an attempt before

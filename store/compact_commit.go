@@ -309,14 +309,3 @@ func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *disk
 	t.log.Info("compaction committed", "index", w.index, "removed", w.compact.removed, "rowsets", len(after))
 	return err
 }
-
-// removeWithLast gives a DiskRowSet up that no manifest names any more. Its files go with the last
-// scan that reads them.
-func (t *Tablet) removeWithLast(d *diskRowSet) {
-	names := d.names()
-	d.gone = func() {
-		t.remove(names[0])
-		t.remove(names[1])
-	}
-	d.release()
-}

@@ -158,7 +158,9 @@ func (t *Tablet) durableFiles() map[string]file {
 }
 
 // Restore replaces the tablet by what a manifest of another replica says, durably. Prepare has
-// fetched the files. The manifest must not be older than the one that is here.
+// fetched the files. The manifest must not end before the one that is here. It may lack compactions
+// that were carried out here: the log brings them again. To refuse it could stop the tablet, for a new
+// leader may need this replica before it can carry them out itself.
 func (t *Tablet) Restore(d Durable, body []byte) error {
 	m, err := t.parseOwn(body)
 	if err != nil {
@@ -181,6 +183,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		if t.prepared[name] != want {
 			return fmt.Errorf("store: tablet %d: restore: %s is missing: Prepare must fetch it first", t.spec.ID, name)
 		}
+		t.manager.leaving.keep(path.Join(t.dir, name))
 		if err := t.fs.Rename(path.Join(t.dir, preparedName(name, want)), path.Join(t.dir, name)); err != nil {
 			return fmt.Errorf("store: restore: %w", err)
 		}

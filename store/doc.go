@@ -80,7 +80,7 @@
 //
 // The Manager has three goroutines, each tablet has one (maintain.go). Close and CloseTablet wait for
 // them. The order of locks is: Manager.mu or Tablet.disk, Tablet.turn, Tablet.mu, then Budget.mu,
-// replacedRowSets.mu or memoryPool.mu. disk and turn are channels. disk is held across I/O; turn only while evicted keys
-// are read. The tablet's goroutine takes a worker or a place in Manager.copies before any lock, and
+// replacedRowSets.mu, leavingFiles.mu or memoryPool.mu. disk and turn are channels. disk is held across I/O; turn only
+// while evicted keys are read. The tablet's goroutine takes a worker or a place in Manager.copies before any lock, and
 // never both.
 package store

@@ -121,6 +121,7 @@ type Manager struct {
 	}
 	pool        memoryPool
 	replaced    replacedRowSets
+	leaving     leavingFiles
 	listAtLeast int   // DiskRowSets of a tablet before their keys are listed (keyDirectory)
 	listAlways  bool  // also those of which little was asked; only tests set it
 	filterAfter int64 // keys that are looked for without a Bloom filter before it is loaded again

@@ -74,6 +74,7 @@ func (m *Manager) mend(ctx context.Context, id ID, dir string, of *manifest) err
 	changed := false
 	files := of.files()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
+		m.leaving.keep(path.Join(dir, name))
 		why := verifyFile(m.options.FS, path.Join(dir, name), files[name])
 		if why == nil {
 			continue

@@ -96,3 +96,57 @@ func TestRestoreRefuses(t *testing.T) {
 		t.Error("gave out a file that is none of its rowsets")
 	}
 }
+
+// TestRestoreUndoesCompaction: a manifest of a later index may be from before this replica's last
+// compaction. Files come back then, and again when the log brings the compaction. A scan that held
+// them when they left does not delete them.
+func TestRestoreUndoesCompaction(t *testing.T) {
+	mem := vfs.NewMem()
+	leader, ahead := newSingle(t, vfs.NewMem()), newSingle(t, mem)
+	for k := range int64(2) {
+		for _, s := range []*single{leader, ahead} {
+			s.apply(pairs(batch.Upsert, k, k), Timestamp(100+k))
+			s.flush(0)
+		}
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	scan := func() *Scanner {
+		s, err := ahead.Scan(ScanOptions{})
+		must(err)
+		return s
+	}
+	end := func(s *Scanner) {
+		t.Helper()
+		must(s.Close())
+		if p := Check(mem, "d"); len(p) != 0 {
+			t.Fatal(p)
+		}
+	}
+	c, err := ahead.compact(t.Context(), ahead.mu.disks, &merger{})
+	must(err)
+	ofSources := scan()
+	ahead.apply(c.entry(), 0)
+	must(ahead.work())
+	ofMerged := scan()
+
+	_, err = leader.saveIdle()
+	must(err)
+	d, body, err := leader.Manifest()
+	must(err)
+	must(ahead.Prepare(t.Context(), body, peerOf(leader)))
+	must(ahead.Restore(d, body))
+	end(ofSources)
+
+	ahead.apply(c.entry(), 0)
+	must(ahead.work())
+	end(ofMerged)
+	if names, _ := mem.List(ahead.dir); len(names) != 3 {
+		t.Fatalf("got %v, want the manifest and the files of one rowset", names)
+	}
+	newSingle(t, mem).want(0, "0=0 1=1 ")
+}
