@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/catalog"
+	"nyala/store/vfs"
 )
 
 const rangedConfig = `
@@ -119,5 +122,30 @@ func TestRangeWaits(t *testing.T) {
 		}
 		c.await(reader, 2)
 		c.stopAll()
+	})
+}
+
+// TestVerifyWhileRangeIsMade: the catalog has a new range, and no node has made its replicas yet.
+func TestVerifyWhileRangeIsMade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.produceAt(time.Now().UnixMilli())
+		c.await("n1", 1)
+		for _, d := range c.disks {
+			d.add(vfs.Rule{Op: vfs.OpSync, Path: "manifest*", Delay: time.Second})
+		}
+		n := c.nodes["n1"]
+		made, err := n.system.propose(t.Context(), catalog.EnsureRange{Table: "events", Value: time.Now().AddDate(0, 0, -5).UnixMicro()})
+		if err == nil {
+			_, err = n.catalog.Await(t.Context(), made.Generation)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v, err := c.verify("n1", "events"); err != nil || !v.result.Exact {
+			t.Fatalf("got %s, %v, want an exact table", text(v), err)
+		}
 	})
 }

@@ -41,6 +41,9 @@ const (
 
 	beginPatience = 10 * time.Second // for this node's catalog to know a source that another one's knows
 	beginPause    = 10 * time.Millisecond
+
+	tabletPatience = 10 * time.Second // for some node to run a tablet
+	tabletPause    = 100 * time.Millisecond
 )
 
 // Server verifies tables on a node, one at a time.
@@ -277,7 +280,7 @@ func (s *Server) appliedBefore(ctx context.Context, table string) (map[offsets.S
 	out := map[offsets.Source]map[catalog.TabletID]int64{}
 	for _, p := range t.Partitions {
 		for _, id := range p.Tablets {
-			ledger, err := s.Reader.Ledger(ctx, id, 0)
+			ledger, err := s.ledger(ctx, id)
 			if err != nil {
 				return nil, err
 			}
@@ -290,6 +293,18 @@ func (s *Server) appliedBefore(ctx context.Context, table string) (map[offsets.S
 		}
 	}
 	return out, nil
+}
+
+// ledger reads what a tablet has applied. It waits for one that was just made or woken, and that no
+// node runs yet.
+func (s *Server) ledger(ctx context.Context, id catalog.TabletID) ([]read.LedgerEntry, error) {
+	for until := time.Now().Add(tabletPatience); ; wait.Sleep(ctx, tabletPause) {
+		ledger, err := s.Reader.Ledger(ctx, id, 0)
+		known, ok := errors.AsType[*web.Error](err)
+		if !ok || known.Status != http.StatusServiceUnavailable || ctx.Err() != nil || time.Now().After(until) {
+			return ledger, err
+		}
+	}
 }
 
 // sources lists the sources that the table has rows of, and those of its connectors.
