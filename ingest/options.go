@@ -129,7 +129,7 @@ type Options struct {
 	// and what pools keep follow from them.
 	// of all partitions here; above it nothing is polled; 0 means 64 MiB
 	SessionBytes int64
-	// of one partition; above it the partition is paused; 0 means half of SessionBytes
+	// of one partition; above it a slow partition is paused; 0 means half of SessionBytes
 	PartitionBytes int64
 	// of one chunk; 0 means 2 MiB, at most a sixteenth of SessionBytes
 	ChunkBytes      int64

@@ -48,6 +48,7 @@ type owner struct {
 		paused bool  // the partition is paused in the client, because of queued
 		// of a paused partition: it is resumed when queued has fallen to this
 		resumeAt int64
+		speed    queueSpeed
 		// when a chunk was decided last, or the queue got its first records
 		progressAt      time.Time
 		memoryWaitSince time.Time // since when the worker waits for memory; zero: it does not wait
@@ -115,8 +116,10 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 	if len(it.records) == 0 && it.gap.Empty() {
 		return false
 	}
+	now := time.Now()
 	if o.mu.queued == 0 {
-		o.mu.progressAt = time.Now()
+		o.mu.progressAt = now
+		o.mu.speed.begin(now)
 	}
 	o.mu.queue = append(o.mu.queue, it)
 	o.mu.queued += it.bytes
@@ -134,7 +137,8 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 	case o.wake <- struct{}{}:
 	default:
 	}
-	if limit := o.session.options.PartitionBytes; o.mu.queued > limit && !o.mu.paused {
+	limit := o.session.options.PartitionBytes
+	if o.mu.queued > limit && !o.mu.paused && !o.mu.speed.within(now, o.session.connector.fetchWait()) {
 		o.mu.paused, o.mu.resumeAt = true, limit/2
 		return true
 	}
@@ -195,6 +199,7 @@ func (o *owner) finish(c *chunk, decided bool) {
 	if !o.mu.draining {
 		o.mu.queued -= c.bytes
 		o.mu.progressAt = time.Now()
+		o.mu.speed.decided(o.mu.progressAt, c.bytes, o.session.options.PartitionBytes/2)
 		o.session.heldBytes.Add(-c.bytes)
 	}
 	resume := o.mu.paused && !o.mu.draining && o.mu.queued <= o.mu.resumeAt
