@@ -1,26 +1,34 @@
 package ingest
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// TestBacklogBesideQuietPartition reads a backlog of one partition, alone and beside one without
-// records. If it were paused again and again, it would miss a fetch each time, and wait for its end.
-func TestBacklogBesideQuietPartition(t *testing.T) {
+// TestBacklogBesideQuietPartitions reads a backlog of one partition, alone and beside many without
+// records, so that some are on its broker. If it were paused again and again, it would miss a fetch
+// each time, and wait for its end.
+func TestBacklogBesideQuietPartitions(t *testing.T) {
 	const batches, records = 200, 50
 	for _, wait := range []time.Duration{fetchWait, remoteWait} {
 		read := func(partitions int32) (took time.Duration) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, map[string]int32{"app": partitions})
+				n := w.connector(func(o *Options) { o.SessionBytes, o.ChunkRows = 256<<10, 20 })
+				w.await("a session", func() bool { return n.partition(0) != nil })
+				n.Pause()
+				n.longFetchWait.Store(wait == remoteWait)
+				n.mu.Lock()
+				first := n.mu.session
+				n.mu.Unlock()
+				first.fail(errors.New("the next session has that wait"))
+				time.Sleep(time.Minute)
 				for i := range batches {
 					w.produce("app", 0, i*records, records)
 				}
-				if wait == remoteWait {
-					w.slowRemote()
-				}
-				w.connector(func(o *Options) { o.SessionBytes, o.ChunkRows = 256<<10, 20 })
+				n.Resume()
 				w.awaitRows(1)
 				begin := time.Now()
 				w.awaitRows(batches * records)
@@ -29,7 +37,7 @@ func TestBacklogBesideQuietPartition(t *testing.T) {
 			})
 			return took
 		}
-		if alone, beside := read(1), read(2); beside > alone+3*wait {
+		if alone, beside := read(1), read(24); beside > alone+3*wait {
 			t.Errorf("fetches wait %s: the backlog took %s, and %s alone", wait, beside, alone)
 		}
 	}
