@@ -1,7 +1,6 @@
 package ingest
 
 import (
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,10 +19,7 @@ func TestBacklogBesideQuietPartitions(t *testing.T) {
 				w.await("a session", func() bool { return n.partition(0) != nil })
 				n.Pause()
 				n.longFetchWait.Store(wait == remoteWait)
-				n.mu.Lock()
-				first := n.mu.session
-				n.mu.Unlock()
-				first.fail(errors.New("the next session has that wait"))
+				n.endSession() // the next one has that wait
 				time.Sleep(time.Minute)
 				for i := range batches {
 					w.produce("app", 0, i*records, records)
