@@ -148,7 +148,7 @@ func Start(o Options) (*Node, error) {
 	n.faults = control.NewFaults(n.log)
 	n.groups = &control.Groups{Node: controlNode{n}, Name: o.Node, Faults: n.faults, Logger: n.log}
 	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Quiet: o.sleepAfter, Reached: reached[control.Point](o.reached)}
-	n.healer = &control.Healer{Node: controlNode{n}, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
+	n.healer = &control.Healer{Node: controlNode{n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ package control
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,7 @@ const (
 // who answers.
 type Healer struct {
 	Node        Node
+	Name        string        // the node's
 	RepairAfter time.Duration // a node that is away for so long is replaced
 	DiskPercent int64         // in use on a disk, from which on its node stops reading from Kafka
 	Logger      *slog.Logger
@@ -94,8 +96,10 @@ func (h *Healer) propose(ctx context.Context, c catalog.Command) {
 }
 
 // listen adds up how long each node has been silent. Only time counts in which this node listened: after
-// it has stood still itself, all others seem to be away for as long. A node is silent until its first
-// answer to a new leader: it may have been gone for weeks.
+// it has stood still itself, all others seem to be away for as long.
+//
+// Only an answer ends silence. A node that a new leader has not heard yet may have been gone for weeks.
+// So may one that gets no heartbeats: a voter that was replaced is no member until it follows again.
 func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now time.Time) {
 	passed := time.Duration(0)
 	if !h.last.IsZero() {
@@ -103,9 +107,12 @@ func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now 
 	}
 	h.last = now
 	silent := map[string]time.Duration{}
-	for _, p := range peers {
-		if n, ok := view.Node(p.Node); ok && n.Incarnation == p.Incarnation && (p.Unheard || p.Contact > silentAfter) {
-			silent[p.Node] = max(h.silent[p.Node]+passed, 1)
+	for _, n := range view.Nodes {
+		answers := func(p raftlog.PeerStatus) bool {
+			return catalogMember(p.Member) == n.Member() && !p.Unheard && p.Contact <= silentAfter
+		}
+		if n.Name != h.Name && !slices.ContainsFunc(peers, answers) {
+			silent[n.Name] = max(h.silent[n.Name]+passed, 1)
 		}
 	}
 	for name, away := range h.silent {

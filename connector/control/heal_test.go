@@ -9,29 +9,31 @@ import (
 	"nyala/raftlog"
 )
 
-// TestListen: silence is added up while this node listens, and ends with an answer.
+// TestListen: silence is added up while this node listens, and ends only with an answer.
 func TestListen(t *testing.T) {
-	view := &catalog.Snapshot{Nodes: []*catalog.Node{{Name: "a", Incarnation: "1"}, {Name: "b", Incarnation: "2"}}}
-	h := &Healer{}
+	view := &catalog.Snapshot{Nodes: []*catalog.Node{{Name: "a", Incarnation: "2"}, {Name: "self", Incarnation: "1"}}}
+	a := raftlog.Member{Node: "a", Incarnation: "2"}
+	h := &Healer{Name: "self"}
 	now := time.Unix(1_000, 0)
 	for i, c := range []struct {
-		name    string
-		after   time.Duration // since the round before
-		contact time.Duration // with a; below 0: none since this node leads
-		want    map[string]time.Duration
+		name  string
+		after time.Duration // since the round before
+		peer  raftlog.PeerStatus
+		want  map[string]time.Duration
 	}{
-		{"this node begins to lead", 0, -1, map[string]time.Duration{"a": 1}},
-		{"a answers", 0, time.Second, nil},
-		{"a restarts", time.Second, 2 * time.Second, nil},
-		{"a is silent", time.Second, 4 * time.Second, map[string]time.Duration{"a": time.Second}},
-		{"a is silent still", 2 * time.Second, 6 * time.Second, map[string]time.Duration{"a": 3 * time.Second}},
-		{"this node stood still for an hour", time.Hour, time.Hour, map[string]time.Duration{"a": 3*time.Second + longRound}},
-		{"a answers again", time.Second, 0, nil},
+		{"this node begins to lead", 0, raftlog.PeerStatus{Member: a, Unheard: true}, map[string]time.Duration{"a": 1}},
+		{"a answers", 0, raftlog.PeerStatus{Member: a, Contact: time.Second}, nil},
+		{"a restarts", time.Second, raftlog.PeerStatus{Member: a, Contact: 2 * time.Second}, nil},
+		{"a is silent", time.Second, raftlog.PeerStatus{Member: a, Contact: 4 * time.Second}, map[string]time.Duration{"a": time.Second}},
+		{"a has lost its vote, and does not follow yet", time.Second, raftlog.PeerStatus{}, map[string]time.Duration{"a": 2 * time.Second}},
+		{"a's former directory answers", time.Second, raftlog.PeerStatus{Member: raftlog.Member{Node: "a", Incarnation: "1"}}, map[string]time.Duration{"a": 3 * time.Second}},
+		{"this node stood still for an hour", time.Hour, raftlog.PeerStatus{Member: a, Contact: time.Hour}, map[string]time.Duration{"a": 3*time.Second + longRound}},
+		{"a answers again", time.Second, raftlog.PeerStatus{Member: a}, nil},
 	} {
 		now = now.Add(c.after)
 		h.listen(view, []raftlog.PeerStatus{
-			{Member: raftlog.Member{Node: "a", Incarnation: "1"}, Contact: max(c.contact, 0), Unheard: c.contact < 0},
-			{Member: raftlog.Member{Node: "b", Incarnation: "1"}, Contact: time.Hour}, // its directory was replaced
+			c.peer,
+			{Member: raftlog.Member{Node: "a", Incarnation: "0"}, Contact: time.Hour}, // its directory was replaced
 			{Member: raftlog.Member{Node: "x"}, Contact: time.Hour},                   // never registered
 		}, now)
 		if !maps.Equal(h.silent, c.want) {
