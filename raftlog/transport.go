@@ -189,27 +189,6 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 	}
 }
 
-func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	var e encoder
-	e.u64(uint64(t.group.id))
-	e.u64(q.Term)
-	m := &message{meta: e.b}
-	p, err := t.peer(id, m)
-	if err != nil {
-		return err
-	}
-	ch := make(chan outcome, 1)
-	number := p.heartbeat(m.meta, m.to, func(m *message, err error) { ch <- outcome{m, err} })
-	limit := 2 * t.log.o.Timings.Heartbeat
-	if err := t.await(p, id, number, ch, limit, resp); err != nil {
-		return err
-	}
-	if resp.Success {
-		t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.beaten = time.Now() })
-	}
-	return nil
-}
-
 func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if !q.LeadershipTransfer { // else raft does as a TimeoutNowRequest said, which was looked at before
 		if err := t.group.election.refusal(event{cause: votesPromised}, 0); err != nil {
