@@ -9,6 +9,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// sendHeartbeat sends a heartbeat with the next frame, and waits for its answer.
+//
+// Waking up is most of what an idle node costs, and raft has a timer for each follower of each
+// group. So raft is made to ask for the next heartbeat of an idle group at once. That one waits in
+// the peer, whose one timer serves all groups, until half of the leader's lease is over.
 func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	var e encoder
 	e.u64(uint64(t.group.id))
@@ -18,20 +23,27 @@ func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest
 	if err != nil {
 		return err
 	}
+	timings, idle := t.log.o.Timings, t.group.idle()
+	wait := timings.tick()
+	if idle {
+		wait = max(wait, timings.Heartbeat/2-time.Since(t.progressOf(id, q.Term).beaten))
+	}
 	ch := make(chan outcome, 1)
-	number := p.heartbeat(m.meta, m.to, func(m *message, err error) { ch <- outcome{m, err} })
-	limit := 2 * t.log.o.Timings.Heartbeat
+	number := p.heartbeat(m, wait, idle, func(m *message, err error) { ch <- outcome{m, err} })
+	limit := wait + 2*timings.Heartbeat
 	if err := t.await(p, id, number, ch, limit, resp); err != nil {
 		return err
 	}
 	if resp.Success {
 		t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.beaten = time.Now() })
+		t.group.skipHeartbeatTimers()
 	}
 	return nil
 }
 
-// heartbeat queues a heartbeat for the next frame of heartbeats.
-func (p *peer) heartbeat(meta []byte, to string, done func(*message, error)) uint64 {
+// heartbeat queues a heartbeat for the next frame, which goes after wait. A group that is written may
+// put the frame off, so that the others join it. An idle one does not.
+func (p *peer) heartbeat(m *message, wait time.Duration, idle bool, done func(*message, error)) uint64 {
 	p.mu.Lock()
 	if p.mu.down || p.log.ctx.Err() != nil {
 		p.mu.Unlock()
@@ -40,12 +52,15 @@ func (p *peer) heartbeat(meta []byte, to string, done func(*message, error)) uin
 	}
 	p.linkLocked()
 	p.mu.next++
-	id := p.mu.next
-	p.mu.pending[id] = &request{done: done}
-	p.mu.heartbeats = append(p.mu.heartbeats, &message{id: id, meta: meta, to: to})
+	m.id = p.mu.next
+	p.mu.pending[m.id] = &request{done: done}
+	if due := time.Now().Add(wait); !idle || len(p.mu.heartbeats) == 0 || due.Before(p.mu.due) {
+		p.mu.due = due
+		p.beats.Reset(wait) // this wakes nobody
+	}
+	p.mu.heartbeats = append(p.mu.heartbeats, m)
 	p.mu.Unlock()
-	p.beats.Reset(p.log.o.Timings.tick()) // this wakes nobody: waking is most of what an idle node costs
-	return id
+	return m.id
 }
 
 // tick puts the heartbeats that came since the last tick into one frame.

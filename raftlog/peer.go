@@ -42,7 +42,7 @@ type peer struct {
 	log   *Log
 	node  string
 	wake  chan struct{} // capacity 1: a request came while there was no connection
-	beats *time.Timer   // fires a tick after the last heartbeat came; each group has one under way at most
+	beats *time.Timer   // fires when the frame of heartbeats is due; each group has one under way at most
 	back  chan struct{} // capacity 1: it has connected to this node, which ends a pause of run
 	slow  atomic.Bool   // its last answer to a ping said that its disk is slow
 	ended atomic.Bool   // its process has ended: it refused the last connection, and has sent nothing since
@@ -56,6 +56,7 @@ type peer struct {
 		queued      int           // bytes of requests that are not written yet
 		shrunk      chan struct{} // closed and replaced when queued shrinks
 		heartbeats  []*message    // of this tick: each with the meta of one heartbeat
+		due         time.Time     // when they go
 	}
 }
 

@@ -35,3 +35,23 @@ func (g *Group) adaptTimeouts(now time.Time) {
 		g.log.logger.Warn("time limits not changed", "group", g.id, "leader", silence, "election", election, "err", err)
 	}
 }
+
+// idle tells whether the group has the time limits of one that nobody writes.
+func (g *Group) idle() bool {
+	r := g.running()
+	return r != nil && r.ReloadableConfig().HeartbeatTimeout > g.log.o.Timings.Heartbeat
+}
+
+// skipHeartbeatTimers has raft ask for the next heartbeats of an idle group at once. It does so
+// whenever its time limit is lowered, if only by a nanosecond. adaptTimeouts sets the limit right
+// again, also if this call has undone what it set just then. VerifyLeader would do the same, but may
+// block, and may end a leadership.
+func (g *Group) skipHeartbeatTimers() {
+	if !g.idle() {
+		return
+	}
+	r := g.running()
+	c := r.ReloadableConfig()
+	c.HeartbeatTimeout--
+	_ = r.ReloadConfig(c) // refused if the group is no longer idle: then raft's timers shall run
+}
