@@ -48,7 +48,9 @@ type message struct {
 	meta  []byte
 	parts [][]byte
 
-	to string // incarnation the request is for, empty for any; not on the wire
+	// Not on the wire:
+	to    string // incarnation the request is for, empty for any
+	later bool   // it has no parts, and waits until something else is written
 }
 
 func (m *message) size() int {

@@ -1,6 +1,8 @@
 package raftlog
 
 import (
+	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +50,48 @@ func TestIdleHeartbeats(t *testing.T) {
 		}
 		w.writes(1)
 		look(2 * idleAfter)
+		w.finish()
+	})
+}
+
+// wakingConn counts the instants at which it is written.
+type wakingConn struct {
+	net.Conn
+	last  time.Time
+	count *atomic.Int64
+}
+
+func (c *wakingConn) Write(b []byte) (int, error) {
+	if now := time.Now(); now.After(c.last) {
+		c.last = now
+		c.count.Add(1)
+	}
+	return c.Conn.Write(b)
+}
+
+// TestRepeatsGoWithHeartbeats: idle groups wake another node for frames of heartbeats and for pings
+// alone. No entry waits behind a repeat.
+func TestRepeatsGoWithHeartbeats(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		var writes atomic.Int64
+		w.watch = func(c net.Conn) net.Conn { return &wakingConn{Conn: c, count: &writes} }
+		w.timings.Commit = w.timings.Heartbeat
+		w.groups = []GroupID{1, 2, 3, 4, 5, 6, 7, 8, 9}
+		w.boot("n1", "n2", "n3")
+		time.Sleep(2 * idleAfter)
+		const connections, span = 6, 10 * time.Second
+		writes.Store(0)
+		time.Sleep(span)
+		if got, most := writes.Load(), int64(connections*(span/(w.timings.Heartbeat/2)+span/w.timings.ping()+2)); got > most {
+			t.Errorf("%d writes in %v, want at most %d", got, span, most)
+		}
+		for range 50 {
+			time.Sleep(w.upTo(5 * w.timings.Commit))
+			if err := w.write(w.leader(), 10*ms); err != nil {
+				t.Fatal(err)
+			}
+		}
 		w.finish()
 	})
 }

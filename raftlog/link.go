@@ -11,6 +11,7 @@ import (
 const (
 	urgentQueue   = 4096 // messages without parts that wait for a link: heartbeats, votes, answers
 	bulkQueue     = 4096 // messages with parts, and those that must keep their order with them
+	laterQueue    = 4096 // messages that wait for others; more go at once
 	writeBatch    = 256 << 10
 	writeBufsMax  = 256
 	writeDeadline = 10 * time.Second // a peer that reads nothing for so long loses its connection
@@ -18,21 +19,30 @@ const (
 
 var errLinkFull = errors.New("raftlog: connection: too many messages wait")
 
-// link is the sending side of a connection. It has two queues: urgent messages go out before the
-// next chunk of a bulk message. So they wait for at most one write of writeBatch bytes.
+// link is the sending side of a connection. It has three queues. Urgent messages go out before the
+// next chunk of a bulk message. So they wait for at most one write of writeBatch bytes. Later ones
+// are not worth waking the other node: they go with the next write, in no order with the others.
 type link struct {
 	urgent chan *message
 	bulk   chan *message
+	later  chan *message
 	broken chan struct{} // closed by whoever ends the connection
 }
 
 func newLink() *link {
-	return &link{urgent: make(chan *message, urgentQueue), bulk: make(chan *message, bulkQueue), broken: make(chan struct{})}
+	return &link{urgent: make(chan *message, urgentQueue), bulk: make(chan *message, bulkQueue), later: make(chan *message, laterQueue), broken: make(chan struct{})}
 }
 
 // put queues a message without blocking. Only a message without parts can be urgent: it may go out
 // between the chunks of another one.
 func (l *link) put(m *message, urgent bool) error {
+	if m.later {
+		select {
+		case l.later <- m:
+			return nil
+		default:
+		}
+	}
 	q := l.bulk
 	if urgent && len(m.parts) == 0 {
 		q = l.urgent
@@ -93,6 +103,10 @@ func (w *writer) fill() {
 			w.begin(m)
 			continue
 		default:
+		}
+		if w.size > 0 && len(w.l.later) > 0 {
+			w.begin(<-w.l.later)
+			continue
 		}
 		if w.cur != nil {
 			var n int

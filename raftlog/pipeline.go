@@ -38,6 +38,10 @@ const pipelineDepth = 2
 // Errors of the connection are not handed on as answers, because raft would count them as contact
 // with the follower and keep its lease. The next AppendEntries returns them, at the latest after
 // CommitTimeout.
+//
+// While nobody writes, raft repeats its commit index after each CommitTimeout, for a follower that has
+// started anew. A repeat goes with the next heartbeats, or whatever is written before. It takes one
+// slot at most, so no entry waits behind it.
 type pipeline struct {
 	t       *transport
 	id      raft.ServerID
@@ -46,6 +50,7 @@ type pipeline struct {
 	broken  chan struct{}
 	once    sync.Once
 	sent    atomic.Int64 // requests
+	commit  uint64       // that the last request told; of raft's one sender
 }
 
 // pipelineIdle is the time without a request after which a pipeline is idle.
@@ -90,7 +95,9 @@ func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, resp *raft.Append
 	}
 	p.sent.Add(1)
 	f := &appendFuture{start: time.Now(), q: q, resp: resp, done: make(chan struct{})}
-	call, err := p.t.sendAppend(p.id, q, resp, p.broken, func(err error) { p.finish(f, err) })
+	repeat := len(q.Entries) == 0 && q.LeaderCommitIndex == p.commit && len(p.slots) == 1
+	p.commit = q.LeaderCommitIndex
+	call, err := p.t.sendAppend(p.id, q, resp, repeat, p.broken, func(err error) { p.finish(f, err) })
 	if err != nil {
 		p.breakUp()
 		return nil, err

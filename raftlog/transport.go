@@ -167,7 +167,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 		return t.sendHeartbeat(id, q, resp)
 	}
 	done := make(chan error, 1)
-	a, err := t.sendAppend(id, q, resp, nil, func(err error) { done <- err })
+	a, err := t.sendAppend(id, q, resp, false, nil, func(err error) { done <- err })
 	if err == errSentinel {
 		*resp = refuseSentinel(q)
 		return nil
@@ -278,8 +278,9 @@ func refuseSentinel(q *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 	return raft.AppendEntriesResponse{Term: q.Term, LastLog: max(q.PrevLogEntry, 1) - 1, NoRetryBackoff: true}
 }
 
-// sendAppend cuts a request by bytes and sends it. done is called unless an error is returned.
-func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, abort <-chan struct{}, done func(error)) (*appendCall, error) {
+// sendAppend cuts a request by bytes and sends it. done is called unless an error is returned. A
+// request without entries may go later, with the next write to its peer.
+func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, later bool, abort <-chan struct{}, done func(error)) (*appendCall, error) {
 	if slices.ContainsFunc(q.Entries, isSentinel) && !t.log.o.test.without(14) {
 		return nil, errSentinel
 	}
@@ -304,6 +305,7 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 	for _, part := range parts {
 		m := encodeAppend(t.group.id, part)
 		_, m.to = splitServerID(id)
+		m.later = later
 		number := p.send(m, false, a.answered)
 		a.mu.Lock()
 		a.mu.numbers = append(a.mu.numbers, number)

@@ -41,7 +41,8 @@ type world struct {
 	test      switches
 	groups    []GroupID
 	preferred func(GroupID) string
-	patience  time.Duration // of the log with its disk
+	patience  time.Duration           // of the log with its disk
+	watch     func(net.Conn) net.Conn // wraps each connection that is dialled; nil: none is watched
 	nodes     []*node
 	start     time.Time
 	serial    atomic.Int64
@@ -163,7 +164,11 @@ func (n *node) tryUp(bootstrap []Member) error {
 			if !alive.Load() {
 				return nil, errors.New("the node is dead")
 			}
-			return n.host.Dial(ctx, addr)
+			conn, err := n.host.Dial(ctx, addr)
+			if err == nil && n.w.watch != nil {
+				conn = n.w.watch(conn)
+			}
+			return conn, err
 		},
 		Address:      func(node string) string { return node },
 		SegmentBytes: 64 << 10, CacheBytes: 32 << 10, WriteTimeout: n.w.patience,
