@@ -16,7 +16,10 @@ const (
 	// FormatRecords: connectors read other formats than JSON, tables follow their records' schemas,
 	// rows are updated in part and written by hand, and exports run by schedule.
 	FormatRecords = 5
-	NewestFormat  = FormatRecords
+	// FormatGuards: the cluster guards against wrong clocks and operators' mistakes, and connectors
+	// have editions.
+	FormatGuards = 6
+	NewestFormat = FormatGuards
 )
 
 // knowsMembers refuses the commands of FormatMembers until all nodes know it. Nodes of an older

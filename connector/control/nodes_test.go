@@ -129,7 +129,8 @@ func TestFormatWait(t *testing.T) {
 		catalog.FormatMerges:  "tablets that nobody writes do not sleep until n2 has run this version of nyala",
 		catalog.FormatSleep:   "tables keep their number of replicas, and nodes cannot be removed, until n2 has run this version of nyala",
 		catalog.FormatMembers: "other formats than JSON, writes by hand and exports by schedule wait until n2 has run this version of nyala",
-		catalog.FormatRecords: "",
+		catalog.FormatRecords: "the guards against wrong clocks and the connectors of edition 2 wait until n2 has run this version of nyala",
+		catalog.FormatGuards:  "",
 	} {
 		if got := nodes.FormatWait(&catalog.Snapshot{Format: format}); got != want {
 			t.Errorf("format %d: got %q, want %q", format, got, want)

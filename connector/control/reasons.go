@@ -70,7 +70,7 @@ func (n Nodes) FormatWait(view *catalog.Snapshot) string {
 	if view.Format >= catalog.NewestFormat || len(missing) == 0 {
 		return ""
 	}
-	what := "other formats than JSON, writes by hand and exports by schedule wait"
+	what := "the guards against wrong clocks and the connectors of edition 2 wait"
 	switch {
 	case view.Format < catalog.FormatMerges:
 		what = "tablets keep their small files"
@@ -78,6 +78,8 @@ func (n Nodes) FormatWait(view *catalog.Snapshot) string {
 		what = "tablets that nobody writes do not sleep"
 	case view.Format < catalog.FormatMembers:
 		what = "tables keep their number of replicas, and nodes cannot be removed,"
+	case view.Format < catalog.FormatRecords:
+		what = "other formats than JSON, writes by hand and exports by schedule wait"
 	}
 	return fmt.Sprintf("%s until %s has run this version of nyala", what, strings.Join(missing, ", "))
 }
