@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -57,6 +58,21 @@ func TestReadsFindMistakes(t *testing.T) {
 		t.Run(m.name(), func(t *testing.T) {
 			t.Parallel()
 			find(t, m, binary, "-test.run=^(TestReadsShare|TestNow|TestLaterRanges)")
+		})
+	}
+}
+
+// TestNamedTestsFindMistakes removes one guard at a time, and runs the test that is to trip it.
+func TestNamedTestsFindMistakes(t *testing.T) {
+	binaries := map[string]func() string{}
+	for _, g := range guards {
+		if binaries[g.pkg] == nil {
+			binaries[g.pkg] = sync.OnceValue(func() string { return build(t, g.pkg) })
+		}
+		t.Run(g.mistake, func(run *testing.T) {
+			binary := binaries[g.pkg]()
+			run.Parallel()
+			find(run, mistake{rules: []string{g.mistake}, finding: g.finding}, binary, "-test.run=^"+g.test+"$")
 		})
 	}
 }
