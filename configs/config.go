@@ -151,6 +151,7 @@ type Range struct {
 // Connector brings topics into one table.
 type Connector struct {
 	Name              string
+	Edition           int      // 1 or 2; 0 when not given, which means 1
 	Topics            []string // nil when TopicsRegex is set
 	TopicsRegex       string   // "" when Topics is set
 	Watches           string   // the file's topics_regex, in the first of those that a table: "{topic}" stands for

@@ -62,6 +62,7 @@ func (c *connectorSettings) read(known tables) {
 	s, faults := c.section, len(c.faults)
 	c.name = required(s, "name", "it is how status and logs name the connector", parseGroupName)
 	c.Name = c.name.value
+	c.Edition = optional(s, "edition", 0, parseEdition).value
 	c.readTopics()
 	c.group = optional(s, "consumer_group", defaultGroupPrefix+c.Name, parseGroupName)
 	if !c.group.given {

@@ -26,7 +26,8 @@ var keys = map[string][]string{
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
 	"connectors[]": {
-		"name", "topics", "topics_regex", "consumer_group", "table", "format", "write", "timestamp_unit", "time_zone", "empty_as_null", "start_from",
+		"name", "edition",
+		"topics", "topics_regex", "consumer_group", "table", "format", "write", "timestamp_unit", "time_zone", "empty_as_null", "start_from",
 		"on_offset_out_of_range", "on_bad_record", "on_unknown_field", "on_truncate", "dead_letter_topic", "fields", "add",
 		"schema", "schema_file", "key_schema", "key_schema_file", "message",
 		"csv", "cloudevents", "where", "drop_fields", "hash_columns", "hash_secret", "constants",

@@ -78,7 +78,7 @@ connectors:
     fields: {event_time: {path: ts, unit: ns, zone: Europe/Berlin}, "user_id": user.id, url: a\.b, seen: {}}
     add: {kafka_offset: offset, kafka_partition: partition, trace: headers.trace-id}
   - {name: all, topics_regex: "app-.*", table: events}
-  - {name: bare, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"'}
+  - {name: bare, edition: 2, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"'}
   - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc}
 `
 

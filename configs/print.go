@@ -131,6 +131,9 @@ func (p *printer) table(t Table) {
 
 func (p *printer) connector(k Connector) {
 	p.line(1, "- name: "+scalarText(k.Name))
+	if k.Edition != 0 {
+		p.line(2, "edition: "+strconv.Itoa(k.Edition))
+	}
 	if k.TopicsRegex != "" {
 		p.line(2, "topics_regex: "+scalarText(k.TopicsRegex))
 	} else {

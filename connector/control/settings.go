@@ -42,6 +42,13 @@ type settings struct {
 	Late  configs.Late `json:"late,omitempty"`
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
+	guardSettings
+}
+
+// guardSettings are those that came with catalog.FormatGuards and decode.ThirdRules. Each is left
+// out of the text where it has its default.
+type guardSettings struct {
+	Edition int `json:"edition,omitempty"`
 }
 
 // recordSettings are those that came with catalog.FormatRecords. Each is left out of the text where
@@ -67,8 +74,11 @@ var errNewerSettings = errors.New("a newer nyala made them: restart this node wi
 
 // oldestRules is the oldest version of the decoder's rules that has all that the settings use.
 func (s *settings) oldestRules() decode.Rules {
+	if s.needsGuards() {
+		return decode.ThirdRules
+	}
 	if s.TimeZone != "" || len(s.Times) > 0 || s.EmptyAsNull || s.needsRecords() {
-		return 2
+		return decode.SecondRules
 	}
 	return decode.FirstRules
 }
@@ -94,6 +104,9 @@ func settingsOf(k configs.Connector) settings {
 	}
 	s.transformSettings = transformsOf(k)
 	s.OnTruncate = k.OnTruncate
+	if k.Edition > 1 {
+		s.Edition = k.Edition
+	}
 	s.Schema, s.KeySchema, s.Message = k.Schema.Text, k.KeySchema.Text, k.Message
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
@@ -136,6 +149,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
 	}
+	out.Edition = s.Edition
 	s.addTransforms(&out)
 	out.Given = decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}
 	for column, form := range s.Times {

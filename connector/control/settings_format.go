@@ -1,6 +1,6 @@
 package control
 
-// Settings that wait until every node knows catalog.FormatRecords.
+// Settings that wait until every node knows the catalog format that they came with.
 
 import (
 	"encoding/json"
@@ -19,15 +19,33 @@ func (s *settings) needsRecords() bool {
 		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
 }
 
+// needsGuards reports whether a node that does not know catalog.FormatGuards would reject the
+// settings.
+func (s *settings) needsGuards() bool {
+	added, err := json.Marshal(s.guardSettings)
+	return err != nil || string(added) != "{}"
+}
+
+// oldestFormat is the oldest format of a catalog that may hold the settings.
+func (s *settings) oldestFormat() int {
+	switch {
+	case s.needsGuards():
+		return catalog.FormatGuards
+	case s.needsRecords():
+		return catalog.FormatRecords
+	}
+	return 0
+}
+
 // withKnownSettings drops the commands whose settings a catalog of the format must not hold, and
 // says why.
 func withKnownSettings(commands []catalog.Command, format int) (known []catalog.Command, errs []error) {
-	if format >= catalog.FormatRecords {
+	if format >= catalog.FormatGuards {
 		return commands, nil
 	}
 	waits := func(c catalog.ChangeSettings) bool {
 		var s settings
-		if json.Unmarshal([]byte(c.Settings), &s) == nil && !s.needsRecords() {
+		if json.Unmarshal([]byte(c.Settings), &s) == nil && format >= s.oldestFormat() {
 			return false
 		}
 		errs = append(errs, fmt.Errorf("connector: the settings of %s wait until every node is up with this version of nyala", c.Connector))

@@ -19,6 +19,7 @@ type Options struct {
 	// column: topic, partition, offset, timestamp, key, headers.NAME, or a value behind ConstantPrefix
 	Add           map[string]string
 	Rules         Rules // 0 means NewestRules
+	Edition       int   // of the connector; 0 means 1. Edition 2 needs ThirdRules
 	TimestampUnit Unit
 	// of times that name none, such as Europe/Berlin; empty: they are bad records
 	TimeZone string

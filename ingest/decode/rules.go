@@ -15,8 +15,19 @@ type Rules uint8
 // The rules.
 const (
 	FirstRules  Rules = 1 // of settings that name no rules
-	NewestRules Rules = 2 // times, numbers and keys in the forms that programs write
+	SecondRules Rules = 2 // times, numbers and keys in the forms that programs write
+	// ThirdRules corrects how keys, change events, Avro and Protobuf are read, and has editions.
+	ThirdRules  Rules = 3
+	NewestRules Rules = ThirdRules
 )
+
+// Corrected reports whether the corrections of ThirdRules apply. Under older rules a record keeps
+// its old verdict, even a wrong one.
+func (o *Options) Corrected() bool { return o.Rules == 0 || o.Rules >= ThirdRules }
+
+// Edition2 reports whether the connector has opted in to the results that differ from the
+// documented ones of edition 1.
+func (o *Options) Edition2() bool { return o.Edition >= 2 && o.Corrected() }
 
 // checkRules returns the rules to follow. 0 stands for the newest.
 func checkRules(r Rules) (Rules, error) {
