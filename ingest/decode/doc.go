@@ -36,7 +36,8 @@
 //	                1 to 9999. One that names no zone is in the column's, else a bad record
 //	json            any JSON value; its text is kept as it was written
 //
-// An absent value and null are the same: the column's default, else null, else a bad record.
+// An absent value and null are the same: the column's default, else null, else a bad record. With
+// edition 2, null stays null in a nullable column.
 //
 // A refused record is a *BadRecord: a fixed reason, the column, what was found and what was wanted.
 // What was found is told by its kind and length, never by the value, which may be anybody's secret.

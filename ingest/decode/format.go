@@ -52,6 +52,7 @@ type Row struct {
 	// than the record has.
 	Expanded int
 
+	nulls   []int    // columns with a default that the record at hand sets to null; Decode resets it
 	written [64]byte // room for the text of a typed value
 }
 
@@ -102,7 +103,7 @@ func (row *Row) Init(o Options) error {
 func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row := f.AsRow()
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
-	row.Record, row.Expanded = r, 0
+	row.Record, row.Expanded, row.nulls = r, 0, row.nulls[:0]
 	row.ClearFault()
 	op, text := row.Options.Op, r.Value
 	var reason Reason
@@ -179,6 +180,7 @@ func (row *Row) ClearFault() { row.Fault = Fault{Column: -1} }
 // ClearColumns takes the values of columns back.
 func (row *Row) ClearColumns(columns []int) {
 	for _, c := range columns {
+		row.forgetNull(c)
 		if k := &row.Columns[c]; k.Rows() > row.Above {
 			k.Truncate(row.Above)
 			row.Filled--
@@ -231,7 +233,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		case deletion && row.Options.Rules != FirstRules && row.Options.Add[c.Name] == "":
 			row.Fault.Got = "no value" // its default would name another row
 			return row.Stop(BadKey, i, 0, "")
-		case c.Default != nil:
+		case c.Default != nil && !slices.Contains(row.nulls, i):
 			k.AppendValue(*c.Default)
 		case c.Nullable:
 			k.AppendNull()

@@ -15,6 +15,7 @@ type Logical struct {
 	Kind             LogicalKind
 	Unit             Unit // of times
 	Precision, Scale int  // of a decimal; a precision of 0 is unknown
+	WallClock        bool // of a timestamp: it has no zone, and is written as if it were in UTC
 }
 
 // LogicalKind is the kind of a Logical.
@@ -35,7 +36,7 @@ const (
 )
 
 // connectNames are the names of schemas in Kafka Connect and Debezium. Debezium counts timestamps
-// without a zone as if they were in UTC. So they are instants here, as in its JSON without schemas.
+// without a zone as if they were in UTC. So they are instants unless the settings name a zone.
 var connectNames = map[string]Logical{
 	"org.apache.kafka.connect.data.Decimal":   {Kind: AsDecimal},
 	"org.apache.kafka.connect.data.Date":      {Kind: AsDate},
@@ -45,11 +46,11 @@ var connectNames = map[string]Logical{
 	"io.debezium.time.Time":                   {Kind: AsTimeOfDay, Unit: Milliseconds},
 	"io.debezium.time.MicroTime":              {Kind: AsTimeOfDay, Unit: Microseconds},
 	"io.debezium.time.NanoTime":               {Kind: AsTimeOfDay, Unit: Nanoseconds},
-	"io.debezium.time.Timestamp":              {Kind: AsInstant, Unit: Milliseconds},
-	"io.debezium.time.MicroTimestamp":         {Kind: AsInstant, Unit: Microseconds},
-	"io.debezium.time.NanoTimestamp":          {Kind: AsInstant, Unit: Nanoseconds},
+	"io.debezium.time.Timestamp":              {Kind: AsInstant, Unit: Milliseconds, WallClock: true},
+	"io.debezium.time.MicroTimestamp":         {Kind: AsInstant, Unit: Microseconds, WallClock: true},
+	"io.debezium.time.NanoTimestamp":          {Kind: AsInstant, Unit: Nanoseconds, WallClock: true},
 	"io.debezium.time.ZonedTimestamp":         {Kind: AsZonedText},
-	"io.debezium.time.IsoTimestamp":           {Kind: AsZonedText},
+	"io.debezium.time.IsoTimestamp":           {Kind: AsZonedText, WallClock: true},
 	"io.debezium.data.VariableScaleDecimal":   {Kind: AsVariableDecimal},
 	"io.debezium.data.Uuid":                   {Kind: AsUUID},
 	"io.debezium.data.Json":                   {Kind: AsJSON},
@@ -100,6 +101,9 @@ func (row *Row) LogicalInt(column int, l Logical, v int64) Reason {
 	case AsTimeOfDay:
 		return row.TimeOfDay(column, v, l.Unit)
 	case AsInstant:
+		if row.isWallClock(column, l) {
+			return row.WallClock(column, v, l.Unit)
+		}
 		return row.Instant(column, v, l.Unit)
 	case AsLocalTime:
 		return row.LocalTime(column, v, l.Unit)
@@ -123,7 +127,10 @@ func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
 	if l.Kind == AsJSON && row.Columns[column].Type.Kind == schema.JSON {
 		return row.BareText(column, text)
 	}
-	return row.String(column, text)
+	if reason := row.String(column, text); reason != "" || !l.WallClock || !row.isWallClock(column, l) {
+		return reason
+	}
+	return row.moveToZone(column)
 }
 
 // AppendInt appends what an integer stands for as JSON. Times beyond the years 1 to 9999 stay numbers.

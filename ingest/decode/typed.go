@@ -102,6 +102,7 @@ func (row *Row) String(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	switch {
 	case len(text) == 0 && row.Options.EmptyAsNull && k.Type.Kind != schema.JSON && row.Options.Schema.Columns[column].Nullable:
+		row.Null(column)
 		return ""
 	case !utf8.Valid(text):
 		return BadUTF8

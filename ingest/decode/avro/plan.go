@@ -28,6 +28,7 @@ type step uint8
 const (
 	anyValue step = iota
 	skipValue
+	takeNull
 	refuseField
 	chooseBranch
 	longToInt64
@@ -104,6 +105,8 @@ func (b *binder) bind(t *Type, to *paths) *Plan {
 	p := &Plan{t: t, paths: to}
 	b.made[binding{t, to}] = p
 	switch {
+	case to != nil && t.Kind == Null && b.d.Options.Edition2():
+		p.step = takeNull
 	case to == nil || len(to.all) == 0 || t.Kind == Null:
 		p.step = skipValue
 	case t.Kind == Union:
@@ -114,6 +117,9 @@ func (b *binder) bind(t *Type, to *paths) *Plan {
 	case to.inside == nil && len(to.columns) == 1:
 		p.column = to.columns[0]
 		p.step = shortcut(t, b.d.Options.Schema.Columns[p.column].Type.Kind)
+		if p.step == longToTimestamp && b.d.TakesWallClock(p.column) {
+			p.step = anyValue
+		}
 	case to.inside != nil && t.Kind == Record:
 		for _, f := range t.Fields {
 			part := b.bind(f.Type, to.inside[f.Name])

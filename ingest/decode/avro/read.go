@@ -18,6 +18,9 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 	switch p.step {
 	case skipValue:
 		return d.skip(p.t, s, at, 1)
+	case takeNull:
+		d.Null(p.all...)
+		return at, ""
 	case refuseField:
 		d.Fault.Got = fmt.Sprintf("the field %.100q", p.name)
 		return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
@@ -51,7 +54,7 @@ const wantKnownFields = "only fields that a column takes"
 func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason decode.Reason) {
 	for _, p := range fields {
 		if p.step == chooseBranch && at < len(s) && s[at]&0x81 == 0 && int(s[at]>>1) < len(p.parts) {
-			if p, at = p.parts[s[at]>>1], at+1; p.t.Kind == Null {
+			if p, at = p.parts[s[at]>>1], at+1; p.t.Kind == Null && p.step == skipValue {
 				continue
 			}
 		}

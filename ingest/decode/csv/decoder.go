@@ -180,11 +180,10 @@ func (d *Decoder) cell(column int, c *cell) decode.Reason {
 		text = bytes.Trim(text, " \t")
 	}
 	switch {
-	case !c.quoted && len(text) > 0 && string(text) == d.Options.CSV.NullText:
-		return ""
-	case len(text) == 0 && kind != schema.String && kind != schema.Binary:
-		return ""
-	case len(text) == 0 && !c.quoted && d.Options.CSV.NullText == "" && (to.Nullable || to.Default != nil):
+	case !c.quoted && len(text) > 0 && string(text) == d.Options.CSV.NullText,
+		len(text) == 0 && kind != schema.String && kind != schema.Binary,
+		len(text) == 0 && !c.quoted && d.Options.CSV.NullText == "" && (to.Nullable || to.Default != nil):
+		d.Null(column)
 		return ""
 	case kind == schema.JSON:
 		return d.BareText(column, text)

@@ -96,7 +96,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 
 // withhold tells whether a column's value is the placeholder, and notes it.
 func (e *events) withhold(column int, value []byte) bool {
-	if !isUnavailable(value) {
+	if !isUnavailable(value) && !(e.row.Options.Corrected() && isOtherUnavailable(value)) {
 		return false
 	}
 	if !slices.Contains(e.withheld, column) {

@@ -23,6 +23,8 @@ type JSON struct {
 	all     trees // of an upsert
 	keyOnly trees // of a deletion
 
+	isEventTime []bool // by column: it takes one of envelopeTimes
+
 	// Of the record at hand. Value resets them.
 	event   document
 	inRow   []bool // by column: the row has its field, so the envelope's does not count
@@ -58,6 +60,8 @@ func NewJSON(o decode.Options) (*JSON, error) {
 	d.events = newEvents(d.Row, d)
 	for column := range o.Schema.Columns {
 		d.all.add(&d.Options, column)
+		_, ok := eventTime(&d.Options, column)
+		d.isEventTime = append(d.isEventTime, ok)
 	}
 	for _, column := range d.events.key {
 		d.keyOnly.add(&d.Options, column)

@@ -88,7 +88,14 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *tree, how reading) decod
 		}
 	}
 	switch {
-	case wanted.children == nil || c.first() == 'n':
+	case c.first() == 'n':
+		for _, column := range wanted.below {
+			if how != ofEnvelope || !d.inRow[column] {
+				d.Null(column)
+			}
+		}
+		return ""
+	case wanted.children == nil:
 		return ""
 	case how == allOfRow && len(wanted.columns) > 0:
 		how = someOfRow // a column has all its fields

@@ -97,7 +97,7 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 				return d.Refuse(decode.BadType, wantUnit)
 			}
 		}
-		if v, whole := decode.ParseWhole(number); whole && d.Instant(column, v, form.Unit) == "" {
+		if v, whole := decode.ParseWhole(number); whole && d.untypedTime(column, v, form.Unit) == "" {
 			return ""
 		}
 	}
@@ -111,6 +111,15 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 		return d.BareText(column, number)
 	}
 	return d.Number(column, number)
+}
+
+// untypedTime appends a time that is a number without a schema. In a row it has no zone, because
+// Debezium writes times with a zone as text. The envelope's own times are instants.
+func (d *JSON) untypedTime(column int, v int64, unit decode.Unit) decode.Reason {
+	if d.isEventTime[column] {
+		return d.Instant(column, v, unit)
+	}
+	return d.WallClock(column, v, unit)
 }
 
 // nestedCell appends an object or an array.

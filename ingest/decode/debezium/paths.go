@@ -40,15 +40,21 @@ func paths(o *decode.Options, column int) (inRow, inEnvelope []string) {
 	return path, nil
 }
 
+// eventTime is the unit of a timestamp column that takes one of envelopeTimes.
+func eventTime(o *decode.Options, column int) (unit decode.Unit, ok bool) {
+	if _, path := paths(o, column); path != nil && o.Schema.Columns[column].Type.Kind == schema.Timestamp {
+		unit, ok = envelopeTimes[path[len(path)-1]]
+	}
+	return unit, ok
+}
+
 // forEvents returns the options with what always holds for change events.
 func forEvents(o decode.Options) decode.Options {
 	o.Changes, o.Op = true, batch.Upsert
 	times := map[string]decode.TimeForm{}
 	for i, c := range o.Schema.Columns {
-		if _, path := paths(&o, i); path != nil && c.Type.Kind == schema.Timestamp {
-			if unit, ok := envelopeTimes[path[len(path)-1]]; ok {
-				times[c.Name] = decode.TimeForm{Unit: unit}
-			}
+		if unit, ok := eventTime(&o, i); ok {
+			times[c.Name] = decode.TimeForm{Unit: unit}
 		}
 	}
 	maps.Copy(times, o.Times)

@@ -65,6 +65,7 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 		}
 	case s[i] == '"':
 		if d.emptyNull(s, i, column) {
+			d.Null(column)
 			return i + 2, ""
 		}
 		var text []byte

@@ -289,6 +289,10 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 		if decode.LiteralLength(s, i) == 0 {
 			return 0, d.Stop(decode.BadSyntax, -1, i, "")
 		}
+		d.Null(f.columns...)
+		for _, b := range f.below {
+			d.Null(b.columns...)
+		}
 		return i + 4, ""
 	}
 	if f.child == nil && len(f.columns) == 1 {

@@ -45,6 +45,7 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 		return d.Uint(column, v.n)
 	case protoreflect.EnumKind:
 		if f.isNull {
+			d.Null(column)
 			return ""
 		}
 		if name := f.names[int32(v.n)]; name != nil && d.Columns[column].Type.Layout() == schema.Bytes {
@@ -60,6 +61,7 @@ func (d *Decoder) textCell(column int, reason decode.Reason) decode.Reason {
 		reason = d.spend(len(d.text))
 	}
 	if reason != "" || string(d.text) == "null" {
+		d.Null(column)
 		return reason
 	}
 	d.Expanded += len(d.text)
@@ -86,6 +88,7 @@ func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) d
 		if f := m.inner(slots); f != nil {
 			return d.cell(column, f, data, &slots[f.slot])
 		}
+		d.Null(column)
 		return ""
 	case instant:
 		if t, ok := instantOf(slots); ok {
