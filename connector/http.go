@@ -9,15 +9,27 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/conns"
 	"nyala/connector/live"
 	"nyala/connector/web"
 	"nyala/store"
+	"nyala/store/vfs"
 )
 
-const headerLimit = 10 * time.Second // for a client to send a request's header
+const (
+	// connectionBytes of node.memory allow one connection of a user. That is a few times what an idle
+	// one takes.
+	connectionBytes = 128 << 10
+	snapshotBytes   = 256 << 10 // about the memory of a snapshot's answer
+)
+
+// userConnections is how many connections the http address serves at once. Users get a quarter of the
+// file descriptors, tablets half, and the rest is for the log, the peers and Kafka.
+func userConnections(o *Options) int {
+	return max(2, min(vfs.FileLimit()/4, int(o.Config.Node.MemoryBytes/connectionBytes)))
+}
 
 // site answers what is asked of a node over HTTP: by users at its http address, and by other nodes
 // over connections of its peer port.
@@ -32,17 +44,32 @@ type site struct {
 // and not ready.
 func newSite(n *Node, l net.Listener) *site {
 	s := &site{n: n, users: http.NewServeMux(), peers: http.NewServeMux(), fromPeers: newHandedConns(l.Addr())}
-	s.serve(l, s.users)
-	s.serve(s.fromPeers, s.peers)
+	users := s.newServer(s.users)
+	s.serve(users, conns.Limit(users, l, userConnections(&n.options)))
+	// Peers get no stall timeout: a merge leaves a tablet's rows unread for as long as others come first.
+	s.serve(s.newServer(s.peers), s.fromPeers)
 	return s
 }
 
-// serve answers the connections of a listener until the node's context ends.
-func (s *site) serve(l net.Listener, routes http.Handler) {
-	server := &http.Server{
-		Handler: s.onceOpened(routes), ReadHeaderTimeout: headerLimit,
+func (s *site) newServer(routes http.Handler) *http.Server {
+	return &http.Server{
+		Handler: s.sameOrigin(s.onceOpened(routes)), ReadHeaderTimeout: conns.HeaderTimeout, IdleTimeout: conns.IdleTimeout,
 		BaseContext: func(net.Listener) context.Context { return s.n.ctx },
 	}
+}
+
+// sameOrigin rejects requests that change something and that a browser sends for another site's page.
+func (s *site) sameOrigin(next http.Handler) http.Handler {
+	protection := http.NewCrossOriginProtection()
+	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		web.WriteError(w, r, s.n.log, web.Errorf(http.StatusForbidden, "from_browser",
+			"a page of another site may not send %s requests: use a program, without the headers Origin and Sec-Fetch-Site", r.Method))
+	}))
+	return protection.Handler(next)
+}
+
+// serve answers the connections of a listener until the node's context ends.
+func (s *site) serve(server *http.Server, l net.Listener) {
 	s.servers = append(s.servers, server)
 	s.n.work.Go(func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) && s.n.ctx.Err() == nil {
@@ -103,7 +130,7 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/tables/{table}", s.getTable)
 	handle(s.users, "DELETE /api/v1/tables/{table}", s.n.deleteTable)
 	handle(s.users, "GET /api/v1/tables/{table}/rows", s.n.reader.ServeRows)
-	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.n.exports.ServeSnapshot)
+	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.getSnapshot)
 	handle(s.users, "GET /api/v1/tables/{table}/verify", s.n.verifier.ServeVerification)
 	writes := s.n.newWriteServer()
 	handle(s.users, "POST /api/v1/tables/{table}/rows", writes.ServeRows)
@@ -116,23 +143,25 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/recovery", (&recoverer{s.n}).get)
 	handle(s.users, "POST /api/v1/recovery", (&recoverer{s.n}).post)
 	engines := live.New(s.n.reader, s.n.tablets)
-	s.users.Handle(live.CatalogPath+"/", engines.Catalog())
+	s.users.Handle(live.CatalogPath+"/", engines.Admitted(engines.Catalog()))
+	objects := engines.Admitted(http.HandlerFunc(engines.ServeObject))
 	s.users.Handle("GET /metrics", s.n.metrics.handler())
 	handle(s.peers, "POST /internal/v1/exports/{location}", s.n.postExportHere)
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/flush", flushTablet.postHere(s))
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/compact", compactTablet.postHere(s))
 	// Nodes of the first release ask these at the http address. They go from there when no cluster
 	// can have such a node any more.
+	handle(s.peers, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRows)
+	handle(s.users, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRowsAdmitted)
 	for _, mux := range []*http.ServeMux{s.peers, s.users} {
 		handle(mux, "GET /internal/v1/local", s.getLocal)
-		handle(mux, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRows)
 		handle(mux, "GET /internal/v1/tablets/{tablet}/ledger", s.n.reader.ServeTabletLedger)
 		handle(mux, "GET "+live.ListingPath, engines.ServeListing)
 		handle(mux, "GET "+live.PiecePath, engines.ServePiece)
 		handle(mux, "GET "+live.KeepPath, engines.ServeKeep)
 		handle(mux, "/", func(w http.ResponseWriter, r *http.Request) error {
 			if live.IsObject(r) {
-				engines.ServeObject(w, r)
+				objects.ServeHTTP(w, r)
 				return nil
 			}
 			return web.Errorf(http.StatusNotFound, "not_found", "there is nothing at %s %s", r.Method, r.URL.Path)
@@ -159,6 +188,15 @@ func (s *site) getLocal(w http.ResponseWriter, r *http.Request) error {
 		return web.WriteJSON(w, s.n.local((*store.Tablet).Brief))
 	}
 	return web.WriteJSON(w, s.n.local((*store.Tablet).Status))
+}
+
+func (s *site) getSnapshot(w http.ResponseWriter, r *http.Request) error {
+	release, err := s.n.reader.Admit(r.Context(), snapshotBytes)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return s.n.exports.ServeSnapshot(w, r)
 }
 
 func (s *site) getOffsets(w http.ResponseWriter, r *http.Request) error {

@@ -27,7 +27,8 @@ func (n *Node) openReads() {
 	n.reader = read.New(read.Options{
 		Node: readNode{n}, Member: n.member(), Budget: n.tablets.Budget(), Now: n.options.Now, Logger: n.log,
 		Go: n.background, Scanned: func(rows int) { n.metrics.scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
-		Order: func(replicas []catalog.Replica) []catalog.Replica { return connectedFirst(n.raft, replicas) },
+		QueueMax: userConnections(&n.options) / 2,
+		Order:    func(replicas []catalog.Replica) []catalog.Replica { return connectedFirst(n.raft, replicas) },
 	})
 	tables := map[string]string{}
 	for _, c := range n.options.Config.Connectors {

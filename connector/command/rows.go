@@ -90,6 +90,7 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("answer of %s: header %s: %w", client.Server, api.TimestampHeader, err), res.Body.Close())
 	}
+	res.Body = newReadAhead(res.Body)
 	in := query.NewStreamReader(bufio.NewReaderSize(res.Body, 256<<10))
 	if r.Since > 0 && res.Header.Get(api.SinceHeader) == "" {
 		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or ask another node by --server", client.Server), res.Body.Close())

@@ -13,6 +13,9 @@ import (
 // diskPatience is how long a read waits for this node's disk before it asks another replica.
 const diskPatience = 3 * time.Second
 
+// codeDiskHangs is the error code of a node whose scan has made no progress for diskPatience.
+const codeDiskHangs = "disk_hangs"
+
 // diskStream reads a stream from this node's disk. Its reader can stop waiting: the read itself
 // then goes on in a goroutine until the disk answers. It belongs to one goroutine.
 type diskStream struct {

@@ -12,6 +12,8 @@
 //  4. Rows in key order come from a merge of all tablets (query.Merge). Others come tablet by
 //     tablet.
 //
+// Between steps 2 and 3 a user's read is admitted: it takes its memory from the budget (admission.go).
+//
 // The same timestamp gives the same rows again, on any node, as long as the table's history goes
 // back to it.
 //

@@ -5,11 +5,9 @@ package read
 import (
 	"fmt"
 	"io"
-	"slices"
 
 	"nyala/connector/arrowio"
 	"nyala/connector/read/query"
-	"nyala/connector/web"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -23,30 +21,25 @@ var contentTypes = map[string]string{
 	"arrow":   arrowio.ContentType,
 }
 
-// answerGroupBytes bounds the rows that an answer in Parquet holds in memory.
-const answerGroupBytes = 8 << 20
-
-func newRowWriter(format string, columns []schema.Column, w io.Writer) (query.RowWriter, error) {
+func (r *Reader) newRowWriter(format string, columns []schema.Column, w io.Writer) (query.RowWriter, error) {
 	switch format {
 	case "arrow":
 		return arrowio.NewWriter(columns, w), nil
 	case "parquet":
-		return newParquetRows(columns, w)
+		return newParquetRows(columns, w, r.parquetGroupBytes())
 	}
 	return query.NewRowWriter(format, columns, w)
 }
 
+// groupRowsMax bounds a row group of small rows. The writer keeps 8 bytes for each row besides its values.
+const groupRowsMax = 500_000
+
 // parquetRows writes one Parquet file, row group by row group.
 type parquetRows struct{ file *rowset.Stream }
 
-func newParquetRows(columns []schema.Column, w io.Writer) (query.RowWriter, error) {
-	for i, c := range columns {
-		if slices.ContainsFunc(columns[:i], func(d schema.Column) bool { return d.ID == c.ID }) {
-			return nil, web.BadRequest("column %s is asked for twice: a Parquet file can have it once", c.Name)
-		}
-	}
+func newParquetRows(columns []schema.Column, w io.Writer, groupBytes int64) (query.RowWriter, error) {
 	s := rowset.JSONAsString(&schema.Schema{Version: 1, Columns: columns, Buckets: 1})
-	file, err := rowset.NewStreamTo(w, s, rowset.Options{GroupBytes: answerGroupBytes})
+	file, err := rowset.NewStreamTo(w, s, rowset.Options{GroupBytes: groupBytes, GroupRows: int(min(groupBytes/16, groupRowsMax))})
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}

@@ -22,6 +22,10 @@ import (
 const (
 	afterLimit     = 10 * time.Second // how long after= waits, unless timeout= says otherwise
 	schemaPatience = time.Second      // how long to wait for columns that another node's catalog shows already
+
+	// A query longer than longQueryBytes is admitted before it is parsed, which multiplies its size.
+	longQueryBytes    = 4 * kib
+	parsedQueryFactor = 32
 )
 
 // rowsParameters are the parameters of a read of rows.
@@ -29,6 +33,13 @@ var rowsParameters = append(slices.Clone(query.Parameters), "format", "after", "
 
 // ServeRows answers with the rows of a table.
 func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
+	if n := int64(len(req.URL.RawQuery)); n > longQueryBytes {
+		release, err := r.Admit(req.Context(), n*parsedQueryFactor)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	values, err := web.Parameters(req, rowsParameters...)
 	if err != nil {
 		return err
@@ -47,7 +58,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if format != "batches" && contentTypes[format] == "" {
 		return web.BadRequest("format %q is unknown, want ndjson, csv, parquet or arrow", values.Get("format"))
 	}
-	out, err := r.Rows(req.Context(), req.PathValue("table"), q)
+	out, err := r.rows(req.Context(), req.PathValue("table"), q, format)
 	if err != nil {
 		return err
 	}
@@ -67,7 +78,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 func (r *Reader) writeRows(w http.ResponseWriter, req *http.Request, out *Rows, format string) error {
 	to := web.NewAnswer(w, req)
 	w.Header().Set("Content-Type", contentTypes[format])
-	rows, err := newRowWriter(format, out.Columns, to)
+	rows, err := r.newRowWriter(format, out.Columns, to)
 	if err == nil {
 		err = Each(out.Stream, rows.Write)
 	}
@@ -149,6 +160,17 @@ func (r *Reader) awaitRecord(ctx context.Context, after, timeout string) error {
 // ServeTabletRows answers openRemote of other nodes with the rows of this node's replica. The other
 // node has settled the timestamp.
 func (r *Reader) ServeTabletRows(w http.ResponseWriter, req *http.Request) error {
+	return r.serveTabletRows(w, req, "")
+}
+
+// ServeTabletRowsAdmitted is ServeTabletRows for the address that users can reach. The read has to be
+// admitted as theirs are.
+func (r *Reader) ServeTabletRowsAdmitted(w http.ResponseWriter, req *http.Request) error {
+	return r.serveTabletRows(w, req, "batches")
+}
+
+// serveTabletRows takes a format as reserve does.
+func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, format string) error {
 	values := req.URL.Query()
 	q, err := query.ParseRequest(values)
 	if err != nil {
@@ -173,16 +195,19 @@ func (r *Reader) ServeTabletRows(w http.ResponseWriter, req *http.Request) error
 		if scan.memory, err = memoryOf(values.Get("memory")); err != nil {
 			return err
 		}
-		r.Budget.Lend(scan.memory)
-		defer r.Budget.Lend(-scan.memory)
 	}
+	release, err := r.reserve(req.Context(), q, scan, []catalog.TabletID{id}, format)
+	if err != nil {
+		return err
+	}
+	defer release()
 	s, err := r.openLocal(req.Context(), local, scan)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if !s.answers(diskPatience) {
-		return web.Errorf(http.StatusServiceUnavailable, "disk_hangs", "the disk of node %s does not answer within %s", r.Member.Node, diskPatience)
+	if !values.Has("wait") && !s.answers(diskPatience) {
+		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s", r.Member.Node, diskPatience)
 	}
 	repeatSince(w, q)
 	return r.writeBatches(w, s)

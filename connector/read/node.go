@@ -3,6 +3,7 @@ package read
 // Reader, and what it needs of the node that it runs on.
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -54,7 +55,7 @@ type Replica struct {
 type Options struct {
 	Node    Node
 	Member  catalog.Member // this node, as the catalog names it
-	Budget  *store.Budget  // counts the memory of reads in key order
+	Budget  *store.Budget  // counts the memory of reads
 	Now     func() time.Time
 	Logger  *slog.Logger
 	Go      func(func(ctx context.Context)) // runs a function in a goroutine; the node ends ctx and waits for it when it closes
@@ -62,14 +63,16 @@ type Options struct {
 	Reading func(at int64) (done func())    // is told of each read of a replica here as of a time, and of its end
 	// Order puts those replicas last whose nodes may not answer; nil: none.
 	Order func([]catalog.Replica) []catalog.Replica
+	// QueueMax is how many of users' reads may wait for memory, each with its connection; 0 means 1024.
+	QueueMax int
 }
 
 // Reader reads tables. Any number of goroutines may use it.
 type Reader struct {
 	Options
-	merges *mergeMemory
-	rounds *rounds
-	mu     struct {
+	admission *admission
+	rounds    *rounds
+	mu        struct {
 		sync.Mutex
 		reached map[catalog.TabletID]int64 // the latest timestamp that a tablet has answered
 	}
@@ -77,11 +80,11 @@ type Reader struct {
 
 // New makes a Reader.
 func New(o Options) *Reader {
-	r := &Reader{Options: o, merges: newMergeMemory(o.Budget)}
+	r := &Reader{Options: o, admission: newAdmission(o.Budget, cmp.Or(o.QueueMax, queueMax))}
 	r.rounds = newRounds(o.Go, r.settleNow)
 	r.mu.reached = map[catalog.TabletID]int64{}
 	return r
 }
 
-// Waiting says why reads in key order wait, "" if none does.
-func (r *Reader) Waiting() string { return r.merges.reason() }
+// Waiting says why reads wait, "" if none does.
+func (r *Reader) Waiting() string { return r.admission.reason() }

@@ -20,13 +20,21 @@ type Rows struct {
 	Stream    query.Stream
 }
 
-// Rows begins to read a table. The caller closes the stream.
+// Rows begins a read for the node itself, which never waits for memory. The caller closes the stream.
 func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows, error) {
+	return r.rows(ctx, table, q, "")
+}
+
+// rows begins a read. With the format of an answer it is a user's, and has to be admitted.
+func (r *Reader) rows(ctx context.Context, table string, q query.Request, format string) (*Rows, error) {
 	t, ok := r.Node.Catalog().Table(table)
 	if !ok {
 		return nil, web.NoTable(table)
 	}
 	plan, err := query.Bind(table, t.Schema, q)
+	if err == nil && contentTypes[format] != "" {
+		err = plan.Repeated()
+	}
 	if err != nil {
 		return nil, web.BadRequest("%v", err)
 	}
@@ -34,21 +42,40 @@ func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows
 	if err != nil {
 		return nil, err
 	}
-	out := &Rows{Columns: plan.Columns, Timestamp: s.Timestamp}
-	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, localUntil: time.Now().Add(localPatience)}
-	if q.Order == query.OrderKey && !q.Count {
-		limit := q.Limit
-		if plan.Rest != nil { // some of the rows that tablets give are left out afterwards
-			limit = 0
+	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order == query.OrderKey && !q.Count}
+	if scan.ordered {
+		scan.memory = r.mergeBytes()
+		if plan.Rest == nil { // else some of the rows that tablets give are left out afterwards
+			scan.limit = q.Limit
 		}
-		out.Stream, err = r.ordered(ctx, s.Table, s.Tablets, scan, limit)
-	} else {
-		out.Stream = r.inTurn(ctx, s.Tablets, scan)
 	}
-	if err == nil && q.Limit > 0 && !q.Count {
-		out.Stream = &limited{out.Stream, q.Limit}
+	release, err := r.reserve(ctx, q, scan, s.Tablets, format)
+	if err != nil {
+		return nil, err
 	}
-	return out, err
+	scan.localUntil = time.Now().Add(localPatience)
+	var stream query.Stream
+	if !scan.ordered {
+		stream = r.inTurn(ctx, s.Tablets, scan)
+	} else if stream, err = r.ordered(ctx, s.Table, s.Tablets, scan); err != nil {
+		release()
+		return nil, err
+	}
+	if q.Limit > 0 && !q.Count {
+		stream = &limited{stream, q.Limit}
+	}
+	return &Rows{Columns: plan.Columns, Timestamp: s.Timestamp, Stream: &releasing{stream, release}}, nil
+}
+
+// reserve takes the memory of a read. Without a format the read is only counted.
+func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, tablets []catalog.TabletID, format string) (func(), error) {
+	lane, bytes := r.cost(q, scan, tablets, format)
+	if format == "" {
+		r.Budget.Lend(bytes)
+		return func() { r.Budget.Lend(-bytes) }, nil
+	}
+	defer r.Reading(scan.at)() // the history must outlast the wait
+	return r.admission.admit(ctx, lane, bytes)
 }
 
 // pruneTablets lists the tablets that may have rows for a plan, by the range column and the columns
@@ -95,13 +122,7 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 
 // ordered reads tablets in the order of the primary key. If the key begins with the range column,
 // the ranges follow each other, and only the tablets of one range are merged at a time.
-func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalog.TabletID, scan tabletScan, limit int64) (query.Stream, error) {
-	release, err := r.merges.take(ctx, func() {
-		r.Logger.Info("read in key order waits for memory", "table", t.Name, "reason", r.merges.reason())
-	})
-	if err != nil {
-		return nil, err
-	}
+func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	groups := [][]catalog.TabletID{tablets}
 	if g := t.Schema.Range; g != nil && t.Schema.Key[0] == g.Column {
 		groups = byRange(t, tablets)
@@ -110,18 +131,17 @@ func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalo
 	for _, g := range groups {
 		widest = max(widest, len(g))
 	}
-	scan.ordered, scan.limit, scan.memory = true, limit, r.merges.each/int64(widest)
+	scan.memory /= int64(widest)
 	all := &sequence{}
 	for _, g := range groups {
 		all.left = append(all.left, func() (query.Stream, error) { return r.merge(ctx, t.Schema, g, scan) })
 	}
 	if len(all.left) > 0 { // an error of the first group still gets a status of its own
 		if err := all.open(); err != nil {
-			release()
 			return nil, err
 		}
 	}
-	return &releasing{all, release}, nil
+	return all, nil
 }
 
 // merge gives the rows of several tablets in one order.

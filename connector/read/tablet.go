@@ -54,7 +54,8 @@ func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan table
 }
 
 // openReplica reads this node's replica if it has one that is up to date and whose disk answers.
-// Otherwise it asks other nodes.
+// Otherwise it asks other nodes. A scan that makes no progress may only lack a processor, so it is
+// given up for another replica, but never for an error.
 func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	if content := contentOf(r.Node.Catalog(), id); content != nil {
 		if s, ok := countAsleep(content, &scan); ok {
@@ -62,25 +63,43 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 		}
 		scan.closed = content.Closed
 	}
-	if local, ok := r.replicaAt(ctx, id, scan.at, scan.closed, scan.localUntil); ok {
-		s, err := r.openLocal(ctx, local, scan)
-		if err != nil {
-			return nil, err
+	local, ok := r.replicaAt(ctx, id, scan.at, scan.closed, scan.localUntil)
+	if !ok {
+		s, slow, err := r.openElsewhere(ctx, id, scan)
+		if err != nil && slow != nil {
+			return r.openRemote(ctx, slow, id, scan, true)
 		}
-		if s.answers(diskPatience) {
-			return s, nil
+		return s, err
+	}
+	s, err := r.openLocal(ctx, local, scan)
+	if err != nil {
+		return nil, err
+	}
+	for warned := false; !s.answers(diskPatience); warned = true {
+		if ctx.Err() != nil {
+			return nil, errors.Join(context.Cause(ctx), s.Close())
 		}
-		r.Logger.Warn("this node's disk does not answer, another replica is asked", "tablet", id)
-		if err := errors.Join(s.Close(), context.Cause(ctx)); err != nil {
-			return nil, err
+		if !warned {
+			r.Logger.Warn("read makes no progress on this node; it waits unless another replica answers", "tablet", id)
+		}
+		if remote, _, err := r.openElsewhere(ctx, id, scan); err == nil {
+			return remote, s.Close()
 		}
 	}
-	var out query.Stream
-	err := r.AskReplicas(id, func(node *catalog.Node) (err error) {
-		out, err = r.openRemote(ctx, node, id, scan)
+	return s, nil
+}
+
+// openElsewhere reads the first replica of another node that answers. If none does, slow is a node
+// whose scan began but made no progress, or nil.
+func (r *Reader) openElsewhere(ctx context.Context, id catalog.TabletID, scan tabletScan) (s query.Stream, slow *catalog.Node, err error) {
+	err = r.AskReplicas(id, func(node *catalog.Node) (err error) {
+		s, err = r.openRemote(ctx, node, id, scan, false)
+		if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == codeDiskHangs && slow == nil {
+			slow = node
+		}
 		return err
 	})
-	return out, err
+	return s, slow, err
 }
 
 // caughtUp waits until a replica has applied all entries up to at, and tells whether it has. It
@@ -162,8 +181,9 @@ type remoteStream struct {
 	io.Closer
 }
 
-// openRemote reads a replica of another node, by its route ServeTabletRows.
-func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
+// openRemote reads a replica of another node, by its route ServeTabletRows. With wait, that node
+// waits for its disk however long it takes.
+func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.TabletID, scan tabletScan, wait bool) (query.Stream, error) {
 	q := query.Request{At: scan.at, Since: scan.since, Where: scan.plan.Conditions, Count: len(scan.plan.Fetch) == 0, Limit: scan.limit}
 	for _, c := range scan.plan.Fetch {
 		q.Columns = append(q.Columns, c.Name)
@@ -178,6 +198,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	}
 	if scan.ordered {
 		values.Set("memory", strconv.FormatInt(scan.memory, 10))
+	}
+	if wait {
+		values.Set("wait", "true")
 	}
 	res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/rows", id), values)
 	if err != nil {

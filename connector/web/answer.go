@@ -4,7 +4,6 @@ package web
 
 import (
 	"errors"
-	"net"
 	"net/http"
 	"strings"
 
@@ -64,7 +63,7 @@ func (a *Answer) Fail(err error) error {
 	if errors.Join(err, herr) != nil {
 		panic(http.ErrAbortHandler)
 	}
-	if tcp, ok := conn.(*net.TCPConn); ok {
+	if tcp, ok := conn.(interface{ SetLinger(int) error }); ok {
 		_ = tcp.SetLinger(0) // makes Close a reset; it fails only where the connection is broken already
 	}
 	conn.Close()

@@ -9,13 +9,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/rowfile"
@@ -35,9 +33,6 @@ type request struct {
 	body          []byte
 	sum           string
 }
-
-// bodyLimit is the time for a client to send the body. It holds one of few places meanwhile.
-const bodyLimit = 2 * time.Minute
 
 var (
 	sourceName = regexp.MustCompile(`^[\pL\pN_.:/@+-]+$`)
@@ -86,21 +81,26 @@ func tooLarge(format string, args ...any) error {
 	return web.Errorf(http.StatusRequestEntityTooLarge, "too_large", format+": send several requests, or use nyala load", args...)
 }
 
-// readBody reads the body and finds its format. curl calls every body a form, so the first bytes
-// count for more than Content-Type.
-func (q *request) readBody(w http.ResponseWriter, r *http.Request) (err error) {
+// receiveBody reads the body of a request into u.
+func receiveBody(w http.ResponseWriter, r *http.Request, u *upload) error {
 	if r.ContentLength > api.WriteBytesMax {
 		return tooLarge("got a body of %d bytes, want at most %d", r.ContentLength, api.WriteBytesMax)
 	}
-	conn := http.NewResponseController(w)
-	_ = conn.SetReadDeadline(time.Now().Add(bodyLimit)) // a broken connection fails the read
-	q.body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, api.WriteBytesMax))
-	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
+	err := u.receive(r.Context(), http.MaxBytesReader(w, r.Body, api.WriteBytesMax))
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return tooLarge("got a body of more than %d bytes", large.Limit)
-	} else if err != nil {
+	}
+	if _, known := errors.AsType[*web.Error](err); err != nil && !known {
 		return web.BadRequest("the body did not arrive whole, and nothing was written: %v", err)
 	}
-	_ = conn.SetReadDeadline(time.Time{})
+	return err
+}
+
+// takeBody moves the body out of u and finds its format. curl calls every body a form, so the first
+// bytes count for more than Content-Type.
+func (q *request) takeBody(r *http.Request, u *upload) error {
+	q.body = bytes.Join(u.chunks, nil)
+	u.release()
 	text := rowfile.NDJSON
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "text/csv" {
 		text = rowfile.CSV

@@ -38,7 +38,8 @@ type Options struct {
 // Server answers the writes that come to a node.
 type Server struct {
 	Options
-	places chan struct{} // one for each request whose body is in memory
+	places chan struct{} // one for each request that is being decoded or written
+	bodies *bodies
 }
 
 const (
@@ -48,13 +49,18 @@ const (
 
 // New makes a Server.
 func New(o Options) *Server {
-	return &Server{o, make(chan struct{}, min(max(o.MemoryBytes/memoryPerPlace, 1), placesMax))}
+	return &Server{o, make(chan struct{}, min(max(o.MemoryBytes/memoryPerPlace, 1), placesMax)), newBodies(o.MemoryBytes)}
 }
 
 // ServeRows writes the rows of a request.
 func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	q, err := parseRequest(r)
 	if err != nil {
+		return err
+	}
+	body := &upload{from: s.bodies}
+	defer body.release()
+	if err := receiveBody(w, r, body); err != nil {
 		return err
 	}
 	select {
@@ -65,7 +71,7 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	case <-r.Context().Done():
 		return r.Context().Err()
 	}
-	if err := q.readBody(w, r); err != nil {
+	if err := q.takeBody(r, body); err != nil {
 		return err
 	}
 	ctx, p := watchProgress(r.Context())

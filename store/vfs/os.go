@@ -15,17 +15,23 @@ import (
 )
 
 // OS returns the file system of the machine. Relative names are relative to the working directory.
-func OS() FS { return osFS{} }
+func OS() FS { return osFS{0o644} }
 
-type osFS struct{}
+// PrivateOS is OS for files that only their owner may read. It creates them with mode 0600, and
+// gives that mode to each file that it opens.
+func PrivateOS() FS { return osFS{privateMode} }
 
-func (osFS) Open(name string) (File, error) { return openOS(name, os.O_RDONLY) }
+const privateMode = 0o600
 
-func (osFS) Create(name string) (File, error) {
-	return openOS(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+type osFS struct{ mode os.FileMode } // of new files
+
+func (o osFS) Open(name string) (File, error) { return o.open(name, os.O_RDONLY) }
+
+func (o osFS) Create(name string) (File, error) {
+	return o.open(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 }
 
-func (osFS) OpenFile(name string) (File, error) { return openOS(name, os.O_RDWR|os.O_CREATE) }
+func (o osFS) OpenFile(name string) (File, error) { return o.open(name, os.O_RDWR|os.O_CREATE) }
 
 func (osFS) Rename(oldName, newName string) error {
 	return os.Rename(filepath.FromSlash(oldName), filepath.FromSlash(newName))
@@ -78,8 +84,8 @@ func (osFS) SyncDir(dir string) error {
 var unsynced sync.Once
 
 // Lock uses flock: the kernel releases it when the process dies, however it dies.
-func (osFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(filepath.FromSlash(name), os.O_RDWR|os.O_CREATE, 0o644)
+func (o osFS) Lock(name string) (io.Closer, error) {
+	f, err := os.OpenFile(filepath.FromSlash(name), os.O_RDWR|os.O_CREATE, o.mode)
 	if err != nil {
 		return nil, err
 	}
@@ -106,10 +112,15 @@ type osFile struct {
 	raw syscall.RawConn
 }
 
-func openOS(name string, flag int) (File, error) {
-	f, err := os.OpenFile(filepath.FromSlash(name), flag, 0o644)
+func (o osFS) open(name string, flag int) (File, error) {
+	f, err := os.OpenFile(filepath.FromSlash(name), flag, o.mode)
 	if err != nil {
 		return nil, err
+	}
+	if o.mode == privateMode {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&^privateMode != 0 {
+			_ = f.Chmod(info.Mode().Perm() & privateMode) // a file of another owner, or on a read-only disk, is still read
+		}
 	}
 	raw, err := f.SyscallConn()
 	if err != nil {

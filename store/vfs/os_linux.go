@@ -86,10 +86,10 @@ func (f *osFile) pwritev(bufs [][]byte, off int64) (int, error) {
 type directFile struct{ *osFile }
 
 // OpenDirect implements DirectFS.
-func (osFS) OpenDirect(name string) (File, error) {
-	f, err := openOS(name, os.O_RDWR|unix.O_DIRECT)
+func (o osFS) OpenDirect(name string) (File, error) {
+	f, err := o.open(name, os.O_RDWR|unix.O_DIRECT)
 	if errors.Is(err, unix.EINVAL) {
-		return openOS(name, os.O_RDWR)
+		return o.open(name, os.O_RDWR)
 	}
 	if err != nil {
 		return nil, err

@@ -50,7 +50,13 @@ type Plan struct {
 	// Rest is the part of the conditions that tablets do not evaluate; nil: none.
 	Rest *where.Condition
 	all  *where.Condition // Where and Rest
+
+	repeated error
 }
+
+// Repeated returns an error if the plan has a column twice. Bind rejects more repeats than that, for
+// each multiplies the memory of a read. It allows one because `nyala scan --newest` sends one.
+func (p *Plan) Repeated() error { return p.repeated }
 
 // ParseTime reads a point in time as people write it. It returns microseconds since 1970, or 0 for
 // an empty text.
@@ -138,6 +144,12 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 		i, err := where.Column(table, s, name)
 		if err != nil {
 			return nil, fmt.Errorf("query: %w", err)
+		}
+		if slices.ContainsFunc(p.Columns, func(c schema.Column) bool { return c.ID == s.Columns[i].ID }) {
+			if p.repeated != nil {
+				return nil, p.repeated
+			}
+			p.repeated = fmt.Errorf("query: column %s is asked for twice: name each column once", s.Columns[i].Name)
 		}
 		p.Columns = append(p.Columns, s.Columns[i])
 	}

@@ -1,0 +1,139 @@
+package conns
+
+// Listener: a bounded number of connections, of which the idle ones give way to new ones.
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// The timeouts of a connection.
+const (
+	HeaderTimeout = 10 * time.Second // for the header of a request
+	IdleTimeout   = 2 * time.Minute  // between requests
+	StallTimeout  = 30 * time.Second // without a byte of a body or an answer
+)
+
+// When all connections are in use, one may be closed early for a new client.
+const (
+	idleGrace  = 500 * time.Millisecond // after so long without a request: its header may be on the way
+	stallGrace = 5 * time.Second        // after so long without a byte of a body or an answer
+	fullPoll   = 20 * time.Millisecond  // between searches for such a connection
+)
+
+// Listener accepts a bounded number of connections. At the bound it closes the connection that has
+// waited longest for its client. If all are busy, new clients wait in the kernel's backlog, which
+// takes no file descriptors.
+//
+// A plain semaphore would not do: idle keep-alive connections would lock out everybody else,
+// including health checks.
+type Listener struct {
+	net.Listener
+	slots   chan struct{} // one element for each open connection
+	closed  chan struct{}
+	closing sync.Once
+	mu      struct {
+		sync.Mutex
+		open map[*conn]struct{}
+	}
+}
+
+// Limit wraps l so that at most n of its connections are served at once, and sets up server to serve
+// them. The server's Handler must be set.
+func Limit(server *http.Server, l net.Listener, n int) *Listener {
+	out := &Listener{Listener: l, slots: make(chan struct{}, n), closed: make(chan struct{})}
+	out.mu.open = map[*conn]struct{}{}
+	server.ConnState = func(c net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew, http.StateIdle:
+			c.(*conn).evictableAfter(idleGrace)
+		case http.StateActive:
+			c.(*conn).evictable.Store(0)
+		}
+	}
+	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+	next := server.Handler
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Body != http.NoBody {
+			r.Context().Value(connKey{}).(*conn).inBody.Store(true)
+		}
+		next.ServeHTTP(w, r)
+	})
+	return out
+}
+
+type connKey struct{}
+
+// Accept implements net.Listener.
+func (l *Listener) Accept() (net.Conn, error) {
+	inner, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	if !l.takeSlot() {
+		inner.Close()
+		return nil, net.ErrClosed
+	}
+	c := &conn{Conn: inner, listener: l, opened: time.Now()}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.open[c] = struct{}{}
+	return c, nil
+}
+
+// takeSlot returns false if the listener is closed first.
+func (l *Listener) takeSlot() bool {
+	for {
+		select {
+		case l.slots <- struct{}{}:
+			return true
+		default:
+		}
+		if c := l.longestWaiting(); c != nil {
+			c.evict()
+			continue
+		}
+		select {
+		case l.slots <- struct{}{}:
+			return true
+		case <-time.After(fullPoll):
+		case <-l.closed:
+			return false
+		}
+	}
+}
+
+// longestWaiting returns the connection that has been evictable for the longest time, or nil.
+func (l *Listener) longestWaiting() (found *conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	earliest := time.Now()
+	for c := range l.mu.open {
+		if after := c.evictable.Load(); after != 0 {
+			if at := c.opened.Add(time.Duration(after)); !at.After(earliest) {
+				found, earliest = c, at
+			}
+		}
+	}
+	return found
+}
+
+// release frees the slot of a connection. It is idempotent.
+func (l *Listener) release(c *conn) {
+	l.mu.Lock()
+	_, open := l.mu.open[c]
+	delete(l.mu.open, c)
+	l.mu.Unlock()
+	if open {
+		<-l.slots
+	}
+}
+
+// Close implements net.Listener.
+func (l *Listener) Close() error {
+	l.closing.Do(func() { close(l.closed) })
+	return l.Listener.Close()
+}

@@ -1,0 +1,108 @@
+package read
+
+// Admission: users' reads take their memory from the budget, or wait, or are rejected.
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"nyala/connector/web"
+	"nyala/store"
+)
+
+// admitTimeout is how long a read waits for memory. It outlasts the 30 s after which a stalled
+// client loses its connection, and so its memory.
+const admitTimeout = 45 * time.Second
+
+// queueMax is the default of Options.QueueMax.
+const queueMax = 1024
+
+// admission bounds the memory of users' reads.
+//
+// A read takes its memory once, before it begins, so it never waits while it holds any. Each lane
+// admits in order of arrival and has its own share of the budget: lookups and engines do not queue
+// behind long scans, and no reader blocks ingestion or flushes.
+//
+// The node's own reads, such as scheduled exports, and reads on behalf of other nodes are counted in
+// the budget but never wait. Users cannot starve them, and two nodes cannot wait for each other.
+type admission struct {
+	scans   lane // rows without a small limit
+	lookups lane // counts, rows by key and rows with a small limit
+	objects lane // requests of Iceberg engines, snapshots, and the parsing of long conditions
+
+	budget   *store.Budget
+	queueMax int64
+	queued   atomic.Int64 // in all lanes
+}
+
+type lane struct {
+	name    string
+	bytes   int64
+	free    *semaphore.Weighted
+	waiting atomic.Int64
+}
+
+func newAdmission(b *store.Budget, queueMax int) *admission {
+	a := &admission{budget: b, queueMax: int64(queueMax)}
+	a.scans.init("scans", b.Limit()*3/8)
+	a.lookups.init("small reads", b.Limit()/8)
+	a.objects.init("requests of engines", b.Limit()/8)
+	return a
+}
+
+func (l *lane) init(name string, bytes int64) {
+	l.name, l.bytes, l.free = name, bytes, semaphore.NewWeighted(bytes)
+}
+
+// admit takes memory in a lane. A read that needs more than the lane has runs alone in it.
+func (a *admission) admit(ctx context.Context, l *lane, bytes int64) (release func(), err error) {
+	share := min(bytes, l.bytes)
+	if !l.free.TryAcquire(share) {
+		if err := a.wait(ctx, l, share); err != nil {
+			return nil, err
+		}
+	}
+	a.budget.Lend(bytes)
+	return func() {
+		a.budget.Lend(-bytes)
+		l.free.Release(share)
+	}, nil
+}
+
+func (a *admission) wait(ctx context.Context, l *lane, bytes int64) error {
+	defer a.queued.Add(-1)
+	if a.queued.Add(1) <= a.queueMax {
+		l.waiting.Add(1)
+		defer l.waiting.Add(-1)
+		bounded, cancel := context.WithTimeout(ctx, admitTimeout)
+		defer cancel()
+		if err := l.free.Acquire(bounded, bytes); err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+	return web.Errorf(http.StatusServiceUnavailable, "busy",
+		"the node is busy: other %s hold all of their %d MiB of memory. Retry later or on another node, or raise node.memory", l.name, l.bytes/mib)
+}
+
+// reason says why reads wait, "" if none does.
+func (a *admission) reason() string {
+	var parts []string
+	for _, l := range []*lane{&a.scans, &a.lookups, &a.objects} {
+		if n := l.waiting.Load(); n > 0 {
+			parts = append(parts, fmt.Sprintf("%s wait for memory: %d are queued, and those that run may take %d MiB", l.name, n, l.bytes/mib))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Admit takes memory for a user's request that streams no rows. It waits while similar requests hold
+// their share of the budget, and then fails with the status 503. The caller calls release once.
+func (r *Reader) Admit(ctx context.Context, bytes int64) (release func(), err error) {
+	return r.admission.admit(ctx, &r.admission.objects, bytes)
+}

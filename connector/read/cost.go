@@ -1,0 +1,99 @@
+package read
+
+// How much memory a read will hold, estimated before it begins.
+
+import (
+	"slices"
+
+	"nyala/connector/catalog"
+	"nyala/connector/read/query"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+const (
+	smallLimit = 1000 // rows up to which a read counts as small
+
+	readBytes = 256 * kib // of any read: buffers of the answer and of a decoder
+
+	// A scan holds a few pages of each column as stored, as decoded, and as a batch.
+	fixedColumnBytes    = 128 * kib
+	variableColumnBytes = 1 * mib
+
+	// A Parquet writer holds a row group, the row numbers of it, and its encoders.
+	parquetGroupMax     = 8 * mib
+	parquetGroupShare   = 48 // of the budget
+	parquetEncoderBytes = 6 * mib
+
+	mergedBatchBytes = 4 * mib // of query.Merge
+)
+
+// cost returns the lane of a user's read and the memory that it takes. format is that of the answer.
+func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.TabletID, format string) (*lane, int64) {
+	lane, byKey := &r.admission.scans, namesOneKey(scan.plan)
+	if q.Count || byKey || q.Limit > 0 && q.Limit <= smallLimit {
+		lane = &r.admission.lookups
+	}
+	bytes := guessScanBytes(scannedColumns(scan.plan))
+	if byKey {
+		return lane, readBytes + bytes/4 + r.formatBytes(format) // one page of each column
+	}
+	bytes = max(bytes, r.localScanBytes(scan.plan, tablets))
+	if scan.ordered && len(tablets) > 1 && lane == &r.admission.scans {
+		bytes += mergedBatchBytes
+	}
+	return lane, readBytes + bytes + scan.memory + r.formatBytes(format)
+}
+
+// namesOneKey reports whether the conditions fix the whole primary key.
+func namesOneKey(p *query.Plan) bool {
+	return !slices.ContainsFunc(p.Schema.Key, func(k int) bool {
+		return !slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool { return w.Column == p.Schema.Columns[k].ID && w.Op == rowset.Equal })
+	})
+}
+
+// scannedColumns returns the columns that tablets return or filter by.
+func scannedColumns(p *query.Plan) []schema.Column {
+	return slices.DeleteFunc(slices.Clone(p.Schema.Columns), func(c schema.Column) bool {
+		return !slices.ContainsFunc(p.Fetch, func(f schema.Column) bool { return f.ID == c.ID }) &&
+			!slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool { return w.Column == c.ID })
+	})
+}
+
+// guessScanBytes is the memory of a scan whose values are much smaller than a page.
+func guessScanBytes(columns []schema.Column) (bytes int64) {
+	for _, c := range columns {
+		if c.Type.Layout() == schema.Bytes {
+			bytes += variableColumnBytes
+		} else {
+			bytes += fixedColumnBytes
+		}
+	}
+	return bytes
+}
+
+// localScanBytes is the memory of a scan by the sizes of the values in this node's running replicas.
+func (r *Reader) localScanBytes(p *query.Plan, tablets []catalog.TabletID) (bytes int64) {
+	columns := scannedColumns(p)
+	for _, id := range tablets {
+		if local, ok := r.Node.Replica(id); ok {
+			bytes = max(bytes, local.Tablet.LargeValueBytes(columns))
+		}
+	}
+	return bytes
+}
+
+func (r *Reader) formatBytes(format string) int64 {
+	if format == "parquet" {
+		return 2*r.parquetGroupBytes() + parquetEncoderBytes
+	}
+	return 0
+}
+
+// parquetGroupBytes bounds the rows that an answer in Parquet holds in memory.
+func (r *Reader) parquetGroupBytes() int64 {
+	if r.Budget == nil {
+		return parquetGroupMax
+	}
+	return min(max(r.Budget.Limit()/parquetGroupShare, mib), parquetGroupMax)
+}

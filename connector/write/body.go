@@ -1,0 +1,103 @@
+package write
+
+// Bodies are received before they take a place, in bounded memory.
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"time"
+
+	"nyala/connector/web"
+)
+
+const (
+	chunkBytes = 32 << 10
+	bodyShare  = 16 // bodies that are arriving may take this part of node.memory, and one body more
+
+	// bodyLimit is the time for a client to send the body. Its waits for memory do not count.
+	bodyLimit = 2 * time.Minute
+)
+
+// bodies bounds the memory of bodies that have no place yet.
+//
+// A body takes memory chunk by chunk as it arrives, so a stalled client holds only what it has sent.
+// The first chunk is part of the connection's memory, so a small write never waits here. Partial
+// bodies could use up all chunks and wait for each other; therefore one at a time may overdraw.
+type bodies struct {
+	chunks    chan struct{} // one element for each chunk in use
+	overdraft chan struct{} // holds an element while a body overdraws
+}
+
+func newBodies(memoryBytes int64) *bodies {
+	return &bodies{make(chan struct{}, memoryBytes/bodyShare/chunkBytes), make(chan struct{}, 1)}
+}
+
+// upload is a body in memory. Its owner calls release.
+type upload struct {
+	from      *bodies
+	chunks    [][]byte
+	taken     int // of from.chunks
+	overdrawn bool
+}
+
+// receive reads a body to its end.
+func (u *upload) receive(ctx context.Context, body io.Reader) error {
+	deadline := time.Now().Add(bodyLimit)
+	for {
+		began := time.Now()
+		if err := u.reserve(ctx); err != nil {
+			return err
+		}
+		deadline = deadline.Add(time.Since(began))
+		chunk := make([]byte, 0, chunkBytes)
+		for len(chunk) < chunkBytes {
+			n, err := body.Read(chunk[len(chunk):chunkBytes])
+			if chunk = chunk[:len(chunk)+n]; err == io.EOF {
+				u.chunks = append(u.chunks, chunk)
+				return nil
+			} else if err != nil {
+				return err
+			}
+			if time.Now().After(deadline) {
+				return web.BadRequest("the body did not arrive within %s, and nothing was written: send smaller requests", bodyLimit)
+			}
+		}
+		u.chunks = append(u.chunks, chunk)
+	}
+}
+
+// reserve waits for the memory of the next chunk.
+func (u *upload) reserve(ctx context.Context) error {
+	if len(u.chunks) == 0 || u.overdrawn {
+		return nil
+	}
+	select {
+	case u.from.chunks <- struct{}{}:
+		u.taken++
+		return nil
+	default:
+	}
+	select {
+	case u.from.chunks <- struct{}{}:
+		u.taken++
+	case u.from.overdraft <- struct{}{}:
+		u.overdrawn = true
+	case <-time.After(stallLimit):
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with the bodies of other writes: send the request again")
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return nil
+}
+
+// release frees the memory. It is idempotent.
+func (u *upload) release() {
+	for range u.taken {
+		<-u.from.chunks
+	}
+	if u.overdrawn {
+		<-u.from.overdraft
+	}
+	*u = upload{from: u.from}
+}
