@@ -94,7 +94,7 @@ test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of othe
 	$(GO) test -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
 	$(GO) test -tags foreign -count 1 ./test/serializers
 	$(GO) test -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
-	$(GO) test -tags foreign -run EnginesReadLive -count 1 -timeout 15m ./test/engines
+	$(GO) test -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 15m ./test/engines
 	$(GO) test -tags foreign -count 1 -timeout 15m ./test/lake
 
 .PHONY: test-spark test-trino tpch bench-live

@@ -25,8 +25,9 @@ func (p *program) loadCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "load TABLE FILE...",
 		Short: "Write files into a table: Parquet, CSV, NDJSON, Arrow",
-		Long: `Writes the rows of files into a table. A file's content tells its format; text may be compressed with gzip. FILE may also
-be the folder of an export, or - for the standard input.
+		Long: `Writes the rows of files into a table. A file's content tells its format; text may be compressed with gzip, zstd or bzip2.
+FILE may also be the folder of an export, or - for the standard input. A folder such as region=eu in a file's path fills
+the column region, if the file lacks it.
 
 Each file is checked before any of its rows is written. After an interruption, run the same command again: it goes on
 where it stood. A file that was loaded before is left out.`,
@@ -46,6 +47,8 @@ where it stood. A file that was loaded before is left out.`,
 	f.StringVar(&o.File.Encoding, "encoding", "", "the `name` of the encoding of text that is not UTF-8, such as windows-1252")
 	f.StringVar(&o.File.Null, "null", "", "the `word` that stands for null in CSV, besides an empty field")
 	f.BoolVar(&o.File.DecimalComma, "decimal-comma", false, "numbers in CSV are written as 1.234,5")
+	decimalPoint := f.Bool("decimal-point", false, "a number such as 1.234 has three decimals, also in CSV with semicolons")
+	c.MarkFlagsMutuallyExclusive("decimal-comma", "decimal-point")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.Op = strings.ToLower(o.Op); !slices.Contains([]string{"upsert", "insert", "update", "delete"}, o.Op) {
 			return wrongUse("got --op %q, want upsert, insert, update or delete", o.Op)
@@ -57,7 +60,7 @@ where it stood. A file that was loaded before is left out.`,
 		if err != nil {
 			return wrongUse("%v", err)
 		}
-		o.Table, o.Progress = args[0], p.showLoad
+		o.Table, o.Progress, o.File.RejectThousands = args[0], p.showLoad, !*decimalPoint
 		l, err := load.New(c.Context(), o)
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = p.loadFile(c.Context(), l, files[i])
@@ -81,7 +84,8 @@ func filesToLoad(names []string) (files []string, err error) {
 		var m api.ExportManifest
 		text, err := os.ReadFile(filepath.Join(name, "_manifest.json"))
 		if err != nil || json.Unmarshal(text, &m) != nil {
-			return nil, fmt.Errorf("%s is a folder without the manifest of an export: name the table's folder of an export, or files, such as %s", name, filepath.Join(name, "*.parquet"))
+			return nil, fmt.Errorf("%s is a folder without the manifest of an export: name the table's folder of an export, or files, such as %s",
+				name, parquetPattern(name))
 		}
 		if m.Format != api.ExportFormat {
 			return nil, fmt.Errorf("%s is no export of a whole table: of an export of changes, load the files of deleted keys with --op delete, and then the others", name)
@@ -96,6 +100,16 @@ func filesToLoad(names []string) (files []string, err error) {
 	return files, nil
 }
 
+// parquetPattern returns a shell pattern for the Parquet files in a folder or in its partitions.
+func parquetPattern(folder string) string {
+	for {
+		if partitions, _ := filepath.Glob(filepath.Join(folder, "*=*")); len(partitions) == 0 {
+			return filepath.Join(folder, "*.parquet")
+		}
+		folder = filepath.Join(folder, "*")
+	}
+}
+
 // asFlags writes the parameters that a node's advice names as this command has them.
 var asFlags = strings.NewReplacer("ignore_unknown", "--ignore-unknown", "timestamp_unit", "--timestamp-unit", "time_zone", "--time-zone")
 
@@ -105,6 +119,11 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		return err
 	}
 	defer file.Close()
+	if l.File.Path = ""; name != "-" {
+		if l.File.Path, err = filepath.Abs(name); err != nil {
+			return err
+		}
+	}
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
 	if isTerminal(p.stderr) {
 		fmt.Fprint(p.stderr, "\r\033[K")
@@ -131,6 +150,9 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		text += fmt.Sprintf(" loaded (%s), %s of them by an earlier run", l.Op, count(r.Before))
 	default:
 		text += fmt.Sprintf(" loaded (%s)", l.Op)
+	}
+	if len(r.FromPath) > 0 {
+		text += "; " + strings.Join(r.FromPath, ", ") + " from the path"
 	}
 	if r.Ignored > 0 && l.Op == "insert" {
 		text += fmt.Sprintf("; %s changed nothing: the table had the key", count(r.Ignored))

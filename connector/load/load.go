@@ -4,6 +4,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -25,7 +26,7 @@ import (
 type Options struct {
 	Table, Op     string
 	TimestampUnit string
-	File          rowfile.Options // without Columns and BatchBytes
+	File          rowfile.Options // without Columns, BatchBytes and DayLength
 	Again         bool            // also a file that was loaded before
 	Dry           bool            // only check
 	// Connect finds a node to ask: at first, and after one has failed.
@@ -47,6 +48,8 @@ type Result struct {
 	Ignored   int64 // of the others: those that changed nothing
 	Timestamp int64 // as of which all are there
 	Begun     bool  // rows may have been written, by this run or an earlier one
+
+	FromPath []string // the columns that were filled from the file's path
 }
 
 // position is how far a load has come. Its sequence number has the three in its decimal digits.
@@ -75,6 +78,9 @@ const (
 	requestLimit = 30 * time.Minute // a part may have to make hundreds of ranges
 )
 
+// dayLengths has a day in each unit of timestamps.
+var dayLengths = map[string]int64{"s": 86_400, "ms": 86_400e3, "us": 86_400e6, "ns": 86_400e9}
+
 // New asks for the table's columns.
 func New(ctx context.Context, o Options) (l *Loader, err error) {
 	l = &Loader{Options: o}
@@ -85,7 +91,7 @@ func New(ctx context.Context, o Options) (l *Loader, err error) {
 	if err := l.client.Get(ctx, l.path(""), nil, &table); err != nil {
 		return nil, err
 	}
-	l.File.BatchBytes = batchBytes
+	l.File.BatchBytes, l.File.DayLength = batchBytes, dayLengths[cmp.Or(o.TimestampUnit, "ms")]
 	for _, c := range table.Schema.Columns {
 		t, err := schema.ParseType(c.Type)
 		if err != nil {
@@ -100,7 +106,14 @@ func (l *Loader) path(below string) string { return "/api/v1/tables/" + l.Table 
 
 // Load loads one file.
 func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, err error) {
-	source, err := l.sourceOf(file)
+	var partition []rowfile.PartitionValue
+	if in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), l.File); err == nil { // else check reports it
+		partition = in.Partition
+	}
+	for _, p := range partition {
+		r.FromPath = append(r.FromPath, l.File.Columns[p.Column].Name)
+	}
+	source, err := l.sourceOf(file, partition)
 	if err != nil {
 		return r, err
 	}
@@ -132,7 +145,13 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 		}
 		var w api.Written
 		r.Begun, at.rows, at.last = true, p.rows, p.ended
-		if w, err = l.send(ctx, p, url.Values{"source": {source}, "sequence": {strconv.FormatInt(at.sequence(), 10)}}); err == nil {
+		q := url.Values{"source": {source}, "sequence": {strconv.FormatInt(at.sequence(), 10)}}
+		w, err = l.send(ctx, p, q)
+		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Code == "sequence_reused" && p.typed != nil {
+			p.typed = nil // an older release began this part, and sent it as CSV
+			w, err = l.send(ctx, p, q)
+		}
+		if err == nil {
 			r.Ignored, r.Timestamp = r.Ignored+w.Ignored, max(r.Timestamp, w.Timestamp)
 			l.Progress(p.rows, r.Rows)
 		}
@@ -140,10 +159,13 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	return r, err
 }
 
-// sourceOf names a file by its bytes and by the options that change its rows.
-func (l *Loader) sourceOf(file *io.SectionReader) (string, error) {
+// sourceOf names a file by its bytes, and by the options and folders that change its rows.
+func (l *Loader) sourceOf(file *io.SectionReader, partition []rowfile.PartitionValue) (string, error) {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q %q %t\n", l.Op, l.TimestampUnit, l.File.TimeZone, l.File.Encoding, l.File.Null, l.File.DecimalComma)
+	for _, p := range partition {
+		fmt.Fprintf(h, "%q %q %t\n", l.File.Columns[p.Column].Name, p.Text, p.Null)
+	}
 	_, err := io.Copy(h, io.NewSectionReader(file, 0, file.Size()))
 	return fmt.Sprintf("load-%x", h.Sum(nil)[:12]), err
 }
@@ -167,10 +189,14 @@ func (l *Loader) send(ctx context.Context, p *parts, q url.Values) (w api.Writte
 	} {
 		q.Set(name, value)
 	}
+	contentType, body, err := p.body()
+	if err != nil {
+		return w, err
+	}
 	err = l.retry(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, requestLimit)
 		defer cancel()
-		res, err := l.client.Send(ctx, http.MethodPost, l.path("/rows"), q, p.contentType(), bytes.NewReader(p.body))
+		res, err := l.client.Send(ctx, http.MethodPost, l.path("/rows"), q, contentType, bytes.NewReader(body))
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/connector/arrowio"
 	"nyala/connector/rowfile"
 	"nyala/store/schema"
 )
@@ -22,7 +23,7 @@ const (
 	nullWord  = `\N` // in the CSV that is sent; all values have quotes
 )
 
-// parts cuts a file. NDJSON is sent as it is, all else as CSV.
+// parts cuts a file. NDJSON and CSV are sent in their own format, Parquet and Arrow as an Arrow stream.
 type parts struct {
 	in      *rowfile.Reader
 	columns []schema.Column
@@ -31,9 +32,10 @@ type parts struct {
 	rows    int64       // before it
 
 	// Of the part at hand.
-	body   []byte
-	lines  []int64 // per row: its line in the body
-	places []int64 // and its place in the file
+	text   []byte     // as NDJSON or CSV. Its size cuts the parts of all formats
+	typed  *arrowPart // nil for a file of text
+	lines  []int64    // per row: its line in text
+	places []int64    // and its place in the file
 }
 
 // openParts begins behind some rows.
@@ -56,28 +58,33 @@ func (p *parts) advance() (err error) {
 
 // cut makes the next part. It ends behind row until, if that lies ahead; else when it is full.
 func (p *parts) cut(until int64) error {
-	p.body, p.lines, p.places = nil, p.lines[:0], p.places[:0] // a request that failed may still read the last body
+	p.text, p.lines, p.places = nil, p.lines[:0], p.places[:0] // a request that failed may still read the last body
 	line, fixed := int64(1), until > p.rows
 	if p.in.Format != rowfile.NDJSON {
 		var names [][]byte
 		for _, i := range p.in.Columns {
 			names = append(names, []byte(p.columns[i].Name))
 		}
-		p.body, line = appendRecord(p.body, names), 2
+		if p.text, line = appendRecord(p.text, names), 2; p.in.Format != rowfile.CSV {
+			p.typed = newArrowPart(names)
+		}
 	}
 	for full := false; !full && !p.ended; {
-		from := len(p.body)
-		p.body = appendRecord(append(p.body, p.ahead.Object...), p.ahead.Cells)
-		if n := len(p.body) - from; n > api.WriteBytesMax-partBytes {
+		from := len(p.text)
+		p.text = appendRecord(append(p.text, p.ahead.Object...), p.ahead.Cells)
+		if n := len(p.text) - from; n > api.WriteBytesMax-partBytes {
 			return fmt.Errorf("%s %d: got a row of %d bytes, want at most %d", p.in.Unit(), p.ahead.Place, n, api.WriteBytesMax-partBytes)
 		}
+		if p.typed != nil {
+			p.typed.append(p.ahead.Values)
+		}
 		p.lines, p.places = append(p.lines, line), append(p.places, p.ahead.Place)
-		line += countLines(p.body[from:])
+		line += countLines(p.text[from:])
 		if err := p.advance(); err != nil {
 			return err
 		}
 		if full = p.rows == until; !fixed {
-			full = len(p.lines) == partRows || len(p.body) >= partBytes || len(p.lines)*len(p.columns)*cellBytes >= 2*partBytes
+			full = len(p.lines) == partRows || len(p.text) >= partBytes || len(p.lines)*len(p.columns)*cellBytes >= 2*partBytes
 		}
 	}
 	return nil
@@ -104,11 +111,16 @@ func countLines(b []byte) int64 {
 	return int64(bytes.Count(b, []byte("\n")) + bytes.Count(b, []byte("\r")) - bytes.Count(b, []byte("\r\n")))
 }
 
-func (p *parts) contentType() string {
-	if p.in.Format == rowfile.NDJSON {
-		return "application/x-ndjson"
+// body returns the current part as the body of a request.
+func (p *parts) body() (contentType string, body []byte, err error) {
+	switch {
+	case p.typed != nil:
+		body, err = p.typed.stream()
+		return arrowio.ContentType, body, err
+	case p.in.Format == rowfile.NDJSON:
+		return "application/x-ndjson", p.text, nil
 	}
-	return "text/csv"
+	return "text/csv", p.text, nil
 }
 
 // locate makes an error that names a line of the part name the place in the file.
@@ -121,6 +133,9 @@ func (p *parts) locate(err error) error {
 	place, cause, _ := strings.Cut(remote.Message, ": ")
 	if _, no := fmt.Sscanf(place, "line %d", &line); no == nil && slices.Contains(p.lines, line) {
 		return fmt.Errorf("%s %d: %s", p.in.Unit(), p.places[slices.Index(p.lines, line)], cause)
+	}
+	if _, no := fmt.Sscanf(place, "row %d", &line); no == nil && line >= 1 && line <= int64(len(p.places)) {
+		return fmt.Errorf("row %d: %s", p.places[line-1], cause)
 	}
 	return err
 }

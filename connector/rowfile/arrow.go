@@ -90,7 +90,7 @@ func (f *arrowFile) value(column arrow.Array, i int) any {
 	case *array.Map:
 		object := map[string]any{}
 		for k, end := c.ValueOffsets(i); k < end; k++ {
-			object[fmt.Sprint(f.value(c.Keys(), int(k)))] = f.value(c.Items(), int(k))
+			object[parquetin.KeyText(f.value(c.Keys(), int(k)))] = f.value(c.Items(), int(k))
 		}
 		return object
 	case array.ListLike:
@@ -113,6 +113,8 @@ func (f *arrowFile) value(column arrow.Array, i int) any {
 // fixedValue is a value of a type of fixed width.
 func fixedValue(column arrow.Array, i int) any {
 	switch c := column.(type) {
+	case *array.Float16:
+		return parquetin.HalfFloat(c.Value(i).Uint16())
 	case *array.Float32:
 		return c.Value(i)
 	case *array.Float64:

@@ -27,12 +27,15 @@ type csvFile struct {
 	cells     [][]byte
 
 	decimalComma bool   // a number had one
+	decimalPoint bool   // a number had a point that cannot separate thousands
 	doubtful     string // a number such as 1.234, which was read with a decimal point
 }
 
 type csvField struct {
 	text   []byte
 	quoted bool
+
+	spaceBefore, spaceAfter bool // outside of quotes
 }
 
 const (
@@ -77,11 +80,24 @@ func (f *csvFile) takeHeader(line []byte) bool {
 		}
 		if known > most {
 			most, best, f.names = known, f.separator, names
-			f.padded = bytes.Contains(line, []byte{f.separator, ' '}) || bytes.Contains(line, []byte{' ', f.separator})
+			f.padded = isPadded(f.record)
 		}
 	}
 	f.separator = best
 	return most > 0
+}
+
+// isPadded reports whether each separator between two names of a header has a space beside it.
+func isPadded(header []csvField) (padded bool) {
+	for i, right := range header[1:] {
+		switch left := header[i]; {
+		case left.spaceAfter || right.spaceBefore:
+			padded = true
+		case len(left.text) > 0 && len(right.text) > 0:
+			return false
+		}
+	}
+	return padded
 }
 
 // split cuts a record into fields. more gives the next line, where one ends in quotes.
@@ -92,7 +108,7 @@ func (f *csvFile) split(line []byte, more func() ([]byte, error)) (err error) {
 		if len(f.record) == fieldsMax {
 			return fmt.Errorf("want at most %d fields", fieldsMax)
 		}
-		from := len(f.text)
+		from, spaceBefore := len(f.text), bytes.HasPrefix(line, []byte{' '})
 		inside, quoted := bytes.CutPrefix(bytes.TrimLeft(line, " "), []byte{'"'})
 		if quoted {
 			if line, err = f.unquote(inside, more); err != nil {
@@ -106,7 +122,7 @@ func (f *csvFile) split(line []byte, more func() ([]byte, error)) (err error) {
 		} else if len(bytes.TrimSpace(plain)) > 0 {
 			return fmt.Errorf(`field %d goes on behind its closing quote: write a quote in quotes as ""`, len(f.record)+1)
 		}
-		f.record = append(f.record, csvField{f.text[from:], quoted})
+		f.record = append(f.record, csvField{f.text[from:], quoted, spaceBefore, bytes.HasSuffix(plain, []byte{' '})})
 	}
 	return nil
 }
@@ -134,6 +150,10 @@ func (f *csvFile) unquote(line []byte, more func() ([]byte, error)) (_ []byte, e
 func (f *csvFile) nextRow() (Row, error) {
 	for {
 		line, err := f.lines.next()
+		if err == io.EOF && f.options.RejectThousands && f.separator == ';' && f.doubtful != "" && !f.decimalPoint {
+			err = fmt.Errorf("the point of %q may separate thousands, as is usual in files with semicolons: "+
+				"pass --decimal-comma if it does, or --decimal-point if it does not", f.doubtful)
+		}
 		if err != nil {
 			return Row{}, err
 		}
@@ -162,9 +182,9 @@ func (f *csvFile) fillCells() error {
 		return fmt.Errorf("its fields do not fit the header: got %d, want %d; a value with %q in it needs quotes", len(f.record), len(f.names), f.separator)
 	}
 	f.cells = f.cells[:0]
-	for k, i := range f.Columns {
-		c := &f.options.Columns[i]
-		cell, err := f.cell(f.record[f.fields[k]], c)
+	for k, field := range f.fields {
+		c := &f.options.Columns[f.Columns[k]]
+		cell, err := f.cell(f.record[field], c)
 		if err != nil {
 			return fmt.Errorf("column %s: %w", c.Name, err)
 		}
@@ -213,7 +233,12 @@ func (f *csvFile) number(text []byte) ([]byte, error) {
 	told := f.options.DecimalComma
 	switch {
 	case !told && bytes.IndexByte(text, ',') < 0:
-		if f.doubtful == "" && len(text) <= len("-123.456") && maybeThousands.Match(text) {
+		if bytes.IndexByte(text, '.') < 0 || f.doubtful != "" && f.decimalPoint {
+			break
+		}
+		if len(text) > len("-123.456") || !maybeThousands.Match(text) {
+			f.decimalPoint = true
+		} else if f.doubtful == "" {
 			f.doubtful = string(text)
 		}
 	case !told && maybeThousands.Match(text):

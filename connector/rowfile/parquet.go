@@ -3,7 +3,6 @@ package rowfile
 // Parquet.
 
 import (
-	"errors"
 	"io"
 
 	"nyala/store/parquetin"
@@ -11,9 +10,7 @@ import (
 
 func (r *Reader) openParquet(file *io.SectionReader) error {
 	f, err := parquetin.Open(file)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return err
-	} else if err != nil {
+	if err != nil {
 		return r.damaged(err)
 	}
 	rows := &typedRows{Reader: r}

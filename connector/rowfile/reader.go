@@ -37,6 +37,14 @@ type Options struct {
 	Null          string          // the unquoted word for null in CSV
 	DecimalComma  bool            // numbers in CSV have a comma in front of their decimals
 	BatchBytes    int             // of memory for one batch of Arrow
+
+	// RejectThousands rejects a CSV file with semicolons whose points may all separate thousands.
+	RejectThousands bool
+	// Path is that of the file. A folder name=value in it fills a column that the file lacks.
+	Path string
+	// DayLength is a day in the unit of numeric timestamps. If it is set, a date column of NDJSON
+	// also takes the timestamp of a midnight, as pandas writes dates.
+	DayLength int64
 }
 
 // Row is one row of a file. It is valid until the next one is read.
@@ -44,12 +52,17 @@ type Row struct {
 	Place  int64    // its line, or its number in a file without lines, from 1
 	Object []byte   // of NDJSON
 	Cells  [][]byte // of other formats, as Reader.Columns; nil is null
+	// Values are the cells of Parquet and Arrow with their types: nil, bool, int64, float32, float64,
+	// string or []byte. Other types, such as times, decimals and lists, are the string of the cell.
+	Values []any
 }
 
 // Reader reads the rows of a file.
 type Reader struct {
 	Format  Format
 	Columns []int // per cell: the position of its column in the table
+	// Partition has the columns that are filled from Options.Path. Their cells come last.
+	Partition []PartitionValue
 
 	options Options
 	fields  []int // per cell: the position of its column in the file
@@ -90,7 +103,11 @@ func Open(file *io.SectionReader, o Options) (r *Reader, err error) {
 // Next returns the next row, or io.EOF.
 func (r *Reader) Next() (_ Row, err error) {
 	defer r.recoverDamage(&err)
-	return r.next()
+	row, err := r.next()
+	if err == nil {
+		row = r.withPartition(row)
+	}
+	return row, err
 }
 
 // recoverDamage makes an error of a panic: the libraries trust the offsets in a file.
@@ -104,7 +121,10 @@ func (r *Reader) recoverDamage(err *error) {
 }
 
 func (r *Reader) damaged(cause any) error {
-	return fmt.Errorf("cannot read it as %s; is it whole? %v", r.Format, cause)
+	if err, ok := cause.(error); ok && errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return fmt.Errorf("cannot read it as %s; the file may be truncated or damaged: %v", r.Format, cause)
 }
 
 // Unit is what Row.Place counts.
@@ -131,6 +151,10 @@ func (r *Reader) bind(names []string) error {
 	}
 	if len(r.Columns) == 0 {
 		return errors.New("none of its columns is one of the table's")
+	}
+	r.bindPartition(func(column int) bool { return slices.Contains(r.Columns, column) })
+	for _, p := range r.Partition {
+		r.Columns = append(r.Columns, p.Column)
 	}
 	return nil
 }

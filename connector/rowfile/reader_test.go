@@ -52,14 +52,17 @@ func TestOtherWriters(t *testing.T) {
 		if got := readAll(file, Options{}); got != want {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, want)
 		}
-		if got := readAll(file[:len(file)-20], Options{}); !strings.Contains(got, "is it whole?") {
+		if got := readAll(file[:len(file)-20], Options{}); !strings.Contains(got, "may be truncated") {
 			t.Errorf("%s, cut short: got %q", name, got)
 		}
 	}
-	if got := readAll(sample(t, "lz4.parquet"), Options{}); !strings.Contains(got, "compressed with LZ4") {
-		t.Errorf("got %q, want LZ4 refused", got)
+	if got := readAll(sample(t, "lz4.parquet"), Options{}); got != "1:1|2:2|3:4000000000|EOF" {
+		t.Errorf("LZ4: got %q", got)
 	}
 }
+
+// zstdCSV is "id\n1" in a frame with one raw block.
+const zstdCSV = "\x28\xb5\x2f\xfd\x20\x04\x21\x00\x00id\n1"
 
 func TestText(t *testing.T) {
 	for _, k := range []struct {
@@ -70,6 +73,18 @@ func TestText(t *testing.T) {
 		{file: "\ufeffsep=;\r\nSales\r\n\r\nID;Event Time;Price;\r\n;;;\r\n1;x;1.234,5;\r\n", want: "6:1|x|1234.5|EOF"},
 		{file: "id\ttext\r1\t\"a\r\n\"\"b\"\r2\t5\" disk\r", want: "2:1|a\r\n\"b|4:2|5\" disk|EOF"},
 		{file: "id, text\n1, a\n2, \" b\"", want: "2:1|a|3:2| b|EOF"},
+		{file: "id,text,\"a, b\"\n1, a ,3", want: "2:1| a |EOF", options: Options{IgnoreUnknown: true}},
+		{file: "id,text ,price\n1, a ,3", want: "2:1| a |3|EOF"},
+		{file: "id;price\n1;1.234\n2;17", want: `2:1|1.234|3:2|17|the point of "1.234" may`, options: Options{RejectThousands: true}},
+		{file: "id;price\n1;1.234\n2;1.5", want: "2:1|1.234|3:2|1.5|EOF", options: Options{RejectThousands: true}},
+		{file: "id,price\n1,1.234", want: "2:1|1.234|EOF", options: Options{RejectThousands: true}},
+		{file: "id;price\n1;1.234", want: "2:1|1.234|EOF"},
+		{file: zstdCSV, want: "2:1|EOF"},
+		{file: zstdCSV, want: "the text is compressed with zstd", options: Options{Format: CSV}},
+		{file: "\xfd7zXZ\x00\x00\x04", want: "the file is compressed with xz"},
+		{file: `{"day": -86400000,"id":86400000}`, want: `1:{"day": "1969-12-31","id":86400000}EOF`, options: Options{DayLength: 86_400_000}},
+		{file: `{"day":86400001}`, want: `1:{"day":86400001}EOF`, options: Options{DayLength: 86_400_000}},
+		{file: `{"day":86400}`, want: `1:{"day":86400}EOF`, options: Options{DayLength: 86_400}},
 		{file: ",id\n0,7", want: "2:7|EOF"},
 		{file: "\xff\xfei\x00d\x00\n\x001\x00", want: "2:1|EOF"},
 		{file: "text\n\xe9", want: "line 2: the text is not UTF-8"},
@@ -91,6 +106,46 @@ func TestText(t *testing.T) {
 	} {
 		if got := readAll(k.file, k.options); !strings.HasPrefix(got, k.want) {
 			t.Errorf("%q: got %q, want %q", k.file, got, k.want)
+		}
+	}
+}
+
+func TestParquetEncodingsAreDecodedExactly(t *testing.T) {
+	for name, want := range map[string]string{
+		"rle_bool.parquet":   "1:true|2:true|3:true|4:true|5:true|6:true|7:true|8:true|9:true|10:false|EOF",
+		"wide_delta.parquet": "1:-2147483648|2:2147483647|3:-2147483648|4:7|5:-1|EOF",
+		"float16.parquet":    "1:0.1934814453125|2:5.960464477539063e-08|3:-Inf|EOF",
+		"nan_list.parquet":   `1:[1,"NaN","-Infinity"]|EOF`,
+		"empty.parquet":      "EOF",
+	} {
+		if got := readAll(sample(t, name), Options{}); got != want {
+			t.Errorf("%s:\ngot  %q\nwant %q", name, got, want)
+		}
+	}
+}
+
+func TestParquetPageChecksumsAreVerified(t *testing.T) {
+	file := sample(t, "checksums.parquet")
+	if got := readAll(file, Options{}); got != "1:intact|EOF" {
+		t.Fatalf("got %q", got)
+	}
+	if got := readAll(strings.Replace(file, "intact", "broken", 1), Options{}); !strings.Contains(got, "checksum") {
+		t.Errorf("got %q, want the damage named", got)
+	}
+}
+
+func TestPartitionColumnsComeFromThePath(t *testing.T) {
+	for _, k := range []struct{ path, file, want string }{
+		{"/d/text=a%2Fb/day=2026-03-01/x", "id\n1", "2:1|2026-03-01|a/b|EOF"},
+		{"/d/text=outer/text=inner/x", "id\n1", "2:1|inner|EOF"},
+		{"/d/text=__HIVE_DEFAULT_PARTITION__/day=NULL/x", "id\n1", "2:1|∅|∅|EOF"},
+		{"/d/text=/x", "id\n1", "2:1||EOF"},
+		{"/d/text=path/event_time_day=2026-03-01/day=1", "id,text\n1,file", "2:1|file|EOF"},
+		{"/d/text=eu/x", "{\"id\":1}\n{ }\n{\"text\":null}", `1:{"text":"eu","id":1}2:{"text":"eu"}3:{"text":null}EOF`},
+		{"/d/Text=eu/x", sample(t, "lz4.parquet"), "1:1|eu|2:2|eu|3:4000000000|eu|EOF"},
+	} {
+		if got := readAll(k.file, Options{Path: k.path}); got != k.want {
+			t.Errorf("%s: got %q, want %q", k.path, got, k.want)
 		}
 	}
 }
@@ -117,5 +172,18 @@ func FuzzBody(f *testing.F) {
 		if ByMagic([]byte(file)) != Parquet && !strings.HasPrefix(file, ArrowFileMagic) {
 			readAll(file, Options{})
 		}
+	})
+}
+
+// FuzzParquet damages the pages of a file. The reader must end, with rows or with an error.
+func FuzzParquet(f *testing.F) {
+	files := []string{sample(f, "pyarrow.parquet"), sample(f, "duckdb.parquet"), sample(f, "wide_delta.parquet")}
+	for i := range files {
+		f.Add(uint8(i), uint16(30), byte(0x7f))
+	}
+	f.Fuzz(func(_ *testing.T, i uint8, at uint16, b byte) {
+		file := []byte(files[int(i)%len(files)])
+		file[4+int(at)%(len(file)-4)] = b
+		readAll(string(file), Options{})
 	})
 }

@@ -1,17 +1,19 @@
 package rowfile
 
-// Text as it is saved: compression, encodings and line ends. And NDJSON.
+// Text as it is saved: compression, encodings and line ends.
 
 import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"compress/bzip2"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"unicode/utf8"
 
+	"github.com/klauspost/compress/zstd"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -32,13 +34,8 @@ type lines struct {
 }
 
 func (r *Reader) openText(file io.Reader, head []byte) (err error) {
-	if bytes.HasPrefix(head, []byte("PK\x03\x04")) || bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) {
-		return errors.New("got a workbook or a zip archive: save the sheet as CSV, or unpack the archive")
-	}
-	if bytes.HasPrefix(head, []byte(GzipMagic)) {
-		if file, err = gzip.NewReader(file); err != nil {
-			return err
-		}
+	if file, err = r.decompress(file, head); err != nil {
+		return err
 	}
 	if file, err = asUTF8(file, r.options.Encoding); err != nil {
 		return err
@@ -56,8 +53,30 @@ func (r *Reader) openText(file io.Reader, head []byte) (err error) {
 	if r.Format = cmp.Or(r.Format, CSV); r.Format == CSV {
 		return r.openCSV(l)
 	}
-	r.next = l.nextObject
+	r.openNDJSON(l, first)
 	return nil
+}
+
+// decompress recognizes compressed text by its first bytes. Only a file whose format is to be
+// detected may be in zstd or bzip2: a node must not expand the body of a request.
+func (r *Reader) decompress(file io.Reader, head []byte) (io.Reader, error) {
+	is := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+	zstandard, bzip := is("\x28\xb5\x2f\xfd"), is("BZh") && bytes.HasSuffix(head, []byte("1AY&"))
+	switch {
+	case is("PK\x03\x04"), is("\xd0\xcf\x11\xe0"):
+		return nil, errors.New("got a workbook or a zip archive: save the sheet as CSV, or unpack the archive")
+	case is("\xfd7zXZ\x00"), is("\x04\x22\x4d\x18"):
+		return nil, errors.New("the file is compressed with xz or lz4: decompress it, or use gzip, zstd or bzip2")
+	case is(GzipMagic):
+		return gzip.NewReader(file)
+	case (zstandard || bzip) && r.Format != "":
+		return nil, errors.New("the text is compressed with zstd or bzip2: decompress it, or use nyala load")
+	case zstandard:
+		return zstd.NewReader(file, zstd.WithDecoderConcurrency(1)) // starts no goroutine, so needs no Close
+	case bzip:
+		return bzip2.NewReader(file), nil
+	}
+	return file, nil
 }
 
 // asUTF8 decodes text by its byte order mark, or else by the name of its encoding. UTF-8 is left as
@@ -121,18 +140,4 @@ func (l *lines) nextFilled() ([]byte, error) {
 			return line, err
 		}
 	}
-}
-
-func (l *lines) nextObject() (Row, error) {
-	line, err := l.nextFilled()
-	switch {
-	case err != nil:
-	case line[0] == '[':
-		err = fmt.Errorf("line %d: got an array, want one JSON object a line: jq -c '.[]' writes that", l.number)
-	case line[0] != '{':
-		err = fmt.Errorf("line %d: got %.20q, want one JSON object a line; CSV over HTTP needs Content-Type: text/csv", l.number, line)
-	case line[len(line)-1] != '}':
-		err = fmt.Errorf("line %d: it does not end with }, want one whole JSON object a line: jq -c . writes that", l.number)
-	}
-	return Row{Place: l.number, Object: line}, err
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -26,10 +27,11 @@ type typedRows struct {
 // nextRow makes the next row. value gives that of a column of the file.
 func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 	t.text, t.row.Cells = append(t.text[:0], 0), t.row.Cells[:0] // never nil, which is null
-	t.row.Place++
+	t.row.Place, t.row.Values = t.row.Place+1, t.row.Values[:0]
 	for k, field := range t.fields {
 		var cell []byte
-		if v, from, c := value(field), len(t.text), &t.options.Columns[t.Columns[k]]; v != nil {
+		v := value(field)
+		if from, c := len(t.text), &t.options.Columns[t.Columns[k]]; v != nil {
 			if t.text, err = t.appendText(t.text, v, c.Type.Kind); err != nil {
 				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
 			}
@@ -37,7 +39,12 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 				return Row{}, fmt.Errorf("row %d: column %s: got bytes that are no UTF-8, want %s", t.row.Place, c.Name, c.Type)
 			}
 		}
-		t.row.Cells = append(t.row.Cells, cell)
+		switch v.(type) {
+		case nil, bool, int64, float32, float64, string, []byte:
+		default:
+			v = string(cell)
+		}
+		t.row.Cells, t.row.Values = append(t.row.Cells, cell), append(t.row.Values, v)
 	}
 	return t.row, nil
 }
@@ -55,6 +62,11 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 			return append(b, parquetin.UUIDText(v)...), nil
 		}
 		return t.appendText(b, string(v), kind)
+	}
+	if kind == schema.Binary { // its text might pass for base64
+		return b, fmt.Errorf("got %.60s, want bytes or text", fmt.Sprint(value))
+	}
+	switch v := value.(type) {
 	case int64:
 		return strconv.AppendInt(b, v, 10), nil
 	case float32:
@@ -78,10 +90,38 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 	out := bytes.NewBuffer(b)
 	e := json.NewEncoder(out)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(value); err != nil {
+	if err := e.Encode(withoutNaN(value)); err != nil {
 		return b, err
 	}
 	return out.Bytes()[:out.Len()-1], nil // without the line end
+}
+
+// withoutNaN replaces, in place, the floats that JSON lacks by the strings that nyala scan prints.
+func withoutNaN(value any) any {
+	switch v := value.(type) {
+	case []any:
+		for i := range v {
+			v[i] = withoutNaN(v[i])
+		}
+	case map[string]any:
+		for name := range v {
+			v[name] = withoutNaN(v[name])
+		}
+	case float32:
+		if name, ok := withoutNaN(float64(v)).(string); ok {
+			return name
+		}
+	case float64:
+		switch {
+		case math.IsNaN(v):
+			return "NaN"
+		case math.IsInf(v, 1):
+			return "Infinity"
+		case math.IsInf(v, -1):
+			return "-Infinity"
+		}
+	}
+	return value
 }
 
 // appendFloat writes whole numbers without an exponent: pandas keeps integers with nulls as floats.

@@ -6,158 +6,179 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
-	"github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/format"
+	"github.com/apache/arrow-go/v18/parquet"
+	"github.com/apache/arrow-go/v18/parquet/compress"
+	pqfile "github.com/apache/arrow-go/v18/parquet/file"
+	pqschema "github.com/apache/arrow-go/v18/parquet/schema"
 )
 
-// File reads row group after row group, with a page of each column in memory.
+// File reads row group after row group, with a page of each column in memory. It does not read
+// columns that are never taken.
 type File struct {
 	Names []string // of its columns
 
-	read   int64 // rows
-	top    []*parquet.Column
-	groups []parquet.RowGroup // that are not begun
-	group  parquet.Rows       // nil: none is
-	buffer []parquet.Row
-	ready  []parquet.Row     // of buffer
-	ended  bool              // group has no more than these
-	leaves [][]parquet.Value // by leaf column: what is left of the row at hand
-	total  int64             // rows, by the footer
+	file   *io.SectionReader
+	in     *pqfile.Reader
+	top    []*node
+	leaves []*leaf
+	group  int   // the current row group; -1 before the first
+	row    int64 // in it, from 1
+	rows   int64 // of it
+	read   int64 // rows of the file
 }
 
-const rowsAtOnce = 64
+// node is a column or a part of one.
+type node struct {
+	pqschema.Node
+	definition, repetition int16 // the levels of a value that is present
+	children               []*node
+	leaves                 []*leaf // all below it, or itself
+	taken                  int64   // of a top node: rows of the current group that were consumed
+}
 
-// Open reads the footer. A file that is whole and cannot be read is errors.ErrUnsupported.
+func (n *node) repeated() bool { return n.RepetitionType() == parquet.Repetitions.Repeated }
+
+// Open reads the footer. A file that is intact and cannot be read is errors.ErrUnsupported.
 func Open(file *io.SectionReader) (*File, error) {
-	in, err := parquet.OpenFile(file, file.Size(), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	p := parquet.NewReaderProperties(nil)
+	p.BufferedStreamEnabled, p.BufferSize = true, bufferBytes
+	p.MaxCompressedPageSize, p.MaxUncompressedPageSize = math.MaxInt32, math.MaxInt32 // DuckDB writes pages of 100 MB
+	in, err := pqfile.NewParquetReader(io.NewSectionReader(file, 0, file.Size()), pqfile.WithReadProps(p))
 	if err != nil {
 		return nil, err
 	}
-	for _, g := range in.Metadata().RowGroups {
+	for _, g := range in.MetaData().RowGroups {
 		for _, c := range g.Columns {
-			// The library gives wrong values for LZ4_RAW, without an error.
-			if k := c.MetaData.Codec; k == format.Lz4Raw || k == format.Lz4 || k == format.LZO {
-				return nil, fmt.Errorf("%w: got Parquet that is compressed with %s: write it with zstd, snappy or gzip", errors.ErrUnsupported, k)
+			if c.MetaData == nil {
+				return nil, fmt.Errorf("%w: the file has encrypted columns", errors.ErrUnsupported)
+			}
+			if _, err := compress.GetCodec(compress.Compression(c.MetaData.Codec)); err != nil {
+				return nil, fmt.Errorf("%w: Parquet compressed with %s: use zstd, snappy, gzip or LZ4_RAW", errors.ErrUnsupported, c.MetaData.Codec)
 			}
 		}
 	}
-	f := &File{
-		top: in.Root().Columns(), groups: in.RowGroups(), total: in.NumRows(),
-		buffer: make([]parquet.Row, rowsAtOnce), leaves: make([][]parquet.Value, len(in.Schema().Columns())),
-	}
-	for _, c := range f.top {
-		f.Names = append(f.Names, c.Name())
+	f := &File{file: file, in: in, group: -1}
+	root := in.MetaData().Schema.Root()
+	for i := range root.NumFields() {
+		f.top, f.Names = append(f.top, f.newNode(root.Field(i), 0, 0)), append(f.Names, root.Field(i).Name())
 	}
 	return f, nil
 }
 
-// Next goes to the next row, or returns io.EOF.
+func (f *File) newNode(of pqschema.Node, definition, repetition int16) *node {
+	n, first := &node{Node: of, definition: definition, repetition: repetition}, len(f.leaves)
+	if of.RepetitionType() != parquet.Repetitions.Required {
+		n.definition++
+	}
+	if n.repeated() {
+		n.repetition++
+	}
+	if g, ok := of.(*pqschema.GroupNode); ok {
+		for i := range g.NumFields() {
+			n.children = append(n.children, f.newNode(g.Field(i), n.definition, n.repetition))
+		}
+	} else {
+		f.leaves = append(f.leaves, &leaf{file: f, index: first, column: f.in.MetaData().Schema.Column(first)})
+	}
+	n.leaves = f.leaves[first:]
+	return n
+}
+
+// Next moves to the next row, or returns io.EOF.
 func (f *File) Next() error {
-	for len(f.ready) == 0 {
-		if err := f.fill(); err != nil {
+	for f.row >= f.rows {
+		if err := f.nextGroup(); err != nil {
 			return err
 		}
 	}
-	for leaf, values := range f.ready[0].Range {
-		f.leaves[leaf] = values
-	}
-	f.ready = f.ready[1:]
+	f.row++
 	f.read++
 	return nil
 }
 
-// Take returns the value of a column, once for each row. It is valid until Next.
-func (f *File) Take(column int) any { return f.field(f.top[column]) }
-
-func (f *File) fill() error {
-	if f.ended {
-		if err := f.group.Close(); err != nil {
-			return err
+func (f *File) nextGroup() error {
+	for _, n := range f.top {
+		for _, l := range n.leaves {
+			if f.rows > 0 && n.taken == f.rows && l.more() {
+				return fmt.Errorf("column %s has more than the %d rows of its row group", n.Name(), f.rows)
+			}
+			l.chunk = chunk{}
 		}
-		f.group, f.ended = nil, false
+		n.taken = 0
 	}
-	switch {
-	case f.group != nil:
-	case len(f.groups) > 0:
-		f.group, f.groups = f.groups[0].Rows(), f.groups[1:]
-	case f.read != f.total:
-		return fmt.Errorf("got %d rows, want %d", f.read, f.total)
-	default:
-		return io.EOF
+	switch f.row, f.rows = 0, 0; {
+	case f.group+1 < f.in.NumRowGroups():
+		f.group++
+		f.rows = f.in.MetaData().RowGroups[f.group].NumRows
+		return nil
+	case f.read != f.in.NumRows():
+		return fmt.Errorf("got %d rows, want %d", f.read, f.in.NumRows())
 	}
-	n, err := f.group.ReadRows(f.buffer)
-	if f.ready, f.ended = f.buffer[:n], errors.Is(err, io.EOF) || n == 0; err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	return nil
+	return io.EOF
 }
 
-// field takes the next value of a column from its leaves, by their levels of definition and
-// repetition. That of a repeated column is a list.
-func (f *File) field(c *parquet.Column) any {
-	leaf := c
-	for !leaf.Leaf() {
-		leaf = leaf.Columns()[0]
+// Take returns the value of a column, once for each row. It is valid until Next. Take panics with an
+// error if the column is damaged, or with errors.ErrUnsupported if its type is not read.
+func (f *File) Take(column int) (value any) {
+	for n := f.top[column]; n.taken < f.row; n.taken++ {
+		value = n.field()
 	}
-	values := &f.leaves[leaf.Index()]
-	if (*values)[0].DefinitionLevel() < c.MaxDefinitionLevel() {
-		if f.skip(c); c.Repeated() {
+	return value
+}
+
+// field assembles the next value of a node from its leaves, by their definition and repetition
+// levels. That of a repeated node is a list.
+func (n *node) field() any {
+	first := n.leaves[0]
+	if first.definition() < n.definition {
+		for _, l := range n.leaves {
+			l.take()
+		}
+		if n.repeated() {
 			return []any{}
 		}
 		return nil
 	}
-	if !c.Repeated() {
-		return f.value(c)
+	if !n.repeated() {
+		return n.value()
 	}
-	list := []any{f.value(c)}
-	for len(*values) > 0 && (*values)[0].RepetitionLevel() == c.MaxRepetitionLevel() {
-		list = append(list, f.value(c))
+	list := []any{n.value()}
+	for first.more() && first.repetition() == n.repetition {
+		list = append(list, n.value())
 	}
 	return list
 }
 
-// skip takes one value from each leaf of a column.
-func (f *File) skip(c *parquet.Column) {
-	if c.Leaf() {
-		f.leaves[c.Index()] = f.leaves[c.Index()][1:]
+// value assembles one value that is present.
+func (n *node) value() any {
+	if len(n.children) == 0 {
+		return leafValue(n.leaves[0].take(), n.LogicalType())
 	}
-	for _, child := range c.Columns() {
-		f.skip(child)
-	}
-}
-
-// value takes one value that is there.
-func (f *File) value(c *parquet.Column) any {
-	var logical format.LogicalTypeValue
-	if l := c.Type().LogicalType(); l != nil {
-		logical = l.Value
-	}
-	if c.Leaf() {
-		v := f.leaves[c.Index()][0]
-		f.skip(c)
-		return leafValue(v, logical)
-	}
-	object, inner := map[string]any{}, c.Columns()[0]
-	switch logical.(type) {
-	case *format.ListType:
-		list := f.field(inner).([]any)
-		if len(inner.Columns()) == 1 && inner.Name() != "array" && inner.Name() != c.Name()+"_tuple" { // else an old list of two levels
+	object, inner := map[string]any{}, n.children[0]
+	wraps := len(n.children) == 1 && inner.repeated()
+	switch n.LogicalType().(type) {
+	case pqschema.VariantLogicalType:
+		panic(unsupportedType(n.LogicalType()))
+	case pqschema.ListLogicalType:
+		list := inner.field().([]any)
+		if len(inner.children) == 1 && inner.Name() != "array" && inner.Name() != n.Name()+"_tuple" { // else a legacy list of two levels
 			for i, item := range list {
-				list[i] = item.(map[string]any)[inner.Columns()[0].Name()]
+				list[i] = item.(map[string]any)[inner.children[0].Name()]
 			}
 		}
 		return list
-	case *format.MapType:
-		if pair := inner.Columns(); inner.Repeated() && len(pair) == 2 {
-			for _, item := range f.field(inner).([]any) {
-				object[fmt.Sprint(item.(map[string]any)[pair[0].Name()])] = item.(map[string]any)[pair[1].Name()]
+	case pqschema.MapLogicalType:
+		if pair := inner.children; wraps && len(pair) == 2 {
+			for _, item := range inner.field().([]any) {
+				object[KeyText(item.(map[string]any)[pair[0].Name()])] = item.(map[string]any)[pair[1].Name()]
 			}
 			return object
 		}
 	}
-	for _, child := range c.Columns() {
-		object[child.Name()] = f.field(child)
+	for _, child := range n.children {
+		object[child.Name()] = child.field()
 	}
 	return object
 }

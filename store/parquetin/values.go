@@ -3,14 +3,20 @@ package parquetin
 // The values of leaf columns, by their logical types.
 
 import (
+	"encoding"
+	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
 	"math/big"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/format"
+	"github.com/apache/arrow-go/v18/parquet"
+	pqschema "github.com/apache/arrow-go/v18/parquet/schema"
 
 	"nyala/store/schema"
 )
@@ -52,59 +58,81 @@ func DecimalText(unscaled *big.Int, scale int) json.Number {
 	return json.Number(digits)
 }
 
-func leafValue(v parquet.Value, logical format.LogicalTypeValue) any {
-	plain := physicalValue(v)
+// KeyText returns the key of a map as the name of a JSON member. Bytes are in base64, as values are.
+func KeyText(key any) string {
+	switch k := key.(type) {
+	case []byte:
+		return base64.StdEncoding.EncodeToString(k)
+	case encoding.TextMarshaler:
+		if text, err := k.MarshalText(); err == nil {
+			return string(text)
+		}
+	}
+	return fmt.Sprint(key)
+}
+
+// HalfFloat returns the value of a 16-bit float. arrow-go's conversion is wrong for subnormal ones.
+func HalfFloat(bits uint16) float64 {
+	exponent, fraction, sign := int(bits>>10&0x1f), float64(bits&0x3ff), 1-2*float64(bits>>15)
+	switch {
+	case exponent == 0:
+		return sign * math.Ldexp(fraction, -24)
+	case exponent < 0x1f:
+		return sign * math.Ldexp(1024+fraction, exponent-25)
+	case fraction == 0:
+		return math.Inf(int(sign))
+	}
+	return math.NaN()
+}
+
+func unsupportedType(t pqschema.LogicalType) error {
+	return fmt.Errorf("%w: a column of Parquet type %s: cast it to text or JSON first", errors.ErrUnsupported, t)
+}
+
+// leafValue interprets a physical value.
+func leafValue(plain any, logical pqschema.LogicalType) any {
 	switch l := logical.(type) {
-	case *format.StringType, *format.EnumType, *format.JsonType:
-		return string(v.ByteArray())
-	case *format.UUIDType:
-		return UUIDText(v.ByteArray())
-	case *format.DateType:
+	case pqschema.StringLogicalType, pqschema.EnumLogicalType, pqschema.JSONLogicalType:
+		return string(plain.([]byte))
+	case pqschema.UUIDLogicalType:
+		return UUIDText(plain.([]byte))
+	case pqschema.Float16LogicalType:
+		return HalfFloat(binary.LittleEndian.Uint16(plain.([]byte)))
+	case pqschema.DateLogicalType:
 		return DateText(plain.(int64))
-	case *format.TimeType:
-		return timeOf(plain.(int64), l.Unit).Format("15:04:05.999999999")
-	case *format.TimestampType:
-		if !l.IsAdjustedToUTC {
-			return LocalTime(timeOf(v.Int64(), l.Unit))
+	case pqschema.TimeLogicalType:
+		return timeOf(plain.(int64), l.TimeUnit()).Format("15:04:05.999999999")
+	case pqschema.TimestampLogicalType:
+		if !l.IsAdjustedToUTC() {
+			return LocalTime(timeOf(plain.(int64), l.TimeUnit()))
 		}
-		return timeOf(v.Int64(), l.Unit)
-	case *format.DecimalType:
-		return DecimalText(unscaled(plain), int(l.Scale))
-	case *format.IntType:
-		if !l.IsSigned && v.Kind() == parquet.Int32 {
-			return int64(v.Uint32())
-		} else if !l.IsSigned {
-			return v.Uint64()
+		return timeOf(plain.(int64), l.TimeUnit())
+	case pqschema.DecimalLogicalType:
+		return DecimalText(unscaled(plain), int(l.Scale()))
+	case pqschema.IntLogicalType:
+		if !l.IsSigned() && l.BitWidth() <= 32 {
+			return int64(uint32(plain.(int64)))
+		} else if !l.IsSigned() {
+			return uint64(plain.(int64))
 		}
+	case pqschema.IntervalLogicalType:
+		panic(unsupportedType(l))
 	}
 	return plain
 }
 
-func physicalValue(v parquet.Value) any {
-	switch v.Kind() {
-	case parquet.Boolean:
-		return v.Boolean()
-	case parquet.Int32:
-		return int64(v.Int32())
-	case parquet.Int64:
-		return v.Int64()
-	case parquet.Int96: // the times of Spark, Hive and Impala: nanoseconds, and a Julian day
-		const julian1970 = 2_440_588
-		t := v.Int96()
-		return time.Unix((int64(t[2])-julian1970)*24*60*60, int64(t[1])<<32|int64(t[0])).UTC()
-	case parquet.Float:
-		return v.Float()
-	case parquet.Double:
-		return v.Double()
-	}
-	return v.ByteArray()
+// int96Time reads the timestamps of Spark, Hive and Impala: nanoseconds, and a Julian day.
+func int96Time(v parquet.Int96) time.Time {
+	const julian1970 = 2_440_588
+	nanos, day := binary.LittleEndian.Uint64(v[:]), binary.LittleEndian.Uint32(v[8:])
+	return time.Unix((int64(day)-julian1970)*24*60*60, int64(nanos)).UTC()
 }
 
-func timeOf(v int64, unit format.TimeUnit) time.Time {
-	switch unit.Value.(type) {
-	case *format.MilliSeconds:
+func timeOf(v int64, unit pqschema.TimeUnitType) time.Time {
+	switch unit {
+	case pqschema.TimeUnitMillis:
 		return time.UnixMilli(v).UTC()
-	case *format.MicroSeconds:
+	case pqschema.TimeUnitMicros:
 		return time.UnixMicro(v).UTC()
 	}
 	return time.Unix(0, v).UTC()

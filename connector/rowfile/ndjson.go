@@ -1,0 +1,80 @@
+package rowfile
+
+// NDJSON.
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/parquetin"
+	"nyala/store/schema"
+)
+
+// openNDJSON takes from the path the columns that the first line lacks.
+func (r *Reader) openNDJSON(l *lines, first []byte) {
+	r.bindPartition(func(column int) bool { return hasMember(first, r.options.Columns[column].Name) })
+	var dates []string
+	for _, c := range r.options.Columns {
+		if c.Type.Kind == schema.Date && r.options.DayLength > 0 {
+			dates = append(dates, c.Name)
+		}
+	}
+	r.next = func() (Row, error) {
+		row, err := l.nextObject()
+		if err == nil && len(dates) > 0 {
+			row.Object = midnightsAsDates(row.Object, dates, r.options.DayLength)
+		}
+		return row, err
+	}
+}
+
+func (l *lines) nextObject() (Row, error) {
+	line, err := l.nextFilled()
+	switch {
+	case err != nil:
+	case line[0] == '[':
+		err = fmt.Errorf("line %d: got an array, want one JSON object a line: jq -c '.[]' writes that", l.number)
+	case line[0] != '{':
+		err = fmt.Errorf("line %d: got %.20q, want one JSON object a line; CSV over HTTP needs Content-Type: text/csv", l.number, line)
+	case line[len(line)-1] != '}':
+		err = fmt.Errorf("line %d: it does not end with }, want one whole JSON object a line: jq -c . writes that", l.number)
+	}
+	return Row{Place: l.number, Object: line}, err
+}
+
+func hasMember(object []byte, wanted string) bool {
+	for name := range json.Members(object) {
+		if string(name) == wanted {
+			return true
+		}
+	}
+	return false
+}
+
+// daysMax is 9999-12-31. A date column reads numbers up to it as days since 1970.
+const daysMax = 2_932_896
+
+// midnightsAsDates rewrites the members of date columns that are timestamps of a midnight.
+func midnightsAsDates(object []byte, dates []string, dayLength int64) []byte {
+	var out []byte
+	copied := 0
+	for name, at := range json.Members(object) {
+		if !slices.Contains(dates, string(name)) {
+			continue
+		}
+		end, fault := decode.SkipValue(object, at, 1)
+		if fault != "" {
+			break
+		}
+		if n, err := strconv.ParseInt(string(object[at:end]), 10, 64); err == nil && (n > daysMax || n < -daysMax) && n%dayLength == 0 {
+			out, copied = strconv.AppendQuote(append(out, object[copied:at]...), parquetin.DateText(n/dayLength)), end
+		}
+	}
+	if out == nil {
+		return object
+	}
+	return append(out, object[copied:]...)
+}

@@ -1,0 +1,72 @@
+package rowfile
+
+// Hive partition columns: their values are in the path of a file, as in region=eu/part-0.parquet.
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"nyala/store/schema"
+)
+
+// PartitionValue is what a folder's name says of a column.
+type PartitionValue struct {
+	Column int // position in the table
+	Text   string
+	Null   bool
+}
+
+// bindPartition finds the folders that name a column which the file lacks. Other folders are
+// ignored, such as those of the ranges of an export. The innermost folder of a name wins.
+func (r *Reader) bindPartition(inFile func(column int) bool) {
+	for _, folder := range slices.Backward(strings.Split(filepath.ToSlash(filepath.Dir(r.options.Path)), "/")) {
+		name, text, ok := strings.Cut(folder, "=")
+		i := r.position(unescape(name))
+		if !ok || i < 0 || inFile(i) || slices.ContainsFunc(r.Partition, func(p PartitionValue) bool { return p.Column == i }) {
+			continue
+		}
+		kind := r.options.Columns[i].Type.Kind
+		null := text == "__HIVE_DEFAULT_PARTITION__" || text == "NULL" && kind != schema.String && kind != schema.Binary
+		r.Partition = append(r.Partition, PartitionValue{Column: i, Text: unescape(text), Null: null})
+	}
+}
+
+// unescape decodes %XX. A name with a stray percent sign was not escaped.
+func unescape(text string) string {
+	if plain, err := url.PathUnescape(text); err == nil {
+		return plain
+	}
+	return text
+}
+
+// withPartition adds the partition columns to a row.
+func (r *Reader) withPartition(row Row) Row {
+	for _, p := range r.Partition {
+		c := &r.options.Columns[p.Column]
+		var value any
+		var cell []byte
+		if !p.Null {
+			if value, cell = p.Text, append([]byte{}, p.Text...); c.Type.Kind == schema.Binary {
+				cell = base64.StdEncoding.AppendEncode([]byte{}, cell)
+			}
+		}
+		switch {
+		case r.Format == CSV:
+			row.Cells = append(row.Cells, cell)
+		case r.Format != NDJSON:
+			row.Cells, row.Values = append(row.Cells, cell), append(row.Values, value)
+		case !p.Null && !hasMember(row.Object, c.Name):
+			object, _ := json.Marshal(map[string]string{c.Name: string(cell)}) // strings cannot fail
+			if rest := bytes.TrimSpace(row.Object[1:]); len(rest) > 1 {
+				object = append(append(object[:len(object)-1], ','), rest...)
+			}
+			row.Object = object
+		}
+	}
+	return row
+}
