@@ -159,7 +159,8 @@ type Connector struct {
 	Table             string   // the name of one of Config.Tables
 	Format            Format
 	Schema, KeySchema GivenSchema
-	Message           string // of Schema, with Protobuf; "" means the first
+	KeyFormat         KeyFormat // "" when not given
+	Message           string    // of Schema, with Protobuf; "" means the first
 	Write             Write
 	TimestampUnit     TimestampUnit
 	TimeZone          string // of times that name none, such as Europe/Berlin; "" when not given

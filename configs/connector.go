@@ -88,6 +88,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkDebezium()
 	c.readAdd()
 	c.readTransforms()
+	c.readKeyFormat()
 	c.checkDecoding(len(c.faults) == faults)
 }
 

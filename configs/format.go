@@ -124,6 +124,9 @@ func (p *printer) format(k Connector) {
 	}
 	p.schema("schema", k.Schema)
 	p.schema("key_schema", k.KeySchema)
+	if k.KeyFormat != "" {
+		p.line(2, "key_format: "+string(k.KeyFormat))
+	}
 	if k.Message != "" {
 		p.line(2, "message: "+scalarText(k.Message))
 	}

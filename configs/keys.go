@@ -29,7 +29,7 @@ var keys = map[string][]string{
 		"name", "edition",
 		"topics", "topics_regex", "consumer_group", "table", "format", "write", "timestamp_unit", "time_zone", "empty_as_null", "start_from",
 		"on_offset_out_of_range", "on_bad_record", "on_unknown_field", "on_truncate", "dead_letter_topic", "fields", "add",
-		"schema", "schema_file", "key_schema", "key_schema_file", "message",
+		"schema", "schema_file", "key_schema", "key_schema_file", "key_format", "message",
 		"csv", "cloudevents", "where", "drop_fields", "hash_columns", "hash_secret", "constants",
 	},
 	"connectors[].csv":           {"separator", "header", "names", "null_text"},

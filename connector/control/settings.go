@@ -48,7 +48,8 @@ type settings struct {
 // guardSettings are those that came with catalog.FormatGuards and decode.ThirdRules. Each is left
 // out of the text where it has its default.
 type guardSettings struct {
-	Edition int `json:"edition,omitempty"`
+	Edition   int               `json:"edition,omitempty"`
+	KeyFormat configs.KeyFormat `json:"key_format,omitempty"`
 }
 
 // recordSettings are those that came with catalog.FormatRecords. Each is left out of the text where
@@ -103,7 +104,7 @@ func settingsOf(k configs.Connector) settings {
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull,
 	}
 	s.transformSettings = transformsOf(k)
-	s.OnTruncate = k.OnTruncate
+	s.OnTruncate, s.KeyFormat = k.OnTruncate, k.KeyFormat
 	if k.Edition > 1 {
 		s.Edition = k.Edition
 	}
@@ -149,7 +150,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
 	}
-	out.Edition = s.Edition
+	out.Edition, out.KeyFormat = s.Edition, decode.KeyFormat(s.KeyFormat)
 	s.addTransforms(&out)
 	out.Given = decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}
 	for column, form := range s.Times {

@@ -146,6 +146,7 @@ func (row *Row) addKey(column int, key []byte) Reason {
 		row.Fault.Got = fmt.Sprintf("the record's key of %d bytes", len(key))
 	}
 	row.Fault.Column = column
+	row.adviseKeyFormat(key)
 	return reason
 }
 

@@ -63,6 +63,7 @@ type Fault struct {
 	Got    string // empty: Format.Describe names what stands at At
 	Want   string // empty: the hint, or the column's type
 	hint   string // what the column would take; Refuse sets it
+	advice string // follows what is wanted
 }
 
 // AsRow implements a part of Format.
@@ -112,7 +113,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		op, reason = f.Value(r.Value)
 	case row.Options.Changes:
 		op, text = batch.Delete, r.Key
-		reason = f.Key(r.Key)
+		if reason = f.Key(r.Key); reason != "" {
+			row.adviseKeyFormat(r.Key)
+		}
 	default:
 		row.Fault.Got = "a record without a value"
 		reason = NoValue
@@ -150,6 +153,7 @@ func (row *Row) badRecord(f Format, reason Reason, text []byte) error {
 			e.Want = c.Type.String()
 		}
 	}
+	e.Want += row.Fault.advice
 	if e.Got == "" {
 		e.Got = f.Describe(text, row.Fault.At)
 	}

@@ -35,9 +35,10 @@ type Options struct {
 	Drop   []string     // paths of fields that are neither stored nor unknown
 	Unread map[int]bool // positions of columns that take nothing of the record; package transform sets it
 
-	Format  string  // as the configuration names it; empty means json
-	Given   Given   // schemas of records that name none
-	Schemas Schemas // of records that name theirs; nil: they wait
+	Format    string // as the configuration names it; empty means json
+	KeyFormat KeyFormat
+	Given     Given   // schemas of records that name none
+	Schemas   Schemas // of records that name theirs; nil: they wait
 	// the table follows the records: the format ignores unknown fields, and lists them
 	Evolve bool
 }

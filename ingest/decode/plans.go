@@ -45,6 +45,9 @@ const (
 // FrameOf finds the schema that a record's value names.
 func FrameOf(r *Record) (f Frame, ok bool) {
 	ok = f.read(r.Header(parts[OfValue].header), r.Value)
+	if !f.ID.IsGUID() {
+		f.ID.Topic = r.Topic
+	}
 	return f, ok
 }
 
@@ -73,7 +76,8 @@ type Plans[T any] struct {
 	given      *compiled[T]    // nil: records name their schemas
 	recent     [8]*compiled[T] // in front of byID, by the low bits of the id
 	byID       map[SchemaID]*compiled[T]
-	bytes      int // of the texts of byID
+	bytes      int  // of the texts of byID
+	singleKey  bool // these are the plans of keys, and Row.takesSingleKey holds
 }
 
 type compiled[T any] struct {
@@ -95,7 +99,7 @@ func NewPlans[T any](row *Row, part Part, schemaType string, compile func(*Write
 	p := &Plans[T]{row: row, part: part, schemaType: schemaType, compile: compile, byID: map[SchemaID]*compiled[T]{}}
 	text := row.Options.Given.Value
 	if part == OfKey {
-		text = row.Options.Given.Key
+		text, p.singleKey = row.Options.Given.Key, row.takesSingleKey()
 	}
 	if text != "" {
 		plan, err := compile(&WriterSchema{Type: schemaType, Text: text})
@@ -113,6 +117,9 @@ func (p *Plans[T]) Framed(data []byte) bool {
 	if p.given != nil || p.row.Options.Given.Value != "" {
 		return p.given != nil
 	}
+	if format := p.row.Options.KeyFormat; format != "" && p.part == OfKey {
+		return !format.Bare()
+	}
 	var f Frame
 	return f.read(p.row.Record.Header(parts[p.part].header), data) || f.InHeader
 }
@@ -124,6 +131,13 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	}
 	if !f.read(p.row.Record.Header(parts[p.part].header), data) {
 		return plan, f, p.unframed(data, f.InHeader)
+	}
+	if p.row.Options.Corrected() && !f.ID.IsGUID() {
+		f.ID.Topic, f.ID.Part, f.ID.Doubtful = p.row.Record.Topic, p.part, p.mayBeLong(data, &f)
+	}
+	if f.ID.Doubtful && f.ID.Number == 0 { // registries count from 1
+		p.row.Fault.Got = "a key of 8 bytes that names no schema"
+		return plan, f, p.row.Stop(BadKey, -1, 0, "a key with a schema, text or JSON")
 	}
 	recent := &p.recent[int(byte(f.ID.Number)^f.ID.GUID[0])%len(p.recent)]
 	c := *recent
@@ -164,7 +178,9 @@ func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
 		return nil, Wait
 	}
 	s, err := p.row.Options.Schemas.Schema(id)
-	if errors.Is(err, ErrUnknownSchema) {
+	if errors.Is(err, ErrUnknownSchema) && id.Doubtful {
+		return nil, p.unknownKeySchema(id)
+	} else if errors.Is(err, ErrUnknownSchema) {
 		p.row.Fault.Got = fmt.Sprintf("a %s of schema %s", parts[p.part].name, id)
 		return nil, p.row.Stop(UnknownSchema, -1, 0, "a schema that the registry has: is kafka.schema_registry the one that the producer uses?")
 	} else if err != nil {

@@ -11,7 +11,17 @@ import (
 type SchemaID struct {
 	Number int32
 	GUID   [16]byte // zero: Number counts
+
+	// A number is unique only within one context of a registry, and the subject finds the context.
+	Topic string // empty: the default context
+	Part  Part
+	// Doubtful says that the bytes may not be an id at all. A schema that evidently is not of this
+	// topic's keys then counts as unknown.
+	Doubtful bool
 }
+
+// Subject is the subject under which serializers register the schema by default. It needs Topic.
+func (id SchemaID) Subject() string { return id.Topic + "-" + parts[id.Part].name }
 
 // IsGUID tells whether the GUID names the schema.
 func (id SchemaID) IsGUID() bool { return id.GUID != [16]byte{} }

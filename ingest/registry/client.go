@@ -100,11 +100,7 @@ func (c *Client) Fetch(ctx context.Context, id decode.SchemaID) (*decode.WriterS
 	if s := c.Cached(id); s != nil {
 		return s, nil
 	}
-	path := "/schemas/ids/"
-	if id.IsGUID() {
-		path = "/schemas/guids/"
-	}
-	s, err := c.whole(ctx, path+id.String(), sr.ErrSchemaNotFound)
+	s, err := c.byID(ctx, id)
 	if err == nil {
 		c.keep(id, s)
 	}
@@ -114,7 +110,7 @@ func (c *Client) Fetch(ctx context.Context, id decode.SchemaID) (*decode.WriterS
 // Newest tries once to get the newest schema of a subject. The error is decode.ErrUnknownSchema if
 // the registry has no such subject.
 func (c *Client) Newest(ctx context.Context, subject string) (*decode.WriterSchema, error) {
-	return c.whole(ctx, versionPath(subject, -1), sr.ErrSubjectNotFound)
+	return c.whole(ctx, versionPath(subject, -1), sr.ErrSubjectNotFound, "")
 }
 
 func versionPath(subject string, version int) string {
@@ -127,6 +123,7 @@ func versionPath(subject string, version int) string {
 // answer is a schema as the registry sends it. sr.Schema refuses types that it does not know, and a
 // record that names such a schema would be waited for without end.
 type answer struct {
+	Subject    string               `json:"subject"` // older registries leave it out
 	Text       string               `json:"schema"`
 	Type       string               `json:"schemaType"`
 	References []sr.SchemaReference `json:"references"`
@@ -140,31 +137,46 @@ func (c *Client) get(ctx context.Context, path string) (a answer, err error) {
 	return a, err
 }
 
+// says reports whether a request failed with the registry's own code for something that it lacks.
+func says(err error, absent *sr.Error) bool {
+	e, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && e.StatusCode == http.StatusNotFound && e.ErrorCode == absent.Code
+}
+
 // whole gets a schema with its references. absent is how the registry says that there is none.
-func (c *Client) whole(ctx context.Context, path string, absent *sr.Error) (*decode.WriterSchema, error) {
-	a, err := c.get(ctx, path)
-	if e, ok := errors.AsType[*sr.ResponseError](err); ok && e.StatusCode == http.StatusNotFound && e.ErrorCode == absent.Code {
+// A subject, unless it is empty, selects the context of the schema, and may be absent too.
+func (c *Client) whole(ctx context.Context, path string, absent *sr.Error, subject string) (*decode.WriterSchema, error) {
+	a, err := c.get(sr.WithParams(ctx, sr.Subject(subject)), path)
+	if says(err, absent) || subject != "" && says(err, sr.ErrSubjectNotFound) {
 		return nil, decode.ErrUnknownSchema
 	} else if err != nil {
 		return nil, c.explain(err)
 	}
 	s := &decode.WriterSchema{Type: a.Type, Text: a.Text}
+	within := ""
+	if subject != "" {
+		within, _ = splitContext(a.Subject)
+	}
 	// Records outlive the subjects of their schemas.
-	if err := c.addReferences(sr.WithParams(ctx, sr.ShowDeleted), s, a.References, map[string]bool{}); err != nil {
+	if err := c.addReferences(sr.WithParams(ctx, sr.ShowDeleted), s, a.References, within, map[string]bool{}); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
 // addReferences appends to those of s the schemas of a list, each behind those that it needs. The
-// first schema of a name counts.
-func (c *Client) addReferences(ctx context.Context, s *decode.WriterSchema, list []sr.SchemaReference, seen map[string]bool) error {
+// first schema of a name counts. A subject that names no context is of the context within.
+func (c *Client) addReferences(
+	ctx context.Context, s *decode.WriterSchema, list []sr.SchemaReference, within string, seen map[string]bool,
+) error {
 	for _, r := range list {
 		if seen[r.Name] {
 			continue
 		}
 		seen[r.Name] = true
-		a, err := c.get(ctx, versionPath(r.Subject, r.Version))
+		ownContext, name := splitContext(r.Subject)
+		ownContext = cmp.Or(ownContext, within)
+		a, err := c.get(ctx, versionPath(ownContext+name, r.Version))
 		if err != nil {
 			return fmt.Errorf("reference to version %d of subject %q: %w", r.Version, r.Subject, c.explain(err))
 		}
@@ -174,7 +186,7 @@ func (c *Client) addReferences(ctx context.Context, s *decode.WriterSchema, list
 		if len(s.References) > referencesMax || s.Bytes() > schemaBytesMax {
 			return c.explain(fmt.Errorf("the schema has more than %d references or %d MiB", referencesMax, schemaBytesMax>>20))
 		}
-		if err := c.addReferences(ctx, s, a.References, seen); err != nil {
+		if err := c.addReferences(ctx, s, a.References, ownContext, seen); err != nil {
 			return err
 		}
 		s.References = append(append(s.References[:at], s.References[at+1:]...), own)

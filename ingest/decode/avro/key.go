@@ -89,7 +89,7 @@ func (d *Decoder) isBareUUID(key []byte) bool {
 // keyColumn is decode.Row.KeyColumn. A binary column takes the key's bytes as they are.
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	if d.Columns[column].Type.Kind == schema.Binary || !d.keys.Framed(key) {
-		return d.BareText(column, key)
+		return d.KeyColumnBy(d.textKeys, column, key)
 	}
 	p, frame, reason := d.keys.For(key)
 	if reason != "" {

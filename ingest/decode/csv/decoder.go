@@ -42,6 +42,7 @@ func New(o decode.Options) (d *Decoder, err error) {
 	for _, column := range d.KeyColumns() {
 		d.key.columns, d.key.least = append(d.key.columns, []int{column}), d.key.least+1
 	}
+	d.KeyColumn = func(column int, key []byte) decode.Reason { return d.KeyColumnBy(d.textKeys, column, key) }
 	d.textKeys, err = json.New(o)
 	return d, err
 }

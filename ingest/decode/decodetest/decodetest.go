@@ -71,7 +71,7 @@ type Schemas map[decode.SchemaID]*decode.WriterSchema
 
 // Schema implements decode.Schemas.
 func (all Schemas) Schema(id decode.SchemaID) (*decode.WriterSchema, error) {
-	if s := all[id]; s != nil {
+	if s := all[decode.SchemaID{Number: id.Number, GUID: id.GUID}]; s != nil { // of any subject
 		return s, nil
 	}
 	return nil, decode.ErrUnknownSchema

@@ -42,7 +42,7 @@ func New(o decode.Options) (*Decoder, error) {
 	if err := d.Init(o); err != nil {
 		return nil, err
 	}
-	d.Wants = wants
+	d.Wants, d.KeyColumn = wants, d.keyColumn
 	d.compile()
 	return d, nil
 }
@@ -78,6 +78,11 @@ func (d *Decoder) compile() {
 	for _, path := range d.Options.DroppedPaths() {
 		d.root.drop(path)
 		d.key.drop(path)
+	}
+	for name, source := range d.Options.Add {
+		if source == "key" && d.Options.Edition2() {
+			d.key.drop([]string{name}) // keyColumn takes it
+		}
 	}
 	d.root.finish(d.table, d.Options.RefuseUnknownFields)
 	if d.Options.Evolve {

@@ -5,6 +5,7 @@ package json
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
@@ -36,6 +37,12 @@ func (d *Decoder) tombstone(key []byte) decode.Reason {
 		return d.plainKey(key)
 	}
 	columns := d.KeyColumns()
+	if len(columns) == 0 && d.Options.Corrected() && slices.ContainsFunc(d.Options.Schema.Key, d.takesKey) {
+		return "" // add fills the primary key
+	}
+	if d.Options.KeyFormat.Bare() {
+		return d.bareKey(columns, key)
+	}
 	kind := d.keyKind(columns)
 	if kind == schema.UUID && d.bareUUID(columns[0], key) {
 		return ""

@@ -122,7 +122,7 @@ func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) d
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	kind := d.Columns[column].Type.Kind
 	if kind == schema.Binary || !d.hasSchema(column, key) {
-		return d.BareText(column, key)
+		return d.KeyColumnBy(d.textKeys, column, key)
 	}
 	r, body, reason := d.open(d.keys, key)
 	if reason != "" {

@@ -44,6 +44,7 @@ func New(o decode.Options) (d *Decoder, err error) {
 		}
 	}
 	d.columns = slices.DeleteFunc(d.columns, func(column int) bool { return o.Path(column) == nil })
+	d.KeyColumn = func(column int, key []byte) decode.Reason { return d.KeyColumnBy(d.textKeys, column, key) }
 	d.textKeys, err = json.New(o)
 	return d, err
 }

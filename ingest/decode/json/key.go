@@ -1,0 +1,112 @@
+package json
+
+// Columns that take the record's key, and keys that are a single value.
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+func (d *Decoder) takesKey(column int) bool { return d.Options.Add[d.table[column].Name] == "key" }
+
+// bareKey reads a tombstone's key that the settings declare a single value.
+func (d *Decoder) bareKey(columns []int, key []byte) decode.Reason {
+	if key == nil || len(columns) != 1 {
+		d.Fault.Got = fmt.Sprintf("a key of %d bytes for %d columns", len(key), len(columns))
+		return d.Stop(decode.BadKey, -1, 0, "the value of the primary key's only column, as key_format says")
+	}
+	if d.Took(columns[0], 0, d.BareKey(columns[0], key)) != "" {
+		d.Fault.Got = fmt.Sprintf("a key of %d bytes", len(key))
+		return decode.BadKey
+	}
+	return ""
+}
+
+// keyColumn is decode.Row.KeyColumn. In edition 1 a column takes the key's text. In edition 2 it
+// takes of JSON what it takes of Avro: the field of its name, else the only field, else the key.
+func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
+	kind := d.table[column].Type.Kind
+	switch {
+	case d.Options.KeyFormat.Bare():
+		return d.BareKey(column, key)
+	case !d.Options.Edition2() || kind == schema.Binary:
+		return d.BareText(column, key)
+	}
+	defer d.dropLargeScratch()
+	value := d.unframedKey(key)
+	if value == nil {
+		if len(key) > 0 && key[0] == 0 {
+			return d.Refuse(decode.BadType, "a key of text or JSON; a column of type binary takes any bytes")
+		}
+		return d.BareText(column, key)
+	}
+	if value[0] == '{' && kind != schema.JSON {
+		member := keyMember(value, d.table[column].Name)
+		if member == nil && kind == schema.String {
+			return d.BareText(column, value)
+		} else if member == nil {
+			return d.Refuse(decode.BadType, "a key with a field of the column's name, or with one field")
+		}
+		value = member
+	}
+	if value[0] == 'n' {
+		d.Null(column)
+		return ""
+	}
+	_, reason := d.slowCell(value, 0, column, 0)
+	return reason
+}
+
+// unframedKey is the JSON value of a key, without a registry's header and Kafka Connect's envelope.
+// It is nil for a key that is to be read as plain text.
+func (d *Decoder) unframedKey(key []byte) []byte {
+	text := bytes.TrimPrefix(key, []byte(byteOrderMark))
+	framed := len(key) > headerBytes && key[0] == 0 && binary.BigEndian.Uint32(key[1:]) > 0
+	if framed {
+		text = key[headerBytes:]
+	}
+	at := decode.Space(text, 0)
+	end, reason := decode.SkipValue(text, at, 0)
+	if reason != "" || decode.Space(text, end) != len(text) {
+		return nil
+	}
+	value := text[at:end]
+	// Digits after a header may as well be the end of a number in binary.
+	mayBeLong := len(key) == decode.LongKeyBytes && d.Options.Format != "json-schema"
+	if value[0] != '{' && value[0] != '"' && (!framed || mayBeLong) {
+		return nil
+	}
+	if members, payload := membersOf(value, "payload"); members == 2 && payload != nil {
+		if _, schema := membersOf(value, "schema"); schema != nil && (schema[0] == '{' || schema[0] == 'n') {
+			return payload
+		}
+	}
+	return value
+}
+
+// keyMember is the member of a valid object that has the name, or else the only one, or nil.
+func keyMember(object []byte, name string) []byte {
+	members, value := membersOf(object, name)
+	if m := decode.MembersOf(object); members == 1 && m.Next() {
+		return m.Value
+	}
+	return value
+}
+
+// membersOf counts the members of a valid value that is an object, and finds the last one of a name.
+func membersOf(object []byte, name string) (members int, value []byte) {
+	if object[0] != '{' {
+		return 0, nil
+	}
+	for found, at := range fieldsOf(object, 0) {
+		if members++; string(found) == name {
+			end, _ := decode.SkipValue(object, at, 0)
+			value = object[at:end]
+		}
+	}
+	return members, value
+}

@@ -1,0 +1,96 @@
+package decode
+
+// Keys that are not written as values are: numbers in binary, and plain text.
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"nyala/store/schema"
+)
+
+// KeyFormat says how the keys of records are written. Empty means that each key is recognized by
+// its bytes. The name of a format with schemas, such as avro, means that each key names its schema.
+type KeyFormat string
+
+// The formats of keys that are a single value.
+const (
+	BinaryKeys KeyFormat = "binary" // as Kafka's serializers of numbers and bytes write them
+	TextKeys   KeyFormat = "text"   // never JSON, and never with a schema
+)
+
+// Bare reports whether a key is a single value with nothing around it.
+func (f KeyFormat) Bare() bool { return f == BinaryKeys || f == TextKeys }
+
+// LongKeyBytes is the size of a key that Kafka's LongSerializer wrote. Below 2^56 it begins with a
+// zero, as a key with a schema id does.
+const LongKeyBytes = 8
+
+// BareKey appends a key in a bare KeyFormat to a column.
+func (row *Row) BareKey(column int, key []byte) Reason {
+	switch kind := row.Columns[column].Type.Kind; {
+	case row.Options.KeyFormat == TextKeys, kind == schema.Binary:
+		return row.BareText(column, key)
+	case kind == schema.UUID:
+		if len(key) == 16 {
+			return row.Bytes(column, key)
+		}
+		return row.Refuse(BadType, "the 16 bytes of a UUID, as key_format is binary")
+	case kind == schema.Float32 || kind == schema.Float64:
+		switch len(key) {
+		case 4:
+			return row.Float(column, float64(math.Float32frombits(binary.BigEndian.Uint32(key))), 32)
+		case 8:
+			return row.Float(column, math.Float64frombits(binary.BigEndian.Uint64(key)), 64)
+		}
+	case len(key) == 2 || len(key) == 4 || len(key) == LongKeyBytes:
+		v, _ := smallInteger(key)
+		return row.Int(column, v)
+	}
+	return row.Refuse(BadType, "a big-endian number of 2, 4 or 8 bytes, as key_format is binary")
+}
+
+// KeyColumnBy lets another format with the same options fill a column from the record's key.
+func (row *Row) KeyColumnBy(f Format, column int, key []byte) Reason {
+	other := f.AsRow()
+	other.Columns, other.Above, other.Fault = row.Columns, row.Above, row.Fault
+	reason := other.KeyColumn(column, key)
+	row.Fault, other.Columns = other.Fault, nil
+	row.nulls, other.nulls = append(row.nulls, other.nulls...), other.nulls[:0]
+	return reason
+}
+
+// adviseKeyFormat names the setting that would read a rejected key, if the key looks like a number
+// in binary.
+func (row *Row) adviseKeyFormat(key []byte) {
+	number := (len(key) == 4 || len(key) == LongKeyBytes) && (key[0] < ' ' || key[0] == 0xff)
+	if number && row.Options.Corrected() && row.Options.KeyFormat == "" && row.Options.Format != "debezium-json" {
+		row.Fault.advice = "; if keys are numbers of Kafka's LongSerializer or IntegerSerializer, set key_format: binary"
+	}
+}
+
+// mayBeLong reports whether a key with a schema id in front may as well be a number of
+// LongSerializer. Read with that schema, it would name another row.
+func (p *Plans[T]) mayBeLong(key []byte, f *Frame) bool {
+	return p.singleKey && len(key) == LongKeyBytes && !f.InHeader
+}
+
+// takesSingleKey reports whether one column takes a key whose format the settings leave open.
+func (row *Row) takesSingleKey() bool {
+	added := 0
+	for _, source := range row.Options.Add {
+		if source == "key" {
+			added++
+		}
+	}
+	return row.Options.KeyFormat == "" && (added == 1 || len(row.KeyColumns()) == 1)
+}
+
+// unknownKeySchema rejects a key for which mayBeLong holds, and whose id names no schema of the
+// topic's keys.
+func (p *Plans[T]) unknownKeySchema(id SchemaID) Reason {
+	p.row.Fault.Got = fmt.Sprintf("a key of 8 bytes that seems to name schema %s", id)
+	return p.row.Stop(UnknownSchema, -1, 0, "a schema that the registry has for this topic's keys; "+
+		"if it is under another subject, set key_format to avro or protobuf")
+}

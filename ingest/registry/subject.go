@@ -1,0 +1,101 @@
+package registry
+
+// Lookups by id within a subject: contexts, and keys that only seem to name a schema.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"nyala/ingest/decode"
+)
+
+// byID names the subject, as Confluent's consumers do: each context of a registry has its own ids.
+// Schemas of mirrored topics and of the strategies by record name are under other subjects, so it
+// then tries without one.
+func (c *Client) byID(ctx context.Context, id decode.SchemaID) (s *decode.WriterSchema, err error) {
+	if id.IsGUID() {
+		return c.whole(ctx, "/schemas/guids/"+id.String(), sr.ErrSchemaNotFound, "")
+	}
+	path := "/schemas/ids/" + id.String()
+	if id.Topic == "" {
+		return c.whole(ctx, path, sr.ErrSchemaNotFound, "")
+	}
+	subject := id.Subject()
+	if s, err = c.whole(ctx, path, sr.ErrSchemaNotFound, subject); errors.Is(err, decode.ErrUnknownSchema) {
+		subject = ""
+		s, err = c.whole(ctx, path, sr.ErrSchemaNotFound, "")
+	}
+	if err != nil || !id.Doubtful {
+		return s, err
+	}
+	if foreign, err := c.isForeign(ctx, id, path, subject); err != nil {
+		return nil, c.explain(err)
+	} else if foreign {
+		return nil, decode.ErrUnknownSchema
+	}
+	return s, nil
+}
+
+// isForeign reports whether the registry has evidence that a schema is not of a topic's keys. The
+// lookup by subject does not settle that: some registries ignore the subject. subject is the one with
+// which the schema was found, or empty.
+func (c *Client) isForeign(ctx context.Context, id decode.SchemaID, path, subject string) (bool, error) {
+	ctx = sr.WithParams(ctx, sr.ShowDeleted)
+	var subjects []string
+	if err := c.api.Do(sr.WithParams(ctx, sr.Subject(subject)), http.MethodGet, path+"/subjects", nil, &subjects); isFailure(err) {
+		return false, err
+	}
+	if len(subjects) > 0 {
+		return !slices.ContainsFunc(subjects, func(s string) bool { return mayBeOfKeys(s, id.Topic) }), nil
+	}
+	// The registry lists no subjects. A topic that has a subject for its values would have one for its
+	// keys, too.
+	if _, err := c.get(ctx, versionPath(id.Subject(), -1)); isFailure(err) {
+		return false, err
+	} else if !says(err, sr.ErrSubjectNotFound) {
+		return false, nil
+	}
+	id.Part = decode.OfValue
+	_, err := c.get(ctx, versionPath(id.Subject(), -1))
+	if isFailure(err) {
+		return false, err
+	}
+	return err == nil || subject == "", nil
+}
+
+// isFailure reports whether a request may succeed when it is repeated. A registry that lacks the
+// route, or does not allow it, has answered.
+func isFailure(err error) bool {
+	if e, ok := errors.AsType[*sr.ResponseError](err); ok {
+		answers := []int{http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}
+		return !slices.Contains(answers, e.StatusCode)
+	}
+	_, otherAnswer := errors.AsType[*json.UnmarshalTypeError](err)
+	return err != nil && !otherAnswer
+}
+
+// mayBeOfKeys reports whether a subject is that of a topic's keys, of the topic that it mirrors
+// under a prefix or suffix, or is named after a record.
+func mayBeOfKeys(subject, topic string) bool {
+	_, subject = splitContext(subject)
+	if of, ok := strings.CutSuffix(subject, "-key"); ok {
+		return topic == of || strings.HasSuffix(topic, "."+of) || strings.HasPrefix(topic, of+".")
+	}
+	return !strings.HasSuffix(subject, "-value")
+}
+
+// splitContext cuts ":.eu:orders-value" after its context. Most subjects have none.
+func splitContext(subject string) (within, name string) {
+	if strings.HasPrefix(subject, ":.") {
+		if end := strings.IndexByte(subject[1:], ':'); end >= 0 {
+			return subject[:end+2], subject[end+2:]
+		}
+	}
+	return "", subject
+}
