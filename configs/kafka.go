@@ -104,7 +104,7 @@ func (s *section) readFile(key string) (name setting[string], content string, ok
 		err = problem{fmt.Sprintf("the file %q is empty", name.value), ""}
 	}
 	if err != nil {
-		judge(s.reader, value{at: name.at}, s.object(key), func(value) (string, error) { return "", err })
+		judge(s.reader, value{at: name.at}, s.object(key), func(value) (string, error) { return "", s.hideMistakenName(key, name, err) })
 		return name, "", false
 	}
 	return name, content, true

@@ -64,11 +64,11 @@ func (r *reader) doubt(at place, object string, p problem) {
 }
 
 func (r *reader) described(at place, object string, p problem) Fault {
-	message := p.message
+	message := r.src.redact(at, p.message)
 	if object != "" {
 		message = object + ": " + message
 	}
-	f := Fault{File: at.file, Message: message, Hint: p.hint}
+	f := Fault{File: at.file, Message: message, Hint: r.src.redact(at, p.hint)}
 	if at.line > 0 {
 		f.Line, f.Column, f.Excerpt = at.line, at.column, r.src.excerpt(at)
 	}
@@ -106,6 +106,7 @@ func (r *reader) section(n *node, path, label string, at place) *section {
 		name := e.key.text
 		if !slices.Contains(keys[path], name) {
 			p, meant := unknownKey(path, name, sectionKeys(n))
+			s.hideUnknown(e, meant)
 			s.fault(e.key.at, label, p)
 			s.excuse[meant] = true
 			continue
@@ -377,7 +378,7 @@ func (s *section) elements(key string) (items []*node, ok bool) {
 
 // bracketHint shows how a single scalar becomes a list.
 func (s *section) bracketHint(key string, n *node) string {
-	if len(n.text) == 0 || len(n.text) > 40 || strings.ContainsAny(n.text, "[]{}\n") {
+	if len(n.text) == 0 || len(n.text) > 40 || strings.ContainsAny(n.text, "[]{}\n") || withoutSecret(n.text) != n.text {
 		return ""
 	}
 	return fmt.Sprintf("write %s: [%s]", key, n.text)

@@ -1,6 +1,6 @@
 package configs
 
-// The text of the file: positions, excerpts with a caret, hidden secrets.
+// The text of the file: positions, and excerpts with a caret.
 
 import (
 	"fmt"
@@ -195,91 +195,6 @@ func unmask(text string) string {
 		}
 		return r
 	}, text)
-}
-
-// passwordPattern finds what looks like the key of a password, also misspelt. The name of a file
-// with one is no secret.
-var passwordPattern = regexp.MustCompile(`(?i)\b(pa?s+(w?o?r?d|phrase|w)?|sasl_password|secret|hash[_-]?(s\w*|key)|salt|credentials?)["']?\s*:(\s+|$)`)
-
-// loginPattern finds a user and a password in a URL.
-var loginPattern = regexp.MustCompile(`://[^\s/]*:\S*@`)
-
-// hideSecrets returns the lines as excerpts may show them. It works on the text and not on the
-// parsed file, so that it also works for a file that cannot be parsed; where it is in doubt it
-// hides too much. A value that is a reference and nothing else is no secret: what it names is
-// needed to mend it. Its default would be one.
-func hideSecrets(lines [][]rune) []shownLine {
-	shown := make([]shownLine, len(lines))
-	below := -1   // lines indented deeper than this belong to a password
-	next := false // the password is on the next line
-	for i, line := range lines {
-		text := string(line)
-		indent := len(text) - len(strings.TrimLeft(text, " "))
-		blank := strings.TrimSpace(text) == ""
-		shown[i] = shownLine{text: line}
-		switch {
-		case blank:
-			continue
-		case next || below >= 0 && indent > below:
-			next = false
-			shown[i] = hideRange(line, indent, len(line))
-			continue
-		}
-		below = -1
-		match := passwordPattern.FindStringIndex(text)
-		if login := loginPattern.FindStringIndex(text); login != nil {
-			from := login[0] + len("://")
-			if match != nil {
-				from, below = min(from, match[1]), indent
-			}
-			shown[i] = hideRange(line, utf8.RuneCountInString(text[:from]), len(line))
-			continue
-		}
-		if match == nil {
-			continue
-		}
-		from := utf8.RuneCountInString(text[:match[1]])
-		end, whole := secretEnd(text[match[1]:], strings.Contains(text[:match[0]], "{"))
-		next = strings.TrimSpace(text[match[1]:]) == ""
-		if whole {
-			below = indent
-		}
-		if end > 0 {
-			shown[i] = hideRange(line, from, from+end)
-		}
-	}
-	return shown
-}
-
-var onlyReference = regexp.MustCompile(`^["']?` + referencePattern.String() + `["']?(\s*$|\s*[,}]|\s+#)`)
-
-// secretEnd returns how many characters of text, which follows a password's key, are the
-// password, and whether it may go on in the lines below. Flow says that the key is inside { }.
-func secretEnd(text string, flow bool) (characters int, whole bool) {
-	if match := onlyReference.FindString(text); match != "" && !strings.Contains(match, ":-") {
-		return 0, false
-	}
-	if !flow {
-		return utf8.RuneCountInString(strings.TrimRight(text, " ")), true
-	}
-	if quote := prefix(text, func(c byte) bool { return c == '"' || c == '\'' }); quote != "" {
-		// Up to the last quote of the line: an escaped quote must not end it early.
-		if end := strings.LastIndexByte(text, quote[0]); end > 0 {
-			return utf8.RuneCountInString(text[:end+1]), false
-		}
-		return utf8.RuneCountInString(text), true
-	}
-	if end := strings.IndexAny(text, ",}"); end >= 0 {
-		return utf8.RuneCountInString(text[:end]), false
-	}
-	return utf8.RuneCountInString(text), true
-}
-
-func hideRange(line []rune, from, to int) shownLine {
-	text := append([]rune{}, line[:from]...)
-	text = append(text, []rune(hidden)...)
-	text = append(text, line[to:]...)
-	return shownLine{text: text, from: from, to: to}
 }
 
 // column returns where a column of the line, from 0, is in what is shown.

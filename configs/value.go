@@ -43,6 +43,8 @@ func (v value) String() string {
 		return "the content of " + v.from
 	case v.text == "" && v.from != "" && v.at.line > 0:
 		return "nothing from " + v.from
+	case secretVariablePattern.MatchString(v.from):
+		return "the value of " + v.from
 	case v.from != "" && v.at.line > 0: // not of a flag
 		return fmt.Sprintf("%s from %s", quote(v.text), v.from)
 	case v.text == "":
@@ -59,6 +61,7 @@ func (v value) String() string {
 const maxQuoted = 60
 
 func quote(text string) string {
+	text = withoutSecret(text)
 	if runes := []rune(text); len(runes) > maxQuoted {
 		text = string(runes[:maxQuoted]) + "…"
 	}

@@ -1,0 +1,222 @@
+package configs
+
+// Keeps secrets out of faults, including secrets that are misplaced or break the file's syntax.
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// secretName matches the end of a key that names a secret: ours, misspelt, or another program's. The
+// name of a file with a secret is not one.
+const secretName = `(?:\bpa?s+(?:w?o?r?d|w)?|pass(?:w?o?r?[dt]|phrase|w)|[_.-]pass|pwd|\bpw|secret|\bhash[_-]?(?:s\w*|key)|salt|credentials?|token|` +
+	`jaas[._-]?config|user[._-]?info|(?:api|access|secret|private|store)[._-]?key|authorization)`
+
+var (
+	// secretKeyPattern finds such a key up to its value. The colon may lack its space, be an equals
+	// sign, or be missing.
+	secretKeyPattern = regexp.MustCompile(`(?i)` + secretName + `["']?\s*[:=]\s*|^[\s-]*[\w.-]*` + secretName + `\s+`)
+	// loginPattern finds a user and a password before a host, with or without a scheme.
+	loginPattern      = regexp.MustCompile(`://([^\s/]*:\S*@)|([^\s/:"'\[{,]*:[^\s/]\S*@)`)
+	privateKeyPattern = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY`)
+	// secretVariablePattern finds a reference to an environment variable that is named like a secret.
+	secretVariablePattern = regexp.MustCompile(`(?i)^\$\{env:\w*(?:` + secretName + `|_pw|key)\s*(?:\}|:-)`)
+
+	onlyReference  = regexp.MustCompile(`^["']?` + referencePattern.String() + `["']?(\s*$|\s*[,}]|\s+#)`)
+	flowEndPattern = regexp.MustCompile(`[\s}\]]*(,\s*["']?[A-Za-z_][\w.-]*["']?:(\s|$)|,?\s*$)`)
+	quotedPattern  = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'\B`)
+	// fileNamePattern matches what is far more likely the name of a file than a secret.
+	fileNamePattern = regexp.MustCompile(`^(?:(?:~|\.{0,2}|\$\w+)/[\w./ -]*|[\w./ -]*\.[a-z][a-z0-9]{1,7}|[a-z/_-]+)$`)
+)
+
+// loginStart returns the index of a login in text, or -1.
+func loginStart(text string) int {
+	m := loginPattern.FindStringSubmatchIndex(text)
+	if m == nil {
+		return -1
+	}
+	return max(m[2], m[4])
+}
+
+// withoutSecret cuts a text off where a secret begins in it.
+func withoutSecret(text string) string {
+	end := len(text)
+	if i := loginStart(text); i >= 0 {
+		end = i
+	}
+	if m := privateKeyPattern.FindStringIndex(text); m != nil {
+		end = min(end, m[0])
+	}
+	if m := secretKeyPattern.FindStringIndex(text); m != nil {
+		end = min(end, m[1])
+	}
+	if end == len(text) {
+		return text
+	}
+	return text[:end] + hidden
+}
+
+// hideSecrets returns the lines as excerpts may show them. It works on the text and not on the
+// parsed file, so that it also works for a file that cannot be parsed; where it is in doubt it
+// hides too much. A value that is a reference and nothing else is no secret: what it names is
+// needed to fix it. Its default would be one.
+func hideSecrets(lines [][]rune) []shownLine {
+	shown := make([]shownLine, len(lines))
+	below := -1    // lines indented deeper than this belong to a secret
+	next := false  // the secret is on the next line
+	inKey := false // the line is in a private key
+	depth := 0     // of the braces that earlier lines left open
+	for i, line := range lines {
+		text := string(line)
+		indent := len(text) - len(strings.TrimLeft(text, " "))
+		shown[i] = shownLine{text: line}
+		switch {
+		case strings.TrimSpace(text) == "":
+		case next || inKey || below >= 0 && indent > below:
+			next, shown[i] = false, hideRange(line, indent, len(line))
+		default:
+			s := findSecrets(text, depth > 0)
+			if below, next = -1, s.next; s.continues {
+				below = indent
+			}
+			if s.from < s.to {
+				shown[i] = hideRange(line, utf8.RuneCountInString(text[:s.from]), utf8.RuneCountInString(text[:s.to]))
+			}
+		}
+		inKey = (inKey || privateKeyPattern.MatchString(text)) && !strings.Contains(text, "-----END")
+		depth = max(0, depth+strings.Count(text, "{")-strings.Count(text, "}"))
+	}
+	return shown
+}
+
+// secretSpan covers all secrets of a line, in bytes.
+type secretSpan struct {
+	from, to  int
+	continues bool // in the lines below that are indented deeper
+	next      bool // a key ends the line
+}
+
+// findSecrets looks at one line. inFlow says that it begins inside { }.
+func findSecrets(text string, inFlow bool) secretSpan {
+	s := secretSpan{from: len(text)}
+	add := func(from, to int) {
+		if from < to {
+			s.from, s.to = min(s.from, from), max(s.to, to)
+		}
+	}
+	if i := loginStart(text); i >= 0 {
+		add(i, len(text))
+	}
+	if m := privateKeyPattern.FindStringIndex(text); m != nil {
+		add(m[0], len(text))
+	}
+	for _, m := range secretKeyPattern.FindAllStringIndex(text, -1) {
+		rest := text[m[1]:]
+		end, continues := secretEnd(rest, inFlow || strings.Contains(text[:m[0]], "{"))
+		add(m[1], m[1]+end)
+		s.continues, s.next = s.continues || continues, rest == ""
+	}
+	return s
+}
+
+// secretEnd returns how many bytes of text, which follows the key of a secret, are the secret, and
+// whether it may continue in the lines below. flow says that the key is inside { }.
+func secretEnd(text string, flow bool) (end int, continues bool) {
+	if match := onlyReference.FindString(text); match != "" && !strings.Contains(match, ":-") {
+		return 0, false
+	}
+	if !flow {
+		return len(strings.TrimRight(text, " ")), true
+	}
+	if quote := prefix(text, func(c byte) bool { return c == '"' || c == '\'' }); quote != "" {
+		// Up to the last quote of the line: an escaped quote must not end it early.
+		if end = strings.LastIndexByte(text, quote[0]); end == 0 {
+			return len(text), true
+		}
+	}
+	// A comma or a brace may be a part of the secret, so only the next key ends it, or the line.
+	end += flowEndPattern.FindStringIndex(text[end:])[0]
+	return end, end == len(text)
+}
+
+func hideRange(line []rune, from, to int) shownLine {
+	return shownLine{text: slices.Concat(line[:from], []rune(hidden), line[to:]), from: from, to: to}
+}
+
+// hide hides the rest of a line, from a column on, in all later excerpts.
+func (s *source) hide(line, column int) {
+	if line < 1 || line > len(s.lines) {
+		return
+	}
+	from := min(column-1, len(s.lines[line-1]))
+	if before := s.shown[line-1]; before.to > 0 {
+		from = min(from, before.from)
+	}
+	s.shown[line-1] = hideRange(s.lines[line-1], from, len(s.lines[line-1]))
+}
+
+// redact removes from a message about a place what it repeats of a secret.
+func (s *source) redact(at place, message string) string {
+	var words []string // of the secret, if the place is in one
+	if at.line >= 1 && at.line <= len(s.shown) {
+		if line := s.shown[at.line-1]; at.column > line.from && at.column <= line.to {
+			words = strings.FieldsFunc(string(s.lines[at.line-1][line.from:line.to]), isNotInWord)
+		}
+	}
+	message = quotedPattern.ReplaceAllStringFunc(message, func(quoted string) string {
+		inner := quoted[1 : len(quoted)-1]
+		if len(words) > 0 && !isKey(inner) {
+			return `"` + hidden + `"`
+		}
+		return quoted[:1] + withoutSecret(inner) + quoted[:1]
+	})
+	for _, word := range words {
+		if len(word) > 3 && !isKey(word) {
+			message = regexp.MustCompile(`\b`+word+`\b`).ReplaceAllLiteralString(message, hidden)
+		}
+	}
+	if i := loginStart(message); i >= 0 { // a hint may repeat an address without quotes
+		message = message[:i] + hidden + message[strings.LastIndexByte(message, '@'):]
+	}
+	return message
+}
+
+func isNotInWord(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+
+// isKey reports whether some section has a key of this name.
+func isKey(name string) bool {
+	for _, names := range keys {
+		if slices.Contains(names, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// hideUnknown hides the value of an unknown key in a section with credentials, unless the key
+// resembles one that holds no secret.
+func (s *section) hideUnknown(e entry, meant string) {
+	credentials := s.path == "kafka.sasl" || s.path == "kafka.schema_registry" || s.path == "exports[]"
+	harmless := meant != "" && !secretKeys[join(s.path, meant)] && !holdsSecret(meant) || owner(e.key.text) != ""
+	if credentials && !harmless && e.value.kind <= kindBool && e.value.at.line > 0 && s.src.shown[e.value.at.line-1].to == 0 {
+		s.src.hide(e.value.at.line, e.value.at.column)
+	}
+}
+
+// holdsSecret reports whether a key names a file that holds a secret.
+func holdsSecret(key string) bool { return key == "password_file" || key == "key_file" }
+
+// hideMistakenName returns the error for a file of secrets that cannot be read. Its name may be the
+// secret itself, written under the wrong key.
+func (s *section) hideMistakenName(key string, name setting[string], err error) error {
+	if !holdsSecret(key) || fileNamePattern.MatchString(name.value) && !strings.Contains(s.node(key).text, "${") {
+		return err
+	}
+	if !onlyReference.MatchString(s.node(key).text) || strings.Contains(s.node(key).text, ":-") {
+		s.src.hide(name.at.line, name.at.column)
+	}
+	return problem{quotedPattern.ReplaceAllLiteralString(err.Error(), `"`+hidden+`"`), key + " takes the name of a file, not its content"}
+}
