@@ -273,6 +273,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.contact.run)
 	n.background(n.scheduler.Run)
 	n.background(n.clearDropped)
+	n.background(n.restoreReplays)
 	n.background(n.holdHistory)
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -34,17 +35,17 @@ import (
 //     together with the run's random id and a sequence number. It is an insert: the first one wins,
 //     so a letter is taken up once for ever, by one run, as one row. The next claims of a run are
 //     written only after the last ones were acknowledged.
-//  3. Carry out. All claims that are not marked, of whatever run, are read back and sent to their
-//     tablets as rows of the source (replay:connector, run, 0) with the sequence number as the
-//     offset, contiguous from 0. The ledger drops what a tablet has.
-//  4. Mark. The claim gets the time, and gives the row's bytes back.
+//  3. Carry out. Claims are read back and sent to their tablets as rows of the source
+//     (replay:connector, run, 0) with the sequence number as the offset. A replay begins with the
+//     claims of all runs, and sends those that a tablet's ledger lacks. Then it sends its own.
+//  4. Mark. The claim gets the time. It keeps the row, which a tablet may lose in a recovery.
 //
 // Why this is exactly once. A row's tablet and bytes are fixed by its claim, not by what is
 // configured when it is sent: so all who ever send it, the run itself, one that finishes it, one
 // that wakes up after hours, send the same rows at the same offsets of the same source, which is
 // all that the ledger needs. What a reader sees of a run's claims is all below some sequence
-// number, so its segments never speak for a claim that it does not know. What is left out of a
-// segment was marked, hence applied. A claim without a mark is sent again, so nothing is lost.
+// number, so its segments never speak for a claim that it does not know. A mark is only a report:
+// what is sent depends on the ledgers alone (ingest.ClaimWriter).
 //
 // Deciding when a letter is sent, and only noting that it is being worked on, was rejected:
 // settings that change between two attempts could send one letter to two keys, and which of them
@@ -53,7 +54,7 @@ type replay struct {
 	*replayer
 	request  replayRequest
 	run      offsets.TopicID
-	writer   ingest.TableWriter
+	writer   *ingest.ClaimWriter
 	judges   map[string]*ingest.Judge // by connector; nil: there is none, see why
 	why      map[string]string
 	sequence int64
@@ -98,29 +99,36 @@ type replayBreaks struct {
 // replayRequest selects letters; the zero value is all of them.
 type replayRequest struct {
 	where []string // conditions on nyala.dead_letters
-	ours  []string // conditions on nyala.replays: whose unfinished claims are carried out
+	ours  []string // conditions on nyala.replays: whose earlier claims are carried out
 	limit int64    // letters looked at; 0: all
 	dry   bool
 }
 
 const (
-	replayLetters = 2048    // of one step: each costs a read of the claims that are not marked
+	replayLetters = 2048    // of one step: each costs a read of nyala.replays
 	replayBytes   = 1 << 20 // likewise, of what they hold
 	replaySample  = 1000    // letters that a dry run lists
 )
 
 // begin makes a replay that tells report how far it is. runAll carries it out.
 func (s *replayer) begin(request replayRequest, report func(api.Replay) error) (*replay, error) {
-	r := &replay{replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}, report: report, steps: s.breaks}
-	r.writer = ingest.TableWriter{Router: s.router.sameTables(), Write: r.write, EntryRows: r.steps.entryRows}
-	if r.steps.letters == 0 {
-		r.steps.letters = replayLetters
-	}
+	r := s.newReplay(request)
+	r.report = report
 	if _, err := io.ReadFull(s.entropy, r.run[:]); err != nil {
 		return nil, fmt.Errorf("connector: id of a replay: %w", err)
 	}
 	r.progress.Run, r.progress.Dry = read.TopicID(r.run), request.dry
 	return r, nil
+}
+
+func (s *replayer) newReplay(request replayRequest) *replay {
+	r := &replay{replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}, steps: s.breaks}
+	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
+	r.writer.TableWriter = ingest.TableWriter{Router: s.router.sameTables(), Write: r.write, EntryRows: r.steps.entryRows}
+	if r.steps.letters == 0 {
+		r.steps.letters = replayLetters
+	}
+	return r
 }
 
 // all replays what is selected, step by step.
@@ -129,7 +137,7 @@ func (r *replay) all(ctx context.Context) error {
 		return err
 	}
 	if !r.request.dry {
-		if err := r.carryOut(ctx); err != nil {
+		if err := r.carryOut(ctx, r.request.ours...); err != nil {
 			return err
 		}
 	}
@@ -139,6 +147,7 @@ func (r *replay) all(ctx context.Context) error {
 	}
 	defer letters.Close()
 	for {
+		first := r.sequence
 		claims, held, err := r.step(ctx, letters)
 		more := err == nil
 		if err == io.EOF {
@@ -146,7 +155,7 @@ func (r *replay) all(ctx context.Context) error {
 		}
 		if err == nil && claims.Rows() > 0 {
 			if err = r.claim(ctx, claims); err == nil {
-				err = r.carryOut(ctx)
+				err = r.carryOut(ctx, textIs("run", fmt.Sprintf("%x-%x-%x-%x-%x", r.run[:4], r.run[4:6], r.run[6:8], r.run[8:10], r.run[10:])), fmt.Sprint("sequence >= ", first))
 			}
 		}
 		r.release(held)
@@ -252,11 +261,11 @@ func (r *replay) claim(ctx context.Context, claims *batch.Builder) error {
 	return r.hook(ctx, "claimed")
 }
 
-// carryOut sends the rows of all claims that are not marked, and marks them, in the order of the
-// letters' keys, which is that of each run's sequence too.
-func (r *replay) carryOut(ctx context.Context) error {
+// carryOut sends the rows of the selected claims and marks them, in the order of the letters' keys,
+// which is that of each run's sequence too. Claims that an older release marked have no row.
+func (r *replay) carryOut(ctx context.Context, where ...string) error {
 	out, err := r.reader.Rows(ctx, schema.ReplaysTable, query.Request{
-		Columns: names(schema.Replays()), Where: append([]string{"replayed is null"}, r.request.ours...), Order: query.OrderKey,
+		Columns: names(schema.Replays()), Where: append([]string{"row is not null"}, where...), Order: query.OrderKey,
 	})
 	if err != nil {
 		return err
@@ -276,20 +285,20 @@ func (r *replay) carryOut(ctx context.Context) error {
 	}
 }
 
-// put sends some claims, table by table, and marks them.
+// put sends some claims, table by table, and marks those that are not marked.
 func (r *replay) put(ctx context.Context, open *openClaims) error {
 	for table, rows := range open.byTable() {
-		refused, err := r.send(ctx, table, open, rows)
+		outcomes, err := r.send(ctx, table, open, rows)
 		if err != nil {
 			return err
 		}
-		if err := r.mark(ctx, open, rows, refused); err != nil {
+		if err := r.mark(ctx, open, rows, outcomes); err != nil {
 			return err
 		}
-		for _, row := range rows {
+		for i, row := range rows {
 			if open.run(row) == r.run {
 				r.progress.Replayed++
-			} else {
+			} else if !open.marked(row) || outcomes[i] == ingest.ClaimSent {
 				r.progress.Finished++
 			}
 		}
@@ -297,39 +306,53 @@ func (r *replay) put(ctx context.Context, open *openClaims) error {
 	return nil
 }
 
-// send has the rows of some claims on a table applied, and returns which of the claims have none:
-// their range is no longer kept.
-func (r *replay) send(ctx context.Context, table string, open *openClaims, rows []int) (refused []uint32, err error) {
+// send has the rows of some claims on a table applied, and returns the outcome of each.
+func (r *replay) send(ctx context.Context, table string, open *openClaims, rows []int) (outcomes []ingest.ClaimOutcome, err error) {
 	claims := make([]ingest.Claim, len(rows))
 	for i, row := range rows {
 		if claims[i], err = open.claim(row); err != nil {
 			return nil, err
 		}
 	}
-	refused, err = r.writer.Put(ctx, table, claims)
+	outcomes, err = r.writer.Send(ctx, table, claims)
 	if errors.Is(err, ingest.ErrClaim) {
 		return nil, web.Errorf(http.StatusConflict, "claim_does_not_fit", "%v: the table %s has changed so that a letter that was taken up before does not fit any more", err, table)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return refused, r.hook(ctx, "put")
+	return outcomes, r.hook(ctx, "put")
 }
 
-// mark says of claims that they are carried out.
-func (r *replay) mark(ctx context.Context, open *openClaims, rows []int, refused []uint32) error {
+// mark says of claims that they are carried out. A claim whose range is gone gives up its row.
+func (r *replay) mark(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
 	marks := ingest.SystemRows(schema.Replays())
 	for i, row := range rows {
-		note := ""
-		if slices.Contains(refused, uint32(i)) {
-			note = "its range is no longer kept: there is no row"
+		switch {
+		case open.marked(row):
+		case outcomes[i] == ingest.ClaimUnplaced:
+			open.appendMark(marks, row, r.now().UnixMicro(), "its range is no longer kept: there is no row")
+		default:
+			open.appendMark(marks, row, r.now().UnixMicro(), "")
 		}
-		open.appendMark(marks, row, r.now().UnixMicro(), note)
+	}
+	if marks.Rows() == 0 {
+		return nil
 	}
 	if err := r.writer.WriteRows(ctx, schema.ReplaysTable, marks, batch.Upsert); err != nil {
 		return err
 	}
 	return r.hook(ctx, "marked")
+}
+
+// ledger implements ingest.ClaimWriter.Ledger.
+func (s *replayer) ledger(ctx context.Context, tablet uint64) (map[offsets.Source]int64, error) {
+	entries, err := s.reader.Ledger(ctx, catalog.TabletID(tablet), 0)
+	next := map[offsets.Source]int64{}
+	for _, e := range entries {
+		next[e.Source] = e.Next
+	}
+	return next, err
 }
 
 // write proposes an entry. The error of an interruption leaves its fate open, as that of a lost

@@ -60,6 +60,11 @@ func (r *replay) runAll(ctx context.Context) api.Replay {
 	return last
 }
 
+// textIs is the condition that a column has a value.
+func textIs(column, text string) string {
+	return column + " = '" + strings.ReplaceAll(text, "'", "''") + "'"
+}
+
 // parseReplay reads the selection out of a URL.
 func parseReplay(q url.Values) (r replayRequest, err error) {
 	number := func(key string, bits int) (int64, bool) {
@@ -78,7 +83,7 @@ func parseReplay(q url.Values) (r replayRequest, err error) {
 	}
 	for _, column := range []string{"connector", "topic"} {
 		if text := q.Get(column); text != "" {
-			r.where = append(r.where, column+" = '"+strings.ReplaceAll(text, "'", "''")+"'")
+			r.where = append(r.where, textIs(column, text))
 		}
 	}
 	if q.Get("connector") != "" {

@@ -185,7 +185,7 @@ func appendClaim(rows *batch.Builder, f *freshLetters, r *replay, table string, 
 	k[replayNote].AppendNull()
 }
 
-// openClaims are rows of nyala.replays that are not marked.
+// openClaims are rows of nyala.replays that have their row.
 type openClaims struct{ *batch.Batch }
 
 // nextClaims takes the next rows of a stream of all columns.
@@ -221,6 +221,8 @@ func (o *openClaims) run(row int) offsets.TopicID {
 	return offsets.TopicID(o.Columns[replayRun].Value(row).Bytes)
 }
 
+func (o *openClaims) marked(row int) bool { return !o.Columns[replayReplayed].IsNull(row) }
+
 func (o *openClaims) claim(row int) (ingest.Claim, error) {
 	name := string(o.Columns[replayOperation].Bytes(row))
 	op, ok := operationOf(name)
@@ -238,7 +240,7 @@ func (o *openClaims) appendMark(rows *batch.Builder, row int, now int64, note st
 	for i := range rows.Columns {
 		k := &rows.Columns[i]
 		switch {
-		case i == replayRow:
+		case i == replayRow && note != "":
 			k.AppendNull()
 		case i == replayReplayed:
 			k.AppendInt(now)

@@ -150,8 +150,8 @@ func TestReplay(t *testing.T) {
 		if err != nil || len(rows) != 80 || rows[0] != "0|0|letter 0|0|0" {
 			t.Errorf("got %d rows, %q, %v", len(rows), rows[:1], err)
 		}
-		marks, err := c.table("n1", schema.ReplaysTable, "offset", "operation", "row", "note", "sequence", "connector", "topic", "table")
-		if err != nil || len(marks) != 80 || marks[0] != "0|upsert|NULL|NULL|0|app|app|events" {
+		marks, err := c.table("n1", schema.ReplaysTable, "offset", "operation", "note", "sequence", "connector", "topic", "table")
+		if err != nil || len(marks) != 80 || marks[0] != "0|upsert|NULL|0|app|app|events" {
 			t.Errorf("got %d marks, %q, %v", len(marks), marks[:1], err)
 		}
 		c.stopAll()
@@ -365,8 +365,8 @@ func (i *replayTest) check() {
 		i.t.Fatalf("got %d marks, %v, want %d", len(marks), err, want)
 	}
 	for _, m := range marks {
-		if cells := strings.Split(m, "|"); cells[1] != "NULL" || cells[2] == "NULL" {
-			i.t.Errorf("letter %s is not marked: %q", cells[0], m)
+		if cells := strings.Split(m, "|"); cells[1] == "NULL" || cells[2] == "NULL" {
+			i.t.Errorf("letter %s is not marked, or has lost its row", cells[0])
 		}
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"nyala/offsets"
-	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -28,29 +26,6 @@ type TableWriter struct {
 	Write func(ctx context.Context, tablet uint64, entry []byte) (Answer, error)
 	// EntryRows is how many rows an entry takes at most; 0 means 4096.
 	EntryRows int
-}
-
-// Put writes claims to their table. For each source they must be in the order of their sequence. It
-// returns the positions of claims whose range the table refuses, or has dropped.
-//
-// Every tablet gets contiguous segments from 0 on. It drops rows that it has already. Claims may be
-// left out only if the tablet is known to have all claims of the source below them.
-func (w *TableWriter) Put(ctx context.Context, table string, claims []Claim) (refused []uint32, err error) {
-	err = w.untilTaken(ctx, table, func(l *Layout) error {
-		c, err := chunkOfClaims(l, claims)
-		if err != nil {
-			return err
-		}
-		left, err := c.route(ctx, w.Router, table, l)
-		if err != nil {
-			return err
-		}
-		refused = append(left.refused, left.late...)
-		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
-			return w.putSlot(ctx, c, s, claims)
-		})
-	})
-	return refused, err
 }
 
 // WriteRows writes rows of a system table, without origin.
@@ -104,41 +79,6 @@ func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Co
 	}
 	wg.Wait()
 	return context.Cause(ctx)
-}
-
-// putSlot writes one tablet's claims, entry by entry.
-func (w *TableWriter) putSlot(ctx context.Context, c *chunk, s *slot, claims []Claim) error {
-	next := map[offsets.Source]int64{}
-	most := w.EntryRows
-	setDefault(&most, replayEntryRows)
-	for rows := s.rows; len(rows) > 0; {
-		n, size := 0, 0
-		for n < len(rows) && n < most && (n == 0 || size+len(claims[rows[n]].Row) <= replayEntryBytes) {
-			size += len(claims[rows[n]].Row)
-			n++
-		}
-		segments := []offsets.Segment{}
-		of := map[offsets.Source]int{}
-		for _, r := range rows[:n] {
-			source, after := claims[r].Source, claims[r].Sequence+1
-			i, ok := of[source]
-			if !ok {
-				i, of[source] = len(segments), len(segments)
-				segments = append(segments, offsets.Segment{Source: source, Range: offsets.Range{First: next[source]}})
-			}
-			assert.That(after > segments[i].Next, "ingest: claims of %s are not in order: %d after %d", source, after-1, segments[i].Next-1)
-			segments[i].Next, next[source] = after, after
-		}
-		if err := w.send(ctx, s.tablet, c, rows[:n], func(e *batch.Write, r uint32) {
-			i := of[claims[r].Source]
-			e.Segments, e.Segment = segments, append(e.Segment, uint16(i))
-			e.Delta = append(e.Delta, uint32(claims[r].Sequence-segments[i].First))
-		}); err != nil {
-			return err
-		}
-		rows = rows[n:]
-	}
-	return nil
 }
 
 // send writes one entry until it is applied. It calls origin for every row in the entry's order.

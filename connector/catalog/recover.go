@@ -77,6 +77,9 @@ func (cmd Recover) apply(c *change) Result {
 		next.Bootstrap, next.MembersIndex = nil, 0
 		next.Recovered = &Recovered{r.Member, c.index}
 		s.Tablets = put(s.Tablets, &next, tabletID)
+		if t, ok := s.TableByID(old.Table); ok && old.Asleep == nil && s.Format >= FormatGuards {
+			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
+		}
 	}
 	for _, f := range cmd.Connectors {
 		if old, ok := s.Connector(f.Connector); ok { // it may have been dropped meanwhile

@@ -17,6 +17,7 @@ type Writer struct {
 	Writes  []Write `json:"writes"`            // the last ones, oldest first; only the very last may be unfinished
 	Written int64   `json:"written,omitempty"` // rows of all its requests that insert or update
 	Deleted int64   `json:"deleted,omitempty"` // and of those that delete
+	Next    int64   `json:"next,omitempty"`    // the offset after the writes that a recovery made it forget
 }
 
 // Write is one request of a Writer.
@@ -98,7 +99,7 @@ func (cmd BeginWrite) apply(c *change) Result {
 	}
 	// Offsets follow the clock. A catalog that was recovered from an older replica must not give out
 	// those that ledgers have seen: the rows would be dropped.
-	next := Write{Sequence: cmd.Sequence, Sum: cmd.Sum, Rows: cmd.Rows, First: max(last.First+last.Rows, int64(c.now))}
+	next := Write{Sequence: cmd.Sequence, Sum: cmd.Sum, Rows: cmd.Rows, First: max(last.First+last.Rows, w.Next, int64(c.now))}
 	w.Writes = append(slices.Clone(w.Writes[max(0, len(w.Writes)-WritesKept+1):]), next)
 	if cmd.Deletes {
 		w.Deleted += cmd.Rows
@@ -130,8 +131,20 @@ func (t *Table) withWriter(w Writer) *Table {
 	next := *t
 	next.Writers = append(slices.DeleteFunc(slices.Clone(t.Writers), func(o Writer) bool { return o.Name == w.Name }), w)
 	if i := len(next.Writers) - activeWriters - 1; i >= 0 {
-		last, _ := next.Writers[i].Last()
-		next.Writers[i].Writes = []Write{last}
+		writes := next.Writers[i].Writes
+		next.Writers[i].Writes = slices.Clone(writes[max(0, len(writes)-1):])
+	}
+	return &next
+}
+
+// withoutWrites is a copy of the table that remembers no request. A recovered tablet may have lost
+// their rows, so a request that is sent again must be written, not deduplicated.
+func (t *Table) withoutWrites() *Table {
+	next := *t
+	next.Writers = slices.Clone(t.Writers)
+	for i, w := range next.Writers {
+		last, _ := w.Last()
+		next.Writers[i].Writes, next.Writers[i].Next = nil, max(w.Next, last.First+last.Rows)
 	}
 	return &next
 }

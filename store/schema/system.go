@@ -59,7 +59,7 @@ func Replays() *Schema {
 		{Name: "run", Type: Type{Kind: UUID}},
 		{Name: "sequence", Type: Type{Kind: Int64}},
 		{Name: "operation", Type: Type{Kind: String}},
-		{Name: "row", Type: Type{Kind: Binary}, Nullable: true}, // until it is replayed
+		{Name: "row", Type: Type{Kind: Binary}, Nullable: true}, // null if it has no range, or an older release marked it
 		{Name: "claimed", Type: Type{Kind: Timestamp}},
 		{Name: "replayed", Type: Type{Kind: Timestamp}, Nullable: true},
 		{Name: "note", Type: Type{Kind: String}, Nullable: true},

@@ -136,14 +136,14 @@ $code`}}},
 		}
 		$code`}}},
 	{"a replay marks claims before their rows are sent", []edit{{"connector/replay.go",
-		`refused, err := r.send(ctx, table, open, rows)`, `if $broken {
-			if err := r.mark(ctx, open, rows, nil); err != nil {
+		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
+			if err := r.mark(ctx, open, rows, slices.Repeat([]ingest.ClaimOutcome{ingest.ClaimSent}, len(rows))); err != nil {
 				return err
 			}
 		}
 		$code`}}},
 	{"nobody finishes what an interrupted replay claimed", []edit{{"connector/replay.go",
-		`refused, err := r.send(ctx, table, open, rows)`, `if $broken {
+		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
 			rows = slices.DeleteFunc(rows, func(row int) bool { return open.run(row) != r.run })
 		}
 		$code`}}},

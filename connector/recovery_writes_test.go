@@ -1,0 +1,106 @@
+package connector
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/store/schema"
+)
+
+// loseAfter calls write while a replica of the events lags, then loses the other two replicas and
+// recovers. The catalog and nyala.replays keep their quorum. It returns a node that is left.
+func (c *cluster) loseAfter(write func(node string)) (node string) {
+	view := c.nodes["n1"].catalog.Snapshot()
+	events, _ := view.Table("events")
+	replays, _ := view.Table(schema.ReplaysTable)
+	holders := func(id catalog.TabletID) map[string]bool {
+		tablet, _ := view.Tablet(id)
+		nodes := map[string]bool{}
+		for _, r := range tablet.Replicas {
+			nodes[r.Node] = r.Voter
+		}
+		return nodes
+	}
+	system, claims := holders(catalog.SystemTablet), holders(replays.Partitions[0].Tablets[0])
+	for _, id := range events.Partitions[0].Tablets {
+		tablet, _ := view.Tablet(id)
+		for i, left := range tablet.Replicas {
+			a, b := tablet.Replicas[(i+1)%3].Node, tablet.Replicas[(i+2)%3].Node
+			if system[a] && system[b] || claims[a] && claims[b] {
+				continue
+			}
+			for _, n := range view.Nodes {
+				if !holders(id)[n.Name] {
+					node = n.Name
+				}
+			}
+			c.lag(left.Node, []string{a, b}, 0, 0)
+			time.Sleep(10 * time.Second)
+			write(node)
+			c.kill(a, 0)
+			c.kill(b, 0)
+			time.Sleep(5 * time.Second)
+			if _, err := c.recovery(node, http.MethodPost, a, b); err != nil {
+				c.t.Fatal(err)
+			}
+			return node
+		}
+	}
+	c.t.Fatal("no tablet has two replicas that the system tables can spare")
+	return ""
+}
+
+func fiveNodesWithRows(t *testing.T) *cluster {
+	c := newCluster(t, 5, 3, 1)
+	c.startAll()
+	c.produce(1000, 1100)
+	c.await("n1", 100)
+	c.awaitHealthy("n1")
+	c.awaitFormat("n1")
+	return c
+}
+
+func TestReplayedRowsReturnAfterRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fiveNodesWithRows(t)
+		defer c.stopAll()
+		c.lettersOf("n1", 0, 20, goodEvent)
+		node := c.loseAfter(func(node string) {
+			if r, err := c.replayOn(node, replayRequest{}); err != nil || r.Replayed != 20 {
+				t.Fatalf("replay: %+v, %v", r, err)
+			}
+		})
+		time.Sleep(time.Minute)
+		if rows, err := c.table(node, "events", "id"); len(rows) != 120 {
+			t.Errorf("got %d rows, %v, want 120", len(rows), err)
+		}
+		if r, err := c.replayOn(node, replayRequest{}); err != nil || r.Replayed+r.Finished != 0 {
+			t.Errorf("another replay: %+v, %v", r, err)
+		}
+	})
+}
+
+func TestDirectWriteIsRepeatedAfterRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fiveNodesWithRows(t)
+		defer c.stopAll()
+		var body strings.Builder
+		for id := range 20 {
+			body.WriteString(handRow(id, "direct"))
+		}
+		write := func(node string) { c.postUntilAnswered(node, "source=s&sequence=1", body.String()) }
+		node := c.loseAfter(write)
+		time.Sleep(10 * time.Second)
+		if rows, err := c.table(node, "events", "id"); err != nil || len(rows) == 120 {
+			t.Fatalf("got %d rows, %v, want some to be lost", len(rows), err)
+		}
+		write(node)
+		if rows, err := c.table(node, "events", "id"); len(rows) != 120 {
+			t.Errorf("got %d rows, %v, want 120", len(rows), err)
+		}
+	})
+}

@@ -1,0 +1,136 @@
+package ingest
+
+// ClaimWriter: it writes the rows of replayed dead letters.
+
+import (
+	"context"
+	"sync"
+
+	"nyala/offsets"
+	"nyala/offsets/assert"
+	"nyala/store/batch"
+)
+
+// ClaimWriter writes the claims of one replay. Over all of its calls it must be given every claim
+// of a source in the order of their sequence, also those that were applied before.
+//
+// A segment starts where this writer has seen the tablet's ledger, or where its last acknowledged
+// one ended. So a tablet that lost rows in a recovery gets them again or rejects the hole. Starting
+// every segment at 0 would hide the loss.
+type ClaimWriter struct {
+	TableWriter
+	// Ledger reads a tablet's ledger, so that claims which it has are not sent. It may be nil and may
+	// fail: the tablet deduplicates them then.
+	Ledger func(ctx context.Context, tablet uint64) (map[offsets.Source]int64, error)
+
+	lanes sync.Map // tablet -> map[offsets.Source]int64: where the next segment starts
+}
+
+// ClaimOutcome is what became of a claim.
+type ClaimOutcome uint8
+
+// The outcomes.
+const (
+	ClaimUnplaced ClaimOutcome = iota // the table rejects its range, or has dropped it
+	ClaimSeen                         // the tablet had it already
+	ClaimSent
+)
+
+// Send writes claims to their table, and returns the outcome of each.
+func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (outcomes []ClaimOutcome, err error) {
+	outcomes = make([]ClaimOutcome, len(claims))
+	err = w.untilTaken(ctx, table, func(l *Layout) error {
+		c, err := chunkOfClaims(l, claims)
+		if err != nil {
+			return err
+		}
+		left, err := c.route(ctx, w.Router, table, l)
+		if err != nil {
+			return err
+		}
+		for _, r := range append(left.refused, left.late...) {
+			outcomes[r] = ClaimUnplaced
+		}
+		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
+			next := w.lane(ctx, s.tablet)
+			var rows []uint32
+			for _, r := range s.rows {
+				if outcomes[r] = max(outcomes[r], ClaimSeen); claims[r].Sequence >= next[claims[r].Source] {
+					rows = append(rows, r)
+				}
+			}
+			return w.sendRows(ctx, s.tablet, c, rows, claims, outcomes)
+		})
+	})
+	return outcomes, err
+}
+
+// lane returns where the next segment of each source starts in a tablet.
+func (w *ClaimWriter) lane(ctx context.Context, tablet uint64) map[offsets.Source]int64 {
+	if next, ok := w.lanes.Load(tablet); ok {
+		return next.(map[offsets.Source]int64)
+	}
+	next := map[offsets.Source]int64{}
+	if w.Ledger != nil {
+		if ledger, err := w.Ledger(ctx, tablet); err == nil {
+			next = ledger
+		}
+	}
+	w.lanes.Store(tablet, next)
+	return next
+}
+
+// sendRows writes one tablet's claims, entry by entry, and notes the outcome of those that were new.
+func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, rows []uint32, claims []Claim, outcomes []ClaimOutcome) error {
+	next, most := w.lane(ctx, tablet), w.EntryRows
+	setDefault(&most, replayEntryRows)
+	for len(rows) > 0 {
+		n, size := 0, 0
+		for n < len(rows) && n < most && (n == 0 || size+len(claims[rows[n]].Row) <= replayEntryBytes) {
+			size += len(claims[rows[n]].Row)
+			n++
+		}
+		segments := []offsets.Segment{}
+		of := map[offsets.Source]int{}
+		for _, r := range rows[:n] {
+			source, after := claims[r].Source, claims[r].Sequence+1
+			i, ok := of[source]
+			if !ok {
+				i, of[source] = len(segments), len(segments)
+				segments = append(segments, offsets.Segment{Source: source, Range: offsets.Range{First: next[source]}})
+			}
+			assert.That(after > segments[i].Next, "ingest: claims of %s are not in order: %d after %d", source, after-1, segments[i].Next-1)
+			segments[i].Next = after
+		}
+		answer, err := w.answerOf(ctx, tablet, c, rows[:n], func(e *batch.Write, r uint32) {
+			i := of[claims[r].Source]
+			e.Segments, e.Segment = segments, append(e.Segment, uint16(i))
+			e.Delta = append(e.Delta, uint32(claims[r].Sequence-segments[i].First))
+		})
+		if err != nil {
+			return err
+		}
+		for _, r := range rows[min(answer.Seen, n):n] {
+			outcomes[r] = ClaimSent
+		}
+		for _, g := range segments {
+			next[g.Source] = g.Next
+		}
+		rows = rows[n:]
+	}
+	return nil
+}
+
+// Put writes claims to their table, and returns the positions of those whose range the table
+// rejects or has dropped.
+//
+// Deprecated: its segments start at 0, which hides rows that a tablet lost. Use a ClaimWriter.
+func (w *TableWriter) Put(ctx context.Context, table string, claims []Claim) (refused []uint32, err error) {
+	outcomes, err := (&ClaimWriter{TableWriter: *w}).Send(ctx, table, claims)
+	for i, o := range outcomes {
+		if o == ClaimUnplaced && err == nil {
+			refused = append(refused, uint32(i))
+		}
+	}
+	return refused, err
+}
