@@ -114,3 +114,38 @@ func TestTruncationOfSeveralPartitions(t *testing.T) {
 		})
 	}
 }
+
+// TestResentTruncationSparesLaterRows: a direct write creates a range after a truncation, and the
+// power fails before the checkpoint has passed the truncation.
+func TestResentTruncationSparesLaterRows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := rangedConfig + "    format: debezium-json\n    write: changes\n"
+		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.send(0, changeEvent(0, 1, "a"))
+		c.awaitRead("n1", 0, 1)
+		checkpoint := func() int64 { return c.nodes["n1"].catalog.Checkpoints()[0].Next }
+		for c.produceValues(changeEvent(0, 2, "b")); checkpoint() < 2; { // the next one is a second away
+			time.Sleep(time.Millisecond)
+		}
+		c.produceValues(truncateEvent)
+		for rows, _ := c.count("n1", 0); rows != 0; rows, _ = c.count("n1", 0) {
+			time.Sleep(time.Millisecond)
+		}
+		var body strings.Builder
+		for _, ago := range []int{0, 9} {
+			fmt.Fprintf(&body, `{"at":%q,"id":%d,"text":"direct","kafka_partition":0,"kafka_offset":0}`+"\n", changeDay(ago).Format(time.RFC3339), ago)
+		}
+		c.postUntilAnswered("n1", "source=s&sequence=1", body.String())
+		if checkpoint() != 2 {
+			t.Fatal("the checkpoint has passed the truncation already")
+		}
+		c.kill("n1", 1)
+		c.start("n1")
+		c.awaitRead("n1", 0, 3)
+		if rows, err := c.table("n1", "events", "id"); len(rows) != 2 {
+			t.Errorf("got the rows %q, %v, want both that were written after the truncation", rows, err)
+		}
+	})
+}

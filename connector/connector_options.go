@@ -58,6 +58,8 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
 		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
 	}
+	notes := sourceNotes{n, c.Name}
+	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
 	for _, node := range n.options.Config.Cluster.Nodes {
 		o.Members = append(o.Members, clientID(node.ID))
 	}

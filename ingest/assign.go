@@ -46,6 +46,8 @@ type candidate struct {
 	source offsets.Source
 	commit kgo.EpochOffset // the group's commit; Offset is -1 if none counts
 	start  int64
+	// the group's commit is of another topic with this name, which a connector of this cluster read
+	renewed bool
 
 	ignoredCommit int64   // offset of a commit that does not count, because another cluster made it
 	committer     Cluster // who made ignoredCommit; without an ID there is none
@@ -62,8 +64,7 @@ func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map
 
 // assign is called when partitions were assigned, before any of their records is fetched. It makes
 // an owner for each. The owner begins at the source's checkpoint. A source without a checkpoint
-// gets one here, at the group's commit or, without a commit, where start_from says. The context
-// ends when the group takes the partitions back.
+// gets one here (start.go). The context ends when the group takes the partitions back.
 func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	<-s.clientSet
 	ids, err := s.topicIDs(ctx, committed)
@@ -81,13 +82,15 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	if len(candidates) == 0 {
 		return committed, nil
 	}
-	if err := s.findStarts(ctx, candidates); err != nil {
+	others, err := s.findStarts(ctx, candidates)
+	if err != nil {
 		s.connector.setReason(err.Error())
 		return nil, err
 	}
-	sources, starts := make([]offsets.Source, len(candidates)), make([]int64, len(candidates))
-	for i, c := range candidates {
-		sources[i], starts[i] = c.source, c.start
+	var sources []offsets.Source
+	var starts []int64
+	for _, c := range slices.Concat(candidates, others) {
+		sources, starts = append(sources, c.source), append(starts, c.start)
 	}
 	var found []int64
 	err = retry(ctx, func() (err error) {
@@ -105,6 +108,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	for i, c := range candidates {
 		committed[c.topic][c.partition] = s.begin(c, found[i], ends)
 	}
+	s.spawn(func() { s.noteTopics(s.pollCtx) })
 	s.connector.assigned()
 	return committed, nil
 }
@@ -122,7 +126,7 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 	case commit.Offset < 0 || made.topic == "":
 	case made.topic != id.String():
 		s.options.Logger.Warn("commit is of a deleted topic with the same name", "topic", at.topic, "partition", at.partition, "commit", commit.Offset)
-		c.commit.Offset = -1
+		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 	case made.cluster.ID == "" && s.options.Life == 0:
 		c.commit.Epoch = -1 // the first release also committed epochs from before a gap
@@ -249,60 +253,6 @@ func (s *session) topicIDs(ctx context.Context, topics map[string]map[int32]kgo.
 		}
 	}
 	return ids, nil
-}
-
-// findStarts fills in where each candidate begins if it has no checkpoint: at its commit, else
-// where start_from says.
-func (s *session) findStarts(ctx context.Context, candidates []candidate) error {
-	var topics []string
-	for i, c := range candidates {
-		candidates[i].start = c.commit.Offset
-		if c.commit.Offset < 0 && !slices.Contains(topics, c.topic) {
-			topics = append(topics, c.topic)
-		}
-	}
-	if len(topics) == 0 {
-		return nil
-	}
-	listed, err := s.listStarts(ctx, topics)
-	if err != nil {
-		return fmt.Errorf("ingest: start offsets of topics %s: %w", strings.Join(topics, ", "), err)
-	}
-	for i, c := range candidates {
-		if c.commit.Offset >= 0 {
-			continue
-		}
-		l, ok := listed.Lookup(c.topic, c.partition)
-		if !ok || l.Err != nil || l.Offset < 0 {
-			return fmt.Errorf("ingest: start offset of %s/%d: got %d: %w", c.topic, c.partition, l.Offset, errorOr(l.Err))
-		}
-		candidates[i].start = l.Offset
-	}
-	return nil
-}
-
-// listStarts asks where start_from is in each partition. `latest` means the last stable offset,
-// where the first open transaction begins. The end of the log may lie within a transaction, and the
-// table would have only its second half.
-func (s *session) listStarts(ctx context.Context, topics []string) (kadm.ListedOffsets, error) {
-	admin, from := kadm.NewClient(s.client), s.options.Start
-	if from.Time.IsZero() && !from.Latest {
-		return admin.ListStartOffsets(ctx, topics...)
-	}
-	stable, err := admin.ListCommittedOffsets(ctx, topics...)
-	if err != nil || from.Latest {
-		return stable, err
-	}
-	listed, err := admin.ListOffsetsAfterMilli(ctx, from.Time.UnixMilli(), topics...)
-	for topic, partitions := range listed {
-		for p, l := range partitions {
-			// no record is as young: this is the log's end
-			if end, ok := stable.Lookup(topic, p); ok && l.Err == nil && l.Timestamp < 0 {
-				partitions[p] = end
-			}
-		}
-	}
-	return listed, err
 }
 
 func errorOr(err error) error {

@@ -528,36 +528,3 @@ func TestSegments(t *testing.T) {
 		}
 	})
 }
-
-// TestFar brings a lane that lags by more than a segment can span up to its chunk first.
-func TestFar(t *testing.T) {
-	o := &owner{source: offsets.Source{Connector: "c"}, start: 5}
-	o.dead.Store(false)
-	c := &chunk{decoded: newDecoded(eventTable(), 4), schema: eventTable()}
-	c.owner, c.span = o, offsets.Range{First: 5 + 1<<33, Next: 6 + 1<<33}
-	c.offsets = append(c.offsets, c.span.First)
-	for i, v := range []schema.Value{{Int: 1}, {Int: 2}, {Bytes: []byte("x")}, {}, {}} {
-		c.rows.Columns[i].AppendValue(v)
-	}
-	c.seal()
-	c.slots = []slot{{rows: []uint32{0}}}
-	c.cut()
-	pieces := []piece{{chunk: c, rows: 1, lane: &lane{owner: o, next: 5}}}
-	if tooFarPiece(pieces) == nil {
-		t.Fatal("not far")
-	}
-	var b entryBuilder
-	entry, _ := b.buildAdvance(tooFarPiece(pieces))
-	p, err := batch.ParseWrite(entry)
-	if err != nil || p.Batch.Rows != 0 || p.Segments[0].First != 5 || p.Segments[0].Next != c.span.First || p.Segments[0].Start != 5 {
-		t.Fatalf("advance: %+v, %v", p, err)
-	}
-	pieces[0].lane.next = p.Segments[0].Next
-	if tooFarPiece(pieces) != nil {
-		t.Fatal("still far")
-	}
-	entry, _ = b.build(pieces)
-	if p, err = batch.ParseWrite(entry); err != nil || p.Offset(0) != c.span.First {
-		t.Fatalf("entry: %+v, %v", p, err)
-	}
-}

@@ -30,6 +30,7 @@ type chunk struct {
 	keeps     bool // some of its rows keep values of the rows that they replace
 
 	span   offsets.Range // the offsets it decides
+	first  int64         // offset of its first record; far above span.First after an offset jump
 	count  int           // rows
 	newest int64         // milliseconds: the latest timestamp of its records
 	// milliseconds: the earliest timestamp of its records, 0 of none
@@ -50,14 +51,17 @@ type piece struct {
 	block int // position in the chunk's blocks
 	rows  int
 	lane  *lane // nil: the rows have no origin
+	after int64 // where the lane's piece before it ended
 	bytes int
 }
 
-// lane is an owner's stream of segments to one tablet. Only the tablet's queue touches it once the
-// first piece is queued.
+// lane is an owner's stream of segments to one tablet. A segment is derived from a chain of
+// pieces, each of which names the end of the one before. So it cannot cover a piece that was lost.
 type lane struct {
-	owner *owner
-	next  int64 // where the last segment that was acknowledged ended
+	owner   *owner
+	next    int64 // where the last acknowledged segment ended; owned by the tablet's queue
+	checked int64 // scratch of checkChains
+	queued  int64 // where the last queued piece ended; owned by the worker
 }
 
 // release gives a piece back. decided says that its rows were applied.

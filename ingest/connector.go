@@ -24,8 +24,9 @@ type Connector struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	survey   atomic.Pointer[Survey]
-	done     chan struct{} // closed when the supervisor has returned
-	restart  chan struct{} // asks for a new session; room for one
+	existing atomic.Pointer[[]string] // the topics at its start, under start_from: latest; nil: unknown
+	done     chan struct{}            // closed when the supervisor has returned
+	restart  chan struct{}            // asks for a new session; room for one
 	closing  sync.Once
 	// fetches wait for remoteWait; set once, when short ones brought nothing
 	longFetchWait atomic.Bool

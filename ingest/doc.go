@@ -14,8 +14,9 @@
 // # What holds
 //
 //   - An owner begins at the checkpoint that CreateCheckpoint returned, and sends nothing before.
-//   - The segments that an owner sends to a tablet are contiguous. An entry of unknown fate is sent
-//     again as it was, until it is answered.
+//   - The segments that an owner sends to a tablet are contiguous. Work items, chunks and pieces
+//     each name where the one before ended, and owner.follows checks that. An entry of unknown
+//     fate is sent again as it was, until it is answered.
 //   - A chunk of offsets is decided when all its rows and dead letters are applied. The watermark
 //     moves over contiguous decided chunks only. Control records and holes belong to the chunk
 //     around them.

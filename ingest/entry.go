@@ -133,19 +133,28 @@ func (b *entryBuilder) sort(op batch.Op, mixed bool) {
 // deltaMax is the farthest that a row may lie behind its segment's beginning.
 const deltaMax = math.MaxUint32
 
-// tooFarPiece returns a piece that begins too far behind the end of its lane for one segment. That
-// happens if a tablet had no row of a source for four thousand million offsets.
-func tooFarPiece(pieces []piece) *piece {
-	for i := range pieces {
-		p := &pieces[i]
-		if p.lane != nil && !p.chunk.truncates && p.chunk.span.Next-p.lane.next > deltaMax {
-			return p
-		}
-	}
-	return nil
+// distant reports whether a piece lies too far after the end of its lane for one segment. That
+// happens after an offset jump, or if a tablet had no row of a source for four billion offsets.
+// Such a piece is the first of its entry, so the lane moves up to it past no other piece.
+func (p *piece) distant() bool {
+	return p.lane != nil && !p.chunk.truncates && p.chunk.span.Next-p.lane.next > deltaMax
 }
 
-// buildAdvance makes an entry without rows that moves p's lane up to its chunk.
+// checkChains restarts each owner whose pieces do not continue its lane without a hole.
+func checkChains(pieces []piece) {
+	for i := range pieces {
+		if l := pieces[i].lane; l != nil {
+			l.checked = l.next
+		}
+	}
+	for i := range pieces {
+		if p := &pieces[i]; p.lane != nil && p.lane.owner.follows(p.after, p.lane.checked) {
+			p.lane.checked = p.chunk.span.Next
+		}
+	}
+}
+
+// buildAdvance makes an entry without rows that moves p's lane up to its chunk's first record.
 func (b *entryBuilder) buildAdvance(p *piece) ([]byte, []offsets.Segment) {
 	b.owners = append(b.owners[:0], p.lane.owner)
 	b.write = batch.Write{
@@ -153,7 +162,7 @@ func (b *entryBuilder) buildAdvance(p *piece) ([]byte, []offsets.Segment) {
 		Batches: []batch.Batch{p.origin(nil).view},
 		Segments: []offsets.Segment{{
 			Source: p.lane.owner.source, Start: p.lane.owner.start, Settings: p.chunk.settingsVersion,
-			Range: offsets.Range{First: p.lane.next, Next: p.chunk.span.First},
+			Range: offsets.Range{First: p.lane.next, Next: p.chunk.first},
 		}},
 	}
 	return batch.AppendWrite(nil, &b.write), b.write.Segments

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"strings"
 	"time"
@@ -37,7 +38,8 @@ type SASL struct {
 	Password  string
 }
 
-// Start says where a source begins that has neither a checkpoint nor a commit of the group.
+// Start says where the partitions of a topic start when it is read for the first time, unless the
+// group has a commit. Partitions that are added later start at their first offset.
 type Start struct {
 	Latest bool // behind the last record
 	// at the first record with this timestamp or a later one; zero: earliest, or Latest
@@ -115,6 +117,14 @@ type Options struct {
 	// TableConnectors waits until the Router knows all that the cluster has agreed on, and counts the
 	// connectors that write the table. nil: it always does, and there is one.
 	TableConnectors func(context.Context) (int, error)
+	// HasRead reports whether the connector has read a topic with this id or this name. It sees all that
+	// the cluster agreed on before the call. nil: it has if Checkpoint knows partition 0.
+	HasRead func(ctx context.Context, topic string, id offsets.TopicID) (bool, error)
+	// NoteTopic has HasRead remember a name. It is called often, and may be nil.
+	NoteTopic func(ctx context.Context, topic string) error
+	// BeginTruncation returns the id below which the truncation at an offset empties tablets, the same
+	// one each time, once the Router knows those tablets. nil: it empties all.
+	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
 	// waits for memory; nil means no limit
 	Acquire func(ctx context.Context, bytes int64) error
 	Release func(bytes int64)
@@ -185,6 +195,18 @@ func (o Options) withDefaults() Options {
 	}
 	if o.TableConnectors == nil {
 		o.TableConnectors = func(context.Context) (int, error) { return 1, nil }
+	}
+	if o.HasRead == nil {
+		o.HasRead = func(_ context.Context, _ string, id offsets.TopicID) (bool, error) {
+			_, ok := o.Checkpoint(offsets.Source{Connector: o.Name, Topic: id})
+			return ok, nil
+		}
+	}
+	if o.NoteTopic == nil {
+		o.NoteTopic = func(context.Context, string) error { return nil }
+	}
+	if o.BeginTruncation == nil {
+		o.BeginTruncation = func(context.Context, offsets.Source, int64) (uint64, error) { return math.MaxUint64, nil }
 	}
 	if o.Acquire == nil {
 		o.Acquire = func(context.Context, int64) error { return nil }

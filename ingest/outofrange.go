@@ -16,7 +16,7 @@ import (
 )
 
 // readRecreated says what to do about a topic that was deleted or recreated.
-const readRecreated = "to read a new topic of its name, from start_from on, restart this node"
+const readRecreated = "to read a new topic of its name, from its first offset, restart this node"
 
 func (o *owner) topicGone() string {
 	return fmt.Sprintf("topic %s with the id %s was deleted; %s", o.topic, o.source.Topic, readRecreated)

@@ -83,6 +83,7 @@ type epochRun struct {
 // workItem is one step of a worker's work: records to decode, or a gap.
 type workItem struct {
 	records []*kgo.Record
+	from    int64 // where the item before it ended; push sets it
 	bytes   int64
 	gap     offsets.Range // not empty: these offsets are lost
 	why     string
@@ -121,6 +122,7 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 		o.mu.progressAt = now
 		o.mu.speed.begin(now)
 	}
+	it.from = o.mu.nextFromKafka
 	o.mu.queue = append(o.mu.queue, it)
 	o.mu.queued += it.bytes
 	o.session.heldBytes.Add(it.bytes)

@@ -25,11 +25,13 @@ import (
 // RereadOptions say what a Rereader reads. Those without a default must be set.
 type RereadOptions struct {
 	// how to reach Kafka, and the settings; the other options are not used
-	Connector  Options
-	Schema     *schema.Schema // of the table
-	Sources    []RereadSource // all of one connector
-	FetchBytes int            // memory for fetched records; 0 means 16 MiB
-	Patience   time.Duration  // how long Kafka may give no records; 0 means 30 s
+	Connector Options
+	Schema    *schema.Schema // of the table
+	Sources   []RereadSource // all of one connector
+	// Since is when the connector was created. If it is set, the start of each source is checked.
+	Since      time.Time
+	FetchBytes int           // memory for fetched records; 0 means 16 MiB
+	Patience   time.Duration // how long Kafka may give no records; 0 means 30 s
 }
 
 // RereadSource is the part of a source that is to be read again. OpenReread fills in all but the
@@ -42,6 +44,7 @@ type RereadSource struct {
 	Found offsets.Range // the part of Wanted that Kafka still has
 	// the topic's cleanup.policy has compact, as far as this user may see it
 	Compacted bool
+	Skipped   int64 // offsets below Wanted that Kafka has, if starts are checked
 
 	unknown offsetSet // of Wanted: records that were refused for an unknown schema; nil: not read yet
 }
@@ -152,6 +155,11 @@ func (r *Rereader) find(ctx context.Context) error {
 		ends, err := admin.ListCommittedOffsets(ctx, topics...)
 		if err != nil {
 			return r.explain(err)
+		}
+		if !r.options.Since.IsZero() {
+			if err := r.checkStarts(ctx, starts); err != nil {
+				return r.explain(err)
+			}
 		}
 		// A partition's new leader may for a moment know of fewer records than the old one.
 		if err = r.begin(starts, ends); err == nil {

@@ -191,7 +191,7 @@ func (q *tabletQueue) more() bool {
 
 // take removes the pieces of the next entry from the queue. They have one schema, and all have
 // origins or none has. There is at least one, and no more than the bounds allow. A truncation
-// goes alone.
+// goes alone, and a distant piece first.
 func (q *tabletQueue) take() []piece {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -204,7 +204,7 @@ func (q *tabletQueue) take() []piece {
 		}
 		full := keeping > keepingRowsMax || rows > q.sender.options.EntryRows || bytes > q.sender.options.EntryBytes
 		other := p.chunk.schema.Version != first.chunk.schema.Version || (p.lane == nil) != (first.lane == nil)
-		if n > 0 && (full || other || p.chunk.truncates || first.chunk.truncates) {
+		if n > 0 && (full || other || p.distant() || p.chunk.truncates || first.chunk.truncates) {
 			break
 		}
 		n++
@@ -222,10 +222,14 @@ func (q *tabletQueue) take() []piece {
 // deliver sends pieces until they are applied or their owners are gone.
 func (q *tabletQueue) deliver(pieces []piece) {
 	for {
+		checkChains(pieces)
 		if pieces = dropOfDeadOwners(pieces); len(pieces) == 0 {
 			return
 		}
-		distant := tooFarPiece(pieces)
+		var distant *piece
+		if pieces[0].distant() {
+			distant = &pieces[0]
+		}
 		entry, owners := q.sender.build(pieces, distant)
 		q.sender.options.reached(EntryBuilt)
 		answer, err := q.write(pieces, entry)
@@ -244,7 +248,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			releaseAll(pieces, false)
 			return
 		case answer.Status == Applied && distant != nil:
-			distant.lane.next = distant.chunk.span.First
+			distant.lane.next, distant.after = distant.chunk.first, distant.chunk.first
 		case answer.Status == Applied:
 			q.applied(pieces, answer)
 			return

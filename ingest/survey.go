@@ -81,7 +81,9 @@ func (s *session) survey() {
 	v := &surveyor{s, kadm.NewClient(s.client), map[topicPartition]*unreadHistory{}}
 	for {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
+		s.noteExisting(ctx)
 		found := v.ask(ctx)
+		s.noteTopics(ctx)
 		cancel()
 		if s.pollCtx.Err() != nil {
 			return
@@ -353,24 +355,25 @@ func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.Topi
 }
 
 // findNext finds where unread partitions would be read from: at their checkpoint, else where
-// start_from says, which is asked for once.
+// findStarts says, which is asked once.
 func (v *surveyor) findNext(ctx context.Context, list []UnreadPartition) error {
 	var unknown []candidate
 	for i := range list {
 		p := &list[i]
 		u := v.unread[topicPartition{p.Topic, p.Partition}]
 		p.Next = u.start
-		if next, ok := v.options.Checkpoint(offsets.Source{Connector: v.options.Name, Topic: p.TopicID, Partition: p.Partition}); ok {
+		source := offsets.Source{Connector: v.options.Name, Topic: p.TopicID, Partition: p.Partition}
+		if next, ok := v.options.Checkpoint(source); ok {
 			p.Next = next
 		} else if u.start < 0 {
-			unknown = append(unknown, candidate{topicPartition: topicPartition{p.Topic, p.Partition}})
+			unknown = append(unknown, candidate{topicPartition: topicPartition{p.Topic, p.Partition}, source: source})
 			unknown[len(unknown)-1].commit.Offset = -1
 		}
 	}
 	if len(unknown) == 0 {
 		return nil
 	}
-	if err := v.findStarts(ctx, unknown); err != nil {
+	if _, err := v.findStarts(ctx, unknown); err != nil {
 		return err
 	}
 	for _, c := range unknown {

@@ -38,6 +38,11 @@ func (w *worker) truncate(c *chunk, offset int64) (waits *refusal) {
 	return &refusal{message: "a truncation is being prepared", await: func(ctx context.Context) error {
 		err := w.checkTruncation(ctx, offset)
 		if err == nil {
+			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+			defer cancel()
+			w.truncateBelow, err = w.session.options.BeginTruncation(ctx, w.source, offset)
+		}
+		if err == nil {
 			w.mayTruncate = offset + 1
 		}
 		return err
@@ -74,17 +79,19 @@ func (w *worker) checkTruncation(ctx context.Context, offset int64) error {
 		offset, o.Table, sources, what)
 }
 
-// sendTruncation queues a piece without rows for every tablet, behind the owner's earlier ones.
+// sendTruncation queues a piece without rows for every tablet that existed when the truncation was
+// first sent, after the owner's earlier pieces.
 func (w *worker) sendTruncation(c *chunk) {
-	c.span.Next = w.mayTruncate // offsets without a record may follow, and a tablet goes by the last one
 	if next, _ := w.session.options.Checkpoint(w.source); next >= c.span.Next {
 		return // another owner has applied it, and a tablet that was made since cannot know that
 	}
 	w.session.options.Logger.Info("table is truncated", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition, "offset", c.span.Next-1)
 	for _, r := range w.layout.Ranges {
 		for _, tablet := range r.Tablets {
-			c.pending.Add(1)
-			w.session.options.Sender.send(tablet, piece{chunk: c, lane: w.laneTo(tablet)})
+			if tablet < w.truncateBelow {
+				c.pending.Add(1)
+				w.queue(tablet, piece{chunk: c})
+			}
 		}
 	}
 }

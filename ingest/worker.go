@@ -16,18 +16,20 @@ import (
 // worker turns an owner's records into chunks, in offset order.
 type worker struct {
 	*owner
-	layout      *Layout
-	versions    *SettingsVersions // that the owner began with
-	version     int               // position in versions of the converter's one
-	versionEnd  int64             // offset where the next version begins
-	converter   *converter
-	schema      *schema.Schema // of the rows that converter makes
-	pool        *decodedPool
-	letters     *letterWriter
-	router      *waitReportingRouter
-	epoch       int32 // leader epoch of the record before, plus one; 0: it had none
-	last        int64 // offset of the last record with that epoch
-	mayTruncate int64 // offset of the last truncation that was checked, plus one
+	layout        *Layout
+	versions      *SettingsVersions // that the owner began with
+	version       int               // position in versions of the converter's one
+	versionEnd    int64             // offset where the next version begins
+	converter     *converter
+	schema        *schema.Schema // of the rows that converter makes
+	pool          *decodedPool
+	letters       *letterWriter
+	router        *waitReportingRouter
+	epoch         int32  // leader epoch of the record before, plus one; 0: it had none
+	last          int64  // offset of the last record with that epoch
+	mayTruncate   int64  // offset of the last truncation that was checked, plus one
+	truncateBelow uint64 // that truncation empties the tablets with a lower id
+	handed        int64  // all rows below this offset were queued for their tablets
 	// records that earlier owners refused for an unknown schema; nil: not read yet
 	unknown offsetSet
 }
@@ -35,12 +37,16 @@ type worker struct {
 // run is the owner's goroutine. session.close waits for it.
 func (o *owner) run() {
 	defer close(o.workerDone)
-	w := &worker{owner: o, letters: &letterWriter{owner: o}}
+	w := &worker{owner: o, handed: o.start, letters: &letterWriter{owner: o}}
 	w.router = &waitReportingRouter{o.session.options.Router, w}
 	for {
 		it, ok := o.next()
 		if !ok {
 			return
+		}
+		if !w.follows(it.from, w.position) {
+			recycle(it.records)
+			continue
 		}
 		if !it.gap.Empty() {
 			w.writeGap(it)
@@ -50,10 +56,19 @@ func (o *owner) run() {
 	}
 }
 
+// follows checks that work starts where the work before it ended. If not, the next segment would
+// cover the offsets in between, so another owner starts at the checkpoint.
+func (o *owner) follows(first, previous int64) bool {
+	if first != previous {
+		o.refused(fmt.Sprintf("the records from offset %d to %d were left out", previous, first))
+	}
+	return first == previous
+}
+
 // process turns the records of one poll into chunks and recycles them.
 //
-// An owner that leaves records out stops: its next segment would cover their offsets. Its context
-// may have ended with the session's, and then nobody has stopped it yet.
+// An owner that leaves records out stops. Its context may have ended with the session's, and then
+// nobody has stopped it yet.
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
 		if w.prepareFor(records[0].Offset) != nil || w.recallUnknown(records[0].Offset) != nil {
@@ -175,6 +190,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	done, w.converter.expanded = len(records), 0
 	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
 	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
+	c.first = records[0].Offset
 	c.pending.Store(1)
 	w.counters.recentCounts.countRecords(len(records)) // before any of them is refused
 	var failure string
@@ -310,6 +326,12 @@ func (w *worker) refuseRows(c *chunk, records []*kgo.Record, refused []uint32, f
 // send queues the rows of c for their tablets.
 func (w *worker) send(c *chunk) {
 	if c.truncates {
+		c.span.Next = w.mayTruncate // offsets without a record may follow, and a tablet goes by the last one
+	}
+	if !w.hand(c) {
+		return
+	}
+	if c.truncates {
 		w.sendTruncation(c)
 		return
 	}
@@ -318,20 +340,30 @@ func (w *worker) send(c *chunk) {
 	c.cut()
 	for i := range c.slots {
 		s := &c.slots[i]
-		l := w.laneTo(s.tablet)
-		w.session.options.Sender.send(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), lane: l, bytes: size * len(s.rows) / max(c.count, 1)})
+		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1)})
 	}
 	c.free()
 }
 
-// laneTo is the owner's lane to a tablet.
-func (w *worker) laneTo(tablet uint64) *lane {
+// hand checks that the rows of all chunks before c were queued, and counts those of c.
+func (w *worker) hand(c *chunk) bool {
+	if !w.follows(c.span.First, w.handed) {
+		c.abandoned.Store(true)
+		return false
+	}
+	w.handed = c.span.Next
+	return true
+}
+
+// queue appends a piece to the owner's lane to a tablet.
+func (w *worker) queue(tablet uint64, p piece) {
 	l := w.lanes[tablet]
 	if l == nil {
-		l = &lane{owner: w.owner, next: w.start}
+		l = &lane{owner: w.owner, next: w.start, queued: w.start}
 		w.lanes[tablet] = l
 	}
-	return l
+	p.lane, p.after, l.queued = l, l.queued, p.chunk.span.Next
+	w.session.options.Sender.send(tablet, p)
 }
 
 // advance moves the position behind c.
@@ -354,7 +386,9 @@ func (w *worker) writeGap(it workItem) {
 	}
 	c := &chunk{owner: w.owner, span: lost}
 	c.pending.Store(1)
-	w.letters.gap(c, lost, it.why)
+	if w.hand(c) {
+		w.letters.gap(c, lost, it.why)
+	}
 	w.counters.lostOffsets.Add(lost.Next - lost.First)
 	w.advance(c, nil)
 	c.release(true)

@@ -93,5 +93,6 @@ type VerifiedSource struct {
 	Gaps          int64  `json:"gaps"`                // offsets that nyala.gaps has
 	Gone          int64  `json:"gone"`                // offsets that were read once and are no longer in Kafka
 	Compacted     int64  `json:"compacted,omitempty"` // of a compacted topic: offsets in between that have no record any more, or never had
+	Skipped       int64  `json:"skipped,omitempty"`   // offsets below Begun that Kafka has: start_from or a commit left them out
 	Reason        string `json:"reason,omitempty"`    // why nothing of it could be read
 }

@@ -135,7 +135,5 @@ func (cmd SetConnector) apply(c *change) Result {
 	if !hasTable {
 		return refuse(TableNotFound, "connector %s: there is no table %s", cmd.Name, cmd.Table)
 	}
-	s := c.edit()
-	s.Connectors = put(s.Connectors, next, connectorName)
-	return c.done()
+	return c.withConnector(next)
 }

@@ -58,6 +58,8 @@ const (
 	KindRecover
 	KindBeginWrite
 	KindFinishWrite
+	KindNoteTopic
+	KindBeginTruncation
 )
 
 var kindNames = [...]string{
@@ -70,7 +72,7 @@ var kindNames = [...]string{
 	KindChangeTable: "change_table", KindSettleTable: "settle_table", KindRaiseFormat: "raise_format", KindSleep: "sleep", KindWake: "wake",
 	KindSetRetain: "set_retain", KindAddReplica: "add_replica", KindRemoveReplica: "remove_replica",
 	KindSetReplicas: "set_replicas", KindSetLeader: "set_leader", KindRemoveNode: "remove_node", KindReplaceNode: "replace_node",
-	KindBeginWrite: "begin_write", KindFinishWrite: "finish_write",
+	KindBeginWrite: "begin_write", KindFinishWrite: "finish_write", KindNoteTopic: "note_topic", KindBeginTruncation: "begin_truncation",
 	KindHoldHistory: "hold_history",
 	KindRecover:     "recover",
 }
@@ -388,6 +390,10 @@ func parseBody(kind Kind, body []byte) (Command, error) {
 		return parseJSON[BeginWrite](body)
 	case KindFinishWrite:
 		return parseJSON[FinishWrite](body)
+	case KindNoteTopic:
+		return parseJSON[NoteTopic](body)
+	case KindBeginTruncation:
+		return parseJSON[BeginTruncation](body)
 	case KindHoldHistory:
 		return parseJSON[HoldHistory](body)
 	case KindRecover:

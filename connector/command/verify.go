@@ -233,6 +233,9 @@ func (p *program) printVerifiedSources(v verified) error {
 		if s.Compacted > 0 {
 			note = fmt.Sprintf("compacted: %s offsets have no record", count(s.Compacted))
 		}
+		if s.Skipped > 0 && note == "" {
+			note = fmt.Sprintf("%s before its start, not compared", plural(int(s.Skipped), "offset"))
+		}
 		g.add(s.Connector, topic, s.Partition, from, to, s.Records, s.DeadLetters, s.Gaps, s.Gone, note)
 	}
 	return g.write(p.stdout)

@@ -19,7 +19,7 @@
 // that is a difference.
 //
 // A dead letter that was replayed is a record of its replay. Its row is the one that nyala.replays
-// has for it. Once that is applied and forgotten, it is the row that the connector makes of the
+// has for it. If an older release removed that, it is the row that the connector makes of the
 // letter today. If neither is known, the row is not checkable.
 //
 // A column that some records keep is judged by itself, in a second run. A truncation is a delete of

@@ -28,10 +28,31 @@ func (r *Run) replayOf(s offsets.Source) (connector string, ok bool) {
 	return connector, ok && r.readers[connector] != nil
 }
 
+// replayedBefore returns for each replay into a table the sequence below which its claims are marked.
+// Their rows were acknowledged, so they are in every snapshot that is settled afterwards.
+func (s *Server) replayedBefore(ctx context.Context, table string) (map[offsets.Source]int64, error) {
+	in, err := s.Reader.Rows(ctx, schema.ReplaysTable, query.Request{
+		Columns: []string{"connector", "run", "sequence", "table"}, Where: []string{"replayed is not null"},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("verify: table %s: %w", schema.ReplaysTable, err)
+	}
+	next := map[offsets.Source]int64{}
+	return next, each(in.Stream, nil, func(b *batch.Batch) error {
+		for i := range b.Rows {
+			if string(b.Columns[3].Bytes(i)) == table {
+				run := offsets.Source{Connector: read.ReplayPrefix + string(b.Columns[0].Bytes(i)), Topic: offsets.TopicID(b.Columns[1].Value(i).Bytes)}
+				next[run] = max(next[run], b.Columns[2].Int(i)+1)
+			}
+		}
+		return nil
+	})
+}
+
 // replays makes records of the dead letters that were replayed. Each is a record of its replay,
-// with its sequence number as the offset. nyala.replays has the row of each letter until that row
-// is applied. After that the connector decides on the letter once more, which gives the same row as
-// long as its settings are the same.
+// with its sequence number as the offset. nyala.replays has the row of each letter, unless an older
+// release marked the claim. Then the connector decides on the letter once more, which gives the same
+// row as long as its settings are the same.
 type replays struct {
 	r      *Run
 	claims *query.Cursor
@@ -131,7 +152,7 @@ func (p *replays) content(ctx context.Context, connector string, letter func() *
 var operations = map[string]batch.Op{"upsert": batch.Upsert, "insert": batch.Insert, "delete": batch.Delete}
 
 // addReplayed makes a digest of the row of a replayed letter. The row is in the table for sure if
-// its tablet has applied the replay further than that.
+// its claim is marked, or its tablet has applied the replay further than that.
 func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Batch) error {
 	s := &r.sources[at]
 	hashes := r.hashParts(row)
@@ -144,7 +165,7 @@ func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Bat
 	s.records++
 	s.wanted.Next = max(s.wanted.Next, sequence+1)
 	d := digest{key: r.hash.keyOf(r.hash.keys.At(0)), row: hashes[0], offset: sequence, kind: recordKind, op: op, source: at}
-	d.open = sequence >= s.Applied[p.Tablets[schema.BucketOf(r.placing[0], len(p.Tablets))]] || r.isDropped(p)
+	d.open = sequence >= max(s.CompleteBelow, s.Applied[p.Tablets[schema.BucketOf(r.placing[0], len(p.Tablets))]]) || r.isDropped(p)
 	return r.add(d, row, 0)
 }
 

@@ -37,6 +37,7 @@ type Options struct {
 	// SettingsSince is when a connector's present settings came into force, in microseconds since
 	// 1970. 0: it never had others.
 	SettingsSince map[string]int64
+	Created       map[string]time.Time // by connector: when it existed at the latest
 
 	Scan     func(ctx context.Context, tablet catalog.TabletID) (query.Stream, error) // all columns of a tablet, as of the snapshot
 	System   func(ctx context.Context, table string) (query.Stream, error)            // all columns of a system table, by primary key, as of now
@@ -93,6 +94,7 @@ type source struct {
 	records int64
 	letters int64
 	gone    int64  // offsets that Kafka has deleted
+	skipped int64  // offsets before its start that Kafka has
 	holes   int64  // offsets that a compacted topic has no record of
 	compact bool   // the topic is compacted
 	unknown string // why none of its records can be read; "": they can
@@ -164,6 +166,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 func (r *Run) open(ctx context.Context, c ingest.Options) error {
 	reader, err := ingest.OpenReread(ctx, ingest.RereadOptions{
 		Connector: c, Schema: r.o.Table.Schema, Sources: r.wanted(c.Name), FetchBytes: int(r.o.MemoryBytes / 5),
+		Since: r.o.Created[c.Name],
 	})
 	if err != nil {
 		return err
@@ -174,6 +177,7 @@ func (r *Run) open(ctx context.Context, c ingest.Options) error {
 		i := r.index[f.Source]
 		s := &r.sources[i]
 		s.topic, s.wanted, s.compact, s.unknown = f.Topic, f.Found, f.Compacted, ""
+		s.Begun, s.skipped = f.Wanted.First, f.Skipped
 		r.evidence[i] = e
 		if f.Topic == "" {
 			s.unknown = "kafka has no topic with this id any more"
@@ -242,7 +246,7 @@ func (r *Run) finish() *api.Verification {
 		v.Sources = append(v.Sources, api.VerifiedSource{
 			Connector: s.Connector, Topic: s.topic, TopicID: read.TopicID(s.Topic), Partition: s.Partition, Begun: s.Begun, First: s.wanted.First,
 			CompleteBelow: s.CompleteBelow, NothingFrom: s.NothingFrom, Records: s.records, DeadLetters: s.letters,
-			Gaps: lost, Gone: max(0, s.gone-lost), Compacted: s.holes, Reason: s.unknown,
+			Gaps: lost, Gone: max(0, s.gone-lost), Compacted: s.holes, Skipped: s.skipped, Reason: s.unknown,
 		})
 	}
 	v.Exact = v.Differences == 0

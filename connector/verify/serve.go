@@ -204,12 +204,16 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		if err != nil {
 			return err
 		}
+		replayed, err := s.replayedBefore(ctx, table)
+		if err != nil {
+			return err
+		}
 		t, err := s.Reader.SettleTable(ctx, table, 0)
 		if err != nil {
 			return err
 		}
 		o.Table, o.Cluster, o.Timestamp = t.Table, t.View.Cluster.Name, t.Timestamp
-		o.Sources = s.sources(t, applied, o.Connectors)
+		o.Sources = s.sources(t, applied, replayed, o.Connectors)
 		if !slices.ContainsFunc(o.Sources, func(s Source) bool { return s.NothingFrom > s.CompleteBelow }) {
 			break
 		}
@@ -224,7 +228,10 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 	if t, ok := view.TableByID(o.Table.ID); ok {
 		o.Writers = t.Writers
 	}
-	o.SettingsSince = s.settingsSince(o.Connectors)
+	o.SettingsSince, o.Created = s.settingsSince(o.Connectors), map[string]time.Time{}
+	for _, c := range view.Connectors {
+		o.Created[c.Name] = time.UnixMicro(int64(c.Versions[0].Since))
+	}
 	plan, err := query.Bind(table, o.Table.Schema, query.Request{})
 	if err != nil {
 		return err
@@ -308,7 +315,9 @@ func (s *Server) ledger(ctx context.Context, id catalog.TabletID) ([]read.Ledger
 }
 
 // sources lists the sources that the table has rows of, and those of its connectors.
-func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[catalog.TabletID]int64, connectors []ingest.Options) []Source {
+func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[catalog.TabletID]int64,
+	replayed map[offsets.Source]int64, connectors []ingest.Options,
+) []Source {
 	sources := map[offsets.Source]*Source{}
 	at := func(source offsets.Source) *Source {
 		if sources[source] == nil {
@@ -321,6 +330,9 @@ func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[ca
 		if slices.ContainsFunc(connectors, func(o ingest.Options) bool { return o.Name == c.Source.Connector }) {
 			at(c.Source).CompleteBelow = c.Next
 		}
+	}
+	for source, next := range replayed {
+		at(source).CompleteBelow = next
 	}
 	for source, next := range t.Nothing {
 		at(source).NothingFrom = next

@@ -111,7 +111,7 @@ var simulated = []mistake{
 	{rules: []string{"tablets are not given the columns that come"}, seeds: 20, finding: notCaughtUp},
 	{rules: []string{"records are decoded under the newest columns"}, seeds: 60, finding: wrongSettings + "|" + verifyOther + "|" + rowsLost, quick: true},
 	{rules: []string{"a manifest forgets columns that came"}, seeds: 80, finding: replicaOther},
-	{rules: []string{"a replay marks claims before their rows are sent"}, seeds: 40, finding: letterWrong},
+	{rules: []string{"a replay marks claims before their rows are sent", "marked claims are not sent again"}, seeds: 40, finding: letterWrong},
 	{rules: []string{"nobody finishes what an interrupted replay claimed"}, seeds: 20, finding: letterWrong, quick: true},
 	{rules: []string{"nodes decide by the newest rules that they know"}, seeds: 80, finding: wrongSettings},
 }

@@ -1,0 +1,59 @@
+package connector
+
+// What a connector asks the catalog about its sources: which topics it has read, and which tablets
+// a truncation empties.
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"nyala/connector/catalog"
+	"nyala/offsets"
+)
+
+// sourceNotes answers those questions for one connector.
+type sourceNotes struct {
+	n         *Node
+	connector string
+}
+
+// hasRead implements ingest.Options.HasRead.
+func (s sourceNotes) hasRead(ctx context.Context, topic string, id offsets.TopicID) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.n.system.timeout())
+	defer cancel()
+	view, err := readNode{s.n}.Barrier(ctx, 0)
+	if err != nil {
+		return false, err
+	}
+	k, ok := view.Connector(s.connector)
+	return ok && k.HasRead(topic) || slices.ContainsFunc(s.n.catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
+		return c.Source.Connector == s.connector && c.Source.Topic == id
+	}), nil
+}
+
+// noteTopic implements ingest.Options.NoteTopic.
+func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
+	view := s.n.catalog.Snapshot()
+	if k, ok := view.Connector(s.connector); !ok || k.HasRead(topic) || view.Format < catalog.FormatGuards {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.n.system.timeout())
+	defer cancel()
+	_, err := s.n.system.propose(ctx, catalog.NoteTopic{Connector: s.connector, Topic: topic})
+	return err
+}
+
+// beginTruncation implements ingest.Options.BeginTruncation.
+func (s sourceNotes) beginTruncation(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error) {
+	if s.n.catalog.Snapshot().Format < catalog.FormatGuards {
+		return math.MaxUint64, nil
+	}
+	at := catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: offset + 1}
+	r, err := s.n.system.propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at})
+	if err != nil {
+		return 0, err
+	}
+	_, err = s.n.catalog.Await(ctx, r.Generation) // the next layout has all of these tablets
+	return uint64(r.Values[0]), err
+}

@@ -1,0 +1,153 @@
+package ingest
+
+// Where a source starts that has no checkpoint yet.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// findStarts fills in where each candidate starts if it has no checkpoint: at the group's commit,
+// else where start_from says if its topic is read for the first time, else at its first offset.
+//
+// On a first read it also returns the topic's other partitions, whose checkpoints must be created
+// by the same command. Otherwise their owners would take them for partitions that were added later.
+func (s *session) findStarts(ctx context.Context, candidates []candidate) (others []candidate, err error) {
+	var topics []string
+	for i, c := range candidates {
+		candidates[i].start = c.commit.Offset
+		_, begun := s.options.Checkpoint(c.source)
+		if (c.commit.Offset < 0 || !begun && s.options.Start.skips()) && !slices.Contains(topics, c.topic) {
+			topics = append(topics, c.topic)
+		}
+	}
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	starts, err := kadm.NewClient(s.client).ListStartOffsets(ctx, topics...)
+	if err == nil && s.options.Start.skips() {
+		others, err = s.findFirstReads(ctx, candidates, starts)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ingest: start offsets of topics %v: %w", topics, err)
+	}
+	for _, list := range [][]candidate{candidates, others} {
+		for i, c := range list {
+			if list[i].start = c.commit.Offset; c.commit.Offset >= 0 {
+				continue
+			}
+			l, ok := starts.Lookup(c.topic, c.partition)
+			if !ok || l.Err != nil || l.Offset < 0 {
+				return nil, fmt.Errorf("ingest: start offset of %s/%d: got %d: %w", c.topic, c.partition, l.Offset, errorOr(l.Err))
+			}
+			list[i].start = l.Offset
+		}
+	}
+	return others, nil
+}
+
+// skips reports whether start_from may leave records out.
+func (s Start) skips() bool { return s.Latest || !s.Time.IsZero() }
+
+// findFirstReads moves the starts of the topics that are read for the first time to start_from, and
+// returns those of their partitions that are not candidates.
+//
+// It lists the offsets before it asks the catalog. So they precede the first read, even if this
+// node then hangs while another one reads the topic and partitions are added.
+func (s *session) findFirstReads(ctx context.Context, candidates []candidate, starts kadm.ListedOffsets) (others []candidate, err error) {
+	for topic := range starts {
+		listed, err := s.listStartFrom(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(candidates, func(c candidate) bool { return c.topic == topic })
+		if i < 0 || s.connector.appeared(topic) || slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
+			continue
+		}
+		id := candidates[i].source.Topic
+		if known, err := s.options.HasRead(ctx, topic, id); err != nil {
+			return nil, err
+		} else if known {
+			continue
+		}
+		commits, err := kadm.NewClient(s.client).FetchOffsetsForTopics(ctx, s.options.Group, topic)
+		if err == nil {
+			err = commits.Error()
+		}
+		if err != nil {
+			return nil, err
+		}
+		starts[topic] = listed[topic]
+		for partition := range listed[topic] {
+			at := topicPartition{topic, partition}
+			if slices.ContainsFunc(candidates, func(c candidate) bool { return c.topicPartition == at }) {
+				continue
+			}
+			commit, ok := commits.Lookup(topic, partition)
+			if !ok {
+				commit.At = -1
+			}
+			s.mu.Lock()
+			s.mu.commits[at] = commit.Metadata
+			s.mu.Unlock()
+			others = append(others, s.candidate(at, id, kgo.EpochOffset{Epoch: commit.LeaderEpoch, Offset: commit.At}))
+		}
+	}
+	slices.SortFunc(others, func(a, b candidate) int { return a.source.Compare(b.source) })
+	return others, nil
+}
+
+// listStartFrom asks where start_from is in each partition. `latest` means the last stable offset,
+// where the first open transaction begins. The end of the log may lie within a transaction, and the
+// table would have only its second half.
+func (s *session) listStartFrom(ctx context.Context, topic string) (kadm.ListedOffsets, error) {
+	admin, from := kadm.NewClient(s.client), s.options.Start
+	stable, err := admin.ListCommittedOffsets(ctx, topic)
+	if err != nil || from.Latest {
+		return stable, err
+	}
+	listed, err := admin.ListOffsetsAfterMilli(ctx, from.Time.UnixMilli(), topic)
+	for p, l := range listed[topic] {
+		// no record is as young: this is the log's end
+		if end, ok := stable.Lookup(topic, p); ok && l.Err == nil && l.Timestamp < 0 {
+			listed[topic][p] = end
+		}
+	}
+	return listed, err
+}
+
+// noteExisting remembers which topics the connector found when it first listed them.
+func (s *session) noteExisting(ctx context.Context) {
+	if !s.options.Start.Latest || s.connector.existing.Load() != nil {
+		return
+	}
+	if all, err := kadm.NewClient(s.client).ListTopics(ctx); err == nil {
+		names := all.Names()
+		s.connector.existing.Store(&names)
+	}
+}
+
+// appeared reports whether a topic was created while the connector ran. All of its records are
+// later than `latest`, however long the client takes to discover it.
+func (c *Connector) appeared(topic string) bool {
+	names := c.existing.Load()
+	return names != nil && !slices.Contains(*names, topic)
+}
+
+// noteTopics has the catalog remember the names of the topics that this node reads. Each survey
+// calls it, so it also covers what was first read by an older release.
+func (s *session) noteTopics(ctx context.Context) {
+	noted := map[string]bool{}
+	for _, o := range s.all() {
+		if noted[o.topic] {
+			continue
+		}
+		if noted[o.topic] = true; s.options.NoteTopic(ctx, o.topic) != nil {
+			return // the next survey tries again
+		}
+	}
+}
