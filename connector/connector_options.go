@@ -52,7 +52,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 			return n.system.raiseCheckpoints(ctx, life, next)
 		},
 		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas, ChangeTable: n.changeTable,
-		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason,
+		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason, Attempted: n.failures.attempted,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: reached[ingest.Point](n.options.reached),
 		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },

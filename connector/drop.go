@@ -110,7 +110,9 @@ func (n *Node) clearDropped(ctx context.Context) {
 		view := n.catalog.Snapshot()
 		pause := reconcileInterval
 		if left := view.Clearing(); len(left) > 0 && n.system.group().IsLeader() {
-			if err := n.clear(ctx, view, left); err != nil && ctx.Err() == nil {
+			err := n.clear(ctx, view, left)
+			n.failures.attempted(workClearDropped, "", err)
+			if err != nil && ctx.Err() == nil {
 				n.log.Warn("dead letters of a dropped table not deleted yet", "error", err, "again", clearAgain)
 				pause = clearAgain
 			}

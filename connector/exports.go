@@ -3,6 +3,7 @@ package connector
 // Exports by schedule: which node writes them, their routes, their status and their metric.
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -25,7 +26,7 @@ var descExportLag = describe("export_lag_seconds", "Age of the last export, told
 func newScheduler(n *Node) *lake.Scheduler {
 	return lake.NewScheduler(lake.SchedulerOptions{
 		Exports: n.options.Config.Exports, Node: n.options.Node, Source: n.exports, Mine: n.writesExport,
-		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Now: n.options.Now, Logger: n.log,
+		Places: exportplace.Options{FS: cmp.Or(n.options.ExportFS, n.options.FS), Env: os.LookupEnv}, Now: n.options.Now, Logger: n.log,
 	})
 }
 

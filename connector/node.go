@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"path"
@@ -49,6 +50,11 @@ type Options struct {
 	// Freshness is called as rows become readable, with the age of the oldest; nil: only the metric
 	// is kept.
 	Freshness func(seconds float64, rows int)
+	// Machine is the machine's root directory, whose proc and sys say how much memory the process may
+	// have; nil: unknown.
+	Machine fs.FS
+	// ExportFS is the file system of scheduled exports, which other users read; nil means FS.
+	ExportFS vfs.FS
 
 	// Only tests set the fields below.
 
@@ -118,7 +124,9 @@ type Node struct {
 
 	scheduler *lake.Scheduler // of exports
 
-	longReads longReads
+	longReads   longReads
+	failures    failures          // of background work
+	configParts map[string]string // fingerprints of the configuration file
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -143,6 +151,7 @@ func Start(o Options) (*Node, error) {
 	}
 	n := &Node{options: o, self: self, log: o.Logger.With("node", o.Node), opened: make(chan struct{}), ready: make(chan struct{}),
 		ended: make(chan struct{}), replicas: newReplicas(), system: &systemGroup{now: o.Now}}
+	n.configParts = configParts(o.Config)
 	n.longReads.times = map[int64]int{}
 	n.phase.log, n.data = n.log, newDataDirectory(&o, self, n.log)
 	n.faults = control.NewFaults(n.log)
@@ -159,7 +168,7 @@ func Start(o Options) (*Node, error) {
 	n.metrics = newMetrics(n)
 	n.contact = &contact{n: n}
 	n.router = &router{n: n}
-	sender := ingest.SenderOptions{Write: n.writeRows, EntryRows: o.rows, Logger: n.log, Reached: reached[ingest.Point](o.reached)}
+	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: reached[ingest.Point](o.reached)}
 	n.sender = ingest.NewSender(sender)
 	if err := n.open(); err != nil {
 		n.cancel(err)
@@ -215,7 +224,7 @@ func (n *Node) open() (err error) {
 	parts := divide(o.Config.Node.MemoryBytes)
 	n.tablets, err = store.NewManager(store.ManagerOptions{
 		FS: vfs.NewPool(o.FS, cmp.Or(o.openFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir), Replica: o.Node, MemoryBytes: parts.rows,
-		Home: r.disks.Home, RefillRate: o.Config.Cluster.RepairRate,
+		Home: r.disks.Home, Attempted: n.failures.tabletAttempted, RefillRate: o.Config.Cluster.RepairRate,
 		KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FlushAge: o.Flush.Age, Now: o.Now,
 		Propose: r.proposeEntry, IsLeader: r.isLeader, Fetch: r.fetchFile, Manifest: r.fetchManifest, Durable: r.cutLog, Passed: r.passedInLog,
 		Merges:  func() bool { return n.catalog.Snapshot().Format >= catalog.FormatMerges },
@@ -226,7 +235,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return errors.Join(err, peers.Close())
 	}
-	r.tablets = n.tablets
+	r.tablets, r.failures = n.tablets, &n.failures
 	n.openReads()
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog, system: n.system, replicas: r, phase: &n.phase, log: n.log,
@@ -323,11 +332,13 @@ func (n *Node) member() catalog.Member {
 func (n *Node) saveCatalog(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := n.catalog.Run(ctx, func() {
+			n.failures.attempted(workSaveCatalog, "", nil)
 			if g := n.system.group(); g != nil {
 				g.Cut()
 			}
 		})
 		if err != nil && ctx.Err() == nil {
+			n.failures.attempted(workSaveCatalog, "", err)
 			n.log.Error("catalog not saved", "error", err)
 			wait.Sleep(ctx, time.Second)
 		}

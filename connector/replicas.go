@@ -44,6 +44,8 @@ type replicas struct {
 	faults  *control.Faults
 	logger  *slog.Logger
 
+	failures *failures
+
 	propose    func(context.Context, catalog.Command) (catalog.Result, error)
 	background func(func(context.Context)) // runs a function in a goroutine that the node waits for
 	logDamaged func(error)                 // is told of damage in the log, which ends the node
@@ -344,6 +346,7 @@ func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 			r.reached(filesDeleted)
 			err = r.raft.DropGroup(raftlog.GroupID(id))
 		}
+		r.failures.tabletAttempted(workDeleteReplica, store.ID(id), err)
 		if err != nil {
 			r.logger.Error("replica not deleted", "tablet", id, "error", err)
 			continue

@@ -93,7 +93,7 @@ func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 	if n.raft.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that waits for room is slow, too
 		out.Node.Reason = "the disk of its log is slow: it leads nothing until writes take less than a second again"
 	}
-	out.Exports = n.scheduler.Status()
+	out.Exports, out.Failing, out.Config = n.scheduler.Status(), n.failures.reasons(), n.configParts
 	out.Node.Reads = n.reader.Waiting()
 	if g := n.system.group(); g != nil && g.IsLeader() {
 		out.Node.Catalog = api.CatalogLeads
@@ -113,6 +113,9 @@ func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 	if u := budget.Usage(); u.Crowded {
 		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk take %d MiB of memory, node.memory of %d MiB leaves %d MiB for them: give it more, or add nodes",
 			u.Resident/mib, n.options.Config.Node.MemoryBytes/mib, budget.Limit()*3/4/mib)
+	}
+	if excess := memoryExcess(n.options.Machine, n.options.Config.Node.MemoryBytes); excess != "" {
+		out.Node.Memory = excess
 	}
 	for id, damaged := range n.replicas.damaged() {
 		out.Replicas[tabletID(id)] = damaged

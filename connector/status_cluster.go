@@ -51,7 +51,7 @@ func (s *clusterStatus) merge() {
 		} else if node.Reason != "" {
 			s.unhealthy("node %s: %s", node.ID, node.Reason)
 		}
-		for _, what := range []string{node.Memory, node.Disk, node.DiskFault} {
+		for _, what := range append([]string{node.Memory, node.Disk, node.DiskFault}, s.nodes.Said[name].Failing...) {
 			if what != "" {
 				s.unhealthy("node %s: %s", node.ID, what)
 			}
@@ -91,6 +91,8 @@ func (s *clusterStatus) merge() {
 	s.mergeTables()
 	s.mergeConnectors()
 	s.mergeExports()
+	s.noteDifferentFiles()
+	s.noteUnreadTables()
 	s.Healthy = len(s.Reasons) == 0
 }
 

@@ -84,7 +84,9 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	}
 	if len(next) > 0 {
 		s.options.reached(CheckpointRaising)
-		if err := s.options.RaiseCheckpoints(ctx, next); err != nil {
+		err := s.options.RaiseCheckpoints(ctx, next)
+		s.connector.attempted(WorkCheckpoint, "", err)
+		if err != nil {
 			s.options.Logger.Warn("checkpoints not raised", "error", err)
 			return
 		}
@@ -132,6 +134,7 @@ func (s *session) commit(ctx context.Context, owners []*owner) {
 	if err == nil {
 		err = commitErrors(resp)
 	}
+	s.connector.attempted(WorkCommit, "", err)
 	if err != nil {
 		s.options.Logger.Debug("commit failed", "error", err)
 		return

@@ -131,7 +131,8 @@ func (c *Connector) fetchWait() time.Duration {
 type brokerHook struct{ connector *Connector }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (h brokerHook) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (h brokerHook) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
+	h.connector.connectAttempted(meta, conn, err)
 	if err != nil {
 		h.connector.setBroker(fmt.Sprintf("broker %s:%d: %v", meta.Host, meta.Port, err))
 		return

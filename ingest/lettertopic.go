@@ -79,6 +79,7 @@ func (l *topicLetter) done(err error) {
 			l.record.Topic, err, at.topic, at.partition, headerOf(l.record, connectHeader+"offset")))
 		l.owner.beginAgain()
 	}
+	l.owner.attempted(WorkDeadLetter, err)
 	l.chunk.release(err == nil)
 }
 

@@ -130,6 +130,8 @@ type Options struct {
 	Release func(bytes int64)
 	// why Acquire waits for room on a disk; empty: it does not; nil means that it never does
 	DiskFull func() string
+	// told how each attempt at background work ended (work.go); must be quick; may be nil
+	Attempted func(work, subject string, err error)
 	// called as rows become readable, with the age of the oldest; may be nil
 	Freshness func(seconds float64, rows int)
 	Logger    *slog.Logger // nil means slog.Default

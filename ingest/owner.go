@@ -128,6 +128,9 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 	o.session.heldBytes.Add(it.bytes)
 	o.mu.nextFromKafka = max(o.mu.nextFromKafka, it.gap.Next)
 	if n := len(it.records); n > 0 {
+		if o.mu.reason != "" {
+			o.attempted(WorkFetch, nil)
+		}
 		o.mu.reason, o.mu.refusals = "", 0 // the partition works again
 		if o.mu.newest == 0 {
 			// until something is decided, the lag in seconds counts from here

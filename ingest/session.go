@@ -305,6 +305,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	case errors.Is(err, errFetchFull): // the batch comes again
 	default:
 		s.options.Logger.Warn("fetch failed", "topic", topic, "partition", p.Partition, "error", err)
+		o.attempted(WorkFetch, err)
 		o.trouble(fmt.Sprintf("fetching from offset %d on fails: %v", o.nextFromKafka(), err))
 		s.pause(o) // otherwise the client would ask again at once, and a broken batch stays broken
 		s.spawn(func() {

@@ -47,6 +47,7 @@ func (m *Manager) compactFiles(ctx context.Context) {
 			pace = newMergePace(t)
 			done, err := t.compactOnce(ctx, &w)
 			t.setCompactFault(err)
+			t.attempted(WorkCompact, err)
 			if err != nil && ctx.Err() == nil {
 				t.log.Warn("compaction failed", "error", err, "again", compactAgain)
 				failed[t.spec.ID] = time.Now()
@@ -68,7 +69,11 @@ func (m *Manager) nextCompaction(failed map[ID]time.Time) *Tablet {
 	var next *Tablet
 	most := 0
 	for _, t := range m.Tablets() {
-		if at, ok := failed[t.spec.ID]; ok && time.Since(at) < compactAgain {
+		at, hasFailed := failed[t.spec.ID]
+		if hasFailed && t.compactFault.Load() != nil && !t.leads() {
+			t.attempted(WorkCompact, nil) // the new leader compacts it
+		}
+		if hasFailed && time.Since(at) < compactAgain {
 			continue
 		}
 		if n := len(t.diskRowSets()); n > most && t.leads() && len(t.dueCompaction()) > 0 {

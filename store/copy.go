@@ -105,7 +105,8 @@ func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off,
 
 // Prepare fetches the files of a manifest that this replica lacks, for a later Restore. No reader
 // sees a change. The files are kept until a Restore succeeds or the tablet is closed.
-func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) error {
+func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err error) {
+	defer func() { t.attempted(WorkCopy, err) }()
 	m, err := t.parseOwn(body)
 	if err != nil {
 		return err

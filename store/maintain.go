@@ -26,10 +26,13 @@ const proposeTimeout = 10 * time.Second
 // and Commits. Manager.CloseTablet waits for it.
 func (t *Tablet) run(ctx context.Context) {
 	defer close(t.done)
+	defer t.attempted(WorkFlush, nil)
+	defer t.attempted(WorkCompact, nil)
 	pause := retryMin
 	for ctx.Err() == nil {
 		more, err := t.step(ctx)
 		t.setFault(err)
+		t.attempted(WorkFlush, err)
 		if err == nil {
 			if pause = retryMin; more {
 				continue

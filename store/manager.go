@@ -49,6 +49,9 @@ type ManagerOptions struct {
 	Asleep   func() map[ID]func() (*Tablet, error)                                           // tablets that sleep, and how to open them; nil: none does
 	Logger   *slog.Logger
 	Reached  func(Point) // called at each step; only tests set it
+
+	// Attempted is told how each attempt at background work ended (work.go). It must be quick, and may be nil.
+	Attempted func(work string, id ID, err error)
 }
 
 // fill checks the options and sets those that are zero to their defaults.

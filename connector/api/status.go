@@ -247,6 +247,8 @@ type Local struct {
 	Applied    map[uint64]int64         `json:"applied,omitempty"`  // by tablet: bytes of entries since its replica was started
 	Exports    []Export                 `json:"exports,omitempty"`  // that it writes
 	Failures   map[string]string        `json:"failures,omitempty"` // what cannot run here, and why
+	Failing    []string                 `json:"failing,omitempty"`  // background work that keeps failing, with cause and remedy
+	Config     map[string]string        `json:"config,omitempty"`   // fingerprints of the parts of its file that all nodes must share
 }
 
 // TableDetail is a table's definition and its partitions: GET /api/v1/tables/{t}.

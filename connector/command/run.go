@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -76,7 +77,8 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		"memory", config.Node.MemoryBytes, "memory_limit", debug.SetMemoryLimit(-1), "gomaxprocs", runtime.GOMAXPROCS(0))
 	ctx, began := c.Context(), time.Now()
 	node, err := connector.Start(connector.Options{
-		Config: config, Node: self.ID, FS: vfs.OS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
+		Config: config, Node: self.ID, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
+		Machine: os.DirFS("/"), ExportFS: vfs.OS(),
 		Listen: func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) },
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)

@@ -1,0 +1,104 @@
+package connector
+
+// Notes about the nodes' configuration files: where they differ, and what they no longer have.
+// Rolling changes and dropping a table pass through both states, so neither is unhealthy.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/control"
+)
+
+// configParts returns a fingerprint of each part of a file that must be equal on all nodes. It
+// leaves out what may differ by machine: paths, addresses, credentials and the section node.
+func configParts(c *configs.Config) map[string]string {
+	parts := map[string]string{}
+	add := func(name string, part configs.Config) {
+		var text strings.Builder
+		_ = part.Print(&text) // a Builder cannot fail
+		parts[name] = control.Fingerprint(text.String())
+	}
+	add("cluster", configs.Config{Cluster: configs.Cluster{Replicas: c.Cluster.Replicas, RepairAfter: c.Cluster.RepairAfter}})
+	var nodes []string
+	for _, n := range c.Cluster.Nodes {
+		nodes = append(nodes, n.ID)
+	}
+	parts["cluster.nodes"] = control.Fingerprint(fmt.Sprint(slices.Sorted(slices.Values(nodes))))
+	if c.Kafka != nil {
+		parts["kafka.brokers"] = control.Fingerprint(fmt.Sprint(slices.Sorted(slices.Values(c.Kafka.Brokers))))
+	}
+	for _, t := range c.Tables {
+		add("table "+t.Name, configs.Config{Tables: []configs.Table{t}})
+	}
+	for _, k := range c.Connectors {
+		add("connector "+k.Name, configs.Config{Connectors: []configs.Connector{k}})
+	}
+	for _, e := range c.Exports {
+		e.S3 = configs.S3{}
+		add("the export to "+e.Location(), configs.Config{Exports: []configs.Export{e}})
+	}
+	return parts
+}
+
+// noteDifferentFiles adds a note for each way in which the nodes are split by their files. Nodes that
+// are down, or of a release that sends no fingerprints, are left out.
+func (s *clusterStatus) noteDifferentFiles() {
+	var nodes []string
+	all := map[string]string{}
+	for _, name := range s.nodes.Names {
+		if parts := s.nodes.Said[name].Config; parts != nil {
+			nodes = append(nodes, name)
+			maps.Copy(all, parts)
+		}
+	}
+	splits := map[string][]string{}
+	for _, part := range slices.Sorted(maps.Keys(all)) {
+		groups := map[string][]string{}
+		for _, name := range nodes {
+			fingerprint := s.nodes.Said[name].Config[part]
+			groups[fingerprint] = append(groups[fingerprint], name)
+		}
+		if len(groups) == 1 {
+			continue
+		}
+		var sides []string
+		for _, group := range groups {
+			sides = append(sides, strings.Join(group, ", "))
+		}
+		slices.Sort(sides)
+		split := strings.Join(sides, " versus ")
+		splits[split] = append(splits[split], part)
+	}
+	for _, split := range slices.Sorted(maps.Keys(splits)) {
+		s.warn("the configuration files differ (%s) in %s: give all nodes the same file, and restart them one after the other",
+			split, shorten(splits[split]))
+	}
+}
+
+// noteUnreadTables adds a note for each table whose connectors are in the file of no node any more.
+func (s *clusterStatus) noteUnreadTables() {
+	for _, t := range s.view.Tables {
+		var names []string
+		for _, k := range s.view.Connectors {
+			if k.Table == t.Name {
+				names = append(names, k.Name)
+			}
+		}
+		if len(names) > 0 && !slices.ContainsFunc(names, s.someNodeHasConnector) {
+			s.warn("table %s gets no rows from Kafka: its connector %s is in no node's configuration file. "+
+				"Put it back before Kafka deletes the records, or run nyala table drop %s", t.Name, shorten(names), t.Name)
+		}
+	}
+}
+
+func (s *clusterStatus) someNodeHasConnector(name string) bool {
+	return slices.ContainsFunc(s.nodes.Names, func(node string) bool {
+		_, ok := s.nodes.Said[node].Settings[name]
+		return ok || s.nodes.Said[node].Node.State == api.StateDown // its file is unknown
+	})
+}

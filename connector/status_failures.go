@@ -1,0 +1,167 @@
+package connector
+
+// Background work that keeps failing: it is retried without end, so only the status can report it.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"nyala/ingest"
+	"nyala/offsets/assert"
+	"nyala/store"
+)
+
+// Background work of this package. Packages store and ingest name theirs.
+const (
+	workSaveCatalog   = "save catalog"
+	workWriteRows     = "write rows"
+	workDeleteReplica = "delete replica"
+	workClearDropped  = "clear dropped"
+)
+
+// workKind says when failures of one kind of work are reported, and how.
+type workKind struct {
+	what   string        // precedes the subject in a reason
+	after  time.Duration // failures without a success in between must span this time
+	expiry time.Duration // longer than the pause between attempts: after it the work counts as abandoned
+	remedy string        // unless the error has a better one
+}
+
+const checkDisk = "check the node's disk and its log"
+
+var workKinds = map[string]workKind{
+	store.WorkFlush:   {"flushing tablet", 10 * time.Second, 5 * time.Minute, checkDisk},
+	store.WorkCompact: {"compacting tablet", 10 * time.Second, 10 * time.Minute, checkDisk},
+	store.WorkCopy:    {"copying the files of tablet", 30 * time.Second, 45 * time.Second, "check the node's disk and the network between the peers"},
+
+	ingest.WorkLogin: {"logging in to Kafka for connector", 5 * time.Second, 20 * time.Second,
+		"correct kafka.sasl or kafka.tls and restart the node, or restore the user in Kafka"},
+	ingest.WorkConnect: {"connecting to Kafka for connector", time.Minute, 20 * time.Second,
+		"check that the node can reach the broker's advertised address, and kafka.tls"},
+	ingest.WorkFetch:      {"fetching records for connector", 15 * time.Second, 15 * time.Second, "check the topic and its ACLs in Kafka"},
+	ingest.WorkCheckpoint: {"saving checkpoints of connector", 30 * time.Second, 15 * time.Second, "check the nodes that vote on the catalog"},
+	ingest.WorkCommit: {"committing offsets to Kafka for connector", time.Minute, 15 * time.Second,
+		"allow Read on the consumer group and the topics; rows are not affected, but Kafka's tools show a wrong lag"},
+	ingest.WorkDeadLetter: {"producing dead letters for connector", 10 * time.Second, 45 * time.Second,
+		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
+
+	workSaveCatalog:   {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
+	workWriteRows:     {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network between the peers"},
+	workDeleteReplica: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
+	workClearDropped:  {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check the tablets of nyala.dead_letters"},
+}
+
+// failures tracks background work whose latest attempts have all failed. A single failure is never
+// reported: elections and restarts cause those. Any goroutine may use it.
+type failures struct {
+	tracked atomic.Bool // streaks is not empty; successes skip the lock otherwise
+	mu      struct {
+		sync.Mutex
+		streaks map[workItem]streak
+	}
+}
+
+// workItem is a kind of work and what it is done for, such as a tablet's id.
+type workItem struct{ kind, subject string }
+
+type streak struct {
+	first, last time.Time
+	err         error
+}
+
+// attempted records the outcome of an attempt. One that was cancelled ends the streak, too.
+func (f *failures) attempted(kind, subject string, err error) {
+	ended := err == nil || errors.Is(err, context.Canceled)
+	if ended && !f.tracked.Load() {
+		return
+	}
+	k, known := workKinds[kind]
+	assert.That(known, "connector: unknown kind of work %q", kind)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	item, now := workItem{kind, subject}, time.Now()
+	if ended {
+		delete(f.mu.streaks, item)
+	} else {
+		s, ok := f.mu.streaks[item]
+		if !ok || now.Sub(s.last) > k.expiry {
+			s.first = now
+		}
+		if f.mu.streaks == nil {
+			f.mu.streaks = map[workItem]streak{}
+		}
+		f.mu.streaks[item] = streak{s.first, now, err}
+	}
+	f.tracked.Store(len(f.mu.streaks) > 0)
+}
+
+// tabletAttempted is attempted for work on a tablet.
+func (f *failures) tabletAttempted(kind string, id store.ID, err error) {
+	if err != nil || f.tracked.Load() {
+		f.attempted(kind, strconv.FormatUint(uint64(id), 10), err)
+	}
+}
+
+// reasons returns one sentence for each kind of work that keeps failing, about its oldest streak.
+func (f *failures) reasons() (list []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	byKind := map[string][]workItem{}
+	for item, s := range f.mu.streaks {
+		if k := workKinds[item.kind]; time.Since(s.last) > k.expiry {
+			delete(f.mu.streaks, item)
+		} else if s.last.Sub(s.first) >= k.after {
+			byKind[item.kind] = append(byKind[item.kind], item)
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
+		items, k := byKind[kind], workKinds[kind]
+		oldest := slices.MinFunc(items, func(a, b workItem) int {
+			return cmp.Or(f.mu.streaks[a].first.Compare(f.mu.streaks[b].first), cmp.Compare(a.subject, b.subject))
+		})
+		s, what := f.mu.streaks[oldest], strings.TrimSpace(k.what+" "+oldest.subject)
+		if len(items) > 1 {
+			what += fmt.Sprintf(" (and %d more)", len(items)-1)
+		}
+		cause, _, _ := strings.Cut(s.err.Error(), "\n")
+		list = append(list, fmt.Sprintf("%s has been failing for %s: %s; %s",
+			what, time.Since(s.first).Round(time.Second), cause, cmp.Or(remedyOf(s.err), k.remedy)))
+	}
+	return list
+}
+
+// remedyOf returns the remedy for an error of the operating system, or "".
+func remedyOf(err error) string {
+	switch errno, _ := errors.AsType[syscall.Errno](err); errno {
+	case syscall.ENOSPC, syscall.EDQUOT:
+		return "free space or inodes on that disk (df -h, df -i)"
+	case syscall.EMFILE, syscall.ENFILE:
+		return "raise the limit of open files (LimitNOFILE, ulimit -n) and restart the node"
+	case syscall.EROFS:
+		return "repair the file system and mount it writable"
+	case syscall.EACCES, syscall.EPERM:
+		return "give the node's user permission for it"
+	}
+	return ""
+}
+
+// writeRowsTracked is writeRows for the sender, which retries without end.
+func (n *Node) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	answer, err := n.writeRows(ctx, tablet, entry)
+	failure := err
+	if errors.Is(err, ingest.ErrTabletGone) {
+		failure = nil
+	}
+	n.failures.tabletAttempted(workWriteRows, store.ID(tablet), failure)
+	return answer, err
+}

@@ -1,0 +1,302 @@
+package connector
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"nyala/configs"
+	"nyala/store"
+	"nyala/store/vfs"
+)
+
+// awaitReason waits until the status of a node is unhealthy for a reason that has all the words.
+func (c *cluster) awaitReason(id string, within time.Duration, words ...string) {
+	c.t.Helper()
+	var reasons []string
+	for end := time.Now().Add(within); time.Now().Before(end); time.Sleep(time.Second) {
+		s := c.nodes[id].status(c.t.Context())
+		reasons = s.Reasons
+		if !s.Healthy && slices.ContainsFunc(reasons, func(r string) bool {
+			return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(r, w) })
+		}) {
+			return
+		}
+	}
+	c.t.Errorf("the status does not report %q: its reasons are %q", words, reasons)
+}
+
+func TestFailingDiskWorkIsUnhealthy(t *testing.T) {
+	for name, test := range map[string]struct {
+		rule  vfs.Rule
+		words []string
+	}{
+		"flush":   {vfs.Rule{Op: vfs.OpCreate, Path: "*.flush.*", Err: syscall.ENOSPC}, []string{"node n1: flushing tablet", "no space left", "df -i"}},
+		"compact": {vfs.Rule{Op: vfs.OpCreate, Path: "compacted*", Err: syscall.EMFILE}, []string{"node n1: compacting tablet", "ulimit -n"}},
+		"catalog": {vfs.Rule{Op: vfs.OpCreate, Path: "catalog*", Err: syscall.EIO}, []string{"node n1: saving the catalog", "input/output error"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1, 1, 1)
+				c.startAll()
+				defer c.stopAll()
+				c.awaitHealthy("n1")
+				c.disks["n1"].add(test.rule)
+				for i := range 10 {
+					c.produce(i*20, i*20+20)
+					time.Sleep(c.flush.Age + 2*time.Second)
+				}
+				c.awaitReason("n1", 2*time.Minute, test.words...)
+				c.disks["n1"].heal()
+				time.Sleep(10 * time.Second)
+				c.awaitHealthy("n1")
+				c.await("n1", 200)
+			})
+		})
+	}
+}
+
+// A follower that needs the leader's files and cannot store them runs, but never catches up.
+func TestFailingCopyIsUnhealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		c.isolate("n3", true)
+		for i := range 6 {
+			c.produce(i*20, i*20+20)
+			time.Sleep(2 * c.flush.Age)
+		}
+		c.disks["n3"].add(vfs.Rule{Op: vfs.OpCreate, Path: "*.parquet*", Err: syscall.ENOSPC})
+		c.isolate("n3", false)
+		c.awaitReason("n1", 2*time.Minute, "node n3: copying the files of tablet", "no space left")
+		c.disks["n3"].heal()
+		c.awaitHealthy("n1")
+	})
+}
+
+func TestFailingKafkaWorkIsUnhealthy(t *testing.T) {
+	for name, test := range map[string]struct {
+		reject func(kmsg.Request) kmsg.Response
+		key    kmsg.Key
+		words  []string
+	}{
+		"fetch": {key: kmsg.Fetch, words: []string{"fetching records for connector app, partition app/", "TOPIC_AUTHORIZATION_FAILED"},
+			reject: func(r kmsg.Request) kmsg.Response {
+				out := r.ResponseKind().(*kmsg.FetchResponse)
+				for _, topic := range r.(*kmsg.FetchRequest).Topics {
+					answer := kmsg.FetchResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID}
+					for _, p := range topic.Partitions {
+						answer.Partitions = append(answer.Partitions,
+							kmsg.FetchResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.TopicAuthorizationFailed.Code, PreferredReadReplica: -1})
+					}
+					out.Topics = append(out.Topics, answer)
+				}
+				time.Sleep(100 * time.Millisecond)
+				return out
+			}},
+		"commit": {key: kmsg.OffsetCommit, words: []string{"committing offsets to Kafka for connector app", "GROUP_AUTHORIZATION_FAILED"},
+			reject: func(r kmsg.Request) kmsg.Response {
+				out := r.ResponseKind().(*kmsg.OffsetCommitResponse)
+				out.Topics = []kmsg.OffsetCommitResponseTopic{
+					{Topic: "app", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.GroupAuthorizationFailed.Code}}},
+				}
+				return out
+			}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1, 1, 1)
+				c.startAll()
+				defer c.stopAll()
+				c.awaitHealthy("n1")
+				repair := c.rejectInKafka(test.key, test.reject)
+				c.produce(0, 20)
+				c.awaitReason("n1", 2*time.Minute, test.words...)
+				repair()
+				c.awaitHealthy("n1")
+				c.await("n1", 20)
+			})
+		})
+	}
+}
+
+// rejectInKafka lets reject answer all requests of a kind, until repair is called.
+func (c *cluster) rejectInKafka(key kmsg.Key, reject func(kmsg.Request) kmsg.Response) (repair func()) {
+	var repaired atomic.Bool
+	c.broker.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.broker.KeepControl()
+		if repaired.Load() {
+			return nil, nil, false
+		}
+		return reject(r), nil, true
+	})
+	return func() { repaired.Store(true) }
+}
+
+// The password is revoked while the node runs. Its open connections still answer, so Kafka is not silent.
+func TestRejectedLoginIsUnhealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.Replace(clusterConfig, "tables:", "  sasl: {mechanism: PLAIN, username: u, password: p}\ntables:", 1)
+		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"),
+			kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		time.Sleep(5 * time.Second)
+		repair := c.rejectInKafka(kmsg.SASLAuthenticate, func(r kmsg.Request) kmsg.Response {
+			out := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+			out.ErrorCode = kerr.SaslAuthenticationFailed.Code
+			return out
+		})
+		c.broker.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			return nil, errors.New("the connection for fetches breaks"), true
+		})
+		c.awaitReason("n1", 30*time.Second, "logging in to Kafka for connector app", "SASL_AUTHENTICATION_FAILED", "kafka.sasl")
+		repair()
+		c.awaitHealthy("n1")
+	})
+}
+
+func TestMissingDeadLetterTopicIsUnhealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := clusterConfig + "    dead_letter_topic: letters\n"
+		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.produce(0, 400)
+		c.await("n1", 400)
+		c.produceValues("not json")
+		c.awaitReason("n1", 2*time.Minute, "producing dead letters for connector app", "create the dead_letter_topic")
+	})
+}
+
+func TestPassingFailuresAreNotReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var f failures
+		k, failed := workKinds[store.WorkFlush], errors.New("failed")
+		for _, step := range []struct {
+			pause   time.Duration
+			err     error
+			reasons int
+		}{
+			{0, failed, 0}, {k.after / 2, failed, 0}, {0, nil, 0}, // a success ends a streak
+			{k.after, failed, 0}, {k.expiry + 1, failed, 0}, // so does a long pause
+			{k.after, failed, 1}, {0, nil, 0},
+			{0, failed, 0}, {k.after, failed, 1},
+		} {
+			time.Sleep(step.pause)
+			f.tabletAttempted(store.WorkFlush, 7, step.err)
+			if got := f.reasons(); len(got) != step.reasons {
+				t.Errorf("after %+v: got %q", step, got)
+			}
+		}
+		time.Sleep(k.expiry + 1)
+		if got := f.reasons(); len(got) != 0 {
+			t.Errorf("work that was abandoned: got %q", got)
+		}
+	})
+}
+
+// A rolling change that removes a connector is healthy after each restart, and each state has its note.
+func TestChangedFilesAreNotes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, 1)
+		c.startAll()
+		defer c.stopAll()
+		if s := c.awaitHealthy("n1"); strings.Contains(text(s.Warnings), "configuration file") {
+			t.Errorf("equal files: got notes %q", s.Warnings)
+		}
+		without := *c.config
+		without.Connectors = nil
+		for i, note := range []string{
+			"files differ (n1 versus n2, n3) in connector app:", "files differ (n1, n2 versus n3) in connector app:",
+			"table events gets no rows from Kafka: its connector app is in no node's",
+		} {
+			id := c.config.Cluster.Nodes[i].ID
+			if err := c.nodes[id].Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			c.given[id] = &without
+			c.start(id)
+			oneLine(t, c.awaitHealthy("n3").Warnings, note)
+		}
+	})
+}
+
+func TestConfigPartsIgnoreWhatDiffersByMachine(t *testing.T) {
+	const file = `
+cluster: {name: c, nodes: [{id: n1, peer: 'n1:1', http: 'n1:2', data: here}]}
+node: {memory: 1GiB}
+kafka: {brokers: ['k:1'], sasl: {mechanism: PLAIN, username: u, password: secret}}
+tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 2}}]
+connectors: [{name: app, topics: [a], table: t, consumer_group: g}]
+exports: [{table: t, to: /lake, every: 1h}]`
+	parts := func(from, to string) map[string]string {
+		c, err := configs.Parse("test.yaml", []byte(strings.Replace(file, from, to, 1)), nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return configParts(c)
+	}
+	for _, edit := range [][3]string{
+		{"here", "there", ""}, {"1GiB", "2GiB", ""}, {"secret", "other", ""}, {"k:1", "l:1", "kafka.brokers"},
+		{"name: c,", "name: c, repair_after: 1h,", "cluster"}, {"buckets: 2", "buckets: 4", "table t"},
+		{"[a]", "[b]", "connector app"}, {"group: g", "group: h", "connector app"}, {"every: 1h", "every: 2h", "the export to /lake/t"},
+	} {
+		got, before := "", parts("", "")
+		for name, fingerprint := range parts(edit[0], edit[1]) {
+			if before[name] != fingerprint {
+				got += name
+			}
+		}
+		if got != edit[2] {
+			t.Errorf("%s instead of %s: got a difference in %q, want %q", edit[1], edit[0], got, edit[2])
+		}
+	}
+}
+
+func TestMemoryBeyondTheMachineIsUnhealthy(t *testing.T) {
+	const large = "MemTotal:       8388608 kB\n"
+	machines := []struct {
+		files map[string]string
+		want  string
+	}{
+		{map[string]string{}, ""},
+		{map[string]string{"proc/meminfo": large, "proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "max\n"}, ""},
+		{map[string]string{"proc/meminfo": large, "proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "1073741824\n"}, ""},
+		{map[string]string{"proc/meminfo": "MemTotal: 524288 kB\nMemFree: 1 kB\n"}, "the machine has only 512 MiB"},
+		{map[string]string{"proc/meminfo": large, "proc/self/cgroup": "0::/a/b\n",
+			"sys/fs/cgroup/a/b/memory.max": "max\n", "sys/fs/cgroup/a/memory.max": "268435456\n"}, "(cgroup) allows only 256 MiB"},
+		{map[string]string{"proc/meminfo": large, "proc/self/cgroup": "5:cpu:/x\n4:memory:/docker/1\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "268435456\n"}, "(cgroup) allows only 256 MiB"},
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, 1, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		for _, m := range machines {
+			root := fstest.MapFS{}
+			for name, content := range m.files {
+				root[name] = &fstest.MapFile{Data: []byte(content)}
+			}
+			synctest.Wait()
+			c.nodes["n1"].options.Machine = root
+			if s := c.nodes["n1"].status(t.Context()); s.Healthy != (m.want == "") || !strings.Contains(text(s.Reasons), m.want) {
+				t.Errorf("machine %q: got reasons %q, want %q", m.files, s.Reasons, m.want)
+			}
+		}
+	})
+}

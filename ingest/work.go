@@ -1,0 +1,48 @@
+package ingest
+
+// Background work whose attempts are reported to Options.Attempted.
+
+import (
+	"fmt"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The kinds of background work.
+const (
+	WorkConnect    = "connect"     // to a broker that Kafka's metadata lists
+	WorkLogin      = "login"       // the handshake on a new connection, with SASL
+	WorkFetch      = "fetch"       // of one partition
+	WorkCheckpoint = "checkpoint"  // raising checkpoints
+	WorkCommit     = "commit"      // of the consumer group's offsets
+	WorkDeadLetter = "dead letter" // producing to the dead letter topic
+)
+
+// attempted reports how an attempt ended. detail names a broker or a partition, or is empty.
+func (c *Connector) attempted(work, detail string, err error) {
+	if c.options.Attempted == nil {
+		return
+	}
+	subject := c.options.Name
+	if detail != "" {
+		subject += ", " + detail + ","
+	}
+	c.options.Attempted(work, subject, err)
+}
+
+func (o *owner) attempted(work string, err error) {
+	o.session.connector.attempted(work, fmt.Sprintf("partition %s/%d", o.topic, o.source.Partition), err)
+}
+
+// connectAttempted reports an attempt to connect. conn is nil if the broker was not reached. A seed
+// broker that is down does no harm while another one answers.
+func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, err error) {
+	detail := fmt.Sprintf("broker %s:%d", broker.Host, broker.Port)
+	if conn != nil {
+		c.attempted(WorkConnect, detail, nil)
+		c.attempted(WorkLogin, detail, err)
+	} else if broker.NodeID >= 0 {
+		c.attempted(WorkConnect, detail, err)
+	}
+}
