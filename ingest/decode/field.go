@@ -2,14 +2,25 @@ package decode
 
 // The fields of a record or of its schema, for tables that follow their records.
 
-import "nyala/store/schema"
+import (
+	"fmt"
+	"strings"
+
+	"nyala/store/schema"
+)
 
 // Field is a field of a record, and the column that would hold it.
 type Field struct {
 	Name     string
+	Aliases  []string    // its former names, by its schema; they count in edition 2
 	Type     schema.Type // zero: unknown, as of a null in JSON
 	Optional bool
 	Fields   []Field // of a nested record, whose Type is json
+}
+
+// String is the field on one line, with its aliases after its name.
+func (f Field) String() string {
+	return fmt.Sprintf("{%s %v %t %v}", strings.Join(append([]string{f.Name}, f.Aliases...), "|"), f.Type, f.Optional, f.Fields)
 }
 
 // FieldLister is a Format that can list the fields of the value that it decoded last, also of one

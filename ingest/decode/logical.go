@@ -122,8 +122,12 @@ func (row *Row) LogicalBytes(column int, l Logical, b []byte) Reason {
 	return row.Bytes(column, b)
 }
 
-// LogicalString appends what text stands for.
+// LogicalString appends what text stands for. In edition 2 it is promoted to bytes, as Avro
+// specifies, and not read as base64.
 func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
+	if row.Columns[column].Type.Kind == schema.Binary && row.Options.Edition2() {
+		return row.Bytes(column, text)
+	}
 	if l.Kind == AsJSON && row.Columns[column].Type.Kind == schema.JSON {
 		return row.BareText(column, text)
 	}

@@ -113,7 +113,8 @@ func (row *Row) String(column int, text []byte) Reason {
 	return row.asText(column, text)
 }
 
-// Bytes appends bytes. A uuid takes 16 of them, and text has them in base64.
+// Bytes appends bytes. A uuid takes 16 of them, and text has them in base64. In edition 2 they
+// are promoted to a string, as Avro specifies; only JSON keeps base64.
 func (row *Row) Bytes(column int, b []byte) Reason {
 	switch k := &row.Columns[column]; {
 	case len(b) == 0:
@@ -122,6 +123,11 @@ func (row *Row) Bytes(column int, b []byte) Reason {
 		k.AppendBytes(b)
 	case k.Type.Kind == schema.UUID && len(b) == 16:
 		k.AppendFixed16([16]byte(b))
+	case k.Type.Kind != schema.JSON && row.Options.Edition2():
+		if !utf8.Valid(b) {
+			return row.Refuse(BadUTF8, "bytes that are text in UTF-8; a column of type binary takes any bytes")
+		}
+		return row.String(column, b)
 	case k.Type.Kind == schema.String:
 		k.AppendScratch(base64.StdEncoding.AppendEncode(k.Scratch(), b))
 	case k.Type.Kind == schema.JSON:

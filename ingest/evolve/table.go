@@ -62,8 +62,8 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 	if len(fields) == 0 || t.fitting[&fields[0]] {
 		return nil, nil
 	}
-	c := change{old: t.options.Schema, dropped: t.options.Dropped}
-	if err := c.compare(fields, &t.root, nil, false); err != nil {
+	c := change{old: t.options.Schema, aliases: t.options.Edition2()}
+	if err := c.compare(fields, []*place{&t.root}, nil, t.options.DroppedPaths(), false); err != nil {
 		return nil, err
 	}
 	if c.next == nil {
@@ -79,25 +79,33 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 type change struct {
 	old     *schema.Schema
 	next    *schema.Schema // nil until something changes
-	dropped func(path []string) bool
+	aliases bool           // a field answers to its aliases, too
 	names   Names
 	last    schema.ColumnID
 	added   int // columns that records have brought, in any version
 }
 
-// compare goes through the fields of one object. held says that a column takes the whole object.
-func (c *change) compare(fields []decode.Field, in *place, path []string, held bool) error {
+// compare goes through the fields of one object. It is at several places if columns know it by
+// several names. held says that a column takes the whole object.
+func (c *change) compare(fields []decode.Field, in []*place, path []string, drops decode.Drops, held bool) error {
 	for _, f := range fields {
-		if c.dropped(append(path, f.Name)) {
+		if !c.aliases {
+			f.Aliases = nil
+		}
+		within, dropped := drops.Below(f.Name, f.Aliases)
+		if dropped {
 			continue
 		}
-		var err error
-		if p := in.below[f.Name]; p != nil {
+		places := placesOf(&f, in)
+		whole, entered := held, false
+		for _, p := range places {
 			c.widen(p.columns, f.Type)
-			if p.below != nil {
-				err = c.compare(f.Fields, p, append(path, f.Name), held || len(p.columns) > 0)
-			}
-		} else if !held && f.Type.Valid() {
+			whole, entered = whole || len(p.columns) > 0, entered || p.below != nil
+		}
+		var err error
+		if entered {
+			err = c.compare(f.Fields, places, append(path, f.Name), within, whole)
+		} else if !whole && f.Type.Valid() {
 			err = c.add(append(path, f.Name), f.Type)
 		}
 		if err != nil {
@@ -105,6 +113,18 @@ func (c *change) compare(fields []decode.Field, in *place, path []string, held b
 		}
 	}
 	return nil
+}
+
+// placesOf finds a field within the places of its object.
+func placesOf(f *decode.Field, in []*place) (places []*place) {
+	for _, object := range in {
+		for _, name := range append([]string{f.Name}, f.Aliases...) {
+			if p := object.below[name]; p != nil {
+				places = append(places, p)
+			}
+		}
+	}
+	return places
 }
 
 func (c *change) begin() {

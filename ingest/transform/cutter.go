@@ -3,7 +3,6 @@ package transform
 // Dropped fields: the columns that would take them, and json columns that hold them.
 
 import (
-	"bytes"
 	"slices"
 
 	"nyala/ingest/decode"
@@ -24,8 +23,9 @@ func droppedColumns(o *decode.Options) map[int]bool {
 
 // cutter cuts dropped fields out of json columns.
 type cutter struct {
-	cuts       []cut
-	text, name []byte // scratch
+	cuts []cut
+	text []byte // scratch
+	json decode.Cutter
 }
 
 // cut is one dropped field within a column.
@@ -69,47 +69,12 @@ func (c *cutter) apply(rows *batch.Builder) {
 			replace(k, schema.Value{Bytes: c.text})
 		}
 	}
-	if cap(c.text)+cap(c.name) > scratchMax {
-		c.text, c.name = nil, nil
+	if cap(c.text) > scratchMax {
+		c.text = nil
 	}
 }
 
-// without appends valid JSON without the field at a path. The path goes into every element of an array.
+// without appends valid JSON without the field at a path.
 func (c *cutter) without(dst, value []byte, path []string) []byte {
-	if value[0] == '"' {
-		return c.withoutInText(dst, value, path)
-	}
-	if value[0] != '{' && value[0] != '[' {
-		return append(dst, value...)
-	}
-	dst = append(dst, value[0])
-	for m := decode.MembersOf(value); m.Next(); {
-		switch {
-		case m.Name == nil:
-			dst = c.without(dst, m.Value, path)
-		case string(c.unquote(m.Name)) != path[0]:
-			dst = append(append(append(dst, m.Name...), ':'), m.Value...)
-		case len(path) > 1:
-			dst = c.without(append(append(dst, m.Name...), ':'), m.Value, path[1:])
-		default:
-			continue
-		}
-		dst = append(dst, ',')
-	}
-	return append(bytes.TrimSuffix(dst, []byte(",")), value[0]+2) // in ASCII, } and ] are two behind { and [
-}
-
-// withoutInText follows a path into an object that is the text of a string, as paths of columns do.
-func (c *cutter) withoutInText(dst, value []byte, path []string) []byte {
-	text := bytes.TrimSpace(c.unquote(value))
-	if end, reason := decode.SkipValue(text, 0, 0); reason != "" || end != len(text) || text[0] != '{' {
-		return append(dst, value...)
-	}
-	return decode.AppendQuoted(dst, c.without(nil, bytes.Clone(text), path))
-}
-
-// unquote is the content of a valid string. It is valid until the next call.
-func (c *cutter) unquote(quoted []byte) []byte {
-	c.name, _ = decode.AppendUnescaped(c.name[:0], quoted[1:len(quoted)-1])
-	return c.name
+	return c.json.Without(dst, value, path)
 }

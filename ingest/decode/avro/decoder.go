@@ -27,6 +27,7 @@ type Decoder struct {
 	textKeys *json.Decoder  // reads keys that have no schema
 	key      []int          // the columns that a tombstone's key fills
 	fields   []decode.Field // of the value that was decoded last
+	cutter   decode.Cutter
 }
 
 // valuePlan is what is compiled of a schema of values.

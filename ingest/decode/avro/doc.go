@@ -3,6 +3,7 @@
 // github.com/twmb/avro parses and checks a writer's schema. A [Plan] binds it to the table's columns,
 // once for each schema id. A record is then read from front to back, and each value is appended to
 // its column or skipped. There is no reader's schema: fields find their columns by name, as in JSON.
+// In edition 2 they also answer to their aliases.
 // BenchmarkEvent compares that with the library's own decoding.
 //
 // # Bounds

@@ -22,16 +22,16 @@ func (d *Decoder) compileKey(s *decode.WriterSchema) (*keyPlan, error) {
 	}
 	inner, _ := t.withoutNull()
 	p := &keyPlan{added: map[int]*Plan{}}
-	p.tombstone = d.BindPaths(t, false, func(column int) []string { return d.tombstonePath(inner, column) })
+	p.tombstone = d.bindPaths(t, false, nil, func(column int) []string { return d.tombstonePath(inner, column) })
 	for i, c := range d.Options.Schema.Columns {
 		if d.Options.Add[c.Name] != "key" {
 			continue
 		}
-		p.added[i] = d.BindPaths(t, false, func(column int) []string {
+		p.added[i] = d.bindPaths(t, false, nil, func(column int) []string {
 			if column != i {
 				return nil
 			}
-			return addedPath(inner, &c)
+			return d.addedPath(inner, &c)
 		})
 	}
 	return p, nil
@@ -46,17 +46,17 @@ func (d *Decoder) tombstonePath(t *Type, column int) []string {
 		return nil
 	case t.isScalar() && len(d.key) == 1:
 		return []string{}
-	case t.field(path[0]) < 0 && t.field(name) >= 0:
+	case !d.hasField(t, path[0]) && d.hasField(t, name):
 		return []string{name}
 	}
 	return path
 }
 
 // addedPath is what a column takes of a key of a type: the field of its name, the only field, or all.
-func addedPath(t *Type, c *schema.Column) []string {
+func (d *Decoder) addedPath(t *Type, c *schema.Column) []string {
 	switch {
 	case t.isScalar() || c.Type.Kind == schema.JSON:
-	case t.field(c.Name) >= 0:
+	case d.hasField(t, c.Name):
 		return []string{c.Name}
 	case len(t.Fields) == 1:
 		return []string{t.Fields[0].Name}

@@ -3,6 +3,7 @@ package avro
 // Plans: which columns take which values of a type.
 
 import (
+	"fmt"
 	"slices"
 
 	"nyala/ingest/decode"
@@ -19,6 +20,10 @@ type Plan struct {
 	*paths                  // nil with skipValue and refuseField
 	strict bool             // of a map: other keys than those of byKey are refused
 	name   string           // of a field that is refused
+
+	// For json columns, in edition 2.
+	label []byte       // of the value's branch
+	drops decode.Drops // within the value
 }
 
 // step is how a value is read. Those from longToInt64 on are shortcuts for anyValue, for a value that
@@ -77,33 +82,53 @@ func (d *Decoder) Bind(t *Type, keyOnly bool) *Plan {
 // BindPaths makes a plan that fills each column from its path in a value. An empty path is the value
 // itself, and nil leaves the column out. With strict, a field that no column takes is refused.
 func (d *Decoder) BindPaths(t *Type, strict bool, pathOf func(column int) []string) *Plan {
+	var drops decode.Drops
+	if d.Options.Edition2() {
+		drops = d.Options.DroppedPaths()
+	}
+	return d.bindPaths(t, strict, drops, pathOf)
+}
+
+// bindPaths is BindPaths with the dropped fields. Package transform finds those that a record and its
+// JSON have under the paths of the settings. An alias or the name of a branch would hide one from it.
+func (d *Decoder) bindPaths(t *Type, strict bool, drops decode.Drops, pathOf func(column int) []string) *Plan {
 	root := &paths{}
 	for column := range d.Options.Schema.Columns {
 		if path := pathOf(column); path != nil {
 			root.add(path, column)
 		}
 	}
-	b := binder{d, strict, map[binding]*Plan{}}
-	return b.bind(t, root)
+	b := binder{d, strict, map[binding]*Plan{}, map[[2]*paths]*paths{}}
+	return b.bind(t, root, position{drops: drops})
 }
 
 type binder struct {
 	d      *Decoder
 	strict bool
 	made   map[binding]*Plan // without it, unions of named types would multiply with each level
+	unions map[[2]*paths]*paths
 }
 
 type binding struct {
 	t *Type
 	*paths
+	position string
 }
 
-func (b *binder) bind(t *Type, to *paths) *Plan {
-	if p := b.made[binding{t, to}]; p != nil {
+// position is what the way to a value means for it.
+type position struct {
+	drops   decode.Drops
+	renamed bool // a field on the way has aliases
+	label   []byte
+}
+
+func (b *binder) bind(t *Type, to *paths, at position) *Plan {
+	key := binding{t, to, fmt.Sprintf("%q %t %s", at.drops, at.renamed, at.label)}
+	if p := b.made[key]; p != nil {
 		return p
 	}
-	p := &Plan{t: t, paths: to}
-	b.made[binding{t, to}] = p
+	p := &Plan{t: t, paths: to, label: at.label, drops: at.drops}
+	b.made[key] = p
 	switch {
 	case to != nil && t.Kind == Null && b.d.Options.Edition2():
 		p.step = takeNull
@@ -112,7 +137,8 @@ func (b *binder) bind(t *Type, to *paths) *Plan {
 	case t.Kind == Union:
 		p.step = chooseBranch
 		for _, branch := range t.Branches {
-			p.parts = append(p.parts, b.bind(branch, to))
+			at.label = b.d.labelOfBranch(t, branch)
+			p.parts = append(p.parts, b.bind(branch, to, at))
 		}
 	case to.inside == nil && len(to.columns) == 1:
 		p.column = to.columns[0]
@@ -122,19 +148,34 @@ func (b *binder) bind(t *Type, to *paths) *Plan {
 		}
 	case to.inside != nil && t.Kind == Record:
 		for _, f := range t.Fields {
-			part := b.bind(f.Type, to.inside[f.Name])
-			if b.strict && b.d.isUnknown(to, f.Name) {
+			part, known := b.bindMember(f.Type, to, at, f.Name, b.d.aliasesOf(&f))
+			if b.strict && !known && b.d.isUnknown(to, f.Name) {
 				part = &Plan{step: refuseField, name: f.Name}
 			}
 			p.parts = append(p.parts, part)
 		}
 	case to.inside != nil && t.Kind == Map:
 		p.byKey, p.strict = map[string]*Plan{}, b.strict
-		for key, inside := range to.inside {
-			p.byKey[key] = b.bind(t.items, inside)
+		for key := range to.inside {
+			p.byKey[key], _ = b.bindMember(t.items, to, at, key, nil)
 		}
 	}
 	return p
+}
+
+// bindMember binds a field of a record, or the value of a key of a map. known says that a column
+// takes it, or that it is dropped.
+func (b *binder) bindMember(t *Type, in *paths, at position, name string, aliases []string) (p *Plan, known bool) {
+	to := in.inside[name]
+	for _, alias := range aliases {
+		to = b.union(to, in.inside[alias])
+	}
+	within, dropped := at.drops.Below(name, aliases)
+	renamed := at.renamed || len(aliases) > 0
+	if dropped && renamed {
+		to = nil
+	}
+	return b.bind(t, to, position{drops: within, renamed: renamed}), to != nil || dropped
 }
 
 // isUnknown tells whether the settings say nothing of a field.

@@ -32,7 +32,7 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		return d.Read(p.parts[slices.Index(p.t.Branches, branch)], s, next)
 	}
 	for _, column := range p.columns {
-		if next, reason = d.cell(p.t, s, at, column); reason != "" {
+		if next, reason = d.cell(p, s, at, column); reason != "" {
 			return 0, reason
 		}
 	}
@@ -127,10 +127,11 @@ func (d *Decoder) withholdsMap(p *Plan, key []byte) (withheld bool) {
 }
 
 // cell appends a value, which is neither null nor a union, to one column.
-func (d *Decoder) cell(t *Type, s []byte, at, column int) (next int, reason decode.Reason) {
+func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason decode.Reason) {
+	t := p.t
 	if !t.isScalar() {
 		if d.Columns[column].Type.Kind == schema.JSON {
-			return d.jsonCell(t, s, at, column)
+			return d.jsonCell(p, s, at, column)
 		}
 		d.Fault.Got = "an Avro " + kinds[t.Kind].name
 		return 0, d.Stop(decode.BadType, column, at, d.Columns[column].Type.String()+"; a column of type json takes any value")
@@ -154,6 +155,9 @@ func (d *Decoder) cell(t *Type, s []byte, at, column int) (next int, reason deco
 	case Record:
 		reason = d.Decimal(column, b, int(v))
 	default:
+		if p.drops != nil && d.Columns[column].Type.Kind == schema.JSON {
+			b = d.cutter.TextWithout(b, p.drops)
+		}
 		reason = d.LogicalString(column, t.logical, b)
 	}
 	if reason != "" {

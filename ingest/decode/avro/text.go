@@ -15,7 +15,7 @@ const (
 	textExtra  = 1 << 20
 )
 
-// textWriter writes one value as JSON. A union is its value alone, without the name of its branch.
+// textWriter writes one value as JSON. A union is its value alone, unless its branch has a label.
 type textWriter struct {
 	d     *Decoder
 	s     []byte // the record
@@ -24,11 +24,11 @@ type textWriter struct {
 }
 
 // jsonCell appends a record, an array or a map to a json column.
-func (d *Decoder) jsonCell(t *Type, s []byte, at, column int) (next int, reason decode.Reason) {
+func (d *Decoder) jsonCell(p *Plan, s []byte, at, column int) (next int, reason decode.Reason) {
 	k := &d.Columns[column]
 	start := len(k.Scratch())
 	w := textWriter{d, s, k.Scratch(), start + textGrowth*(len(d.Record.Key)+len(d.Record.Value)) + textExtra - d.Expanded}
-	if next, reason = w.value(t, at, 1); reason != "" {
+	if next, reason = w.labelled(p.label, p.t, at, 1, p.drops); reason != "" {
 		d.Fault.Column = column
 		return 0, reason
 	}
@@ -40,20 +40,34 @@ func (d *Decoder) jsonCell(t *Type, s []byte, at, column int) (next int, reason 
 	return next, ""
 }
 
-func (w *textWriter) value(t *Type, at, depth int) (next int, reason decode.Reason) {
-	t, at, reason = w.d.Branch(t, w.s, at)
+// labelled writes a value within an object that names its branch, if it has a label.
+func (w *textWriter) labelled(label []byte, t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
+	if label == nil {
+		return w.value(t, at, depth, drops)
+	}
+	w.out = append(append(w.out, '{'), label...)
+	next, reason = w.value(t, at, depth+1, drops)
+	w.out = append(w.out, '}')
+	return next, reason
+}
+
+func (w *textWriter) value(t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
 	switch {
-	case reason != "":
-		return 0, reason
+	case t.Kind == Union:
+		branch, at, reason := w.d.Branch(t, w.s, at)
+		if reason != "" {
+			return 0, reason
+		}
+		return w.labelled(w.d.labelOfBranch(t, branch), branch, at, depth, drops)
 	case len(w.out) > w.limit:
 	case t.isScalar():
-		next, reason = w.scalar(t, at)
+		next, reason = w.scalar(t, at, drops)
 	case depth >= decode.DepthMax:
 		return 0, w.d.Stop(decode.TooDeep, -1, at, "")
 	case t.Kind == Record:
-		next, reason = w.record(t, at, depth)
+		next, reason = w.record(t, at, depth, drops)
 	default:
-		next, reason = w.items(t, at, depth)
+		next, reason = w.items(t, at, depth, drops)
 	}
 	if reason == "" && len(w.out) > w.limit {
 		w.d.Fault.Got = "a value that is much longer as JSON"
@@ -62,20 +76,27 @@ func (w *textWriter) value(t *Type, at, depth int) (next int, reason decode.Reas
 	return next, reason
 }
 
-func (w *textWriter) record(t *Type, at, depth int) (next int, reason decode.Reason) {
+func (w *textWriter) record(t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
 	w.out = append(w.out, '{')
+	first := len(w.out)
 	for i := 0; i < len(t.Fields) && reason == ""; i++ {
-		if i > 0 {
+		f := &t.Fields[i]
+		within, dropped := drops.Below(f.Name, f.aliases)
+		if dropped {
+			at, reason = w.d.skip(f.Type, w.s, at, depth+1)
+			continue
+		}
+		if len(w.out) > first {
 			w.out = append(w.out, ',')
 		}
-		w.out = append(w.out, t.Fields[i].label...)
-		at, reason = w.value(t.Fields[i].Type, at, depth+1)
+		w.out = append(w.out, f.label...)
+		at, reason = w.value(f.Type, at, depth+1, within)
 	}
 	w.out = append(w.out, '}')
 	return at, reason
 }
 
-func (w *textWriter) items(t *Type, at, depth int) (next int, reason decode.Reason) {
+func (w *textWriter) items(t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
 	brackets := "[]"
 	if t.Kind == Map {
 		brackets = "{}"
@@ -83,6 +104,13 @@ func (w *textWriter) items(t *Type, at, depth int) (next int, reason decode.Reas
 	w.out = append(w.out, brackets[0])
 	first := len(w.out)
 	next, reason = w.d.eachItem(t, w.s, at, func(key []byte, at int) (int, decode.Reason) {
+		within, dropped := drops, false
+		if t.Kind == Map && drops != nil {
+			within, dropped = drops.Below(string(key), nil)
+		}
+		if dropped {
+			return w.d.skip(t.items, w.s, at, depth+1)
+		}
 		if len(w.out) > first {
 			w.out = append(w.out, ',')
 		}
@@ -92,13 +120,13 @@ func (w *textWriter) items(t *Type, at, depth int) (next int, reason decode.Reas
 			}
 			w.out = append(decode.AppendQuoted(w.out, key), ':')
 		}
-		return w.value(t.items, at, depth+1)
+		return w.value(t.items, at, depth+1, within)
 	})
 	w.out = append(w.out, brackets[1])
 	return next, reason
 }
 
-func (w *textWriter) scalar(t *Type, at int) (next int, reason decode.Reason) {
+func (w *textWriter) scalar(t *Type, at int, drops decode.Drops) (next int, reason decode.Reason) {
 	v, b, next := t.scalar(w.s, at)
 	if next < 0 {
 		return 0, w.d.broken(t, at)
@@ -119,6 +147,9 @@ func (w *textWriter) scalar(t *Type, at int) (next int, reason decode.Reason) {
 	default:
 		if !utf8.Valid(b) {
 			return 0, w.d.Stop(decode.BadUTF8, -1, at, "")
+		}
+		if drops != nil {
+			b = w.d.cutter.TextWithout(b, drops)
 		}
 		w.out = decode.AppendQuoted(w.out, b)
 	}

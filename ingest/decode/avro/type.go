@@ -24,8 +24,9 @@ type Type struct {
 	symbols [][]byte // of an enum
 	size    int      // of a fixed, float, double or boolean, in bytes
 	logical decode.Logical
-	empty   bool    // its values have no bytes
-	solid   []*Type // of a record: the types of its fields that are not empty
+	empty   bool     // its values have no bytes
+	labels  [][]byte // of a union whose branches would look alike in JSON; by branch, nil for most
+	solid   []*Type  // of a record: the types of its fields that are not empty
 }
 
 // Field is a field of a record.
@@ -33,7 +34,8 @@ type Field struct {
 	Name string
 	Type *Type
 
-	label      []byte // as JSON has it in front of the value
+	aliases    []string // former names that no other field of the record has
+	label      []byte   // as JSON has it in front of the value
 	hasDefault bool
 }
 
@@ -126,6 +128,9 @@ func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Typ
 		for i := 0; i < len(n.Branches) && err == nil; i++ {
 			t.Branches[i], err = named.convert(&n.Branches[i], namespace)
 		}
+		if err == nil {
+			t.labels = branchLabels(t.Branches)
+		}
 	case Record:
 		err = named.convertFields(t, n.Fields)
 	}
@@ -137,6 +142,10 @@ func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Typ
 
 func (named namedTypes) convertFields(record *Type, fields []library.SchemaField) error {
 	namespace := record.Name[:max(strings.LastIndexByte(record.Name, '.'), 0)]
+	taken := map[string]bool{}
+	for i := range fields {
+		taken[fields[i].Name] = true
+	}
 	for i := range fields {
 		f := &fields[i]
 		t, err := named.convert(&f.Type, namespace)
@@ -144,7 +153,12 @@ func (named namedTypes) convertFields(record *Type, fields []library.SchemaField
 			return err
 		}
 		_, hasDefault := f.Props[hiddenDefault]
-		record.Fields = append(record.Fields, Field{f.Name, t, append(decode.AppendQuoted(nil, []byte(f.Name)), ':'), hasDefault})
+		aliases := slices.DeleteFunc(slices.Clone(f.Aliases), func(alias string) bool {
+			known := taken[alias]
+			taken[alias] = true
+			return known
+		})
+		record.Fields = append(record.Fields, Field{f.Name, t, aliases, labelOf(f.Name), hasDefault})
 		if !t.empty {
 			record.solid = append(record.solid, t)
 		}
@@ -152,6 +166,9 @@ func (named namedTypes) convertFields(record *Type, fields []library.SchemaField
 	record.empty = len(record.solid) == 0
 	return nil
 }
+
+// labelOf is a name as JSON has it in front of a value.
+func labelOf(name string) []byte { return append(decode.AppendQuoted(nil, []byte(name)), ':') }
 
 func (named namedTypes) find(name, namespace string) (*Type, error) {
 	for _, full := range []string{fullName(name, namespace), name} {
@@ -224,6 +241,7 @@ func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
 	for _, f := range t.Fields {
 		inner, nullable := f.Type.withoutNull()
 		out := decode.Field{Name: f.Name, Type: inner.logical.ColumnType(kinds[inner.Kind].column), Optional: nullable || f.hasDefault}
+		out.Aliases = f.aliases
 		if out.Type.Kind == schema.JSON && len(inner.Fields) <= *left && !slices.Contains(above, inner) {
 			*left -= len(inner.Fields)
 			out.Fields = inner.columns(above, left)

@@ -32,7 +32,7 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 		if f.kind == protoreflect.BytesKind {
 			return d.Bytes(column, v.b)
 		}
-		return d.String(column, v.b)
+		return d.LogicalString(column, decode.Logical{}, v.b)
 	case protoreflect.MessageKind, protoreflect.GroupKind:
 		return d.messageCell(column, f.message, v.b)
 	case protoreflect.BoolKind:

@@ -14,6 +14,7 @@ import (
 // file is a schema as one decoder has it.
 type file struct {
 	descriptor protoreflect.FileDescriptor
+	unwritten  implied
 	bind       func(*message) *binding
 	roots      map[protoreflect.FullName]*root // the messages that records have named
 	usual      *root                           // the first message, or the one that the settings name
@@ -27,7 +28,7 @@ type root struct {
 }
 
 func newFile(s *decode.WriterSchema, message string, bind func(*message) *binding) (*file, error) {
-	descriptor, err := Descriptor(s)
+	descriptor, unwritten, err := compile(s)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +36,7 @@ func newFile(s *decode.WriterSchema, message string, bind func(*message) *bindin
 	if err != nil {
 		return nil, err
 	}
-	f := &file{descriptor: descriptor, bind: bind, roots: map[protoreflect.FullName]*root{}}
+	f := &file{descriptor: descriptor, unwritten: unwritten, bind: bind, roots: map[protoreflect.FullName]*root{}}
 	f.usual = f.root(usual)
 	return f, f.usual.err
 }
@@ -53,8 +54,9 @@ func (f *file) root(d protoreflect.MessageDescriptor) *root {
 }
 
 // follow reads a message path: a count and as many positions, all as varints in zigzag. The count
-// 0 stands for the first message. The root is nil if the path leads to none.
-func (f *file) follow(path []byte) (r *root, size int) {
+// 0 stands for the first message. The root is nil if the path leads to none. Without
+// byText, as before decode.ThirdRules, positions count the messages of the descriptor.
+func (f *file) follow(path []byte, byText bool) (r *root, size int) {
 	count, size := binary.Varint(path)
 	if size <= 0 || count < 0 {
 		return nil, 0
@@ -65,7 +67,10 @@ func (f *file) follow(path []byte) (r *root, size int) {
 	var m protoreflect.MessageDescriptor
 	for siblings := f.descriptor.Messages(); count > 0; count-- {
 		position, n := binary.Varint(path[size:])
-		if m = numbered(siblings, position); n <= 0 || m == nil {
+		if m = declared(siblings, position, f.unwritten); m == nil || !byText {
+			m = numbered(siblings, position)
+		}
+		if n <= 0 || m == nil {
 			return nil, 0
 		}
 		siblings, size = m.Messages(), size+n
@@ -84,9 +89,9 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	case frame.Given || frame.InHeader && len(frame.Rest) == 0:
 		r = f.usual
 	case frame.InHeader:
-		r, _ = f.follow(frame.Rest)
+		r, _ = f.follow(frame.Rest, d.Options.Corrected())
 	default:
-		r, size = f.follow(data[frame.At:])
+		r, size = f.follow(data[frame.At:], d.Options.Corrected())
 	}
 	switch {
 	case r == nil:

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/ast"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
@@ -40,6 +41,27 @@ var builtins = sync.OnceValue(func() []*descriptorpb.FileDescriptorProto {
 
 // Descriptor compiles a schema with its references.
 func Descriptor(s *decode.WriterSchema) (protoreflect.FileDescriptor, error) {
+	descriptor, _, err := compile(s)
+	return descriptor, err
+}
+
+// implied are the messages of a file that its text does not declare as such: the entries of its map
+// fields, and its groups.
+type implied map[protoreflect.FullName]bool
+
+// note adds those among some messages, at any depth. scope is the name of what contains them.
+func (all implied) note(source parser.Result, scope protoreflect.FullName, messages []*descriptorpb.DescriptorProto) {
+	for _, m := range messages {
+		name := scope.Append(protoreflect.Name(m.GetName()))
+		if _, declared := source.MessageNode(m).(*ast.MessageNode); !declared {
+			all[name] = true
+		}
+		all.note(source, name, m.NestedType)
+	}
+}
+
+func compile(s *decode.WriterSchema) (protoreflect.FileDescriptor, implied, error) {
+	unwritten := implied{}
 	texts := map[string]string{}
 	for _, r := range s.References {
 		texts[r.Name] = r.Text
@@ -47,7 +69,7 @@ func Descriptor(s *decode.WriterSchema) (protoreflect.FileDescriptor, error) {
 	texts[rootName] = s.Text
 	find := func(name string) (found protocompile.SearchResult, err error) {
 		if text, ok := texts[name]; ok && !strings.HasPrefix(name, "google/protobuf/") {
-			found.Proto, err = parse(name, text)
+			found.Proto, err = parse(name, text, unwritten)
 			return found, err
 		}
 		for _, f := range builtins() {
@@ -61,14 +83,15 @@ func Descriptor(s *decode.WriterSchema) (protoreflect.FileDescriptor, error) {
 	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(find)), MaxParallelism: 1}
 	files, err := c.Compile(context.Background(), rootName)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return files[0], nil
+	return files[0], unwritten, nil
 }
 
 // parse reads one file. Its text is the language of .proto files, or a descriptor in base64: some
-// serializers register that, and some registries return what they got.
-func parse(name, text string) (*descriptorpb.FileDescriptorProto, error) {
+// serializers register that, and some registries return what they got. The implied messages of
+// the schema itself are added to unwritten.
+func parse(name, text string, unwritten implied) (*descriptorpb.FileDescriptorProto, error) {
 	if raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil {
 		var f descriptorpb.FileDescriptorProto
 		if proto.Unmarshal(raw, &f) == nil {
@@ -88,6 +111,9 @@ func parse(name, text string) (*descriptorpb.FileDescriptorProto, error) {
 		return nil, err
 	}
 	f := result.FileDescriptorProto()
+	if name == rootName {
+		unwritten.note(result, protoreflect.FullName(f.GetPackage()), f.MessageType)
+	}
 	plainOptions(f.ProtoReflect())
 	return f, nil
 }
@@ -154,6 +180,19 @@ func named(file protoreflect.FileDescriptor, name string) (protoreflect.MessageD
 		return nil, fmt.Errorf("%s has no message", rootName)
 	}
 	return nil, fmt.Errorf("%s has no message %q, want one of %s", rootName, name, strings.Join(names, ", "))
+}
+
+// declared finds a message by its position among those that the registry's text declares, which is
+// how Confluent's wire format counts. It returns nil if there is none, or if that is a map's entry.
+func declared(siblings protoreflect.MessageDescriptors, position int64, unwritten implied) protoreflect.MessageDescriptor {
+	for i := range siblings.Len() {
+		if m := siblings.Get(i); !unwritten[m.FullName()] {
+			if position--; position == -1 && !m.IsMapEntry() {
+				return m
+			}
+		}
+	}
+	return nil
 }
 
 // numbered finds a message by its position among its siblings, or returns nil. Serializers that

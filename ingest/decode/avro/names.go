@@ -1,0 +1,64 @@
+package avro
+
+// Names that count in edition 2: the aliases of fields, and the branches of unions.
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// aliasesOf are the other names to which a field answers.
+func (d *Decoder) aliasesOf(f *Field) []string {
+	if !d.Options.Edition2() {
+		return nil
+	}
+	return f.aliases
+}
+
+// hasField reports whether a field of a record answers to a name.
+func (d *Decoder) hasField(t *Type, name string) bool {
+	return slices.ContainsFunc(t.Fields, func(f Field) bool { return f.Name == name || slices.Contains(d.aliasesOf(&f), name) })
+}
+
+// union returns the paths of a value that columns know by two names. Either may be nil.
+func (b *binder) union(p, q *paths) *paths {
+	if p == nil || q == nil {
+		return cmp.Or(p, q)
+	}
+	if both := b.unions[[2]*paths{p, q}]; both != nil {
+		return both
+	}
+	both := &paths{path: p.path, columns: slices.Concat(p.columns, q.columns), all: slices.Concat(p.all, q.all), inside: maps.Clone(p.inside)}
+	for name, inside := range q.inside {
+		if both.inside == nil {
+			both.inside = map[string]*paths{}
+		}
+		both.inside[name] = b.union(both.inside[name], inside)
+	}
+	b.unions[[2]*paths{p, q}] = both
+	return both
+}
+
+// branchLabels names the branches of a union that are objects in JSON, if there are several. As in
+// Avro's own JSON encoding, a record has its full name.
+func branchLabels(branches []*Type) [][]byte {
+	labels, objects := make([][]byte, len(branches)), 0
+	for i, t := range branches {
+		if t.Kind == Map || t.Kind == Record && !t.isScalar() {
+			labels[i], objects = labelOf(cmp.Or(t.Name, kinds[t.Kind].name)), objects+1
+		}
+	}
+	if objects < 2 {
+		return nil
+	}
+	return labels
+}
+
+// labelOfBranch is the name that a json column writes around a branch of a union, or nil.
+func (d *Decoder) labelOfBranch(union, branch *Type) []byte {
+	if union.labels == nil || !d.Options.Edition2() {
+		return nil
+	}
+	return union.labels[slices.Index(union.Branches, branch)]
+}

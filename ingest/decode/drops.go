@@ -1,0 +1,87 @@
+package decode
+
+// Dropped fields: which ones lie within a field, and JSON without them.
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Drops are the paths of dropped fields, from some object of a record.
+type Drops [][]string
+
+// Below returns the drops within a field of the object, or reports that the field is dropped itself.
+// The field answers to its name and to each alias.
+func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool) {
+	for _, path := range d {
+		switch {
+		case path[0] != name && !slices.Contains(aliases, path[0]):
+		case len(path) == 1:
+			return nil, true
+		default:
+			within = append(within, path[1:])
+		}
+	}
+	return within, false
+}
+
+// Cutter cuts fields out of JSON. The zero value is ready for use.
+type Cutter struct{ name []byte }
+
+// cutterScratchMax bounds the memory that a Cutter keeps between calls.
+const cutterScratchMax = 64 << 10
+
+// Without appends valid JSON without the field at a path. The path goes into every element of an array.
+func (c *Cutter) Without(dst, value []byte, path []string) []byte {
+	if value[0] == '"' {
+		return c.withoutInText(dst, value, path)
+	}
+	if value[0] != '{' && value[0] != '[' {
+		return append(dst, value...)
+	}
+	dst = append(dst, value[0])
+	for m := MembersOf(value); m.Next(); {
+		switch {
+		case m.Name == nil:
+			dst = c.Without(dst, m.Value, path)
+		case string(c.unquote(m.Name)) != path[0]:
+			dst = append(append(append(dst, m.Name...), ':'), m.Value...)
+		case len(path) > 1:
+			dst = c.Without(append(append(dst, m.Name...), ':'), m.Value, path[1:])
+		default:
+			continue
+		}
+		dst = append(dst, ',')
+	}
+	return append(bytes.TrimSuffix(dst, []byte(",")), value[0]+2) // in ASCII, } and ] are two behind { and [
+}
+
+// withoutInText follows a path into an object that is the text of a string, as paths of columns do.
+func (c *Cutter) withoutInText(dst, value []byte, path []string) []byte {
+	text := bytes.TrimSpace(c.unquote(value))
+	if end, reason := SkipValue(text, 0, 0); reason != "" || end != len(text) || text[0] != '{' {
+		return append(dst, value...)
+	}
+	return AppendQuoted(dst, c.Without(nil, bytes.Clone(text), path))
+}
+
+// unquote is the content of a valid string. It is valid until the next call.
+func (c *Cutter) unquote(quoted []byte) []byte {
+	name, _ := AppendUnescaped(c.name[:0], quoted[1:len(quoted)-1])
+	if cap(name) <= cutterScratchMax {
+		c.name = name
+	}
+	return name
+}
+
+// TextWithout returns text without the dropped fields if it is a JSON object or array, else as it is.
+func (c *Cutter) TextWithout(text []byte, drops Drops) []byte {
+	value := bytes.TrimSpace(text)
+	if end, reason := SkipValue(value, 0, 0); reason != "" || end != len(value) || value[0] != '{' && value[0] != '[' {
+		return text
+	}
+	for _, path := range drops {
+		value = c.Without(nil, value, path)
+	}
+	return value
+}
