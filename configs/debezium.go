@@ -13,15 +13,19 @@ const (
 	FormatDebeziumAvro Format = "debezium-avro"
 )
 
-// checkDebezium makes changes the default of write, and refuses what would give a wrong table.
+// checkDebezium makes changes the default of write, and refuses what would give a wrong table. With
+// edition 2, insert keeps a history of all events.
 func (c *connectorSettings) checkDebezium() {
 	if c.Format != FormatDebeziumJSON && c.Format != FormatDebeziumAvro {
 		return
 	}
-	if n := c.node("write"); n != nil && (n.text == string(WriteUpsert) || n.text == string(WriteInsert)) {
-		c.fault(n.at, c.object("write"), problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, c.Format), "set write: changes, or leave it out"})
+	if history := c.Write == WriteInsert && c.Edition >= 2; !history {
+		if n := c.node("write"); n != nil && (n.text == string(WriteUpsert) || n.text == string(WriteInsert)) {
+			c.fault(n.at, c.object("write"),
+				problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, c.Format), "set write: changes, or leave it out"})
+		}
+		c.Write = WriteChanges
 	}
-	c.Write = WriteChanges
 	for _, f := range c.Fields {
 		if inRow, ok := strings.CutPrefix(strings.TrimPrefix(f.Path, "payload."), "after."); ok {
 			c.fault(c.node("fields").at, c.object("fields")+" of "+f.Column,

@@ -394,7 +394,7 @@ func (t *Tablet) rowsAhead(rows, bytes int) int {
 func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m, n := t.mu.mem, p.Batch.Rows
 	if p.Truncates() {
-		return t.truncate(p, r), nil
+		return t.truncate(p, r)
 	}
 	if n == 0 {
 		return r, nil

@@ -7,10 +7,13 @@ import "nyala/store/batch"
 // truncate carries out a checked entry that empties the tablet, unless the ledger has seen its
 // record. The rows die as if each was deleted: reads of the past see them, and compactions drop
 // them after the table's history.
-func (t *Tablet) truncate(p *batch.Parsed, r Result) Result {
+func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	if p.Segments[0].Next <= t.scratch.floors[0] {
 		r.Dropped = 1
-		return r
+		return r, nil
+	}
+	if !p.Scope.All() {
+		return t.truncateScope(&p.Scope, r)
 	}
 	s, at := &t.mu.state, r.Timestamp
 	before := s.mem.footprint()
@@ -29,7 +32,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) Result {
 			d.truncated = at
 		}
 	}
-	return r
+	return r, nil
 }
 
 // setAll says that those of the first rows that were alive died at t.

@@ -20,7 +20,8 @@ const nameMax = 120
 type column struct {
 	name  string
 	kind  schema.Type
-	field string // name of its field, if add is empty
+	field string // name of its field, if add and path are empty
+	path  string // in Debezium's envelope
 	add   configs.AddFrom
 	unit  configs.TimestampUnit // of a time that is a number
 	why   string
@@ -38,6 +39,7 @@ type draft struct {
 	key             []*column
 	keyWhy          string
 	changes         bool
+	history         bool // each of Debezium's events is a row
 	buckets         int
 	bucketsWhy      string
 	every, everyWhy string // of ranges by the key's first column; "": none
@@ -132,9 +134,13 @@ func (d *draft) table(p *page, name string) {
 
 func (d *draft) connector(p *page, name string) {
 	p.line(fmt.Sprintf("connectors:\n  - name: %s\n    topics: [%s]\n    table: %[1]s", name, configs.Written(d.topic)), "")
+	p.line(fmt.Sprint("    edition: ", configs.NewestEdition), "")
 	p.line("    format: "+string(d.format), d.formatWhy)
 	if d.changes {
 		p.line("    write: changes", "a tombstone deletes the row of its key")
+	}
+	if d.history {
+		p.line("    write: insert", "each event is a row")
 	}
 	if d.format != configs.FormatRaw {
 		p.line("    on_unknown_field: evolve", "fields that come later become columns")
@@ -145,6 +151,8 @@ func (d *draft) connector(p *page, name string) {
 		switch name := configs.Written(c.name); {
 		case c.add != "":
 			add = append(add, fmt.Sprintf("%s: %s", name, c.add))
+		case c.path != "":
+			fields = append(fields, name+": "+c.path)
 		case c.unit != "":
 			fields = append(fields, fmt.Sprintf("%s: {path: %s, unit: %s}", name, configs.Written(path), c.unit))
 		case path != c.name:

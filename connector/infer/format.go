@@ -131,6 +131,6 @@ func hasChange(object map[string]json.RawMessage) bool {
 func isChangeEvent(r decode.Record) bool {
 	var object, payload map[string]json.RawMessage
 	frame, _ := decode.FrameOf(&r)
-	return json.Unmarshal(r.Value[frame.At:], &object) == nil &&
+	return r.Value != nil && json.Unmarshal(r.Value[frame.At:], &object) == nil &&
 		(hasChange(object) || json.Unmarshal(object["payload"], &payload) == nil && hasChange(payload))
 }

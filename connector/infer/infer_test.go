@@ -162,3 +162,36 @@ func TestDebezium(t *testing.T) {
 		}
 	}
 }
+
+func eventOf(op, side, table, row string) string {
+	return fmt.Sprintf(`{"op":%q,%q:%s,"source":{"db":"shop","table":%q,"lsn":1}}`, op, side, row, table)
+}
+
+func TestSourceTablesStayApart(t *testing.T) {
+	const routed = `{"id":1,"__dbz__physicalTableIdentifier":"pg.public.a"}`
+	const wrapped = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":` + routed + `}`
+	const key = "primary_key: [id, source_db, source_table]"
+	a, b := " => "+eventOf("c", "after", "a", `{"id":1}`), " => "+eventOf("c", "after", "b", `{"id":1}`)
+	wantWords(t, sampleOf(routed+a), nil, key, "source_table: source.table", "edition: 2")
+	wantWords(t, sampleOf(wrapped+a, wrapped+" => "), nil, key, "takes 2 of")
+	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+b, `{"id":1} => `), nil, key, "takes 3 of")
+	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+a), nil, "primary_key: [id]")
+	wantWords(t, sampleOf(wrapped+` => {"id":1,"__deleted":"false"}`), nil, "primary_key: [kafka_key]", "takes 1 of")
+}
+
+func TestEventsWithoutKeysAreAHistory(t *testing.T) {
+	wantWords(t, sampleOf(eventOf("c", "after", "a", `{"n":1}`), eventOf("d", "before", "a", `{"n":1}`)), nil,
+		"takes 2 of", "write: insert", "op: __op", "kafka_offset]")
+	wantWords(t, sampleOf(`{"n":1,"__deleted":"false"}`, `{"n":1,"__deleted":"true"}`), nil, "takes 2 of", "write: insert", "deleted: __deleted")
+}
+
+func TestOnlyNumbersNamedLikeTimesBecomeTimes(t *testing.T) {
+	for want, names := range map[string]string{
+		"timestamp": "created created_at updatedAt modified_on ts eventTime event_timestamp_s epoch_seconds start_date",
+		"int64":     "created_by updated_by_id date_id time_zone_id lifetime_bytes ts_sequence status format",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			wantWords(t, sampleOf(`{"`+name+`":1790000001}`), nil, "name: "+name+", type: "+want)
+		}
+	}
+}

@@ -13,24 +13,44 @@ import (
 	"nyala/configs"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/ingest/decode/debezium"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
 func (in *inference) guessKey(ctx context.Context, d *draft) error {
+	keys := keysOf(in.Records)
+	keyShape, err := in.keyShape(ctx, d, keys)
+	if err != nil {
+		return err
+	}
+	var origin []*column
+	routed := isRouted(keys, keyShape)
+	if in.hasEvents(d) {
+		if origin, err = in.addOrigin(ctx, d, routed); err != nil {
+			return err
+		}
+	}
 	plain, err := in.try(ctx, d, in.Records, nil)
 	if err != nil {
 		return err
 	}
 	in.taken = plain.Records
-	keys := keysOf(in.Records)
-	fields, err := in.keyFields(ctx, *d, keys)
-	if err != nil {
-		return err
+	var fields []*column
+	if origin != nil { // these columns stand for the field that routing has added
+		keyShape.fields = slices.DeleteFunc(keyShape.fields, func(f decode.Field) bool { return f.Name == debezium.RoutedField })
+	}
+	if origin != nil || !routed {
+		if fields, err = in.keyFields(ctx, *d, keys, keyShape); err != nil {
+			return err
+		}
 	}
 	why := in.whyChanges(d)
 	keyless := slices.ContainsFunc(plain.Records, func(i int) bool { return len(in.Records[i].Key) == 0 })
 	if why == "" || keyless || len(keys) == 0 && fields == nil && !in.Compacted {
+		if in.hasEvents(d) {
+			return in.keepHistory(ctx, d)
+		}
 		in.keepAll(d, plain, fields)
 		return nil
 	}
@@ -39,6 +59,10 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 	if fields == nil {
 		d.key = []*column{d.added(configs.AddKey, textOrBinary(keys))}
 		d.keyWhy = why + ", so a record replaces the row of its key.\nNo fields of the values are known to equal that key."
+	}
+	if origin != nil {
+		d.key = slices.Concat(d.key, origin)
+		d.keyWhy += "\nThe source table is part of the key, so that the rows of different tables stay apart."
 	}
 	return nil
 }
@@ -50,7 +74,7 @@ func (in *inference) whyChanges(d *draft) string {
 		return "The topic is compacted"
 	case slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Value == nil && r.Key != nil }):
 		return "The topic has tombstones"
-	case d.format == configs.FormatDebeziumAvro || d.format == configs.FormatDebeziumJSON && slices.ContainsFunc(in.Records, isChangeEvent):
+	case in.hasEvents(d):
 		return "These are Debezium's changes"
 	}
 	return ""
@@ -71,23 +95,31 @@ func keysOf(records []decode.Record) (keys []decode.Record) {
 	return keys
 }
 
-// keyFields finds the columns that have the whole key in every record; nil if none do.
-func (in *inference) keyFields(ctx context.Context, d draft, keys []decode.Record) ([]*column, error) {
+// keyShape is the shape of the keys. It is empty if that is unknown.
+func (in *inference) keyShape(ctx context.Context, d *draft, keys []decode.Record) (*shape, error) {
 	if len(keys) == 0 && len(in.Records) > 0 || d.format == configs.FormatRaw {
-		return nil, nil
+		return &shape{}, nil
 	}
 	s, err := in.shapeOf(ctx, keys, "-key")
 	if errors.Is(err, errNothing) || errors.Is(err, errNoRegistry) || errors.Is(err, errUnreadable) {
-		s = &shape{} // a number in binary begins as the id of a schema does
-	} else if err != nil {
-		return nil, err
+		return &shape{}, nil // a number in binary begins as the id of a schema does
+	}
+	return s, err
+}
+
+// keyFields finds the columns that have the whole key in every record; nil if none do.
+func (in *inference) keyFields(ctx context.Context, d draft, keys []decode.Record, s *shape) ([]*column, error) {
+	if d.format == configs.FormatRaw {
+		return nil, nil
 	}
 	var candidates [][]*column
 	if s.format != configs.FormatRaw && len(s.fields) > 0 {
 		candidates = append(candidates, d.columnsOf(s.fields))
 	} else if len(keys) > 0 {
 		for _, c := range d.columns {
-			candidates = append(candidates, []*column{c})
+			if c.path == "" {
+				candidates = append(candidates, []*column{c})
+			}
 		}
 	}
 	d.changes = true

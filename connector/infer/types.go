@@ -16,7 +16,9 @@ var (
 	dateText = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
 	timeText = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d`)
 	uuidText = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-	timeName = regexp.MustCompile(`(?i:time|epoch|(^|_)(ts|at|date|created|updated|modified)($|_))|[a-z](At|Ts|Date)$`)
+	// A name's last word says what it is, apart from a unit: created_by and time_zone_id are not times.
+	timeName = regexp.MustCompile(`((?i:time|timestamp|epoch|(^|_)(ts|at|date|(created|updated|modified)(_?on)?))|[a-z](At|Ts|Date))` +
+		`(?i:_s|_?(ms|us|ns|secs?|seconds|millis|micros|nanos|utc|unix|epoch))*$`)
 )
 
 // The seconds since 1970 between which a number looks like a time: the years 2000 to 2099.

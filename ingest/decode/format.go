@@ -42,6 +42,8 @@ type Row struct {
 	// The format sets it once; nil means BareText.
 	KeyColumn func(column int, key []byte) Reason
 
+	Event Event
+
 	// Of the record at hand. Decode sets them.
 	Columns []batch.ColumnBuilder // of the table, in the schema's order; nil between records
 	Above   int                   // rows above this one: a column with more has its value
@@ -105,6 +107,7 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row := f.AsRow()
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
 	row.Record, row.Expanded, row.nulls = r, 0, row.nulls[:0]
+	row.Event.Moved, row.Event.Truncated = false, row.Event.Truncated[:0]
 	row.ClearFault()
 	op, text := row.Options.Op, r.Value
 	var reason Reason
@@ -121,6 +124,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		reason = NoValue
 	}
 	if op == batch.Truncate {
+		if reason == "" {
+			reason = row.noteTruncated(r)
+		}
 		rows.Truncate(row.Above)
 	} else if reason == "" {
 		reason = row.complete(r, op == batch.Delete)

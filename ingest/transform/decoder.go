@@ -31,6 +31,7 @@ type Decoder struct {
 	Format decode.Format
 	events *cloudevents.Opener // nil: records are no CloudEvents
 	cutter *cutter             // nil: no json column holds a dropped field
+	gate   *gate               // nil: the condition leaves out no source table
 	filter *filter             // nil: all rows fit
 	hasher *hasher             // nil: no column is hashed
 }
@@ -50,6 +51,9 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 		if d.filter, err = newFilter(t.Where, o, newFormat); err != nil {
 			return nil, err
 		}
+		if d.gate, err = newGate(d.filter, d.Format.AsRow().Event.Origin, o, newFormat); err != nil {
+			return nil, err
+		}
 	}
 	if len(t.Hash) > 0 {
 		if d.hasher, err = newHasher(t, o.Schema); err != nil {
@@ -64,9 +68,15 @@ func (d *Decoder) Plain() bool { return *d == Decoder{Format: d.Format} }
 
 // Decode is decode.Decode with the transforms.
 func (d *Decoder) Decode(r *decode.Record, rows *batch.Builder) (op batch.Op, err error) {
+	d.Format.AsRow().Event.Moved = false // the format may not see this record
 	if d.events != nil {
 		defer d.events.Release()
 		if r, err = d.events.Open(r, d.Format.AsRow().Options.Changes); err != nil {
+			return 0, err
+		}
+	}
+	if d.gate != nil {
+		if err := d.gate.check(r); err != nil {
 			return 0, err
 		}
 	}

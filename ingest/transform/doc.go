@@ -16,6 +16,9 @@
 // it always passes. Both are left out only if the condition needs nothing but the primary key: such
 // a row has never fitted.
 //
+// Debezium's events of a source table that can never fit are left out too, whatever they do
+// (origin.go).
+//
 // Topics with several kinds of events are the usual reason for a condition, and the other kinds
 // seldom fit the table. So a bad record is read again, for the condition's columns alone. If it does
 // not fit the condition, it is no dead letter.

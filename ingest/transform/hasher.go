@@ -45,12 +45,17 @@ func (h *hasher) apply(op batch.Op, rows *batch.Builder) {
 		if v.Null || kept || op == batch.Delete && len(v.Bytes) == 0 && !slices.Contains(h.key, column) {
 			continue
 		}
-		h.mac.Reset()
-		h.mac.Write(v.Bytes)
-		sum := h.mac.Sum(h.sum[:0])
-		if k.Type.Kind == schema.String {
-			sum = hex.AppendEncode(h.digits[:0], sum)
-		}
-		replace(k, schema.Value{Bytes: sum})
+		replace(k, schema.Value{Bytes: h.hash(k.Type.Kind, v.Bytes)})
 	}
+}
+
+// hash is what a column of a kind stores for a value. It is valid until the next call.
+func (h *hasher) hash(kind schema.Kind, value []byte) []byte {
+	h.mac.Reset()
+	h.mac.Write(value)
+	sum := h.mac.Sum(h.sum[:0])
+	if kind == schema.String {
+		return hex.AppendEncode(h.digits[:0], sum)
+	}
+	return sum
 }

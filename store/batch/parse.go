@@ -15,6 +15,7 @@ type Parsed struct {
 	Header   Header
 	Sum      uint32 // CRC32C of the entry's body
 	Batch    Batch
+	Scope    Scope // of a truncation
 	Segments []offsets.Segment
 	Noted    bool     // rows have no origin, and segments only say how far sources have come
 	Segment  []uint16 // per row, nil without origins
@@ -31,7 +32,7 @@ func (p *Parsed) Op(i int) Op {
 	return Op(p.op)
 }
 
-// Truncates tells whether the entry deletes all rows.
+// Truncates tells whether the entry deletes all rows of its Scope.
 func (p *Parsed) Truncates() bool { return Op(p.op) == Truncate }
 
 // Offset is the source offset of row i; the entry must have origins.
@@ -111,11 +112,15 @@ func (c *cursor) parse(p *Parsed) error {
 			return fmt.Errorf("operation %d is unknown", o)
 		}
 	}
-	if p.Truncates() && (rows > 0 || segments != 1 || p.Segments[0].Empty()) {
-		return fmt.Errorf("a truncation with %d rows and %d segments, want no row and one segment with a record", rows, segments)
+	if p.Truncates() && (rows > 1 || segments != 1 || p.Segments[0].Empty()) {
+		return fmt.Errorf("a truncation with %d rows and %d segments, want at most one row and one segment with a record", rows, segments)
 	}
 	if p.ops == nil && Op(p.op) > Truncate {
 		return fmt.Errorf("operation %d is unknown", p.op)
+	}
+	if p.Truncates() && rows == 1 {
+		p.Segment, p.Delta = nil, nil
+		return c.columns(&p.Scope.Batch, rows, columns)
 	}
 	return c.columns(&p.Batch, rows, columns)
 }

@@ -19,7 +19,7 @@ const (
 	Delete Op = 2
 	Update Op = 3 // an upsert if there is a row, else nothing
 	// Truncate deletes all rows. It is the operation of an entry without rows and with one segment,
-	// whose last offset is the record that says so.
+	// whose last offset is the record that says so. From catalog format 6 on it may have a Scope.
 	Truncate Op = 4
 )
 

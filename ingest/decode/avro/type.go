@@ -24,6 +24,7 @@ type Type struct {
 	symbols [][]byte // of an enum
 	size    int      // of a fixed, float, double or boolean, in bytes
 	logical decode.Logical
+	preset  any      // the default that Kafka Connect has noted; nil: none
 	empty   bool     // its values have no bytes
 	labels  [][]byte // of a union whose branches would look alike in JSON; by branch, nil for most
 	solid   []*Type  // of a record: the types of its fields that are not empty
@@ -134,6 +135,7 @@ func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Typ
 	case Record:
 		err = named.convertFields(t, n.Fields)
 	}
+	t.preset = n.Props["connect.default"]
 	if l := logicalOf(n); t.carries(l) {
 		t.logical = l
 	}

@@ -4,6 +4,7 @@ package debezium
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"nyala/ingest/decode"
@@ -17,6 +18,7 @@ type Avro struct {
 	plain  *avro.Decoder // has the Row, and reads all values
 	events events
 	plans  *decode.Plans[*avroPlan]
+	keys   *decode.Plans[*avro.Type]
 
 	// Of the record at hand. Value resets them.
 	plan   *avroPlan
@@ -60,6 +62,9 @@ func NewAvro(o decode.Options) (*Avro, error) {
 	if d.plans, err = decode.NewPlans(d.Row, decode.OfValue, decode.Avro, d.compile); err != nil {
 		return nil, err
 	}
+	if d.keys, err = decode.NewPlans(d.Row, decode.OfKey, decode.Avro, avro.Parse); err != nil {
+		return nil, err
+	}
 	return d, nil
 }
 
@@ -101,12 +106,14 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 // bind makes the plans for the row of type t, which an envelope has in before or after.
 func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
 	side := avroSide{part: in, t: t}
-	if t == nil {
+	if t == nil && !d.Options.Corrected() {
 		return side
+	} else if t == nil {
+		t = &avro.Type{Kind: avro.Record} // the envelope may still have columns
 	}
 	inRow, inEnvelope := map[int][]string{}, map[int][]string{}
 	for column := range d.Options.Schema.Columns {
-		if in == before && !slices.Contains(d.events.key, column) {
+		if in == before && !slices.Contains(d.events.ofDeletion, column) {
 			continue
 		}
 		path, outer := paths(&d.Options, column)
@@ -115,7 +122,7 @@ func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
 			inEnvelope[column] = outer
 		}
 	}
-	side.row = d.plain.BindPaths(t, in == after && d.Options.RefuseUnknownFields, func(column int) []string { return inRow[column] })
+	side.row = d.plain.BindPaths(t, (in == after || d.events.history) && d.Options.RefuseUnknownFields, func(column int) []string { return inRow[column] })
 	if len(inEnvelope) > 0 && p.isEnvelope() {
 		side.envelope = d.plain.BindPaths(p.record, false, func(column int) []string { return inEnvelope[column] })
 	}
@@ -202,15 +209,21 @@ func (d *Avro) side(deletion bool) *avroSide {
 	return &d.plan.upsert
 }
 
-func (d *Avro) readRow(value []byte, deletion bool) (found bool, reason decode.Reason) {
-	side, row := d.side(deletion), avroValue{d.plan.record, d.at}
-	if d.plan.isEnvelope() {
+// rowAt finds the row of a side.
+func (d *Avro) rowAt(side *avroSide) (row avroValue, found bool) {
+	if row = (avroValue{d.plan.record, d.at}); d.plan.isEnvelope() {
 		row = d.parts[side.part]
 	}
-	if row.t == nil || row.t != side.t {
+	return row, row.t != nil && row.t == side.t
+}
+
+func (d *Avro) readRow(value []byte, deletion bool) (found bool, reason decode.Reason) {
+	side := d.side(deletion)
+	row, found := d.rowAt(side)
+	if !found {
 		return false, ""
 	}
-	if !deletion {
+	if !deletion || d.events.history {
 		d.listed = d.plan.fields
 	}
 	_, reason = d.plain.Read(side.row, value, row.at)
@@ -225,3 +238,29 @@ func (d *Avro) readEnvelope(value []byte, deletion bool) (reason decode.Reason) 
 }
 
 func (d *Avro) readKey(key []byte) decode.Reason { return d.plain.Key(key) }
+
+func (d *Avro) shapeAtHand() *shape { return &d.plan.shape }
+
+func (d *Avro) eachOfBefore(value []byte, visit visitor) decode.Reason {
+	if row, found := d.rowAt(&d.plan.deletion); found {
+		return d.plain.EachField(row.t, value, row.at, visit)
+	}
+	return ""
+}
+
+func (d *Avro) eachOfKey(key []byte, visit visitor) decode.Reason {
+	if !d.keys.Framed(key) {
+		eachOfTextKey(key, visit)
+		return ""
+	}
+	t, frame, reason := d.keys.For(key)
+	if reason != "" {
+		return reason
+	}
+	t, at, reason := d.plain.Branch(t, key, frame.At)
+	if reason != "" || d.plain.EachField(t, key, at, visit) != "" {
+		d.Fault.Got = fmt.Sprintf("the record's key of %d bytes", len(key))
+		return decode.BadKey
+	}
+	return ""
+}

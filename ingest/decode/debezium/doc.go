@@ -11,6 +11,10 @@
 //
 // Inserts are upserts, because Debezium sends events again after a crash, and whole snapshots too.
 //
+// A record has one row, with one exception: an update whose before has another primary key also
+// deletes the row of that key (before.go). A topic may have several source tables, which the columns
+// of origin.go tell apart. With batch.Insert and edition 2 the table is a history: each event is a row.
+//
 // event.go has what an event does, for both encodings. An encoding finds the parts of a record and
 // reads them into columns. Its caches of schemas never change what becomes of a record.
 //

@@ -11,8 +11,8 @@ import (
 	"nyala/store/schema"
 )
 
-// encoding reads the parts of the record at hand into columns. For a deletion it reads the primary
-// key's columns only: the others hold zeros and nulls that need not fit the table.
+// encoding reads the parts of the record at hand into columns. For a deletion it reads those of
+// ofDeletion only: the others hold zeros and nulls that need not fit the table.
 type encoding interface {
 	// readRow reads after, or before for a deletion, or a flattened row. found is false if that is
 	// no record.
@@ -21,19 +21,55 @@ type encoding interface {
 	readEnvelope(value []byte, deletion bool) decode.Reason
 	// readKey reads a record's key.
 	readKey(key []byte) decode.Reason
+
+	shapeAtHand() *shape
+	// eachOfBefore visits the fields of the row that a deletion reads, if there is one.
+	eachOfBefore(value []byte, visit visitor) decode.Reason
+	// eachOfKey visits the fields of a key, if it is a record.
+	eachOfKey(key []byte, visit visitor) decode.Reason
 }
+
+// visitor gets a field with its value as JSON, and may keep both. preset reports whether the value
+// may be the default of the field's schema.
+type visitor func(name, value []byte, preset bool)
 
 // events makes rows of events.
 type events struct {
 	row      *decode.Row
 	encoding encoding
 	key      []int // the primary key's columns that come from the record
-	withheld []int // columns for which the record at hand has the placeholder
+	// of key: the columns that are fields of the row, and those that name the source table
+	keyInRow, keyOrigin []int
+	// the columns that a deletion or a truncation reads: key and decode.Event.Origin, or all in a history
+	ofDeletion []int
+	history    bool // each event is inserted as a row
+	byOffset   bool // the primary key has the record's offset
+
+	withheld []int  // columns for which the record at hand has the placeholder
+	former   []byte // the encoded key of an update's before
 }
 
 func newEvents(row *decode.Row, e encoding) events {
-	unread := func(column int) bool { return row.Options.Path(column) == nil }
-	return events{row: row, encoding: e, key: slices.DeleteFunc(row.KeyColumns(), unread)}
+	o := &row.Options
+	unread := func(column int) bool { return o.Path(column) == nil }
+	out := events{row: row, encoding: e, key: slices.DeleteFunc(row.KeyColumns(), unread), history: o.Op == batch.Insert}
+	if out.ofDeletion = out.key; !o.Corrected() {
+		return out
+	}
+	row.Event.Origin, out.ofDeletion = originColumns(o), nil
+	for column, c := range o.Schema.Columns {
+		inKey, ofOrigin := slices.Contains(out.key, column), slices.Contains(row.Event.Origin, column)
+		if _, inEnvelope := paths(o, column); inKey && ofOrigin {
+			out.keyOrigin = append(out.keyOrigin, column)
+		} else if inKey && inEnvelope == nil {
+			out.keyInRow = append(out.keyInRow, column)
+		}
+		if inKey || ofOrigin || out.history {
+			out.ofDeletion = append(out.ofDeletion, column)
+		}
+		out.byOffset = out.byOffset || o.Add[c.Name] == "offset" && slices.Contains(o.Schema.Key, column)
+	}
+	return out
 }
 
 // oldKeyHeader is on the insert that follows the delete when a row's key changes.
@@ -42,16 +78,23 @@ const oldKeyHeader = "__debezium.oldkey"
 // change fills the row of an event whose op is given.
 func (e *events) change(value, op []byte) (batch.Op, decode.Reason) {
 	e.withheld = e.withheld[:0]
-	switch string(op) {
-	case "c":
-		return batch.Upsert, e.upsert(value, true)
-	case "r", "u":
-		return batch.Upsert, e.upsert(value, false)
-	case "d":
+	switch kind := string(op); {
+	case e.row.Event.Former:
+		return batch.Delete, e.readDeletion(value)
+	case kind == "u":
+		e.noteFormerKey(value)
+		fallthrough
+	case kind == "c", kind == "r":
+		return e.row.Options.Op, e.upsert(value, kind == "c")
+	case e.history && (kind == "d" || kind == "t"):
+		return batch.Insert, e.readDeletion(value)
+	case kind == "d":
 		return batch.Delete, e.delete(value)
-	case "t":
+	case kind == "t" && len(e.row.Event.Origin) > 0:
+		return batch.Truncate, e.readDeletion(value)
+	case kind == "t":
 		return batch.Truncate, ""
-	case "m":
+	case kind == "m":
 		return 0, decode.NoRow
 	}
 	e.row.Fault.Got = fmt.Sprintf("an unknown op of %d bytes", len(op))
@@ -83,15 +126,20 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 		e.row.Fault.Got = "an event whose after is no record"
 		return e.row.Stop(decode.Envelope, -1, 0, "the row's fields in after; for MongoDB add the transform ExtractNewDocumentState")
 	}
+	e.settleMoved()
 	for _, column := range e.withheld {
 		// The value is in the row of the old key, which is deleted, and may be in another tablet.
-		if created || e.row.Record.Header(oldKeyHeader) != nil || slices.Contains(e.key, column) {
+		moved := created || e.row.Event.Moved || e.row.Record.Header(oldKeyHeader) != nil
+		if moved && !e.history || slices.Contains(e.key, column) {
 			e.row.Fault.Got = unavailable + " for a key, or in a row whose key is new"
 			return e.row.Stop(decode.MissingValue, column, 0, "the value: set REPLICA IDENTITY FULL for the source's table, then update this row there")
 		}
 		e.row.Keep(column)
 	}
-	return e.encoding.readEnvelope(value, false)
+	if reason := e.encoding.readEnvelope(value, false); reason != "" {
+		return reason
+	}
+	return e.requireDeletes()
 }
 
 // withhold tells whether a column's value is the placeholder, and notes it.
@@ -105,18 +153,27 @@ func (e *events) withhold(column int, value []byte) bool {
 	return true
 }
 
+// readDeletion reads the columns of ofDeletion from before and from the envelope.
+func (e *events) readDeletion(value []byte) decode.Reason {
+	if _, reason := e.encoding.readRow(value, true); reason != "" {
+		return reason
+	}
+	return e.encoding.readEnvelope(value, true)
+}
+
 // delete takes the row's key from the value, or else from the record's key.
 func (e *events) delete(value []byte) decode.Reason {
-	_, reason := e.encoding.readRow(value, true)
-	if reason == "" {
-		reason = e.encoding.readEnvelope(value, true)
+	if e.byOffset {
+		e.row.Fault.Got = "a delete, and the primary key has the record's offset"
+		return e.row.Stop(decode.BadKey, -1, 0, "the source's key as the primary key, or edition: 2 and write: insert to keep each event as a row")
 	}
-	key := e.row.Record.Key
-	if reason == "" && key != nil && slices.ContainsFunc(e.key, e.doubtful) {
-		e.row.ClearColumns(e.key)
-		if reason = e.encoding.readKey(key); reason != "" && e.row.Fault.Got == "" {
-			e.row.Fault.Got = fmt.Sprintf("the record's key of %d bytes", len(key))
-		}
+	reason := e.readDeletion(value)
+	switch key := e.row.Record.Key; {
+	case reason != "" || key == nil:
+	case e.row.Options.Corrected():
+		reason = e.confirmKey(value, key)
+	case slices.ContainsFunc(e.key, e.doubtful):
+		reason = e.rereadKey(key)
 	}
 	if reason != "" {
 		return reason
@@ -124,8 +181,19 @@ func (e *events) delete(value []byte) decode.Reason {
 	return e.wholeKey("a delete without this column", "the whole primary key: use the source's key, or set REPLICA IDENTITY FULL for the source's table")
 }
 
+// rereadKey replaces the key's columns by what the record's key has.
+func (e *events) rereadKey(key []byte) decode.Reason {
+	e.row.ClearColumns(e.key)
+	reason := e.encoding.readKey(key)
+	if reason != "" && e.row.Fault.Got == "" {
+		e.row.Fault.Got = fmt.Sprintf("the record's key of %d bytes", len(key))
+	}
+	return reason
+}
+
 // doubtful tells whether the database may not have sent a column of a deleted row. Debezium writes
 // 1970 for such a time if it cannot be null. Tables with ranges often have one in their key.
+// From decode.ThirdRules on, confirmKey decides.
 func (e *events) doubtful(column int) bool {
 	if e.lacks(column) {
 		return true
@@ -142,6 +210,9 @@ func (e *events) lacks(column int) bool { return e.row.Columns[column].Rows() ==
 
 // tombstone fills the key of the row that a record without a value deletes.
 func (e *events) tombstone(key []byte) decode.Reason {
+	if e.history {
+		return decode.NoRow
+	}
 	if key == nil {
 		e.row.Fault.Got = "a tombstone without a key"
 		return e.row.Stop(decode.BadKey, -1, 0, "a key: name its columns in Debezium's message.key.columns")
@@ -149,7 +220,13 @@ func (e *events) tombstone(key []byte) decode.Reason {
 	if len(e.key) == 0 {
 		return ""
 	}
-	if reason := e.encoding.readKey(key); reason != "" {
+	var reason decode.Reason
+	if len(e.keyOrigin) > 0 {
+		reason = e.tombstoneOfOrigin(key)
+	} else {
+		reason = e.encoding.readKey(key)
+	}
+	if reason != "" {
 		return reason
 	}
 	return e.wholeKey("a tombstone whose key lacks this column", "the whole primary key: use the source's key, or add the column to Debezium's message.key.columns")

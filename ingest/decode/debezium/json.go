@@ -63,7 +63,7 @@ func NewJSON(o decode.Options) (*JSON, error) {
 		_, ok := eventTime(&d.Options, column)
 		d.isEventTime = append(d.isEventTime, ok)
 	}
-	for _, column := range d.events.key {
+	for _, column := range d.events.ofDeletion {
 		d.keyOnly.add(&d.Options, column)
 	}
 	return d, nil
@@ -179,19 +179,24 @@ func (d *JSON) outline(text []byte, at int, doc, payload *document) decode.Reaso
 	return ""
 }
 
-func (d *JSON) readRow(value []byte, deletion bool) (found bool, reason decode.Reason) {
-	at, t := d.event.at, d.event.schema
-	if d.event.isEnvelope() {
-		p, name := after, "after"
-		if deletion {
-			p, name = before, "before"
-		}
-		if !d.event.nested[p] {
-			return false, ""
-		}
-		at, t = d.event.parts[p].at, t.member([]byte(name))
+// rowAt finds the row that an upsert or a deletion reads.
+func (d *JSON) rowAt(deletion bool) (at int, t *connectType, found bool) {
+	if !d.event.isEnvelope() {
+		return d.event.at, d.event.schema, true
 	}
+	p, name := after, "after"
 	if deletion {
+		p, name = before, "before"
+	}
+	return d.event.parts[p].at, d.event.schema.member([]byte(name)), d.event.nested[p]
+}
+
+func (d *JSON) readRow(value []byte, deletion bool) (found bool, reason decode.Reason) {
+	at, t, found := d.rowAt(deletion)
+	if !found {
+		return false, ""
+	}
+	if deletion && !d.events.history {
 		return true, d.object(value, at, t, &d.keyOnly.row, someOfRow)
 	}
 	reason = d.object(value, at, t, &d.all.row, allOfRow)
@@ -231,4 +236,42 @@ func (d *JSON) readKey(key []byte) decode.Reason {
 		return decode.BadKey
 	}
 	return ""
+}
+
+func (d *JSON) shapeAtHand() *shape { return &d.event.shape }
+
+func (d *JSON) eachOfBefore(value []byte, visit visitor) decode.Reason {
+	at, t, found := d.rowAt(true)
+	for c := enter(value, at); found && c.next(); {
+		f := t.member(c.name)
+		visit(c.name, c.value(), f != nil && f.preset == string(c.value()))
+	}
+	return ""
+}
+
+func (d *JSON) eachOfKey(key []byte, visit visitor) decode.Reason {
+	eachOfTextKey(key, visit)
+	return ""
+}
+
+// eachOfTextKey visits the fields of a key that is an object of JSON, with or without its schema.
+func eachOfTextKey(key []byte, visit visitor) {
+	at := beginning(key)
+	if _, fault := decode.SkipValue(key, at, 0); byteAt(key, at) != '{' || fault != "" {
+		return
+	}
+	var s shape
+	payload := 0
+	for c := enter(key, at); c.next(); {
+		p := partsByName[string(c.name)]
+		if s.add(p, false); p == wrappedPayload {
+			payload = c.at
+		}
+	}
+	if s.fields == 2 && s.has[wrappedSchema] && s.has[wrappedPayload] {
+		at = payload
+	}
+	for c := enter(key, at); key[at] == '{' && c.next(); {
+		visit(c.name, c.value(), false)
+	}
 }

@@ -18,6 +18,7 @@ type connectType struct {
 	field    string      // its name in the struct around it
 	kind     schema.Kind // JSON for a struct, an array and a map
 	optional bool
+	preset   string // its default, as JSON
 	logical  decode.Logical
 	fields   []*connectType // of a struct
 	byName   map[string]*connectType
@@ -85,6 +86,8 @@ func parseType(text []byte, depth int) (t *connectType, err error) {
 			t.field = string(word(value))
 		case "optional":
 			t.optional = value[0] == 't'
+		case "default":
+			t.preset = string(value)
 		case "name":
 			name = word(value)
 		case "parameters":

@@ -50,7 +50,10 @@ func eventTime(o *decode.Options, column int) (unit decode.Unit, ok bool) {
 
 // forEvents returns the options with what always holds for change events.
 func forEvents(o decode.Options) decode.Options {
-	o.Changes, o.Op = true, batch.Upsert
+	if history := o.Op == batch.Insert && o.Edition2(); !history {
+		o.Op = batch.Upsert
+	}
+	o.Changes = true
 	times := map[string]decode.TimeForm{}
 	for i, c := range o.Schema.Columns {
 		if unit, ok := eventTime(&o, i); ok {

@@ -1,0 +1,76 @@
+package infer
+
+// What Debezium's events need besides their rows: the source table, and a history without a key.
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"nyala/configs"
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/debezium"
+	"nyala/store/schema"
+)
+
+// hasEvents reports whether the records are Debezium's, and not other JSON of Kafka Connect.
+func (in *inference) hasEvents(d *draft) bool {
+	return d.format == configs.FormatDebeziumAvro || d.format == configs.FormatDebeziumJSON && slices.ContainsFunc(in.Records, isChangeEvent)
+}
+
+// isRouted reports whether Debezium has added the source table to a key.
+func isRouted(keys []decode.Record, s *shape) bool {
+	return slices.Contains(namesOf(s.fields), debezium.RoutedField) ||
+		slices.ContainsFunc(keys, func(r decode.Record) bool { return bytes.Contains(r.Value, []byte(`"`+debezium.RoutedField+`"`)) })
+}
+
+// addOrigin adds the columns that name the source table, if the topic may have several, and returns
+// them. It takes all that the events have: the next shard may differ in any of them.
+func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (origin []*column, err error) {
+	probe := newDraft(in.Topic, &shape{format: d.format})
+	probe.changes, probe.history = false, true
+	for _, field := range debezium.TableFields {
+		probe.columns = append(probe.columns, &column{name: field, kind: schema.Type{Kind: schema.String}, path: "source." + field})
+	}
+	t, err := in.try(ctx, probe, in.Records, nil)
+	if err != nil {
+		return nil, err
+	}
+	for i, c := range probe.columns {
+		values := &t.Rows.Columns[i]
+		for row := 1; row < values.Rows && values.Nulls == 0; row++ {
+			routed = routed || !bytes.Equal(values.Bytes(row), values.Bytes(0))
+		}
+		if values.Rows > 0 && values.Nulls == 0 {
+			origin = append(origin, c)
+		}
+	}
+	if !routed || !slices.ContainsFunc(origin, func(c *column) bool { return c.name == "table" || c.name == "collection" }) {
+		return nil, nil
+	}
+	for _, c := range origin {
+		c.name, c.why = d.names.For("source", c.name), "the topic is for several source tables"
+	}
+	d.columns = append(d.columns, origin...)
+	return origin, nil
+}
+
+// keepHistory makes each event a row. Without a key, an update or a delete cannot name its row.
+func (in *inference) keepHistory(ctx context.Context, d *draft) error {
+	d.changes, d.history = false, true
+	d.columns = append(d.columns, &column{name: d.names.For("op"), kind: schema.Type{Kind: schema.String}, path: "__op",
+		why: "c insert, r snapshot, u update, d delete, t truncation"})
+	t, err := in.try(ctx, d, in.Records, nil)
+	if op := len(d.columns) - 1; err == nil && t.Rows.Columns[op].Nulls > 0 { // a flattened row has it only with add.fields
+		d.columns[op] = &column{name: d.names.For("deleted"), kind: schema.Type{Kind: schema.Bool}, path: deletedField}
+		t, err = in.try(ctx, d, in.Records, nil)
+	}
+	if err != nil {
+		return err
+	}
+	in.guessRanges(d, t)
+	d.keyWhy = "The records have no key, so this is a history: each change is a row, and so is each delete.\n" +
+		"For a copy of the source's table, make columns that identify a row there the primary key and the hash,\n" +
+		"not nullable, leave out the range, and set write: changes."
+	return nil
+}

@@ -1,0 +1,112 @@
+package debezium
+
+// The key that a row had before an update or a delete, under decode.ThirdRules.
+
+import (
+	"bytes"
+	"slices"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// noteFormerKey encodes the key that an update's before has. It sets Moved if there is one, and
+// settleMoved takes that back if after has the same.
+func (e *events) noteFormerKey(value []byte) {
+	if len(e.keyInRow) == 0 || e.history || !e.encoding.shapeAtHand().isEnvelope() {
+		return
+	}
+	// A before that does not fit the key's columns was never a row.
+	if found, reason := e.encoding.readRow(value, true); found && reason == "" && !slices.ContainsFunc(e.keyInRow, e.lacks) {
+		e.row.Event.Moved, e.former = true, e.appendKey(e.former[:0])
+	}
+	e.row.ClearColumns(e.key)
+	e.row.ClearFault()
+	e.withheld = e.withheld[:0]
+}
+
+func (e *events) settleMoved() {
+	if !e.row.Event.Moved {
+		return
+	}
+	n := len(e.former)
+	e.former = e.appendKey(e.former)
+	e.row.Event.Moved = !bytes.Equal(e.former[:n], e.former[n:])
+	if cap(e.former) > roomMax {
+		e.former = nil
+	}
+}
+
+// appendKey appends the values that the record has in keyInRow.
+func (e *events) appendKey(dst []byte) []byte {
+	for _, column := range e.keyInRow {
+		if !e.lacks(column) {
+			dst = schema.AppendKeyValue(dst, e.row.Columns[column].Type, e.row.Last(column))
+		}
+	}
+	return dst
+}
+
+// confirmKey replaces the columns of a delete that the database may not have sent by those of the
+// record's key. A column that the key lacks is left without a value.
+//
+// Without REPLICA IDENTITY FULL, PostgreSQL sends only its own primary key. Debezium fills the other
+// fields with null, a zero or the column's default. Such a value is real if the record's key has it
+// too, or if a field outside that key has another kind of value, which shows that before is complete.
+func (e *events) confirmKey(value, key []byte) decode.Reason {
+	var sent [][]byte
+	reason := e.encoding.eachOfBefore(value, func(name, value []byte, preset bool) {
+		if !preset && !isBlank(value) && !isAdded(string(name)) {
+			sent = append(sent, name)
+		}
+	})
+	doubtful := slices.DeleteFunc(slices.Clone(e.keyInRow), func(column int) bool {
+		field := e.row.Options.Path(column)[0]
+		return !e.lacks(column) && slices.ContainsFunc(sent, func(name []byte) bool { return string(name) == field })
+	})
+	if reason != "" || len(doubtful) == 0 {
+		return reason
+	}
+	unnamed := 1 // a key that is not a record has one of the fields
+	reason = e.encoding.eachOfKey(key, func(inKey, _ []byte, _ bool) {
+		sent, unnamed = slices.DeleteFunc(sent, func(name []byte) bool { return bytes.Equal(name, inKey) }), 0
+	})
+	if complete := len(sent) > unnamed; reason != "" || complete && !slices.ContainsFunc(doubtful, e.lacks) {
+		return reason
+	}
+	return e.takeFromKey(key, doubtful)
+}
+
+// takeFromKey reads some of the key's columns from the record's key, and leaves the others.
+func (e *events) takeFromKey(key []byte, columns []int) decode.Reason {
+	values := make([]schema.Value, len(e.key))
+	for i, column := range e.key {
+		values[i] = e.row.Last(column)
+		values[i].Bytes = bytes.Clone(values[i].Bytes)
+	}
+	if reason := e.rereadKey(key); reason != "" {
+		return reason
+	}
+	for i, column := range e.key {
+		if !slices.Contains(columns, column) && !values[i].Null {
+			e.row.ClearColumns(e.key[i : i+1])
+			e.row.Columns[column].AppendValue(values[i])
+			e.row.Filled++
+		}
+	}
+	return ""
+}
+
+// isBlank reports whether a value of JSON may be what Debezium writes in place of one that it did
+// not get: null, false, or the zero of a number, text, time or interval.
+func isBlank(value []byte) bool {
+	if bytes.ContainsAny(value[:1], "nf{[") {
+		return true
+	}
+	switch text := bytes.TrimPrefix(bytes.Trim(value, `"`), []byte("1970-01-01")); string(text) {
+	case "AA==", "{}", "P0Y0M0DT0H0M0S":
+		return true
+	default:
+		return len(bytes.Trim(text, "0.:+-TZ ")) == 0
+	}
+}

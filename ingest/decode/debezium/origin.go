@@ -1,0 +1,121 @@
+package debezium
+
+// Several source tables in one topic: the columns that tell them apart.
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// TableFields are the fields of an event's source that name its table, outermost first.
+var TableFields = []string{"name", "db", "keyspace", "schema", "table", "collection"}
+
+// RoutedField is the field that Debezium's topic routing adds to a key. It has the name of the topic
+// that the table would have had, which ends with the schema (if there is one) and the table.
+const RoutedField = "__dbz__physicalTableIdentifier"
+
+// tableField is the one of TableFields that a column takes, from the envelope or from a field or
+// header that ExtractNewRecordState has added. It is empty if there is none.
+func tableField(o *decode.Options, column int) string {
+	name, _ := strings.CutPrefix(o.Add[o.Schema.Columns[column].Name], "headers.")
+	if inRow, _ := paths(o, column); len(inRow) == 1 {
+		name = inRow[0]
+	}
+	name, added := strings.CutPrefix(name, flatPrefix)
+	if name = strings.TrimPrefix(name, "source_"); added && slices.Contains(TableFields, name) {
+		return name
+	}
+	return ""
+}
+
+// originColumns is decode.Event.Origin.
+func originColumns(o *decode.Options) (columns []int) {
+	for i, c := range o.Schema.Columns {
+		add := o.Add[c.Name]
+		constantKey := strings.HasPrefix(add, decode.ConstantPrefix) && slices.Contains(o.Schema.Key, i)
+		if !o.Unread[i] && (tableField(o, i) != "" || add == "topic" || add == "key" && c.Name == RoutedField || constantKey) {
+			columns = append(columns, i)
+		}
+	}
+	return columns
+}
+
+// routedOrigin is what the record's key says of each column of keyOrigin. It is nil unless the key
+// says it of all.
+func (e *events) routedOrigin() (values [][]byte, reason decode.Reason) {
+	var names [][]byte
+	reason = e.encoding.eachOfKey(e.row.Record.Key, func(name, value []byte, _ bool) {
+		if string(name) == RoutedField {
+			names = bytes.Split(word(value), []byte("."))
+		}
+	})
+	if reason != "" || len(names) < 3 { // a shorter one was made by key.field.replacement
+		return nil, reason
+	}
+	for _, column := range e.keyOrigin {
+		switch tableField(&e.row.Options, column) {
+		case "table", "collection":
+			values = append(values, names[len(names)-1])
+		case "schema":
+			values = append(values, names[len(names)-2])
+		default:
+			return nil, ""
+		}
+	}
+	return values, ""
+}
+
+// tombstoneOfOrigin fills the key of a tombstone where that has columns of the source table.
+//
+// Edition 2 leaves out a tombstone that does not name its table: it only repeats the delete before
+// it. requireDeletes rejects the streams in which that does not hold.
+func (e *events) tombstoneOfOrigin(key []byte) decode.Reason {
+	origin, reason := e.routedOrigin()
+	switch {
+	case reason != "":
+		return reason
+	case origin == nil && e.row.Options.Edition2():
+		return decode.NoRow
+	case len(e.keyOrigin) < len(e.key):
+		if reason := e.encoding.readKey(key); reason != "" {
+			return reason
+		}
+	}
+	for i, column := range e.keyOrigin {
+		switch {
+		case origin != nil:
+			e.row.ClearColumns(e.keyOrigin[i : i+1])
+			reason = e.row.Took(column, 0, e.row.String(column, origin[i]))
+		case e.lacks(column):
+			e.row.Fault.Got = "a tombstone that does not name its source table"
+			reason = e.row.Stop(decode.BadKey, column, 0, "no tombstones: set edition: 2, or Debezium's tombstones.on.delete=false")
+		}
+		if reason != "" {
+			return reason
+		}
+	}
+	return ""
+}
+
+// requireDeletes rejects a flattened row whose only deletion would be a tombstone that is left out,
+// or that names another table.
+func (e *events) requireDeletes() decode.Reason {
+	if len(e.keyOrigin) == 0 || !e.row.Options.Edition2() || e.history || e.row.Record.Key == nil {
+		return ""
+	}
+	if s := e.encoding.shapeAtHand(); s.isEnvelope() || s.has[flatDeleted] {
+		return ""
+	}
+	origin, reason := e.routedOrigin()
+	for i, column := range e.keyOrigin {
+		if reason == "" && (origin == nil || e.row.Columns[column].Type.Kind != schema.String || !bytes.Equal(origin[i], e.row.Last(column).Bytes)) {
+			e.row.Fault.Got = "a flattened row whose tombstone would not name its source table"
+			reason = e.row.Stop(decode.BadKey, column, 0, "the field __deleted: set delete.tombstone.handling.mode=rewrite for ExtractNewRecordState")
+		}
+	}
+	return reason
+}

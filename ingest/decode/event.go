@@ -1,0 +1,51 @@
+package decode
+
+// What a change event says besides its row: its source table, and the former key of an update.
+
+import (
+	"bytes"
+	"slices"
+
+	"nyala/store/schema"
+)
+
+// Event is that part of a Row. Only Debezium's formats use it, under ThirdRules.
+type Event struct {
+	// Origin lists the columns that name the source table of a record. No update changes them. The
+	// format sets it once.
+	Origin []int
+	// Former makes Decode read an update as the deletion of the key that its row had before. The
+	// caller sets it, for a record that has set Moved.
+	Former bool
+
+	// Of the record decoded last. Decode resets them.
+	Moved     bool           // it is an update whose row may have had another primary key
+	Truncated []schema.Value // of a truncation: its values in Origin; null where it has none
+}
+
+// Last is the value that a column has taken from the record at hand, or null. It is valid until the
+// column changes.
+func (row *Row) Last(column int) schema.Value {
+	if row.Columns[column].Rows() == row.Above {
+		return schema.Null
+	}
+	values := row.Columns[column].View()
+	return values.Value(row.Above)
+}
+
+// noteTruncated sets Event.Truncated.
+func (row *Row) noteTruncated(r *Record) Reason {
+	for i := range row.added {
+		if a := &row.added[i]; slices.Contains(row.Event.Origin, a.column) {
+			if reason := row.add(a, r); reason != "" {
+				return reason
+			}
+		}
+	}
+	for _, column := range row.Event.Origin {
+		v := row.Last(column)
+		v.Bytes = bytes.Clone(v.Bytes)
+		row.Event.Truncated = append(row.Event.Truncated, v)
+	}
+	return ""
+}

@@ -1,0 +1,101 @@
+package transform
+
+// Change events of several source tables in one topic: those that the condition leaves out, and
+// the rows that the truncation of one table deletes.
+
+import (
+	"slices"
+
+	"nyala/ingest/decode"
+	"nyala/store/batch"
+	"nyala/store/schema"
+	"nyala/store/where"
+)
+
+// gate leaves out the records of source tables that can never fit the condition. Otherwise they
+// would delete the rows of other tables that have the same key.
+//
+// It reads only the columns that name the source table, because the other table's rows and keys
+// need not fit this one. They are the primary key of its probe, so a deletion must have them.
+type gate struct {
+	condition *where.Condition
+	table     *schema.Schema
+	columns   []int          // of the table, in the probe's order
+	values    []schema.Value // by position in the table
+	probe     decode.Format
+	rows      *batch.Builder // of the probe
+}
+
+// newGate returns nil if the condition names none of the columns of origin.
+func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (g *gate, err error) {
+	g = &gate{condition: f.condition, table: o.Schema, values: make([]schema.Value, len(o.Schema.Columns))}
+	narrow, fields, add := &schema.Schema{}, map[string]string{}, map[string]string{}
+	for _, column := range origin {
+		if !slices.Contains(f.columns, column) {
+			continue
+		}
+		c := o.Schema.Columns[column]
+		c.Nullable = true
+		narrow.Key, narrow.Columns, g.columns = append(narrow.Key, len(g.columns)), append(narrow.Columns, c), append(g.columns, column)
+		if from, ok := o.Add[c.Name]; ok {
+			add[c.Name] = from
+		} else if path, ok := o.Fields[c.Name]; ok {
+			fields[c.Name] = path
+		}
+	}
+	if len(g.columns) == 0 || !o.Changes {
+		return nil, nil
+	}
+	o.Schema, o.Fields, o.Add, o.Times, o.Unread, o.RefuseUnknownFields, o.Evolve = narrow, fields, add, nil, nil, false, false
+	g.rows = batch.NewBuilder(narrow.Columns, 1)
+	g.probe, err = newFormat(o)
+	return g, err
+}
+
+// check returns decode.ErrNoRow for a record of another source table, or the error that keeps it
+// from telling.
+func (g *gate) check(r *decode.Record) error {
+	g.rows.Reset()
+	op, err := decode.Decode(g.probe, r, g.rows)
+	if err != nil {
+		return err
+	}
+	for i, column := range g.columns {
+		if op == batch.Truncate {
+			g.values[column] = g.probe.AsRow().Event.Truncated[i]
+		} else if g.values[column], _ = last(&g.rows.Columns[i]); op == batch.Delete && g.values[column].Null {
+			return &decode.BadRecord{
+				Reason: decode.BadKey, Column: g.table.Columns[column].Name, Got: "a deletion that does not name its source table",
+				Want: "the value, because where tests it",
+			}
+		}
+	}
+	known := func(column int) bool {
+		return slices.Contains(g.columns, column) && (op != batch.Truncate || !g.values[column].Null)
+	}
+	if !g.condition.MayFit(g.table, g.values, known) {
+		return decode.ErrNoRow
+	}
+	return nil
+}
+
+// Scope is the rows that the truncation deletes which was decoded last.
+//
+// The topic counts only in the primary key. Elsewhere it is a note, and the rows of an earlier topic
+// of the same source must be deleted too.
+func (d *Decoder) Scope() batch.Scope {
+	row := d.Format.AsRow()
+	var columns []schema.Column
+	var values []schema.Value
+	for i, column := range row.Event.Origin {
+		c, v := row.Options.Schema.Columns[column], row.Event.Truncated[i]
+		if v.Null || row.Options.Add[c.Name] == "topic" && !slices.Contains(row.Options.Schema.Key, column) {
+			continue
+		}
+		if d.hasher != nil && slices.Contains(d.hasher.columns, column) {
+			v.Bytes = slices.Clone(d.hasher.hash(c.Type.Kind, v.Bytes))
+		}
+		columns, values = append(columns, c), append(values, v)
+	}
+	return batch.NewScope(columns, values)
+}

@@ -1,0 +1,90 @@
+package store
+
+// A truncation of one source table: the rows of its scope are deleted.
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// truncateScope marks the live rows of a scope deleted. It reads the scope's columns of all files.
+// Every replica has the same live rows as of the entry, so all delete the same ones.
+func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
+	s, at := &t.mu.state, r.Timestamp
+	var columns []schema.Column
+	for i := range scope.Columns {
+		position := s.schema.PositionOf(scope.Columns[i].ID)
+		if position < 0 {
+			r.Outcome = Malformed
+			return r, nil
+		}
+		columns = append(columns, s.schema.Columns[position])
+	}
+	for _, d := range s.disks {
+		if err := t.truncateDisk(d, scope, columns, at); err != nil {
+			return r, fmt.Errorf("rowset %d: rows of a truncation: %w", d.id, err)
+		}
+	}
+	for _, f := range s.frozen {
+		f.eachInScope(scope, columns, func(row uint32) { t.kill(storedRow{frozen: f, row: row}, at, nil) })
+	}
+	before := s.mem.footprint()
+	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deaths.set(row, at) })
+	s.mem.bytes.Add(s.mem.footprint() - before)
+	return r, nil
+}
+
+func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, visit func(row uint32)) {
+	for _, b := range m.batches {
+		rows := rowset.Fill(b.rows, columns)
+		for i := range rows.Rows {
+			if scope.Covers(rows, i) {
+				visit(b.first + uint32(i))
+			}
+		}
+	}
+}
+
+// truncateDisk also reads the keys if a compaction is replacing d, which finds deleted rows by them.
+func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
+	s := t.mu.schema
+	for _, position := range s.Key {
+		if c := s.Columns[position]; d.leaving && scope.Column(c.ID) == nil {
+			columns = append(slices.Clip(columns), c)
+		}
+	}
+	scan, err := d.RowSet.Scan(rowset.ScanOptions{
+		Columns: columns, Mask: func(first int, selection []uint64) { d.deaths.mask(first, selection, at) },
+	})
+	if err != nil {
+		return err
+	}
+	defer scan.Close()
+	for {
+		b, err := scan.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		keys := batch.NewKeys(s)
+		if d.leaving {
+			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
+		}
+		for i, row := range b.Numbers {
+			switch {
+			case !scope.Covers(&b.Batch, i):
+			case d.leaving:
+				t.kill(storedRow{disk: d, row: row}, at, keys.At(i))
+			default:
+				t.kill(storedRow{disk: d, row: row}, at, nil)
+			}
+		}
+	}
+}

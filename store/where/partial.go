@@ -1,0 +1,28 @@
+package where
+
+// Conditions over rows of which only some columns are known.
+
+import "nyala/store/schema"
+
+// MayFit reports false only if a row does not fit, whatever its other columns have. row is as for
+// Fits, but only the columns at the positions for which known is true are read.
+func (c *Condition) MayFit(s *schema.Schema, row []schema.Value, known func(column int) bool) bool {
+	return c.mayBe(true, s, row, known)
+}
+
+// mayBe reports whether the condition may have a result.
+func (c *Condition) mayBe(result bool, s *schema.Schema, row []schema.Value, known func(column int) bool) bool {
+	switch c.kind {
+	case except:
+		return c.parts[0].mayBe(!result, s, row, known)
+	case allOf, anyOf:
+		needsAll := (c.kind == allOf) == result
+		for _, p := range c.parts {
+			if p.mayBe(result, s, row, known) != needsAll {
+				return !needsAll
+			}
+		}
+		return needsAll
+	}
+	return !known(s.PositionOf(c.test.Column)) || c.Fits(s, row) == result
+}
