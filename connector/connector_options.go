@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/catalog"
 	"nyala/ingest"
 	"nyala/ingest/registry"
 	"nyala/offsets"
@@ -58,6 +59,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
 		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
 	}
+	o.TakesScopes = func() bool { return n.catalog.Snapshot().Format >= catalog.FormatGuards }
 	notes := sourceNotes{n, c.Name}
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
 	for _, node := range n.options.Config.Cluster.Nodes {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"nyala/offsets"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -26,8 +27,9 @@ type chunk struct {
 	settingsVersion uint32 // under which its rows were made
 	// its entries only note how far the source has come, and its rows have no origin
 	noted     bool
-	truncates bool // it is one record, which deletes all rows
-	keeps     bool // some of its rows keep values of the rows that they replace
+	truncates bool        // it is one record, which deletes the rows of its scope
+	scope     batch.Scope // of a truncation
+	keeps     bool        // some of its rows keep values of the rows that they replace
 
 	span   offsets.Range // the offsets it decides
 	first  int64         // offset of its first record; far above span.First after an offset jump

@@ -48,14 +48,19 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 		if err != nil {
 			return err
 		}
+		left = c.formers.without(left)
 		for _, r := range append(left.refused, left.late...) {
-			outcomes[r] = ClaimUnplaced
+			outcomes[c.records[r]] = ClaimUnplaced
 		}
 		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
 			next := w.lane(ctx, s.tablet)
 			var rows []uint32
 			for _, r := range s.rows {
-				if outcomes[r] = max(outcomes[r], ClaimSeen); claims[r].Sequence >= next[claims[r].Source] {
+				i := c.records[r]
+				if !c.formers.has(r) {
+					outcomes[i] = max(outcomes[i], ClaimSeen)
+				}
+				if claims[i].Sequence >= next[claims[i].Source] {
 					rows = append(rows, r)
 				}
 			}
@@ -84,16 +89,22 @@ func (w *ClaimWriter) lane(ctx context.Context, tablet uint64) map[offsets.Sourc
 func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, rows []uint32, claims []Claim, outcomes []ClaimOutcome) error {
 	next, most := w.lane(ctx, tablet), w.EntryRows
 	setDefault(&most, replayEntryRows)
+	claimOf := func(row uint32) *Claim { return &claims[c.records[row]] }
 	for len(rows) > 0 {
 		n, size := 0, 0
-		for n < len(rows) && n < most && (n == 0 || size+len(claims[rows[n]].Row) <= replayEntryBytes) {
-			size += len(claims[rows[n]].Row)
-			n++
+		for ; n < len(rows); n++ {
+			size += len(claimOf(rows[n]).Row)
+			if n > 0 && (n >= most || size > replayEntryBytes) && claimOf(rows[n]) != claimOf(rows[n-1]) { // a claim is never split
+				break
+			}
 		}
 		segments := []offsets.Segment{}
 		of := map[offsets.Source]int{}
-		for _, r := range rows[:n] {
-			source, after := claims[r].Source, claims[r].Sequence+1
+		for k, r := range rows[:n] {
+			if k > 0 && claimOf(r) == claimOf(rows[k-1]) {
+				continue
+			}
+			source, after := claimOf(r).Source, claimOf(r).Sequence+1
 			i, ok := of[source]
 			if !ok {
 				i, of[source] = len(segments), len(segments)
@@ -103,15 +114,17 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 			segments[i].Next = after
 		}
 		answer, err := w.answerOf(ctx, tablet, c, rows[:n], func(e *batch.Write, r uint32) {
-			i := of[claims[r].Source]
+			i := of[claimOf(r).Source]
 			e.Segments, e.Segment = segments, append(e.Segment, uint16(i))
-			e.Delta = append(e.Delta, uint32(claims[r].Sequence-segments[i].First))
+			e.Delta = append(e.Delta, uint32(claimOf(r).Sequence-segments[i].First))
 		})
 		if err != nil {
 			return err
 		}
 		for _, r := range rows[min(answer.Seen, n):n] {
-			outcomes[r] = ClaimSent
+			if !c.formers.has(r) {
+				outcomes[c.records[r]] = ClaimSent
+			}
 		}
 		for _, g := range segments {
 			next[g.Source] = g.Next

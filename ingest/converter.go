@@ -20,7 +20,8 @@ import (
 // `nyala verify` and the retry of dead letters share it, so that they cannot disagree.
 type converter struct {
 	format     decode.Format
-	transforms *transform.Decoder // around format; nil: the settings have none
+	transforms *transform.Decoder // around format
+	plain      bool               // the settings have no transforms
 	record     decode.Record
 	follower   *follower   // nil: the table does not follow its records
 	timeBounds *timeBounds // nil: rows may have any time
@@ -88,10 +89,10 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 		return nil, err
 	}
 	f := t.Format
-	if t.Plain() {
-		t = nil
-	}
-	return &converter{format: f, transforms: t, row: f.AsRow(), follower: newFollower(f), schemas: schemas, timeBounds: newTimeBounds(o, s), truncations: o.Truncations}, nil
+	return &converter{
+		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
+		timeBounds: newTimeBounds(o, s), truncations: o.Truncations,
+	}, nil
 }
 
 // convert appends r as a row to rows, or says why it is none. rows is then as it was.
@@ -108,25 +109,8 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 	if large {
 		before = rows.Bytes()
 	}
-	in := &d.record
 	recorded := r.Timestamp.UnixMilli()
-	*in = decode.Record{
-		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: recorded,
-		Key: r.Key, Value: r.Value, Headers: in.Headers[:0],
-	}
-	for _, h := range r.Headers {
-		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
-	}
-	var op batch.Op
-	var err error
-	if d.transforms == nil {
-		op, err = decode.Decode(d.format, in, rows)
-	} else {
-		op, err = d.transforms.Decode(in, rows)
-	}
-	d.expanded += int64(d.row.Expanded)
-	clear(in.Headers) // otherwise they would keep the whole fetch while the partition is quiet
-	*in = decode.Record{Headers: in.Headers[:0]}
+	op, err := d.decode(r, rows)
 	if err == nil && op == batch.Truncate {
 		if d.truncations == TruncateNever {
 			return 0, &noRow
@@ -154,6 +138,30 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 	}
 	return 0, d.refusalOf(err, r)
 }
+
+// decode is decode.Decode with the transforms.
+func (d *converter) decode(r *kgo.Record, rows *batch.Builder) (op batch.Op, err error) {
+	in := &d.record
+	*in = decode.Record{
+		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(),
+		Key: r.Key, Value: r.Value, Headers: in.Headers[:0],
+	}
+	for _, h := range r.Headers {
+		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
+	}
+	if d.plain {
+		op, err = decode.Decode(d.format, in, rows)
+	} else {
+		op, err = d.transforms.Decode(in, rows)
+	}
+	d.expanded += int64(d.row.Expanded)
+	clear(in.Headers) // otherwise they would keep the whole fetch while the partition is quiet
+	*in = decode.Record{Headers: in.Headers[:0]}
+	return op, err
+}
+
+// scope is the rows that the truncation deletes which was converted last.
+func (d *converter) scope() batch.Scope { return d.transforms.Scope() }
 
 // outgrew tells whether the rows of a chunk take much more memory than its records count for. Such a
 // chunk ends early, and no other begins until it is decided.

@@ -23,6 +23,7 @@ type decoded struct {
 	ops     []batch.Op // per row, if mixed
 	op      batch.Op
 	mixed   bool
+	formers formerRows
 
 	hashes       []uint64
 	slots        []slot
@@ -112,7 +113,7 @@ func (p *decodedPool) put(d *decoded) {
 	d.rows.Reset()
 	d.view = batch.Batch{}
 	d.offsets, d.records, d.ops = d.offsets[:0], d.records[:0], d.ops[:0]
-	d.op, d.mixed = 0, false
+	d.op, d.mixed, d.formers = 0, false, nil
 	d.slots = d.slots[:0]
 	d.size = d.footprint()
 	p.mu.Lock()

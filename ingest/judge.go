@@ -29,7 +29,9 @@ type DeadLetter struct {
 
 // Verdict is what becomes of a dead letter that is judged once more.
 type Verdict struct {
-	Row    []byte // an entry of kind Rows with the one row; nil: the letter is still refused
+	// an entry of kind Rows with the row; nil: the letter is still refused. A second row deletes the
+	// former key of an update.
+	Row    []byte
 	Op     batch.Op
 	Stage  string // where it was refused
 	Code   string
@@ -96,8 +98,10 @@ func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 	if err != nil {
 		return Verdict{}, err
 	}
-	if refused != nil {
+	if former := j.converter.convertFormer(r, refused, j.rows); refused != nil && !former {
 		return refused.verdict(), nil
+	} else if refused != nil {
+		op = batch.Delete // the new row is left out
 	}
 	view := j.rows.View()
 	return Verdict{Op: op, Row: batch.AppendRows(nil, &view, batch.Header{SchemaVersion: j.schema.Version})}, nil
@@ -186,16 +190,20 @@ func chunkOfClaims(l *Layout, claims []Claim) (*chunk, error) {
 			return nil, fmt.Errorf("ingest: claim %d of %s: got schema version %d, want at most the layout's %d: %w",
 				claims[i].Sequence, claims[i].Source, p.Header.SchemaVersion, l.Schema.Version, errStale)
 		}
-		if err == nil && p.Batch.Rows != 1 {
-			err = fmt.Errorf("%d rows, want 1", p.Batch.Rows)
+		if err == nil && p.Batch.Rows != 1 && p.Batch.Rows != 2 {
+			err = fmt.Errorf("%d rows, want 1 or 2", p.Batch.Rows)
+		}
+		if err == nil && p.Batch.Rows == 2 {
+			err = appendRow(c.rows, l, &p.Batch, 1, batch.Delete)
+			c.addFormer(claims[i].Sequence, int32(i))
 		}
 		if err == nil {
-			err = appendRow(c.rows, l, &p.Batch, claims[i].Op)
+			err = appendRow(c.rows, l, &p.Batch, 0, claims[i].Op)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("ingest: claim %d of %s: %w: %w", claims[i].Sequence, claims[i].Source, err, ErrClaim)
 		}
-		c.offsets = append(c.offsets, claims[i].Sequence)
+		c.offsets, c.records = append(c.offsets, claims[i].Sequence), append(c.records, int32(i))
 		c.addOp(claims[i].Op)
 	}
 	c.seal()
@@ -207,7 +215,7 @@ func alignedCopy(b []byte) []byte { return append(make([]byte, 0, max(len(b), 8)
 
 // appendRow appends the row and matches columns by id. A column that the table got later has its
 // default, and one that it has lost is left out.
-func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, op batch.Op) error {
+func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, row int, op batch.Op) error {
 	for i, want := range l.Schema.Columns {
 		k := &rows.Columns[i]
 		at := -1
@@ -220,8 +228,8 @@ func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, op batch.Op) e
 		case at >= 0 && from.Columns[at].Type != want.Type && from.Columns[at].Type != want.Narrow().Type:
 			return fmt.Errorf("column %s is of type %s, want %s", want.Name, from.Columns[at].Type, want.Type)
 		case at >= 0:
-			k.AppendValue(from.Columns[at].Value(0))
-			if from.Columns[at].IsKept(0) {
+			k.AppendValue(from.Columns[at].Value(row))
+			if from.Columns[at].IsKept(row) {
 				k.KeepLast()
 			}
 		case want.Default != nil:

@@ -125,6 +125,8 @@ type Options struct {
 	// BeginTruncation returns the id below which the truncation at an offset empties tablets, the same
 	// one each time, once the Router knows those tablets. nil: it empties all.
 	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
+	// TakesScopes reports whether every replica can apply the truncation of one source table. nil: it can.
+	TakesScopes func() bool
 	// waits for memory; nil means no limit
 	Acquire func(ctx context.Context, bytes int64) error
 	Release func(bytes int64)

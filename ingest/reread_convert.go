@@ -26,14 +26,18 @@ type Reread struct {
 	Rows     batch.Batch // of the table
 	Offsets  []int64     // per row
 	Letters  batch.Batch // rows of nyala.dead_letters
-	// Truncations are the offsets of records that delete all rows.
+	// Truncations are the offsets of records that delete all rows of their Scopes.
 	Truncations []int64
+	Scopes      []batch.Scope
 
 	chunk *rereadConverter
 }
 
 // Op is the operation of a row.
 func (r *Reread) Op(row int) batch.Op { return r.chunk.ops[row] }
+
+// Former reports whether a row deletes the former key of an update. It is never a dead letter.
+func (r *Reread) Former(row int) bool { return r.chunk.formers.has(uint32(row)) }
 
 // Refused makes the rows of nyala.dead_letters for rows that have no place in the table. They are
 // valid until the next call, or until visit returns.
@@ -60,6 +64,7 @@ type rereadConverter struct {
 	offsets    []int64
 	from       []int32 // per row: its record
 	ops        []batch.Op
+	formers    formerRows
 	out        Reread
 }
 
@@ -126,7 +131,7 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	c.rows.Reset()
 	c.letters.Reset()
 	c.source, c.records = s.Source, records
-	c.offsets, c.from, c.ops = c.offsets[:0], c.from[:0], c.ops[:0]
+	c.offsets, c.from, c.ops, c.formers = c.offsets[:0], c.from[:0], c.ops[:0], c.formers[:0]
 	c.out = Reread{Span: offsets.Range{First: next}, chunk: c}
 	n, bytes := 0, int64(0)
 	for ; n < len(records) && n < c.options.Connector.ChunkRows && bytes < int64(c.options.Connector.ChunkBytes); n++ {
@@ -153,19 +158,25 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 		if err != nil {
 			return 0, err
 		}
-		if why == &truncation {
-			c.out.Truncations = append(c.out.Truncations, r.Offset)
+		switch {
+		case why == nil:
+			c.addRow(r.Offset, n, op)
+		case why == &truncation:
+			c.out.Truncations, c.out.Scopes = append(c.out.Truncations, r.Offset), append(c.out.Scopes, c.converters[i].scope())
+		case !why.skip:
+			appendLetter(c.letters, s.Source, r, why)
 		}
-		if why != nil {
-			if !why.skip {
-				appendLetter(c.letters, s.Source, r, why)
-			}
-			continue
+		if c.converters[i].convertFormer(r, why, c.rows) {
+			c.formers = append(c.formers, uint32(len(c.offsets)))
+			c.addRow(r.Offset, n, batch.Delete)
 		}
-		c.offsets, c.from, c.ops = append(c.offsets, r.Offset), append(c.from, int32(n)), append(c.ops, op)
 	}
 	c.out.Span.Next = next
 	rows := c.rows.View()
 	c.out.Rows, c.out.Letters, c.out.Offsets = *rowset.Fill(&rows, c.options.Schema.Columns), c.letters.View(), c.offsets
 	return n, nil
+}
+
+func (c *rereadConverter) addRow(offset int64, record int, op batch.Op) {
+	c.offsets, c.from, c.ops = append(c.offsets, offset), append(c.from, int32(record)), append(c.ops, op)
 }

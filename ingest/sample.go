@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,6 +32,12 @@ type Sample struct {
 
 // TakeSample reads the records at the last n offsets of a topic, from all partitions alike.
 func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, error) {
+	last := func(spans []offsets.Range) map[int32]offsets.Range { return lastOffsets(spans, int64(n)) }
+	return takeSample(ctx, k, topic, sampleBytesMax, last)
+}
+
+// takeSample reads the offsets that choose picks of those that each partition has, up to some bytes.
+func takeSample(ctx context.Context, k Kafka, topic string, most int, choose func([]offsets.Range) map[int32]offsets.Range) (*Sample, error) {
 	client, err := kgo.NewClient(append(k.clientOptions(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait),
 		kgo.FetchMaxBytes(4<<20), kgo.MaxConcurrentFetches(2), kgo.MaxDecompressBatchBytes(sampleBytesMax))...)
@@ -41,7 +48,7 @@ func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, err
 	s := &Sample{Topic: topic}
 	spans, err := s.describe(ctx, kadm.NewClient(client))
 	if err == nil {
-		err = s.read(ctx, client, lastOffsets(spans, int64(n)))
+		err = s.read(ctx, client, choose(spans), most)
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, fmt.Errorf("ingest: Kafka at %s has no topic %q", strings.Join(k.Brokers, ","), topic)
@@ -95,11 +102,11 @@ func lastOffsets(spans []offsets.Range, n int64) map[int32]offsets.Range {
 }
 
 // read reads until each partition is at its end. If ctx ends before, some records are enough.
-func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]offsets.Range) error {
+func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]offsets.Range, most int) error {
 	for p, span := range left {
 		client.AddConsumePartitions(map[string]map[int32]kgo.Offset{s.Topic: {p: kgo.NewOffset().At(span.First)}})
 	}
-	for size := 0; len(left) > 0 && size < sampleBytesMax; {
+	for size := 0; len(left) > 0 && size < most; {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); errors.Is(err, context.DeadlineExceeded) && len(s.Records) > 0 {
 			break
@@ -108,7 +115,7 @@ func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]of
 		}
 		for r := range fetches.RecordsAll() {
 			span, wanted := left[r.Partition]
-			if wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < sampleBytesMax {
+			if wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < most {
 				s.Records, size = append(s.Records, copyOf(r)), size+kafkaBytes(r)
 			}
 			if wanted && r.Offset >= span.Next-1 {
@@ -130,4 +137,15 @@ func copyOf(r *kgo.Record) decode.Record {
 		out.Headers = append(out.Headers, decode.Header{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)})
 	}
 	return out
+}
+
+// kafkaRecord is the reverse of copyOf. It shares the bytes.
+func kafkaRecord(in *decode.Record) *kgo.Record {
+	r := &kgo.Record{
+		Topic: in.Topic, Partition: in.Partition, Offset: in.Offset, Timestamp: time.UnixMilli(in.Timestamp), Key: in.Key, Value: in.Value,
+	}
+	for _, h := range in.Headers {
+		r.Headers = append(r.Headers, kgo.RecordHeader(h))
+	}
+	return r
 }

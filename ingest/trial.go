@@ -4,9 +4,6 @@ package ingest
 
 import (
 	"context"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
@@ -29,12 +26,8 @@ func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 	}
 	t, rows, follower := &Trial{}, batch.NewBuilder(v.Schema.Columns, 16), c.follower
 	c.follower = nil
-	for i, in := range records {
-		r := &kgo.Record{Topic: in.Topic, Partition: in.Partition, Offset: in.Offset, Timestamp: time.UnixMilli(in.Timestamp), Key: in.Key, Value: in.Value}
-		for _, h := range in.Headers {
-			r.Headers = append(r.Headers, kgo.RecordHeader(h))
-		}
-		switch op, why, err := c.convertWaiting(ctx, r, rows); {
+	for i := range records {
+		switch op, why, err := c.convertWaiting(ctx, kafkaRecord(&records[i]), rows); {
 		case err != nil:
 			return nil, err
 		case why != nil && !why.skip:

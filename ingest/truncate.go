@@ -1,12 +1,13 @@
 package ingest
 
-// A record that deletes all rows of the table.
+// A record that deletes all rows of the table, or those of one source table.
 
 import (
 	"context"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -30,13 +31,15 @@ var truncation = refusal{stage: "decode", code: "truncate", message: "truncate: 
 
 // truncate makes a chunk of a truncation. The first time it has the record wait, which ends the
 // chunk before it. So the record comes again as the first of a chunk.
-func (w *worker) truncate(c *chunk, offset int64) (waits *refusal) {
+func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *refusal) {
+	offset, scope := r.Offset, w.converter.scope()
 	if w.mayTruncate == offset+1 {
-		c.truncates = true
+		c.truncates, c.scope = true, scope
 		return nil
 	}
+	record := copyOf(r)
 	return &refusal{message: "a truncation is being prepared", await: func(ctx context.Context) error {
-		err := w.checkTruncation(ctx, offset)
+		err := w.checkTruncation(ctx, kafkaRecord(&record), scope)
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
@@ -52,10 +55,14 @@ func (w *worker) truncate(c *chunk, offset int64) (waits *refusal) {
 // checkTruncation makes sure that the next layout has all tablets that earlier owners wrote, and
 // that the truncation is in order or was allowed. To wait decides nothing, so the newest settings
 // count here. If they say "never" and the record's own do not, a tablet has applied it already.
-func (w *worker) checkTruncation(ctx context.Context, offset int64) error {
+func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	o := w.session.options
+	o, offset := w.session.options, r.Offset
+	if !scope.All() && o.TakesScopes != nil && !o.TakesScopes() {
+		return fmt.Errorf("offset %d truncates one source table of %s, which waits until every node is up with this version of nyala",
+			offset, o.Table)
+	}
 	connectors, err := o.TableConnectors(ctx)
 	if err != nil || w.versions.Each[len(w.versions.Each)-1].Settings.Truncations != TruncateAlone || offset < o.Decided(w.source) {
 		return err
@@ -73,7 +80,7 @@ func (w *worker) checkTruncation(ctx context.Context, offset int64) error {
 		sources, what = connectors, "connectors"
 	}
 	if sources == 1 {
-		return nil
+		return w.checkOrigin(ctx, r, scope)
 	}
 	return fmt.Errorf("offset %d truncates table %s, which %d %s write in no common order: set on_truncate to apply, which may also delete newer rows of the others, or to skip, which keeps the old rows",
 		offset, o.Table, sources, what)
@@ -98,11 +105,11 @@ func (w *worker) sendTruncation(c *chunk) {
 
 // truncationEntry is the entry of such a piece.
 func truncationEntry(p *piece) []byte {
-	return batch.AppendWrite(nil, &batch.Write{
+	return batch.AppendWrite(nil, p.chunk.scope.Limit(&batch.Write{
 		Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: p.chunk.schema.Version}, Op: batch.Truncate,
 		Segments: []offsets.Segment{{
 			Source: p.lane.owner.source, Start: p.lane.owner.start, Settings: p.chunk.settingsVersion,
 			Range: offsets.Range{First: p.lane.next, Next: p.chunk.span.Next},
 		}},
-	})
+	}))
 }

@@ -217,6 +217,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.counters.emptyColumns.count(c.schema, &c.view)
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
+	left = c.formers.without(left)
 	if err != nil {
 		c.abandoned.Store(true)
 		w.stop() // the next segment would cover this chunk
@@ -284,7 +285,7 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		c.records = append(c.records, i)
 		c.addOp(op)
 	case why == &truncation:
-		waits = w.truncate(c, r.Offset)
+		waits = w.truncate(c, r)
 	case why.await != nil:
 		waits = why
 	case why.needs != nil && w.version == len(w.versions.Each)-1:
@@ -294,6 +295,9 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		w.letters.skip(r)
 	default:
 		failure = w.refuseRecord(c, r, why)
+	}
+	if w.converter.convertFormer(r, why, c.rows) {
+		c.addFormer(r.Offset, i)
 	}
 	return failure, waits
 }

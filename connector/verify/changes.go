@@ -9,9 +9,9 @@ import (
 	"nyala/store/batch"
 )
 
-// errKept ends a run that has met records which keep columns that Options.Kept lacks. The hash of
-// a row cannot be taken apart afterwards, and to hash each column by itself from the start would
-// multiply the digests of all tables.
+// errKept ends a run that has met records which keep columns that Options.Kept lacks, or the first
+// scopedTruncation. The hash of a row cannot be taken apart afterwards, and to hash each column by
+// itself from the start would multiply the digests of all tables.
 var errKept = errors.New("verify: records keep further columns")
 
 // noteKept notes which columns the rows of records keep.
@@ -66,8 +66,12 @@ func withoutKeeping(records []digest) []digest {
 
 // addTruncation takes a record that deletes all rows. Of the settled ones of a source only the last
 // one matters.
-func (r *Run) addTruncation(at uint32, offset int64) {
+func (r *Run) addTruncation(at uint32, offset int64, scope batch.Scope) {
 	d := digest{offset: offset, kind: recordKind, op: batch.Delete, source: at, open: offset >= r.sources[at].CompleteBelow}
+	if !scope.All() {
+		r.noteScoped(d, scope)
+		return
+	}
 	if !d.open {
 		r.truncations = slices.DeleteFunc(r.truncations, func(o digest) bool { return o.source == at })
 	}

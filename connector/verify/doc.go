@@ -23,7 +23,8 @@
 // letter today. If neither is known, the row is not checkable.
 //
 // A column that some records keep is judged by itself, in a second run. A truncation is a delete of
-// every key. Each row that was written by hand excuses one difference (changes.go).
+// every key, or of the rows of its source table (scopes.go).
+// Each row that was written by hand excuses one difference (changes.go).
 //
 // Only differences cost a second reading. The table is scanned once more for their keys, and Kafka
 // is asked for their records, to name the record and the column.

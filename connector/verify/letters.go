@@ -113,7 +113,7 @@ func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) erro
 
 // compare judges all keys, one bucket after the other.
 func (r *Run) compare(ctx context.Context) error {
-	if len(r.kept) > len(r.o.Kept) {
+	if len(r.kept) > len(r.o.Kept) || len(r.scoped) > 0 && r.o.scoped == nil {
 		return errKept
 	}
 	for i := range r.sources {

@@ -143,7 +143,7 @@ func (p *replays) content(ctx context.Context, connector string, letter func() *
 	if err != nil {
 		return nil, 0, fmt.Errorf("verify: row of a claim in %s: %w", schema.ReplaysTable, err)
 	}
-	if w.Batch.Rows != 1 {
+	if w.Batch.Rows != 1 && w.Batch.Rows != 2 {
 		return nil, 0, nil
 	}
 	return rowset.Fill(&w.Batch, p.r.o.Table.Schema.Columns), op, nil // it may have been made under another schema
@@ -158,15 +158,24 @@ func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Bat
 	hashes := r.hashParts(row)
 	r.hash.encode(row)
 	r.place(row)
-	p, place := r.placeOf(row, 0)
-	if place != hasPlace {
-		return nil // its range is no longer kept
+	for i := range row.Rows {
+		p, place := r.placeOf(row, i)
+		if place != hasPlace {
+			continue // its range is no longer kept
+		}
+		if i == 0 {
+			s.records++
+		} else {
+			op = batch.Delete // of the former key
+		}
+		s.wanted.Next = max(s.wanted.Next, sequence+1)
+		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], offset: sequence, kind: recordKind, op: op, source: at}
+		d.open = sequence >= max(s.CompleteBelow, s.Applied[p.Tablets[schema.BucketOf(r.placing[i], len(p.Tablets))]]) || r.isDropped(p)
+		if err := r.addRecord(d, row, i); err != nil {
+			return err
+		}
 	}
-	s.records++
-	s.wanted.Next = max(s.wanted.Next, sequence+1)
-	d := digest{key: r.hash.keyOf(r.hash.keys.At(0)), row: hashes[0], offset: sequence, kind: recordKind, op: op, source: at}
-	d.open = sequence >= max(s.CompleteBelow, s.Applied[p.Tablets[schema.BucketOf(r.placing[0], len(p.Tablets))]]) || r.isDropped(p)
-	return r.add(d, row, 0)
+	return nil
 }
 
 // readLetters makes a digest of every dead letter of the table's connectors, and a record of each

@@ -46,6 +46,8 @@ type Options struct {
 	Limit    int   // differences that are looked up and listed; the others are counted
 	Values   bool  // list values, too
 	Kept     []int // positions of the columns that some records keep; an earlier run has found them
+
+	scoped []scopedTruncation // an earlier run has found them
 }
 
 // Source is a source of the table, with what is known of its records before they are read.
@@ -79,10 +81,11 @@ type Run struct {
 	lastPlace *catalog.Partition // the range of the row before: the next one is mostly in it
 	placing   []uint64           // hashes of the present batch's rows: they choose the bucket
 
-	kept             []int      // Options.Kept, and those that this run has found
-	parts            [][]uint64 // by column of Options.Kept: hashes of the present batch's values
-	truncations      []digest   // without keys
-	written, deleted int64      // rows by hand that have explained no difference yet
+	kept             []int              // Options.Kept, and those that this run has found
+	parts            [][]uint64         // by column of Options.Kept: hashes of the present batch's values
+	scoped           []scopedTruncation // that this run has found
+	truncations      []digest           // without keys
+	written, deleted int64              // rows by hand that have explained no difference yet
 }
 
 // source is a Source with what the run finds out about it.
@@ -356,8 +359,8 @@ func (r *Run) readTopics(ctx context.Context) error {
 				return nil
 			}
 			s.records += int64(in.Records)
-			for _, offset := range in.Truncations {
-				r.addTruncation(i, offset)
+			for k, offset := range in.Truncations {
+				r.addTruncation(i, offset, in.Scopes[k])
 			}
 			if s.compact && in.Holes > 0 {
 				s.holes += in.Holes
@@ -400,15 +403,15 @@ func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 				dropped = append(dropped, i)
 			}
 		}
-		if open && !late {
+		if open && !late && !in.Former(i) {
 			r.result.Open++
 		}
 		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], offset: offset, kind: recordKind, op: in.Op(i), open: open || late, source: at}
-		if err := r.add(d, b, i); err != nil {
+		if err := r.addRecord(d, b, i); err != nil {
 			return err
 		}
 	}
-	return r.addUnplaced(s, at, in, refused, dropped)
+	return r.addUnplaced(s, at, in, slices.DeleteFunc(refused, in.Former), slices.DeleteFunc(dropped, in.Former))
 }
 
 // addUnplaced takes records whose range the table does not have. If the range was refused, they

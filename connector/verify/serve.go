@@ -122,7 +122,7 @@ func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options
 		err = cerr
 	}
 	if errors.Is(err, errKept) {
-		o.Kept = run.kept
+		o.Kept, o.scoped = run.kept, run.scoped
 		return s.run(ctx, w, table, o)
 	}
 	if err == nil {

@@ -1,0 +1,126 @@
+package ingest
+
+// The check that a truncation deletes no rows of another source table.
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/debezium"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Bounds of the records before a truncation that are read again for the check.
+const (
+	originSampleRecords = 1000
+	originSampleBytes   = 8 << 20
+)
+
+// checkOrigin fails if the records before a truncation show that the topic has several source
+// tables, and the settings do not keep their rows apart. It only makes the partition wait, so it may
+// depend on more than the record.
+func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
+	version, o := &w.versions.Each[w.version], w.session.options
+	if !version.Settings.Corrected() {
+		return nil
+	}
+	probe, err := newOriginProbe(version, o)
+	if err != nil {
+		return err
+	}
+	if _, why, err := probe.convert(ctx, probe.tables, r); err != nil || why != &truncation {
+		return err
+	}
+	table := probe.tables.scope()
+	if table.All() {
+		return nil // the event does not name its table
+	}
+	own, err := version.converter(w.schema, o.Kafka.Registry)
+	if err != nil {
+		return err
+	}
+	before, err := takeSample(ctx, o.Kafka, w.topic, originSampleBytes, func(spans []offsets.Range) map[int32]offsets.Range {
+		if p := w.source.Partition; int(p) < len(spans) && spans[p].First < r.Offset {
+			return map[int32]offsets.Range{p: {First: max(spans[p].First, r.Offset-originSampleRecords), Next: r.Offset}}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("the records before a truncation cannot be read: %w", err)
+	}
+	rows := batch.NewBuilder(w.schema.Columns, 1)
+	for i := range before.Records {
+		earlier := kafkaRecord(&before.Records[i])
+		rows.Reset()
+		op, why, err := own.convertWaiting(ctx, earlier, rows)
+		if view := rows.View(); err == nil && (why != nil || op == batch.Delete || !scope.Covers(&view, 0)) {
+			continue
+		}
+		other := false
+		if err == nil {
+			other, err = probe.mayBeOfAnother(ctx, earlier, table, scope.All())
+		}
+		if err != nil {
+			return err
+		}
+		if other {
+			return fmt.Errorf("offset %d truncates one source table, but table %s may have rows of several, such as that of offset %d: "+
+				"set on_truncate to apply, which deletes them all, or to skip, which keeps them all. "+
+				"A column that takes source.table limits later truncations to their own rows", r.Offset, o.Table, earlier.Offset)
+		}
+	}
+	return nil
+}
+
+// originProbe reads the source table of records.
+type originProbe struct {
+	tables *converter // of all fields that name it
+	keys   *converter // the same with the table as the primary key
+	rows   *batch.Builder
+}
+
+func newOriginProbe(of *SettingsVersion, o *Options) (p *originProbe, err error) {
+	s := &schema.Schema{}
+	v := SettingsVersion{Settings: Settings{Options: decode.Options{
+		Format: of.Settings.Format, Rules: of.Settings.Rules, Given: of.Settings.Given, Changes: true, Fields: map[string]string{},
+	}}}
+	v.Settings.Transforms.CloudEvents = of.Settings.Transforms.CloudEvents
+	for _, name := range debezium.TableFields {
+		if name != "name" { // it changes when Debezium's connector is recreated
+			id := schema.ColumnID(len(s.Columns) + 1)
+			s.Columns = append(s.Columns, schema.Column{ID: id, Name: name, Type: schema.Type{Kind: schema.String}, Nullable: true})
+			v.Settings.Fields[name] = "source." + name
+		}
+	}
+	p = &originProbe{rows: batch.NewBuilder(s.Columns, 1)}
+	if p.tables, err = v.converter(s, o.Kafka.Registry); err != nil {
+		return nil, err
+	}
+	keyed := *s
+	keyed.Key = []int{s.Position("table")}
+	p.keys, err = v.converter(&keyed, o.Kafka.Registry)
+	return p, err
+}
+
+func (p *originProbe) convert(ctx context.Context, c *converter, r *kgo.Record) (batch.Op, *refusal, error) {
+	p.rows.Reset()
+	return c.convertWaiting(ctx, r, p.rows)
+}
+
+// mayBeOfAnother reports whether a record is not of a table. With unscoped it also reports a key that
+// names its table, as Debezium's routing writes them: other tables may have been quiet lately.
+func (p *originProbe) mayBeOfAnother(ctx context.Context, r *kgo.Record, table batch.Scope, unscoped bool) (bool, error) {
+	_, why, err := p.convert(ctx, p.tables, r)
+	if view := p.rows.View(); err != nil || why == nil && !table.Covers(&view, 0) {
+		return true, err
+	}
+	tombstone := *r
+	tombstone.Value = nil
+	_, why, err = p.convert(ctx, p.keys, &tombstone)
+	return unscoped && why == nil, err
+}
