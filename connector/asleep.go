@@ -237,16 +237,8 @@ func (r *replicas) askRested(ctx context.Context, node string, ids []catalog.Tab
 }
 
 // wake has the catalog wake a tablet that has to take rows. wakes is how often it was woken, as far as
-// the caller knows. A tablet whose range is due to be dropped gets some time for that: a trickle of
-// late rows must not keep it for ever.
+// the caller knows.
 func (n *Node) wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error {
-	if of, ok := n.catalog.Snapshot().TableByID(t.Table); ok && of.Schema.Range != nil && t.High <= of.Retained(catalog.Micros(n.options.Now().UnixMicro())) {
-		select {
-		case <-time.After(wakeDelay):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
 	result, err := n.system.propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
 	if err == nil {
 		n.reached(tabletWoken)
@@ -257,6 +249,3 @@ func (n *Node) wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error 
 	}
 	return err
 }
-
-// wakeDelay is how long a late row waits for its range to be dropped.
-const wakeDelay = 10 * time.Second

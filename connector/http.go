@@ -129,7 +129,7 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/tables", s.getTables)
 	handle(s.users, "GET /api/v1/tables/{table}", s.getTable)
 	handle(s.users, "DELETE /api/v1/tables/{table}", s.n.deleteTable)
-	handle(s.users, "GET /api/v1/tables/{table}/rows", s.n.reader.ServeRows)
+	handle(s.users, "GET /api/v1/tables/{table}/rows", s.n.clocks.withTimestamps(s.n.reader.ServeRows))
 	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.getSnapshot)
 	handle(s.users, "GET /api/v1/tables/{table}/verify", s.n.verifier.ServeVerification)
 	writes := s.n.newWriteServer()
@@ -140,9 +140,12 @@ func (s *site) addRoutes() {
 	handle(s.users, "POST /api/v1/tablets/{tablet}/compact", compactTablet.post(s))
 	handle(s.users, "POST /api/v1/dead-letters/replay", s.n.replayer.post)
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
+	handle(s.users, "GET /api/v1/clock", s.n.clocks.get)
+	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.confirm)
 	handle(s.users, "GET /api/v1/recovery", (&recoverer{s.n}).get)
 	handle(s.users, "POST /api/v1/recovery", (&recoverer{s.n}).post)
 	engines := live.New(s.n.reader, s.n.tablets)
+	engines.Clock = s.n.clocks
 	s.users.Handle(live.CatalogPath+"/", engines.Admitted(engines.Catalog()))
 	objects := engines.Admitted(http.HandlerFunc(engines.ServeObject))
 	s.users.Handle("GET /metrics", s.n.metrics.handler())
@@ -196,7 +199,7 @@ func (s *site) getSnapshot(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer release()
-	return s.n.exports.ServeSnapshot(w, r)
+	return s.n.clocks.withTimestamps(s.n.exports.ServeSnapshot)(w, r)
 }
 
 func (s *site) getOffsets(w http.ResponseWriter, r *http.Request) error {

@@ -41,7 +41,7 @@ type Options struct {
 	Listen  func(addr string) (net.Listener, error)
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // to other nodes and to Kafka
 	Entropy io.Reader
-	Now     func() time.Time // the clock of what is written down, never of waits and ages; nil means time.Now
+	Now     func() time.Time // the machine's clock, never used for waits and ages; nil means time.Now
 	Logger  *slog.Logger
 	Version string
 	Timings raftlog.Timings // the zero value means the defaults
@@ -109,6 +109,7 @@ type Node struct {
 	system     *systemGroup
 	joiner     *joiner
 	contact    *contact
+	clocks     *clocks
 	replicas   *replicas
 	connectors *connectors
 	router     *router
@@ -150,13 +151,16 @@ func Start(o Options) (*Node, error) {
 		o.Now = time.Now
 	}
 	n := &Node{options: o, self: self, log: o.Logger.With("node", o.Node), opened: make(chan struct{}), ready: make(chan struct{}),
-		ended: make(chan struct{}), replicas: newReplicas(), system: &systemGroup{now: o.Now}}
+		ended: make(chan struct{}), replicas: newReplicas()}
+	n.clocks = newClocks(n, o.Now)
+	o.Now = n.clocks.Timestamp // nothing is stamped with the machine's clock
+	n.options.Now, n.system = o.Now, &systemGroup{now: o.Now}
 	n.configParts = configParts(o.Config)
 	n.longReads.times = map[int64]int{}
 	n.phase.log, n.data = n.log, newDataDirectory(&o, self, n.log)
 	n.faults = control.NewFaults(n.log)
 	n.groups = &control.Groups{Node: controlNode{n}, Name: o.Node, Faults: n.faults, Logger: n.log}
-	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Quiet: o.sleepAfter, Reached: reached[control.Point](o.reached)}
+	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Times: n.clocks.times, Quiet: o.sleepAfter, Reached: reached[control.Point](o.reached)}
 	n.healer = &control.Healer{Node: controlNode{n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
@@ -175,6 +179,7 @@ func Start(o Options) (*Node, error) {
 		n.work.Wait() // the HTTP server gives back its address
 		return nil, errors.Join(err, n.closeParts())
 	}
+	n.clocks.start()
 	n.site.addRoutes()
 	close(n.opened)
 	n.phase.set("joining the cluster")
@@ -240,7 +245,7 @@ func (n *Node) open() (err error) {
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog, system: n.system, replicas: r, phase: &n.phase, log: n.log,
 	}
-	calls := &peerCalls{node: o.Node, opened: n.opened, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n}}
+	calls := &peerCalls{node: o.Node, opened: n.opened, clocks: n.clocks, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n}}
 	n.raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
@@ -266,14 +271,18 @@ func (n *Node) join(ctx context.Context) {
 	}
 	leader := &control.Leader{
 		Node: controlNode{n}, Cluster: n.options.Config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
-		Now: n.options.Now, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: reached[control.Point](n.options.reached),
+		Now: n.options.Now, Times: n.clocks.times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: reached[control.Point](n.options.reached),
 	}
-	n.background(leader.Run)
+	n.background(func(ctx context.Context) {
+		n.clocks.awaitAgreed(ctx)
+		leader.Run(ctx)
+	})
 	n.background(n.healer.Run)
 	n.replicas.startSaved(ctx)
 	if n.joiner.register(ctx) != nil {
 		return
 	}
+	n.clocks.awaitAgreedBriefly(ctx)
 	close(n.ready)
 	n.background(n.replicas.run)
 	n.background(n.groups.Run)

@@ -20,6 +20,7 @@ const (
 	methodRested   = 4 // asks which tablets are ready to sleep
 	methodRemains  = 5 // asks what a node has of groups that lost a majority
 	methodGoOn     = 6 // has a node go on with its catalog alone
+	methodClock    = 7 // asks for a node's clock
 )
 
 // hello is a node's answer to methodHello.
@@ -37,6 +38,7 @@ type peerCalls struct {
 	system   *systemGroup
 	catalog  *catalog.Catalog
 	replicas *replicas
+	clocks   *clocks
 	// recoverer answers what a recovery asks
 	recoverer *recoverer
 }
@@ -61,6 +63,8 @@ func (c *peerCalls) answer(ctx context.Context, from string, method uint8, body 
 		return nil, err
 	case methodManifest:
 		return c.giveManifest(ctx, body)
+	case methodClock:
+		return c.clocks.answer()
 	case methodRested:
 		return c.replicas.giveRested(body)
 	case methodRemains:

@@ -3,6 +3,7 @@ package connector
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -205,7 +206,8 @@ func TestVerifyAfterADrop(t *testing.T) {
 }
 
 // TestWrongClockDropsNothing gives the node that drops old ranges a clock that is a month ahead: rows of
-// today stay, and the status names the node. They go when all clocks say that their time is over.
+// today stay, and the status names the node. They go when all clocks say that their time is over, and an
+// operator confirms it.
 func TestWrongClockDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 1d, ahead: 1, retain: 2d"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -228,7 +230,11 @@ func TestWrongClockDropsNothing(t *testing.T) {
 		for _, clock := range c.clocks {
 			clock.set(30*24*time.Hour, 0)
 		}
-		time.Sleep(5 * time.Minute)
+		time.Sleep(time.Minute)
+		c.await("n1", 1)
+		if w := c.confirmTime(c.clocks["n1"].now()); w.Code != http.StatusOK {
+			t.Fatal(w.Body)
+		}
 		c.await("n1", 0)
 		c.stopAll()
 	})

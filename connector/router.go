@@ -24,7 +24,12 @@ type router struct {
 
 type layouts struct {
 	view   *catalog.Snapshot
-	tables map[string]*ingest.Layout
+	tables map[string]tableLayout
+}
+
+type tableLayout struct {
+	table  *catalog.Table
+	layout *ingest.Layout
 }
 
 // Layout implements ingest.Router.
@@ -32,9 +37,9 @@ func (r *router) Layout(table string) (*ingest.Layout, error) {
 	view := r.n.catalog.Snapshot()
 	c := r.cache.Load()
 	if c == nil || c.view != view {
-		c = &layouts{view, map[string]*ingest.Layout{}}
+		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
-			c.tables[t.Name] = layoutOf(t)
+			c.tables[t.Name] = tableLayout{t, layoutOf(t)}
 		}
 		r.cache.Store(c)
 	}
@@ -42,7 +47,7 @@ func (r *router) Layout(table string) (*ingest.Layout, error) {
 	if !ok {
 		return nil, fmt.Errorf("connector: table %s is not in the catalog yet", table)
 	}
-	return l, nil
+	return r.gated(view, l.table, l.layout), nil
 }
 
 func layoutOf(t *catalog.Table) *ingest.Layout {
@@ -62,14 +67,19 @@ func layoutOf(t *catalog.Table) *ingest.Layout {
 
 // EnsureRange implements ingest.Router.
 func (r *router) EnsureRange(ctx context.Context, table string, value int64) error {
+	view, t, err := r.awaitGate(ctx, table, value)
+	if err != nil {
+		return err
+	}
+	if _, exists := t.Partition(value); exists {
+		return nil
+	}
+	if value < t.Floor {
+		return fmt.Errorf("connector: table %s: %w", table, ingest.ErrRangeDropped)
+	}
 	ctx, cancel := context.WithTimeout(ctx, r.n.system.timeout())
 	defer cancel()
-	view := r.n.catalog.Snapshot()
-	t, ok := view.Table(table)
-	if !ok {
-		return fmt.Errorf("connector: table %s is not in the catalog yet", table)
-	}
-	ask, refused, err := view.PlanRange(t, value, catalog.Micros(r.n.options.Now().UnixMicro()))
+	ask, refused, err := view.PlanRange(t, value, catalog.Micros(r.n.clocks.Now().UnixMicro()))
 	if err != nil {
 		return err
 	}

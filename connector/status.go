@@ -72,7 +72,7 @@ func (n *Node) notReady() string {
 
 // local is what this node knows of itself. describe is Status or Brief of a tablet.
 func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
-	out := api.Local{Replicas: map[string]api.Replica{}, Connectors: n.connectorStatus(), Failures: n.faults.All(), Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{}, Rules: int(n.rules()), Format: n.format(), Clock: n.options.Now().UnixMicro(), Awake: n.sleepers.Awake()}
+	out := api.Local{Replicas: map[string]api.Replica{}, Connectors: n.connectorStatus(), Failures: n.faults.All(), Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{}, Rules: int(n.rules()), Format: n.format(), Clock: n.clocks.Own().UnixMicro(), Awake: n.sleepers.Awake()}
 	for _, c := range n.wanted.Connectors {
 		out.Settings[c.Name] = control.Fingerprint(c.Settings)
 	}
@@ -190,6 +190,7 @@ func (n *Node) status(ctx context.Context) api.Status {
 	}
 	s.Version = n.options.Version
 	s.merge()
+	n.clocks.addToStatus(&s.Status, s.view)
 	return s.Status
 }
 

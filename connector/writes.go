@@ -12,7 +12,10 @@ import (
 
 func (n *Node) newWriteServer() *write.Server {
 	return write.New(write.Options{
-		Tables: n.options.Config.Tables, Now: n.options.Now, Barrier: readNode{n}.Barrier,
+		Tables: n.options.Config.Tables, Now: n.clocks.Now,
+		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { // Now is a time of day, not a timestamp
+			return readNode{n}.Barrier(ctx, n.options.Now().UnixMicro())
+		},
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
 		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
 			ctx, cancel := context.WithTimeout(ctx, n.system.timeout())

@@ -18,7 +18,10 @@ import (
 type Layout struct {
 	Schema *schema.Schema
 	Ranges []RangeTablets
-	Floor  int64 // retention has dropped all ranges below; it only rises
+	Floor  int64 // retention has dropped all ranges below
+	// Closing is the span [Low, High) of ranges that retention is about to drop. A row for one of them
+	// asks EnsureRange, which waits for the drop.
+	Closing struct{ Low, High int64 }
 }
 
 // RangeTablets is a range partition [Low, High) of the range column and its tablet per hash bucket.
@@ -134,7 +137,7 @@ func (c *chunk) addSlot(tablet uint64) int32 {
 // ensure finds the range of v, or makes it. It returns the layout that has it or, with
 // ErrRangeDropped, one whose floor is above v.
 func ensure(ctx context.Context, r Router, table string, l *Layout, v int64) (*Layout, *RangeTablets, error) {
-	if i := l.find(v); i >= 0 {
+	if i := l.find(v); i >= 0 && (v < l.Closing.Low || v >= l.Closing.High) {
 		return l, &l.Ranges[i], nil
 	}
 	if v < l.Floor {

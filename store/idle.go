@@ -48,7 +48,11 @@ func (i *idle) due(applied uint64, wait time.Duration, now time.Time) bool {
 // whenIdle writes the manifest as of the last entry, if the tablet has been idle. The leader also
 // ends the history of many dead rows, so that a compaction can leave them out.
 func (t *Tablet) whenIdle(ctx context.Context, s *state, now time.Time) error {
-	if !t.idle.due(s.applied, t.quietFor(s), now) || !t.manager.options.Merges() {
+	last := s.applied
+	if s.closed > s.durable.Index {
+		last = s.closed // the entries of reads must not keep a closed tablet from sleeping
+	}
+	if !t.idle.due(last, t.quietFor(s), now) || !t.manager.options.Merges() {
 		return nil
 	}
 	saved, err := t.saveIdle()

@@ -60,6 +60,8 @@ const (
 	KindFinishWrite
 	KindNoteTopic
 	KindBeginTruncation
+	KindSetRetentionClock
+	KindLowerFloor
 )
 
 var kindNames = [...]string{
@@ -72,6 +74,7 @@ var kindNames = [...]string{
 	KindChangeTable: "change_table", KindSettleTable: "settle_table", KindRaiseFormat: "raise_format", KindSleep: "sleep", KindWake: "wake",
 	KindSetRetain: "set_retain", KindAddReplica: "add_replica", KindRemoveReplica: "remove_replica",
 	KindSetReplicas: "set_replicas", KindSetLeader: "set_leader", KindRemoveNode: "remove_node", KindReplaceNode: "replace_node",
+	KindSetRetentionClock: "set_retention_clock", KindLowerFloor: "lower_floor",
 	KindBeginWrite: "begin_write", KindFinishWrite: "finish_write", KindNoteTopic: "note_topic", KindBeginTruncation: "begin_truncation",
 	KindHoldHistory: "hold_history",
 	KindRecover:     "recover",
@@ -396,6 +399,10 @@ func parseBody(kind Kind, body []byte) (Command, error) {
 		return parseJSON[BeginTruncation](body)
 	case KindHoldHistory:
 		return parseJSON[HoldHistory](body)
+	case KindSetRetentionClock:
+		return parseJSON[SetRetentionClock](body)
+	case KindLowerFloor:
+		return parseJSON[LowerFloor](body)
 	case KindRecover:
 		return parseJSON[Recover](body)
 	}

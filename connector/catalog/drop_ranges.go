@@ -4,7 +4,6 @@ package catalog
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 )
@@ -100,21 +99,21 @@ func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 
 // planDrops drops the ranges whose time is over, as far as they sleep, and forgets those that were
 // dropped long ago.
-func (s *Snapshot) planDrops(t *Table, now Micros) []Command {
+func (s *Snapshot) planDrops(t *Table, at Times) []Command {
 	if s.Format < FormatSleep || t.Schema.Range == nil {
 		return nil
 	}
-	below := t.Floor
-	if value, timed := t.timeOf(now); timed && t.Retain > 0 && value > math.MinInt64+t.Retain {
-		below = max(below, t.Schema.Range.RangeOf(value-t.Retain))
+	if t.FloorAhead(at) {
+		return nil // LowerFloor brings back what is not deleted yet
 	}
+	below := t.Due(at)
 	for _, p := range t.Partitions {
 		if p.Low < below && !s.Sleeps(p) {
 			below = p.Low
 			break
 		}
 	}
-	if below > t.Floor || len(t.Dropped) > 0 && s.isForgotten(t, t.Dropped[0], now) {
+	if below > t.Floor || len(t.Dropped) > 0 && s.isForgotten(t, t.Dropped[0], at.Timestamp) {
 		return []Command{DropRanges{t.Name, below}}
 	}
 	return nil
@@ -122,13 +121,7 @@ func (s *Snapshot) planDrops(t *Table, now Micros) []Command {
 
 // Retained is the lower bound of the ranges that are to stay, by the table's retention and the time
 // now. Ranges below it go as soon as they sleep.
-func (t *Table) Retained(now Micros) int64 {
-	value, timed := t.timeOf(now)
-	if !timed || t.Retain == 0 || value <= math.MinInt64+t.Retain {
-		return t.Floor
-	}
-	return max(t.Floor, t.Schema.Range.RangeOf(value-t.Retain))
-}
+func (t *Table) Retained(now Micros) int64 { return max(t.Floor, t.FloorAt(now)) }
 
 // AsOf is the table with the partitions that a read as of a time finds: those that were dropped since
 // are among them.

@@ -44,7 +44,10 @@ type Wanted struct {
 // from time to time: a plan for a new table only creates it. Settings of a connector that are not
 // those in force become a ChangeSettings, and columns that were appended to a table a ChangeTable
 // with the settings of its connectors; the caller runs these once all nodes have them.
-func Plan(w Wanted, s *Snapshot, now Micros) ([]Command, []error) {
+func Plan(w Wanted, s *Snapshot, now Micros) ([]Command, []error) { return PlanAt(w, s, TimesAt(now)) }
+
+// PlanAt is Plan for a cluster whose clocks may differ from each other.
+func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 	var commands []Command
 	var errs []error
 	differ := map[string]bool{} // tables: settings may speak of columns that they do not have, or not yet
@@ -77,9 +80,13 @@ func Plan(w Wanted, s *Snapshot, now Micros) ([]Command, []error) {
 			}
 		}
 		commands = append(append(commands, planReplicas(spec, t, s.Format)...), planRetain(spec, t, s.Format)...)
-		ranges, err := planRanges(t, now)
-		commands = append(append(commands, s.planDrops(t.keepingFor(spec.Retain), now)...), ranges...)
-		commands = append(commands, s.planCleaning(t, now)...)
+		ranges, err := planRanges(t, at.Now)
+		if counted := t.RetentionTime(at); counted != at.Now { // either may be the present
+			more, _ := planRanges(t, counted)
+			ranges = append(ranges, more...)
+		}
+		commands = append(append(commands, s.planDrops(t.keepingFor(spec.Retain), at)...), ranges...)
+		commands = append(commands, s.planCleaning(t, at.Timestamp)...)
 		if err != nil {
 			errs = append(errs, err)
 		}

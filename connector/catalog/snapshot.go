@@ -245,6 +245,8 @@ type Snapshot struct {
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// RemovedNodes left the cluster for good. They are sorted by name.
 	RemovedNodes []RemovedNode `json:"removedNodes,omitempty"`
+	// RetentionClock is how far retention has counted (retention_clock.go); 0: it does not run.
+	RetentionClock Micros `json:"retentionClock,omitempty"`
 	// Clock is in the file only: the latest clock of all commands applied.
 	Clock Micros `json:"clock,omitempty"`
 

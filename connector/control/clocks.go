@@ -4,6 +4,7 @@ package control
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"nyala/connector/api"
@@ -48,6 +49,27 @@ func (n Nodes) agreedTime(now catalog.Micros) (at catalog.Micros, ok bool) {
 		now = min(now, catalog.Micros(n.Said[earliest].Clock))
 	}
 	return now, true
+}
+
+// withoutLateClocks ignores the clocks that are far behind the time of the majority. One of them
+// would otherwise stop retention.
+func (n Nodes) withoutLateClocks(now catalog.Micros) Nodes {
+	n.Said = maps.Clone(n.Said)
+	for name, l := range n.Said {
+		if catalog.Micros(l.Clock) < now-catalog.RetentionGrace {
+			l.Clock = 0
+			n.Said[name] = l
+		}
+	}
+	return n
+}
+
+// timesOf reads a node's clocks. Without times, now stands for all of them.
+func timesOf(times func() catalog.Times, now func() time.Time) catalog.Times {
+	if times != nil {
+		return times()
+	}
+	return catalog.TimesAt(catalog.Micros(now().UnixMicro()))
 }
 
 func isDrop(c catalog.Command) bool { return c.Kind() == catalog.KindDropRanges }

@@ -28,6 +28,7 @@ type Leader struct {
 	Faults  *Faults
 	Logger  *slog.Logger
 	Now     func() time.Time
+	Times   func() catalog.Times // nil: Now is right for all of them
 	Entropy io.Reader
 
 	VersionsKept int         // settings versions of a connector that are remembered; 0 means the default
@@ -94,13 +95,20 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		l.Faults.Set(configurationFault, err)
 		return
 	}
-	now := catalog.Micros(l.Now().UnixMicro())
-	commands, errs := catalog.Plan(wanted, view, now)
+	times := timesOf(l.Times, l.Now)
+	for _, c := range view.PlanClocks(times) {
+		if lower, ok := c.(catalog.LowerFloor); ok {
+			l.Logger.Warn("lowering a retention floor that is in the future; records that were skipped as late stay missing", "table", lower.Table)
+		}
+		l.propose(ctx, c)
+	}
+	commands, errs := catalog.PlanAt(wanted, view, times)
 	drops := slices.ContainsFunc(commands, isDrop)
 	if older := view.Format < catalog.NewestFormat; older || drops || needAgreement(commands) {
 		nodes := l.Node.Nodes(ctx)
-		if at, ok := nodes.agreedTime(now); drops && ok { // for good: this node's clock alone does not say that their time is over
-			commands, errs = catalog.Plan(wanted, view, at)
+		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent: the clocks are read again
+			times.Now = at
+			commands, errs = catalog.PlanAt(wanted, view, times)
 		} else if drops {
 			commands = slices.DeleteFunc(commands, isDrop)
 		}

@@ -21,6 +21,7 @@ import (
 const (
 	sleepAfter   = 10 * time.Minute // without a row, if the time of the range is over
 	sleepSoon    = 10 * time.Second // if too many are awake, or the range is due to be dropped
+	sleepClosing = 2 * time.Second  // while records wait for the range to be dropped
 	sleepOther   = 24 * time.Hour   // if the range is no time
 	rangeOver    = time.Hour        // behind the end of a range, at least: late rows come then
 	awakeMost    = 300              // tablets on a node; the longest idle ones above that sleep soon
@@ -40,7 +41,8 @@ type Sleepers struct {
 	Node   Node
 	Logger *slog.Logger
 	Now    func() time.Time
-	Quiet  time.Duration // instead of sleepAfter and rangeOver; 0: these. Only tests set it
+	Times  func() catalog.Times // nil: Now is right for all of them
+	Quiet  time.Duration        // instead of sleepAfter and rangeOver; 0: these. Only tests set it
 
 	Reached func(Point) // is told of each step; nil outside of tests
 
@@ -105,7 +107,7 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 
 // close closes the tablets that are idle, the longest idle ones first.
 func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led, awake int) {
-	now := catalog.Micros(s.Now().UnixMicro())
+	now := timesOf(s.Times, s.Now)
 	quiet, crowded := map[catalog.TabletID]time.Duration{}, map[catalog.TableID]bool{}
 	for _, l := range open {
 		since, expects := l.tablet.Quiet()
@@ -133,16 +135,18 @@ func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led
 }
 
 // patience is how long nobody must have written to a tablet before it is closed.
-func (s *Sleepers) patience(l led, now catalog.Micros, crowded bool) time.Duration {
+func (s *Sleepers) patience(l led, at catalog.Times, crowded bool) time.Duration {
 	soon, after, over := sleepSoon, sleepAfter, rangeOver
 	if s.Quiet > 0 {
 		soon, after, over = min(soon, s.Quiet), s.Quiet, s.Quiet
 	}
-	present, timed := l.table.IsPresent(l.Low, l.High, now, over)
+	present, timed := l.table.IsPresent(l.Low, l.High, at.Now, over)
 	switch {
 	case !timed:
 		return sleepOther
-	case l.High <= l.table.Retained(now):
+	case l.High <= l.table.Due(at) && l.table.Closing(at):
+		return min(soon, sleepClosing)
+	case l.High <= l.table.Due(at):
 		return soon
 	case present:
 		return math.MaxInt64

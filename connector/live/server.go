@@ -38,6 +38,9 @@ const (
 
 // Server answers engines. Any number of goroutines may use it.
 type Server struct {
+	// Clock is set before the first request; nil: timestamps are times of day.
+	Clock Clock
+
 	reader   *read.Reader
 	tablets  *store.Manager
 	files    *cache               // the made bytes of data and delete files, by digest
@@ -50,6 +53,13 @@ type Server struct {
 		sync.Mutex
 		told map[string]time.Time // when the other nodes were last told to keep a table's files
 	}
+}
+
+// Clock converts between the cluster's timestamps and times of day, in microseconds since 1970. They
+// differ after a wrong clock, and engines choose snapshots by the time of day.
+type Clock interface {
+	TimeOf(timestamp int64) int64
+	TimestampAt(t int64) (timestamp int64, ok bool)
 }
 
 // New makes a Server for the node that has these tablets.

@@ -28,6 +28,7 @@ type present struct {
 	*read.Settled
 	checkpoints []catalog.Checkpoint // read before: all that they cover is in the settled past
 	bucket      string
+	ahead       int64 // of Timestamp, compared with the time of day
 }
 
 // settle settles a table. The time is never before that of an earlier call on any node: each tablet
@@ -39,6 +40,9 @@ func (s *Server) settle(ctx context.Context, table string) (p *present, err erro
 	}
 	p.Table, _ = p.View.Table(table) // without the choice of dropped ranges, which depends on the instant
 	p.bucket = bucketOf(p.View.Cluster)
+	if s.Clock != nil {
+		p.ahead = p.Timestamp - s.Clock.TimeOf(p.Timestamp)
+	}
 	return p, nil
 }
 
@@ -94,7 +98,7 @@ func (p *present) nameAt(k kind, at int64) name {
 // snapshot from before its transaction, and each second has one: so all tables of a join have the same
 // instant, even if a new second begins between their loads.
 func (p *present) snapshotOf(list name) iceberg.Snapshot {
-	return iceberg.Snapshot{ID: list.at, Sequence: list.at, TimeMillis: list.at / 1000, SchemaID: int(list.version), List: list.uri(p.bucket)}
+	return iceberg.Snapshot{ID: list.at, Sequence: list.at, TimeMillis: (list.at - p.ahead) / 1000, SchemaID: int(list.version), List: list.uri(p.bucket)}
 }
 
 // publish makes an object of the table readable, and completes its name.

@@ -1,0 +1,139 @@
+package connector
+
+// What operators see of the cluster's time, and how they confirm it.
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/web"
+)
+
+const (
+	clocksNoted   = time.Minute // timestamps and retention may differ so much from the time of day without a note
+	confirmWithin = time.Hour   // of the time that the operator has seen
+)
+
+func span(m catalog.Micros) time.Duration {
+	return (time.Duration(m) * time.Microsecond).Round(time.Second)
+}
+
+func timeOfDay(m catalog.Micros) time.Time { return time.UnixMicro(int64(m)).UTC() }
+
+// addToStatus adds what is wrong with the cluster's time.
+func (c *clocks) addToStatus(s *api.Status, view *catalog.Snapshot) {
+	if !c.Agreed() {
+		return
+	}
+	at := c.times()
+	now := timeOfDay(at.Now).Format(time.RFC3339)
+	warn := func(format string, args ...any) { s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...)) }
+	const remedy = "if the clocks are wrong, correct them; if they are right, run nyala clock confirm"
+	switch lead := span(at.Timestamp - at.Now); {
+	case lead > clocksNoted:
+		warn("the cluster's timestamps are %s ahead of its clocks (%s): if the clocks are behind, correct them; "+
+			"if one was ahead earlier, timestamps run a tenth slower until the clocks have caught up", lead, now)
+	case -lead > clocksNoted:
+		warn("the clocks have jumped ahead by %s (to %s), and timestamps follow only after an hour: %s", -lead, now, remedy)
+	}
+	retains := false
+	for _, t := range view.Tables {
+		retains = retains || t.Retain > 0
+		switch lag := span(at.Now - t.RetentionTime(at)); {
+		case t.FloorAhead(at):
+			remedy := remedy
+			if view.Format < catalog.FormatGuards {
+				remedy = "if the clocks are wrong, correct them; if they are right, this is repaired when every node runs this version"
+			}
+			s.Healthy = false
+			s.Reasons = append(s.Reasons, fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records wait: %s",
+				t.Name, t.KeptFrom(), now, remedy))
+		case lag > clocksNoted:
+			warn("table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
+				t.Name, lag, now, remedy)
+		}
+	}
+	if ahead := at.Retention - at.Now; retains && ahead > catalog.RetentionGrace {
+		warn("the clocks (%s) are %s behind the retention clock: %s", now, span(ahead), remedy)
+	}
+}
+
+// describe says what confirming the time would do.
+func (c *clocks) describe(at catalog.Times) api.Clock {
+	out := api.Clock{Time: timeOfDay(at.Now), Timestamp: timeOfDay(at.Timestamp), Retention: timeOfDay(at.Retention)}
+	view := c.n.catalog.Snapshot()
+	out.Tables = []api.ClockTable{}
+	for _, t := range view.Tables {
+		effect, due := api.ClockTable{Name: t.Name, FloorAhead: t.FloorAhead(catalog.TimesAt(at.Now))}, t.Retained(at.Now)
+		for _, p := range t.Partitions {
+			if t.Retain > 0 && p.High <= due {
+				effect.DueRanges++
+			}
+		}
+		if t.Retain > 0 || effect.FloorAhead {
+			effect.Ranges = len(t.Partitions)
+			out.Tables = append(out.Tables, effect)
+		}
+	}
+	return out
+}
+
+// agreedTimes fails unless the clocks of a quorum were compared.
+func (c *clocks) agreedTimes() (catalog.Times, error) {
+	if !c.Agreed() {
+		return catalog.Times{}, web.Errorf(http.StatusServiceUnavailable, "not_ready",
+			"this node has not compared its clock with a quorum of the nodes: start those that are down")
+	}
+	return c.times(), nil
+}
+
+// get answers GET /api/v1/clock.
+func (c *clocks) get(w http.ResponseWriter, r *http.Request) error {
+	if _, err := web.Parameters(r); err != nil {
+		return err
+	}
+	at, err := c.agreedTimes()
+	if err != nil {
+		return err
+	}
+	return web.WriteJSON(w, c.describe(at))
+}
+
+// confirm answers POST /api/v1/clock/confirm. The request names the time that the operator has
+// checked, so a clock that jumps meanwhile is not confirmed with it.
+func (c *clocks) confirm(w http.ResponseWriter, r *http.Request) error {
+	values, err := web.Parameters(r, "time")
+	if err != nil {
+		return err
+	}
+	checked, err := time.Parse(time.RFC3339, values.Get("time"))
+	if err != nil {
+		return web.BadRequest("invalid time %s: want the present time, as 2026-11-20T10:00:00Z", strconv.Quote(values.Get("time")))
+	}
+	at, err := c.agreedTimes()
+	if err != nil {
+		return err
+	}
+	if now := timeOfDay(at.Now); now.Sub(checked).Abs() > confirmWithin {
+		return web.Errorf(http.StatusConflict, "clock_differs", "the cluster's clocks show %s, not %s: nothing was confirmed",
+			now.Format(time.RFC3339), checked.UTC().Format(time.RFC3339))
+	}
+	out := c.describe(at)
+	if c.n.catalog.Snapshot().Format < catalog.FormatGuards {
+		return web.Errorf(http.StatusConflict, "not_ready", "the time can be confirmed as soon as every node has run this version of nyala")
+	}
+	done, err := c.n.system.proposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
+	if err == nil {
+		_, err = c.n.catalog.Await(r.Context(), done.Generation)
+	}
+	if err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the time may not be confirmed, try again: %v", err)
+	}
+	c.Observe(int64(at.Now))
+	c.n.log.Warn("time confirmed by an operator", "time", out.Time, "retention_clock", out.Retention)
+	return web.WriteJSON(w, out)
+}

@@ -1,0 +1,91 @@
+package command
+
+// Nyala clock confirm.
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"nyala/connector/api"
+)
+
+func (p *program) clockCommand() *cobra.Command {
+	return onlyCommands(&cobra.Command{Use: "clock", Short: "Confirm the time after a long outage or a jump of the clocks"}, p.clockConfirmCommand())
+}
+
+func (p *program) clockConfirmCommand() *cobra.Command {
+	var yes, dryRun, asJSON bool
+	c := &cobra.Command{
+		Use:   "confirm",
+		Short: "Confirm that the cluster's clocks are right, so that retention catches up",
+		Long: `Retention counts only the time for which the cluster has run, because a wrong clock must not delete rows. After a long outage
+or a large correction of the clocks it is behind, and nyala status says so.
+
+This command shows the cluster's time and the ranges that are due by it, and asks. Then these ranges are dropped permanently.
+It confirms nothing if the clock of this machine differs from the cluster's by more than an hour.`,
+		Example: "  nyala clock confirm --dry-run\n  nyala clock confirm",
+		Args:    arguments(),
+	}
+	t := p.target(c)
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only show the time and what would be dropped")
+	c.Flags().BoolVar(&asJSON, "json", false, "print the time and what is dropped as JSON")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if !yes && !dryRun && !isTerminal(p.stdin) {
+			return wrongUse("pass --yes to skip confirmation, or --dry-run to see what would be dropped")
+		}
+		client, err := t.client(c.Context())
+		if err != nil {
+			return err
+		}
+		var clock api.Clock
+		text, err := get(c.Context(), client, "/api/v1/clock", &clock)
+		if err != nil {
+			return err
+		}
+		if asJSON {
+			err = p.printJSON(text)
+		} else {
+			err = writeClock(p.stdout, &clock)
+		}
+		if err != nil || dryRun {
+			return err
+		}
+		if !yes {
+			fmt.Fprint(p.stderr, "Is that the right time? Type yes to confirm it: ")
+			if answer, _ := bufio.NewReader(p.stdin).ReadString('\n'); strings.TrimSpace(answer) != "yes" {
+				return fmt.Errorf("nothing was confirmed: got %q, want yes", strings.TrimSpace(answer))
+			}
+		}
+		here := url.Values{"time": {time.Now().UTC().Format(time.RFC3339)}}
+		res, err := client.Do(c.Context(), http.MethodPost, "/api/v1/clock/confirm", here, nil)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(p.stderr, "The time is confirmed.")
+		return res.Body.Close()
+	}
+	return c
+}
+
+func writeClock(w io.Writer, c *api.Clock) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "clocks      %s\ntimestamps  %s\nretention   %s\n",
+		c.Time.Format(time.RFC3339), c.Timestamp.Format(time.RFC3339), c.Retention.Format(time.RFC3339))
+	for _, t := range c.Tables {
+		if t.FloorAhead {
+			fmt.Fprintf(&b, "Table %s will accept rows of the present again.\n", t.Name)
+		} else {
+			fmt.Fprintf(&b, "Table %s will drop %d of its %s.\n", t.Name, t.DueRanges, plural(t.Ranges, "range"))
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

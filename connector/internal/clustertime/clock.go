@@ -1,0 +1,239 @@
+package clustertime
+
+// Clock: the majority's time of day, and the timestamps that follow it.
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// All times and spans in this package are microseconds.
+const (
+	second = int64(time.Second / time.Microsecond)
+	minute = 60 * second
+
+	// ownWithin is how far a node's own clock may be from the majority's and still be used as it is.
+	ownWithin = second
+	// slack is how far a stored timestamp may be ahead before timestamps continue from it.
+	slack = 2 * ownWithin
+	// stepMax is the largest step forward that timestamps follow at once.
+	stepMax = 15 * minute
+	// outageMax replaces stepMax at a start, when the step is the time for which the node was down.
+	outageMax = 30 * 24 * 60 * minute
+	// stepHeld is how long a larger step must last before timestamps follow it.
+	stepHeld = 60 * minute
+	// voteValid is how long a peer's reading counts.
+	voteValid = 20 * second
+)
+
+// slowed is how far timestamps that are ahead advance in a span of time. It is well below the drift
+// of any clock, so nodes that observe each other cannot push their timestamps up.
+func slowed(span int64) int64 { return span - span/10 }
+
+// Clock is a node's view of the cluster's time. Any number of goroutines may use it.
+type Clock struct {
+	own   func() time.Time
+	start time.Time // uptimes count from here, on the monotonic clock
+	mu    struct {
+		sync.Mutex
+		votes  map[string]vote // by peer
+		quorum bool            // enough nodes have voted; otherwise the time runs on the monotonic clock
+		agreed bool            // there was a quorum at some time
+
+		wall int64 // Now less the uptime
+		base int64 // the same of the time that timestamps follow; it differs while a step is held
+
+		held       bool  // a step of Now is not followed yet
+		heldSince  int64 // uptime
+		lead       int64 // the latest observed timestamp that was ahead; 0: none was
+		leadAt     int64 // uptime at which it was observed
+		apartSince int64 // uptime since which Timestamp less Now has changed only gradually
+	}
+}
+
+// vote is a peer's clock less the uptime here. The peer has read its clock at some moment of a call,
+// so only an interval is known.
+type vote struct{ low, high, at int64 }
+
+// New makes the Clock of a node. own is the machine's clock.
+func New(own func() time.Time) *Clock {
+	c := &Clock{own: own, start: time.Now()}
+	c.mu.votes = map[string]vote{}
+	return c
+}
+
+// Resume sets the latest timestamp that the node has stored, 0 if there is none. Timestamps continue
+// from it until there is a quorum. It is called before SetQuorum.
+func (c *Clock) Resume(stored int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.base = stored
+	if stored != 0 {
+		c.mu.base -= c.uptime()
+	}
+}
+
+// Own reads the machine's clock.
+func (c *Clock) Own() time.Time { return c.own() }
+
+// Now is the time of day by the majority of the clocks, and by this node's until they have agreed.
+func (c *Clock) Now() time.Time {
+	now, _ := c.Read()
+	return time.UnixMicro(now)
+}
+
+// Timestamp is the time for everything that is stored or compared with stored timestamps.
+func (c *Clock) Timestamp() time.Time {
+	_, timestamp := c.Read()
+	return time.UnixMicro(timestamp)
+}
+
+// Read returns Now and Timestamp as of one moment.
+func (c *Clock) Read() (now, timestamp int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.readLocked(c.uptime())
+}
+
+// Agreed reports whether the clocks of a quorum were compared since the start.
+func (c *Clock) Agreed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.agreed
+}
+
+// Vote records the clock of a peer, which it read during a call that has just ended.
+func (c *Clock) Vote(peer string, clock int64, took time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	up := c.uptime()
+	c.mu.votes[peer] = vote{clock - up, clock - up + took.Microseconds(), up}
+}
+
+// Voters discards old votes, and lists the peers whose votes count.
+func (c *Clock) Voters() (peers []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for peer, v := range c.mu.votes {
+		if c.uptime()-v.at > voteValid {
+			delete(c.mu.votes, peer)
+			c.mu.quorum = false // until the caller has counted the rest
+		} else {
+			peers = append(peers, peer)
+		}
+	}
+	return peers
+}
+
+// SetQuorum says whether this node and the Voters are enough to decide the time.
+func (c *Clock) SetQuorum(enough bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.quorum = enough
+	c.readLocked(c.uptime())
+}
+
+// Observe makes timestamps continue from one that the cluster has used, if that is ahead.
+func (c *Clock) Observe(used int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	up := c.uptime()
+	if _, timestamp := c.readLocked(up); used > timestamp+slack {
+		if now := c.mu.wall + up; timestamp <= now+slack || used > timestamp+minute {
+			c.mu.apartSince = up
+		}
+		c.mu.lead, c.mu.leadAt = used, up
+	}
+}
+
+// TimestampAt converts a time of day to the timestamp that the cluster had then. ok is false if
+// timestamps are far ahead, and this node has not watched them since that time.
+func (c *Clock) TimestampAt(t int64) (timestamp int64, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	up := c.uptime()
+	now, timestamp := c.readLocked(up)
+	age, watched := now-t, up-c.mu.apartSince
+	switch {
+	case timestamp < now-slack:
+		return min(t, timestamp-min(age, watched)), true
+	case timestamp <= now+slack || t > now+slack: // a time that has not come yet can only be a timestamp
+		return t, true
+	case age > watched:
+		return t, timestamp <= now+stepMax
+	}
+	return timestamp - slowed(age), true
+}
+
+// TimeOf converts a recent timestamp to the time of day at which the cluster had it.
+func (c *Clock) TimeOf(t int64) int64 {
+	now, timestamp := c.Read()
+	if max(timestamp-now, now-timestamp) <= slack {
+		return t
+	}
+	return min(t+now-timestamp, now)
+}
+
+func (c *Clock) uptime() int64 { return time.Since(c.start).Microseconds() }
+
+func (c *Clock) readLocked(up int64) (now, timestamp int64) {
+	m, own := &c.mu, c.own().UnixMicro()-up
+	if m.quorum {
+		m.wall = c.majorityLocked(own)
+		c.followLocked(up)
+		m.agreed = true
+	} else if !m.agreed {
+		m.wall = own
+	}
+	return m.wall + up, c.timestampLocked(up)
+}
+
+func (c *Clock) timestampLocked(up int64) int64 {
+	m := &c.mu
+	if m.lead == 0 {
+		return m.base + up
+	}
+	return max(m.base+up, m.lead+slowed(up-m.leadAt))
+}
+
+// majorityLocked is the median of the clocks, less the uptime. Of an even number it is the middle one
+// that is nearer to the time so far.
+func (c *Clock) majorityLocked(own int64) int64 {
+	var buffer [16]int64
+	all := append(buffer[:0], own)
+	for _, v := range c.mu.votes {
+		all = append(all, min(max(own, v.low), v.high))
+	}
+	slices.Sort(all)
+	median, upper, before := all[(len(all)-1)/2], all[len(all)/2], c.mu.wall
+	if !c.mu.agreed {
+		before = c.mu.base
+	}
+	if upper-before < before-median {
+		median = upper
+	}
+	if max(own-median, median-own) <= ownWithin {
+		return own
+	}
+	return median
+}
+
+// followLocked moves the base of timestamps to the time of day, unless that is a step to be held.
+func (c *Clock) followLocked(up int64) {
+	m, limit := &c.mu, stepMax
+	if !m.agreed {
+		limit = outageMax
+	}
+	first := !m.agreed && m.base == 0
+	if step := m.wall + up - c.timestampLocked(up); step > limit && !first && !m.held {
+		m.held, m.heldSince, m.apartSince = true, up, up
+		return
+	} else if m.held && step > stepMax && up-m.heldSince < stepHeld {
+		return
+	}
+	if m.base-m.wall > stepMax { // the clocks went back, or the stored timestamps are ahead
+		m.lead, m.leadAt, m.apartSince = c.timestampLocked(up), up, up
+	}
+	m.base, m.held = m.wall, false
+}

@@ -1,0 +1,39 @@
+package mistakes
+
+// Guards against wrong clocks, of nodes and of producers.
+
+func init() {
+	const clock, retention = "connector/internal/clustertime/clock.go", "connector/catalog/retention_clock.go"
+	addGuards(
+		guard{rule{"a node stamps with its own clock", []edit{{clock,
+			`m.wall = c.majorityLocked(own)`, `$code
+			if $broken {
+				m.wall = own
+			}`}}}, "connector", "TestOneWrongClockStampsNothing", "has a timestamp that is off"},
+		guard{rule{"timestamps follow every step of the clocks", []edit{{clock,
+			`first := !m.agreed && m.base == 0`, `$code || $broken`}}},
+			"connector", "TestClockAheadOnTheOnlyNodeDropsNothing", "has a timestamp that is off"},
+		guard{rule{"timestamps that are ahead stand still", []edit{{clock,
+			`func slowed(span int64) int64 {`, `$code
+			if $broken {
+				return 0
+			}
+			`}}}, "connector", "TestTimestampsThatAreAheadKeepRunning", "want|dead rows"},
+		guard{rule{"retention follows every step of the clocks", []edit{{retention,
+			`if t.Retain > 0 && at.Now-at.Retention`, `if !$broken && t.Retain > 0 && at.Now-at.Retention`}}},
+			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 1 offsets"},
+		guard{rule{"one clock that is behind stops retention", []edit{{"connector/control/clocks.go",
+			`l.Clock = 0`, `if !$broken {
+				$code
+			}`}}}, "connector", "TestOneLateClockDoesNotStopRetention", "got 1 offsets"},
+		guard{rule{"a floor that is ahead stays", []edit{{retention,
+			`if t.floorAbove(max(at.Now, at.Retention))`, `$code && !$broken`}}},
+			"connector", "TestFloorThatIsAheadIsLowered", "want 3"},
+		guard{rule{"records are skipped while the floor is ahead", []edit{{retention,
+			`return t.floorAbove(now)`, `$code && !$broken`}}},
+			"connector", "TestRecordsWaitWhileTheFloorIsAhead", "1 records were skipped"},
+		guard{rule{"records keep a range awake that is due", []edit{{"connector/range_gate.go",
+			`if !t.Closing(at)`, `$code || $broken`}}},
+			"connector", "TestStuckProducerDoesNotStopRetention", "has kept rows for"},
+	)
+}
