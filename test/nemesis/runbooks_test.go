@@ -23,6 +23,7 @@ var mishaps = map[string]func(*operator){
 	"A lost disk":     func(o *operator) { o.lose("n2", "wal") },
 	"A lost node":     func(o *operator) { o.lose("n3", "") },
 	"A lost majority": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
+	"A wrong clock":   func(*operator) {},
 	"New machines":    func(*operator) {},
 	upgrade:           func(*operator) {},
 }
