@@ -1,6 +1,7 @@
-package ingest
+package registry_test
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -9,12 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/decodetest"
 	"nyala/ingest/registry"
-	"nyala/store/batch"
 )
 
 // subjectSchema is a schema of a subjectRegistry.
@@ -61,8 +60,8 @@ func (g subjectRegistry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer) // the client reports a failure
 }
 
-// outcome converts a record of the topic dc1.app as an owner does.
-func (g subjectRegistry) outcome(t *testing.T, table string, o decode.Options, r *kgo.Record) string {
+// outcome converts a record of the topic dc1.app as an owner does. Of a tombstone it has the key.
+func (g subjectRegistry) outcome(t *testing.T, table string, o decode.Options, r decode.Record) string {
 	t.Helper()
 	server := httptest.NewServer(g)
 	defer server.Close()
@@ -71,23 +70,19 @@ func (g subjectRegistry) outcome(t *testing.T, table string, o decode.Options, r
 		t.Fatal(err)
 	}
 	o.Format, o.Changes, r.Topic = "avro", true, "dc1.app"
-	s := decodetest.Table(table)
-	c, err := (&SettingsVersion{Settings: Settings{Options: o}}).converter(s, client)
+	v := &ingest.SettingsVersion{Settings: ingest.Settings{Options: o}, Schema: decodetest.Table(table)}
+	trial, err := ingest.Try(t.Context(), v, client, []decode.Record{r}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := batch.NewBuilder(s.Columns, 1)
-	op, why := c.convert(r, rows)
-	if why != nil && why.await != nil {
-		if err := why.await(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		op, why = c.convert(r, rows)
+	if len(trial.Refused) > 0 {
+		return "!" + trial.Refused[0]
 	}
-	if why != nil {
-		return "!" + why.message
+	var words []string
+	for i, c := range trial.Rows.Columns {
+		words = append(words, v.Schema.Columns[i].Name+"="+strconv.FormatInt(c.Value(0).Int, 10))
 	}
-	return decodetest.Text(s, rows, op, nil)
+	return strings.Join(words, " ")
 }
 
 func TestSchemaIsLookedUpInTheContextOfItsSubject(t *testing.T) {
@@ -112,7 +107,7 @@ func TestSchemaIsLookedUpInTheContextOfItsSubject(t *testing.T) {
 		{decode.Options{Fields: map[string]string{"b": "in.b"}}, "\x09\x02\x04\x06", "a=1 b=3"},
 		{decode.Options{}, "\x0b\x02\x04", "!unknown_schema"},
 	} {
-		got := g.outcome(t, "a int64 key; b int64", c.o, &kgo.Record{Value: []byte("\x00\x00\x00\x00" + c.value)})
+		got := g.outcome(t, "a int64 key; b int64", c.o, decode.Record{Value: []byte("\x00\x00\x00\x00" + c.value)})
 		if !decodetest.Matches(got, c.want) {
 			t.Errorf("%q under rules %d: got %s, want %s", c.value, c.o.Rules, got, c.want)
 		}
@@ -122,7 +117,7 @@ func TestSchemaIsLookedUpInTheContextOfItsSubject(t *testing.T) {
 // TestLongKeyDeletesNoOtherRow has the key 25198593 of LongSerializer, which is also schema 1 with
 // the Avro long 8192.
 func TestLongKeyDeletesNoOtherRow(t *testing.T) {
-	const asAvro, rejected = "delete id=8192", "!unknown_schema key_format: binary"
+	const asAvro, rejected = "id=8192", "!unknown_schema key_format: binary"
 	for _, c := range []struct {
 		subject  string
 		unlisted bool
@@ -138,12 +133,12 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 		{"dc1.app-value", false, decode.Options{}, rejected},
 		{"other-key", false, decode.Options{Add: map[string]string{"id": "key"}}, rejected},
 		{"other-key", false, decode.Options{KeyFormat: "avro"}, asAvro},
-		{"other-key", false, decode.Options{KeyFormat: decode.BinaryKeys}, "delete id=25198593"},
+		{"other-key", false, decode.Options{KeyFormat: decode.BinaryKeys}, "id=25198593"},
 		{"other-key", false, decode.Options{Rules: decode.SecondRules}, asAvro},
 	} {
 		for _, lax := range []bool{false, true} {
 			g := subjectRegistry{[]subjectSchema{{"", c.subject, 1, `"long"`, ""}, {"", "dc1.app-value", 2, `"long"`, ""}}, lax, c.unlisted}
-			if got := g.outcome(t, "id int64 key", c.o, &kgo.Record{Key: []byte(longKey(25198593))}); !decodetest.Matches(got, c.want) {
+			if got := g.outcome(t, "id int64 key", c.o, decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25198593)}); !decodetest.Matches(got, c.want) {
 				t.Errorf("%+v, lax %v: got %s, want %s", c, lax, got, c.want)
 			}
 		}
