@@ -46,6 +46,7 @@ func (r *reader) readConnectors(top *section, known tables) []Connector {
 		}
 		groups[c.ConsumerGroup] = &c.Connector
 	}
+	r.reportIdle(known, all)
 	return read
 }
 

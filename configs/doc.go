@@ -44,6 +44,11 @@
 // around a value, characters that cannot be seen, marks of an unfinished merge.
 // Doubts passes on what is right and may still not be what was meant.
 //
+// # Settings without effect
+//
+// A setting that would have no effect is a doubt in a file that a release accepted, and a fault
+// in a file that has edition or key_format. no_effect.go finds them.
+//
 // # Paths
 //
 // A file that is read because of the configuration (ca_file, cert_file,

@@ -77,9 +77,9 @@ connectors:
     dead_letter_topic: dead
     fields: {event_time: {path: ts, unit: ns, zone: Europe/Berlin}, "user_id": user.id, url: a\.b, seen: {}}
     add: {kafka_offset: offset, kafka_partition: partition, trace: headers.trace-id}
-  - {name: all, topics_regex: "app-.*", table: events, key_format: binary, add: {event_id: key}}
-  - {name: bare, edition: 2, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"', add: {event_id: key}}
-  - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc, write: changes}
+  - {name: all, topics_regex: "app-.*", table: events}
+  - {name: bare, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"'}
+  - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc}
 `
 
 // worldOf has the files that the configuration above names.
@@ -140,7 +140,7 @@ func TestWholeFile(t *testing.T) {
 func TestWholeFileUsesEveryKey(t *testing.T) {
 	for section, known := range keys {
 		for _, key := range known {
-			if key != "password" && !strings.Contains(truncating+transformed+whole, key+":") {
+			if key != "password" && !strings.Contains(keyed+truncating+transformed+whole, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}
 		}

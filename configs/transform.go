@@ -101,12 +101,9 @@ func (c *connectorSettings) readDropFields() {
 	for _, drop := range found {
 		dropped := pathNames(drop.value)
 		for _, column := range c.table.Columns {
-			key, path := c.filledBy(column.Name)
+			_, path := c.filledBy(column.Name)
 			switch {
 			case len(path) < len(dropped) || !slices.Equal(path[:len(dropped)], dropped):
-				if key != "" && column.Name == drop.value {
-					c.doubt(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s keeps what %s gives it", column.Name, key), "drop_fields takes paths in the record, not columns"})
-				}
 			case slices.Contains(c.table.PrimaryKey, column.Name):
 				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s of the primary key takes this field", column.Name), "hash_columns can hide its values"})
 			case !column.Nullable && column.Default == nil:

@@ -19,6 +19,7 @@ tables:
 
 connectors:
   - name: app-events
+    edition: 2
     topics: [app-events]
     table: events
     fields: {event_time: ts}                       # column: path in the record, where they differ

@@ -43,6 +43,7 @@ tables:
 
 connectors:
   - name: app-events
+    edition: 2
     topics: [app-events]
     table: events
     write: insert                                      # the first record of a key wins
@@ -52,6 +53,7 @@ connectors:
     add: {kafka_partition: partition, kafka_offset: offset}
 
   - name: users
+    edition: 2
     topics_regex: users\.[a-z]+
     table: users
     write: changes                                     # a record without a value deletes the row of its key

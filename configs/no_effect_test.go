@@ -1,0 +1,91 @@
+package configs
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+const idleFile = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
+kafka: {brokers: [localhost:9092], schema_registry: {url: http://localhost:8081}}
+tables:
+- {name: a, columns: [{name: id, type: int64}, {name: card, type: string, nullable: true}], primary_key: [id]}
+- {name: b, columns: [{name: id, type: int64}, {name: at, type: timestamp}], primary_key: [id, at], %s}
+connectors:
+- {name: c, topics: [a, b], %s}
+`
+
+// TestIdleSettingsAreWarningsUnlessTheFileIsNew: a file with an edition is none that a release took.
+func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
+	const debezium = "table: a, format: debezium-json, "
+	for _, c := range []struct {
+		table, connector string
+		want             string // "": nothing is said
+		harmless         bool
+	}{
+		{"history: 59s", "table: a", "history: has no effect", false},
+		{"history: 1m", "table: a", "", false},
+		{"range: {column: id, every: 10, ahead: 5}", "table: a", "ahead: has no effect", false},
+		{"range: {column: id, every: 10, ahead: 2}", "table: a", "", false},
+		{"range: {column: at, every: 1d, late: dead_letter}", "table: a", "late: has no effect", false},
+		{"range: {column: at, every: 1d, late: dead_letter, retain: 9d}", "table: b, on_bad_record: fail, dead_letter_topic: x", "", false},
+		{"", "table: a, on_bad_record: fail, dead_letter_topic: x", "dead_letter_topic: has no effect", false},
+		{"", "table: a, time_zone: UTC", "time_zone: has no effect", false},
+		{"", "table: a, time_zone: UTC, on_unknown_field: evolve", "", false},
+		{"", "table: a, timestamp_unit: ms, empty_as_null: true", "", false},
+		{"", "table: b, timestamp_unit: s, fields: {at: {unit: us}}", "timestamp_unit: has no effect", false},
+		{"", "table: b, timestamp_unit: s, add: {at: timestamp}", "timestamp_unit: has no effect", false},
+		{"", "table: b, empty_as_null: true", "empty_as_null: has no effect", false},
+		{"", `table: a, format: avro, key_schema: '"long"'`, "key_schema: has no effect", false},
+		{"", "table: a, format: csv, csv: {names: [id, pan]}, fields: {card: pam}", `did you mean "pan"`, false},
+		{"", `table: "{topic}", time_zone: UTC, empty_as_null: true, drop_fields: [card]`, "", false},
+		{"", `table: "{topic}", drop_fields: [card.number]`, "column card is of type string", false},
+		{"", debezium + "drop_fields: [after.card]", `write "card"`, false},
+		{"", debezium + "drop_fields: [payload.after.cvv], on_unknown_field: evolve", `write "cvv"`, false},
+		{"", debezium + "drop_fields: [payload.cvv], on_unknown_field: evolve", "", false},
+		{"", debezium + "drop_fields: [before.card], fields: {card: before.card}", "", false},
+		{"", debezium + "drop_fields: [pan], fields: {card: before.pan}", "keeps the former value", true},
+		{"", "table: a, cloudevents: true, drop_fields: [data.card]", `write "card"`, false},
+		{"", "table: a, drop_fields: [Card]", "letter case", false},
+		{"", "table: a, drop_fields: [card], fields: {card: pan}", "column card keeps what fields gives it", false},
+		{"", "table: a, drop_fields: [cvv]", "no column takes this field", true},
+	} {
+		for _, edition := range []string{"", "edition: 2, "} {
+			var warnings []Fault
+			file := fmt.Sprintf(idleFile, c.table, edition+c.connector)
+			_, faults := world{}.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) }))
+			said, other := warnings, []Fault(faults)
+			if edition != "" && !c.harmless {
+				said, other = other, said
+			}
+			named := len(said) == 1 && said[0].Line > 0 && strings.Contains(said[0].Error(), c.want)
+			if len(other) > 0 || c.want == "" && len(said) > 0 || c.want != "" && !named {
+				t.Errorf("%s %s%s: got the warnings %v and the faults %v, want %q", c.table, edition, c.connector, warnings, faults, c.want)
+			}
+		}
+	}
+}
+
+func TestKeyFormatMustFitTheConnector(t *testing.T) {
+	for settings, want := range map[string]string{
+		"table: a, key_format: binary":                                   "keys are read only for tombstones and for add",
+		"table: b, key_format: binary, write: changes":                   "a tombstone needs id and at",
+		"table: a, key_format: avro, write: changes":                     "need values in the same format",
+		"table: a, key_format: text, format: debezium-json":              "takes no key_format",
+		`table: a, key_format: text, format: avro, key_schema: '"long"'`: "want one of them",
+	} {
+		if _, faults := (world{}).parse(t, "nyala.yaml", fmt.Sprintf(idleFile, "", settings)); len(faults) != 1 || !strings.Contains(faults[0].Message, want) {
+			t.Errorf("%s: got %v, want %q", settings, faults, want)
+		}
+	}
+}
+
+var keyed = fmt.Sprintf(idleFile, "", "table: a, edition: 2, key_format: binary, write: changes")
+
+func TestEditionAndKeyFormatArePrinted(t *testing.T) {
+	c, faults := world{}.parse(t, "nyala.yaml", keyed)
+	if faults != nil || c.Connectors[0].Edition != 2 || c.Connectors[0].KeyFormat != KeyBinary {
+		t.Fatalf("got %+v, %v", c, faults)
+	}
+	checkPrintsAgain(t, world{}, "nyala.yaml", c)
+}
