@@ -53,6 +53,7 @@ type dataFile struct {
 	Partition struct{}           `avro:"partition"`
 	Rows      int64              `avro:"record_count"`
 	Size      int64              `avro:"file_size_in_bytes"`
+	Sizes     *[]byField[int64]  `avro:"column_sizes"` // always empty: PyIceberg's inspect.entries fails on null
 	Values    *[]byField[int64]  `avro:"value_counts"`
 	Nulls     *[]byField[int64]  `avro:"null_value_counts"`
 	Lower     *[]byField[[]byte] `avro:"lower_bounds"`
@@ -84,7 +85,7 @@ func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
 	}
 	header := []string{"format-version", "2", "content", content, "schema", string(columns), "schema-id", strconv.Itoa(s.ID),
 		"partition-spec", "[]", "partition-spec-id", "0"}
-	var scratch entries
+	scratch := entries{sizes: []byField[int64]{}}
 	m.Body, err = container(entrySchema(), header, len(files), func(i int) any { return scratch.of(&files[i]) })
 	m.listed.Size = int64(len(m.Body))
 	return m, err
@@ -92,16 +93,16 @@ func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
 
 // entries makes one entry after the other in the same memory.
 type entries struct {
-	entry         entry
-	values, nulls []byField[int64]
-	lower, upper  []byField[[]byte]
+	entry                entry
+	sizes, values, nulls []byField[int64]
+	lower, upper         []byField[[]byte]
 }
 
 func (s *entries) of(f *File) *entry {
 	s.values, s.nulls, s.lower, s.upper = s.values[:0], s.nulls[:0], s.lower[:0], s.upper[:0]
 	e := &s.entry
 	*e = entry{Status: statusAdded, File: dataFile{Content: contentData, Path: f.Path, Format: "PARQUET", Rows: f.Rows, Size: f.Size,
-		Values: &s.values, Nulls: &s.nulls, Lower: &s.lower, Upper: &s.upper}}
+		Sizes: &s.sizes, Values: &s.values, Nulls: &s.nulls, Lower: &s.lower, Upper: &s.upper}}
 	if f.Snapshot != 0 {
 		e.Status, e.Snapshot, e.Sequence, e.FileSequence = statusExisting, &f.Snapshot, &f.Sequence, &f.Sequence
 	}

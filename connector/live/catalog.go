@@ -5,7 +5,6 @@ package live
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -190,12 +189,8 @@ func (s *Server) pin(ctx context.Context, p *present, asOf string) (int64, error
 // storageConfig sends an engine for the files to the address at which it has reached the catalog.
 // The keys protect nothing. Without any, S3 clients would look for the user's.
 func storageConfig(r *http.Request) map[string]string {
-	scheme := "http"
-	if r.Header.Get("X-Forwarded-Proto") == "https" {
-		scheme = "https"
-	}
 	return map[string]string{
-		"s3.endpoint":          fmt.Sprintf("%s://%s/", scheme, r.Host), // ClickHouse needs the last slash
+		"s3.endpoint":          endpointOf(r),
 		"s3.path-style-access": "true", "s3.region": "us-east-1", "client.region": "us-east-1",
 		"s3.access-key-id": "nyala", "s3.secret-access-key": "nyala",
 		"s3.session-token": "nyala", // Trino ignores keys without one
