@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"nyala/connector/export/place"
 	"nyala/connector/read/query"
@@ -89,7 +90,7 @@ func (f *fileRows) Next() (*batch.Batch, error) {
 		}
 		b, err := f.scan.Next()
 		if err == nil {
-			return &b.Batch, nil
+			return f.widenDecimals(&b.Batch), nil
 		}
 		if err == io.EOF {
 			err = f.Close()
@@ -114,10 +115,28 @@ func (f *fileRows) open() error {
 	if f.file, err = rowset.OpenReader(f.from.URI(name), r, size); err != nil {
 		return err
 	}
-	if f.scan, err = f.file.Scan(rowset.ScanOptions{Columns: f.columns}); err != nil {
+	columns, stored := slices.Clone(f.columns), f.file.Schema()
+	for i, c := range columns {
+		if at := stored.PositionOf(c.ID); at >= 0 && c.Type.Kind == schema.Decimal && stored.Columns[at].Type.Kind == schema.Int32 {
+			columns[i].Type = stored.Columns[at].Type
+		}
+	}
+	if f.scan, err = f.file.Scan(rowset.ScanOptions{Columns: columns}); err != nil {
 		return errors.Join(err, f.file.Close())
 	}
 	return nil
+}
+
+// widenDecimals undoes rowset.Options.Int32Decimals.
+func (f *fileRows) widenDecimals(b *batch.Batch) *batch.Batch {
+	out := &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
+	for i, c := range f.columns {
+		if c.Type.Kind == schema.Decimal && b.Columns[i].Type.Kind == schema.Int32 {
+			out.Columns[i] = *b.Columns[i].As(schema.Type{Kind: schema.Int64})
+			out.Columns[i].Type = c.Type
+		}
+	}
+	return out
 }
 
 // Close implements query.Stream.

@@ -45,6 +45,7 @@
 //
 // Small integers are INT32, decimals INT64 with DECIMAL, uuids FIXED_LEN_BYTE_ARRAY(16), dates
 // DATE, and timestamps TIMESTAMP in microseconds of UTC. A row group has at most 500,000 rows.
+// Options.Int32Decimals makes small decimals INT32.
 //
 // # N.keys
 //

@@ -45,6 +45,10 @@ type Options struct {
 	Footer     []Pair              // keys must begin with "nyala."
 	Written    func(suffix string) // told when a Writer has handed a file's bytes to the file system; nil: nobody asks
 	Step       Step                // of Merge
+
+	// Int32Decimals makes a Stream write decimals of up to 9 digits as INT32. A scan of the file gets
+	// them as int32.
+	Int32Decimals bool
 }
 
 const (
@@ -78,6 +82,8 @@ type parquetWriter struct {
 	level   Level
 	footer  []Pair
 	version int32 // of the footer
+	// declared has the columns as other readers see them, if Options.Int32Decimals is set.
+	declared []schema.Column
 
 	out    *output
 	groups []format.RowGroup
@@ -272,6 +278,10 @@ func (w *parquetWriter) metadata() *format.FileMetaData {
 	m.Schema = append(m.Schema, format.SchemaElement{Name: "schema", NumChildren: thrift.New(int32(len(w.plans)))})
 	for i := range w.plans {
 		m.Schema = append(m.Schema, schemaElement(&w.plans[i].column))
+		if w.declared != nil && isSmallDecimal(w.declared[i].Type) {
+			m.Schema[i+1] = schemaElement(&w.declared[i])
+			m.Schema[i+1].Type = thrift.New(format.Int32)
+		}
 		m.ColumnOrders = append(m.ColumnOrders, format.ColumnOrder{Value: &format.TypeDefinedOrder{}})
 	}
 	for _, p := range w.footer {

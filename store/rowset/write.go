@@ -202,10 +202,13 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 		return nil, err
 	}
 	p, err := newParquetWriter(o.Level)
-	if err == nil {
-		err = p.setSchema(s, o.Footer)
-	}
 	if err != nil {
+		return nil, err
+	}
+	if o.Int32Decimals {
+		p.declared, s = s.Columns, withInt32Decimals(s)
+	}
+	if err := p.setSchema(s, o.Footer); err != nil {
 		return nil, err
 	}
 	f, err := create()
@@ -227,6 +230,9 @@ func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 	}
 	if n == 0 {
 		return nil
+	}
+	if s.options.Int32Decimals {
+		b = narrowDecimals(b)
 	}
 	s.batches = append(s.batches, b)
 	for i := range n {
@@ -269,6 +275,7 @@ func (s *Stream) Finish(footer ...Pair) (FileInfo, error) {
 	var info FileInfo
 	if err == nil {
 		s.stats = s.parquet.stats()
+		widenDecimalStats(s.stats, s.parquet.declared)
 		info, err = s.parquet.end()
 	}
 	if err == nil {

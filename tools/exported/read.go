@@ -51,13 +51,14 @@ func Rows(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []sche
 		return nil, err
 	}
 	slices.Sort(dead)
+	scheme, _, _ := strings.Cut(s.List, p.URI(""))
 	for _, name := range data {
 		all, err := Texts(export.ReadFiles(ctx, p, []string{name}, columns))
 		if err != nil {
 			return nil, err
 		}
 		for i, row := range all {
-			if _, found := slices.BinarySearch(dead, fmt.Sprintf("%s|%d", p.URI(name), i)); !found {
+			if _, found := slices.BinarySearch(dead, fmt.Sprintf("%s|%d", scheme+p.URI(name), i)); !found {
 				rows = append(rows, row)
 			}
 		}
@@ -66,25 +67,47 @@ func Rows(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []sche
 	return rows, nil
 }
 
-// Files returns the names of a snapshot's data files and delete files.
-func Files(ctx context.Context, p place.Place, s iceberg.Snapshot) (data, deletes []string, _ error) {
+// Entry is a file in a manifest.
+type Entry struct {
+	Name                    string
+	Deletes, Added, Removed bool
+	Bounded                 []int32 // the ids of the columns that have bounds
+}
+
+// Entries returns the entries of a snapshot's manifests.
+func Entries(ctx context.Context, p place.Place, s iceberg.Snapshot) (all []Entry, _ error) {
 	err := records(ctx, p, s.List, func(manifest map[string]any) error {
 		return records(ctx, p, manifest["manifest_path"].(string), func(entry map[string]any) error {
-			file := entry["data_file"].(map[string]any)
-			switch name := nameIn(p, file["file_path"].(string)); {
-			case entry["status"].(int32) == 2:
-			case file["content"].(int32) == 0:
-				data = append(data, name)
-			default:
-				deletes = append(deletes, name)
+			file, status := entry["data_file"].(map[string]any), entry["status"].(int32)
+			e := Entry{Name: nameIn(p, file["file_path"].(string)), Deletes: file["content"].(int32) != 0, Added: status == 1, Removed: status == 2}
+			for _, bound := range file["upper_bounds"].([]any) {
+				e.Bounded = append(e.Bounded, bound.(map[string]any)["key"].(int32))
 			}
+			all = append(all, e)
 			return nil
 		})
 	})
+	return all, err
+}
+
+// Files returns the names of a snapshot's data files and delete files.
+func Files(ctx context.Context, p place.Place, s iceberg.Snapshot) (data, deletes []string, _ error) {
+	entries, err := Entries(ctx, p, s)
+	for _, e := range entries {
+		switch {
+		case e.Removed:
+		case e.Deletes:
+			deletes = append(deletes, e.Name)
+		default:
+			data = append(data, e.Name)
+		}
+	}
 	return data, deletes, err
 }
 
-func nameIn(p place.Place, uri string) string { return strings.TrimPrefix(uri, p.URI("")+"/") }
+func nameIn(p place.Place, uri string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(uri, "file://"), p.URI("")+"/")
+}
 
 func records(ctx context.Context, p place.Place, uri string, each func(map[string]any) error) error {
 	body, err := place.Read(ctx, p, nameIn(p, uri))

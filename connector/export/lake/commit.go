@@ -8,22 +8,39 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"nyala/connector/export/place"
 )
 
-// commit creates the next version. After an error it may exist all the same, so its files must stay.
-func (a *attempt) commit(ctx context.Context, metadata []byte) error {
-	name := versionName(a.next.Number)
-	err := a.Place.PutNew(ctx, name, metadata)
-	if errors.Is(err, fs.ErrExist) { // by another node, or by a request whose answer was lost
-		var got []byte
-		if got, err = place.Read(ctx, a.Place, name); err == nil && !bytes.Equal(got, metadata) {
-			return errOvertaken
+// Each version lists all snapshots with their offsets, so all versions together grow with the square
+// of the snapshots. The newest versionsMin stay, and older ones as far as they fit in versionBytes.
+const (
+	versionsMin  = 3
+	versionBytes = 2 << 20
+)
+
+// version is the content of a file vN.metadata.json.
+type version struct {
+	number   int64
+	metadata []byte
+}
+
+// commit creates the pending versions. After an error they may exist all the same, so their files
+// must stay.
+func (a *attempt) commit(ctx context.Context) error {
+	for _, v := range a.pending {
+		name := versionName(v.number)
+		err := a.Place.PutNew(ctx, name, v.metadata)
+		if errors.Is(err, fs.ErrExist) { // by another node, or by a request whose answer was lost
+			var got []byte
+			if got, err = place.Read(ctx, a.Place, name); err == nil && !bytes.Equal(got, v.metadata) {
+				return errOvertaken
+			}
 		}
-	}
-	if err != nil {
-		return err
+		if err != nil {
+			return err
+		}
 	}
 	n, err := writeHint(ctx, a.Place)
 	if err == nil && n != a.next.Number {
@@ -49,13 +66,17 @@ func writeHint(ctx context.Context, p place.Place) (int64, error) {
 
 // removeGarbage removes what only forgotten snapshots need, and what failed attempts left.
 func (a *attempt) removeGarbage(ctx context.Context) error {
-	current := a.next.files()
+	current, newest := a.next.files(), a.pending[len(a.pending)-1]
+	oldest := max(a.table.Snapshots[0].Sequence, newest.number+1-int64(max(versionsMin, versionBytes/len(newest.metadata))))
 	return a.sweep(ctx, func(dir, name string) bool {
 		if n := numberIn(versionPattern, name); n > 0 {
-			return dir == metadataDir && n < a.table.Snapshots[0].Sequence
+			return dir == metadataDir && n < oldest
 		}
 		_, used := current[dir+name]
 		n := numberIn(ownPattern, name)
+		if strings.HasSuffix(name, stateSuffix) { // only its own version reads a state
+			return n > 0 && n < oldest
+		}
 		return n > 0 && n <= a.next.Number && !used && a.next.Retired[dir+name] == 0
 	})
 }

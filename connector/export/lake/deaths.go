@@ -152,7 +152,7 @@ func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
 		if n := int64(len(dead)); n == f.Rows {
 			continue
 		} else if n != f.dead() {
-			body, err := iceberg.PositionDeletes(a.Place.URI(f.Name), dead)
+			body, err := iceberg.PositionDeletes(a.uri(f.Name), dead)
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,9 @@
 // how many rows of each generation still live. Only where some died, their keys are read back to find
 // the positions (deaths.go).
 //
+// An export that only adds rows, but also rewrites or drops files, is two snapshots with a number each
+// (steps.go). The files of both are written before the first is committed.
+//
 // To copy the tablets' own files would be simpler. But each compaction would then be uploaded again.
 //
 // # Two writers

@@ -45,8 +45,12 @@ type attempt struct {
 	snapshot   *export.Snapshot
 	table      iceberg.Table
 	last, next state
-	prefix     string // of the names of its files
+	tag        string // in the names of all its files
+	id         int64  // of the snapshot that is being written
+	prefix     string // of the names of that snapshot's files
 	files      int    // that it has named
+	counts     map[countKey]int64
+	pending    []version // written, and not committed yet
 	watchdog   *time.Timer
 	done       api.ExportRun // counts what it writes
 }
@@ -69,11 +73,10 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	if err := a.begin(ctx); err != nil {
 		return nil, err
 	}
-	metadata, err := a.write(ctx)
-	if err != nil { // else each failure would leave its files until an export succeeds
-		return nil, errors.Join(err, a.sweep(ctx, func(_, name string) bool { return strings.HasPrefix(name, a.prefix) }))
+	if err := a.write(ctx); err != nil { // else each failure would leave its files until an export succeeds
+		return nil, errors.Join(err, a.sweep(ctx, func(_, name string) bool { return strings.Contains(name, a.tag) }))
 	}
-	if err := a.commit(ctx, metadata); err != nil {
+	if err := a.commit(ctx); err != nil {
 		return nil, err
 	}
 	done := describe(a.Place, &a.next)
@@ -106,15 +109,26 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	if err := a.claim(ctx); err != nil {
 		return err
 	}
-	if s.Timestamp <= a.last.Timestamp || s.Schema.Version < a.last.Schema {
-		return fmt.Errorf("this node's clock or catalog is not past the last export, which is as of %s", time.UnixMicro(a.last.Timestamp).UTC().Format(time.RFC3339Nano))
+	if s.Timestamp <= a.last.Timestamp || int(s.Schema.Version) < lastSchema(&a.table) {
+		return a.notPast()
 	}
-	a.next = state{Format: stateFormat, Number: a.last.Number + 1, Timestamp: s.Timestamp, Schema: s.Schema.Version,
-		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}}
 	var random [8]byte
 	rand.Read(random[:])
-	a.prefix = fmt.Sprintf("%08d-nyala-%x-", a.next.Number, random)
+	a.tag, a.counts = fmt.Sprintf("-nyala-%x-", random), map[countKey]int64{}
+	if a.last.Number == 0 { // engines cache by the UUID, so a table that starts again needs a new one
+		a.table.UUID, a.table.Location = iceberg.UUID(a.tag), locationOf(a.Place)
+	}
 	return nil
+}
+
+func (a *attempt) notPast() error {
+	return fmt.Errorf("this node's clock or catalog is not past the last export, which is as of %s",
+		time.UnixMicro(a.last.Timestamp).UTC().Format(time.RFC3339Nano))
+}
+
+// uri returns the name by which the table's metadata refer to a file.
+func (a *attempt) uri(name string) string {
+	return strings.TrimSuffix(a.table.Location, a.Place.URI("")) + a.Place.URI(name)
 }
 
 // claim makes sure that the place belongs to this table, and that it refuses to create a name twice.
@@ -127,7 +141,7 @@ func (a *attempt) claim(ctx context.Context) error {
 		if names, err = a.Place.List(ctx, metadataDir); err != nil {
 			return err
 		}
-		if a.table.UUID != iceberg.UUID(s.TableID, uri) && slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, ".metadata.json") }) {
+		if !isExportOf(&a.table, s.TableID) && slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, ".metadata.json") }) {
 			return fmt.Errorf("%s holds another Iceberg table: export to an empty place", uri)
 		}
 		if err = a.Place.PutNew(ctx, claimName, []byte(want)); err == nil || errors.Is(err, fs.ErrExist) {
@@ -146,19 +160,4 @@ func (a *attempt) claim(ctx context.Context) error {
 		return err
 	}
 	return nil
-}
-
-// write writes all files but the metadata, which it returns. Ranges that were dropped are not in the
-// snapshot, and so fall out.
-func (a *attempt) write(ctx context.Context) ([]byte, error) {
-	for _, t := range a.snapshot.Tablets {
-		generations, err := a.tablet(ctx, t)
-		if err != nil {
-			return nil, fmt.Errorf("tablet %d: %w", t.ID, err)
-		}
-		if len(generations) > 0 {
-			a.next.Tablets[t.ID] = generations
-		}
-	}
-	return a.writeSnapshot(ctx)
 }

@@ -74,7 +74,11 @@ func (w *world) check() (newest int64, used []string) {
 	ctx, p := w.t.Context(), on(w.disk)
 	for _, s := range must(exported.Snapshots(ctx, p)) {
 		want, ok := w.had[s.ID]
-		if got := must(exported.Rows(ctx, p, s, want.columns)); !ok || !slices.Equal(got, want.rows) {
+		if !ok { // the first of two snapshots: snapshots_test.go checks its rows
+			if _, ok := w.had[s.ID+1]; !ok || s.Summary["operation"] != "append" {
+				w.t.Fatalf("export %d: got a snapshot %s as of no export", s.Sequence, s.Summary["operation"])
+			}
+		} else if got := must(exported.Rows(ctx, p, s, want.columns)); !slices.Equal(got, want.rows) {
 			w.t.Fatalf("export %d: got %d rows that are not the table's %d", s.Sequence, len(got), len(want.rows))
 		}
 		data, deletes, err := exported.Files(ctx, p, s)

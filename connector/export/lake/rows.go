@@ -25,7 +25,7 @@ const (
 // newFile names the next file of the attempt.
 func (a *attempt) newFile(suffix string) file {
 	a.files++
-	return file{Name: fmt.Sprintf("%s%s%d%s.parquet", dataDir, a.prefix, a.files, suffix), Number: a.next.Number, Timestamp: a.next.Timestamp}
+	return file{Name: fmt.Sprintf("%s%s%d%s.parquet", dataDir, a.prefix, a.files, suffix), Number: a.next.Number, Timestamp: a.id}
 }
 
 // put writes a file of the attempt.
@@ -63,7 +63,8 @@ func (a *attempt) writeRows(ctx context.Context, tablet uint64, since int64) (fi
 // left, nil if none is.
 func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*batch.Batch, error) {
 	s := a.snapshot.Schema
-	out, err := rowset.NewStreamTo(w, rowset.JSONAsString(s), rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2)})
+	o := rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2), Int32Decimals: true}
+	out, err := rowset.NewStreamTo(w, rowset.JSONAsString(s), o)
 	for err == nil && b != nil && out.Size() < a.FileBytes && out.Rows() < fileRowsMax {
 		if !slices.EqualFunc(b.Columns, s.Columns, func(got batch.Column, want schema.Column) bool { return got.Type == want.Type }) {
 			return nil, errors.New("a column was widened meanwhile")

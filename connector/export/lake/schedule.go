@@ -14,7 +14,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export/place"
-	"nyala/connector/iceberg"
 	"nyala/connector/wait"
 )
 
@@ -172,11 +171,14 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 		return nil, err
 	}
 	now, err := s.Source.Snapshot(ctx, j.Table, 0)
-	if err != nil || t.UUID != iceberg.UUID(now.TableID, t.Location) { // the first attempt says whose it is
+	if err != nil || !isExportOf(&t, now.TableID) { // the first attempt says whose it is
 		return nil, err
 	}
 	if _, err := writeHint(ctx, p); err != nil {
 		return nil, err
+	}
+	if t.Snapshots[len(t.Snapshots)-1].ID != last.Timestamp { // the first of two snapshots: export again now
+		return nil, nil
 	}
 	return describe(p, &last), nil
 }

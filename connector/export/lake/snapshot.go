@@ -10,113 +10,147 @@ import (
 	"slices"
 
 	"nyala/connector/iceberg"
+	"nyala/store/rowset"
 )
 
 // snapshotsMax bounds the metadata: each version lists all snapshots with their offsets.
 const snapshotsMax = 200
 
-// writeSnapshot writes manifests and state, and returns the metadata that name them.
-func (a *attempt) writeSnapshot(ctx context.Context) ([]byte, error) {
+// writeSnapshot writes the manifests and the state of a.next, which follows before, and adds their
+// version to a.pending. sameRows says that only the files differ.
+func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows bool) error {
 	columns, base := iceberg.SchemaOf(a.snapshot.Schema), metadataDir+a.prefix
-	data, deletes := a.entries()
-	s := iceberg.Snapshot{ID: a.next.Timestamp, Parent: a.last.Timestamp, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000,
-		SchemaID: columns.ID, List: a.Place.URI(base + "list.avro"), Summary: summary(data, deletes)}
+	data, deletes := a.entries(before)
+	s := iceberg.Snapshot{ID: a.id, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000,
+		SchemaID: columns.ID, List: a.uri(base + "list.avro"), Summary: summary(data, deletes)}
+	if a.id != a.next.Timestamp { // a query by time must find the second snapshot of the export
+		s.TimeMillis--
+	}
+	if n := len(a.table.Snapshots); n > 0 {
+		s.Parent, s.TimeMillis = a.table.Snapshots[n-1].ID, max(s.TimeMillis, a.table.Snapshots[n-1].TimeMillis)
+	}
+	if sameRows {
+		s.Summary["operation"] = "replace"
+	}
 	offsets, err := json.Marshal(a.snapshot.Sources)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s.Summary[iceberg.OffsetsKey], s.Summary[stateKey] = string(offsets), base+"state.json"
-	a.addSnapshot(s, columns)
+	s.Summary[iceberg.OffsetsKey], s.Summary[stateKey] = string(offsets), base+stateSuffix
+	a.addSnapshot(s, columns, before)
 
 	bodies := map[string][]byte{}
 	var manifests []iceberg.ManifestFile
 	for i, files := range [][]iceberg.File{data, deletes} {
 		name := base + []string{"data.avro", "deletes.avro"}[i]
-		m, err := iceberg.Manifest(a.Place.URI(name), columns, files)
+		m, err := iceberg.Manifest(a.uri(name), columns, files)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if len(files) > 0 {
 			manifests, bodies[name] = append(manifests, m), m.Body
 		}
 	}
 	if bodies[base+"list.avro"], err = iceberg.ManifestList(s, manifests...); err != nil {
-		return nil, err
+		return err
 	}
-	names := append(slices.Sorted(maps.Keys(bodies)), s.Summary[stateKey])
-	for _, name := range names {
+	for name := range bodies {
 		a.next.Retired[name] = a.next.Number
 	}
 	if bodies[s.Summary[stateKey]], err = json.Marshal(a.next); err != nil {
-		return nil, err
+		return err
 	}
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(bodies)) {
 		if err := a.put(ctx, name, bodies[name]); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return a.table.Metadata()
+	metadata, err := a.table.Metadata()
+	a.pending = append(a.pending, version{a.next.Number, metadata})
+	return err
 }
 
 // entries lists the files of the export, and those of the last one that it lacks. It retires these.
-func (a *attempt) entries() (data, deletes []iceberg.File) {
-	all, now := a.last.files(), a.next.files()
+func (a *attempt) entries(before *state) (data, deletes []iceberg.File) {
+	all, now := before.files(), a.next.files()
 	maps.Copy(all, now)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		f := all[name]
-		e := iceberg.File{Path: a.Place.URI(name), Size: f.Bytes, Rows: f.Rows, Columns: iceberg.BoundsOf(a.snapshot.Schema, f.Stats)}
+		e := iceberg.File{Path: a.uri(name), Size: f.Bytes, Rows: f.Rows, Columns: a.bounds(f.Stats)}
 		if f.Number != a.next.Number {
 			e.Snapshot, e.Sequence = f.Timestamp, f.Number
 		}
 		if _, stays := now[name]; !stays {
-			e.Removed, e.Snapshot, a.next.Retired[name] = true, a.next.Timestamp, a.last.Number
+			e.Removed, e.Snapshot, a.next.Retired[name] = true, a.id, before.Number
 		}
 		if f.of == "" {
 			data = append(data, e)
 		} else {
-			e.Of = a.Place.URI(f.of)
+			e.Of = a.uri(f.of)
 			deletes = append(deletes, e)
 		}
 	}
 	return data, deletes
 }
 
-// summary has the totals by which engines plan, and some count.
+// bounds returns what a manifest says of a file's columns. One that was widened since the file was
+// written has no bounds. ClickHouse reads them in the old type while the file's snapshot is listed,
+// and in the new type afterwards, so either form would make it skip rows.
+func (a *attempt) bounds(stats []rowset.ColumnStats) []iceberg.Bounds {
+	s := a.snapshot.Schema
+	stats = slices.Clone(stats)
+	for i, c := range stats {
+		if at := s.PositionOf(c.ID); at >= 0 && s.Columns[at].Widened != 0 && s.Columns[at].Type != c.Type {
+			stats[i].Lower, stats[i].Upper = nil, nil
+		}
+	}
+	return iceberg.BoundsOf(s, stats)
+}
+
+// summary has the operation, what it changed, and the totals by which engines plan.
 func summary(data, deletes []iceberg.File) map[string]string {
-	out, size := map[string]string{"operation": "append", "total-equality-deletes": "0"}, int64(0)
-	total := func(files []iceberg.File, filesKey, rowsKey string) {
-		var n, rows int64
+	counts := map[string]int64{"total-data-files": 0, "total-records": 0, "total-delete-files": 0, "total-position-deletes": 0,
+		"total-equality-deletes": 0, "total-files-size": 0}
+	out := map[string]string{"operation": "append"}
+	count := func(files []iceberg.File, removed, filesKey, rowsKey string) {
 		for _, f := range files {
+			changes := []string{"total-"}
+			if f.Removed {
+				changes = []string{removed}
+			} else if counts["total-files-size"] += f.Size; f.Snapshot == 0 {
+				changes = append(changes, "added-")
+			}
+			for _, change := range changes {
+				counts[change+filesKey]++
+				counts[change+rowsKey] += f.Rows
+			}
 			if f.Removed || f.Of != "" && f.Snapshot == 0 {
 				out["operation"] = "overwrite"
 			}
-			if !f.Removed {
-				n, rows, size = n+1, rows+f.Rows, size+f.Size
-			}
 		}
-		out[filesKey], out[rowsKey] = fmt.Sprint(n), fmt.Sprint(rows)
 	}
-	total(data, "total-data-files", "total-records")
-	total(deletes, "total-delete-files", "total-position-deletes")
-	out["total-files-size"] = fmt.Sprint(size)
+	count(data, "deleted-", "data-files", "records")
+	count(deletes, "removed-", "delete-files", "position-deletes")
+	for key, n := range counts {
+		out[key] = fmt.Sprint(n)
+	}
 	return out
 }
 
 // addSnapshot makes s the current snapshot. It forgets those whose time is over, and the files that
 // only they need.
-func (a *attempt) addSnapshot(s iceberg.Snapshot, columns iceberg.Schema) {
+func (a *attempt) addSnapshot(s iceberg.Snapshot, columns iceberg.Schema, before *state) {
 	t := &a.table
-	t.Location = a.Place.URI("")
-	t.UUID = iceberg.UUID(a.snapshot.TableID, t.Location)
-	t.Properties = map[string]string{"gc.enabled": "false"} // engines that register the table leave its files alone
-	if a.next.Schema != a.last.Schema || len(t.Schemas) == 0 {
+	// gc.enabled makes engines that register the table leave its files alone.
+	t.Properties = map[string]string{"gc.enabled": "false", tableKey: a.snapshot.TableID}
+	if lastSchema(t) != columns.ID {
 		t.Schemas = append(t.Schemas, columns)
 	}
 	t.Snapshots = append(t.Snapshots, s)
 	for len(t.Snapshots) > snapshotsMax || len(t.Snapshots) > 1 && s.ID-t.Snapshots[1].ID > a.Keep.Microseconds() {
 		t.Snapshots = t.Snapshots[1:]
 	}
-	for name, number := range a.last.Retired {
+	for name, number := range before.Retired {
 		if number >= t.Snapshots[0].Sequence {
 			a.next.Retired[name] = number
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
@@ -16,7 +17,10 @@ import (
 
 const (
 	stateFormat = 1
-	stateKey    = "nyala.state" // of a snapshot's summary: the name of its state
+	stateKey    = "nyala.state"    // of a snapshot's summary: the name of its state
+	tableKey    = "nyala.table-id" // of the table's properties: which table it is a copy of
+	fileScheme  = "file://"
+	stateSuffix = "state.json"
 
 	dataDir     = "data/"
 	metadataDir = "metadata/"
@@ -30,6 +34,30 @@ var (
 )
 
 func versionName(n int64) string { return fmt.Sprintf("%sv%d.metadata.json", metadataDir, n) }
+
+// locationOf returns the location of a new table. Iceberg requires a scheme, but engines disagree on
+// what %, # and ? mean after one. A table keeps its location for life, with or without a scheme:
+// delete files name their data files by it.
+func locationOf(p place.Place) string {
+	if root := p.URI(""); place.IsS3(root) || strings.ContainsAny(root, "%#?") {
+		return root
+	}
+	return fileScheme + p.URI("")
+}
+
+// isExportOf reports whether t is a copy of the table with that id. A table that an older release
+// wrote last has the id in its UUID.
+func isExportOf(t *iceberg.Table, tableID string) bool {
+	return tableID != "" && t.Properties[tableKey] == tableID || t.UUID == iceberg.UUID(tableID, t.Location)
+}
+
+// lastSchema returns the version of a table's current columns, 0 if it has none.
+func lastSchema(t *iceberg.Table) int {
+	if len(t.Schemas) == 0 {
+		return 0
+	}
+	return t.Schemas[len(t.Schemas)-1].ID
+}
 
 // numberIn returns the number of the export in a name, 0 if the name does not match.
 func numberIn(pattern *regexp.Regexp, name string) int64 {
@@ -45,10 +73,11 @@ func numberIn(pattern *regexp.Regexp, name string) int64 {
 type state struct {
 	Format    int                     `json:"format"`
 	Number    int64                   `json:"number"`    // of the export, from 1; Iceberg's sequence number
-	Timestamp int64                   `json:"timestamp"` // in microseconds since 1970; Iceberg's snapshot id
+	Timestamp int64                   `json:"timestamp"` // in microseconds since 1970: all rows written until then are in
 	Schema    uint32                  `json:"schema"`    // its version
 	Tablets   map[uint64][]generation `json:"tablets"`   // the oldest first
-	// Retired has the files that later exports do not use, with the number of the last one that does.
+	// Retired has the files, other than states, that later exports do not use, with the number of the
+	// last one that does.
 	Retired map[string]int64 `json:"retired"`
 }
 
@@ -65,7 +94,7 @@ type file struct {
 	Bytes     int64                `json:"bytes"`
 	Rows      int64                `json:"rows"`
 	Number    int64                `json:"number"`    // of the export that wrote it
-	Timestamp int64                `json:"timestamp"` // of that export
+	Timestamp int64                `json:"timestamp"` // the id of that export's snapshot
 	Stats     []rowset.ColumnStats `json:"stats,omitempty"`
 	Deletes   *file                `json:"deletes,omitempty"`
 }
@@ -143,7 +172,7 @@ func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error
 	switch {
 	case last < 0 || t.Snapshots[last].Sequence != n || t.Snapshots[last].Summary[stateKey] == "":
 		return t, s, fmt.Errorf("another program wrote %s: export to a place that only nyala writes", p.URI(versionName(n)))
-	case t.Location != p.URI(""):
+	case strings.TrimPrefix(t.Location, fileScheme) != p.URI(""):
 		return t, s, fmt.Errorf("%s was written as %s, and Iceberg names files by their whole path: use that path, or an empty place", p.URI(""), t.Location)
 	}
 	err = readJSON(ctx, p, t.Snapshots[last].Summary[stateKey], &s)

@@ -118,17 +118,28 @@ func rewriteFrom(all []counted, fileBytes int64) int {
 	return from
 }
 
+type countKey struct {
+	tablet uint64
+	since  int64
+}
+
 // count returns how many rows of a tablet were written after since.
 func (a *attempt) count(ctx context.Context, t export.Tablet, since int64) (n int64, _ error) {
 	if t.Last != 0 && t.Last <= since { // its files stay closed
 		return 0, nil
+	}
+	key := countKey{t.ID, since}
+	if n, ok := a.counts[key]; ok {
+		return n, nil
 	}
 	in, err := a.read(ctx, query.Request{Tablet: t.ID, At: a.snapshot.Timestamp, Since: since, Count: true})
 	if err != nil {
 		return 0, err
 	}
 	defer in.Close()
-	err = read.Each(in, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
+	if err = read.Each(in, func(b *batch.Batch) error { n += int64(b.Rows); return nil }); err == nil {
+		a.counts[key] = n
+	}
 	return n, err
 }
 

@@ -1,0 +1,110 @@
+package lake
+
+// Whether an export is one snapshot or two.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// write writes all files of the export but its versions, which it leaves in a.pending.
+//
+// Incremental readers read only snapshots whose operation is append. So if no row was updated or
+// deleted, the new rows get such a snapshot, one microsecond before the export's. That one then
+// drops ranges and rewrites files. The new rows of a rewritten tablet are written twice.
+func (a *attempt) write(ctx context.Context) error {
+	rewritten, split, err := a.plan(ctx)
+	if err != nil {
+		return err
+	}
+	before := a.last
+	if split {
+		if err := a.writeAppend(ctx); err != nil {
+			return err
+		}
+		before = a.next
+	}
+	a.startStep(before.Number+1, a.snapshot.Timestamp)
+	for _, t := range a.snapshot.Tablets { // dropped ranges are not among them
+		generations := before.Tablets[t.ID]
+		if !split || rewritten[t.ID] {
+			if generations, err = a.tablet(ctx, t); err != nil {
+				return fmt.Errorf("tablet %d: %w", t.ID, err)
+			}
+		}
+		if len(generations) > 0 {
+			a.next.Tablets[t.ID] = generations
+		}
+	}
+	sameRows := split && before.Schema == a.next.Schema && len(before.Tablets) == len(a.next.Tablets)
+	return a.writeSnapshot(ctx, &before, sameRows)
+}
+
+// plan reports whether the export needs two snapshots, and which tablets the second one rewrites.
+func (a *attempt) plan(ctx context.Context) (rewritten map[uint64]bool, split bool, _ error) {
+	rewritten = map[uint64]bool{}
+	added, dropped := false, len(a.last.Tablets)
+	for _, t := range a.snapshot.Tablets {
+		old := a.last.Tablets[t.ID]
+		rows, err := a.count(ctx, t, 0)
+		fresh := rows
+		if err == nil && len(old) > 0 {
+			dropped--
+			fresh, err = a.count(ctx, t, a.last.Timestamp)
+		}
+		if err != nil {
+			return nil, false, fmt.Errorf("tablet %d: %w", t.ID, err)
+		}
+		if sum(old...).alive()+fresh != rows {
+			return nil, false, nil
+		}
+		all := make([]counted, len(old))
+		for i, g := range old {
+			all[i] = counted{g, sum(g).alive()}
+		}
+		if len(old) > 0 && (a.snapshot.DefaultsSince(a.last.Schema) || fresh > 0 && rewriteFrom(all, a.FileBytes) < len(all)) {
+			rewritten[t.ID] = true
+		}
+		added = added || fresh > 0
+	}
+	return rewritten, added && (dropped > 0 || len(rewritten) > 0), nil
+}
+
+// writeAppend writes a snapshot that has all files of the last export, and the new rows.
+func (a *attempt) writeAppend(ctx context.Context) error {
+	if a.snapshot.Timestamp-1 <= a.last.Timestamp {
+		return a.notPast()
+	}
+	a.startStep(a.last.Number+1, a.snapshot.Timestamp-1)
+	if a.snapshot.DefaultsSince(a.last.Schema) {
+		a.next.Schema = a.last.Schema // the rewrite remains due if the second snapshot is never committed
+	}
+	maps.Copy(a.next.Tablets, a.last.Tablets)
+	for _, t := range a.snapshot.Tablets {
+		old, since := a.last.Tablets[t.ID], a.last.Timestamp
+		if len(old) == 0 {
+			since = 0
+		}
+		fresh, err := a.count(ctx, t, since)
+		if err == nil && fresh > 0 {
+			g := generation{After: since}
+			if g.Files, err = a.writeRows(ctx, t.ID, since); err == nil && sum(g).rows != fresh {
+				err = fmt.Errorf("got %d new rows, want %d: %w", sum(g).rows, fresh, errDiffers)
+			}
+			a.next.Tablets[t.ID] = append(slices.Clip(old), g)
+		}
+		if err != nil {
+			return fmt.Errorf("tablet %d: %w", t.ID, err)
+		}
+	}
+	return a.writeSnapshot(ctx, &a.last, false)
+}
+
+// startStep begins the snapshot with this sequence number and id.
+func (a *attempt) startStep(number, id int64) {
+	a.next = state{Format: stateFormat, Number: number, Timestamp: a.snapshot.Timestamp, Schema: a.snapshot.Schema.Version,
+		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}}
+	a.id, a.prefix = id, fmt.Sprintf("%08d%s", number, a.tag)
+}

@@ -1,0 +1,37 @@
+//go:build foreign
+
+package engines
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const exportsConfig = `
+tables:
+  - name: events
+    primary_key: [id]
+    hash: {columns: [id], buckets: 1}
+    columns: [{name: id, type: int64}, {name: ratio, type: float32, nullable: true}, {name: price, type: 'decimal(5,2)', nullable: true}]
+connectors: [{name: events, table: events, topics: [events], on_unknown_field: evolve}]
+exports: [{table: events, to: '%s/my lake', every: 1d}]
+`
+
+// TestEnginesReadScheduledExports has exports.py change a table and read its export in a folder.
+func TestEnginesReadScheduledExports(t *testing.T) {
+	dir := t.TempDir()
+	c := startCluster(t, fmt.Sprintf(exportsConfig, dir), "events")
+	c.awaitCount("events", 0)
+	run := func(step string) {
+		t.Helper()
+		if out, err := python(t, "requirements.txt", "-B", "exports.py", step, c.servers[0], dir).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", step, err, out)
+		}
+	}
+	run("insert")
+	check(t, c.producer.ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte(`{"id": 100, "ratio": 1e300}`)}).FirstErr())
+	c.awaitCount("events", 41)
+	run("widened")
+}
