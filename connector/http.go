@@ -15,21 +15,7 @@ import (
 	"nyala/connector/live"
 	"nyala/connector/web"
 	"nyala/store"
-	"nyala/store/vfs"
 )
-
-const (
-	// connectionBytes of node.memory allow one connection of a user. That is a few times what an idle
-	// one takes.
-	connectionBytes = 128 << 10
-	snapshotBytes   = 256 << 10 // about the memory of a snapshot's answer
-)
-
-// userConnections is how many connections the http address serves at once. Users get a quarter of the
-// file descriptors, tablets half, and the rest is for the log, the peers and Kafka.
-func userConnections(o *Options) int {
-	return max(2, min(vfs.FileLimit()/4, int(o.Config.Node.MemoryBytes/connectionBytes)))
-}
 
 // site answers what is asked of a node over HTTP: by users at its http address, and by other nodes
 // over connections of its peer port.
@@ -56,16 +42,6 @@ func (s *site) newServer(routes http.Handler) *http.Server {
 		Handler: s.sameOrigin(s.onceOpened(routes)), ReadHeaderTimeout: conns.HeaderTimeout, IdleTimeout: conns.IdleTimeout,
 		BaseContext: func(net.Listener) context.Context { return s.n.ctx },
 	}
-}
-
-// sameOrigin rejects requests that change something and that a browser sends for another site's page.
-func (s *site) sameOrigin(next http.Handler) http.Handler {
-	protection := http.NewCrossOriginProtection()
-	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		web.WriteError(w, r, s.n.log, web.Errorf(http.StatusForbidden, "from_browser",
-			"a page of another site may not send %s requests: use a program, without the headers Origin and Sec-Fetch-Site", r.Method))
-	}))
-	return protection.Handler(next)
 }
 
 // serve answers the connections of a listener until the node's context ends.
@@ -130,7 +106,7 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/tables/{table}", s.getTable)
 	handle(s.users, "DELETE /api/v1/tables/{table}", s.n.deleteTable)
 	handle(s.users, "GET /api/v1/tables/{table}/rows", s.n.clocks.withTimestamps(s.n.reader.ServeRows))
-	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.getSnapshot)
+	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.admitted(s.n.clocks.withTimestamps(s.n.exports.ServeSnapshot)))
 	handle(s.users, "GET /api/v1/tables/{table}/verify", s.n.verifier.ServeVerification)
 	writes := s.n.newWriteServer()
 	handle(s.users, "POST /api/v1/tables/{table}/rows", writes.ServeRows)
@@ -138,7 +114,7 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/tablets/{tablet}", s.getTablet)
 	handle(s.users, "POST /api/v1/tablets/{tablet}/flush", flushTablet.post(s))
 	handle(s.users, "POST /api/v1/tablets/{tablet}/compact", compactTablet.post(s))
-	handle(s.users, "POST /api/v1/dead-letters/replay", s.n.replayer.post)
+	handle(s.users, "POST /api/v1/dead-letters/replay", atMost(replaysMax, "replays", s.n.replayer.post))
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
 	handle(s.users, "GET /api/v1/clock", s.n.clocks.get)
 	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.confirm)
@@ -156,11 +132,12 @@ func (s *site) addRoutes() {
 	// can have such a node any more.
 	handle(s.peers, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRows)
 	handle(s.users, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRowsAdmitted)
+	handle(s.peers, "GET "+live.PiecePath, engines.ServePiece)
+	handle(s.users, "GET "+live.PiecePath, s.admitted(engines.ServePiece))
 	for _, mux := range []*http.ServeMux{s.peers, s.users} {
 		handle(mux, "GET /internal/v1/local", s.getLocal)
 		handle(mux, "GET /internal/v1/tablets/{tablet}/ledger", s.n.reader.ServeTabletLedger)
 		handle(mux, "GET "+live.ListingPath, engines.ServeListing)
-		handle(mux, "GET "+live.PiecePath, engines.ServePiece)
 		handle(mux, "GET "+live.KeepPath, engines.ServeKeep)
 		handle(mux, "/", func(w http.ResponseWriter, r *http.Request) error {
 			if live.IsObject(r) {
@@ -191,15 +168,6 @@ func (s *site) getLocal(w http.ResponseWriter, r *http.Request) error {
 		return web.WriteJSON(w, s.n.local((*store.Tablet).Brief))
 	}
 	return web.WriteJSON(w, s.n.local((*store.Tablet).Status))
-}
-
-func (s *site) getSnapshot(w http.ResponseWriter, r *http.Request) error {
-	release, err := s.n.reader.Admit(r.Context(), snapshotBytes)
-	if err != nil {
-		return err
-	}
-	defer release()
-	return s.n.clocks.withTimestamps(s.n.exports.ServeSnapshot)(w, r)
 }
 
 func (s *site) getOffsets(w http.ResponseWriter, r *http.Request) error {

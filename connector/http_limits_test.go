@@ -289,3 +289,36 @@ func TestReadWaitsForTheLastReplica(t *testing.T) {
 		})
 	}
 }
+
+func TestReplaysAndVerificationsWaitThenAreRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, 1, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.produceValues("not json")
+		time.Sleep(10 * time.Second)
+		n := c.nodes["n1"]
+		if err := n.Checkpoint(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		resume := make(chan struct{})
+		defer close(resume)
+		c.disks["n1"].add(vfs.Rule{Op: vfs.OpRead, Path: "*.parquet", Hang: resume})
+		var last net.Conn
+		for range replaysMax + 1 {
+			last = c.sendRaw("POST /api/v1/dead-letters/replay?dry_run=true HTTP/1.1\r\nHost: n1\r\n\r\n")
+			time.Sleep(time.Second)
+		}
+		if status, body := answerOn(last, time.Minute); status != http.StatusServiceUnavailable || !strings.Contains(body, "other replays") {
+			t.Errorf("one replay too many: got %d %s", status, body)
+		}
+		budget := n.tablets.Budget()
+		if err := budget.Acquire(t.Context(), budget.Limit()); err != nil {
+			t.Fatal(err)
+		}
+		defer budget.Release(budget.Limit())
+		if status, body := answerOn(c.sendGet("/api/v1/tables/events/verify"), time.Minute); !strings.Contains(body, `"busy"`) {
+			t.Errorf("a verification without memory: got %d %s", status, body)
+		}
+	})
+}

@@ -182,6 +182,31 @@ func TestMissingDeadLetterTopicIsUnhealthy(t *testing.T) {
 	})
 }
 
+func TestFailingClusterWorkIsUnhealthy(t *testing.T) {
+	for words, fail := range map[string]func(*cluster){
+		"connecting to Kafka for connector app, broker": func(c *cluster) { c.broker.Close() },
+		"deleting the files of tablet": func(c *cluster) {
+			c.disks["n1"].add(vfs.Rule{Op: vfs.OpRemove, Path: "data/n1/tablets/*/*", Err: syscall.EACCES})
+			c.dropNow("n1", "events")
+		},
+		"writing rows to tablet": func(c *cluster) {
+			c.kill("n2", 1)
+			c.kill("n3", 1)
+			c.produce(100, 200)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3, 3, 1)
+			c.startAll()
+			defer c.stopAll()
+			c.produce(0, 100)
+			c.await("n1", 100)
+			fail(c)
+			c.awaitReason("n1", 2*time.Minute, words)
+		})
+	}
+}
+
 func TestPassingFailuresAreNotReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f failures

@@ -16,9 +16,9 @@ import (
 	"nyala/store"
 )
 
-// admitTimeout is how long a read waits for memory. It outlasts the 30 s after which a stalled
+// AdmitTimeout is how long a read waits for memory. It outlasts the 30 s after which a stalled
 // client loses its connection, and so its memory.
-const admitTimeout = 45 * time.Second
+const AdmitTimeout = 45 * time.Second
 
 // queueMax is the default of Options.QueueMax.
 const queueMax = 1024
@@ -80,7 +80,7 @@ func (a *admission) wait(ctx context.Context, l *lane, bytes int64) error {
 	if a.queued.Add(1) <= a.queueMax {
 		l.waiting.Add(1)
 		defer l.waiting.Add(-1)
-		bounded, cancel := context.WithTimeout(ctx, admitTimeout)
+		bounded, cancel := context.WithTimeout(ctx, AdmitTimeout)
 		defer cancel()
 		if err := l.free.Acquire(bounded, bytes); err == nil || ctx.Err() != nil {
 			return err

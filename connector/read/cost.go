@@ -34,11 +34,12 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	if q.Count || byKey || q.Limit > 0 && q.Limit <= smallLimit {
 		lane = &r.admission.lookups
 	}
-	bytes := guessScanBytes(scannedColumns(scan.plan))
+	columns := scannedColumns(scan.plan)
+	bytes := min(guessScanBytes(columns), r.admission.scans.bytes) // a wide table may be nearly empty
 	if byKey {
 		return lane, readBytes + bytes/4 + r.formatBytes(format) // one page of each column
 	}
-	bytes = max(bytes, r.localScanBytes(scan.plan, tablets))
+	bytes = max(bytes, r.localScanBytes(columns, tablets))
 	if scan.ordered && len(tablets) > 1 && lane == &r.admission.scans {
 		bytes += mergedBatchBytes
 	}
@@ -54,10 +55,13 @@ func namesOneKey(p *query.Plan) bool {
 
 // scannedColumns returns the columns that tablets return or filter by.
 func scannedColumns(p *query.Plan) []schema.Column {
-	return slices.DeleteFunc(slices.Clone(p.Schema.Columns), func(c schema.Column) bool {
-		return !slices.ContainsFunc(p.Fetch, func(f schema.Column) bool { return f.ID == c.ID }) &&
-			!slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool { return w.Column == c.ID })
-	})
+	columns := slices.Clone(p.Fetch)
+	for _, w := range p.Where {
+		if !slices.ContainsFunc(columns, func(c schema.Column) bool { return c.ID == w.Column }) {
+			columns = append(columns, p.Schema.Columns[p.Schema.PositionOf(w.Column)])
+		}
+	}
+	return columns
 }
 
 // guessScanBytes is the memory of a scan whose values are much smaller than a page.
@@ -73,8 +77,7 @@ func guessScanBytes(columns []schema.Column) (bytes int64) {
 }
 
 // localScanBytes is the memory of a scan by the sizes of the values in this node's running replicas.
-func (r *Reader) localScanBytes(p *query.Plan, tablets []catalog.TabletID) (bytes int64) {
-	columns := scannedColumns(p)
+func (r *Reader) localScanBytes(columns []schema.Column, tablets []catalog.TabletID) (bytes int64) {
 	for _, id := range tablets {
 		if local, ok := r.Node.Replica(id); ok {
 			bytes = max(bytes, local.Tablet.LargeValueBytes(columns))

@@ -93,8 +93,10 @@ func (s *Server) verify(ctx context.Context, w *web.Answer, table string, o Opti
 	o.Connectors = connectors
 	budget := s.Reader.Budget
 	o.MemoryBytes = min(max(budget.Limit()/memoryShare, memoryLeast), memoryMost)
-	if err := budget.Acquire(ctx, o.MemoryBytes); err != nil {
-		return err
+	bounded, cancel := context.WithTimeout(ctx, read.AdmitTimeout)
+	defer cancel()
+	if err := budget.Acquire(bounded, o.MemoryBytes); err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "node %s has no memory free for a verification: retry later or on another node", s.node())
 	}
 	defer budget.Release(o.MemoryBytes)
 	return s.run(ctx, w, table, o)
