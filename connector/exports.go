@@ -59,12 +59,28 @@ func exportStatus(e configs.Export, nodes control.Nodes) api.Export {
 		Reason: "no node writes it: the table must exist, and " + writer + " must run with this export in its file"}
 }
 
-// mergeExports adds the exports to the status. One that fails is a note: rows are safe, and a bucket
-// that is away must not hold up a rolling restart.
+// exportOverdueLimit is how long an export that fails may be overdue before the cluster is unhealthy.
+const exportOverdueLimit = time.Minute
+
+// exportOverdue returns how long ago an export became due. Exports run at multiples of their interval.
+func exportOverdue(e api.Export, every time.Duration) time.Duration {
+	lag := time.Duration(e.LagSeconds) * time.Second
+	if e.Last == nil {
+		return lag
+	}
+	last := time.UnixMicro(e.Last.Timestamp)
+	return (lag - last.Truncate(every).Add(every).Sub(last)).Round(time.Second)
+}
+
+// mergeExports adds the exports to the status. A failure is only a note at first: a short outage of a
+// bucket must not hold up a rolling restart.
 func (s *clusterStatus) mergeExports() {
 	for _, wanted := range s.config.Exports {
 		e := exportStatus(wanted, s.nodes)
 		s.Exports = append(s.Exports, e)
+		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
+			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials", e.Table, e.To, overdue, e.Reason)
+		}
 		if e.Reason != "" {
 			s.warn("export of %s to %s: %s", e.Table, e.To, e.Reason)
 		} else if e.LagSeconds > 2*e.EverySeconds {

@@ -207,6 +207,33 @@ func TestFailingClusterWorkIsUnhealthy(t *testing.T) {
 	}
 }
 
+func TestFailingExportIsUnhealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := clusterConfig + "exports: [{table: events, to: /lake, every: 5m}]\n"
+		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
+		c.shared = vfs.NewFaulty(vfs.NewMem())
+		repair := c.shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: syscall.EROFS})
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		c.wantWarning("n1", "read-only file system")
+		if s := c.nodes["n1"].status(t.Context()); !s.Healthy {
+			t.Errorf("the first failure is unhealthy: %q", s.Reasons)
+		}
+		c.awaitReason("n1", 2*time.Minute, "export of events to /lake/events has been failing", "read-only file system")
+		repair()
+		time.Sleep(10 * time.Second)
+		c.awaitHealthy("n1")
+		c.shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: syscall.ENOSPC})
+		c.produce(0, 10)
+		time.Sleep(time.Until(time.Now().Truncate(5 * time.Minute).Add(5*time.Minute + 30*time.Second)))
+		if s := c.nodes["n1"].status(t.Context()); !s.Healthy || !strings.Contains(text(s.Warnings), "no space left") {
+			t.Errorf("half a minute after it was due: got reasons %q and notes %q", s.Reasons, s.Warnings)
+		}
+		c.awaitReason("n1", time.Minute, "export of events to /lake/events has been failing", "no space left")
+	})
+}
+
 func TestPassingFailuresAreNotReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f failures

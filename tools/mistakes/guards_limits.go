@@ -16,6 +16,8 @@ func init() {
 			"connector", "TestRejectedLoginIsUnhealthy", missing},
 		guard{rule{"a failing dead letter topic is not reported", skip("ingest/lettertopic.go", `l.owner.attempted(WorkDeadLetter, err)`)},
 			"connector", "TestMissingDeadLetterTopicIsUnhealthy", missing},
+		guard{rule{"a failing export stays a note", []edit{{"connector/exports.go", `overdue >= exportOverdueLimit`, `$code && !$broken`}}},
+			"connector", "TestFailingExportIsUnhealthy", missing},
 		guard{rule{"files that differ are not noted", skip("connector/status_cluster.go", `s.noteDifferentFiles()`)},
 			"connector", "TestChangedFilesAreNotes", `files differ`},
 		guard{rule{"a table without a connector is not noted", skip("connector/status_cluster.go", `s.noteUnreadTables()`)},
