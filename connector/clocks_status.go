@@ -10,6 +10,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/read/query"
 	"nyala/connector/web"
 )
 
@@ -82,25 +83,21 @@ func (c *clocks) describe(at catalog.Times) api.Clock {
 	return out
 }
 
-// agreedTimes fails unless the clocks of a quorum were compared.
-func (c *clocks) agreedTimes() (catalog.Times, error) {
-	if !c.Agreed() {
-		return catalog.Times{}, web.Errorf(http.StatusServiceUnavailable, "not_ready",
-			"this node has not compared its clock with a quorum of the nodes: start those that are down")
-	}
-	return c.times(), nil
-}
-
 // get answers GET /api/v1/clock.
 func (c *clocks) get(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
-	at, err := c.agreedTimes()
+	values, err := web.Parameters(r, "at")
 	if err != nil {
 		return err
 	}
-	return web.WriteJSON(w, c.describe(at))
+	out := c.describe(c.times())
+	text, err := c.timestampText(values.Get("at"))
+	if err != nil {
+		return err
+	}
+	if out.At, err = query.ParseTime(text); err != nil {
+		return web.BadRequest("%v", err)
+	}
+	return web.WriteJSON(w, out)
 }
 
 // confirm answers POST /api/v1/clock/confirm. The request names the time that the operator has
@@ -114,10 +111,11 @@ func (c *clocks) confirm(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return web.BadRequest("invalid time %s: want the present time, as 2026-11-20T10:00:00Z", strconv.Quote(values.Get("time")))
 	}
-	at, err := c.agreedTimes()
-	if err != nil {
-		return err
+	if !c.Agreed() {
+		return web.Errorf(http.StatusServiceUnavailable, "not_ready",
+			"this node has not compared its clock with a quorum of the nodes: start those that are down")
 	}
+	at := c.times()
 	if now := timeOfDay(at.Now); now.Sub(checked).Abs() > confirmWithin {
 		return web.Errorf(http.StatusConflict, "clock_differs", "the cluster's clocks show %s, not %s: nothing was confirmed",
 			now.Format(time.RFC3339), checked.UTC().Format(time.RFC3339))

@@ -104,6 +104,10 @@ func TestOneWrongClockStampsNothing(t *testing.T) {
 				c.start(id)
 				c.awaitHealthy(id)
 			}
+			future := strconv.FormatInt(time.Now().Add(off.Abs()).UnixMicro(), 10)
+			if w := c.askSite(id, http.MethodGet, "/api/v1/tables/events/rows?count=true&at="+future); w.Code != http.StatusBadRequest {
+				t.Errorf("a read %s ahead: got %d %s", off.Abs(), w.Code, w.Body)
+			}
 			c.wantTimestampsRight()
 			c.produce(rows, rows+10)
 			rows += 10
@@ -236,6 +240,9 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 		c.produce(0, 100) // replaces all rows
 		c.produce(100, 110)
 		time.Sleep(10 * time.Second)
+		if _, err := c.askLive("n2", "/iceberg/v1/namespaces/main/tables/events@"+before.Format(time.RFC3339)); err != nil {
+			t.Error(err)
+		}
 		for at, want := range map[string]string{
 			before.Format(time.RFC3339Nano): "100\n", "now": "110\n", "1h ago": "history_too_old",
 		} {

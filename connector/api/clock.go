@@ -10,6 +10,7 @@ type Clock struct {
 	Time      time.Time    `json:"time"`           // by the majority of the nodes' clocks
 	Timestamp time.Time    `json:"timestamp"`      // what rows and reads are stamped with
 	Retention time.Time    `json:"retention_time"` // how far retention has counted
+	At        int64        `json:"at,omitempty"`   // the timestamp of the parameter at, in microseconds since 1970
 	Tables    []ClockTable `json:"tables"`
 }
 

@@ -99,6 +99,9 @@ func (m Micros) text() string {
 func (p *printer) snapshot(s *Snapshot) {
 	p.line("cluster %s, id %s, created %s", s.Cluster.Name, s.Cluster.ID, s.Cluster.Created.text())
 	p.line("format %d, generation %d, next table %d, next tablet %d", s.Format, s.Generation, s.NextTable, s.NextTablet)
+	if s.RetentionClock != 0 {
+		p.line("retention clock %s", s.RetentionClock.text())
+	}
 	p.line("\nnode\tpeer\thttp\track\tstate\tsince\tpast")
 	for _, n := range s.Nodes {
 		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Member(), n.Peer, n.HTTP, cmp.Or(n.Rack, "-"), n.State, n.Since.text(), cmp.Or(strings.Join(n.Past, " "), "-"))

@@ -1,9 +1,11 @@
 package command
 
-// Nyala clock confirm.
+// Nyala clock confirm, and the cluster's timestamp of a time of day.
 
 import (
 	"bufio"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/connector/read/query"
 )
 
 func (p *program) clockCommand() *cobra.Command {
@@ -73,6 +76,20 @@ It confirms nothing if the clock of this machine differs from the cluster's by m
 		return res.Body.Close()
 	}
 	return c
+}
+
+// timestampOf asks the cluster for the timestamp of the flag --at, which parseAt has read as parsed.
+// The two differ while the cluster's timestamps are ahead of its clocks.
+func timestampOf(ctx context.Context, client *api.Client, text string, parsed int64) (int64, error) {
+	if !query.IsTimeOfDay(text) {
+		return parsed, nil
+	}
+	var clock api.Clock
+	err := client.Get(ctx, "/api/v1/clock", url.Values{"at": {text}}, &clock)
+	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Status == http.StatusNotFound { // an older release
+		return parsed, nil
+	}
+	return clock.At, err
 }
 
 func writeClock(w io.Writer, c *api.Clock) error {

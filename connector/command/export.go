@@ -69,7 +69,10 @@ For s3:// set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; for o
 		if err != nil {
 			return err
 		}
-		o.at, o.textUUID = micros, uuid == "text"
+		if o.at, err = timestampOf(c.Context(), client, at, micros); err != nil {
+			return err
+		}
+		o.textUUID = uuid == "text"
 		return p.export(c.Context(), client, args[0], o)
 	}
 	return c

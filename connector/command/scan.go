@@ -131,6 +131,9 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 	if err != nil {
 		return err
 	}
+	if o.At, err = timestampOf(ctx, client, o.at, o.At); err != nil {
+		return err
+	}
 	table, err := openTable(ctx, client, name)
 	if err != nil {
 		return err

@@ -177,6 +177,9 @@ func (s *Server) getTable(r *http.Request) (answer object, err error) {
 // pin returns the instant that stands behind the @ of a table's name.
 func (s *Server) pin(ctx context.Context, p *present, asOf string) (int64, error) {
 	if at, err := query.ParseTime(asOf); err == nil && at != 0 {
+		if s.Clock != nil && query.IsTimeOfDay(asOf) {
+			at, _ = s.Clock.TimestampAt(at) // reaches rejects a time that is too early
+		}
 		return at, p.reaches(at)
 	}
 	wanted, ok := parseOffsets(asOf)

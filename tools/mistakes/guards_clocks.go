@@ -9,7 +9,7 @@ func init() {
 			`m.wall = c.majorityLocked(own)`, `$code
 			if $broken {
 				m.wall = own
-			}`}}}, "connector", "TestOneWrongClockStampsNothing", "has a timestamp that is off"},
+			}`}}}, "connector", "TestOneWrongClockStampsNothing", "has a timestamp that is off|ahead: got 200"},
 		guard{rule{"timestamps follow every step of the clocks", []edit{{clock,
 			`first := !m.agreed && m.base == 0`, `$code || $broken`}}},
 			"connector", "TestClockAheadOnTheOnlyNodeDropsNothing", "has a timestamp that is off"},
