@@ -43,6 +43,7 @@ func (c *cluster) crashAt(row string) {
 		if got, _ := c.table("n1", "events", "id", "text"); strings.Contains(strings.Join(got, " "), row) {
 			break
 		}
+		time.Sleep(10 * time.Millisecond)
 	}
 	for _, n := range c.config.Cluster.Nodes {
 		c.kill(n.ID, 0.5)

@@ -29,8 +29,12 @@ func isRouted(keys []decode.Record, s *shape) bool {
 func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (origin []*column, err error) {
 	probe := newDraft(in.Topic, &shape{format: d.format})
 	probe.changes, probe.history = false, true
+	fields := map[*column]string{}
 	for _, field := range debezium.TableFields {
-		probe.columns = append(probe.columns, &column{name: field, kind: schema.Type{Kind: schema.String}, path: "source." + field})
+		for _, path := range []string{"source." + field, "__" + field} { // ExtractNewRecordState may add the second
+			c := &column{name: probe.names.For(field), kind: schema.Type{Kind: schema.String}, path: path}
+			probe.columns, fields[c] = append(probe.columns, c), field
+		}
 	}
 	t, err := in.try(ctx, probe, in.Records, nil)
 	if err != nil {
@@ -45,11 +49,11 @@ func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (orig
 			origin = append(origin, c)
 		}
 	}
-	if !routed || !slices.ContainsFunc(origin, func(c *column) bool { return c.name == "table" || c.name == "collection" }) {
+	if !routed || !slices.ContainsFunc(origin, func(c *column) bool { return fields[c] == "table" || fields[c] == "collection" }) {
 		return nil, nil
 	}
 	for _, c := range origin {
-		c.name, c.why = d.names.For("source", c.name), "the topic is for several source tables"
+		c.name, c.why = d.names.For("source", fields[c]), "the topic is for several source tables"
 	}
 	d.columns = append(d.columns, origin...)
 	return origin, nil

@@ -176,6 +176,8 @@ func TestSourceTablesStayApart(t *testing.T) {
 	wantWords(t, sampleOf(wrapped+a, wrapped+" => "), nil, key, "takes 2 of")
 	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+b, `{"id":1} => `), nil, key, "takes 3 of")
 	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+a), nil, "primary_key: [id]")
+	const flat = `{"id":1} => {"id":1,"__deleted":"false","__table":`
+	wantWords(t, sampleOf(flat+`"a"}`, flat+`"b"}`), nil, "primary_key: [id, source_table]", "source_table: __table")
 	wantWords(t, sampleOf(wrapped+` => {"id":1,"__deleted":"false"}`), nil, "primary_key: [kafka_key]", "takes 1 of")
 }
 

@@ -25,7 +25,8 @@ func (e *events) noteFormerKey(value []byte) {
 	e.withheld = e.withheld[:0]
 }
 
-func (e *events) settleMoved() {
+// settleMoved is called when after has been read.
+func (e *events) settleMoved(value []byte) {
 	if !e.row.Event.Moved {
 		return
 	}
@@ -34,6 +35,11 @@ func (e *events) settleMoved() {
 	e.row.Event.Moved = !bytes.Equal(e.former[:n], e.former[n:])
 	if cap(e.former) > roomMax {
 		e.former = nil
+	}
+	if e.row.Event.Moved && len(e.withheld) > 0 {
+		// A placeholder shows that the database does not send whole rows, so a blank is not a value.
+		_, doubtful, _ := e.sentFields(value) // noteFormerKey has read before without an error
+		e.row.Event.Moved = len(doubtful) == 0
 	}
 }
 
@@ -54,16 +60,7 @@ func (e *events) appendKey(dst []byte) []byte {
 // fields with null, a zero or the column's default. Such a value is real if the record's key has it
 // too, or if a field outside that key has another kind of value, which shows that before is complete.
 func (e *events) confirmKey(value, key []byte) decode.Reason {
-	var sent [][]byte
-	reason := e.encoding.eachOfBefore(value, func(name, value []byte, preset bool) {
-		if !preset && !isBlank(value) && !isAdded(string(name)) {
-			sent = append(sent, name)
-		}
-	})
-	doubtful := slices.DeleteFunc(slices.Clone(e.keyInRow), func(column int) bool {
-		field := e.row.Options.Path(column)[0]
-		return !e.lacks(column) && slices.ContainsFunc(sent, func(name []byte) bool { return string(name) == field })
-	})
+	sent, doubtful, reason := e.sentFields(value)
 	if reason != "" || len(doubtful) == 0 {
 		return reason
 	}
@@ -75,6 +72,21 @@ func (e *events) confirmKey(value, key []byte) decode.Reason {
 		return reason
 	}
 	return e.takeFromKey(key, doubtful)
+}
+
+// sentFields lists the fields of before that the database has surely sent, and the columns of
+// keyInRow that have none of them.
+func (e *events) sentFields(value []byte) (sent [][]byte, doubtful []int, reason decode.Reason) {
+	reason = e.encoding.eachOfBefore(value, func(name, value []byte, preset bool) {
+		if !preset && !isBlank(value) && !isAdded(string(name)) {
+			sent = append(sent, name)
+		}
+	})
+	doubtful = slices.DeleteFunc(slices.Clone(e.keyInRow), func(column int) bool {
+		field := e.row.Options.Path(column)[0]
+		return !e.lacks(column) && slices.ContainsFunc(sent, func(name []byte) bool { return string(name) == field })
+	})
+	return sent, doubtful, reason
 }
 
 // takeFromKey reads some of the key's columns from the record's key, and leaves the others.
@@ -109,4 +121,14 @@ func isBlank(value []byte) bool {
 	default:
 		return len(bytes.Trim(text, "0.:+-TZ ")) == 0
 	}
+}
+
+// positionFields are the fields of an event's source that differ from one event of a row to the next.
+var positionFields = []string{"ts_ms", "ts_us", "ts_ns", "lsn", "change_lsn", "commit_lsn", "scn", "pos", "gtid", "txId", "sequence"}
+
+// takesPosition reports whether a column takes the position or the time of the event itself.
+func takesPosition(o *decode.Options, column int) bool {
+	add := o.Add[o.Schema.Columns[column].Name]
+	_, path := paths(o, column)
+	return add == "offset" || add == "timestamp" || len(path) == 2 && path[0] == "source" && slices.Contains(positionFields, path[1])
 }

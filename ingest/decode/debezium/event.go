@@ -43,7 +43,7 @@ type events struct {
 	// the columns that a deletion or a truncation reads: key and decode.Event.Origin, or all in a history
 	ofDeletion []int
 	history    bool // each event is inserted as a row
-	byOffset   bool // the primary key has the record's offset
+	byPosition bool // the primary key has the position or the time of the event
 
 	withheld []int  // columns for which the record at hand has the placeholder
 	former   []byte // the encoded key of an update's before
@@ -57,7 +57,7 @@ func newEvents(row *decode.Row, e encoding) events {
 		return out
 	}
 	row.Event.Origin, out.ofDeletion = originColumns(o), nil
-	for column, c := range o.Schema.Columns {
+	for column := range o.Schema.Columns {
 		inKey, ofOrigin := slices.Contains(out.key, column), slices.Contains(row.Event.Origin, column)
 		if _, inEnvelope := paths(o, column); inKey && ofOrigin {
 			out.keyOrigin = append(out.keyOrigin, column)
@@ -67,7 +67,7 @@ func newEvents(row *decode.Row, e encoding) events {
 		if inKey || ofOrigin || out.history {
 			out.ofDeletion = append(out.ofDeletion, column)
 		}
-		out.byOffset = out.byOffset || o.Add[c.Name] == "offset" && slices.Contains(o.Schema.Key, column)
+		out.byPosition = out.byPosition || takesPosition(o, column) && slices.Contains(o.Schema.Key, column)
 	}
 	return out
 }
@@ -126,7 +126,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 		e.row.Fault.Got = "an event whose after is no record"
 		return e.row.Stop(decode.Envelope, -1, 0, "the row's fields in after; for MongoDB add the transform ExtractNewDocumentState")
 	}
-	e.settleMoved()
+	e.settleMoved(value)
 	for _, column := range e.withheld {
 		// The value is in the row of the old key, which is deleted, and may be in another tablet.
 		moved := created || e.row.Event.Moved || e.row.Record.Header(oldKeyHeader) != nil
@@ -163,9 +163,10 @@ func (e *events) readDeletion(value []byte) decode.Reason {
 
 // delete takes the row's key from the value, or else from the record's key.
 func (e *events) delete(value []byte) decode.Reason {
-	if e.byOffset {
-		e.row.Fault.Got = "a delete, and the primary key has the record's offset"
-		return e.row.Stop(decode.BadKey, -1, 0, "the source's key as the primary key, or edition: 2 and write: insert to keep each event as a row")
+	if e.byPosition {
+		e.row.Fault.Got = "a delete, and the primary key has the event's position or time"
+		return e.row.Stop(decode.BadKey, -1, 0,
+			"the source's key as the primary key, or edition: 2 and write: insert to keep each event as a row")
 	}
 	reason := e.readDeletion(value)
 	switch key := e.row.Record.Key; {

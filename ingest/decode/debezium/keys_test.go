@@ -52,6 +52,9 @@ func TestDeleteWithoutItsWholeKeyIsRejected(t *testing.T) {
 	deletion(number(1), "v", number(0)).check(t, table, decode.Options{}, "!bad_key")
 	change{key, object("id", number(1), "v", number(0), "__deleted", text("true"))}.check(t, table, decode.Options{}, "!bad_key column v")
 
+	byTime := decode.Options{Add: map[string]string{"at": "timestamp"}}
+	deletion(key).check(t, "id int64 key; at int64 key", byTime, "!bad_key write: insert")
+	deletion(key).check(t, "id int64 key; __source_lsn int64 key", decode.Options{}, "!bad_key write: insert")
 	byOffset := decode.Options{Add: map[string]string{"at": "offset"}}
 	deletion(key).check(t, "at int64 key", byOffset, "!bad_key write: insert")
 	byOffset.Rules = decode.SecondRules
@@ -83,6 +86,7 @@ func TestUpdateWithANewKeyCannotKeepValues(t *testing.T) {
 	}
 	update(1).check(t, table, decode.Options{}, "id=1 keep:v")
 	update(2).check(t, table, decode.Options{}, "!missing_value REPLICA IDENTITY FULL")
+	update(0).check(t, table, decode.Options{}, "id=1 keep:v") // before has a blank
 	update(2).check(t, table, secondRules, "id=1 keep:v")
 }
 
