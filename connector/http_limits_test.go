@@ -285,6 +285,9 @@ func TestReadWaitsForTheLastReplica(t *testing.T) {
 					t.Errorf("%d replicas, node %s: got %d rows, %v, want the read to wait", replicas, id, len(rows), err)
 				}
 				<-resume
+				for _, d := range c.disks {
+					d.heal()
+				}
 			}
 		})
 	}

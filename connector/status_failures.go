@@ -42,7 +42,7 @@ const checkDisk = "check the node's disk and its log"
 var workKinds = map[string]workKind{
 	store.WorkFlush:   {"flushing tablet", 10 * time.Second, 5 * time.Minute, checkDisk},
 	store.WorkCompact: {"compacting tablet", 10 * time.Second, 10 * time.Minute, checkDisk},
-	store.WorkCopy:    {"copying the files of tablet", 30 * time.Second, 45 * time.Second, "check the node's disk and the network between the peers"},
+	store.WorkCopy:    {"copying the files of tablet", 30 * time.Second, 45 * time.Second, "check the node's disk and its network"},
 
 	ingest.WorkLogin: {"logging in to Kafka for connector", 5 * time.Second, 20 * time.Second,
 		"correct kafka.sasl or kafka.tls and restart the node, or restore the user in Kafka"},
@@ -56,9 +56,9 @@ var workKinds = map[string]workKind{
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
 
 	workSaveCatalog:   {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
-	workWriteRows:     {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network between the peers"},
+	workWriteRows:     {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
 	workDeleteReplica: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
-	workClearDropped:  {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check the tablets of nyala.dead_letters"},
+	workClearDropped:  {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
 }
 
 // failures tracks background work whose latest attempts have all failed. A single failure is never
@@ -135,7 +135,7 @@ func (f *failures) reasons() (list []string) {
 		}
 		cause, _, _ := strings.Cut(s.err.Error(), "\n")
 		list = append(list, fmt.Sprintf("%s has been failing for %s: %s; %s",
-			what, time.Since(s.first).Round(time.Second), cause, cmp.Or(remedyOf(s.err), k.remedy)))
+			what, time.Since(s.first).Round(time.Second), strings.TrimSuffix(cause, "."), cmp.Or(remedyOf(s.err), k.remedy)))
 	}
 	return list
 }

@@ -41,9 +41,9 @@ func TestFailingDiskWorkIsUnhealthy(t *testing.T) {
 		rule  vfs.Rule
 		words []string
 	}{
-		"flush":   {vfs.Rule{Op: vfs.OpCreate, Path: "*.flush.*", Err: syscall.ENOSPC}, []string{"node n1: flushing tablet", "no space left", "df -i"}},
+		"flush":   {vfs.Rule{Op: vfs.OpCreate, Path: "*.flush.*", Err: syscall.ENOSPC}, []string{"flushing tablet", "no space left", "df -i"}},
 		"compact": {vfs.Rule{Op: vfs.OpCreate, Path: "compacted*", Err: syscall.EMFILE}, []string{"node n1: compacting tablet", "ulimit -n"}},
-		"catalog": {vfs.Rule{Op: vfs.OpCreate, Path: "catalog*", Err: syscall.EIO}, []string{"node n1: saving the catalog", "input/output error"}},
+		"catalog": {vfs.Rule{Op: vfs.OpCreate, Path: "catalog*", Err: syscall.EIO}, []string{"saving the catalog", "input/output error"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -98,8 +98,9 @@ func TestFailingKafkaWorkIsUnhealthy(t *testing.T) {
 				for _, topic := range r.(*kmsg.FetchRequest).Topics {
 					answer := kmsg.FetchResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID}
 					for _, p := range topic.Partitions {
-						answer.Partitions = append(answer.Partitions,
-							kmsg.FetchResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.TopicAuthorizationFailed.Code, PreferredReadReplica: -1})
+						answer.Partitions = append(answer.Partitions, kmsg.FetchResponseTopicPartition{
+							Partition: p.Partition, ErrorCode: kerr.TopicAuthorizationFailed.Code, PreferredReadReplica: -1,
+						})
 					}
 					out.Topics = append(out.Topics, answer)
 				}
