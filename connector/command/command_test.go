@@ -124,7 +124,7 @@ func TestWrongUse(t *testing.T) {
 		{"scan a --limit x", "--limit"},
 		{"scan a --limit -1", "want a number of rows"},
 		{"scan a --order x", `--order "x": want key`},
-		{"scan a --format xml", "want one of table, csv, ndjson, parquet"},
+		{"scan a --format xml", "want one of table, csv, csv-safe, ndjson, parquet"},
 		{"scan a --at yesterday", `--at "yesterday": want a time, as '2026-11-20 10:00'`},
 		{"scan a --where tenant=", "want a value behind ="},
 		{"scan a --limit 0x3", "want a whole number"},

@@ -193,7 +193,7 @@ func (p *program) progress(ctx context.Context, client *api.Client, table string
 			}
 		}
 	}
-	bar := progressbar.NewOptions64(total, progressbar.OptionSetWriter(p.stderr), progressbar.OptionSetDescription(table),
+	bar := progressbar.NewOptions64(total, progressbar.OptionSetWriter(unescaped(p.stderr)), progressbar.OptionSetDescription(table),
 		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("rows"),
 		progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	return func(rows int64) {

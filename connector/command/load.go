@@ -125,9 +125,7 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		}
 	}
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
-	if isTerminal(p.stderr) {
-		fmt.Fprint(p.stderr, "\r\033[K")
-	}
+	p.showProgress("")
 	if name == "-" {
 		name = "the standard input"
 	}
@@ -193,11 +191,9 @@ func (p *program) openToLoad(name string) (*os.File, int64, error) {
 
 // showLoad shows on a terminal how far a file is.
 func (p *program) showLoad(rows, of int64) {
-	switch {
-	case !isTerminal(p.stderr):
-	case of == 0:
-		fmt.Fprintf(p.stderr, "\r\033[K%s rows checked", count(rows))
-	default:
-		fmt.Fprintf(p.stderr, "\r\033[K%s of %s rows written", count(rows), count(of))
+	if of == 0 {
+		p.showProgress("%s rows checked", count(rows))
+	} else {
+		p.showProgress("%s of %s rows written", count(rows), count(of))
 	}
 }

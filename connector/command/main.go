@@ -37,16 +37,16 @@ type program struct {
 // Main runs one command and returns the process's exit status. env looks up an environment
 // variable, as os.LookupEnv does.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer, env func(string) (string, bool), tools Tools) int {
-	p := &program{stdin: stdin, stdout: stdout, stderr: stderr, env: env}
+	p := &program{stdin: stdin, stdout: escaping(stdout), stderr: escaping(stderr), env: env}
 	root := newRoot(p, tools)
-	root.SetArgs(args)
+	root.SetArgs(keepSQLComment(args))
 	c, err := root.ExecuteContextC(context.Background())
 	if err == nil {
 		return exitDone
 	}
 	status := p.status(err)
 	if text := p.message(err); text != "" {
-		fmt.Fprintln(stderr, text)
+		fmt.Fprintln(p.stderr, text)
 	}
 	if status == exitWrongUse && !errors.As(err, new(configs.Faults)) {
 		fmt.Fprintf(stderr, "see: %s --help\n", c.CommandPath())

@@ -179,11 +179,9 @@ const drainLook = time.Second
 // awaitDrained waits until a node that is drained is done, and returns it as it is then. It says what
 // the cluster waits for.
 func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.Node, done func(*api.Node) bool) (*api.Node, error) {
-	watched, said := isTerminal(p.stderr), map[string]bool{}
+	said := map[string]bool{}
 	for pause := time.Duration(0); !done(n); pause = drainLook {
-		if watched {
-			fmt.Fprintf(p.stderr, "\r\x1b[K%s and %s to go ", plural(n.Leaders, "leader"), plural(max(n.Placed, n.ToMove), "replica"))
-		}
+		p.showProgress("%s and %s to go ", plural(n.Leaders, "leader"), plural(max(n.Placed, n.ToMove), "replica"))
 		wait.Sleep(ctx, pause)
 		var s api.Status
 		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
@@ -192,7 +190,8 @@ func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.N
 		for _, what := range s.Healing.Waits {
 			if !said[what] {
 				said[what] = true
-				fmt.Fprintf(p.stderr, "%s%s\n", map[bool]string{true: "\r\x1b[K"}[watched], what)
+				p.showProgress("")
+				fmt.Fprintln(p.stderr, what)
 			}
 		}
 		i := slices.IndexFunc(s.Nodes, func(now api.Node) bool { return now.ID == n.ID })
@@ -201,8 +200,6 @@ func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.N
 		}
 		n = &s.Nodes[i]
 	}
-	if watched {
-		fmt.Fprint(p.stderr, "\r\x1b[K")
-	}
+	p.showProgress("")
 	return n, nil
 }

@@ -128,7 +128,6 @@ func (p *program) replay(ctx context.Context, client *api.Client, q url.Values, 
 
 // followReplay reads the answer until the replay is done. On a terminal it shows how far it is.
 func (p *program) followReplay(in io.Reader) (last api.Replay, err error) {
-	watched := isTerminal(p.stderr)
 	for lines := json.NewDecoder(in); !last.Done; {
 		last = api.Replay{}
 		if err := lines.Decode(&last); err == io.EOF {
@@ -139,13 +138,9 @@ func (p *program) followReplay(in io.Reader) (last api.Replay, err error) {
 		if last.Error != "" {
 			return last, errors.New(last.Error)
 		}
-		if watched {
-			fmt.Fprintf(p.stderr, "\r%s read, %s replayed ", count(last.Letters), count(last.Replayed))
-		}
+		p.showProgress("%s read, %s replayed ", count(last.Letters), count(last.Replayed))
 	}
-	if watched {
-		fmt.Fprint(p.stderr, "\r\x1b[K")
-	}
+	p.showProgress("")
 	return last, nil
 }
 

@@ -54,8 +54,8 @@ its table exactly once, and readable within milliseconds.`,
 	}
 	onlyCommands(root)
 	root.SetIn(p.stdin)
-	root.SetOut(p.stdout)
-	root.SetErr(p.stderr)
+	root.SetOut(unescaped(p.stdout)) // for help pages and Tools
+	root.SetErr(unescaped(p.stderr))
 	root.SetUsageTemplate(usageTemplate)
 	root.SetVersionTemplate("nyala {{.Version}}\n")
 	root.AddGroup(

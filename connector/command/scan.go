@@ -41,7 +41,9 @@ parentheses. If it is given several times, all conditions must hold. Quote texts
 are UTC: '2026-11-20 10:00', 2026-11-20, '5m ago', '2026-11-20T11:00+01:00', or microseconds since 1970.
 
 --newest prints the rows with the latest times in the table's range column, the latest last. --follow goes on until Ctrl-C:
-it prints rows as they are written, and again when they are updated, as lines of JSON or with --format csv.`,
+it prints rows as they are written, and again when they are updated, as lines of JSON or with --format csv.
+
+Use --format csv-safe for a file that a spreadsheet will open: text that it would run as a formula gets an apostrophe.`,
 		Example: `  nyala scan events --where 'tenant = 7' --where "url in ('/', '/a')" --limit 20
   nyala scan events --where "tenant = 7 and not (url like '/static/%' or event_time < '1h ago')"
   nyala scan events --columns tenant,event_id --order key --format csv > events.csv
@@ -96,8 +98,8 @@ func (o *scanOptions) check() (err error) {
 	switch {
 	case !slices.Contains(scanFormats, o.format):
 		return wrongUse("--format %q: want one of %s", o.format, strings.Join(scanFormats, ", "))
-	case o.follow && o.format != "ndjson" && o.format != "csv":
-		return wrongUse("--follow cannot print --format %s: want ndjson or csv", o.format)
+	case o.follow && o.format != "ndjson" && o.format != "csv" && o.format != query.SafeCSV:
+		return wrongUse("--follow cannot print --format %s: want ndjson, csv or csv-safe", o.format)
 	case o.Limit < 0:
 		return wrongUse("--limit %d: want a number of rows, 0 or more", o.Limit)
 	case o.Order != "" && o.Order != query.OrderKey:

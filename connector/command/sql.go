@@ -3,12 +3,17 @@ package command
 // Nyala sql.
 
 import (
+	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"os"
 	"os/exec"
 	"os/signal"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -16,10 +21,13 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/live"
+	"nyala/connector/read/query"
 )
 
 // sqlFormats are DuckDB's arguments for each --format.
-var sqlFormats = map[string][]string{"table": nil, "csv": {"-csv", "-nullvalue", ""}, "ndjson": {"-cmd", ".mode jsonlines"}}
+var sqlFormats = map[string][]string{
+	"table": nil, "csv": {"-csv", "-nullvalue", ""}, query.SafeCSV: {"-csv", "-nullvalue", ""}, "ndjson": {"-cmd", ".mode jsonlines"},
+}
 
 func (p *program) sqlCommand() *cobra.Command {
 	var format string
@@ -41,11 +49,10 @@ DuckDB downloads its extensions iceberg, avro and httpfs.`,
 		},
 	}
 	t := p.target(c)
-	c.Flags().StringVar(&format, "format", "table", "table, csv, ndjson")
-	c.RunE = func(c *cobra.Command, query []string) error {
-		mode, ok := sqlFormats[strings.ToLower(format)]
-		if !ok {
-			return wrongUse("got the format %q, want table, csv or ndjson", format)
+	c.Flags().StringVar(&format, "format", "table", "table, csv, csv-safe, ndjson")
+	c.RunE = func(c *cobra.Command, statements []string) error {
+		if format = strings.ToLower(format); format != "table" && sqlFormats[format] == nil {
+			return wrongUse("got the format %q, want table, csv, csv-safe or ndjson", format)
 		}
 		duckdb, err := exec.LookPath("duckdb")
 		if err != nil {
@@ -62,13 +69,66 @@ DuckDB downloads its extensions iceberg, avro and httpfs.`,
 		if err != nil {
 			return err
 		}
-		args := append([]string{"-cmd", attachStatement(client.Server)}, mode...)
-		if len(query) > 0 {
-			args = append(args, "-bail", "-c", query[0])
+		cmd := exec.Command(duckdb, append([]string{"-cmd", attachStatement(client.Server)}, sqlFormats[format]...)...)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = p.stdin, p.stdout, p.stderr
+		if len(statements) == 0 && isTerminal(p.stdin) { // its prompt needs the terminal itself
+			if format == query.SafeCSV {
+				return wrongUse("--format %s needs a QUERY, or statements from a file or a pipe", format)
+			}
+			cmd.Stdout, cmd.Stderr = unescaped(p.stdout), unescaped(p.stderr)
+			return handOver(cmd)
 		}
-		return p.handOver(exec.Command(duckdb, args...))
+		return runBatch(cmd, format, statements)
 	}
 	return c
+}
+
+// keepSQLComment keeps a QUERY that starts with a comment from being parsed as a flag.
+func keepSQLComment(args []string) []string {
+	if len(args) == 0 || args[0] != "sql" {
+		return args
+	}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if strings.HasPrefix(arg, "--") && strings.Contains(arg, "\n") {
+			args[i] = " " + arg
+		}
+	}
+	return args
+}
+
+// dotCommand matches a command of DuckDB's shell, such as .mode or .output.
+var dotCommand = regexp.MustCompile(`(?m)^\s*\.[a-z]`)
+
+// runBatch has DuckDB run one query, or else its input.
+func runBatch(cmd *exec.Cmd, format string, statements []string) error {
+	if width := widthOf(cmd.Stdout); width > 0 { // DuckDB sees a pipe
+		cmd.Args = append(cmd.Args, "-cmd", fmt.Sprint(".maxwidth ", width))
+	}
+	var csv *sqlCSV
+	if format == "csv" || format == query.SafeCSV {
+		script := []byte(strings.Join(statements, ""))
+		if len(statements) == 0 && cmd.Stdin != nil {
+			var err error
+			if script, err = io.ReadAll(cmd.Stdin); err != nil {
+				return err
+			}
+			cmd.Stdin = bytes.NewReader(script)
+		}
+		csv = &sqlCSV{out: cmd.Stdout, safe: format == query.SafeCSV}
+		if cmd.Stdout = csv; !dotCommand.Match(script) { // else the marker could end up in a file
+			csv.null = rand.Text()
+			cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
+		}
+	}
+	if len(statements) > 0 {
+		cmd.Args = append(cmd.Args, "-bail", "-c", statements[0])
+	}
+	err := handOver(cmd)
+	if csv != nil && err == nil {
+		err = csv.flush()
+	}
+	return err
 }
 
 // attachStatement names the default schema, because DuckDB finds no namespace main otherwise.
@@ -79,8 +139,7 @@ func attachStatement(server string) string {
 }
 
 // handOver runs a program on this one's terminal. Ctrl-C reaches it from there, and ends only its query.
-func (p *program) handOver(cmd *exec.Cmd) error {
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.stdin, p.stdout, p.stderr
+func handOver(cmd *exec.Cmd) error {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(signals)

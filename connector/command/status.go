@@ -3,6 +3,7 @@ package command
 // Nyala status.
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/inert"
 )
 
 // linesMax is how many lines of a kind the status page has; --json has all.
@@ -41,7 +43,7 @@ thing that is wrong. The exit status is 0 if the cluster is healthy, 3 if it is 
 		if asJSON {
 			err = p.printJSON(raw)
 		} else {
-			err = writeStatus(p.stdout, &s, isTerminal(p.stdout), widthOf(p.stdout))
+			err = p.showStatus(&s)
 		}
 		if err == nil && !s.Healthy {
 			err = &exitError{code: exitNotHealthy}
@@ -49,6 +51,20 @@ thing that is wrong. The exit status is 0 if the cluster is healthy, 3 if it is 
 		return err
 	}
 	return c
+}
+
+// showStatus prints the page, in color on a terminal. The page is escaped instead if its text has
+// control characters: they could not be told apart from the colors.
+func (p *program) showStatus(s *api.Status) error {
+	var plain bytes.Buffer
+	if err := writeStatus(&plain, s, false, 0); err != nil {
+		return err
+	}
+	if isTerminal(p.stdout) && bytes.Equal(inert.AppendEscaped(nil, plain.Bytes()), plain.Bytes()) {
+		return writeStatus(unescaped(p.stdout), s, true, widthOf(p.stdout))
+	}
+	_, err := plain.WriteTo(p.stdout)
+	return err
 }
 
 // page is the status page for a person.

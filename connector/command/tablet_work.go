@@ -91,25 +91,21 @@ func tabletsNamed(s *api.Status, name string) ([]api.Tablet, error) {
 func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.Tablet, route string) ([]api.TabletWork, error) {
 	done, failed := make([]api.TabletWork, len(tablets)), make([]error, len(tablets))
 	var mu sync.Mutex
-	ready, watched := 0, isTerminal(p.stderr)
+	ready := 0
 	var g errgroup.Group
 	g.SetLimit(worksAtOnce)
 	for i, t := range tablets {
 		g.Go(func() error {
 			failed[i] = p.workOnOne(ctx, client, t.ID, route, &done[i])
-			if watched {
-				mu.Lock()
-				defer mu.Unlock()
-				ready++
-				fmt.Fprintf(p.stderr, "\r%d of %s ", ready, plural(len(tablets), "tablet"))
-			}
+			mu.Lock()
+			defer mu.Unlock()
+			ready++
+			p.showProgress("%d of %s ", ready, plural(len(tablets), "tablet"))
 			return nil
 		})
 	}
 	g.Wait()
-	if watched {
-		fmt.Fprint(p.stderr, "\r\x1b[K")
-	}
+	p.showProgress("")
 	done = slices.DeleteFunc(done, func(w api.TabletWork) bool { return w.Tablet == "" })
 	failed = slices.DeleteFunc(failed, func(err error) bool { return err == nil })
 	switch len(failed) {

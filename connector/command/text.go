@@ -13,17 +13,22 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/mattn/go-isatty"
 	"golang.org/x/term"
+
+	"nyala/connector/internal/inert"
 )
 
 // isTerminal reports whether w is a terminal.
 func isTerminal(w any) bool {
+	if t, ok := w.(*inert.Terminal); ok {
+		w = t.Raw
+	}
 	f, ok := w.(*os.File)
 	return ok && (isatty.IsTerminal(f.Fd()) || isatty.IsCygwinTerminal(f.Fd()))
 }
 
 // widthOf is the width of the terminal w; 0 if w is none.
-func widthOf(w any) int {
-	if f, ok := w.(*os.File); ok && isTerminal(w) {
+func widthOf(w io.Writer) int {
+	if f, ok := unescaped(w).(*os.File); ok && isTerminal(w) {
 		if width, _, err := term.GetSize(int(f.Fd())); err == nil {
 			return width
 		}

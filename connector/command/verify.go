@@ -156,7 +156,7 @@ func (s *verifyScreen) begin(e *api.VerifyProgress) {
 	if total == 0 {
 		total = -1
 	}
-	s.bar = progressbar.NewOptions64(total, progressbar.OptionSetWriter(s.p.stderr), progressbar.OptionSetDescription(words),
+	s.bar = progressbar.NewOptions64(total, progressbar.OptionSetWriter(unescaped(s.p.stderr)), progressbar.OptionSetDescription(words),
 		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(step.unit),
 		progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 }

@@ -15,10 +15,11 @@ import (
 
 // contentTypes has all formats, by name.
 var contentTypes = map[string]string{
-	"ndjson":  "application/x-ndjson",
-	"csv":     "text/csv; charset=utf-8",
-	"parquet": "application/vnd.apache.parquet",
-	"arrow":   arrowio.ContentType,
+	"ndjson":      "application/x-ndjson",
+	"csv":         "text/csv; charset=utf-8",
+	query.SafeCSV: "text/csv; charset=utf-8",
+	"parquet":     "application/vnd.apache.parquet",
+	"arrow":       arrowio.ContentType,
 }
 
 func (r *Reader) newRowWriter(format string, columns []schema.Column, w io.Writer) (query.RowWriter, error) {

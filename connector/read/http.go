@@ -51,12 +51,12 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if err := r.awaitRecord(req.Context(), values.Get("after"), values.Get("timeout")); err != nil {
 		return err
 	}
-	format := query.FormatOf(values.Get("format"))
+	format := csvFor(w, req, query.FormatOf(values.Get("format")))
 	if format == "" {
 		format = "ndjson"
 	}
 	if format != "batches" && contentTypes[format] == "" {
-		return web.BadRequest("format %q is unknown, want ndjson, csv, parquet or arrow", values.Get("format"))
+		return web.BadRequest("format %q is unknown, want ndjson, csv, csv-safe, csv-raw, parquet or arrow", values.Get("format"))
 	}
 	out, err := r.rows(req.Context(), req.PathValue("table"), q, format)
 	if err != nil {

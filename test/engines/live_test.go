@@ -287,6 +287,12 @@ func (r *trial) checkSQLCommand() {
 			r.t.Errorf("nyala sql: got %q, want %q: %v", got, want, err)
 		}
 	}
+	const report = "-- a comment\nselect null::text a, '' b, '=1' c, -1 d"
+	for format, want := range map[string]string{"csv": `,"",=1,-1`, "csv-safe": `,"",'=1,-1`} {
+		if got, err := r.nyala("sql", "--format", format, report); got != "a,b,c,d\n"+want {
+			r.t.Errorf("nyala sql --format %s: got %q, want the row %s: %v", format, got, want, err)
+		}
+	}
 	if _, err := r.nyala("sql", "delete from events"); err == nil {
 		r.t.Error("nyala sql: a delete has ended well")
 	}

@@ -4,6 +4,7 @@ package query
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
+	"nyala/connector/internal/inert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -26,7 +28,10 @@ type RowWriter interface {
 }
 
 // Formats are the names that NewRowWriter takes.
-var Formats = []string{"table", "csv", "ndjson"}
+var Formats = []string{"table", "csv", SafeCSV, "ndjson"}
+
+// SafeCSV is CSV in which text that a spreadsheet would evaluate has an apostrophe in front.
+const SafeCSV = "csv-safe"
 
 // FormatOf returns the format that a person means by a name: letter case does not matter, and
 // NDJSON has other names.
@@ -48,8 +53,8 @@ func NewRowWriter(format string, columns []schema.Column, w io.Writer) (RowWrite
 	switch format {
 	case "table":
 		return newTableWriter(columns, out), nil
-	case "csv":
-		return newCSVWriter(columns, out)
+	case "csv", SafeCSV:
+		return newCSVWriter(columns, out, format == SafeCSV)
 	case "ndjson":
 		return newNDJSONWriter(columns, out), nil
 	}
@@ -63,17 +68,23 @@ type csvWriter struct {
 	out     *bufio.Writer
 	line    []byte
 	cell    []byte
+	safe    bool   // see SafeCSV
+	marked  []byte // a cell with its apostrophes
 }
 
-func newCSVWriter(columns []schema.Column, out *bufio.Writer) (*csvWriter, error) {
-	w := &csvWriter{columns: columns, out: out}
+func newCSVWriter(columns []schema.Column, out *bufio.Writer, safe bool) (*csvWriter, error) {
+	w := &csvWriter{columns: columns, out: out, safe: safe}
 	for i, c := range columns {
-		w.field(i, []byte(c.Name))
+		w.field(i, []byte(c.Name), schema.String)
 	}
 	return w, w.endLine()
 }
 
-func (w *csvWriter) field(i int, text []byte) {
+func (w *csvWriter) field(i int, text []byte, kind schema.Kind) {
+	if w.safe && (kind == schema.String || kind == schema.JSON || kind == schema.Binary) {
+		w.marked = inert.AppendCell(w.marked[:0], text)
+		text = w.marked
+	}
 	if i > 0 {
 		w.line = append(w.line, ',')
 	}
@@ -109,7 +120,7 @@ func (w *csvWriter) Write(b *batch.Batch) error {
 		for i := range b.Columns {
 			if c := &b.Columns[i]; !c.IsNull(r) {
 				w.cell = schema.AppendText(w.cell[:0], c.Type, c.Value(r))
-				w.field(i, w.cell)
+				w.field(i, w.cell, c.Type.Kind)
 			} else if i > 0 {
 				w.line = append(w.line, ',')
 			}
@@ -247,7 +258,7 @@ func newTableWriter(columns []schema.Column, out *bufio.Writer) *tableWriter {
 	w.table.SetStyle(style)
 	head := make(table.Row, len(columns))
 	for i, c := range columns {
-		head[i] = c.Name
+		head[i] = printable([]byte(c.Name))
 	}
 	w.table.AppendHeader(head)
 	return w
@@ -267,11 +278,9 @@ func (w *tableWriter) Write(b *batch.Batch) error {
 
 // printable quotes text with control characters, so that data cannot control the terminal.
 func printable(text []byte) string {
-	for _, c := range text {
-		if c < 0x20 || c == 0x7f {
-			q, _ := json.Marshal(string(text))
-			return string(q)
-		}
+	if bytes.ContainsFunc(text, inert.IsControl) {
+		quoted, _ := json.Marshal(string(text)) // a string cannot fail
+		text = inert.AppendEscaped(nil, quoted)
 	}
 	return string(text)
 }

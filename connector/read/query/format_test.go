@@ -87,3 +87,20 @@ func TestUnknownFormat(t *testing.T) {
 		t.Fatal("got no error")
 	}
 }
+
+func TestSafeCSVMarksTextAndLeavesNumbers(t *testing.T) {
+	columns := []schema.Column{{Name: "=n", Type: schema.Type{Kind: schema.Int64}}, {Name: "s", Type: schema.Type{Kind: schema.String}}}
+	b := batch.NewBuilder(columns, 2)
+	for _, text := range []string{`=HYPERLINK("x")`, ""} {
+		b.Columns[0].AppendInt(-1)
+		b.Columns[1].AppendBytes([]byte(text))
+	}
+	var out bytes.Buffer
+	w, err := NewRowWriter(SafeCSV, columns, &out)
+	if err != nil || w.Write(new(b.View())) != nil || w.Close() != nil {
+		t.Fatal("cannot write", err)
+	}
+	if want := "'=n,s\n-1,\"'=HYPERLINK(\"\"x\"\")\"\n-1,\"\"\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}

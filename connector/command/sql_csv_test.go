@@ -1,0 +1,28 @@
+package command
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDuckDBsCSVIsRewrittenAtAnyWriteBoundary(t *testing.T) {
+	for _, k := range []struct {
+		null     string
+		safe     bool
+		in, want string
+	}{
+		{"N", false, "a,b\nN,\n,N\r\n\n\"x,\n\"\",N\",=1\nrest", "a,b\n,\"\"\n\"\",\r\n\"\"\n\"x,\n\"\",N\",=1\nrest"},
+		{"N", true, "-1,-1.5e-07,-x,\"=a,b\",N\n", "-1,-1.5e-07,'-x,\"'=a,b\",\n"},
+		{"", false, ",N\n\n", ",N\n\n"},
+	} {
+		for cut := range len(k.in) {
+			var out strings.Builder
+			w := &sqlCSV{out: &out, null: k.null, safe: k.safe}
+			w.Write([]byte(k.in[:cut]))
+			w.Write([]byte(k.in[cut:]))
+			if w.flush(); out.String() != k.want {
+				t.Fatalf("%q cut at %d: got %q, want %q", k.in, cut, &out, k.want)
+			}
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package connector
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+func TestBrowsersGetCSVThatIsSafeForSpreadsheets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, 1, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		c.postUntilAnswered("n1", "source=s&sequence=1", `{"tenant":0,"id":-1,"text":"=1+1","kafka_partition":0,"kafka_offset":0}`)
+		const raw, safe = "id,text\n-1,=1+1\n", "id,text\n-1,'=1+1\n"
+		for _, k := range []struct{ format, headers, want string }{
+			{"csv", "", raw},
+			{"csv", "Accept: */*\nSec-Fetch-Mode: cors", raw},
+			{"csv", "Accept: text/html, image/gif, */*\nUser-Agent: Java/17", raw},
+			{"csv", "Accept: text/html,application/xhtml+xml", safe},
+			{"csv", "Sec-Fetch-Mode: navigate", safe},
+			{"csv-safe", "", safe},
+			{"csv-raw", "Sec-Fetch-Mode: navigate", raw},
+		} {
+			req, _ := http.NewRequest(http.MethodGet, "http://n1:7481/api/v1/tables/events/rows?columns=id,text&format="+k.format, nil)
+			for line := range strings.Lines(k.headers) {
+				name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+				req.Header.Set(name, value)
+			}
+			res, err := c.outsider().Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, _ := io.ReadAll(res.Body)
+			if res.Body.Close(); string(got) != k.want {
+				t.Errorf("%s with %q: got %q, want %q", k.format, k.headers, got, k.want)
+			}
+		}
+	})
+}
