@@ -109,7 +109,8 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 	}
 	add(!unit && c.TimestampUnit != defaultTimestampUnit, "timestamp_unit", "no timestamp column takes its unit from it", "leave it out")
 	add(!zone && c.TimeZone != "", "time_zone", "no timestamp column takes its zone from it", "leave it out")
-	add(!nullable && c.EmptyAsNull, "empty_as_null", "no nullable column is read from the record's value", "make one nullable, or leave it out")
+	add(!nullable && c.EmptyAsNull, "empty_as_null", "no nullable column is read from the record's value",
+		"make one nullable, or leave it out")
 
 	readsKeys := c.Write == WriteChanges && len(c.tombstoneColumns()) > 0 ||
 		slices.ContainsFunc(c.Add, func(a Add) bool { return a.From == AddKey })
@@ -153,11 +154,15 @@ func (c *connectorSettings) idleForFormat() (list []idleSetting) {
 	case c.Format == FormatRaw:
 		list = append(list, c.idle("on_unknown_field", "a raw value has no fields", "leave it out"))
 	case c.positional():
-		list = append(list, c.idle("on_unknown_field", "the values of a line have no names", "set csv.header or csv.names, or leave it out"))
+		list = append(list, c.idle("on_unknown_field", "the values of a line have no names",
+			"set csv.header or csv.names, or leave it out"))
 	}
 	if text := c.CSV.NullText; text != "" && (strings.Contains(text, c.CSV.Separator) || text[0] == '"') {
 		s := c.reader.section(c.node("csv"), "connectors[].csv", c.object("csv"), c.at)
 		list = append(list, s.idle("null_text", "only a value without quotes and separators can stand for null", ""))
+	}
+	if c.OnTruncate != "" && c.Write == WriteInsert {
+		list = append(list, c.idle("on_truncate", "with write: insert a truncation is a row, as each event is", "leave it out"))
 	}
 	if c.isDebezium() && c.Edition < 2 {
 		list = append(list, c.idleKeyZones()...)

@@ -35,11 +35,14 @@ func (c *connectorSettings) judgeDrop(drop string) idleSetting {
 		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && kind == kindJSON):
 			works = true
 		case ofValue && c.startsWith(dropped, path) && (kind == kindString || kind == kindBinary):
-			return idle(fmt.Sprintf("column %s is of type %s, and keeps all of its value", column.Name, kind), "fields are cut out of json columns only")
+			return idle(fmt.Sprintf("column %s is of type %s, and keeps all of its value", column.Name, kind),
+				"fields are cut out of json columns only")
 		case c.isDebezium() && len(path) > 1 && path[0] == "before" && c.startsWith(path[1:], dropped) && !c.dropsAll(path):
-			return idleSetting{why: problem{fmt.Sprintf("column %s keeps the former value of %s", column.Name, quote(drop)), "take it out of fields"}, harmless: true}
+			why := fmt.Sprintf("column %s keeps the former value of %s", column.Name, quote(drop))
+			return idleSetting{why: problem{why, "take it out of fields"}, harmless: true}
 		case key != "" && column.Name == drop:
-			missed = idleSetting{why: problem{fmt.Sprintf("column %s keeps what %s gives it", column.Name, key), "drop_fields takes paths in the record, not columns"}}
+			missed = idleSetting{why: problem{fmt.Sprintf("column %s keeps what %s gives it", column.Name, key),
+				"drop_fields takes paths in the record, not columns"}}
 		case ofValue && len(path) > 0 && strings.EqualFold(strings.Join(path, "."), strings.Join(dropped, ".")):
 			missed = idle(fmt.Sprintf("column %s takes a field whose name differs in letter case", column.Name), "")
 		}

@@ -74,7 +74,8 @@ func TestKeyFormatMustFitTheConnector(t *testing.T) {
 		"table: a, key_format: text, format: debezium-json":              "takes no key_format",
 		`table: a, key_format: text, format: avro, key_schema: '"long"'`: "want one of them",
 	} {
-		if _, faults := (world{}).parse(t, "nyala.yaml", fmt.Sprintf(idleFile, "", settings)); len(faults) != 1 || !strings.Contains(faults[0].Message, want) {
+		_, faults := world{}.parse(t, "nyala.yaml", fmt.Sprintf(idleFile, "", settings))
+		if len(faults) != 1 || !strings.Contains(faults[0].Message, want) {
 			t.Errorf("%s: got %v, want %q", settings, faults, want)
 		}
 	}
@@ -88,4 +89,11 @@ func TestEditionAndKeyFormatArePrinted(t *testing.T) {
 		t.Fatalf("got %+v, %v", c, faults)
 	}
 	checkPrintsAgain(t, world{}, "nyala.yaml", c)
+}
+
+func TestOnTruncateIsIdleInAHistory(t *testing.T) {
+	file := fmt.Sprintf(idleFile, "", "table: a, edition: 2, format: debezium-json, write: insert, on_truncate: skip")
+	if _, faults := (world{}).parse(t, "nyala.yaml", file); len(faults) != 1 || !strings.Contains(faults[0].Message, "on_truncate: has no effect") {
+		t.Errorf("got %v", faults)
+	}
 }

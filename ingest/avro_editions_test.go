@@ -79,8 +79,9 @@ func TestAvroInBothEditions(t *testing.T) {
 		"bytes into json":        {"v json null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), `v="QW5u"`, `v="QW5u"`},
 		"string into binary":     {"v binary null", []string{"v", text}, o{}, "", avroText("Anna"), "v=Anna", "v=QW5uYQ=="},
 
-		"alias":          {"email string null", []string{"mail<email", text}, o{}, "", avroText("a"), "", "email=a"},
-		"alias and name": {"email string null; mail string null", []string{"mail<email", text}, o{}, "", avroText("a"), "mail=a", "email=a mail=a"},
+		"alias": {"email string null", []string{"mail<email", text}, o{}, "", avroText("a"), "", "email=a"},
+		"alias and name": {"email string null; mail string null", []string{"mail<email", text}, o{}, "", avroText("a"),
+			"mail=a", "email=a mail=a"},
 		"alias is known": {
 			"email string null", []string{"mail<email", text}, o{RefuseUnknownFields: true}, "", avroText("a"), "!unknown_field", "email=a",
 		},
@@ -104,14 +105,17 @@ func TestAvroInBothEditions(t *testing.T) {
 			"n int64 null", []string{"n", `"long"`, "pan<card", text}, o{RefuseUnknownFields: true, Drop: []string{"card"}}, "",
 			one + avroText("4111"), "!unknown_field", "n=1",
 		},
-		"dropped alias fills no column": {"pan string null", []string{"pan<card", text}, drop("card"), "", avroText("4111"), "pan=4111", ""},
-		"dropped name fills no column":  {"card string null", []string{"pan<card", text}, drop("pan"), "", avroText("4111"), "", ""},
+		"dropped alias fills no column": {"pan string null", []string{"pan<card", text}, drop("card"), "", avroText("4111"),
+			"pan=4111", ""},
+		"dropped name fills no column": {"card string null", []string{"pan<card", text}, drop("pan"), "", avroText("4111"), "", ""},
 		"dropped alias is cut out": {
-			"client json null", []string{"client<customer", `{"type":"array","items":` + person + `}`}, drop("customer.phone"), "", one + ann + "\x00",
+			"client json null", []string{"client<customer", `{"type":"array","items":` + person + `}`}, drop("customer.phone"),
+			"", one + ann + "\x00",
 			`client=[{"name":"Ann","mobile":"555"}]`, `client=[{"name":"Ann"}]`,
 		},
 		"dropped alias is cut out of text": {
-			"attrs json null", []string{"attrs<props", text}, drop("props.card"), "", avroText(`{"card":1}`), `attrs="{\"card\":1}"`, `attrs="{}"`,
+			"attrs json null", []string{"attrs<props", text}, drop("props.card"), "", avroText(`{"card":1}`),
+			`attrs="{\"card\":1}"`, `attrs="{}"`,
 		},
 		"dropped alias is cut out of a map": {
 			"attrs json null", []string{"attrs<props", `{"type":"map","values":"long"}`}, drop("props.card"), "",
@@ -136,7 +140,8 @@ func TestAvroInBothEditions(t *testing.T) {
 	} {
 		row := avroRecord("Row", c.fields...)
 		envelope := avroRecord("Envelope", "before", union(`"null"`, row), "after", union(`"null"`, `"Row"`), "op", text)
-		for format, record := range map[string][2]string{"avro": {row, c.body}, "debezium-avro": {envelope, "\x00\x02" + c.body + avroText("c")}} {
+		for format, record := range map[string][2]string{"avro": {row, c.body},
+			"debezium-avro": {envelope, "\x00\x02" + c.body + avroText("c")}} {
 			for edition, want := range map[int]string{1: c.first, 2: c.second} {
 				s := Settings{Options: c.options}
 				s.Format, s.Edition, s.Given.Value = format, edition, record[0]
@@ -154,7 +159,8 @@ func TestAvroInBothEditions(t *testing.T) {
 func TestRenamedFieldOfAKeyNamesItsRow(t *testing.T) {
 	key := avroRecord("K", "shop", `"long"`, "number<id", `"long"`)
 	for _, add := range []map[string]string{nil, {"id": "key"}} {
-		s := Settings{Options: decode.Options{Format: "avro", Edition: 2, Changes: true, Add: add, Given: decode.Given{Value: key, Key: key}}}
+		s := Settings{Options: decode.Options{Format: "avro", Edition: 2, Changes: true, Add: add,
+			Given: decode.Given{Value: key, Key: key}}}
 		if got := convertedText(t, "id int64 key", s, &kgo.Record{Key: []byte("\x02\x04")}); got != "delete id=2" {
 			t.Errorf("add %v: got %s", add, got)
 		}

@@ -54,7 +54,8 @@ func (p *program) recommendEdition(c *configs.Config) {
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(p.stderr, "note: edition: %d is recommended for %s (%s). It keeps nulls, text in bytes, renamed fields and the fields of keys.\n"+
+		fmt.Fprintf(p.stderr, "note: edition: %d is recommended for %s (%s). "+
+			"It keeps nulls, text in bytes, renamed fields and the fields of keys.\n"+
 			"Read \"Editions\" in docs/configuration.md before you change a connector that has rows; edition: 1 keeps it as it is.\n\n",
 			configs.NewestEdition, plural(len(names), "connector"), strings.Join(names, ", "))
 	}

@@ -71,8 +71,8 @@ var effectFormats = map[string]struct {
 	"json-schema": {nil, func(r sampleRow) []string { return []string{"\x00\x00\x00\x00\x01" + r.json()} }},
 	"avro":        {map[string]string{"schema": "'" + sampleAvro + "'"}, func(r sampleRow) []string { return []string{r.avro()} }},
 	"protobuf": {
-		map[string]string{"schema": `'message R { optional int64 id = 1; optional string at = 2; optional string note = 3; optional string more = 4; }
-    message Other {}'`},
+		map[string]string{"schema": `'message R { optional int64 id = 1; optional string at = 2;
+    optional string note = 3; optional string more = 4; } message Other {}'`},
 		func(r sampleRow) []string { return []string{r.protobuf()} },
 	},
 	"csv": {nil, func(r sampleRow) []string {
@@ -83,7 +83,8 @@ var effectFormats = map[string]struct {
 		func(r sampleRow) []string { return []string{r.note, r.at} },
 	},
 	"debezium-json": {nil, func(r sampleRow) []string {
-		return []string{`{"op":"c","source":{},"before":null,"after":` + r.json() + "}", `{"op":"t","source":{},"before":null,"after":null}`}
+		return []string{`{"op":"c","source":{},"before":null,"after":` + r.json() + "}",
+			`{"op":"t","source":{},"before":null,"after":null}`}
 	}},
 	"debezium-avro": {
 		map[string]string{"schema": `'{"type":"record","name":"E","fields":[{"name":"before","type":["null",` + sampleAvro +
@@ -133,7 +134,8 @@ var effectSettings = map[string][]string{
 // notOfRecords are the keys of a connector that mean the same in every format: they say what is
 // read, and where dead letters go.
 var notOfRecords = []string{
-	"name", "topics", "topics_regex", "consumer_group", "table", "start_from", "on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
+	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
+	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
 	"format", "csv", // the rows and columns of this test
 }
 
@@ -190,7 +192,8 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 		text += "  " + key + ": " + settings[key] + "\n"
 	}
 	files := func(string) ([]byte, error) { return []byte(`{"type":"map","values":"long"}`), nil }
-	c, err := configs.Parse("n.yaml", []byte(text), nil, files, DecodingChecks(), configs.Doubts(func(f configs.Fault) { warnings += f.Message + "\n" }))
+	c, err := configs.Parse("n.yaml", []byte(text), nil, files, DecodingChecks(),
+		configs.Doubts(func(f configs.Fault) { warnings += f.Message + "\n" }))
 	if err != nil {
 		return warnings, err.Error(), ""
 	}
@@ -203,7 +206,8 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 		t.Fatal(err)
 	}
 	var records []decode.Record
-	for _, row := range []sampleRow{{"1795176000", "n"}, {"2026-11-20 12:00:00", "n"}, {"2026-11-20T12:00:00Z", ""}, {"2026-11-20T12:00:00Z", "n"}} {
+	for _, row := range []sampleRow{{"1795176000", "n"}, {"2026-11-20 12:00:00", "n"}, {"2026-11-20T12:00:00Z", ""},
+		{"2026-11-20T12:00:00Z", "n"}} {
 		for _, value := range effectFormats[format].write(row) {
 			for _, key := range []string{`"7"`, "\x00\x00\x00\x00\x00\x00\x00\x07", "\x0e"} {
 				headers := []decode.Header{{Key: "h", Value: []byte("x")}}
@@ -214,7 +218,8 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 	}
 	table := wanted.Tables[slices.IndexFunc(wanted.Tables, func(t catalog.TableSpec) bool { return t.Name == "t" })].Schema
 	fields := 0
-	trial, err := ingest.Try(t.Context(), &ingest.SettingsVersion{Settings: s, Schema: table}, nil, records, func(f []decode.Field) { fields += len(f) })
+	trial, err := ingest.Try(t.Context(), &ingest.SettingsVersion{Settings: s, Schema: table}, nil, records,
+		func(f []decode.Field) { fields += len(f) })
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}

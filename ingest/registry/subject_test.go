@@ -87,7 +87,8 @@ func (g subjectRegistry) outcome(t *testing.T, table string, o decode.Options, r
 
 func TestSchemaIsLookedUpInTheContextOfItsSubject(t *testing.T) {
 	record := func(name, a, b, kind string) string {
-		return `{"type":"record","name":"` + name + `","fields":[{"name":"` + a + `","type":"long"},{"name":"` + b + `","type":"` + kind + `"}]}`
+		return `{"type":"record","name":"` + name + `","fields":[{"name":"` + a +
+			`","type":"long"},{"name":"` + b + `","type":"` + kind + `"}]}`
 	}
 	g := subjectRegistry{schemas: []subjectSchema{
 		{"", "other-value", 7, record("Old", "a", "b", "long"), ""},
@@ -138,7 +139,8 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 	} {
 		for _, lax := range []bool{false, true} {
 			g := subjectRegistry{[]subjectSchema{{"", c.subject, 1, `"long"`, ""}, {"", "dc1.app-value", 2, `"long"`, ""}}, lax, c.unlisted}
-			if got := g.outcome(t, "id int64 key", c.o, decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25198593)}); !decodetest.Matches(got, c.want) {
+			got := g.outcome(t, "id int64 key", c.o, decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25198593)})
+			if !decodetest.Matches(got, c.want) {
 				t.Errorf("%+v, lax %v: got %s, want %s", c, lax, got, c.want)
 			}
 		}

@@ -29,7 +29,8 @@ func (b *binder) union(p, q *paths) *paths {
 	if both := b.unions[[2]*paths{p, q}]; both != nil {
 		return both
 	}
-	both := &paths{path: p.path, columns: slices.Concat(p.columns, q.columns), all: slices.Concat(p.all, q.all), inside: maps.Clone(p.inside)}
+	both := &paths{path: p.path, columns: slices.Concat(p.columns, q.columns), all: slices.Concat(p.all, q.all),
+		inside: maps.Clone(p.inside)}
 	for name, inside := range q.inside {
 		if both.inside == nil {
 			both.inside = map[string]*paths{}

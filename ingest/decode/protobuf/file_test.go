@@ -19,7 +19,8 @@ func TestMessagePathsCountTheMessagesOfTheText(t *testing.T) {
 		printed  = proto3 + `message M { repeated .M.TagsEntry tags = 1;
 			message TagsEntry { option map_entry = true; string key = 1; string value = 2; } ` + ab
 	)
-	descriptor := base64.StdEncoding.EncodeToString(must(proto.Marshal(protodesc.ToFileDescriptorProto(descriptorOf(withMap, "").ParentFile()))))
+	compiled := protodesc.ToFileDescriptorProto(descriptorOf(withMap, "").ParentFile())
+	descriptor := base64.StdEncoding.EncodeToString(must(proto.Marshal(compiled)))
 	for _, c := range []struct {
 		text     string
 		position byte
