@@ -4,11 +4,10 @@ package connector
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,52 +36,89 @@ type contact struct {
 
 // run looks until ctx is done.
 func (c *contact) run(ctx context.Context) {
-	for last := time.Now(); ctx.Err() == nil; wait.Sleep(ctx, contactLook) {
-		if leader, known := c.n.system.group().Leader(); known && c.answers(ctx, leader) {
+	last, dialled := time.Now(), time.Now()
+	for led := false; ctx.Err() == nil; wait.Sleep(ctx, contactLook) {
+		if c.n.raft.Dialled() {
+			dialled = time.Now()
+		}
+		if time.Since(dialled) >= cutOffAfter && c.leaveIfUnreachable(ctx) {
+			continue
+		}
+		leader, known := c.n.system.group().Leader()
+		leads := leader == c.n.options.Node
+		if leads && !led {
+			c.lookAround(ctx) // for the silence that the last leader counted
+		}
+		if led = leads; leads || known && c.answers(ctx, leader) {
 			last = time.Now()
 			c.n.connectors.cutOff.Store(nil)
 		} else if time.Since(last) >= cutOffAfter {
-			c.lookAround(ctx)
-		}
-	}
-}
-
-// lookAround asks all nodes, and Kafka about those that do not answer.
-func (c *contact) lookAround(ctx context.Context) {
-	nodes := c.n.options.Config.Cluster.Nodes
-	silent := make([]string, len(nodes))
-	var asked sync.WaitGroup
-	for i, node := range nodes {
-		asked.Go(func() {
-			if !c.answers(ctx, node.ID) {
-				silent[i] = node.ID
+			if why := c.whyCutOff(c.lookAround(ctx)); why != nil {
+				c.n.connectors.cutOff.Store(&why)
 			}
-		})
-	}
-	asked.Wait()
-	for _, running := range c.n.connectors.all() {
-		readers := running.NodesInGroup()
-		if alive := slices.DeleteFunc(readers, func(node string) bool { return !slices.Contains(silent, node) }); len(alive) > 0 {
-			why := fmt.Errorf("this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses", strings.Join(alive, ", "))
-			c.n.connectors.cutOff.Store(&why)
-			return
 		}
 	}
 }
 
-// answers tells whether a node answers, and notes what it says of this one.
-func (c *contact) answers(ctx context.Context, node string) bool {
-	if node == c.n.options.Node {
-		return true
+// leaveIfUnreachable gives up partitions and leaderships if no other node can connect to this one. It
+// may well lead, since answers come back over its own connections, but nobody can send it an entry.
+func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
+	why := c.n.admission.unreachable(ctx, c.n.data.others)
+	if why == nil || errors.Is(why, errNoAnswer) {
+		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	var h hello
-	text, err := c.n.raft.Call(ctx, node, methodHello, []byte(c.n.identity.Incarnation))
-	if err == nil && json.Unmarshal(text, &h) == nil && h.Removed {
-		c.removed.Store(true)
+	c.n.connectors.cutOff.Store(&why)
+	c.n.groups.HandOver(ctx)
+	return true
+}
+
+// lookAround asks all other nodes, and returns the answers.
+func (c *contact) lookAround(ctx context.Context) map[string]hello {
+	answers := c.n.joiner.askOthers(ctx, callLimit)
+	for _, h := range answers {
+		c.note(h)
+	}
+	return answers
+}
+
+// whyCutOff returns why a node without a leader must leave its partitions, nil if it keeps them.
+func (c *contact) whyCutOff(answers map[string]hello) error {
+	for _, running := range c.n.connectors.all() {
+		alive := slices.DeleteFunc(running.NodesInGroup(), func(node string) bool {
+			_, answered := answers[node]
+			return answered || !slices.Contains(c.n.data.others, node)
+		})
+		if len(alive) > 0 {
+			return fmt.Errorf("this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses", strings.Join(alive, ", "))
+		}
+	}
+	_, follows := c.n.system.group().Leader()
+	for _, node := range c.n.data.others {
+		if !follows && answers[node].Leader == node {
+			return fmt.Errorf("this node reaches the catalog's leader %s, but is not reached by it, and leaves its partitions to others: "+
+				"check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
+		}
+		if r := c.n.admission.rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
+			return c.n.admission.explain(r)
+		}
+	}
+	return nil
+}
+
+// answers tells whether a node answers, and notes what it says.
+func (c *contact) answers(ctx context.Context, node string) bool {
+	h, err := c.n.joiner.ask(ctx, node)
+	if err == nil {
+		c.note(h)
 	}
 	return err == nil
+}
+
+func (c *contact) note(h hello) {
+	if h.Removed {
+		c.removed.Store(true)
+	}
+	c.n.healer.Learn(h.Silence, h.Counted)
 }
 
 // connectedFirst puts replicas into the order in which to ask them, and keeps it otherwise.

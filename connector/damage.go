@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -136,7 +137,7 @@ func (d *dataDirectory) openCatalog(reached func(catalog.Point)) (*catalog.Catal
 		return nil, err
 	}
 	name := path.Join(o.Dir, catalog.File)
-	if err := d.fs.Rename(name, name+".damaged"); err != nil {
+	if err := d.fs.Rename(name, name+catalog.DamagedSuffix); err != nil {
 		return nil, fmt.Errorf("connector: %w", err)
 	}
 	if err := d.fs.SyncDir(o.Dir); err != nil {
@@ -156,7 +157,7 @@ func (d *dataDirectory) loseCatalog(why error) error {
 
 // recoverCatalog gets a lost catalog from another node, before this node takes part in the system
 // group. The copy must reach at least to where the log here begins.
-func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c *catalog.Catalog, phase *phase) error {
+func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c *catalog.Catalog, self Identity, phase *phase) error {
 	why := d.catalogLost.Load()
 	if why == nil {
 		return nil
@@ -167,6 +168,9 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 		var errs []error
 		for _, node := range d.others {
 			m, err := askManifest(ctx, raft, node, raftlog.GroupID(catalog.SystemTablet), least)
+			if err == nil {
+				err = checkOwnCatalog(m, self, node)
+			}
 			if err == nil {
 				err = c.Restore(catalog.Durable(m.Durable), m.Manifest)
 			}
@@ -179,4 +183,14 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 		}
 		return errors.Join(errs...)
 	})
+}
+
+// checkOwnCatalog rejects the catalog of a cluster that this node is not a member of. Without its own
+// catalog the node has no cluster id that a handshake could compare.
+func checkOwnCatalog(m manifestAnswer, self Identity, from string) error {
+	members, err := raftlog.DecodeMembers(m.Durable.Members)
+	if err == nil && !slices.ContainsFunc(members, func(m raftlog.Member) bool { return m.Node == self.Node && m.Incarnation == self.Incarnation }) {
+		err = fmt.Errorf("connector: the catalog of %s does not list this data directory", from)
+	}
+	return err
 }

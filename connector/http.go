@@ -72,6 +72,10 @@ func (s *site) onceOpened(routes http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-s.n.opened:
+			if err := s.n.admission.checkRequest(r); err != nil {
+				web.WriteError(w, r, s.n.log, err)
+				return
+			}
 			routes.ServeHTTP(w, r)
 		default:
 			if r.URL.Path == "/health" {

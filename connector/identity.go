@@ -114,7 +114,13 @@ func readIdentity(files vfs.FS, dir string) (Identity, error) {
 		return Identity{}, fmt.Errorf("connector: %s: %w", name, err)
 	}
 	var id Identity
-	if err := json.Unmarshal(text, &id); err != nil {
+	err = json.Unmarshal(text, &id) // it fills what it can, also if a field has another type
+	known := id
+	known.Format = identityFormat
+	if id.Format > 0 && vfs.NewerVersion(uint32(id.Format), identityFormat, known.checksum() == id.Checksum) {
+		return Identity{}, fmt.Errorf("connector: %s: format %d, want %d: %w", name, id.Format, identityFormat, vfs.ErrNewerFormat)
+	}
+	if err != nil {
 		at := int64(0)
 		var syntax *json.SyntaxError
 		if errors.As(err, &syntax) {
@@ -123,7 +129,7 @@ func readIdentity(files vfs.FS, dir string) (Identity, error) {
 		return Identity{}, fmt.Errorf("connector: %s at %d: %w: %w", name, at, err, errIdentity)
 	}
 	if id.Format != identityFormat || !incarnationPattern.MatchString(id.Incarnation) {
-		return Identity{}, fmt.Errorf("connector: %s at 0: format %d and incarnation %q, want format %d and 8 hex digits: the file is damaged or of a newer nyala: %w", name, id.Format, id.Incarnation, identityFormat, errIdentity)
+		return Identity{}, fmt.Errorf("connector: %s at 0: format %d and incarnation %q, want format %d and 8 hex digits: the file is damaged: %w", name, id.Format, id.Incarnation, identityFormat, errIdentity)
 	}
 	if want := id.checksum(); id.Checksum != want {
 		return Identity{}, fmt.Errorf("connector: %s at 0: checksum %q, want %q: the file is damaged: %w", name, id.Checksum, want, errIdentity)

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -61,7 +63,7 @@ func (p *phase) setIfNew(s string) {
 // startSystemGroup makes or finds the cluster, and starts this node's member of the system group. It
 // fails only when ctx is done.
 func (j *joiner) startSystemGroup(ctx context.Context) error {
-	if err := j.data.recoverCatalog(ctx, j.raft, j.catalog, j.phase); err != nil {
+	if err := j.data.recoverCatalog(ctx, j.raft, j.catalog, j.identity, j.phase); err != nil {
 		return err
 	}
 	members, err := j.founders(ctx)
@@ -101,7 +103,7 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 		var found []raftlog.Member
 		var silent error
 		for i, node := range j.nodes {
-			h, err := j.ask(ctx, node)
+			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
 				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s, to make the cluster with it", node.ID, node.Peer))
@@ -122,32 +124,83 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 }
 
 // hello answers methodHello.
-func (j *joiner) hello() hello { return hello{Identity: j.identity, Initialised: j.initialised()} }
+func (j *joiner) hello() hello {
+	cluster := j.raft.ClusterID()
+	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID, Created: cluster.Created}
+	if g := j.system.group(); g != nil {
+		h.Leader, _ = g.Leader()
+	}
+	return h
+}
 
-func (j *joiner) ask(ctx context.Context, node configs.ClusterNode) (h hello, err error) {
-	if node.ID == j.self.ID {
+func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
+	if node == j.self.ID {
 		return j.hello(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	text, err := j.raft.Call(ctx, node.ID, methodHello, nil)
+	text, err := j.raft.Call(ctx, node, methodHello, []byte(j.identity.Incarnation))
 	if err != nil {
 		return h, err
 	}
 	return h, json.Unmarshal(text, &h)
 }
 
+// askOthers returns the answers of the other nodes to methodHello.
+func (j *joiner) askOthers(ctx context.Context, limit time.Duration) map[string]hello {
+	return askEach(ctx, j.data.others, limit, func(ctx context.Context, node string) (hello, bool) {
+		h, err := j.ask(ctx, node)
+		return h, err == nil
+	})
+}
+
+// chooseCluster binds an empty data directory to the one cluster that has a leader. A cluster of an
+// older release does not tell its id, and is joined without.
+func (j *joiner) chooseCluster(ctx context.Context) error {
+	if j.initialised() || j.raft.ClusterID().ID != "" {
+		return nil
+	}
+	answers, older := j.askOthers(ctx, probeLimit), false
+	var chosen raftlog.ClusterID
+	var by string
+	for _, node := range slices.Sorted(maps.Keys(answers)) {
+		h := answers[node]
+		cluster := raftlog.ClusterID{ID: h.Cluster, Created: h.Created}
+		switch {
+		case h.Initialised && h.Format == 0:
+			older = true
+		case h.Leader == "" || h.Cluster == "":
+		case by == "":
+			chosen, by = cluster, node
+		case cluster != chosen:
+			return fmt.Errorf("%s%w", notAdmitted, otherCluster(by, chosen, node, cluster))
+		}
+	}
+	if by != "" {
+		return j.raft.Bind(chosen)
+	}
+	if !older {
+		return errors.New("connector: no node knows a leader")
+	}
+	return nil
+}
+
 // register makes the catalog know this node and waits until this node's catalog says so.
 func (j *joiner) register(ctx context.Context) error {
 	return wait.Retry(ctx, 20*time.Millisecond, 200*time.Millisecond, func() error {
-		c := catalog.RegisterNode{
-			Name: j.self.ID, Incarnation: j.identity.Incarnation,
-			Peer: j.self.Peer, HTTP: j.self.HTTP, Rack: j.self.Rack,
+		err := j.chooseCluster(ctx)
+		if err == nil {
+			err = j.registerWith(ctx, catalog.RegisterNode{
+				Name: j.self.ID, Incarnation: j.identity.Incarnation, Cluster: j.raft.ClusterID().ID,
+				Peer: j.self.Peer, HTTP: j.self.HTTP, Rack: j.self.Rack,
+			})
 		}
-		if err := j.registerWith(ctx, c); err != nil {
+		if err != nil {
 			if replaced(err) {
 				j.phase.setIfNew("the cluster refuses this data directory: a newer one took its place, or the node was removed")
 				j.replicas.stopAll()
+			} else if why := whyNotAdmitted(err); why != "" {
+				j.phase.setIfNew(why)
 			} else {
 				j.phase.setIfNew("waiting for the system group's leader")
 			}
@@ -161,6 +214,7 @@ func (j *joiner) register(ctx context.Context) error {
 		if node, ok := j.catalog.Snapshot().Node(j.self.ID); !ok || node.Incarnation != j.identity.Incarnation {
 			return fmt.Errorf("connector: this node's catalog is behind")
 		}
+		j.raft.DisconnectStrangers()
 		return nil
 	})
 }

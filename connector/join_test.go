@@ -2,6 +2,7 @@ package connector
 
 import (
 	"context"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -68,6 +69,10 @@ func TestNoSecondCluster(t *testing.T) {
 		for _, id := range others {
 			c.start(id)
 		}
+		time.Sleep(10 * time.Second)
+		if _, err := c.recovery("n4", http.MethodPost, c.unregistered("n4")...); err != nil { // tablets have lost their quorum
+			t.Fatal(err)
+		}
 		for _, id := range first {
 			for range 600 {
 				if _, ok := c.nodes[id].catalog.Snapshot().Node(id); ok {
@@ -80,6 +85,16 @@ func TestNoSecondCluster(t *testing.T) {
 			}
 		}
 	})
+}
+
+// unregistered lists the nodes that run on another data directory than a node's catalog has.
+func (c *cluster) unregistered(id string) (nodes []string) {
+	for _, node := range c.nodes[id].catalog.Snapshot().Nodes {
+		if node.Member() != c.nodes[node.Name].member() {
+			nodes = append(nodes, node.Name)
+		}
+	}
+	return nodes
 }
 
 // TestJoinPastASilentNode: a machine that is off answers nothing, not even that it is off. A node

@@ -110,6 +110,7 @@ type Node struct {
 	joiner     *joiner
 	contact    *contact
 	clocks     *clocks
+	admission  *admission
 	replicas   *replicas
 	connectors *connectors
 	router     *router
@@ -170,7 +171,8 @@ func Start(o Options) (*Node, error) {
 		return n.raft.DialHTTP(ctx, node)
 	})
 	n.metrics = newMetrics(n)
-	n.contact = &contact{n: n}
+	n.contact, n.admission = &contact{n: n}, &admission{n: n}
+	n.peers.admission = n.admission
 	n.router = &router{n: n}
 	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: reached[ingest.Point](o.reached)}
 	n.sender = ingest.NewSender(sender)
@@ -245,9 +247,11 @@ func (n *Node) open() (err error) {
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog, system: n.system, replicas: r, phase: &n.phase, log: n.log,
 	}
-	calls := &peerCalls{node: o.Node, opened: n.opened, clocks: n.clocks, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n}}
+	calls := &peerCalls{node: o.Node, opened: n.opened, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n},
+		admission: n.admission, healer: n.healer, clocks: n.clocks}
 	n.raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
+		ClusterID: n.admission.clusterID, Knows: n.admission.knows, RejectOlder: n.admission.rejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: r.preferredLeader, Gone: n.isGone, VotesFrom: r.votesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.tablets.Budget().Await, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: reached[raftlog.Point](o.reached),
@@ -266,7 +270,8 @@ func (n *Node) open() (err error) {
 // join joins the cluster, and starts the other parts as soon as each can run. It ends early only when
 // ctx is done.
 func (n *Node) join(ctx context.Context) {
-	if n.joiner.startSystemGroup(ctx) != nil {
+	n.raft.BeginRun()
+	if n.admission.await(ctx) != nil || n.joiner.startSystemGroup(ctx) != nil {
 		return
 	}
 	leader := &control.Leader{
@@ -413,6 +418,9 @@ func (n *Node) broken() error {
 	}
 	if lost := n.data.logLost.Load(); lost != nil {
 		return *lost
+	}
+	if err := n.admission.evicted(); err != nil {
+		return err
 	}
 	select {
 	case <-n.ready:

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -21,6 +22,7 @@ const (
 	methodRemains  = 5 // asks what a node has of groups that lost a majority
 	methodGoOn     = 6 // has a node go on with its catalog alone
 	methodClock    = 7 // asks for a node's clock
+	methodDialBack = 8 // has a node connect to the caller
 )
 
 // hello is a node's answer to methodHello.
@@ -28,17 +30,27 @@ type hello struct {
 	Identity    Identity `json:"identity"`
 	Initialised bool     `json:"initialised"`       // it has, or had, a part of the system group's log
 	Removed     bool     `json:"removed,omitempty"` // the caller was, with the incarnation that it sent
+
+	// Releases before catalog.FormatGuards neither send nor read the fields below.
+	Format  int             `json:"format,omitempty"`  // the newest that the node knows
+	Cluster string          `json:"cluster,omitempty"` // its id
+	Created int64           `json:"created,omitempty"`
+	Leader  string          `json:"leader,omitempty"`  // of the system group
+	Silence control.Silence `json:"silence,omitempty"` // as control.Healer.Silence returns them
+	Counted bool            `json:"counted,omitempty"`
 }
 
 // peerCalls answers the calls of other nodes.
 type peerCalls struct {
-	node     string
-	opened   <-chan struct{} // closed when the parts below are there
-	joiner   *joiner
-	system   *systemGroup
-	catalog  *catalog.Catalog
-	replicas *replicas
-	clocks   *clocks
+	node      string
+	opened    <-chan struct{} // closed when the parts below are there
+	joiner    *joiner
+	system    *systemGroup
+	catalog   *catalog.Catalog
+	replicas  *replicas
+	admission *admission
+	healer    *control.Healer
+	clocks    *clocks
 	// recoverer answers what a recovery asks
 	recoverer *recoverer
 }
@@ -53,14 +65,12 @@ func (c *peerCalls) answer(ctx context.Context, from string, method uint8, body 
 	case methodHello:
 		h := c.joiner.hello()
 		h.Removed = c.catalog.Snapshot().IsRemoved(catalog.Member{Node: from, Incarnation: string(body)})
+		h.Silence, h.Counted = c.healer.Silence()
 		return json.Marshal(h)
 	case methodRegister:
-		var command catalog.RegisterNode
-		if err := json.Unmarshal(body, &command); err != nil {
-			return nil, fmt.Errorf("connector: registration of %s: %w", from, err)
-		}
-		_, err := c.system.propose(ctx, command)
-		return nil, err
+		return nil, c.register(ctx, from, body)
+	case methodDialBack:
+		return c.admission.answerDialBack(ctx, from, body)
 	case methodManifest:
 		return c.giveManifest(ctx, body)
 	case methodClock:

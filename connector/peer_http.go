@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/raftlog"
 )
 
 const (
@@ -27,10 +28,11 @@ const (
 // do not answer HTTP there, nor do nodes that are opening their files: those it asks at their http
 // address.
 type peerClient struct {
-	nodes []configs.ClusterNode
-	peers *http.Client // over connections of the peer port
-	users *http.Client // to http addresses
-	mu    struct {
+	nodes     []configs.ClusterNode
+	peers     *http.Client // over connections of the peer port
+	users     *http.Client // to http addresses
+	admission *admission   // nil: no node is ever rejected
+	mu        struct {
 		sync.Mutex
 		silent map[string]time.Time // when the peer port of a node last did not answer HTTP, by node
 	}
@@ -45,18 +47,19 @@ func (e *errPeerSilent) Error() string { return e.cause.Error() }
 // newPeerClient makes a client for the nodes of the configuration. dial opens a connection to an
 // address, and dialPeer one for HTTP to the peer port of a node.
 func newPeerClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr string) (net.Conn, error), dialPeer func(ctx context.Context, node string) (net.Conn, error)) *peerClient {
+	c := &peerClient{nodes: nodes}
 	client := func(dial func(ctx context.Context, addr string) (net.Conn, error)) *http.Client {
-		return &http.Client{Transport: &http.Transport{
+		return &http.Client{Transport: clusterTransport{c, &http.Transport{
 			DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
 			MaxIdleConnsPerHost: 16,
 			IdleConnTimeout:     time.Minute,
-		}}
+		}}}
 	}
-	c := &peerClient{nodes: nodes, users: client(func(ctx context.Context, addr string) (net.Conn, error) {
+	c.users = client(func(ctx context.Context, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, callLimit) // then another replica is asked
 		defer cancel()
 		return dial(ctx, addr)
-	})}
+	})
 	c.mu.silent = map[string]time.Time{}
 	c.peers = client(func(ctx context.Context, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, peerDialLimit)
@@ -78,18 +81,52 @@ func newPeerClient(nodes []configs.ClusterNode, dial func(ctx context.Context, a
 // ask sends a GET to a node with an http address. The caller closes the answer's body.
 func (c *peerClient) ask(ctx context.Context, node, address, path string, query url.Values) (*http.Response, error) {
 	i := slices.IndexFunc(c.nodes, func(n configs.ClusterNode) bool { return n.ID == node })
-	if i >= 0 && !c.isSilent(node) {
+	if i >= 0 && (!c.isSilent(node) || c.rejection(node) != nil) {
 		client := api.Client{Server: c.nodes[i].Peer, HTTP: c.peers}
 		res, err := client.Do(ctx, http.MethodGet, path, query, nil)
-		if silent := (*errPeerSilent)(nil); !errors.As(err, &silent) || ctx.Err() != nil {
+		var silent *errPeerSilent
+		if !errors.As(err, &silent) || ctx.Err() != nil {
 			return res, err
+		}
+		if r := c.rejection(node); r != nil && errors.As(silent.cause, &r) {
+			return nil, c.admission.explain(r)
+		} else if r != nil {
+			return nil, fmt.Errorf("it does not answer, and when it last did: %w", c.admission.explain(r))
 		}
 		c.mu.Lock()
 		c.mu.silent[node] = time.Now()
 		c.mu.Unlock()
 	}
 	client := api.Client{Server: address, HTTP: c.users}
-	return client.Do(ctx, http.MethodGet, path, query, nil)
+	res, err := client.Do(ctx, http.MethodGet, path, query, nil)
+	if err != nil && c.admission != nil {
+		err = c.admission.explainSilence(node, err)
+	}
+	return res, err
+}
+
+// rejection returns why a node's last handshake was rejected, nil if it was not. Such a node is not
+// asked at its http address either.
+func (c *peerClient) rejection(node string) *raftlog.RejectedError {
+	if c.admission == nil {
+		return nil
+	}
+	return c.admission.rejection(node)
+}
+
+// clusterTransport adds the cluster id to requests (admission.checkRequest).
+type clusterTransport struct {
+	c *peerClient
+	*http.Transport
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t clusterTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if a := t.c.admission; a != nil {
+		r = r.Clone(r.Context())
+		r.Header.Set(clusterHeader, a.n.raft.ClusterID().ID)
+	}
+	return t.Transport.RoundTrip(r)
 }
 
 func (c *peerClient) isSilent(node string) bool {

@@ -385,7 +385,7 @@ func (r *recoverer) post(w http.ResponseWriter, req *http.Request) error {
 			return err
 		}
 	}
-	if len(plan.command.Tablets) > 0 {
+	if len(plan.Tablets) > 0 { // also if none has a replica left: empty directories wait for this to join
 		if err := r.carryOut(req.Context(), plan); err != nil {
 			return err
 		}

@@ -39,6 +39,7 @@
 //
 //	Log.accept                one; accepts connections
 //	Log.keepHouse             one; cuts logs, watches followers
+//	Log.keepSeen              one after BeginRun; stores how far the peers are
 //	Log.handOverWhileSlow     one; hands leadership over while the disk is slow
 //	Log.serve                 one, and a writer, for each connection that another node opened; it decodes
 //	                          requests and hands them on, and never waits for what serves them
@@ -68,8 +69,10 @@
 //
 // Every connection begins with a block from each side: the dialler says what it wants and who it
 // is, the other side answers. A node of another cluster, or with another name than the dialler
-// expects, refuses with a reason. Integers are little endian; a string is its length in 4 bytes and
-// its bytes.
+// expects, refuses with a reason. A welcome carries the listener's credentials in place of the reason,
+// and the dialler then sends its own as a second block. Both sides judge them, and close the connection
+// if they reject it (admission.go). Older releases send none and ignore those of a welcome. Integers
+// are little endian; a string is its length in 4 bytes and its bytes.
 //
 //	offset size  block
 //	0      4     magic "NYLA" (4e 59 4c 41)
@@ -78,6 +81,9 @@
 //	8      4     CRC-32C of the payload
 //	12           payload of the dialler: purpose (1: messages, 2: one file, 3: HTTP), strings cluster, node, incarnation, node wanted
 //	             payload of the answer:  1 if welcome else 0, strings incarnation, reason
+//	             credentials: cluster id string, created i64, used u8, count u8 and as many positions (the ends of its runs),
+//	             its position; of the other side: member u8, last position seen, token of the connected run u64
+//	             position: run, token, sequence of the WAL u64
 //
 // Then come frames, in both directions. A message is a first frame, and data frames that carry its
 // parts. First frames of messages without parts may lie between data frames: so heartbeats, votes
@@ -104,7 +110,7 @@
 //	 6    install: group, term, index, term u64, members string, members' index u64             the manifest stream
 //	 7    propose: group u64                                                                    the entry
 //	 8    call: method u8, time limit u64 ns                                                    the body
-//	 9    ping; its answer is the same, with a byte 1 while the disk of the node is slow        -
+//	 9    ping: position; its answer is empty, or a byte 1 while the disk of the node is slow   -
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
 //	16    answer: status u8 (0 fine, 1 error, 2 nothing was done, 3 unknown), a text unless 0,
@@ -118,6 +124,7 @@
 //
 // A record of the WAL has raft's kind of entry: 0 command, 1 no-op, 4 barrier, 5 members. Group 1
 // is the system group, the others are tablets. Group 0 is no group: its value "server" says whose
-// log this is. Beside raft's values a group may have "Recovered", the number of its last recovery
-// (recovery.go).
+// log this is, "cluster" which cluster it chose to join, "runs" how far its last starts came, and "seen"
+// how far its peers were (runs.go). Older releases keep these values and do not read them. Beside raft's
+// values a group may have "Recovered", the number of its last recovery (recovery.go).
 package raftlog

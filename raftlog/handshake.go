@@ -3,6 +3,7 @@ package raftlog
 // The handshake of a connection: each side says who it is.
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func readBlock(r io.Reader) (*decoder, error) {
 		return nil, fmt.Errorf("raftlog: handshake: %w", err)
 	}
 	if magic := binary.LittleEndian.Uint32(b[0:]); magic != helloMagic {
-		return nil, fmt.Errorf("raftlog: handshake: magic %08x, want %08x: this is no Nyala peer", magic, helloMagic)
+		return nil, fmt.Errorf("raftlog: handshake: magic %08x, want %08x: not a Nyala peer", magic, helloMagic)
 	}
 	if version := binary.LittleEndian.Uint16(b[4:]); version != helloVersion {
 		return nil, fmt.Errorf("raftlog: handshake: protocol version %d, want %d", version, helloVersion)
@@ -75,10 +76,10 @@ func readBlock(r io.Reader) (*decoder, error) {
 	return &decoder{b: payload}, nil
 }
 
-// greet does the dialling side's part of a handshake. It returns the incarnation of the other node.
-func greet(conn net.Conn, h hello) (incarnation string, err error) {
+// greet sends the dialling side's first block, and returns who answered.
+func greet(conn net.Conn, h hello) (peer admitted, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeLimit)); err != nil {
-		return "", err
+		return peer, err
 	}
 	var e encoder
 	e.u8(uint8(h.purpose))
@@ -87,35 +88,101 @@ func greet(conn net.Conn, h hello) (incarnation string, err error) {
 	e.string(h.incarnation)
 	e.string(h.to)
 	if err := writeBlock(conn, e.b); err != nil {
-		return "", err
+		return peer, err
 	}
 	d, err := readBlock(conn)
 	if err != nil {
-		return "", err
+		return peer, err
 	}
-	ok, incarnation, text := d.bool(), d.string(), d.string()
+	ok, incarnation, text := d.bool(), d.string(), d.bytes()
 	if err := d.finish(); err != nil {
-		return "", err
+		return peer, err
 	}
 	if !ok {
-		return "", fmt.Errorf("%w: %s", errRefused, text)
+		return peer, fmt.Errorf("%w: %s", errRefused, text)
 	}
-	return incarnation, conn.SetDeadline(time.Time{})
+	peer.Member = Member{Node: h.to, Incarnation: incarnation}
+	peer.shown, err = decodeCredentials(text)
+	return peer, err
 }
 
-// welcome does the listening side's part. If it refuses, it sends the reason.
-func welcome(conn net.Conn, cluster, node, incarnation string) (hello, error) {
+// introduce does the dialling side's part of a handshake. It shows its credentials only to a peer
+// that has shown its own, because an older release would take them for a frame.
+func (l *Log) introduce(conn net.Conn, node string, p purpose) (admitted, error) {
+	peer, err := greet(conn, hello{p, l.o.Cluster, l.o.Node, l.o.Incarnation, node})
+	if err != nil {
+		return peer, err
+	}
+	own := l.credentialsFor(peer.Member)
+	if peer.shown != nil {
+		if err := writeBlock(conn, own.encode()); err != nil {
+			return peer, err
+		}
+	}
+	if err := l.admit(own, peer, p); err != nil {
+		return peer, err
+	}
+	return peer, conn.SetDeadline(time.Time{})
+}
+
+// welcome does the listening side's part. It returns the connection to use from now on.
+func (l *Log) welcome(conn net.Conn) (net.Conn, hello, admitted, error) {
+	h, own, err := l.answerHello(conn)
+	peer := admitted{Member: Member{Node: h.node, Incarnation: h.incarnation}}
+	if err == nil {
+		conn, peer.shown, err = readCredentials(conn)
+	}
+	if err == nil {
+		err = l.admit(own, peer, h.purpose)
+	}
+	if err == nil {
+		err = conn.SetDeadline(time.Time{})
+	}
+	return conn, h, peer, err
+}
+
+// readCredentials reads the dialler's second block. An older release sends a frame or an HTTP request
+// instead, neither of which begins with the magic: then the bytes are put back.
+func readCredentials(conn net.Conn) (net.Conn, *credentials, error) {
+	var first [4]byte
+	if _, err := io.ReadFull(conn, first[:]); err != nil {
+		return conn, nil, fmt.Errorf("raftlog: handshake: %w", err)
+	}
+	all := io.MultiReader(bytes.NewReader(first[:]), conn)
+	if binary.LittleEndian.Uint32(first[:]) != helloMagic {
+		return &rewoundConn{conn, all}, nil, nil
+	}
+	d, err := readBlock(all)
+	if err != nil {
+		return conn, nil, err
+	}
+	shown, err := decodeCredentials(d.b)
+	return conn, shown, err
+}
+
+// rewoundConn is a connection whose first bytes are read again.
+type rewoundConn struct {
+	net.Conn
+	all io.Reader
+}
+
+func (c *rewoundConn) Read(b []byte) (int, error) { return c.all.Read(b) }
+
+// answerHello answers the dialler's first block, with a reason if it rejects it, otherwise with this
+// node's credentials in place of the reason. Older releases ignore that field of a welcome.
+func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeLimit)); err != nil {
-		return hello{}, err
+		return h, nil, err
 	}
 	d, err := readBlock(conn)
 	if err != nil {
-		return hello{}, err
+		return h, nil, err
 	}
-	h := hello{purpose: purpose(d.u8()), cluster: d.string(), node: d.string(), incarnation: d.string(), to: d.string()}
+	h = hello{purpose: purpose(d.u8()), cluster: d.string(), node: d.string(), incarnation: d.string(), to: d.string()}
 	if err := d.finish(); err != nil {
-		return hello{}, err
+		return h, nil, err
 	}
+	cluster, node := l.o.Cluster, l.o.Node
 	var text string
 	switch {
 	case h.cluster != cluster:
@@ -127,13 +194,12 @@ func welcome(conn net.Conn, cluster, node, incarnation string) (hello, error) {
 	}
 	var e encoder
 	e.bool(text == "")
-	e.string(incarnation)
-	e.string(text)
-	if err := writeBlock(conn, e.b); err != nil {
-		return hello{}, err
-	}
+	e.string(l.o.Incarnation)
 	if text != "" {
-		return hello{}, fmt.Errorf("raftlog: handshake: %s", text)
+		e.string(text)
+		return h, nil, errors.Join(fmt.Errorf("raftlog: handshake: %s", text), writeBlock(conn, e.b))
 	}
-	return h, conn.SetDeadline(time.Time{})
+	own = l.credentialsFor(Member{Node: h.node, Incarnation: h.incarnation})
+	e.bytes(own.encode())
+	return h, own, writeBlock(conn, e.b)
 }

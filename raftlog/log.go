@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"runtime"
 	"slices"
 	"sync"
@@ -65,6 +66,7 @@ type Log struct {
 	disk      diskSpeed
 	warnings  repeatedWarnings // of raft, in all groups
 	uncertain uncertain
+	runs      runs
 	counters  struct{ shifted, installed, sent, transfers, overMemory atomic.Int64 }
 	mu        struct {
 		sync.RWMutex // never held across I/O, a callback, or raft
@@ -72,6 +74,8 @@ type Log struct {
 		starting     map[GroupID]bool
 		begun        map[GroupID]bool // groups that were started since Open
 		peers        map[string]*peer
+		connections  map[net.Conn]admitted     // for messages, in both directions
+		rejected     map[string]*RejectedError // the last handshake with a node, if it was rejected
 		closed       bool
 		err          error
 	}
@@ -92,12 +96,13 @@ func Open(o Options) (*Log, error) {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
 	l.mu.groups, l.mu.starting, l.mu.begun, l.mu.peers = map[GroupID]*Group{}, map[GroupID]bool{}, map[GroupID]bool{}, map[string]*peer{}
+	l.mu.connections, l.mu.rejected = map[net.Conn]admitted{}, map[string]*RejectedError{}
 	w, err := wal.Open(o.FS, o.Dir, wal.Options{SegmentBytes: o.SegmentBytes, CacheBytes: o.CacheBytes, WriteTimeout: o.WriteTimeout, PageCache: o.PageCache, OnSync: l.noteWrite, SlowWrite: o.SlowWrite, OnSlow: l.noteHangingWrite, OnFailed: l.stopAll, Reached: o.walReached()})
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: open %s: %w", o.Dir, err)
 	}
 	l.wal, l.opened = w, time.Now()
-	if err := l.checkIdentity(); err != nil {
+	if err := errors.Join(l.checkIdentity(), l.openRuns()); err != nil {
 		return nil, errors.Join(fmt.Errorf("raftlog: open %s: %w", o.Dir, err), w.Close())
 	}
 	l.logger.Info("log opened", "member", string(l.self), "cluster", o.Cluster, "dir", o.Dir, "listen", o.Listener.Addr(), "page_cache", o.PageCache,
@@ -123,6 +128,9 @@ func (l *Log) Close() error {
 	l.cancel()
 	err := l.o.Listener.Close()
 	l.wg.Wait()
+	if l.runs.recorded.Load() != 0 {
+		_ = l.saveSeen() // wal.Close returns the same error
+	}
 	if werr := l.wal.Close(); werr != nil {
 		err = werr
 	}

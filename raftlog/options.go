@@ -44,6 +44,17 @@ type Options struct {
 	// recovery. nil: none was.
 	Gone func(node, incarnation string) bool
 
+	// ClusterID returns the cluster that this node's state belongs to, the zero value while it has
+	// none. Peers with another id are rejected. nil: it never has one.
+	ClusterID func() ClusterID
+
+	// Knows reports whether a node is, or was, a member of the cluster with this incarnation. It decides
+	// about peers that show no cluster id. nil: none is.
+	Knows func(node, incarnation string) bool
+
+	// RejectOlder reports whether releases that show no credentials are rejected. nil: they are not.
+	RejectOlder func() bool
+
 	// VotesFrom returns, for a replica here that is joining, the index of committed members among which
 	// it has no vote; otherwise 0. It must not be older than the replica's last removal. nil: no replica
 	// that was dropped joins again.

@@ -301,15 +301,16 @@ func (p *peer) drop(cause error) {
 // was one.
 func (p *peer) connect() (stood bool, err error) {
 	ctx, cancel := context.WithTimeout(p.log.ctx, dialLimit)
-	conn, incarnation, err := p.log.dial(ctx, p.node, purposeMessages)
+	conn, other, err := p.log.dial(ctx, p.node, purposeMessages)
 	cancel()
 	if err != nil {
 		return false, err
 	}
 	defer conn.Close()
+	defer p.log.track(conn, other)()
 	p.ended.Store(false)
 	p.mu.Lock()
-	p.mu.incarnation = incarnation
+	p.mu.incarnation = other.Incarnation
 	l := p.mu.link
 	p.mu.Unlock()
 
@@ -342,7 +343,7 @@ func (p *peer) ping(l *link) {
 	for {
 		select {
 		case <-ticker.C:
-			if l.put(&message{kind: kindPing}, true) != nil {
+			if l.put(p.log.pingMessage(), true) != nil {
 				return
 			}
 		case <-l.broken:

@@ -24,6 +24,7 @@ type inbound struct {
 	log  *Log
 	conn net.Conn
 	from hello
+	peer admitted
 	link *link
 	once sync.Once
 }
@@ -70,19 +71,21 @@ func (l *Log) accept() {
 }
 
 // serve owns one connection that another node opened.
-func (l *Log) serve(conn net.Conn) {
+func (l *Log) serve(accepted net.Conn) {
 	given := false // to Options.HTTP, which closes it
 	defer func() {
 		if !given {
-			conn.Close()
+			accepted.Close()
 		}
 	}()
-	stop := context.AfterFunc(l.ctx, func() { conn.Close() })
+	stop := context.AfterFunc(l.ctx, func() { accepted.Close() })
 	defer stop()
-	limitWriteBuffer(conn)
-	h, err := welcome(conn, l.o.Cluster, l.o.Node, l.o.Incarnation)
+	limitWriteBuffer(accepted)
+	conn, h, peer, err := l.welcome(accepted)
 	if err != nil {
-		l.logger.Warn("peer refused", "remote", conn.RemoteAddr(), "err", err)
+		if rejected := (*RejectedError)(nil); !errors.As(err, &rejected) { // admit logs those, once
+			l.logger.Warn("peer refused", "remote", conn.RemoteAddr(), "err", err)
+		}
 		return
 	}
 	if h.purpose == purposeHTTP && l.o.HTTP != nil {
@@ -103,7 +106,8 @@ func (l *Log) serve(conn net.Conn) {
 		default:
 		}
 	}
-	c := &inbound{log: l, conn: conn, from: h, link: newLink()}
+	c := &inbound{log: l, conn: conn, from: h, peer: peer, link: newLink()}
+	untrack := l.track(conn, peer)
 	var w sync.WaitGroup
 	w.Go(func() {
 		out := &writer{l: c.link, conn: conn}
@@ -112,6 +116,7 @@ func (l *Log) serve(conn net.Conn) {
 		}
 	})
 	err = c.read()
+	untrack()
 	c.close()
 	w.Wait()
 	l.logger.Info("peer left", "peer", h.node, "err", err)
@@ -157,7 +162,8 @@ func (c *inbound) put(m *message) {
 func (c *inbound) dispatch(m *message) error {
 	switch m.kind {
 	case kindPing:
-		if c.log.Slow() {
+		c.log.runs.note(c.peer.id(), (&decoder{b: m.meta}).position())
+		if m.meta = nil; c.log.Slow() {
 			m.meta = []byte{1}
 		}
 		c.put(m)
@@ -177,7 +183,7 @@ func (c *inbound) dispatch(m *message) error {
 
 // group returns a group that runs here and listens to the other node, otherwise nil.
 func (c *inbound) group(id GroupID) *Group {
-	if gone := c.log.o.Gone; gone != nil && gone(c.from.node, c.from.incarnation) {
+	if c.log.gone(c.from.node, c.from.incarnation) {
 		return nil
 	}
 	return c.log.group(id)
@@ -242,7 +248,7 @@ func (c *inbound) propose(m *message) error {
 		return fmt.Errorf("raftlog: proposal from %s: %d parts, want 1", c.from.node, len(m.parts))
 	}
 	g := c.group(id)
-	if g == nil {
+	if g == nil || !c.log.verified(c.peer) {
 		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("no group %d on node %s", id, c.log.o.Node)))
 		return nil
 	}
@@ -314,26 +320,26 @@ func (l *Log) DialHTTP(ctx context.Context, node string) (net.Conn, error) {
 }
 
 // dial opens a connection to a node and shakes hands.
-func (l *Log) dial(ctx context.Context, node string, p purpose) (net.Conn, string, error) {
+func (l *Log) dial(ctx context.Context, node string, p purpose) (net.Conn, admitted, error) {
 	addr := l.o.Address(node)
 	if addr == "" {
-		return nil, "", fmt.Errorf("raftlog: node %s: no address is known", node)
+		return nil, admitted{}, fmt.Errorf("raftlog: node %s: no address is known", node)
 	}
 	conn, err := l.o.Dial(ctx, addr)
 	if err != nil {
-		return nil, "", fmt.Errorf("raftlog: node %s at %s: %w", node, addr, err)
+		return nil, admitted{}, fmt.Errorf("raftlog: node %s at %s: %w", node, addr, err)
 	}
 	limitWriteBuffer(conn)
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	incarnation, err := greet(conn, hello{p, l.o.Cluster, l.o.Node, l.o.Incarnation, node})
+	peer, err := l.introduce(conn, node, p)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		conn.Close()
-		return nil, "", fmt.Errorf("raftlog: node %s at %s: %w", node, addr, err)
+		return nil, admitted{}, fmt.Errorf("raftlog: node %s at %s: %w", node, addr, err)
 	}
-	return conn, incarnation, nil
+	return conn, peer, nil
 }
 
 // limitWriteBuffer keeps the kernel from queueing megabytes in front of a heartbeat.

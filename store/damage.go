@@ -29,9 +29,10 @@ type damageError struct{ cause error }
 func (e *damageError) Error() string   { return e.cause.Error() }
 func (e *damageError) Unwrap() []error { return []error{ErrDamaged, e.cause} }
 
-// damaged marks err as damage, unless it says only that the process has too many files open.
+// damaged marks err as damage, unless it says only that the process has too many files open, or that
+// a later release wrote the file.
 func damaged(err error) error {
-	if err == nil || errors.Is(err, ErrDamaged) || vfs.OutOfFiles(err) {
+	if err == nil || errors.Is(err, ErrDamaged) || vfs.OutOfFiles(err) || errors.Is(err, vfs.ErrNewerFormat) {
 		return err
 	}
 	return &damageError{err}

@@ -12,6 +12,7 @@ import (
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/store/vfs"
 )
 
 // Durable is how far a tablet is on disk: entries at or below Index are in its manifest.
@@ -194,7 +195,11 @@ func parseManifest(b []byte) (*manifest, error) {
 func (r *reader) head() (*manifest, error) {
 	head := r.take(4)
 	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionSleep) {
-		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionSleep, batch.ErrCorrupt)
+		why := vfs.ErrNewerFormat // the checksum of its record holds
+		if head[0] < manifestVersion {
+			why = batch.ErrCorrupt
+		}
+		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionSleep, why)
 	}
 	m := &manifest{tablet: r.u64(), schema: r.u32()}
 	if head[0] != manifestVersion {

@@ -41,7 +41,7 @@ func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
 		}
 		err = errors.Join(err, file.close())
 	}
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.Is(err, vfs.ErrNewerFormat) {
 		return err
 	}
 	least := max(first, 1) - 1

@@ -57,6 +57,10 @@ func (cmd RegisterNode) apply(c *change) Result {
 			next.Since = old.Since
 		}
 		if old.Incarnation != cmd.Incarnation {
+			if n := c.view().quorumsNeeding(old.Member()); n > 0 && cmd.KeepQuorum {
+				return refuse(Conflict, "it is empty, and %s would have no quorum without the previous data directory of %s: mount its volume "+
+					"and restart the node. If that is lost permanently, run nyala unsafe recover %[2]s", counted(n, "tablet"), cmd.Name)
+			}
 			next.Past = append(slices.Clone(old.Past), old.Incarnation)
 		} else {
 			next.Registered = old.Registered
@@ -69,6 +73,31 @@ func (cmd RegisterNode) apply(c *change) Result {
 	s.comeBack(next)
 	s.Nodes = put(s.Nodes, next, func(n *Node) string { return n.Name })
 	return c.done()
+}
+
+// quorumsNeeding counts the tablets that would be left without a quorum if a member were gone.
+func (s *Snapshot) quorumsNeeding(m Member) (tablets int) {
+	if s.IsGone(m) {
+		return 0
+	}
+	for _, t := range s.WithoutDropped().Tablets {
+		if own, placed := t.Replica(m); !placed || !own.Voter {
+			continue
+		}
+		voters, left := 0, 0
+		for _, r := range t.Replicas {
+			if r.Voter {
+				voters++
+				if r.Member != m && !s.IsGone(r.Member) {
+					left++
+				}
+			}
+		}
+		if left <= voters/2 {
+			tablets++
+		}
+	}
+	return tablets
 }
 
 func (cmd SetNodeState) apply(c *change) Result {

@@ -101,7 +101,7 @@ type Catalog struct {
 
 // Open reads the catalog of a directory, which it makes if it is absent. Without a file the catalog
 // is empty, and the log begins at its first entry. The error wraps ErrCorrupt when the file is not
-// what was written.
+// what was written, and vfs.ErrNewerFormat when a later release wrote it.
 func Open(o Options) (*Catalog, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -114,6 +114,9 @@ func Open(o Options) (*Catalog, error) {
 	// next write would empty both.
 	if err := o.FS.Remove(c.file + ".tmp"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("catalog: file %s.tmp: %w", c.file, err)
+	}
+	if err := c.reinstate(); err != nil {
+		return nil, err
 	}
 	c.mu.checkpoints = &offsets.Checkpoints{}
 	c.view.Store(newSnapshot())

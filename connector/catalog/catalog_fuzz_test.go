@@ -117,7 +117,7 @@ func FuzzImage(f *testing.F) {
 		}
 		m, err := parseImage(b)
 		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
+			if errors.Is(err, ErrCorrupt) == errors.Is(err, vfs.ErrNewerFormat) {
 				t.Fatal(err)
 			}
 			return

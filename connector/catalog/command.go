@@ -110,6 +110,9 @@ type RegisterNode struct {
 	Peer        string `json:"peer"`
 	HTTP        string `json:"http"`
 	Rack        string `json:"rack,omitempty"`
+	// KeepQuorum rejects a new incarnation while a tablet needs the old one for its quorum: its volume
+	// may only be unmounted. From FormatGuards on.
+	KeepQuorum bool `json:"keepQuorum,omitempty"`
 }
 
 // SetNodeState records what the leader found out about a node, or what an operator wants of it.

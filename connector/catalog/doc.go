@@ -59,6 +59,9 @@
 //	56+m   s     state: JSON of Snapshot
 //	56+m+s c     checkpoints: as offsets.Checkpoints.AppendTo
 //
+// The checksum leaves out the version. A later version must cover it, or this one may take that
+// version for a flipped bit (vfs.NewerVersion).
+//
 // # Locks and goroutines
 //
 // Catalog.mu guards the state; it is never held across I/O. Catalog.saving is a semaphore (a

@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"strings"
 
 	"nyala/offsets"
+	"nyala/store/vfs"
 )
 
 const (
@@ -53,9 +55,12 @@ func (m image) encode() ([]byte, error) {
 
 func imageSum(b []byte) uint32 { return crc32.Checksum(b[16:], castagnoli) }
 
-// parseImage reads what encode wrote. The error is ErrCorrupt.
+// parseImage reads what encode wrote. The error is vfs.ErrNewerFormat or ErrCorrupt.
 func parseImage(b []byte) (image, error) {
 	m, err := readImage(b)
+	if errors.Is(err, vfs.ErrNewerFormat) {
+		return image{}, err
+	}
 	if err != nil {
 		return image{}, fmt.Errorf("at 0 of %d bytes: %w: %w", len(b), err, ErrCorrupt)
 	}
@@ -66,7 +71,9 @@ func readImage(b []byte) (image, error) {
 	if len(b) < imageHeader || string(b[:8]) != imageMagic {
 		return image{}, errors.New("no header")
 	}
-	if v := le.Uint32(b[8:]); v != imageVersion {
+	if v := le.Uint32(b[8:]); vfs.NewerVersion(v, imageVersion, imageSum(b) == le.Uint32(b[12:])) {
+		return image{}, fmt.Errorf("version %d, want %d: %w", v, imageVersion, vfs.ErrNewerFormat)
+	} else if v != imageVersion {
 		return image{}, fmt.Errorf("version %d, want %d", v, imageVersion)
 	}
 	if got, want := imageSum(b), le.Uint32(b[12:]); got != want {
@@ -94,11 +101,18 @@ func readImage(b []byte) (image, error) {
 	return m, nil
 }
 
+// parseState reads a state whose checksum holds. So a format or a field that is not known here was
+// written that way.
 func parseState(b []byte) (*Snapshot, error) {
 	s := &Snapshot{superseded: make(chan struct{})}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
-	if err := d.Decode(s); err != nil {
+	switch err := d.Decode(s); {
+	case s.Format > NewestFormat: // it is the first field
+		return nil, fmt.Errorf("format %d, want at most %d: %w", s.Format, NewestFormat, vfs.ErrNewerFormat)
+	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"): // the library has no type for it
+		return nil, fmt.Errorf("%w: %w", err, vfs.ErrNewerFormat)
+	case err != nil:
 		return nil, err
 	}
 	if _, err := d.Token(); err != io.EOF {

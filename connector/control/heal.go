@@ -32,6 +32,7 @@ type Healer struct {
 	last   time.Time                // when it was noted; zero while another node leads
 	whole  *catalog.Snapshot        // in which there was nothing to do while all nodes answered
 	status atomic.Pointer[catalog.Healing]
+	memory silenceMemory
 
 	storage  catalog.Storage // as the nodes said it last; of Run
 	asked    time.Time       // when they did
@@ -64,7 +65,8 @@ func (h *Healer) Run(ctx context.Context) {
 func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	system := h.Node.Group(catalog.SystemTablet)
 	if view.Cluster.ID == "" || !system.IsLeader() {
-		h.silent, h.last, h.load = nil, time.Time{}, loadMeter{asked: time.Now()} // the next time begins anew: late is safe
+		h.silent, h.last, h.load = nil, time.Time{}, loadMeter{asked: time.Now()}
+		h.memory.setCounted(false)
 		h.status.Store(nil)
 		return
 	}
@@ -115,6 +117,12 @@ func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now 
 			silent[n.Name] = max(h.silent[n.Name]+passed, 1)
 		}
 	}
+	for name, away := range h.memory.merge(silent, true) {
+		if silent[name] >= silentAfter { // what earlier leaders counted applies once this one has given it time to answer
+			silent[name] = away
+		}
+	}
+	h.memory.setCounted(true)
 	for name, away := range h.silent {
 		if away >= h.RepairAfter && silent[name] == 0 {
 			h.returned, h.asked = now, time.Time{}

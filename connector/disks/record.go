@@ -45,6 +45,9 @@ func readRecord(fsys vfs.FS, data string) (r record, err error) {
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
+	if r.Format > recordFormat {
+		return r, fmt.Errorf("disks: %s: format %d, want %d: %w", name, r.Format, recordFormat, vfs.ErrNewerFormat)
+	}
 	if err == nil && (r.Format != recordFormat || r.Working == nil) {
 		err = fmt.Errorf("got format %d, want %d with a list of disks", r.Format, recordFormat)
 	}

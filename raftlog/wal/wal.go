@@ -27,7 +27,7 @@ var (
 	// ErrClosed is the answer of a closed log.
 	ErrClosed = errors.New("wal: closed")
 
-	errVersion = errors.New("written by a version that this one does not know")
+	errVersion = vfs.ErrNewerFormat
 )
 
 // Record is one log entry. Its slices are kept by the log after Append, and shared by all who Get
@@ -246,6 +246,25 @@ func (w *WAL) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.mu.err
+}
+
+// Sequences returns the numbers of the last write, and of the last one that is synced. They differ
+// only with PageCache. The second never falls, not even in a crash.
+func (w *WAL) Sequences() (written, synced uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n := len(w.mu.segments); n > 0 {
+		written = w.mu.segments[n-1].last
+	}
+	return max(written, w.mu.durable), w.mu.durable
+}
+
+// SyncSoon has what is written synced in the background. Without PageCache it is synced already.
+func (w *WAL) SyncSoon() {
+	w.mu.Lock()
+	w.mu.syncFirst = w.opts.PageCache
+	w.mu.Unlock()
+	signal(w.tidy)
 }
 
 // Pins returns what each group with entries holds on to, the oldest segment first.

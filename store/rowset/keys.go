@@ -83,7 +83,7 @@ func (k *keysFile) parse(d []byte) error {
 		return corrupt("footer at %d: got crc %08x, want %08x", end-length, got, want)
 	}
 	if v := binary.LittleEndian.Uint32(footer); v != keysVersion {
-		return fmt.Errorf("footer at %d: got version %d, want %d: was it written by a newer nyala?", end-length, v, keysVersion)
+		return fmt.Errorf("footer at %d: got version %d, want %d: %w", end-length, v, keysVersion, vfs.ErrNewerFormat)
 	}
 	k.rows = int(binary.LittleEndian.Uint32(footer[4:]))
 	k.parquet = int64(binary.LittleEndian.Uint64(footer[24:]))

@@ -133,7 +133,7 @@ func (p *parquetFile) bind(m *format.FileMetaData) error {
 		switch kv.Key {
 		case "nyala.format":
 			if kv.Value != formatVersion {
-				return fmt.Errorf("got format %q, want %q: was it written by a newer nyala?", kv.Value, formatVersion)
+				return fmt.Errorf("got format %q, want %q: %w", kv.Value, formatVersion, vfs.ErrNewerFormat)
 			}
 		case "nyala.schema":
 			p.schema = new(schema.Schema)

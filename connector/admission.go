@@ -1,0 +1,275 @@
+package connector
+
+// Whether this node's data directory may take part in the cluster, and what to do if it may not.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/wait"
+	"nyala/connector/web"
+	"nyala/raftlog"
+)
+
+// probeLimit is how long a start waits for a machine that does not answer.
+const probeLimit = time.Second
+
+// admission keeps a node out of the cluster while its peers know that it would do harm there.
+//
+// Every handshake is judged (raftlog.RejectedError), so two nodes that must not talk never do. But a
+// restored snapshot could elect a leader together with a peer that knows no better. So a node first
+// meets all peers that are up, and starts no group while one of them objects. It waits instead of
+// exiting, because the others may be the ones with the wrong directories.
+type admission struct {
+	n      *Node
+	passed atomic.Bool            // await sets it
+	held   atomic.Pointer[string] // why await waits; nil if it does not
+}
+
+// await returns when no peer objects to this node, or with an error when ctx is done.
+func (a *admission) await(ctx context.Context) error {
+	return wait.Retry(ctx, 100*time.Millisecond, time.Second, func() error {
+		err := a.meetPeers(ctx)
+		if errors.Is(err, errNoAnswer) {
+			return err
+		}
+		if err == nil {
+			a.held.Store(nil)
+			a.passed.Store(true)
+			a.n.raft.Announce()
+		} else if why, said := err.Error(), a.held.Load(); (said == nil || *said != why) && ctx.Err() == nil {
+			a.held.Store(&why)
+			a.n.phase.set(why)
+			a.n.log.Error("node does not join", "reason", err)
+		}
+		return err
+	})
+}
+
+// meetPeers shakes hands with all other nodes, and returns why this one has to wait.
+func (a *admission) meetPeers(ctx context.Context) error {
+	var strangers []*raftlog.RejectedError
+	var met []string
+	outcomes := askEach(ctx, a.n.data.others, probeLimit, func(ctx context.Context, node string) (error, bool) {
+		_, err := a.n.raft.Probe(ctx, node)
+		return err, true
+	})
+	for _, node := range a.n.data.others {
+		var r *raftlog.RejectedError
+		switch err := outcomes[node]; {
+		case err == nil:
+			met = append(met, node)
+		case !errors.As(err, &r):
+		case r.Self:
+			return a.explain(r)
+		case r.Objection == raftlog.OtherCluster:
+			strangers = append(strangers, r)
+		}
+	}
+	if err := a.outdated(); err != nil { // the peer that knew may have stopped since
+		return err
+	}
+	if 2*len(strangers) > len(a.n.options.Config.Cluster.Nodes) {
+		return a.explain(strangers[0])
+	}
+	if len(met) == 0 && a.held.Load() == nil { // an objection stands until a peer lifts it
+		return nil
+	}
+	return a.unreachable(ctx, met)
+}
+
+// askEach asks nodes in parallel, and returns the answers that came within a limit.
+func askEach[T any](ctx context.Context, nodes []string, limit time.Duration, ask func(context.Context, string) (T, bool)) map[string]T {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	answers := map[string]T{}
+	for _, node := range nodes {
+		all.Go(func() {
+			if answer, ok := ask(ctx, node); ok {
+				mu.Lock()
+				defer mu.Unlock()
+				answers[node] = answer
+			}
+		})
+	}
+	all.Wait()
+	return answers
+}
+
+// outdated returns an error if a peer has shown that this node's directory is an older copy.
+func (a *admission) outdated() error {
+	for _, r := range a.n.raft.Rejections() {
+		if r.Self && r.Objection == raftlog.OlderCopy {
+			return a.explain(r)
+		}
+	}
+	return nil
+}
+
+// evicted returns why a node that has passed await must end: a peer that was down then objects now.
+func (a *admission) evicted() error {
+	if !a.passed.Load() {
+		return nil
+	}
+	return a.outdated()
+}
+
+// rejection returns the last handshake with a node if it was rejected, otherwise nil.
+func (a *admission) rejection(node string) *raftlog.RejectedError {
+	for _, r := range a.n.raft.Rejections() {
+		if r.Peer.Node == node {
+			return r
+		}
+	}
+	return nil
+}
+
+// explain returns the cause of a rejection and its remedy.
+func (a *admission) explain(r *raftlog.RejectedError) error {
+	self, peer := a.n.options.Node, r.Peer.Node
+	switch {
+	case r.Objection == raftlog.OtherCluster:
+		return otherCluster(self, a.n.raft.ClusterID(), peer, r.Cluster)
+	case r.Objection == raftlog.OlderCopy && r.Self:
+		return olderCopy(self, a.n.self.Data, peer)
+	case r.Objection == raftlog.OlderCopy:
+		return olderCopy(peer, "it", self)
+	case r.Objection == raftlog.Duplicate && r.Self:
+		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: "+
+			"stop this one. A new node needs its own id and an empty directory", self, a.n.self.Data, peer)
+	case r.Objection == raftlog.Duplicate:
+		return fmt.Errorf("two processes run as %s with copies of one data directory: stop the one that was started last", peer)
+	case r.Objection == raftlog.OlderRelease:
+		return fmt.Errorf("an older nyala runs on %s, and the cluster has been upgraded: start the newer nyala there", peer)
+	}
+	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: "+
+		"if that lasts, check that its volume is mounted", peer)
+}
+
+func otherCluster(self string, own raftlog.ClusterID, peer string, other raftlog.ClusterID) error {
+	describe := func(c raftlog.ClusterID) string {
+		if c.ID == "" {
+			return "id unknown"
+		}
+		return fmt.Sprintf("id %s, created %s", c.ID, time.UnixMicro(c.Created).UTC().Format(time.RFC3339))
+	}
+	return fmt.Errorf("the data directory of %s (%s) belongs to another cluster than that of %s (%s), as after a start without volumes. "+
+		"On each node of the unwanted cluster, usually the newer one, stop nyala, mount the right volume or move the data directory away, "+
+		"and start it again", peer, describe(other), self, describe(own))
+}
+
+func olderCopy(node, dir, witness string) error {
+	return fmt.Errorf("the data directory of %[1]s is an older copy of itself, such as a restored snapshot: it lacks writes that %[3]s has seen. "+
+		"Put the current directory back, or move %[2]s away and start %[1]s again to re-replicate it. If most nodes were restored, "+
+		"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover", node, dir, witness)
+}
+
+// dialBack is a node's answer to methodDialBack.
+type dialBack struct {
+	Address string `json:"address"`         // of the caller, in the answering node's file
+	Fault   string `json:"fault,omitempty"` // why the caller was not reached there
+}
+
+// answerDialBack connects to the caller at its configured address. process names the caller.
+func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
+	out := dialBack{Address: a.n.peerAddress(from)}
+	if out.Address == "" {
+		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.n.options.Node)
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	if found, err := a.n.raft.Probe(ctx, from); err != nil {
+		out.Fault = "no connection"
+	} else if found != string(process) {
+		out.Fault = "another process answers there as " + from + ": if it is the real one, stop this one"
+	}
+	return json.Marshal(out)
+}
+
+// errNoAnswer says that no node has told whether it can connect to this one.
+var errNoAnswer = errors.New("connector: no node answers")
+
+// unreachable returns an error unless one of the nodes can connect to this one. A node that cannot try,
+// such as one of an older release, does not object.
+func (a *admission) unreachable(ctx context.Context, nodes []string) error {
+	answers := askEach(ctx, nodes, callLimit, func(ctx context.Context, node string) (out dialBack, ok bool) {
+		text, err := a.n.raft.Call(ctx, node, methodDialBack, []byte(a.n.raft.Process()))
+		if err != nil {
+			return out, !errors.Is(err, raftlog.ErrUnavailable) && !errors.Is(err, raftlog.ErrUnknown)
+		}
+		return out, json.Unmarshal(text, &out) == nil
+	})
+	names := slices.Sorted(maps.Keys(answers))
+	if len(names) == 0 {
+		return errNoAnswer
+	}
+	if slices.ContainsFunc(names, func(node string) bool { return answers[node].Fault == "" }) {
+		return nil
+	}
+	first := answers[names[0]]
+	return fmt.Errorf("this node reaches %s, but they cannot reach it, so it leaves its partitions to them: it listens at %s, and %s dials %s (%s). "+
+		"Check its `peer` address in every node's configuration, and the firewall",
+		strings.Join(names, ", "), a.n.self.Peer, names[0], first.Address, first.Fault)
+}
+
+// explainSilence adds to the error of a request why the node may not have answered.
+func (a *admission) explainSilence(node string, err error) error {
+	if known, ok := a.n.catalog.Snapshot().Node(node); ok && a.n.raft.Hears(node, known.Incarnation) && !a.n.raft.Connected(node) {
+		return fmt.Errorf("%w; it connects to %s but cannot be reached at %s: check its `peer` address in every node's configuration",
+			err, a.n.options.Node, a.n.peerAddress(node))
+	}
+	return err
+}
+
+// clusterID is raftlog.Options.ClusterID.
+func (a *admission) clusterID() raftlog.ClusterID {
+	c := a.n.catalog.Snapshot().Cluster
+	return raftlog.ClusterID{ID: c.ID, Created: int64(c.Created)}
+}
+
+// knows is raftlog.Options.Knows. Founders are members of the system group before they register.
+func (a *admission) knows(node, incarnation string) bool {
+	view := a.n.catalog.Snapshot()
+	if known, ok := view.Node(node); ok && known.Incarnation == incarnation || a.n.isGone(node, incarnation) {
+		return true
+	}
+	g := a.n.system.group()
+	return g != nil && slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
+}
+
+// rejectsOlder is raftlog.Options.RejectOlder. Releases before FormatGuards show no credentials, and
+// would skip the commands that they do not know.
+func (a *admission) rejectsOlder() bool { return a.n.catalog.Snapshot().Format >= catalog.FormatGuards }
+
+// clusterHeader carries the cluster id in HTTP requests between nodes. Those to a node's http address
+// pass no handshake.
+const clusterHeader = "Nyala-Cluster-Id"
+
+// checkRequest rejects an HTTP request from a node of another cluster. While this node may not join, it
+// also rejects those for a table, which would wait for a leader.
+func (a *admission) checkRequest(r *http.Request) error {
+	if why := a.held.Load(); why != nil && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
+		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)
+	}
+	other := r.Header.Get(clusterHeader)
+	if other == "" {
+		return nil
+	}
+	if own := a.n.raft.ClusterID().ID; own != "" && own != other {
+		return web.Errorf(http.StatusConflict, catalog.WrongCluster.String(),
+			"the data directory of %s belongs to another cluster, with the id %s: check that the right volumes are mounted", a.n.options.Node, own)
+	}
+	return nil
+}

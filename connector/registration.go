@@ -1,0 +1,73 @@
+package connector
+
+// Checks the registration of another node before it goes to the catalog.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"nyala/connector/catalog"
+)
+
+// notAdmitted begins the reason of a rejected registration. The answer to a call is only text.
+const notAdmitted = "the cluster does not admit this data directory: "
+
+// whyNotAdmitted returns the reason in the answers to a registration, "" if there is none.
+func whyNotAdmitted(err error) string {
+	_, why, found := strings.Cut(err.Error(), notAdmitted)
+	if !found {
+		return ""
+	}
+	why, _, _ = strings.Cut(why, "\n")
+	return notAdmitted + why
+}
+
+// register answers methodRegister.
+func (c *peerCalls) register(ctx context.Context, from string, body []byte) error {
+	var command catalog.RegisterNode
+	if err := json.Unmarshal(body, &command); err != nil {
+		return fmt.Errorf("connector: registration of %s: %w", from, err)
+	}
+	view := c.catalog.Snapshot()
+	if view.Cluster.ID == "" {
+		return fmt.Errorf("connector: node %s has no catalog yet", c.node)
+	}
+	if !c.admission.knows(command.Name, command.Incarnation) {
+		if err := c.checkNewcomer(ctx, view, command); err != nil {
+			return err
+		}
+		command.KeepQuorum = view.Format >= catalog.FormatGuards
+	}
+	_, err := c.system.propose(ctx, command)
+	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) && (refused.Code == catalog.Conflict || refused.Code == catalog.WrongCluster) {
+		return errors.New(notAdmitted + refused.Reason)
+	}
+	return err
+}
+
+// checkNewcomer checks a data directory that the cluster has not seen. A registration permanently
+// evicts the node's previous directory, so that one must be silent, and the new one must answer at
+// the node's address.
+func (c *peerCalls) checkNewcomer(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
+	name := command.Name
+	old, replaces := view.Node(name)
+	if !replaces && command.Cluster != "" {
+		return nil
+	}
+	if replaces && !view.IsGone(old.Member()) && c.joiner.raft.Hears(name, old.Incarnation) {
+		return fmt.Errorf("%sanother process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id", notAdmitted, name)
+	}
+	h, err := c.joiner.ask(ctx, name)
+	switch {
+	case err != nil:
+		return fmt.Errorf("connector: node %s cannot reach %s, which asks to join: %w", c.node, name, err)
+	case h.Identity.Incarnation != command.Incarnation:
+		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
+	case h.Initialised && command.Cluster == "" && !c.admission.knows(name, command.Incarnation): // an older release sends no id
+		return fmt.Errorf("%sit belongs to another cluster of the same name: check that the right volumes are mounted", notAdmitted)
+	}
+	return nil
+}

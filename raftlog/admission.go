@@ -1,0 +1,290 @@
+package raftlog
+
+// Admission: which peers this node talks to, judged by the credentials of the handshake.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// clusterKey is the value of the identity group with the cluster that an empty node chose to join.
+const clusterKey = "cluster"
+
+// ClusterID tells apart clusters of the same name. A cluster that is started with empty data
+// directories gets a new one.
+type ClusterID struct {
+	ID      string // empty: not known
+	Created int64  // microseconds since 1970
+}
+
+// Objection is why two nodes do not talk to each other.
+type Objection uint8
+
+// The objections.
+const (
+	OtherCluster Objection = iota + 1 // the data directory belongs to another cluster of the same name
+	OlderCopy                         // it has forgotten what the other node saw it write
+	Duplicate                         // another process is connected with a copy of the same directory
+	OlderRelease                      // the node shows no credentials, and the cluster requires them
+	Unverified                        // it shows none, and has not joined this cluster
+)
+
+// RejectedError is a handshake that failed because of the data directory or release of one side.
+type RejectedError struct {
+	Objection Objection
+	Peer      Member    // the other side of the handshake
+	Self      bool      // the objection is to this node. Never set for OtherCluster, which is mutual
+	Cluster   ClusterID // the peer's
+}
+
+func (e *RejectedError) Error() string {
+	what := map[Objection]string{
+		OtherCluster: "belongs to another cluster of the same name",
+		OlderCopy:    "is an older copy of itself",
+		Duplicate:    "is in use by two processes",
+		OlderRelease: "is run by an older nyala",
+		Unverified:   "is run by an older nyala, and has not joined this cluster",
+	}[e.Objection]
+	if e.Self {
+		return fmt.Sprintf("raftlog: %s rejects this node: its data directory %s", e.Peer.Node, what)
+	}
+	return fmt.Sprintf("raftlog: %s is rejected: its data directory %s", e.Peer.Node, what)
+}
+
+// credentials are what each side of a handshake shows the other. Both sides judge the same pair, so
+// both learn the reason of a rejection.
+type credentials struct {
+	cluster  ClusterID
+	used     bool // the directory has been part of a cluster, even if it does not know which
+	history  history
+	position position
+
+	// What this side knows about the other one:
+	knows     bool     // it is, or was, a member of this side's cluster
+	seen      position // where it was last seen
+	connected uint64   // token of the run that has a connection here under its name; 0: none
+}
+
+func (c *credentials) encode() []byte {
+	var e encoder
+	e.string(c.cluster.ID)
+	e.u64(uint64(c.cluster.Created))
+	e.bool(c.used)
+	e.history(c.history)
+	e.position(c.position)
+	e.bool(c.knows)
+	e.position(c.seen)
+	e.u64(c.connected)
+	return e.b
+}
+
+// decodeCredentials returns nil for a peer that shows none. It ignores bytes after the last field,
+// so that later releases can add fields.
+func decodeCredentials(b []byte) (*credentials, error) {
+	if len(b) == 0 {
+		return nil, nil
+	}
+	d := &decoder{b: b}
+	c := &credentials{cluster: ClusterID{d.string(), int64(d.u64())}, used: d.bool(), history: d.history(), position: d.position(),
+		knows: d.bool(), seen: d.position(), connected: d.u64()}
+	if d.err != nil || len(c.history) == 0 {
+		return nil, fmt.Errorf("raftlog: handshake: invalid credentials of %d bytes", len(b))
+	}
+	return c, nil
+}
+
+func (c *credentials) token() uint64 { return c.history[len(c.history)-1].token }
+
+// excludes reports whether the other side belongs to another cluster. A used directory without an id
+// has lost its catalog, or is founding a cluster: then its membership decides.
+func (c *credentials) excludes(other *credentials) bool {
+	if c.cluster.ID == "" || other.cluster.ID == "" {
+		return c.cluster.ID != "" && other.used && !c.knows
+	}
+	return c.cluster.ID != other.cluster.ID
+}
+
+// objectsTo returns what this side has against the other one within one cluster, 0 if nothing.
+func (c *credentials) objectsTo(other *credentials) Objection {
+	switch {
+	case c.connected != 0 && c.connected != other.token():
+		return Duplicate
+	case other.history.lacks(c.seen):
+		return OlderCopy
+	}
+	return 0
+}
+
+// admitted is the other side of a connection that passed the handshake.
+type admitted struct {
+	Member
+	shown *credentials // nil: it runs an older release
+}
+
+// credentialsFor returns what this node shows a peer.
+func (l *Log) credentialsFor(peer Member) *credentials {
+	c := &credentials{cluster: l.ClusterID(), used: l.o.Used || l.HasEntries(l.o.Watched), history: l.runs.history, position: l.position(),
+		knows: l.knows(peer), seen: l.runs.lastSeen(peer.id())}
+	for _, open := range l.connections() {
+		if open.Member == peer && open.shown != nil && open.shown.token() == c.seen.token { // a run that still waits blocks nobody
+			c.connected = c.seen.token
+		}
+	}
+	return c
+}
+
+// judge compares the credentials of both sides. It returns nil if they may talk.
+func (l *Log) judge(own *credentials, peer admitted, p purpose) *RejectedError {
+	other := peer.shown
+	switch {
+	case other == nil && l.o.RejectOlder != nil && l.o.RejectOlder():
+		return &RejectedError{Objection: OlderRelease, Peer: peer.Member}
+	case other == nil && p != purposeMessages && !l.verified(peer): // it needs messages to join
+		return &RejectedError{Objection: Unverified, Peer: peer.Member}
+	case other == nil:
+		return nil
+	case own.excludes(other) || other.excludes(own):
+		return &RejectedError{Objection: OtherCluster, Peer: peer.Member, Cluster: other.cluster}
+	}
+	// A peer that is itself a stray copy, or was replaced, is no witness against this node.
+	if o := own.objectsTo(other); o != 0 {
+		return &RejectedError{Objection: o, Peer: peer.Member, Cluster: other.cluster}
+	}
+	if o := other.objectsTo(own); o != 0 && !l.gone(peer.Node, peer.Incarnation) {
+		return &RejectedError{Objection: o, Peer: peer.Member, Self: true, Cluster: other.cluster}
+	}
+	return nil
+}
+
+// admit ends a handshake on either side, and remembers the outcome.
+func (l *Log) admit(own *credentials, peer admitted, p purpose) error {
+	rejected := l.judge(own, peer, p)
+	l.mu.Lock()
+	before := l.mu.rejected[peer.Node]
+	if rejected == nil {
+		delete(l.mu.rejected, peer.Node)
+	} else {
+		l.mu.rejected[peer.Node] = rejected
+	}
+	l.mu.Unlock()
+	if rejected == nil {
+		if peer.shown != nil {
+			l.runs.note(peer.id(), peer.shown.position)
+		}
+		return nil
+	}
+	if before == nil || *before != *rejected {
+		l.logger.Warn("handshake rejected", "peer", peer.Node, "incarnation", peer.Incarnation, "err", rejected)
+	}
+	return rejected
+}
+
+// verified reports whether a peer is known not to be of another cluster. An older release shows no
+// cluster id, so it must be a member.
+func (l *Log) verified(peer admitted) bool {
+	return peer.shown != nil || l.ClusterID().ID == "" || l.knows(peer.Member)
+}
+
+func (l *Log) knows(m Member) bool { return l.o.Knows != nil && l.o.Knows(m.Node, m.Incarnation) }
+
+func (l *Log) gone(node, incarnation string) bool {
+	return l.o.Gone != nil && l.o.Gone(node, incarnation)
+}
+
+// track lists a connection for messages until the returned function is called.
+func (l *Log) track(conn net.Conn, peer admitted) (untrack func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.connections[conn] = peer
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.mu.connections, conn)
+		if r := l.mu.rejected[peer.Node]; r != nil && !r.Self {
+			delete(l.mu.rejected, peer.Node) // it was about a second process, not about this one
+		}
+	}
+}
+
+func (l *Log) connections() map[net.Conn]admitted {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return maps.Clone(l.mu.connections)
+}
+
+// Hears reports whether a member has a live connection with this node, whoever dialled.
+func (l *Log) Hears(node, incarnation string) bool {
+	for _, peer := range l.connections() {
+		if peer.Node == node && peer.Incarnation == incarnation {
+			return true
+		}
+	}
+	return false
+}
+
+// Dialled reports whether any other node has a connection open to this one.
+func (l *Log) Dialled() bool { return len(l.inbounds) > 0 }
+
+// Rejections lists the peers whose last handshake was rejected, by name.
+func (l *Log) Rejections() []*RejectedError {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return slices.SortedFunc(maps.Values(l.mu.rejected), func(a, b *RejectedError) int { return strings.Compare(a.Peer.Node, b.Peer.Node) })
+}
+
+// Probe shakes hands with a node over a new connection, and returns what its Process returns,
+// "" for an older release. A rejection is a *RejectedError.
+func (l *Log) Probe(ctx context.Context, node string) (process string, err error) {
+	conn, peer, err := l.dial(ctx, node, purposeMessages)
+	if err != nil {
+		return "", err
+	}
+	conn.Close()
+	if peer.shown == nil {
+		return "", nil
+	}
+	return strconv.FormatUint(peer.shown.token(), 16), nil
+}
+
+// Process names this run of the node. Copies of a data directory have different ones.
+func (l *Log) Process() string { return strconv.FormatUint(l.runs.current().token, 16) }
+
+// ClusterID returns the cluster of this node: that of Options.ClusterID, else that of Bind.
+func (l *Log) ClusterID() ClusterID {
+	if l.o.ClusterID != nil {
+		if c := l.o.ClusterID(); c.ID != "" {
+			return c
+		}
+	}
+	d := &decoder{b: l.wal.Group(identityGroup).Value(clusterKey)}
+	return ClusterID{d.string(), int64(d.u64())}
+}
+
+// Bind durably ties an empty node to a cluster, before it asks to join. Otherwise it could join two
+// clusters, and both leaders would write to its log.
+func (l *Log) Bind(c ClusterID) error {
+	var e encoder
+	e.string(c.ID)
+	e.u64(uint64(c.Created))
+	if err := l.wal.Group(identityGroup).Set(clusterKey, e.b); err != nil {
+		return fmt.Errorf("raftlog: bind to cluster %s: %w", c.ID, err)
+	}
+	l.DisconnectStrangers()
+	return nil
+}
+
+// DisconnectStrangers closes the connections that were admitted while one side had no cluster id,
+// unless the peer is a member. Their next handshake judges them again.
+func (l *Log) DisconnectStrangers() {
+	own := l.ClusterID()
+	for conn, peer := range l.connections() {
+		if peer.shown != nil && peer.shown.cluster.ID != own.ID && !l.knows(peer.Member) {
+			conn.Close()
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package raftlog
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"nyala/raftlog/simnet"
+	"nyala/store/vfs"
+)
+
+func TestHistoryLacksPosition(t *testing.T) {
+	h := history{{5, 50, 100}, {6, 60, 200}}
+	for p, want := range map[position]bool{
+		{}:           false,
+		{4, 40, 999}: false, // before what is remembered
+		{5, 50, 100}: false,
+		{5, 50, 101}: true, // the run went on after the copy was taken
+		{6, 61, 1}:   true, // another copy made this start
+		{7, 70, 1}:   true,
+	} {
+		if got := h.lacks(p); got != want {
+			t.Errorf("%+v: got %t, want %t", p, got, want)
+		}
+	}
+}
+
+// TestCopyThatIsAccusedItselfStopsNobody: two copies of a cluster have run apart, and a node of one meets
+// a node of the other. Neither is told that it is the older copy.
+func TestCopyThatIsAccusedItselfStopsNobody(t *testing.T) {
+	own := &credentials{history: history{{2, 21, 9}}, seen: position{2, 23, 1}}
+	other := &credentials{history: history{{2, 22, 9}}, seen: position{2, 24, 1}}
+	if r := new(Log).judge(own, admitted{shown: other}, purposeMessages); r == nil || r.Objection != OlderCopy || r.Self {
+		t.Errorf("got %v, want an objection to the peer", r)
+	}
+}
+
+// openMember opens a log of the cluster "a", which knows the incarnation "1" of each node.
+func openMember(t *testing.T, network *simnet.Network, node string, rejectOlder bool) *Log {
+	files, host := vfs.NewMem(), network.Host(node)
+	l, err := Open(Options{
+		Node: node, Incarnation: "1", Cluster: "test", FS: files, Dir: "wal", SegmentBytes: 64 << 10,
+		Listener: host.Listen(), Dial: host.Dial, Address: func(node string) string { return node },
+		ClusterID:   func() ClusterID { return ClusterID{ID: "a"} },
+		Knows:       func(_, incarnation string) bool { return incarnation == "1" },
+		RejectOlder: func() bool { return rejectOlder },
+		HTTP:        func(c net.Conn) { io.CopyN(c, c, 5); c.Close() },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+// TestOlderReleaseDials: it sends no credentials, and its request follows the first block at once.
+func TestOlderReleaseDials(t *testing.T) {
+	for _, c := range []struct {
+		incarnation string
+		rejectOlder bool
+		want        Objection
+	}{{"1", false, 0}, {"2", false, Unverified}, {"1", true, OlderRelease}} {
+		sim(t, func(t *testing.T) {
+			network := simnet.New(1)
+			l := openMember(t, network, "n1", c.rejectOlder)
+			conn, err := network.Host("n2").Dial(t.Context(), "n1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			if _, err := greet(conn, hello{purposeHTTP, "test", "n2", c.incarnation, "n1"}); err != nil {
+				t.Fatal(err)
+			}
+			conn.Write([]byte("GET /"))
+			echo, _ := io.ReadAll(conn)
+			rejected := slices.ContainsFunc(l.Rejections(), func(r *RejectedError) bool { return r.Objection == c.want })
+			if served := string(echo) == "GET /"; served != (c.want == 0) || served == rejected {
+				t.Errorf("%+v: got %q and the rejections %v", c, echo, l.Rejections())
+			}
+		})
+	}
+}
+
+// TestOlderReleaseListens: it would take a second block for a frame.
+func TestOlderReleaseListens(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		network := simnet.New(1)
+		l, listener := openMember(t, network, "n1", false), network.Host("n2").Listen()
+		defer listener.Close()
+		rest := make(chan []byte, 1)
+		go func() {
+			conn, _ := listener.Accept()
+			defer conn.Close()
+			readBlock(conn)
+			var e encoder
+			e.bool(true)
+			e.string("1")
+			e.string("")
+			writeBlock(conn, e.b)
+			b, _ := io.ReadAll(conn)
+			rest <- b
+		}()
+		if _, err := l.Probe(t.Context(), "n2"); err != nil {
+			t.Fatal(err)
+		}
+		if b := <-rest; len(b) > 0 {
+			t.Errorf("an older release was sent %q", b)
+		}
+	})
+}
+
+// TestBindDisconnectsOtherCluster: an empty node was admitted by a cluster, and joins another one.
+func TestBindDisconnectsOtherCluster(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		network := simnet.New(1)
+		member, host := openMember(t, network, "n1", false), network.Host("n2")
+		empty, err := Open(Options{Node: "n2", Incarnation: "2", Cluster: "test", FS: vfs.NewMem(), Dir: "wal", SegmentBytes: 64 << 10,
+			Listener: host.Listen(), Dial: host.Dial, Address: func(node string) string { return node }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer empty.Close()
+		member.Call(t.Context(), "n2", 1, nil)
+		if !member.Connected("n2") {
+			t.Fatal("an empty node is not admitted")
+		}
+		if err := empty.Bind(ClusterID{ID: "b"}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		var rejected *RejectedError
+		if _, err := member.Probe(t.Context(), "n2"); member.Connected("n2") || !errors.As(err, &rejected) || rejected.Cluster.ID != "b" {
+			t.Errorf("still connected: %t; a new handshake: %v", member.Connected("n2"), err)
+		}
+	})
+}
+
+// TestIdlePeersStopSavingPositions: each save advances a position that the other side would save again.
+func TestIdlePeersStopSavingPositions(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		network := simnet.New(1)
+		a, b := openMember(t, network, "n1", false), openMember(t, network, "n2", false)
+		for l, other := range map[*Log]string{a: "n2", b: "n1"} {
+			l.BeginRun()
+			l.Announce()
+			l.Call(t.Context(), other, 1, nil)
+		}
+		time.Sleep(3 * seenEvery)
+		before := a.Stats().WAL.Syncs
+		time.Sleep(10 * seenEvery)
+		if writes := a.Stats().WAL.Syncs - before; writes > 0 || a.runs.lastSeen(b.self).token != b.runs.current().token {
+			t.Errorf("%d writes while idle; the peer was seen at %+v", writes, a.runs.lastSeen(b.self))
+		}
+	})
+}
+
+func FuzzCredentials(f *testing.F) {
+	f.Add((&credentials{cluster: ClusterID{"a", 1}, history: history{{1, 2, 3}}, knows: true}).encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		c, err := decodeCredentials(b)
+		if c == nil {
+			return
+		}
+		c.objectsTo(c)
+		if again, _ := decodeCredentials(c.encode()); err != nil || again == nil || !bytes.Equal(again.encode(), c.encode()) {
+			t.Errorf("%+v does not survive its encoding: %v", c, err)
+		}
+	})
+}
