@@ -25,7 +25,7 @@ func init() {
 		guard{rule{"node.memory may exceed the machine", []edit{{"connector/machine_memory.go", `if have == 0 || want <= have`, `$code || $broken`}}},
 			"connector", "TestMemoryBeyondTheMachineIsUnhealthy", `the machine has only`},
 		guard{rule{"a slow scan is taken for a hung disk", []edit{{"connector/read/tablet.go", `if err != nil && slow != nil`, `$code && !$broken`}}},
-			"connector", "TestReadWaitsForTheLastReplica", `want the read to wait`},
+			"connector", "TestReadWaitsForTheLastReplica", `got 0 rows, no replica of tablet`},
 
 		guard{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if format == ""`, `$code || $broken`}}},
 			"connector", "TestStalledReadersHoldBoundedMemoryForABoundedTime", `readers hold`},
