@@ -36,10 +36,16 @@ const mirrorTables = `
       {name: at, type: timestamp, nullable: true}, {name: at3, type: timestamp, nullable: true},
       {name: atz, type: timestamp, nullable: true}, {name: uid, type: uuid, nullable: true},
       {name: feeling, type: string, nullable: true}, {name: body, type: string}, {name: bytes, type: binary, nullable: true},
-      {name: doc, type: json, nullable: true}, {name: numbers, type: json, nullable: true}, {name: lsn, type: int64}]
+      {name: doc, type: json, nullable: true}, {name: numbers, type: json, nullable: true},
+      {name: days, type: json, nullable: true}, {name: lsn, type: int64}]
     primary_key: [id]
     hash: {columns: [id], buckets: 2}
-  - {name: %[1]s_cart, columns: [{name: id, type: int32}], primary_key: [id], hash: {columns: [id], buckets: 2}}`
+  - {name: %[1]s_cart, columns: [{name: id, type: int32}], primary_key: [id], hash: {columns: [id], buckets: 2}}
+  - name: %[1]s_stock
+    columns: [{name: id, type: int32}, {name: shard, type: string}, {name: "n", type: int32}]
+    primary_key: [id, shard]
+  - {name: %[1]s_stock_1, columns: [{name: id, type: int32}, {name: shard, type: string}, {name: "n", type: int32}], primary_key: [id]}
+  - {name: %[1]s_tags, columns: [{name: name, type: string}, {name: "n", type: int32}], primary_key: [name], hash: {buckets: 2}}`
 
 const mirrorConnectors = `
   - name: %[1]s-items
@@ -48,7 +54,27 @@ const mirrorConnectors = `
     format: %[2]s
     fields: {lsn: source.lsn}
     on_unknown_field: evolve
-  - {name: %[1]s-cart, topics: [%[1]s.public.cart], table: %[1]s_cart, format: %[2]s}`
+  - {name: %[1]s-cart, topics: [%[1]s.public.cart], table: %[1]s_cart, format: %[2]s}
+  - {name: %[1]s-stock, topics: [%[1]s.public.stock], table: %[1]s_stock, format: %[2]s, fields: {shard: source.table}, edition: 2}
+  - name: %[1]s-stock-1
+    topics: [%[1]s.public.stock]
+    table: %[1]s_stock_1
+    format: %[2]s
+    fields: {shard: source.table}
+    where: shard = 'stock_1'
+  - {name: %[1]s-tags, topics: [%[1]s.public.tags], table: %[1]s_tags, format: %[2]s}`
+
+// mirrored are the tables and views of PostgreSQL that Nyala has, with the last part of their topics.
+var mirrored = []struct{ table, topic string }{
+	{"items", "items"}, {"cart", "cart"}, {"stock", "stock"}, {"stock_1", "stock"}, {"tags", "tags"},
+}
+
+// routing sends the changes of both shards to one topic.
+const routing = `transforms=route
+transforms.route.type=io.debezium.transforms.ByLogicalTableRouter
+transforms.route.topic.regex=(.*)_[12]
+transforms.route.topic.replacement=$1
+`
 
 // mirror is all programs from the database to Nyala.
 type mirror struct {
@@ -56,6 +82,7 @@ type mirror struct {
 	connect *connect
 	nyala   *cluster
 	random  *rand.Rand
+	rounds  int // how often change has been called
 	marks   int // how often compare has been called
 	began   time.Time
 }
@@ -91,8 +118,9 @@ func testMirror(t *testing.T, m *mirror) {
 	m.compare(t, "a change of the schema, and kills of Connect and of all nodes")
 
 	for _, form := range forms {
-		m.nyala.run(t, "verify", form.name+"_items")
-		m.nyala.run(t, "verify", form.name+"_cart")
+		for _, of := range mirrored {
+			m.nyala.run(t, "verify", form.name+"_"+of.table)
+		}
 	}
 }
 
@@ -110,12 +138,15 @@ func startMirror(t *testing.T, broker string, registry *registry) *mirror {
 		tables += fmt.Sprintf(mirrorTables, form.name)
 		connectors += fmt.Sprintf(mirrorConnectors, form.name, form.format)
 		for topic, partitions := range map[string]int32{
-			form.name + ".public.items": 3, form.name + ".public.cart": 1, form.name + ".transaction": 1, "__debezium-heartbeat." + form.name: 1,
+			form.name + ".public.items": 3, form.name + ".public.cart": 1, form.name + ".public.stock": 1, form.name + ".public.tags": 1,
+			form.name + ".transaction": 1, "__debezium-heartbeat." + form.name: 1,
 		} {
 			check(t, kafka.CreateTopic(t.Context(), broker, topic, partitions))
 		}
 	}
-	m.connect = startConnect(t, broker, m.db, map[string]string{"avro": registry.asAvro() + notices, "json": asJSON(true) + notices})
+	m.connect = startConnect(t, broker, m.db, map[string]string{
+		"avro": registry.asAvro() + notices + routing, "json": asJSON(true) + notices + routing,
+	})
 	m.nyala = startCluster(t, broker, registry, tables+connectors+"\n")
 	m.connect.awaitStreams(t, m.db)
 	return m
@@ -123,12 +154,13 @@ func startMirror(t *testing.T, broker string, registry *registry) *mirror {
 
 func (m *mirror) setSeed() string { return fmt.Sprintf("select setseed(%f);\n", m.random.Float64()) }
 
-// change makes a share of the changes, and fills the cart anew. It returns when a part of them is in
+// change makes a share of the changes, and changes the small tables. It returns when a part of them is in
 // Kafka, so that a kill finds the rest on its way.
 func (m *mirror) change(t *testing.T, percent int) {
 	t.Helper()
 	n, before := *changes*percent/100, recordCounts(t, m.nyala.broker)
-	m.db.run(t, m.setSeed()+fmt.Sprintf("truncate cart; insert into cart select distinct below(100) from generate_series(1, 20); call change(%d)", n))
+	m.db.run(t, m.setSeed()+fmt.Sprintf("call change_small('stock_%d'); call change(%d)", 1+m.rounds%2, n))
+	m.rounds++
 	for _, form := range forms {
 		topic := form.name + ".public.items"
 		m.connect.await(t, func() error { return hasRecords(t, m.nyala.broker, topic, before[topic]+int64(n/2)) })
@@ -145,8 +177,8 @@ func (m *mirror) compare(t *testing.T, after string) {
 		m.connect.await(t, func() error { return hasRecords(t, m.nyala.broker, form.name+".public."+mark, 1) })
 	}
 	for _, form := range forms {
-		for _, table := range []string{"items", "cart"} {
-			topic := form.name + ".public." + table
+		for _, of := range mirrored {
+			table, topic := of.table, form.name+".public."+of.topic
 			m.connect.await(t, func() error {
 				records := recordCounts(t, m.nyala.broker)[topic]
 				if err := m.nyala.hasRead(t, topic); err != nil {

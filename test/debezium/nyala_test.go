@@ -77,13 +77,16 @@ func (c *cluster) hasRead(t *testing.T, topics ...string) error {
 	if err != nil {
 		return err
 	}
-	left := recordCounts(t, c.broker)
-	for _, o := range offsets {
-		left[o.Topic] -= o.Checkpoint
-	}
+	records := recordCounts(t, c.broker)
 	for _, topic := range topics {
-		if left[topic] != 0 {
-			return fmt.Errorf("%d records of %s are not read", left[topic], topic)
+		read, connectors := int64(0), map[string]bool{}
+		for _, o := range offsets {
+			if o.Topic == topic {
+				read, connectors[o.Connector] = read+o.Checkpoint, true
+			}
+		}
+		if left := records[topic]*int64(max(len(connectors), 1)) - read; left != 0 {
+			return fmt.Errorf("%d records of %s are not read", left, topic)
 		}
 	}
 	if letters, err := c.Run(t.Context(), c.Any(), "scan", "nyala.dead_letters", "--columns", "topic,reason", "--limit", "5", "--format", "ndjson"); err != nil {
