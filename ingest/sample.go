@@ -37,7 +37,8 @@ func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, err
 }
 
 // takeSample reads the offsets that choose picks of those that each partition has, up to some bytes.
-func takeSample(ctx context.Context, k Kafka, topic string, most int, choose func([]offsets.Range) map[int32]offsets.Range) (*Sample, error) {
+func takeSample(ctx context.Context, k Kafka, topic string, most int,
+	choose func([]offsets.Range) map[int32]offsets.Range) (*Sample, error) {
 	client, err := kgo.NewClient(append(k.clientOptions(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait),
 		kgo.FetchMaxBytes(4<<20), kgo.MaxConcurrentFetches(2), kgo.MaxDecompressBatchBytes(sampleBytesMax))...)

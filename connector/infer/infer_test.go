@@ -184,7 +184,8 @@ func TestSourceTablesStayApart(t *testing.T) {
 func TestEventsWithoutKeysAreAHistory(t *testing.T) {
 	wantWords(t, sampleOf(eventOf("c", "after", "a", `{"n":1}`), eventOf("d", "before", "a", `{"n":1}`)), nil,
 		"takes 2 of", "write: insert", "op: __op", "kafka_offset]")
-	wantWords(t, sampleOf(`{"n":1,"__deleted":"false"}`, `{"n":1,"__deleted":"true"}`), nil, "takes 2 of", "write: insert", "deleted: __deleted")
+	wantWords(t, sampleOf(`{"n":1,"__deleted":"false"}`, `{"n":1,"__deleted":"true"}`), nil,
+		"takes 2 of", "write: insert", "deleted: __deleted")
 }
 
 func TestOnlyNumbersNamedLikeTimesBecomeTimes(t *testing.T) {

@@ -122,7 +122,8 @@ func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
 			inEnvelope[column] = outer
 		}
 	}
-	side.row = d.plain.BindPaths(t, (in == after || d.events.history) && d.Options.RefuseUnknownFields, func(column int) []string { return inRow[column] })
+	strict := (in == after || d.events.history) && d.Options.RefuseUnknownFields
+	side.row = d.plain.BindPaths(t, strict, func(column int) []string { return inRow[column] })
 	if len(inEnvelope) > 0 && p.isEnvelope() {
 		side.envelope = d.plain.BindPaths(p.record, false, func(column int) []string { return inEnvelope[column] })
 	}

@@ -19,6 +19,7 @@ func (d datum) withDefault() datum {
 
 func TestDeleteWithoutItsWholeKeyIsRejected(t *testing.T) {
 	key, typed := object("id", number(1)), []string{"avro", "schemas"}
+	boolean, five := `"type":"boolean"`, number(5).withDefault()
 	deletion := func(key datum, fields ...any) change {
 		return change{key, event("d", "before", object(append(fields, "id", number(1))...))}
 	}
@@ -31,11 +32,11 @@ func TestDeleteWithoutItsWholeKeyIsRejected(t *testing.T) {
 		{"int32", number(0), number(7), "0", nil},
 		{"string", text(""), text("a"), "", nil},
 		{"binary", blob(""), blob("a"), "", nil},
-		{"bool", datum{`"type":"boolean"`, `"type":"boolean"`, "false", "\x00"}, datum{`"type":"boolean"`, `"type":"boolean"`, "true", "\x01"}, "false", nil},
+		{"bool", datum{boolean, boolean, "false", "\x00"}, datum{boolean, boolean, "true", "\x01"}, "false", nil},
 		{"decimal(9,2)", datum{decimal(0, 2).connectType, decimal(0, 2).avroType, `"AA=="`, avroBytes("\x00")}, decimal(1, 2), "0.00", typed},
 		{"date", number(0).named("io.debezium.time.Date"), number(1).named("io.debezium.time.Date"), "1970-01-01", nil},
 		{"timestamp", text("1970-01-01T00:00:00.000000Z"), text("1970-01-01T00:00:01Z"), "1970-01-01T00:00:00Z", nil},
-		{"int32", number(5).withDefault(), datum{number(5).withDefault().connectType, number(5).withDefault().avroType, "6", avroLong(6)}, "5", typed},
+		{"int32", five, datum{five.connectType, five.avroType, "6", avroLong(6)}, "5", typed},
 	} {
 		table, deleted := "id int64 key; v "+c.kind+" key", "delete id=1 v="+c.zero
 		check := func(r change, want string) { t.Helper(); r.check(t, table, decode.Options{}, want, c.forms...) }
@@ -82,7 +83,8 @@ func TestDeletionsNameTheirSourceTable(t *testing.T) {
 func TestUpdateWithANewKeyCannotKeepValues(t *testing.T) {
 	const table = "id int64 key; v string null"
 	update := func(id int64) change {
-		return change{value: event("u", "before", object("id", number(id), "v", text("")), "after", object("id", number(1), "v", text(unavailable)))}
+		after := object("id", number(1), "v", text(unavailable))
+		return change{value: event("u", "before", object("id", number(id), "v", text("")), "after", after)}
 	}
 	update(1).check(t, table, decode.Options{}, "id=1 keep:v")
 	update(2).check(t, table, decode.Options{}, "!missing_value REPLICA IDENTITY FULL")

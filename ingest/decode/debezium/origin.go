@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
-	"nyala/store/schema"
 )
 
 // TableFields are the fields of an event's source that name its table, outermost first.
@@ -112,9 +111,10 @@ func (e *events) requireDeletes() decode.Reason {
 	}
 	origin, reason := e.routedOrigin()
 	for i, column := range e.keyOrigin {
-		if reason == "" && (origin == nil || e.row.Columns[column].Type.Kind != schema.String || !bytes.Equal(origin[i], e.row.Last(column).Bytes)) {
+		if reason == "" && (origin == nil || !bytes.Equal(origin[i], e.row.Last(column).Bytes)) {
 			e.row.Fault.Got = "a flattened row whose tombstone would not name its source table"
-			reason = e.row.Stop(decode.BadKey, column, 0, "the field __deleted: set delete.tombstone.handling.mode=rewrite for ExtractNewRecordState")
+			reason = e.row.Stop(decode.BadKey, column, 0,
+				"the field __deleted: set delete.tombstone.handling.mode=rewrite for ExtractNewRecordState")
 		}
 	}
 	return reason

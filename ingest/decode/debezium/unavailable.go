@@ -56,8 +56,8 @@ func isOtherUnavailable(value []byte) bool {
 	case c.fault != "" || c.end != len(value):
 		return false
 	case n == 1:
-		text := word(elements[0])
-		return string(text) == unavailable || string(text) == unavailableBase64 || string(text) == unavailableUUID || string(text) == unavailableHex
+		text := string(word(elements[0]))
+		return text == unavailable || text == unavailableBase64 || text == unavailableUUID || text == unavailableHex
 	case n < len(elements) || string(elements[0]) != string(elements[1]): // it starts with two underscores
 		return false
 	}
