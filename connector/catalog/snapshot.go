@@ -219,8 +219,8 @@ type Connector struct {
 	// Reread are the checkpoints from before a recovery, sorted by source. Below them records are read
 	// again that were decided before.
 	Reread []Position `json:"reread,omitempty"`
-	// Topics are the names of the topics that it has read, sorted. Truncations has the newest one of
-	// each source, sorted by source. Both are noted from FormatGuards on.
+	// Topics are the names of the topics that it has read, sorted. Truncations has the recent ones of
+	// each source, oldest first. Both are noted from FormatGuards on.
 	Topics      []string     `json:"topics,omitempty"`
 	Truncations []Truncation `json:"truncations,omitempty"`
 }

@@ -2,11 +2,7 @@ package catalog
 
 // What a connector remembers of its sources besides checkpoints: topic names and truncations.
 
-import (
-	"slices"
-
-	"nyala/offsets"
-)
+import "slices"
 
 // NoteTopic records that a connector has read a topic of this name. Checkpoints know topics by id
 // only, so they cannot tell a recreated or migrated topic from one that is read for the first time.
@@ -23,8 +19,9 @@ type BeginTruncation struct {
 	At        Position `json:"at"` // Next is the offset after the truncation
 }
 
-// Truncation is the newest truncation of a source. It also bounds the older ones: each tablet that
-// it covers has either applied it, and deduplicates those, or is about to be emptied by it.
+// Truncation is remembered until the checkpoint has passed it and its source has a newer one. A
+// recovery may send a forgotten one again. It takes the bound of the next: the tablets in between
+// have applied that, so their ledgers deduplicate it.
 type Truncation struct {
 	Position
 	Below TabletID `json:"below"` // it empties the tablets with a lower id
@@ -61,19 +58,18 @@ func (cmd BeginTruncation) apply(c *change) Result {
 		return r
 	}
 	source := cmd.At.source(old.Name)
-	i, found := slices.BinarySearchFunc(old.Truncations, source, func(t Truncation, s offsets.Source) int { return t.source(old.Name).Compare(s) })
-	if found && old.Truncations[i].Next >= cmd.At.Next {
+	ours := func(t Truncation) bool { return t.source(old.Name) == source }
+	if i := slices.IndexFunc(old.Truncations, func(t Truncation) bool { return ours(t) && t.Next >= cmd.At.Next }); i >= 0 {
 		r = c.unchanged()
 		r.Values = []int64{int64(old.Truncations[i].Below)}
 		return r
 	}
-	next := *old
-	if next.Truncations = slices.Clone(old.Truncations); !found {
-		next.Truncations = slices.Insert(next.Truncations, i, Truncation{})
-	}
-	next.Truncations[i] = Truncation{cmd.At, c.view().NextTablet}
+	next, below := *old, c.view().NextTablet
+	checkpoint, _ := c.checkpoints.Get(source)
+	next.Truncations = slices.DeleteFunc(slices.Clone(old.Truncations), func(t Truncation) bool { return ours(t) && t.Next <= checkpoint })
+	next.Truncations = append(next.Truncations, Truncation{cmd.At, below})
 	r = c.withConnector(&next)
-	r.Values = []int64{int64(next.Truncations[i].Below)}
+	r.Values = []int64{int64(below)}
 	return r
 }
 
