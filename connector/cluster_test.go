@@ -206,7 +206,7 @@ func (c *cluster) killApart(id string, blocks, entries float64) {
 	old := c.disks[id]
 	left := c.sprung(id)
 	if left == nil {
-		left = old.CrashApart(c.rng, blocks, entries)
+		left = old.CrashApart(rand.New(rand.NewPCG(c.seed, c.starts)), blocks, entries)
 	}
 	c.disks[id] = newDisk(left)
 	old.release()

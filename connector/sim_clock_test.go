@@ -49,3 +49,30 @@ func (s *simulation) jumpClock(id string) {
 	s.readClocks()
 	s.clocks[id].set(off, 0)
 }
+
+// misclock sets one node's clock off by a day or a year until the next heal. Half of the time the
+// node boots with it.
+func (s *simulation) misclock(id string) {
+	s.correctClock()
+	off := []time.Duration{24 * time.Hour, 365 * 24 * time.Hour, -24 * time.Hour, -365 * 24 * time.Hour}[s.rng.IntN(4)]
+	s.note("the clock of %s is wrong by %v", id, off)
+	s.readClocks()
+	s.misclocked = id
+	s.clocks[id].set(off, 0)
+	if s.rng.IntN(2) == 0 {
+		s.renew(id, false)
+	}
+	if s.nodes[id] != nil {
+		if stream, _, err := s.readAt(id, s.streams[0].table, 0, rowColumns, lookLimit); err == nil {
+			stream.Close()
+		}
+	}
+}
+
+func (s *simulation) correctClock() {
+	if s.misclocked != "" {
+		s.readClocks()
+		s.clocks[s.misclocked].set(0, 0)
+		s.misclocked = ""
+	}
+}

@@ -24,10 +24,12 @@ func widened(c *configs.Config, n int) *configs.Config {
 	out := *c
 	out.Tables, out.Connectors = slices.Clone(c.Tables), slices.Clone(c.Connectors)
 	for i := range out.Tables {
-		out.Tables[i].Columns = append(slices.Clip(out.Tables[i].Columns), appendedColumns[:n]...)
+		if out.Tables[i].Name != ordersTable { // its columns evolve
+			out.Tables[i].Columns = append(slices.Clip(out.Tables[i].Columns), appendedColumns[:n]...)
+		}
 	}
 	for i := range out.Connectors {
-		if n == len(appendedColumns) {
+		if n == len(appendedColumns) && out.Connectors[i].Table != ordersTable {
 			out.Connectors[i].Add = append(slices.Clip(out.Connectors[i].Add), configs.Add{Column: "came", From: configs.AddOffset})
 		}
 	}

@@ -41,6 +41,9 @@ func refusing(c *configs.Config, on bool) *configs.Config {
 	out := *c
 	out.Connectors = slices.Clone(c.Connectors)
 	for i := range out.Connectors {
+		if out.Connectors[i].Table == ordersTable {
+			continue
+		}
 		out.Connectors[i].OnUnknownField = configs.UnknownFieldIgnore
 		if on {
 			out.Connectors[i].OnUnknownField = configs.UnknownFieldDeadLetter

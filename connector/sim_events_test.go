@@ -37,6 +37,7 @@ func mustHappen() (events []string) {
 	for _, f := range faults {
 		events = append(events, f.name)
 	}
+	events = append(events, "direct write", "evolve", "live read", "write after a truncation", "recovered", "space reclaimed")
 	return append(events, rangePoints...)
 }
 

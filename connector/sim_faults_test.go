@@ -75,6 +75,7 @@ var faults = []fault{
 	{"no coordinator", 2, (*simulation).loseCoordinator},
 	{"broker stops", 2, (*simulation).stopBroker},
 	{"clock jumps", 2, (*simulation).jumpClock},
+	{"clock far off", 4, (*simulation).misclock},
 	{"disk fails", 3, (*simulation).failDisk},
 	{"disk full", 2, func(s *simulation, id string) {
 		s.note("disk of %s is full", id)
@@ -97,6 +98,9 @@ var faults = []fault{
 	{"slow files", 2, (*simulation).slowFlush},
 	{"crash while installing", 3, (*simulation).crashInstalling},
 	{"late owner", 2, (*simulation).lateOwner},
+	{"offsets jump", 3, (*simulation).jumpOffsets},
+	{"truncation", 5, (*simulation).truncateAndWrite},
+	{"quorum lost", 5, (*simulation).loseQuorum},
 }
 
 func (s *simulation) crash(id string) {

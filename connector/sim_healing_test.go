@@ -53,6 +53,8 @@ func simulateHealing(t *testing.T, seed uint64) {
 	h := &healing{simulation: newSimulationOf(t, seed, healingNodes, replicas)}
 	cluster := &h.config.Cluster
 	cluster.RepairAfter, cluster.Nodes, h.spare = simRepairAfter, cluster.Nodes[:nodes], cluster.Nodes[nodes:]
+	h.healing = true
+	h.prepareOrders()
 	defer h.end()
 	h.unwatch = h.watchNodes()
 	defer func() { h.unwatch() }()
@@ -60,12 +62,17 @@ func simulateHealing(t *testing.T, seed uint64) {
 	h.awaitCalm("n1")
 	changes := []func(id string){h.stayAway, h.lose, h.drain, h.undrain, h.add, h.replace, h.remove}
 	for step := range healingSteps {
+		h.phase(step, 0)
 		h.produceSome()
+		h.useOrders()
+		h.phase(step, 1)
 		if h.rng.IntN(2) == 0 {
 			h.healthyAgain() // else most commands would find no majority
 		}
+		h.phase(step, 2)
 		changes[h.rng.IntN(len(changes))](h.anyNode())
 		h.pause(2 * time.Second)
+		h.phase(step, 3)
 		h.disturb()
 		h.checkStep(step)
 		_ = h.removeLeaving() // it is tried again

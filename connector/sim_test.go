@@ -77,6 +77,10 @@ type simulation struct {
 	refuses    bool                 // it makes dead letters of odd records
 	wide       int                  // so many columns it appends to every table
 	replaying  *replays             // nil: dead letters are not replayed
+	orders     *orders              // nil: the seed does not have this table
+	healing    bool                 // nodes come and go
+	misclocked string               // the node whose clock is far off; "": none
+	dealt      []string             // the faults, each with its node
 	refusals   []*kfake.FaultHandle // what Kafka answers with errors
 	trace      []string
 }
@@ -156,12 +160,40 @@ func simSize(rng *rand.Rand) (nodes, replicas int) {
 	return 3, 3
 }
 
-func simulate(t *testing.T, seed uint64) {
-	s := newSimulation(t, seed)
+func simulate(t *testing.T, seed uint64) { newSimulation(t, seed).play() }
+
+// phase gives a part of a step random numbers of its own. How many the parts before it drew depends
+// on how goroutines took turns, and must not decide which faults come next.
+func (s *simulation) phase(step, part int) {
+	s.rng = rand.New(rand.NewPCG(s.seed, uint64(100+10*step+part)))
+}
+
+// TestSeedFixesTheFaults plays a seed twice, on disks that keep other bytes after a crash.
+func TestSeedFixesTheFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestSimulation has the same code under the race detector")
+	}
+	var dealt [2][]string
+	for i := range dealt {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSimulation(t, 2)
+			s.starts = uint64(1000 * i)
+			s.rng = rand.New(rand.NewPCG(uint64(i), 0))
+			s.play()
+			dealt[i] = s.dealt
+		})
+	}
+	if len(dealt[0]) == 0 || !slices.Equal(dealt[0], dealt[1]) {
+		t.Errorf("got the faults %q, and then %q", dealt[0], dealt[1])
+	}
+}
+
+func (s *simulation) play() {
 	defer s.end()
 	defer s.watchNodes()()
 	s.prepareReplays()
 	s.prepareUpgrade()
+	s.prepareOrders()
 	if s.rng.IntN(6) == 0 {
 		s.crashAtPoint("") // in the first start
 	}
@@ -170,18 +202,26 @@ func simulate(t *testing.T, seed uint64) {
 	}
 	s.startAll()
 	for step := range simSteps {
+		s.phase(step, 0)
 		s.produceSome()
+		s.phase(step, 1)
 		s.disturb()
+		s.phase(step, 2)
 		s.cutAtRange(step)
+		s.phase(step, 3)
 		if s.replaying != nil && step == simSteps/2 {
 			s.changeSettings("")
 		}
 		if s.old() && step == simSteps/3 {
 			s.upgrade("")
 		}
+		s.phase(step, 4)
 		s.replaySome()
+		s.useOrders()
+		s.phase(step, 5)
 		s.checkStep(step)
 	}
+	s.phase(simSteps, 0)
 	s.endFaults()
 	s.checkEnd()
 }
@@ -222,6 +262,8 @@ func (s *simulation) checkEnd() {
 	if s.traps.moments != nil {
 		s.lookBack()
 	}
+	s.checkOrders()
+	s.checkSeen()
 	s.checkMarks()
 	s.renewClients()
 	s.stopAll()
@@ -294,7 +336,9 @@ func (s *simulation) disturb() {
 	for _, f := range s.faults {
 		if n -= f.weight; n < 0 {
 			s.traps.happened(f.name)
-			f.do(s, s.anyNode())
+			id := s.anyNode()
+			s.dealt = append(s.dealt, f.name+" "+id)
+			f.do(s, id)
 			break
 		}
 	}
@@ -354,6 +398,7 @@ func (s *simulation) healAll() {
 	s.note("heal")
 	s.disarm()
 	s.healNetwork()
+	s.correctClock()
 	for _, id := range s.ids() {
 		s.goOn(id)
 		s.wires[id].set(false)

@@ -25,7 +25,7 @@ import (
 //     is further. It may lack compactions behind its durable index, if it is that of another replica
 //     which was idle before them: the log brings them again.
 //   - The log goes no further than the manifest.
-//   - No node ever sees a checkpoint go back.
+//   - No node ever sees a checkpoint go back, but by a recovery.
 //   - No range is dropped before a majority of the clocks allows it.
 //   - No disk here loses what it has synced, so no node may find its own log or files wanting, and
 //     all make equal files of a flush.
@@ -206,8 +206,10 @@ func (w *witness) checkpointsLocked(id string, n *Node) {
 	if w.mu.marks[n] == nil {
 		w.mu.marks[n] = map[offsets.Source]int64{}
 	}
-	for _, c := range n.catalog.Checkpoints() {
-		if was := w.mu.marks[n][c.Source]; c.Next < was {
+	checkpoints := n.catalog.Checkpoints()
+	view := n.catalog.Snapshot()
+	for _, c := range checkpoints {
+		if was := w.mu.marks[n][c.Source]; view.Decided(c.Source, c.Next) < was {
 			w.accuseLocked("on %s the checkpoint of %s went back from %d to %d", id, c.Source, was, c.Next)
 		}
 		w.mu.marks[n][c.Source] = c.Next

@@ -73,7 +73,8 @@ var simulated = []mistake{
 	{rules: []string{"an acknowledgement of another cut is taken"}, seeds: 20, finding: rowsLost},
 	{rules: []string{"several entries are in flight", "holes are taken"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"several entries are in flight", "dead letters are dropped by the ledger, not by their key"}, seeds: 60, finding: rowsLost},
-	{rules: []string{"an entry of unknown fate is given up", "an owner is not told that its entry was given up"}, seeds: 20, finding: rowsLost + "|" + notCaughtUp, quick: true},
+	{rules: []string{"an entry of unknown fate is given up", "an owner is not told that its entry was given up",
+		"pieces are not checked for holes"}, seeds: 20, finding: rowsLost + "|" + notCaughtUp, quick: true},
 	{rules: []string{"the checkpoint is what was read"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"the watermark is the highest decision"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"a checkpoint is set, not raised"}, seeds: 300, finding: `checkpoint of .* went back`},
@@ -81,7 +82,7 @@ var simulated = []mistake{
 	{rules: []string{"the first start is not written down"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"a segment begins at its first own row"}, seeds: 20, finding: notCaughtUp + "|" + rowsLost},
 	{rules: []string{"an entry of unknown fate is given up", "an owner is not told that its entry was given up",
-		"an owner goes on behind an entry that was given up", "holes are taken"}, seeds: 20, finding: rowsLost},
+		"an owner goes on behind an entry that was given up", "holes are taken", "pieces are not checked for holes"}, seeds: 20, finding: rowsLost},
 	{rules: []string{"a refusal counts as an acknowledgement", "a segment begins at its first own row"}, seeds: 20, finding: rowsLost, quick: true},
 	{rules: []string{"rows below the ledger are not dropped"}, seeds: 20, finding: rowsDoubled, quick: true},
 	{rules: []string{"the row just below the ledger is not dropped"}, seeds: 20, finding: rowsDoubled},
@@ -113,6 +114,8 @@ var simulated = []mistake{
 	{rules: []string{"a manifest forgets columns that came"}, seeds: 80, finding: replicaOther},
 	{rules: []string{"a replay marks claims before their rows are sent", "marked claims are not sent again"}, seeds: 40, finding: letterWrong},
 	{rules: []string{"nobody finishes what an interrupted replay claimed"}, seeds: 20, finding: letterWrong, quick: true},
+	{rules: []string{"a resent truncation empties newer tablets"}, seeds: 100, finding: `orders: the row .* is missing`},
+	{rules: []string{"a lane moves up to the start of a chunk, not to its first record"}, seeds: 40, finding: notCaughtUp},
 	{rules: []string{"nodes decide by the newest rules that they know"}, seeds: 80, finding: wrongSettings},
 }
 

@@ -1,0 +1,154 @@
+package connector
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	exportplace "nyala/connector/export/place"
+	"nyala/connector/iceberg"
+	"nyala/connector/read/query"
+	"nyala/tools/exported"
+)
+
+// What engines see of the orders after all faults, and whether their space comes back. Rows can be
+// exact while these stand still for a year.
+
+const (
+	liveWithin    = 30 * time.Second // a live table shows a change
+	liveFilesKept = 10 * time.Minute // after a live read, the files that it named stay on disk
+	exportWithin  = 2 * time.Minute  // the export, which is due every 30 s, shows it
+)
+
+// checkOrders asks the oracles of the table. It changes the table first, so that nothing that was
+// written before the last fault can pass for fresh.
+func (s *simulation) checkOrders() {
+	if s.orders == nil {
+		return
+	}
+	s.t.Helper()
+	s.changeOrders(5)
+	s.awaitOrders()
+	s.checkMarks()
+	s.writeOrders(0, 0, 1)
+	rows := s.awaitOrders()
+	began := time.Now()
+	for _, id := range s.ids() {
+		s.await(began.Add(liveWithin), func() error {
+			got, err := s.liveRows(id, 20*time.Second)
+			if err == nil && got != rows {
+				err = fmt.Errorf("the live table on %s is stale: %d rows, want %d", id, got, rows)
+			}
+			return err
+		})
+	}
+	s.await(began.Add(exportWithin), s.compareExport)
+	s.await(time.Now().Add(endLimit), func() error {
+		v, err := s.verify("n1", ordersTable)
+		if err == nil && !v.result.Exact {
+			return &wrongRows{fmt.Sprintf("verify orders: %s, differences %s", text(v.result), text(v.differences))}
+		}
+		return err
+	})
+	s.checkSpace()
+}
+
+// liveRows counts the rows that an Iceberg engine would read.
+func (s *simulation) liveRows(id string, limit time.Duration) (int, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	client := api.Client{Server: id + ":7481", HTTP: s.outsider()}
+	res, err := client.Do(ctx, http.MethodGet, "/iceberg/v1/namespaces/main/tables/orders", nil, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer res.Body.Close()
+	var answer struct{ Metadata iceberg.Table }
+	if err := json.NewDecoder(res.Body).Decode(&answer); err != nil || len(answer.Metadata.Snapshots) == 0 {
+		return 0, err
+	}
+	summary := answer.Metadata.Snapshots[len(answer.Metadata.Snapshots)-1].Summary
+	rows, _ := strconv.Atoi(summary["total-records"])
+	deleted, _ := strconv.Atoi(summary["total-position-deletes"])
+	return rows - deleted, nil
+}
+
+// compareExport wants the newest snapshot of the export to have the table's present rows.
+func (s *simulation) compareExport() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	p, _ := exportplace.Open("/lake/orders", exportplace.Options{FS: s.shared})
+	snapshots, err := exported.Snapshots(ctx, p)
+	if err != nil || len(snapshots) == 0 {
+		return errors.Join(errors.New("the export is stale: it has no snapshot"), err)
+	}
+	rows, err := s.nodes["n1"].reader.Rows(ctx, ordersTable, query.Request{})
+	if err != nil {
+		return err
+	}
+	want, err1 := exported.Texts(rows.Stream)
+	got, err2 := exported.Rows(ctx, p, snapshots[len(snapshots)-1], rows.Columns)
+	if slices.Sort(want); err1 != nil || err2 != nil || !slices.Equal(got, want) {
+		exports := s.nodes["n1"].status(ctx).Exports
+		return errors.Join(fmt.Errorf("the export is stale or wrong: got %q, want %q; %s", got, want, text(exports)), err1, err2)
+	}
+	return nil
+}
+
+// checkSpace deletes the rows that Kafka gave today's range. After the history, a compaction must
+// leave no dead row in its files, and no node may keep a file that its replica does not have.
+func (s *simulation) checkSpace() {
+	s.t.Helper()
+	s.changeOrders(orderKeys)
+	s.awaitOrders()
+	table, _ := s.nodes["n1"].catalog.Snapshot().Table(ordersTable)
+	today, _ := table.Partition(changeDay(0).UnixMicro())
+	tablet := today.Tablets[0]
+	work := func(w tabletWork) (api.TabletWork, error) {
+		n := s.nodes["n1"]
+		view := n.catalog.Snapshot()
+		t, _ := view.Tablet(tablet)
+		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		defer cancel()
+		return n.askLeader(ctx, view, t, w)
+	}
+	s.await(time.Now().Add(endLimit), func() error { _, err := work(flushTablet); return err })
+	s.truncateOrders()
+	s.awaitOrders()
+	time.Sleep(ordersHistory)
+	s.await(time.Now().Add(endLimit), func() error {
+		time.Sleep(10 * time.Second)
+		_, err := work(flushTablet)
+		if err != nil {
+			return err
+		}
+		if done, err := work(compactTablet); err != nil || done.After.Bytes > 0 {
+			return errors.Join(fmt.Errorf("space is not reclaimed: tablet %d has no row, and %+v", tablet, done.After), err)
+		}
+		return nil
+	})
+	if s.seed%5 == 0 { // in few seeds, because idle minutes are dear
+		time.Sleep(liveFilesKept)
+		s.await(time.Now().Add(endLimit), func() error { return s.findParquet(tablet) })
+	}
+	s.traps.happened("space reclaimed")
+}
+
+// findParquet fails if any disk has a Parquet file of a tablet.
+func (s *simulation) findParquet(tablet catalog.TabletID) error {
+	for _, id := range s.ids() {
+		names, _ := s.disks[id].List(fmt.Sprintf("data/%s/%s/%d", id, tabletsDir, tablet))
+		if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".parquet") }) {
+			return fmt.Errorf("space is not reclaimed: tablet %d has no row, and %s has the files %v", tablet, id, names)
+		}
+	}
+	return nil
+}

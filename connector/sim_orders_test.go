@@ -1,0 +1,302 @@
+package connector
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/offsets"
+	"nyala/store/vfs"
+)
+
+// orders is the table in which the features meet that the streams lack: Debezium's changes,
+// truncations, columns that evolve, direct writes, an export and live reads. It has its own model.
+type orders struct {
+	rows      map[int]order // what Kafka's records leave, by id
+	columns   int           // that have evolved: c1 and so on
+	end       int64         // offset after the last record
+	truncated []int64       // offsets of the truncations
+	writes    []*directWrite
+	oldest    int // days ago, of the oldest range
+}
+
+// order is a row that came from Kafka. Its newest evolved column holds its id.
+type order struct {
+	text   string
+	column int
+}
+
+// directWrite is one request with keys of its own. The truncations that were produced before it
+// was acknowledged, and were not known to be over when it began, may or may not delete its rows.
+type directWrite struct {
+	sequence int
+	days     []int // of its rows
+	after    int   // truncations that precede it
+	before   int   // truncations from this number on follow it; -1: it is not acknowledged
+}
+
+const (
+	ordersTable   = "orders"
+	ordersHistory = time.Minute
+	orderKeys     = 40
+	orderDays     = 2 // over which Kafka's keys are spread
+)
+
+const ordersConfig = `
+cluster: {name: test, nodes: [{id: n1, peer: 'n1:7401', http: 'n1:7481', data: data}]}
+kafka: {brokers: ['localhost:9092']}
+tables:
+  - name: orders
+    columns: [{name: at, type: timestamp}, {name: id, type: int64}, {name: text, type: string, nullable: true}]
+    primary_key: [at, id]
+    hash: {columns: [id], buckets: 1}
+    range: {column: at, every: 1d, ahead: 0}
+    history: 1m
+connectors: [{name: orders, topics: [orders], table: orders, format: debezium-json, write: changes, on_unknown_field: evolve}]
+exports: [{table: orders, to: /lake, every: 30s}]
+`
+
+// prepareOrders gives the table to two of three seeds whose nodes do not begin with the first release.
+func (s *simulation) prepareOrders() {
+	if s.old() || rand.New(rand.NewPCG(s.seed, 6)).IntN(3) == 0 {
+		return
+	}
+	more, err := configs.Parse("orders.yaml", []byte(ordersConfig), nil, nil)
+	if err == nil {
+		err = s.broker.CreateTopic(ordersTable, 1, nil)
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	more.Tables[0].Replicas = s.config.Tables[0].Replicas
+	s.config.Tables, s.config.Connectors = append(s.config.Tables, more.Tables...), append(s.config.Connectors, more.Connectors...)
+	s.config.Exports, s.shared = more.Exports, vfs.NewFaulty(vfs.NewMem())
+	s.orders = &orders{rows: map[int]order{}, oldest: orderDays - 1}
+}
+
+// useOrders does some of everything with the table, in the middle of faults.
+func (s *simulation) useOrders() {
+	if s.orders == nil {
+		return
+	}
+	s.changeOrders(1 + s.rng.IntN(20))
+	switch s.rng.IntN(6) {
+	case 0:
+		s.truncateOrders()
+	case 1, 2, 3:
+		s.writeOrders(s.rng.IntN(s.orders.oldest+1), s.rng.IntN(orderDays))
+	}
+	if id := s.anyNode(); s.nodes[id] != nil {
+		if _, err := s.liveRows(id, lookLimit); err == nil {
+			s.traps.happened("live read")
+		}
+	}
+}
+
+func (s *simulation) produceOrders(values ...string) {
+	var records []*kgo.Record
+	for _, v := range values {
+		records = append(records, &kgo.Record{Topic: ordersTable, Value: []byte(v)})
+	}
+	if err := s.producer().ProduceSync(context.Background(), records...).FirstErr(); err != nil {
+		s.t.Fatalf("produce to orders: %v", err)
+	}
+	s.orders.end = records[len(records)-1].Offset + 1
+}
+
+func orderKey(day, id int) string {
+	return fmt.Sprintf(`"at":%q,"id":%d`, changeDay(day).Format(time.RFC3339), id)
+}
+
+// changeOrders produces updates and deletes. Now and then they have a new column.
+func (s *simulation) changeOrders(n int) {
+	o := s.orders
+	if o.columns < 3 && s.rng.IntN(4) == 0 {
+		o.columns++
+		s.traps.happened("evolve")
+	}
+	var values []string
+	for i := range n {
+		id := s.rng.IntN(orderKeys)
+		if i > 0 && s.rng.IntN(5) == 0 {
+			delete(o.rows, id)
+			values = append(values, fmt.Sprintf(`{"before":{%s},"after":null,"source":{},"op":"d"}`, orderKey(id%orderDays, id)))
+			continue
+		}
+		o.rows[id] = order{fmt.Sprint("change ", s.rng.Uint32()), o.columns}
+		evolved := ""
+		if o.columns > 0 {
+			evolved = fmt.Sprintf(`,"c%d":%d`, o.columns, id)
+		}
+		values = append(values,
+			fmt.Sprintf(`{"before":null,"after":{%s,"text":%q%s},"source":{},"op":"u"}`, orderKey(id%orderDays, id), o.rows[id].text, evolved))
+	}
+	s.produceOrders(values...)
+}
+
+func (s *simulation) truncateOrders() {
+	s.note("orders are truncated")
+	s.produceOrders(truncateEvent)
+	clear(s.orders.rows)
+	s.orders.truncated = append(s.orders.truncated, s.orders.end-1)
+}
+
+// truncateAndWrite writes a new range as soon as a truncation shows, and cuts the power of all nodes
+// before the checkpoint is likely to have passed it.
+func (s *simulation) truncateAndWrite(string) {
+	if s.orders == nil || !s.healthyAgain() {
+		return
+	}
+	fromKafka := func() (n int, ok bool) {
+		if s.nodes["n1"] == nil {
+			return 0, false
+		}
+		rows, err := s.readOrders("n1", lookLimit)
+		return len(slices.DeleteFunc(rows, func(row string) bool { return !strings.Contains(row, "|change ") })), err == nil
+	}
+	s.changeOrders(1)
+	if !s.soon(func() bool { s.checkMarks(); return s.marks[s.ordersSource()] >= s.orders.end }) {
+		return
+	}
+	s.truncateOrders()
+	if !s.soon(func() bool { n, ok := fromKafka(); return ok && n == 0 }) {
+		return
+	}
+	s.orders.oldest++
+	if w := s.writeOrders(s.orders.oldest); w != nil {
+		w.after = len(s.orders.truncated) // its range is newer than the truncation
+		s.traps.happened("write after a truncation")
+	}
+	for _, id := range s.ids() {
+		s.crash(id)
+	}
+}
+
+// soon reports whether something holds within some seconds.
+func (s *simulation) soon(holds func() bool) bool {
+	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if holds() {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *simulation) ordersSource() offsets.Source {
+	return offsets.Source{Connector: ordersTable, Topic: s.broker.TopicInfo(ordersTable).TopicID}
+}
+
+// writeOrders begins a direct write with a row in each of some days. It returns nil if the write
+// before it is still not acknowledged, which it sends again.
+func (s *simulation) writeOrders(days ...int) *directWrite {
+	o := s.orders
+	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.sendWrite(s.anyNode(), o.writes[n-1]) != nil {
+		return nil
+	}
+	w := &directWrite{sequence: len(o.writes) + 1, days: days, before: -1}
+	w.after, _ = slices.BinarySearch(o.truncated, s.marks[s.ordersSource()])
+	o.writes = append(o.writes, w)
+	err := s.sendWrite(s.anyNode(), w)
+	s.note("direct write %d: %v", w.sequence, err)
+	return w
+}
+
+func (w *directWrite) id(row int) int { return 100*w.sequence + row }
+
+func (s *simulation) sendWrite(id string, w *directWrite) error {
+	var body strings.Builder
+	for row, day := range w.days {
+		fmt.Fprintf(&body, `{%s,"text":"direct"}`+"\n", orderKey(day, w.id(row)))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 3*lookLimit)
+	defer cancel()
+	client := api.Client{Server: id + ":7481", HTTP: s.outsider()}
+	query := url.Values{"source": {"sim"}, "sequence": {fmt.Sprint(w.sequence)}}
+	res, err := client.Send(ctx, http.MethodPost, "/api/v1/tables/orders/rows", query, "", strings.NewReader(body.String()))
+	if err != nil {
+		return err
+	}
+	w.before = len(s.orders.truncated)
+	s.traps.happened("direct write")
+	return res.Body.Close()
+}
+
+func (s *simulation) readOrders(id string, limit time.Duration, more ...string) ([]string, error) {
+	stream, _, err := s.readAt(id, ordersTable, 0, append([]string{"id", "text"}, more...), limit)
+	if err != nil {
+		return nil, err
+	}
+	return tableRows(stream)
+}
+
+// awaitOrders finishes the last direct write, waits until the table is what the model says, and
+// returns its number of rows.
+func (s *simulation) awaitOrders() (rows int) {
+	s.t.Helper()
+	o := s.orders
+	s.await(time.Now().Add(endLimit), func() (err error) {
+		if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 {
+			if err := s.sendWrite("n1", o.writes[n-1]); err != nil {
+				return err
+			}
+		}
+		if next, _ := s.nodes["n1"].catalog.Checkpoint(s.ordersSource()); next < o.end {
+			return fmt.Errorf("orders: checkpoint of partition 0 is %d, want %d", next, o.end)
+		}
+		rows, err = s.compareOrders("n1")
+		return err
+	})
+	return rows
+}
+
+func (s *simulation) compareOrders(id string) (int, error) {
+	o := s.orders
+	var evolved []string
+	for c := range o.columns {
+		evolved = append(evolved, fmt.Sprint("c", c+1))
+	}
+	rows, err := s.readOrders(id, 20*time.Second, evolved...)
+	if err != nil {
+		return 0, err
+	}
+	line := func(id int, row order) string {
+		cells := slices.Repeat([]string{"NULL"}, o.columns)
+		if row.column > 0 {
+			cells[row.column-1] = fmt.Sprint(id)
+		}
+		return strings.Join(append([]string{fmt.Sprint(id), row.text}, cells...), "|")
+	}
+	must := map[string]bool{} // a row that is not listed must not be there
+	for id, row := range o.rows {
+		must[line(id, row)] = true
+	}
+	for _, w := range o.writes {
+		for row := range w.days {
+			if w.before == len(o.truncated) {
+				must[line(w.id(row), order{text: "direct"})] = w.after == len(o.truncated)
+			}
+		}
+	}
+	for _, row := range rows {
+		if _, may := must[row]; !may {
+			return 0, &wrongRows{fmt.Sprintf("orders: the row %s is there twice, or must not be there", row)}
+		}
+		delete(must, row)
+	}
+	for _, row := range slices.Sorted(maps.Keys(must)) {
+		if must[row] {
+			return 0, &wrongRows{fmt.Sprintf("orders: the row %s is missing", row)}
+		}
+	}
+	return len(rows), nil
+}

@@ -1,0 +1,90 @@
+package connector
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/store/vfs"
+)
+
+// loseQuorum cuts a node off while the others acknowledge records, direct writes and replays. Then
+// a majority of the replicas loses its disks, and the operator runs `nyala unsafe recover`. Kafka
+// still has the records, so all oracles hold afterwards, but for those that nothing goes back.
+func (s *simulation) loseQuorum(left string) {
+	if s.wiped || s.old() || s.healing || !s.healthyAgain() {
+		return
+	}
+	s.finishSettings()
+	if s.replaying != nil {
+		s.replaying.wg.Wait()
+	}
+	s.awaitTruth() // no change of settings is under way, and the node has all that snapshots have seen
+	if s.orders != nil {
+		s.awaitOrders()
+	}
+	if !s.soon(func() bool { return s.nodes[left].catalog.Snapshot().Format == catalog.NewestFormat }) || !s.healthyAgain() {
+		return
+	}
+	others := slices.DeleteFunc(s.ids(), func(id string) bool { return id == left })
+	s.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	lost := others[:s.config.Cluster.Replicas/2+1]
+	s.note("%s is cut off, and then %v are lost", left, lost)
+	s.wiped = true
+	time.Sleep(2 * time.Second)
+	s.isolate(left, true)
+	time.Sleep(8 * time.Second) // the others elect their leaders
+	s.produceSome()
+	var doubtful *directWrite
+	if s.orders != nil {
+		s.changeOrders(10)
+		doubtful = s.writeOrders(0, 1)
+	}
+	if s.replaying != nil && len(s.ids()) == 3 { // with more nodes a row could outlive its claim, which the oracle forbids
+		s.replayFrom(lost[0])
+		s.replaying.wg.Wait()
+	}
+	time.Sleep(3 * time.Second)
+	for _, id := range lost {
+		s.kill(id, 0)
+		s.disks[id] = newDisk(vfs.NewMem())
+	}
+	s.eyes.forgetHistory(lost)
+	s.isolate(left, false)
+	time.Sleep(5 * time.Second)
+	s.await(time.Now().Add(endLimit), func() error {
+		_, err := s.recovery(left, http.MethodPost, lost...)
+		return err
+	})
+	s.traps.happened("recovered")
+	clear(s.marks)
+	clear(s.ledgers)
+	if s.traps.moments != nil {
+		s.traps.Lock()
+		s.traps.moments.list, s.traps.moments.until = nil, time.Time{} // what was read as of then is gone
+		s.traps.Unlock()
+	}
+	if doubtful != nil {
+		doubtful.before = -1 // the runbook says to send it again
+	}
+	s.healAll()
+	s.await(time.Now().Add(endLimit), func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+		defer cancel()
+		_, err := s.nodes["n1"].reader.Node.Barrier(ctx, 0)
+		return err
+	})
+	s.awaitTruth()
+}
+
+// forgetHistory is for a recovery: logs go on differently from where the last replicas stood.
+func (w *witness) forgetHistory(lost []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	clear(w.mu.manifests)
+	for _, id := range lost {
+		delete(w.mu.nodes, id)
+	}
+}
