@@ -4,6 +4,7 @@ package connector
 // timestamps. Package clustertime has the rules.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -36,9 +37,10 @@ type clocks struct {
 	agreed chan struct{} // closed when the clocks of a quorum were first compared
 	mu     struct {      // order: mu, then the Clock's
 		sync.Mutex
-		asked     map[string]bool // peers that were asked since the start, with or without an answer
-		retention catalog.Micros  // the stored retention clock
-		seen      time.Time       // when this node first saw that value
+		asked     map[string]bool                // peers that were asked since the start, with or without an answer
+		retention catalog.Micros                 // the stored retention clock
+		seen      time.Time                      // when this node first saw that value
+		overdue   map[catalog.TabletID]time.Time // since when each table's oldest range is due, by its first tablet
 	}
 }
 
@@ -76,7 +78,9 @@ func (c *clocks) run(ctx context.Context) {
 	for stored := int64(0); ctx.Err() == nil; wait.Sleep(ctx, clocksEvery) {
 		c.count(c.n.options.Node)
 		c.Observe(stored)
-		if stored = c.latestStored(); stored <= int64(c.times().Timestamp) {
+		at := c.times()
+		c.noteOverdue(at)
+		if stored = c.latestStored(); stored <= int64(at.Timestamp) {
 			stored = 0
 		}
 	}
@@ -157,6 +161,32 @@ func (c *clocks) latestStored() int64 {
 		latest = max(latest, r.tablet.LastTimestamp())
 	}
 	return latest
+}
+
+// noteOverdue remembers since when ranges have waited for their drop.
+func (c *clocks) noteOverdue(at catalog.Times) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	overdue := map[catalog.TabletID]time.Time{}
+	for _, t := range c.n.catalog.Snapshot().Tables {
+		if t.Retain > 0 && len(t.Partitions) > 0 && t.Partitions[0].High <= t.Due(at) {
+			id := t.Partitions[0].Tablets[0]
+			overdue[id] = cmp.Or(c.mu.overdue[id], time.Now())
+		}
+	}
+	c.mu.overdue = overdue
+}
+
+// overdueFor is how long the oldest range of a table has been due.
+func (c *clocks) overdueFor(t *catalog.Table) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(t.Partitions) > 0 {
+		if since, ok := c.mu.overdue[t.Partitions[0].Tablets[0]]; ok {
+			return time.Since(since)
+		}
+	}
+	return 0
 }
 
 // awaitAgreed waits until the clocks of a quorum were compared, or ctx is done.

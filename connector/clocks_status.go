@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	clocksNoted   = time.Minute // timestamps and retention may differ so much from the time of day without a note
-	confirmWithin = time.Hour   // of the time that the operator has seen
+	clocksNoted   = time.Minute     // timestamps and retention may differ so much from the time of day without a note
+	overdueNoted  = 5 * time.Minute // and a range may stay so long after it is due
+	confirmWithin = time.Hour       // of the time that the operator has seen
 )
 
 func span(m catalog.Micros) time.Duration {
@@ -53,6 +54,9 @@ func (c *clocks) addToStatus(s *api.Status, view *catalog.Snapshot) {
 			s.Healthy = false
 			s.Reasons = append(s.Reasons, fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records wait: %s",
 				t.Name, t.KeptFrom(), now, remedy))
+		case c.overdueFor(t) > overdueNoted:
+			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: "+
+				"its tablets need all their replicas, and checkpoints past their rows", t.Name)
 		case lag > clocksNoted:
 			warn("table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
 				t.Name, lag, now, remedy)
@@ -132,6 +136,6 @@ func (c *clocks) confirm(w http.ResponseWriter, r *http.Request) error {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the time may not be confirmed, try again: %v", err)
 	}
 	c.Observe(int64(at.Now))
-	c.n.log.Warn("time confirmed by an operator", "time", out.Time, "retention_clock", out.Retention)
+	c.n.log.Warn("time confirmed by an operator", "confirmed", out.Time, "retention_clock", out.Retention)
 	return web.WriteJSON(w, out)
 }

@@ -247,7 +247,7 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 			before.Format(time.RFC3339Nano): "100\n", "now": "110\n", "1h ago": "history_too_old",
 		} {
 			if w := c.askSite("n3", http.MethodGet, "/api/v1/tables/events/rows?count=true&at="+url.QueryEscape(at)); !strings.Contains(w.Body.String(), want) {
-				t.Errorf("as of %s: got %s, want %s", at, w.Body, want)
+				t.Errorf("as of %s: got %q, want %q", at, w.Body, want)
 			}
 		}
 		time.Sleep(3 * time.Minute)
@@ -333,5 +333,26 @@ func TestStuckProducerDoesNotStopRetention(t *testing.T) {
 		if err != nil || failed != nil || len(letters) == 0 || !v.result.Exact || !v.result.Complete {
 			t.Errorf("%d dead letters, %v; verify: %s, %s, %v", len(letters), err, text(v.result), text(v.differences), failed)
 		}
+	})
+}
+
+// A tablet cannot sleep while a replica is down, so it would be useless to wait for its drop.
+func TestDueRangeTakesRowsWhileANodeIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClockCluster(t, 3, retainConfig("every: 1m, ahead: 1, retain: 1m"))
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		stuck := time.Now()
+		c.kill("n3", 1)
+		time.Sleep(time.Until(stuck.Truncate(time.Minute).Add(2*time.Minute + time.Second)))
+		c.produceAt(stuck.UnixMilli())
+		time.Sleep(10 * time.Second)
+		if rows, _ := c.count("n1", 0); rows != 1 {
+			t.Errorf("got %d rows, want the one of the range that is due", rows)
+		}
+		time.Sleep(overdueNoted)
+		c.wantWarning("n1", "table events: its oldest range is due and cannot be dropped")
+		c.start("n3")
+		c.await("n1", 0)
 	})
 }

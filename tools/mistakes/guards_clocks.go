@@ -18,7 +18,7 @@ func init() {
 			if $broken {
 				return 0
 			}
-			`}}}, "connector", "TestTimestampsThatAreAheadKeepRunning", "want|dead rows"},
+			`}}}, "connector", "TestTimestampsThatAreAheadKeepRunning", "as of .*: got"},
 		guard{rule{"retention follows every step of the clocks", []edit{{retention,
 			`if t.Retain > 0 && at.Now-at.Retention`, `if !$broken && t.Retain > 0 && at.Now-at.Retention`}}},
 			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 1 offsets"},
@@ -32,6 +32,9 @@ func init() {
 		guard{rule{"records are skipped while the floor is ahead", []edit{{retention,
 			`return t.floorAbove(now)`, `$code && !$broken`}}},
 			"connector", "TestRecordsWaitWhileTheFloorIsAhead", "1 records were skipped"},
+		guard{rule{"reads keep a closed tablet awake", []edit{{"store/idle.go",
+			`if s.closed > s.durable.Index`, `$code && !$broken`}}},
+			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 2 offsets"},
 		guard{rule{"records keep a range awake that is due", []edit{{"connector/range_gate.go",
 			`if !t.Closing(at)`, `$code || $broken`}}},
 			"connector", "TestStuckProducerDoesNotStopRetention", "has kept rows for"},
