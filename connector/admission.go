@@ -257,10 +257,10 @@ func (a *admission) rejectsOlder() bool { return a.n.catalog.Snapshot().Format >
 // pass no handshake.
 const clusterHeader = "Nyala-Cluster-Id"
 
-// checkRequest rejects an HTTP request from a node of another cluster. While this node may not join, it
-// also rejects those for a table, which would wait for a leader.
+// checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this node,
+// it also rejects those for a table, which would wait for a leader.
 func (a *admission) checkRequest(r *http.Request) error {
-	if why := a.held.Load(); why != nil && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
+	if why := a.held.Load(); why != nil && len(a.n.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)
 	}
 	other := r.Header.Get(clusterHeader)

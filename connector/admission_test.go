@@ -481,7 +481,36 @@ func TestCatalogSetAsideByOlderReleaseIsUsed(t *testing.T) {
 			}
 		}
 		c.startAll()
+		if c.nodes["n1"].catalog.Snapshot().Cluster.ID == "" {
+			t.Fatal("n1 starts without its catalog")
+		}
 		c.await("n1", 101)
 		c.awaitHealthy("n1")
+	})
+}
+
+// TestDisksOfUnmountedDataDirectoryAreKept: the volume of `data` is missing, and those of `disks` are not.
+func TestDisksOfUnmountedDataDirectoryAreKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDiskCluster(t, 1, 1)
+		defer c.stopAll()
+		c.stop("n1")
+		d := c.disks["n1"]
+		before := tree(t, d.Mem, "a")
+		volume := tree(t, d.Mem, "data")
+		for name := range volume {
+			put(t, d.Mem, name, nil)
+		}
+		if err := c.tryStart("n1"); err == nil || !strings.Contains(err.Error(), "data/n1 are both mounted") {
+			t.Fatalf("the start says %v, want it to ask for the volume", err)
+		}
+		if !maps.EqualFunc(before, tree(t, d.Mem, "a"), slices.Equal) {
+			t.Error("the disk was changed")
+		}
+		for name, data := range volume {
+			put(t, d.Mem, name, append([]byte{}, data...))
+		}
+		c.start("n1")
+		c.await("n1", 200)
 	})
 }

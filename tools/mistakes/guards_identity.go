@@ -30,7 +30,7 @@ func init() {
 			if $broken {
 				return nil
 			}`}}},
-			"connector", "TestCatalogSetAsideByOlderReleaseIsUsed", `got 0 offsets`},
+			"connector", "TestCatalogSetAsideByOlderReleaseIsUsed", `starts without its catalog`},
 		guard{rule{"a tablet's file of a newer format is repaired", skip("store/damage.go", `errors.Is(err, vfs.ErrNewerFormat)`)},
 			"connector", "TestNewerFormatIsNotDamage", `taken for damage`},
 	)
