@@ -54,7 +54,7 @@ var modelled = []mistake{
 const (
 	olderRow      = `key -?\d+ is .*(want one of|which is none of|was number \d+ of)`
 	rowsLost      = `key -?\d+ is missing|neither a row nor a dead letter|dead letter .* is missing|"missing row"|` + olderRow
-	rowsDoubled   = `is there twice|applied twice|` + olderRow
+	rowsDoubled   = `is there twice|applied twice|another replay did something|` + olderRow
 	wrongSettings = `its settings want one|under decision \d+ of|is a row and a dead letter`
 	letterWrong   = `dead letter .* is claimed: `
 	notCaughtUp   = `checkpoint of partition \d+ is \d+, want \d+`
