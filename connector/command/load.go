@@ -84,8 +84,8 @@ func filesToLoad(names []string) (files []string, err error) {
 		var m api.ExportManifest
 		text, err := os.ReadFile(filepath.Join(name, "_manifest.json"))
 		if err != nil || json.Unmarshal(text, &m) != nil {
-			return nil, fmt.Errorf("%s is a folder without the manifest of an export: name the table's folder of an export, or files, such as %s",
-				name, parquetPattern(name))
+			return nil, fmt.Errorf("%s is a folder without the manifest of an export: "+
+				"name the table's folder of an export, or files, such as %s", name, parquetPattern(name))
 		}
 		if m.Format != api.ExportFormat {
 			return nil, fmt.Errorf("%s is no export of a whole table: of an export of changes, load the files of deleted keys with --op delete, and then the others", name)

@@ -55,7 +55,8 @@ func Open(file *io.SectionReader) (*File, error) {
 				return nil, fmt.Errorf("%w: the file has encrypted columns", errors.ErrUnsupported)
 			}
 			if _, err := compress.GetCodec(compress.Compression(c.MetaData.Codec)); err != nil {
-				return nil, fmt.Errorf("%w: Parquet compressed with %s: use zstd, snappy, gzip or LZ4_RAW", errors.ErrUnsupported, c.MetaData.Codec)
+				return nil, fmt.Errorf("%w: Parquet compressed with %s: use zstd, snappy, gzip or LZ4_RAW",
+					errors.ErrUnsupported, c.MetaData.Codec)
 			}
 		}
 	}

@@ -79,7 +79,8 @@ func Entries(ctx context.Context, p place.Place, s iceberg.Snapshot) (all []Entr
 	err := records(ctx, p, s.List, func(manifest map[string]any) error {
 		return records(ctx, p, manifest["manifest_path"].(string), func(entry map[string]any) error {
 			file, status := entry["data_file"].(map[string]any), entry["status"].(int32)
-			e := Entry{Name: nameIn(p, file["file_path"].(string)), Deletes: file["content"].(int32) != 0, Added: status == 1, Removed: status == 2}
+			e := Entry{Name: nameIn(p, file["file_path"].(string)), Deletes: file["content"].(int32) != 0}
+			e.Added, e.Removed = status == 1, status == 2
 			for _, bound := range file["upper_bounds"].([]any) {
 				e.Bounded = append(e.Bounded, bound.(map[string]any)["key"].(int32))
 			}

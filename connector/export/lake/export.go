@@ -141,7 +141,8 @@ func (a *attempt) claim(ctx context.Context) error {
 		if names, err = a.Place.List(ctx, metadataDir); err != nil {
 			return err
 		}
-		if !isExportOf(&a.table, s.TableID) && slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, ".metadata.json") }) {
+		hasTable := slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, ".metadata.json") })
+		if hasTable && !isExportOf(&a.table, s.TableID) {
 			return fmt.Errorf("%s holds another Iceberg table: export to an empty place", uri)
 		}
 		if err = a.Place.PutNew(ctx, claimName, []byte(want)); err == nil || errors.Is(err, fs.ErrExist) {

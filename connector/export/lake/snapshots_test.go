@@ -150,8 +150,9 @@ func TestMetadataGrowLinearlyWithSnapshots(t *testing.T) {
 	w := newWorld(t)
 	w.Write(0, 2)
 	p := on(w.disk)
+	o := Options{Source: manyPartitions{w.Model}, Table: "events", Place: p, FileBytes: 1 << 20, Keep: 100 * time.Hour}
 	for range 30 {
-		must(Export(t.Context(), Options{Source: manyPartitions{w.Model}, Table: "events", Place: p, FileBytes: 1 << 20, Keep: 100 * time.Hour}))
+		must(Export(t.Context(), o))
 	}
 	total := 0
 	for _, name := range must(p.List(t.Context(), metadataDir)) {
@@ -221,7 +222,8 @@ func TestAnExportOfReleaseBf2ae78Continues(t *testing.T) {
 		t.Error("the table's owner is not recognized")
 	}
 
-	for i, change := range []func(){func() {}, func() { w.Delete(4, 6) }, func() { w.Delete(1000, 1005); w.Write(30, 31) }, func() {}, func() {}} {
+	idle := func() {}
+	for i, change := range []func(){idle, func() { w.Delete(4, 6) }, func() { w.Delete(1000, 1005); w.Write(30, 31) }, idle, idle} {
 		change()
 		if done := w.export(); done.RepairedTablets > 0 || done.WrittenRows > 1 {
 			t.Errorf("export %d: got %+v, want only the changes written", i, done)

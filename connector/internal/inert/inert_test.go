@@ -56,7 +56,8 @@ func TestEscapedJSONKeepsItsMeaning(t *testing.T) {
 
 func TestFormulasAreMarkedAsText(t *testing.T) {
 	for text, want := range map[string]string{
-		"=1+1": "'=1+1", "+1": "'+1", "-x": "'-x", "@SUM(A1)": "'@SUM(A1)", "\tx": "'\tx", "\r=1": "'\r'=1", "  =1": "'  =1", "＝1": "'＝1",
+		"=1+1": "'=1+1", "+1": "'+1", "-x": "'-x", "@SUM(A1)": "'@SUM(A1)", "\tx": "'\tx", "\r=1": "'\r'=1", "  =1": "'  =1",
+		"＝1":     "'＝1",
 		"\x00=1": "'\x00=1", "a;=1;b": "a;'=1;b", `a;"=1"`: `a;'"=1"`, "": "", "a=1": "a=1", "a;b;": "a;b;", "'=1": "'=1",
 		"\t=1": "'\t=1", "a\r\n=1\r\nb": "a\r\n'=1\r\nb",
 	} {
