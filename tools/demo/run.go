@@ -194,6 +194,8 @@ func (d *demo) banner(temporary bool) {
 	for _, line := range []string{"status%s", "scan events%s --limit 5", "scan events%s --where 'tenant = 7' --count", "offsets%s"} {
 		s.say("  %s", s.in(bold, os.Args[0]+" "+fmt.Sprintf(line, server)))
 	}
+	sql := os.Args[0] + " sql" + server + ` "select country, count(*) from events group by 1"`
+	s.say("  %s    # needs duckdb on the PATH", s.in(bold, sql))
 	s.say("")
 }
 
