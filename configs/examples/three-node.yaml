@@ -3,9 +3,9 @@ cluster:
   name: tracking
   replicas: 3                          # of each tablet; odd
   nodes:
-    - {id: n1, peer: 10.0.0.1:7401, http: 10.0.0.1:7481, data: /var/lib/nyala, rack: a}
-    - {id: n2, peer: 10.0.0.2:7401, http: 10.0.0.2:7481, data: /var/lib/nyala, rack: b}
-    - {id: n3, peer: 10.0.0.3:7401, http: 10.0.0.3:7481, data: /var/lib/nyala, rack: c}
+    - {id: n1, peer: 10.0.0.1:7401, http: 10.0.0.1:7481, data: /var/lib/nyala/data, rack: a}
+    - {id: n2, peer: 10.0.0.2:7401, http: 10.0.0.2:7481, data: /var/lib/nyala/data, rack: b}
+    - {id: n3, peer: 10.0.0.3:7401, http: 10.0.0.3:7481, data: /var/lib/nyala/data, rack: c}
 
 node:                                  # the same on every node; each key is also a flag of `nyala run`
   memory: 4GiB                         # for rows that are not on disk yet, and for caches
