@@ -11,7 +11,7 @@ import (
 )
 
 // NewestRelease is the commit of the newest release from which upgrades are tested.
-const NewestRelease = "2879cb0"
+const NewestRelease = "bf2ae78"
 
 // Build builds today's nyala into a folder.
 func Build(dir string) (binary string, err error) {

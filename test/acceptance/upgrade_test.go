@@ -17,17 +17,16 @@ import (
 
 // release is a version whose data and nodes today's must get along with.
 type release struct {
-	commit   string
-	settings uint32 // version of the connectors' settings that is in force behind the upgrade
-	files    int    // DiskRowSets that a node has at least when the upgrade begins
+	commit string
+	files  int // DiskRowSets that a node has at least when the upgrade begins
 }
 
 var releases = []release{
-	{"9e26a73", 2, 2000},  // the first one: connectors get newer rules of the decoder
-	{"ae27b39", 1, 0},     // before tablets slept
-	{"3eec91b", 1, 0},     // before replicas moved by themselves
-	{"f31ee6e", 1, 0},     // before other formats than JSON
-	{NewestRelease, 1, 0}, // format 5 of the catalog
+	{"9e26a73", 2000},  // the first one
+	{"ae27b39", 0},     // before tablets slept
+	{"3eec91b", 0},     // before replicas moved by themselves
+	{"f31ee6e", 0},     // before other formats than JSON
+	{NewestRelease, 0}, // format 5 of the catalog
 }
 
 // build builds the release from the repository's history.
@@ -110,17 +109,17 @@ func upgrade(t *testing.T, from release) {
 		}})
 	}
 	r.run(steps, 100_000)
-	r.await("going by the newest rules", from.isOver)
+	r.await("going by the newest rules", isUpgraded)
 	r.await("merged", merged)
 	r.settle()
 	r.finish()
 	r.upgradeOne(from, before, today)
 }
 
-// isOver tells whether all connectors go by the newest rules, and nothing is left to say of the upgrade.
-func (r release) isOver(s api.Status) bool {
+// isUpgraded tells whether all connectors go by the newest rules, and nothing is left to say of the upgrade.
+func isUpgraded(s api.Status) bool {
 	for _, c := range s.Connectors {
-		if c.Decision != r.settings {
+		if c.Decision != 2 { // every release has older rules, so the upgrade brings one settings version
 			return false
 		}
 	}
@@ -153,7 +152,7 @@ func (r *trial) upgradeOne(from release, old, today string) {
 		r.Fatalf("nyala check of what release %s wrote: %v\n%s", from.commit, err, out)
 	}
 	r.must(one.Nodes[0].Start())
-	_, err = one.Await(r.ctx, "going by the newest rules", from.isOver)
+	_, err = one.Await(r.ctx, "going by the newest rules", isUpgraded)
 	r.must(err)
 	after, err := one.Run(r.ctx, 0, "scan", "events", "--count")
 	r.must(err)
