@@ -149,8 +149,8 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	default:
 		text += fmt.Sprintf(" loaded (%s)", l.Op)
 	}
-	if len(r.FromPath) > 0 {
-		text += "; " + strings.Join(r.FromPath, ", ") + " from the path"
+	if r.FromPath != "" {
+		text += "; " + r.FromPath + " from the path"
 	}
 	if r.Ignored > 0 && l.Op == "insert" {
 		text += fmt.Sprintf("; %s changed nothing: the table had the key", count(r.Ignored))

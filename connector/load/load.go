@@ -49,7 +49,7 @@ type Result struct {
 	Timestamp int64 // as of which all are there
 	Begun     bool  // rows may have been written, by this run or an earlier one
 
-	FromPath []string // the columns that were filled from the file's path
+	FromPath string // the columns that were filled from the file's path, separated by commas
 }
 
 // position is how far a load has come. Its sequence number has the three in its decimal digits.
@@ -110,8 +110,11 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	if in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), l.File); err == nil { // else check reports it
 		partition = in.Partition
 	}
-	for _, p := range partition {
-		r.FromPath = append(r.FromPath, l.File.Columns[p.Column].Name)
+	for i, p := range partition {
+		if i > 0 {
+			r.FromPath += ", "
+		}
+		r.FromPath += l.File.Columns[p.Column].Name
 	}
 	source, err := l.sourceOf(file, partition)
 	if err != nil {
