@@ -40,6 +40,16 @@ var leaves = map[string][]string{
 	"store/vfs": {"raftlog"},
 }
 
+// moved maps the former import paths of packages to their current ones. A former path forwards to
+// its current one, even upwards, and nothing here imports it.
+var moved = map[string]string{
+	"connector/child": "tools/child",
+	"connector/demo":  "tools/demo",
+	"connector/perf":  "tools/perf",
+	"connector/query": "connector/read/query",
+	"ingest/broker":   "tools/broker",
+}
+
 // outside says which rooms may import a package from elsewhere. The longest prefix of its path that
 // stands here decides; what does not stand here may not be imported at all: a new one is a
 // decision, and has its reason in docs/dependencies.md.
@@ -205,6 +215,12 @@ func importFault(f sourceFile, imported string) string {
 }
 
 func ownImportFault(from, to string) string {
+	if current, ok := moved[to]; ok {
+		return "the package has moved to " + current
+	}
+	if current, ok := moved[from]; ok && current == to {
+		return ""
+	}
 	if from == foundation {
 		return "the package imports nothing of ours"
 	}
@@ -335,6 +351,9 @@ func TestImportRules(t *testing.T) {
 		{"ingest/run.go", "nyala/configs", false},
 		{"ingest/run.go", "nyala/store/batch", true},
 		{"ingest/run.go", "nyala/connector", false},
+		{"ingest/broker/deprecated.go", "nyala/tools/broker", true},
+		{"ingest/broker/deprecated.go", "nyala/tools/demo", false},
+		{"ingest/run.go", "nyala/ingest/broker", false},
 		{"store/tablet.go", "nyala/raftlog", false},
 		{"raftlog/wal/wal.go", "nyala/store/vfs", true},
 		{"raftlog/wal/wal.go", "nyala/store", false},

@@ -92,6 +92,10 @@ type Options struct {
 	// is never changed. nil means that Settings never change.
 	Settings
 	SettingsVersions func() (*SettingsVersions, error)
+	// Deprecated: use SettingsVersions, which takes precedence.
+	Decisions func() (*SettingsVersions, error)
+	// Deprecated: it has no effect. Rows are always grouped by tablet.
+	BlockTablets int
 
 	Start           Start
 	OutOfRange      OutOfRange

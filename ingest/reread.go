@@ -46,7 +46,9 @@ type RereadSource struct {
 	Compacted bool
 	Skipped   int64 // offsets below Wanted that Kafka has, if starts are checked
 
-	unknown offsetSet // of Wanted: records that were refused for an unknown schema; nil: not read yet
+	// The records of Wanted that were rejected for an unknown schema; nil: not read yet. It is a
+	// pointer so that the struct stays comparable.
+	unknown *offsetSet
 }
 
 // Rereader reads records again that were ingested before, and turns them into rows as ingestion

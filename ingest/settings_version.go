@@ -99,10 +99,13 @@ var errBeginAgain = errors.New("ingest: the owner must begin again")
 
 // settingsVersions are the present versions.
 func (o *Options) settingsVersions() (*SettingsVersions, error) {
-	if o.SettingsVersions == nil {
-		return &SettingsVersions{Each: []SettingsVersion{{Settings: o.Settings}}}, nil
+	switch {
+	case o.SettingsVersions != nil:
+		return o.SettingsVersions()
+	case o.Decisions != nil:
+		return o.Decisions()
 	}
-	return o.SettingsVersions()
+	return &SettingsVersions{Each: []SettingsVersion{{Settings: o.Settings}}}, nil
 }
 
 // useSettingsAt prepares the worker for the record at an offset. The first call takes the versions

@@ -66,14 +66,19 @@ func (w *worker) recallUnknown(offset int64) error {
 }
 
 // recallUnknown follows the second rule for the converter of a settings version, once for a source.
-func (c *rereadConverter) recallUnknown(ctx context.Context, s *RereadSource, version int) (err error) {
+func (c *rereadConverter) recallUnknown(ctx context.Context, s *RereadSource, version int) error {
 	o := &c.options.Connector
 	if s.unknown == nil && o.mayLackSchemas(&c.versions.Each[version].Settings) {
-		if s.unknown, err = o.unknownSchemas(ctx, s.Source, s.Wanted); err != nil {
+		unknown, err := o.unknownSchemas(ctx, s.Source, s.Wanted)
+		if err != nil {
 			return fmt.Errorf("ingest: %s/%d: %w", s.Topic, s.Source.Partition, err)
 		}
+		s.unknown = &unknown
 	}
-	c.converters[version].unknown = s.unknown
+	c.converters[version].unknown = nil
+	if s.unknown != nil {
+		c.converters[version].unknown = *s.unknown
+	}
 	return nil
 }
 

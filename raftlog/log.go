@@ -87,6 +87,9 @@ func Open(o Options) (*Log, error) {
 		return nil, err
 	}
 	o.Timings = o.Timings.withDefaults()
+	if o.AwaitMemory == nil {
+		o.AwaitMemory = o.Room
+	}
 	if o.SlowWrite == 0 {
 		o.SlowWrite = time.Second
 	}
@@ -357,12 +360,15 @@ type Stats struct {
 	Shifted    int64 // appends made to begin at the durable index
 	Transfers  int64 // leaderships given up by the watchdog
 	OverMemory int64 // times that entries of other nodes were taken although memory was short
+	// Deprecated: use OverMemory, which has the same value.
+	Squeezed int64
 }
 
 // Stats returns the counters.
 func (l *Log) Stats() Stats {
 	s := Stats{WAL: l.wal.Stats(), Sent: l.counters.sent.Load(), Installed: l.counters.installed.Load(),
 		Shifted: l.counters.shifted.Load(), Transfers: l.counters.transfers.Load(), OverMemory: l.counters.overMemory.Load()}
+	s.Squeezed = s.OverMemory
 	for _, g := range l.Groups() {
 		s.Groups++
 		if g.IsLeader() {

@@ -72,6 +72,8 @@ type Options struct {
 	// other nodes wait for it, but only for a while: the entry that frees memory may be behind
 	// them. nil: there always is memory.
 	AwaitMemory func(ctx context.Context) error
+	// Deprecated: use AwaitMemory, which takes precedence.
+	Room func(ctx context.Context) error
 
 	SegmentBytes int64 // of the WAL; 0 means the WAL's default
 	CacheBytes   int64 // of entries that stay in memory; 0 means the WAL's default

@@ -69,6 +69,7 @@ type node struct {
 	gone        bool         // removed for good
 	test        switches
 	awaitMemory func(ctx context.Context) error // nil: there always is
+	room        func(ctx context.Context) error // the same, as the deprecated option
 	appendMax   int
 	recovery    *Recovery // nil: its groups start with all of their members
 	ignores     func(node, incarnation string) bool
@@ -184,7 +185,7 @@ func (n *node) tryUp(bootstrap []Member) error {
 		Requests: func(ctx context.Context, from string, method uint8, body []byte) ([]byte, error) {
 			return []byte(fmt.Sprintf("%s %d %s", from, method, body)), nil
 		},
-		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,
+		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, Room: n.room, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,
 		test: n.test,
 	}
 	l, err := Open(options)

@@ -1,0 +1,8 @@
+package batch
+
+// Names of release 9e26a73 that were renamed or moved. See docs/compatibility.md.
+
+// KindInstall is the former name of KindCommit.
+//
+// Deprecated: use [KindCommit].
+const KindInstall = KindCommit
