@@ -34,7 +34,7 @@ DESTDIR  ?=
 VERSION  ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo "0.0.0-dev+$$(git rev-parse --short=12 HEAD)")
 ARCHS    ?= amd64 arm64
 
-.PHONY: help build install package test-package demo test test-kafka test-debezium test-overload chaos nemesis test-nemesis test-foreign kafka soak soak-healing failpoints mistakes race bench bench-store lint cross clean
+.PHONY: help build install package test-package demo test test-kafka test-debezium test-overload chaos nemesis test-nemesis test-foreign kafka soak soak-healing failpoints mistakes race bench bench-store lint api cross clean
 
 help: ## these lines
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -152,6 +152,10 @@ lint: ## gofmt, vet and staticcheck, at the versions of tools/lint/go.mod
 	GOBIN=$(BIN) $(GO) install -C tools/lint tool
 	$(BIN)/staticcheck -tags invariants,kafka,debezium,overload,nemesis ./...
 	$(BIN)/staticcheck ./...
+
+api: ## compares the Go API with the releases; needs the repository's full history
+	GOBIN=$(BIN) $(GO) install -C tools/lint golang.org/x/exp/cmd/apidiff
+	@tools/api/check $(BIN)/apidiff $(BIN)/api
 
 cross: ## builds and vets for every platform, into bin
 	@for platform in $(PLATFORMS); do \

@@ -22,10 +22,14 @@ func TestDependenciesAreExplained(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	explained := map[string]bool{}
+	explained, linters := map[string]bool{}, requirements(t, "tools/lint/go.mod")
 	for _, line := range regexp.MustCompile(`(?m)^\| ([a-z0-9.]+\.[a-z]+/\S+) \| (v\S+) \|`).FindAllStringSubmatch(string(text), -1) {
 		explained[line[1]] = true
-		if got := required[line[1]].version; got != line[2] {
+		got := required[line[1]].version
+		if tool, ok := linters[line[1]]; ok && required[line[1]].indirect {
+			got = tool.version // the product only inherits the module, so the line is about the tool
+		}
+		if got != line[2] {
 			t.Errorf("docs/dependencies.md: %s %s, want %q as in go.mod", line[1], line[2], got)
 		}
 	}
