@@ -43,11 +43,14 @@ build: ## ./nyala for this machine
 	@[ -x nyala ] || echo 'building nyala; the first time takes some minutes, for its libraries are fetched and compiled, too'
 	$(GO) build -trimpath -o nyala .
 
-install: build ## nyala, its systemd unit and example files, below PREFIX=/usr/local
+install: build ## nyala, its systemd unit, example files and the manual, below PREFIX=/usr/local
 	mkdir -p $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system $(DESTDIR)$(PREFIX)/share/nyala
 	cp nyala $(DESTDIR)$(PREFIX)/bin/nyala
 	sed 's|/usr/bin/|$(PREFIX)/bin/|' packaging/nyala@.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/nyala@.service
 	cp configs/examples/*.yaml $(DESTDIR)$(PREFIX)/share/nyala/
+	mkdir -p $(DESTDIR)$(PREFIX)/share/doc/nyala/configs
+	cp -R README.md LICENSE docs $(DESTDIR)$(PREFIX)/share/doc/nyala/
+	cp -R configs/examples $(DESTDIR)$(PREFIX)/share/doc/nyala/configs/
 
 package: ## tar.gz, deb and rpm for Linux, in bin/package; VERSION=v1.2.3 ARCHS="amd64 arm64"
 	@echo 'building the packages of $(VERSION)'
