@@ -56,7 +56,7 @@ var (
 	quotedName      = regexp.MustCompile("`([^`]+)`")
 )
 
-// docs/operations.md has each metric, and no other.
+// docs/monitoring.md has each metric, and no other.
 func TestReferenceHasEveryMetric(t *testing.T) {
 	var want, got []string
 	for _, source := range nodeSources(t) {
@@ -67,7 +67,7 @@ func TestReferenceHasEveryMetric(t *testing.T) {
 			want = append(want, "nyala_"+m[1])
 		}
 	}
-	for _, row := range metricRow.FindAllStringSubmatch(operations(t), -1) {
+	for _, row := range metricRow.FindAllStringSubmatch(monitoring(t), -1) {
 		for _, m := range quotedName.FindAllStringSubmatch(row[1], -1) {
 			got = append(got, m[1])
 		}
@@ -75,13 +75,13 @@ func TestReferenceHasEveryMetric(t *testing.T) {
 	slices.Sort(want)
 	slices.Sort(got)
 	if len(want) < 10 || !slices.Equal(got, want) {
-		t.Errorf("docs/operations.md has the metrics\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("docs/monitoring.md has the metrics\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-// The messages of the log that docs/operations.md explains are written by the code.
+// The messages of the log that docs/monitoring.md explains are written by the code.
 func TestReferenceHasLogMessagesOfToday(t *testing.T) {
-	_, section, _ := strings.Cut(operations(t), "\n## Log\n")
+	_, section, _ := strings.Cut(monitoring(t), "\n## Log\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	code, explained := strings.Join(nodeSources(t), "\n"), 0
 	for line := range strings.Lines(section) {
@@ -91,18 +91,18 @@ func TestReferenceHasLogMessagesOfToday(t *testing.T) {
 		first, _, _ := strings.Cut(line[2:], " |")
 		for _, m := range quotedName.FindAllStringSubmatch(first, -1) {
 			if explained++; !strings.Contains(code, `"`+m[1]+`"`) {
-				t.Errorf("docs/operations.md explains the log message %q: no code writes it", m[1])
+				t.Errorf("docs/monitoring.md explains the log message %q: no code writes it", m[1])
 			}
 		}
 	}
 	if explained < 5 {
-		t.Errorf("docs/operations.md explains %d log messages, want at least 5", explained)
+		t.Errorf("docs/monitoring.md explains %d log messages, want at least 5", explained)
 	}
 }
 
-func operations(t *testing.T) string {
+func monitoring(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("docs/operations.md")
+	text, err := os.ReadFile("docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ package connector
 // for the collector's garbage: connections, goroutines, a fetch from Kafka on its way, files that
 // are being encoded, pages that are read, and programBytes.
 //
-// The parts and where they end are in docs/operations.md, "Sizing".
+// The parts and where they end are in docs/sizing.md, "Memory".
 type division struct {
 	heap    int64 // the collector's limit, GOMEMLIMIT
 	rows    int64 // store.Budget: rows in memory, keys of rows on disk, records on their way to be rows

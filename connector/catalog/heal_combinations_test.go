@@ -44,7 +44,7 @@ func TestEveryCombination(t *testing.T) {
 	}
 }
 
-// wrongHealing says which rule of docs/operations.md Heal breaks; "": none.
+// wrongHealing says which rule of docs/cluster.md Heal breaks; "": none.
 func wrongHealing(s Snapshot, cases []nodeCase) string {
 	p, is := Presence{Silent: map[string]time.Duration{}, RepairAfter: gone}, map[string]nodeCase{}
 	s.Nodes = slices.Clone(s.Nodes)
