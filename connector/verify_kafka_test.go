@@ -170,3 +170,20 @@ func TestVerifyBatchThatIsTooLarge(t *testing.T) {
 		c.stopAll()
 	})
 }
+
+func TestVerifyWithoutQuorumEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.produce(0, 10)
+		c.await("n1", 10)
+		c.kill("n2", 0)
+		c.kill("n3", 0)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		if _, err := c.verifyWithin(ctx, "n1", "events"); err == nil || !strings.Contains(err.Error(), "have not answered") {
+			t.Errorf("got %v, want an error that names the tablets", err)
+		}
+	})
+}

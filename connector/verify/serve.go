@@ -37,6 +37,7 @@ const (
 
 	settleTries  = 3 // to find a moment at which no record is on its way into the table
 	settlePause  = 1200 * time.Millisecond
+	settleLimit  = 2 * time.Minute        // for all tries: a tablet without a quorum never answers
 	progressTick = 200 * time.Millisecond // between lines of progress
 
 	beginPatience = 10 * time.Second // for this node's catalog to know a source that another one's knows
@@ -104,7 +105,13 @@ func (s *Server) verify(ctx context.Context, w *web.Answer, table string, o Opti
 
 // run answers with a verification. It begins again if records keep more columns than o knows of.
 func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options) error {
-	if err := s.settle(ctx, table, &o); err != nil {
+	bounded, cancel := context.WithTimeout(ctx, settleLimit)
+	defer cancel()
+	if err := s.settle(bounded, table, &o); err != nil {
+		if bounded.Err() != nil && ctx.Err() == nil {
+			err = web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable",
+				"table %s cannot be verified: some tablets have not answered for %s, see nyala status", table, settleLimit)
+		}
 		return w.Fail(err)
 	}
 	out := &eventStream{w: w, encoder: json.NewEncoder(w)}
