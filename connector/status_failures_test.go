@@ -208,6 +208,23 @@ func TestFailingClusterWorkIsUnhealthy(t *testing.T) {
 	}
 }
 
+// TestFailingCheckpointIsUnhealthy: the tablets keep their quorum, and the catalog loses its own.
+func TestFailingCheckpointIsUnhealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 5, 5, 1, clusterConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(10, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.produce(0, 100)
+		c.await("n1", 100)
+		c.awaitHealthy("n1")
+		time.Sleep(30 * time.Second)
+		c.kill("n2", 1)
+		c.kill("n3", 1)
+		c.produce(100, 200)
+		c.awaitReason("n1", 2*time.Minute, "saving checkpoints of connector app")
+	})
+}
+
 func TestFailingExportIsUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := clusterConfig + "exports: [{table: events, to: /lake, every: 5m}]\n"
