@@ -103,7 +103,7 @@ func (s *simulation) compareExport() error {
 	return nil
 }
 
-// checkSpace deletes the rows that Kafka gave today's range. After the history, a compaction must
+// checkSpace fills today's range and truncates it. After the history, a compaction must
 // leave no dead row in its files, and no node may keep a file that its replica does not have.
 func (s *simulation) checkSpace() {
 	s.t.Helper()
@@ -121,7 +121,9 @@ func (s *simulation) checkSpace() {
 		return n.askLeader(ctx, view, t, w)
 	}
 	s.await(time.Now().Add(endLimit), func() error { _, err := work(flushTablet); return err })
-	s.truncateOrders()
+	for shard := range orderShards {
+		s.truncateOrders(shard)
+	}
 	s.awaitOrders()
 	time.Sleep(ordersHistory)
 	s.await(time.Now().Add(endLimit), func() error {

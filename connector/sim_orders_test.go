@@ -19,8 +19,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// orders is the table in which the features meet that the streams lack: Debezium's changes,
-// truncations, columns that evolve, direct writes, an export and live reads. It has its own model.
+// orders is the table in which the features meet that the streams lack: Debezium's changes of
+// two shards, changed keys, truncations, columns that evolve, direct writes, an export and live
+// reads. It has its own model. Direct rows have no shard, so every truncation deletes them.
 type orders struct {
 	rows      map[int]order // what Kafka's records leave, by id
 	columns   int           // that have evolved: c1 and so on
@@ -49,6 +50,7 @@ const (
 	ordersTable   = "orders"
 	ordersHistory = time.Minute
 	orderKeys     = 40
+	orderShards   = 2
 	orderDays     = 2 // over which Kafka's keys are spread
 )
 
@@ -57,12 +59,17 @@ cluster: {name: test, nodes: [{id: n1, peer: 'n1:7401', http: 'n1:7481', data: d
 kafka: {brokers: ['localhost:9092']}
 tables:
   - name: orders
-    columns: [{name: at, type: timestamp}, {name: id, type: int64}, {name: text, type: string, nullable: true}]
+    columns:
+      - {name: at, type: timestamp}
+      - {name: id, type: int64}
+      - {name: text, type: string, nullable: true}
+      - {name: shard, type: string, nullable: true}
     primary_key: [at, id]
     hash: {columns: [id], buckets: 1}
     range: {column: at, every: 1d, ahead: 0}
     history: 1m
-connectors: [{name: orders, topics: [orders], table: orders, format: debezium-json, write: changes, on_unknown_field: evolve}]
+connectors:
+  - {name: orders, topics: [orders], table: orders, format: debezium-json, on_unknown_field: evolve, fields: {shard: source.table}}
 exports: [{table: orders, to: /lake, every: 30s}]
 `
 
@@ -92,7 +99,7 @@ func (s *simulation) useOrders() {
 	s.changeOrders(1 + s.rng.IntN(20))
 	switch s.rng.IntN(6) {
 	case 0:
-		s.truncateOrders()
+		s.truncateOrders(s.rng.IntN(orderShards))
 	case 1, 2, 3:
 		s.writeOrders(s.rng.IntN(s.orders.oldest+1), s.rng.IntN(orderDays))
 	}
@@ -118,8 +125,9 @@ func orderKey(day, id int) string {
 	return fmt.Sprintf(`"at":%q,"id":%d`, changeDay(day).Format(time.RFC3339), id)
 }
 
-// changeOrders produces updates and deletes. Now and then they have a new column.
-func (s *simulation) changeOrders(n int) {
+// changeOrders produces updates, some of the key, and deletes. Now and then they have a new column.
+// It returns the key of the first, which is an update.
+func (s *simulation) changeOrders(n int) (first int) {
 	o := s.orders
 	if o.columns < 3 && s.rng.IntN(4) == 0 {
 		o.columns++
@@ -127,27 +135,44 @@ func (s *simulation) changeOrders(n int) {
 	}
 	var values []string
 	for i := range n {
-		id := s.rng.IntN(orderKeys)
+		id, other := 1+s.rng.IntN(orderKeys-1), 1+s.rng.IntN(orderKeys-1) // a delete of 0 would pass for incomplete
+		if i == 0 {
+			first = id
+		}
 		if i > 0 && s.rng.IntN(5) == 0 {
 			delete(o.rows, id)
-			values = append(values, fmt.Sprintf(`{"before":{%s},"after":null,"source":{},"op":"d"}`, orderKey(id%orderDays, id)))
+			values = append(values, orderEvent("d", shardOf(id), orderKey(id%orderDays, id), ""))
 			continue
+		}
+		before := ""
+		if shardOf(other) == shardOf(id) && s.rng.IntN(3) == 0 {
+			before = orderKey(other%orderDays, other)
+			delete(o.rows, other)
 		}
 		o.rows[id] = order{fmt.Sprint("change ", s.rng.Uint32()), o.columns}
 		evolved := ""
 		if o.columns > 0 {
 			evolved = fmt.Sprintf(`,"c%d":%d`, o.columns, id)
 		}
-		values = append(values,
-			fmt.Sprintf(`{"before":null,"after":{%s,"text":%q%s},"source":{},"op":"u"}`, orderKey(id%orderDays, id), o.rows[id].text, evolved))
+		after := fmt.Sprintf(`%s,"text":%q%s`, orderKey(id%orderDays, id), o.rows[id].text, evolved)
+		values = append(values, orderEvent("u", shardOf(id), before, after))
 	}
 	s.produceOrders(values...)
+	return first
 }
 
-func (s *simulation) truncateOrders() {
-	s.note("orders are truncated")
-	s.produceOrders(truncateEvent)
-	clear(s.orders.rows)
+func shardOf(id int) int { return id * orderShards / orderKeys }
+
+// orderEvent is a change event of a shard. before and after are the fields of rows, or empty.
+func orderEvent(op string, shard int, before, after string) string {
+	event := fmt.Sprintf(`{"before":{%s},"after":{%s},"source":{"table":"s%d"},"op":%q}`, before, after, shard, op)
+	return strings.ReplaceAll(event, "{}", "null")
+}
+
+func (s *simulation) truncateOrders(shard int) {
+	s.note("shard %d of the orders is truncated", shard)
+	s.produceOrders(orderEvent("t", shard, "", ""))
+	maps.DeleteFunc(s.orders.rows, func(id int, _ order) bool { return shardOf(id) == shard })
 	s.orders.truncated = append(s.orders.truncated, s.orders.end-1)
 }
 
@@ -157,19 +182,16 @@ func (s *simulation) truncateAndWrite(string) {
 	if s.orders == nil || !s.healthyAgain() {
 		return
 	}
-	fromKafka := func() (n int, ok bool) {
-		if s.nodes["n1"] == nil {
-			return 0, false
-		}
-		rows, err := s.readOrders("n1", lookLimit)
-		return len(slices.DeleteFunc(rows, func(row string) bool { return !strings.Contains(row, "|change ") })), err == nil
-	}
-	s.changeOrders(1)
+	marker := s.changeOrders(1)
 	if !s.soon(func() bool { s.checkMarks(); return s.marks[s.ordersSource()] >= s.orders.end }) {
 		return
 	}
-	s.truncateOrders()
-	if !s.soon(func() bool { n, ok := fromKafka(); return ok && n == 0 }) {
+	row := fmt.Sprint(marker, "|", s.orders.rows[marker].text)
+	s.truncateOrders(shardOf(marker))
+	if !s.soon(func() bool {
+		rows, err := s.readOrders("n1", lookLimit)
+		return err == nil && !slices.Contains(rows, row)
+	}) {
 		return
 	}
 	s.orders.oldest++
