@@ -1,75 +1,69 @@
-// Package configs turns one YAML file into a valid Config, or into the list of
-// every fault in it. The file is the same on every node of a cluster.
+// Package configs parses one YAML file into a valid Config, or reports every error in it. All nodes
+// of a cluster use the same file.
 //
-// Load reads a file from disk; Parse is the same without touching the disk or
-// the environment by itself. Both either return a Config in which everything
-// has been checked, or an error of type Faults: each fault names the file, the
-// line and the column, shows the line with a caret, says what was got and what
-// was wanted, and suggests the nearest right name. A Config is never half valid.
+// Load reads a file from disk. Parse does the same without accessing the disk or the environment
+// itself. Both return either a fully validated Config or an error of type Faults. Each error in it
+// gives the file, line and column, shows the line with a caret, states what was found and what was
+// expected, and suggests the closest valid name. A Config is never partially valid.
 //
-// # What is strict
+// # Strictness
 //
-// An unknown key, a key given twice, a value of the wrong type and a reference
-// to something that does not exist are faults. YAML's
-// anchors, aliases, merge keys, tags and second documents are refused, because a
-// fault inside a value that is written once and used five times has no one
-// position.
+// Unknown keys, duplicate keys, values of the wrong type and dangling references are errors. YAML
+// anchors, aliases, merge keys, tags and multiple documents are rejected, because an error in a
+// value that is written once and used five times has no single position.
 //
 // # References in values
 //
-//	${env:NAME}             the environment variable; a fault when it is not set
-//	${env:NAME:-default}    the default when it is not set, or empty
-//	${file:PATH}            the file's content without its last line end
-//	$${                     a plain ${
+//	${env:NAME}             the environment variable; an error if it is not set
+//	${env:NAME:-default}    the default if the variable is unset or empty
+//	${file:PATH}            the file's content without its final line ending
+//	$${                     a literal ${
 //
-// They work in any value, also unquoted inside { } and [ ], and may be a part of
-// one. A value that holds a reference takes the type that its key wants, quoted
-// or not. The elements of kafka.brokers may hold several addresses separated by
-// commas, so that one variable can carry the whole list. What comes out of a
-// reference is not searched for references again.
+// References work in any value, including unquoted inside { } and [ ], and may form part of a
+// value. A value with a reference is converted to the type of its key, whether or not it is quoted.
+// An element of kafka.brokers may contain several comma-separated addresses, so that one variable
+// can hold the entire list. Expansion is not recursive.
 //
 // # Units
 //
-// Sizes are whole numbers of B, KiB, MiB, GiB or TiB. Durations are whole
-// numbers of us, ms, s, m (minutes), h or d (24 hours), which may be combined:
-// 1d12h. Neither is ever a bare number. The range of a table is as wide as
-// range.every says: a duration over a timestamp, whole days over a date, a bare
-// number over an integer.
+// Sizes are integers with the unit B, KiB, MiB, GiB or TiB. Durations are integers with the unit
+// us, ms, s, m (minutes), h or d (24 hours), and may be combined, as in 1d12h. The unit is always
+// required. range.every sets the width of a table's ranges: a duration for a timestamp column,
+// whole days for a date column, and a bare number for an integer column.
 //
-// # Files as they are saved
+// # Editor artifacts
 //
-// UTF-16, byte-order marks, a code fence around the file and no-break spaces in its
-// structure are read as a clean file would be; the files that it names, too. What
-// cannot be meant but by mistake is a fault that names the cause: typographic quotes
-// around a value, characters that cannot be seen, marks of an unfinished merge.
-// Doubts passes on what is right and may still not be what was meant.
+// UTF-16, byte-order marks, a code fence around the file and non-breaking spaces in its structure
+// are tolerated, also in the files that it refers to. Anything that can only be accidental is an
+// error that names the cause: typographic quotes around a value, invisible characters, and merge
+// conflict markers. Doubts returns warnings about settings that are valid but may be unintended.
 //
 // # Settings without effect
 //
-// A setting that would have no effect is a doubt in a file that a release accepted, and a fault
-// in a file that has edition or key_format. no_effect.go finds them.
+// A setting that would have no effect is an error in a file that uses edition or key_format. In
+// other files it is only a warning, because released versions accept those files. no_effect.go
+// detects such settings.
 //
 // # Paths
 //
-// A file that is read because of the configuration (ca_file, cert_file,
-// key_file, password_file, ${file:PATH}) is found relative to the folder of the
-// configuration file. A node's data directory is relative to the folder in which
-// the node was started. ~ and $NAME at the beginning of either are read as a shell
-// reads them, unless there is a file or directory of that very name.
+// Files that the configuration refers to (ca_file, cert_file, key_file, password_file,
+// ${file:PATH}) are resolved relative to the configuration file's directory. A node's data
+// directory is relative to the node's working directory. In both, a leading ~ or $NAME is expanded
+// as in a shell, unless a file or directory with that literal name exists.
 //
 // # Defaults
 //
-// Every default is a constant in defaults.go, is filled in by Parse, and is printed
-// by Config.Print, whose output Parse accepts again. Passwords and private keys
-// are of type Secret and print as ***, also in the excerpts of faults.
+// Every default is a constant in defaults.go. Parse fills in the defaults, and Config.Print prints
+// them in a form that Parse accepts. Passwords and private keys have the type Secret and print as
+// ***, including in the excerpts of error messages.
 //
 // # Times
 //
-// How a time is written belongs to the producer that writes the topic, so it is
-// said of the connector, not of the table's column, which always holds
-// microseconds: timestamp_unit of numbers, time_zone of texts that name none. A
-// producer that mixes them has a unit and a zone for one column in fields.
+// The encoding of times depends on the topic's producer, so it is configured on the connector and
+// not on the column, which always stores microseconds. timestamp_unit applies to numbers, and
+// time_zone to text without a zone. If a producer mixes encodings, fields can set the unit and zone
+// of individual columns.
 //
-// The package has no goroutines, no locks and no files of its own. It alone
-// imports the YAML library, and only in syntax.go.
+// The package has no goroutines, locks or files of its own. It is the only package that imports the
+// YAML library, and does so only in syntax.go.
 package configs

@@ -1,43 +1,45 @@
-// Package ingest brings each record of a Kafka topic to its tablet once.
+// Package ingest delivers each record of a Kafka topic to its tablet exactly once.
 //
-// A Connector consumes topics as a member of a Kafka consumer group. For every partition that the
-// group assigns to it, it makes an owner: a source, the offset where the ownership began, one
-// worker goroutine, a Tracker.
+// A Connector consumes topics as a member of a Kafka consumer group. For each assigned partition it
+// creates an owner, which consists of a source, the offset at which ownership began, a worker
+// goroutine and a Tracker.
 //
 //	kgo client -> poll loop -> owner's queue -> worker: decode into a chunk, route its rows
-//	    -> Sender: one queue a tablet, one entry in flight, sorted by primary key, with segments
+//	    -> Sender: one queue per tablet, one entry in flight, sorted by primary key, with segments
 //	    -> Write (the tablet's Raft group) -> chunk decided -> Tracker -> checkpoint -> Kafka commit
 //
-// A Sender is shared by all connectors of a node, so that each tablet gets one stream of entries
-// from it.
+// All connectors of a node share one Sender, so that each tablet receives a single stream of
+// entries from the node.
 //
-// # What holds
+// # Invariants
 //
-//   - An owner begins at the checkpoint that CreateCheckpoint returned, and sends nothing before.
+//   - An owner starts at the checkpoint that CreateCheckpoint returned, and sends nothing before
+//     that.
 //   - The segments that an owner sends to a tablet are contiguous. Work items, chunks and pieces
-//     each name where the one before ended, and owner.follows checks that. An entry of unknown
-//     fate is sent again as it was, until it is answered.
+//     each record where their predecessor ended, and owner.follows checks it. An entry whose
+//     outcome is unknown is resent unchanged until there is a response.
 //   - A chunk of offsets is decided when all its rows and dead letters are applied. The watermark
-//     moves over contiguous decided chunks only. Control records and holes belong to the chunk
-//     around them.
-//   - The watermark is first made the checkpoint and then committed to Kafka. Once the partition is
-//     revoked, neither happens.
-//   - An owner keeps the settings versions that it began with. If there is a newer one, the owner
-//     begins again at the checkpoint. While the settings change, it waits.
-//   - A record that cannot be decided yet, as when the schema registry does not answer, ends its
-//     chunk. The worker waits between chunks. unknownschema.go has the rules for the registry's "no".
-//   - A refused segment kills its owner, and another one begins at the checkpoint. Rows are never
-//     taken out of an owner's stream in any other way.
+//     advances only over contiguous decided chunks. Control records and offset gaps belong to the
+//     enclosing chunk.
+//   - The watermark is first stored as the checkpoint, and then committed to Kafka. Neither happens
+//     after the partition is revoked.
+//   - An owner keeps the settings versions that it started with. When there is a newer one, the
+//     owner restarts from the checkpoint. It pauses while a settings change is in progress.
+//   - A record that cannot be decided yet, for example because the schema registry is unreachable,
+//     ends its chunk. The worker waits between chunks. unknownschema.go has the rules for schemas
+//     that the registry does not know.
+//   - A rejected segment terminates its owner, and a new owner starts from the checkpoint. This is
+//     the only way in which rows are removed from an owner's stream.
 //
-// # Goroutines
+// # Goroutines and locks
 //
-// A Connector has a supervisor, which runs one session after the other. A session has a poll loop,
-// a checkpointer, a survey, a watch over lagging partitions, a worker for each owner, and
-// short-lived goroutines that look up offsets. Close waits for all. A Sender has a goroutine for
-// each tablet that has something to send, and its Close waits for them.
+// A Connector has a supervisor, which runs one session at a time. A session has a poll loop, a
+// checkpointer, a survey, a monitor for lagging partitions, one worker per owner, and short-lived
+// goroutines that look up offsets. Close waits for all of them. A Sender has one goroutine per
+// tablet with pending rows, and its Close waits for them.
 //
-// Lock order: session.mu, owner.mu, tabletQueue.mu. None is held across I/O, a channel or a
-// callback. Rebalance callbacks never run while the poll loop handles a fetch
-// (BlockRebalanceOnPoll), so the two need no other lock than session.mu. A channel serves as the
-// lock between commits and revocations, because it is held across requests.
+// The lock order is session.mu, owner.mu, tabletQueue.mu. None is held across I/O, a channel
+// operation or a callback. Rebalance callbacks never run while the poll loop is handling a fetch
+// (BlockRebalanceOnPoll), so the two need no lock other than session.mu. Commits and revocations
+// exclude each other through a channel instead of a mutex, because it is held across requests.
 package ingest

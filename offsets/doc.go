@@ -1,33 +1,39 @@
-// Package offsets says which offsets are safe to commit and which records were seen before. It is
-// pure: no I/O, no clock, no goroutine, no lock. The owner of a value guards it.
+// Package offsets determines which offsets are safe to commit and which records are duplicates. It
+// is pure: it has no I/O, clock, goroutines or locks. Callers synchronize access to its values.
 //
-// A Source is a stream of numbered records: a partition of one incarnation of a topic, as one
-// connector reads it, or a direct writer with its own sequence. Offsets are always *next*
-// positions: a Range is [First, Next), and a ledger or a checkpoint of n says that everything below
-// n is done. Control records, filtered records and compaction holes advance them too.
+// A Source is a stream of numbered records: either a partition of one incarnation of a topic, as
+// consumed by one connector, or a direct writer with its own sequence. Offsets are always exclusive
+// upper bounds: a Range is [First, Next), and a ledger or checkpoint of n means that everything
+// below n is done. Control records, filtered records and gaps left by log compaction advance them
+// too.
 //
-//   - A Ledger lives in each tablet: source -> next offset applied. It refuses a Segment that would
-//     leave a hole.
-//   - A Tracker lives with the owner of a source: the watermark below which every offset is
-//     decided.
-//   - Its SettingsFloors refuse what was decided under older settings of a connector, once these
-//     are being replaced.
-//   - Checkpoints live in the system group: source -> watermark, where the next owner starts.
+//   - Each tablet has a Ledger, which maps each source to the next offset to apply. It rejects a
+//     Segment that would leave a gap.
+//   - A Ledger also has SettingsFloors. Once a connector's settings are being replaced, they fence
+//     off records that were decided under the older settings.
+//   - The owner of a source has a Tracker, which maintains the watermark below which every offset
+//     is decided.
+//   - The system group has the Checkpoints, which map each source to the watermark at which its
+//     next owner starts.
 //
-// Why together they give exactly once: for a source s and a tablet T, every record of s below
-// max(ledger of T, checkpoint) that belongs to T is in T once. An owner starts at or below the
-// checkpoint of its time; a segment that would leave a hole is refused, so no segment raises a
-// ledger over a hole; rows below the ledger are dropped, so no resend doubles a row; and a
-// watermark counts only what a tablet applied. Owners that died, owners that do not know they were
-// replaced, copies, delays and stale reads of the checkpoint change nothing. TestExactlyOnce visits
-// every state of a bounded world and, for every rule, shows that the world breaks without it.
+// Together they provide exactly-once delivery. For a source s and a tablet T, every record of s
+// that belongs to T and is below max(ledger of T, checkpoint) is in T exactly once, because:
+//
+//   - An owner starts at or below the current checkpoint.
+//   - A segment that would leave a gap is rejected, so a ledger never advances over a gap.
+//   - Rows below the ledger are discarded, so resending is idempotent.
+//   - A watermark counts only what a tablet has applied.
+//
+// Crashed owners, zombie owners, duplicated or delayed messages and stale reads of the checkpoint
+// do not affect this. TestExactlyOnce explores every state of a bounded model, and shows that the
+// invariant fails if any rule is removed.
 //
 // # Encodings
 //
-// Integers are little endian and of fixed width. There is no checksum: these bytes travel in
-// containers that have one. A value has one encoding only, and a parser refuses what is not it:
-// another version, disorder, doubles, negative numbers, lengths that are not there, bytes after the
-// end.
+// Integers are little-endian and of fixed width. There is no checksum, because these bytes are
+// always stored in a container that has one. The encoding is canonical: parsers reject other
+// versions, unsorted or duplicate entries, negative numbers, lengths that exceed the input, and
+// trailing bytes.
 //
 //	Source            bytes
 //	connector length  2       at most MaxConnector
@@ -40,11 +46,11 @@
 //	start             8       int64
 //	first             8       int64
 //	next              8       int64
-//	settings          4       uint32, the settings version that it was decided under
+//	settings          4       uint32, the settings version under which it was decided
 //
 //	Ledger, Checkpoints
 //	version           1       1
-//	kind              1       'L', 'C', or 'B' for where sources began: such a table may precede 'C'
+//	kind              1       'L', 'C', or 'B' for the sources' start offsets, a table that may precede 'C'
 //	zero              2
 //	count             4       uint32
 //	entries           count times, in the order of Source.Compare:
@@ -54,5 +60,5 @@
 //	count             4       uint32
 //	settings floors   count times, ascending:
 //	  connector       2 + length
-//	  version         4       uint32: segments of this connector with an older one are refused
+//	  version         4       uint32: this connector's segments with an older version are rejected
 package offsets

@@ -1,78 +1,83 @@
-// Package raftlog makes entries durable and agreed: many groups, one write-ahead log, one port.
+// Package raftlog replicates entries and makes them durable. It runs many Raft groups over one
+// write-ahead log and one port.
 //
-// A Log is a node's part. It owns the WAL (package wal), the listener, one connection to each other
-// node, and the groups. A Group is one replica of a replicated state machine (StateMachine: a
-// tablet, or the catalog). hashicorp/raft does the consensus; nothing that is exported here shows
-// it. Transport, log store and the meaning of a snapshot are ours. election.go has the decision
-// table that says who stands for election, waits, or hands over.
+// A Log is one node's instance. It owns the WAL (package wal), the listener, one connection to each
+// peer, and the groups. A Group is one replica of a replicated StateMachine, which is a tablet or
+// the catalog. Consensus is provided by hashicorp/raft, which the exported API does not expose.
+// This package implements the transport, the log store and snapshots. The decision table in
+// election.go determines whether a replica campaigns, waits, or transfers leadership.
 //
 // # Snapshots are manifests
 //
-// raft never takes a snapshot. The state machine makes itself durable up to an index F whenever it
-// likes (StateMachine.Durable), and then the log below F may go (Group.Cut). If nothing is above F,
-// the group's log is emptied, so that a group that nobody writes needs no segment. raft's only
-// snapshot is the manifest as of F. A follower that needs entries which are gone gets the manifest,
-// fetches the files that it lacks, and goes on with the entry behind F. hashicorp/raft was not made
-// for this. These rules keep it safe. Each is explained where it is kept, and has its test,
-// TestRule01 to TestRule16:
+// raft never takes a snapshot. Instead, the state machine persists itself up to an index F at times
+// of its own choosing (StateMachine.Durable), after which the log below F can be deleted
+// (Group.Cut). If there is no entry above F, the group's log is emptied, so that an idle group pins
+// no segment. raft's only snapshot is the manifest as of F. A follower that needs deleted entries
+// receives the manifest, fetches the files that it lacks, and resumes with the entry after F.
 //
-//	 1  the entry at F is always there, at least as (F, its term); an install drops all at or below it  logStore
-//	 2  an append that begins below F is made to begin at F                                          shiftAppend
-//	 3  a manifest at or below what is applied is answered with success and goes no further              settled
-//	 4  the commit index of an append is lowered to its last entry                                   shiftAppend
-//	 5  the log is not cut while a manifest is being sent, and a little longer                               pin
-//	 6  a missing entry is raft.ErrLogNotFound itself                                                   logStore
-//	 7  the manifest alone says where raft starts; the log may have a gap behind F and nowhere else     logStore
-//	 8  F is an entry that the state machine saw, or passed, with the members as of it                   machine
-//	 9  a received manifest is staged, and becomes the state when raft restores it                          sink
-//	10  leadership goes to, and a vote is given to, members that keep up only                            members
-//	11  a node that lost its disk is another server; a removed one must be told                       Incarnation
-//	12  pipelines neither block nor lose an error; raft.Restore is never called                         pipeline
-//	13  raft's memory of a last entry that an install replaced at F is not compared with             shiftAppend
-//	14  the sentinel is compared with, and never sent as an entry                              refuseSentinel
-//	15  a replica that joins does not vote before its log is past its last removal                      mayVote
-//	16  a candidate with more of the log is heard, though it is no voter by the log here           admitUnknown
+// hashicorp/raft was not designed for this, and the following rules keep it safe. Each is explained
+// where it is enforced, in the right column, and has a test, TestRule01 to TestRule16:
+//
+//	 1  the entry at F always exists, at least as (F, term); an install drops all up to it  logStore
+//	 2  an append that starts below F is shifted to start at F                              shiftAppend
+//	 3  a manifest at or below the applied index is acknowledged and otherwise ignored      settled
+//	 4  an append's commit index is capped at its last entry                                shiftAppend
+//	 5  the log is not cut while a manifest is being sent, or shortly afterwards            pin
+//	 6  a missing entry is reported as raft.ErrLogNotFound, unwrapped                       logStore
+//	 7  the manifest alone sets where raft starts; the log may have a gap only after F      logStore
+//	 8  F is an entry that the state machine applied or passed, with the members as of it   machine
+//	 9  a received manifest is staged, and becomes the state when raft restores it          sink
+//	10  only members that keep up receive leadership or become voters                       members
+//	11  a node that lost its disk is a new server; a removed server must be notified        Incarnation
+//	12  pipelines neither block nor lose an error; raft.Restore is never called             pipeline
+//	13  raft's cached last entry is not compared if an install replaced it at F             shiftAppend
+//	14  the sentinel is used in comparisons, but never sent as an entry                     refuseSentinel
+//	15  a joining replica does not vote until its log is past its last removal              mayVote
+//	16  a candidate with a longer log is heard even if the local log lists it as nonvoter   admitUnknown
 //
 // # Goroutines
 //
 // Log.Close waits for all of them.
 //
 //	Log.accept                one; accepts connections
-//	Log.keepHouse             one; cuts logs, watches followers
-//	Log.keepSeen              one after BeginRun; stores how far the peers are
-//	Log.handOverWhileSlow     one; hands leadership over while the disk is slow
-//	Log.serve                 one, and a writer, for each connection that another node opened; it decodes
-//	                          requests and hands them on, and never waits for what serves them
-//	Log.leaderEnded           one for each process of a leader that has ended, until this node has stood
-//	                          for election in its groups
-//	Log.call                  one for each call that another node makes, at most 256
-//	peer.run                  one for each other node: dials, writes; with a reader and a pinger while connected
-//	transport.pump            one for each group: gives requests of other nodes to raft, one at a time
-//	Group.propose             one for each group: stamps and proposes entries in log order
-//	Group.complete            one for each group: waits for what was proposed
-//	Group.catchUp             one for each group that starts with a long log, until that is applied
-//	election.standAfterStart  one for each group that has just started, until it has a leader; and one for
-//	                          each voter that it asks
+//	Log.keepHouse             one; cuts logs and monitors followers
+//	Log.keepSeen              one after BeginRun; persists the peers' positions
+//	Log.handOverWhileSlow     one; transfers leadership away while the disk is slow
+//	Log.serve                 one per inbound connection, plus a writer; decodes and dispatches
+//	                          requests, and never waits for their handlers
+//	Log.leaderEnded           one per leader process that exited, until this node has campaigned
+//	                          in that leader's groups
+//	Log.call                  one per inbound call, at most 256
+//	peer.run                  one per peer; dials and writes, plus a reader and a pinger while
+//	                          connected
+//	transport.pump            one per group; passes inbound requests to raft, one at a time
+//	Group.propose             one per group; timestamps and proposes entries in log order
+//	Group.complete            one per group; waits for the results of proposals
+//	Group.catchUp             one per group that starts with a long log, until that is applied
+//	election.standAfterStart  one per newly started group, until it has a leader, plus one per
+//	                          voter that it queries
 //	transport.prepare         two while a group fetches the files of a manifest
-//	Group.change              one for each change of members under way
+//	Group.change              one per membership change in progress
 //
-// raft itself has three for each group, and on the leader two or three for each follower. wal has
-// two.
+// raft itself runs three per group, and on the leader two or three more per follower. Package wal
+// runs two.
 //
 // # Locks
 //
-// No lock is held across I/O, a channel that may block, a callback, or a call into raft. Log.mu,
-// peer.mu, transport.mu, snapshotStore.mu, logStore.mu and appendCall.mu are never held together,
-// except that an answer handed out under no lock may take any of them.
+// No lock is held across I/O, a channel operation that may block, a callback, or a call into raft.
+// Log.mu, peer.mu, transport.mu, snapshotStore.mu, logStore.mu and appendCall.mu are never held
+// together. Responses are delivered with no lock held, and their delivery may take any of them.
 //
-// # The wire
+// # Wire protocol
 //
-// Every connection begins with a block from each side: the dialler says what it wants and who it
-// is, the other side answers. A node of another cluster, or with another name than the dialler
-// expects, refuses with a reason. A welcome carries the listener's credentials in place of the reason,
-// and the dialler then sends its own as a second block. Both sides judge them, and close the connection
-// if they reject it (admission.go). Older releases send none and ignore those of a welcome. Integers
-// are little endian; a string is its length in 4 bytes and its bytes.
+// Every connection starts with a handshake, in which each side sends a block. The dialler states
+// its purpose and identity, and the listener responds. A listener that belongs to another cluster,
+// or whose name is not the expected one, rejects the connection with a reason. A welcome carries
+// the listener's credentials in place of the reason, and the dialler then sends its own in a second
+// block. Each side checks the other's credentials, and closes the connection if it rejects them
+// (admission.go). Releases up to data format 5 send no credentials, and ignore those in a welcome.
+//
+// Integers are little-endian. A string is a 4-byte length followed by its bytes.
 //
 //	offset size  block
 //	0      4     magic "NYLA" (4e 59 4c 41)
@@ -85,16 +90,16 @@
 //	             its position; of the other side: member u8, last position seen, token of the connected run u64
 //	             position: run, token, sequence of the WAL u64
 //
-// Then come frames, in both directions. A message is a first frame, and data frames that carry its
-// parts. First frames of messages without parts may lie between data frames: so heartbeats, votes
-// and answers overtake entries.
+// Frames then flow in both directions. A message consists of a first frame, followed by data frames
+// that carry its parts. Messages without parts may be interleaved between data frames, so
+// heartbeats, votes and responses can overtake entries.
 //
 //	offset size  frame
 //	0      4     length of the payload
 //	4      1     kind
 //	5      1     0
 //	6      2     number of parts (first frames)
-//	8      8     id: number of the request, which its answer repeats
+//	8      8     id: the request's number, repeated in its response
 //	16     4     CRC-32C of the payload
 //	20     4     CRC-32C of bytes 0 to 19
 //	24           payload. First frame: the length of each part in 4 bytes, then the fields of its kind.
@@ -113,18 +118,24 @@
 //	 9    ping: position; its answer is empty, or a byte 1 while the disk of the node is slow   -
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
-//	16    answer: status u8 (0 fine, 1 error, 2 nothing was done, 3 unknown), a text unless 0,
+//	16    answer: status u8 (0 ok, 1 error, 2 nothing was done, 3 unknown), a text unless 0,
 //	      else the fields of the answer                                                         the answer to a call
 //	17    answers to heartbeats: count u32, each: id u64, length u16, the answer                -
 //
-// The manifest stream is version u32 (1), index, term, members' index u64, members string, then the
-// manifest.
+// The manifest stream consists of version u32 (1), index, term, members' index u64, members string,
+// and then the manifest.
 //
-// # In the log
+// # WAL records
 //
-// A record of the WAL has raft's kind of entry: 0 command, 1 no-op, 4 barrier, 5 members. Group 1
-// is the system group, the others are tablets. Group 0 is no group: its value "server" says whose
-// log this is, "cluster" which cluster it chose to join, "runs" how far its last starts came, and "seen"
-// how far its peers were (runs.go). Older releases keep these values and do not read them. Beside raft's
-// values a group may have "Recovered", the number of its last recovery (recovery.go).
+// The kind of a WAL record is raft's entry type: 0 command, 1 no-op, 4 barrier, 5 members. Group 1
+// is the system group, and higher numbers are tablets. Group 0 is not a Raft group; it holds the
+// node's identity in these values:
+//
+//	server   the node that owns this log
+//	cluster  the cluster that the node chose to join
+//	runs     the position that each of its recent runs reached (runs.go)
+//	seen     the last known position of each peer (runs.go)
+//
+// Older releases preserve the values that they do not read. In addition to raft's own values, a
+// group may have "Recovered", the number of its last recovery (recovery.go).
 package raftlog

@@ -1,3 +1,3 @@
-// Package api is the JSON that a node answers with over HTTP and that the commands print: what
-// users and their scripts see. Fields are added, never renamed.
+// Package api defines the JSON that nodes return over HTTP and that commands print. Users' scripts
+// depend on it, so fields may be added but never renamed.
 package api

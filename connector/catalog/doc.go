@@ -1,31 +1,32 @@
-// Package catalog is the replicated state machine of the system group (Raft group 1): the cluster's
-// nodes, tables, range partitions, tablets and where their replicas are, what connectors should do,
-// and the checkpoints of sources. It decides, from that state alone, where new replicas go, what a
-// configuration file still lacks, and which leaders should move.
+// Package catalog is the replicated state machine of the system group (Raft group 1). It stores the
+// cluster's metadata: nodes, tables, range partitions, tablets and their replicas, connector
+// settings, and the checkpoints of sources. From that state alone, it plans where to place new
+// replicas, what to create to match a configuration file, and which leaders to move.
 //
-// The owner proposes encoded commands (Encode) through raftlog and gets a Result back; the group
-// calls Apply with what was committed. Apply touches memory only and is deterministic: times come
-// in the commands, nothing iterates over a map, and two replicas fed the same log hold the same
-// bytes, also when one of them went through a file in the middle.
+// The caller encodes a command (Encode), proposes it through raftlog, and receives a Result. The
+// group calls Apply with committed entries. Apply is deterministic and does no I/O: times are part
+// of the commands, and nothing iterates over a map. Two replicas that apply the same log have
+// byte-identical state, even if one of them was saved and reloaded along the way.
 //
 // # Reading
 //
-// Snapshot returns an immutable view without a lock. A view is replaced at the end of an Apply that
-// changed something else than checkpoints; Superseded tells when. Checkpoints move every second and
-// are read from the Catalog under its lock, so that routers are not woken by them.
+// Snapshot returns an immutable view without locking. The view is replaced after each Apply that
+// changes anything other than checkpoints, and Superseded signals this. Checkpoints advance every
+// second, so they are read from the Catalog under its lock instead, to avoid waking routers.
 //
-// A view may be old: a node that restarts sees the catalog as of its file until the log is
-// replayed. Starting what is listed is always safe; deleting is not. Whether a replica may be
-// deleted is asked through the log (the command AskFates), never read from a view.
+// A view may be stale: after a restart, a node sees the catalog as of its file until the log is
+// replayed. It is always safe to start a replica that a view lists, but not to delete one that it
+// omits. Whether a replica may be deleted is queried through the log (the command AskFates), and
+// never read from a view.
 //
 // # Commands
 //
-// A command is refused, with a code and a reason, by every replica alike; a refused command changes
-// nothing, but for a range that is refused for ever, which is remembered. Commands of another
-// version than the state's Format, 1, are refused as well. A later Nyala has to raise the format by
-// a command of the old one when every node knows the new one, so that no node of an older release
-// skips what the others apply. Everything that Apply calls belongs to the version: Place, Validate,
-// the bounds in spec.go.
+// Every replica rejects the same commands, with a code and a reason. A rejected command changes
+// nothing, except that a permanently rejected range is recorded. Commands with an encoding version
+// other than 1 are rejected too. A new data format must be enabled by a command of the old format,
+// once every node supports the new one (format.go), so that no older node skips a command that the
+// others apply. Everything that Apply calls is part of the format: Place, Validate, and the bounds
+// in spec.go.
 //
 //	offset size  a command
 //	0      2     "NC"
@@ -36,13 +37,14 @@
 //	16           body: JSON; of CreateCheckpoints and RaiseCheckpoints
 //	             uint32 count, count times (source as offsets.Source.AppendTo, int64 next)
 //
-// Integers are little endian. A Result is a version byte, a code byte, and varints; see result.go.
+// Integers are little-endian. A Result consists of a version byte, a code byte and varints; see
+// result.go.
 //
 // # File
 //
-// One file, DIR/catalog, holds a whole state; it is also the manifest that a Raft install carries.
-// It is written as DIR/catalog.tmp, synced, renamed, and the directory synced: only then is its
-// index the durable one.
+// A single file, DIR/catalog, holds the complete state. It is also the manifest that a Raft
+// snapshot install carries. It is written to DIR/catalog.tmp, synced and renamed, and then the
+// directory is synced. Only then does its index become the durable index.
 //
 //	offset size  the file
 //	0      8     "NYALACAT"
@@ -59,13 +61,13 @@
 //	56+m   s     state: JSON of Snapshot
 //	56+m+s c     checkpoints: as offsets.Checkpoints.AppendTo
 //
-// The checksum leaves out the version. A later version must cover it, or this one may take that
-// version for a flipped bit (vfs.NewerVersion).
+// The checksum does not cover the version. A later version's checksum must cover it, or this code
+// may mistake that version for a flipped bit (vfs.NewerVersion).
 //
 // # Locks and goroutines
 //
-// Catalog.mu guards the state; it is never held across I/O. Catalog.saving is a semaphore (a
-// channel, since I/O happens under it) that lets one Save or Restore write at a time. The owner
-// runs Run, and waits for it, after it stopped the group. Run has another goroutine while it writes
-// the file, which it leaves behind if the disk hangs.
+// Catalog.mu guards the state, and is never held across I/O. Catalog.saving serializes Save and
+// Restore; it is a channel because it is held across I/O. The caller runs Run, and waits for it
+// after stopping the group. Run writes the file in a second goroutine, which it abandons if the
+// disk hangs.
 package catalog

@@ -1,9 +1,9 @@
-// Package control is what leaders do for the cluster. The leader of the system group makes the
-// tables, connectors and ranges that the configuration asks for, and brings new settings and
-// columns into force once all nodes have them. The leader of any group brings its members to what
-// the catalog says.
+// Package control implements the leaders' reconciliation logic. The leader of the system group
+// creates the tables, connectors and ranges that the configuration declares, and activates new
+// settings and columns once all nodes have them. The leader of each group reconciles the group's
+// membership with the catalog.
 //
-// What to do is decided by functions without side effects: they get a view of the catalog, what the
-// nodes say of themselves and the configuration, and return commands, changes of a group's members,
-// or sentences for the status. Each has a test that is a table.
+// Decisions are made by pure functions. They take a view of the catalog, the nodes' own reports and
+// the configuration, and return commands, membership changes or status messages. Each has a
+// table-driven test.
 package control

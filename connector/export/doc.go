@@ -1,37 +1,38 @@
-// Package export writes a table's snapshot as a directory of Parquet files that any reader takes,
-// with a manifest that names the snapshot's time and how much of each source it holds.
+// Package export writes a snapshot of a table as a directory of standard Parquet files. A manifest
+// records the snapshot's timestamp and the offsets that it covers in each source.
 //
-// The layout, under the directory asked for:
+// The layout under the destination directory is:
 //
 //	TABLE/event_time_day=2026-11-20/0001-<content hash>.parquet
 //	TABLE/_manifest.json
 //
-// The manifest is written last, by rename: an export without one does not exist. It may be a file
-// outside of TABLE, for readers that open only folders of nothing but Parquet files.
+// The manifest is written last, with a rename, so an export without one is incomplete. It may be
+// placed outside TABLE, for readers that require a directory with only Parquet files.
 //
-// Each range has a directory KEY=VALUE, as engines read partitions. KEY is the name of the range
-// column and _day, _hour, _minute, or _from for another width. VALUE is the lower bound. No column
-// has the name of a directory, since engines would take the directory's value: _folder is added
-// where one would.
+// Each range has a Hive-style partition directory, KEY=VALUE. KEY is the name of the range column
+// plus _day, _hour or _minute, or _from for any other width. VALUE is the lower bound. If KEY would
+// equal a column's name, _folder is appended, because engines would otherwise use the directory's
+// value for that column.
 //
-// Files have the form of package rowset, without dead rows. A file ends at about 256 MiB of rows.
-// Its footer has the keys nyala.cluster, table, timestamp, rows, min_key, max_key (hex) and sources
-// (JSON).
+// The files have the format of package rowset, and contain no deleted rows. Each holds up to about
+// 256 MiB of rows. Its footer has the keys nyala.cluster, table, timestamp, rows, min_key, max_key
+// (hex) and sources (JSON).
 //
 //	_manifest.json
 //	format          1; 2 with since
 //	cluster, table  names
-//	table_id        differs if the table or the cluster is made anew
+//	table_id        changes if the table or the cluster is recreated
 //	schema          version, columns (id, name, type, nullable), primary_key; ids are Parquet's field ids
 //	timestamp       of the snapshot, microseconds since 1970 UTC
 //	kept_from       a value of the range column: the table keeps no older ranges. Absent if it kept all
 //	rows            of all files
-//	files           each: path (from the manifest's directory), rows, bytes, sha256, min_key, max_key (encoded keys in hex), tablet
+//	files           each: path (relative to the manifest), rows, bytes, sha256, min_key, max_key (encoded keys in hex), tablet
 //	sources         each Kafka partition: connector, topic, topic_id, partition, complete_below, nothing_from:
-//	                every record below the first offset is in, and none from the second on. For a snapshot
-//	                of the past complete_below is 0: nothing is claimed
-//	since           of an export of changes: manifest and timestamp of the one before; deleted_rows; deleted,
-//	                the files in TABLE.deleted with the keys that are gone
+//	                every record below the first offset is included, and none from the second on. For a past
+//	                snapshot, complete_below is 0, which claims nothing
+//	since           in an incremental export: manifest and timestamp of the previous one; deleted_rows; deleted,
+//	                the files in TABLE.deleted with the deleted keys
 //
-// Package lake, below this one, writes the exports by schedule. Package place has folders and buckets.
+// The subpackage lake implements scheduled exports. Package place abstracts the destinations, which
+// are directories and buckets.
 package export

@@ -1,15 +1,17 @@
-// Package iceberg describes Parquet files as a table of Apache Iceberg, format version 2.
+// Package iceberg builds the metadata that describes Parquet files as an Apache Iceberg table, in
+// format version 2.
 //
 //	Table.Metadata    JSON     schemas and snapshots; each snapshot names a manifest list
 //	ManifestList      Avro     the manifests of one snapshot
 //	Manifest          Avro     data files with the bounds of their columns, or delete files
-//	PositionDeletes   Parquet  the dead rows of one data file
+//	PositionDeletes   Parquet  the deleted rows of one data file
 //
-// The package only computes: it has no clock, no files and no goroutines. Equal arguments give equal
-// bytes, so any node can make any object again.
+// The package is pure: it has no clock, files or goroutines. Equal arguments produce identical
+// bytes, so any node can recreate any object.
 //
-// Tables are not partitioned: engines skip files by their bounds, and Nyala's hash is not Iceberg's.
-// A delete file belongs to one data file, since Polars refuses others.
+// Tables are unpartitioned, because engines prune files by their bounds and Nyala's hash function
+// differs from Iceberg's. Each delete file refers to a single data file, because Polars rejects any
+// other kind.
 //
-// Engines cache objects by name. So a caller must never use a name again for other bytes.
+// Engines cache objects by name, so a caller must never reuse a name for different content.
 package iceberg

@@ -1,8 +1,8 @@
-// Package infer guesses the table and the connector for a topic: `nyala config infer`.
+// Package infer infers a table and a connector from a topic, for `nyala config infer`.
 //
-// It keeps a draft, and learns by trying it. The draft is printed, read as a configuration, and given
-// the sampled records with the converter that connectors use. So it needs no decoder of its own, and
-// what it prints has been read and tried.
+// It refines a draft by testing it: the draft is printed, parsed as a configuration, and run on the
+// sampled records with the converter that connectors use. The package therefore needs no decoder of
+// its own, and its output has already been parsed and tested.
 //
-// It owns no goroutine.
+// The package has no goroutines.
 package infer

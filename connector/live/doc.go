@@ -1,30 +1,33 @@
-// Package live shows each table as a read-only Apache Iceberg table. A node is the REST catalog, and
-// the S3 endpoint of the files. Nothing is copied or committed: all that engines read beside the
-// stored pages is made when they ask for it.
+// Package live serves each table as a read-only Apache Iceberg table. A node acts as both the REST
+// catalog and the S3 endpoint for the files. Nothing is copied or committed: apart from the stored
+// pages, everything that engines read is generated on demand.
 //
-// # The way of a query
+// # The query path
 //
-//  1. The engine loads a table (catalog.go). The node settles the table as any read does, and rounds
-//     that time down to a second. This instant is the snapshot's id, on all nodes and for all tables.
-//  2. A replica of each tablet lists its files as of the instant (listing.go): DiskRowSets, runs of
-//     rows in memory, and for each a position delete file if it has rows to hide.
-//  3. The node makes manifests, the manifest list and the metadata of that (snapshot.go).
-//  4. The engine reads these objects by ranges (s3.go). The node answers from its cache, its replicas
-//     or other nodes (objects.go).
+//  1. The engine loads a table (catalog.go). The node settles a timestamp as for any read, and
+//     rounds it down to a second. That instant is the snapshot's id, on all nodes and for all
+//     tables.
+//  2. A replica of each tablet lists its files as of that instant (listing.go). These are
+//     DiskRowSets and runs of in-memory rows, each with a position delete file if it has rows to
+//     hide.
+//  3. The node builds the manifests, the manifest list and the metadata from these listings
+//     (snapshot.go).
+//  4. The engine reads these objects with range requests (s3.go). The node serves them from its
+//     cache, its replicas or other nodes (objects.go).
 //
-// # Names
+// # Object names
 //
-// Engines cache by name, so a name must never stand for other bytes. A name says how its object is
-// made, and ends with its size and hash (names.go). So any replica can make it again, and one that
-// gets other bytes refuses.
+// Engines cache objects by name, so a name must never refer to different content. A name encodes
+// how to generate its object, and ends with the object's size and hash (names.go). Any replica can
+// therefore regenerate the object, and rejects the request if the result differs.
 //
-// The manifest lists of earlier snapshots are named before they are made, and have no hash. Their
-// names carry a ticket instead. Only the process that gave it out makes such a list, and it
-// remembers the hash for as long as the ticket holds (tickets.go).
+// The manifest lists of earlier snapshots are named before they are generated, so their names carry
+// a ticket instead of a hash. Only the process that issued the ticket generates such a list, and it
+// remembers the hash for as long as the ticket is valid (tickets.go).
 //
 // # Memory and goroutines
 //
-// Three caches take a tenth of the store's budget at most, which counts them. A request holds
-// one piece of an object. The package has no goroutine that outlives a request, but for the short
-// ones that tell other nodes to keep files. No lock is held while another of this package is taken.
+// Three caches together use at most a tenth of the store's memory budget, and are charged to it. A
+// request holds one piece of an object at a time. No goroutine outlives its request, except for
+// short-lived ones that tell other nodes to retain files. The package's locks are never nested.
 package live

@@ -1,9 +1,9 @@
 // Package load sends files to a table, as a client of POST /api/v1/tables/{table}/rows.
 //
-// A file is a source whose name is a hash of its bytes and of the options. It goes in parts of a few
-// MiB, first all as a dry run, so that a bad row stops it before anything is written. The sequence
-// number of a part says how far the file has come. So the cluster knows where a load goes on, and
-// nothing is kept beside the file.
+// Each file is a source whose name is a hash of its content and the options. It is sent in parts of
+// a few MiB. All parts are first sent as a dry run, so that a bad row stops the load before
+// anything is written. A part's sequence number encodes the position in the file, so the cluster
+// knows where an interrupted load resumes, and the client keeps no state.
 //
 // The package has no goroutines.
 package load

@@ -1,23 +1,25 @@
-// Package read reads tables. Reader.Rows answers a query from all tablets of a table, wherever they
-// are, as of one timestamp. SQL, exports, verification and the HTTP routes for rows stand on it.
+// Package read reads tables. Reader.Rows executes a query on all tablets of a table, local or
+// remote, as of one timestamp. SQL, exports, verification and the HTTP routes for rows are built on
+// it.
 //
-// # The way of a read
+// # The read path
 //
-//  1. query.Bind checks the names and conditions of the request against the table's columns.
-//  2. Reader.Settle chooses the timestamp and makes each tablet advance to it through its log. What
-//     was acknowledged before is then in the snapshot, and no row can be added to it later. Reads
-//     that wait share this step, and a time that is final already needs none.
-//  3. Reader.openTablet reads each tablet from this node's replica. If this node has none, or it
-//     lags, or its disk hangs, it asks the other nodes that have one.
-//  4. Rows in key order come from a merge of all tablets (query.Merge). Others come tablet by
-//     tablet.
+//  1. query.Bind checks the request's column names and filters against the table's schema.
+//  2. Reader.Settle chooses the timestamp, and advances each tablet to it through the tablet's log.
+//     The snapshot then contains every write that was acknowledged earlier, and no row can be added
+//     to it later. Concurrent reads share this step, and a timestamp that is already final skips
+//     it.
+//  3. Reader.openTablet reads each tablet from the local replica. If there is none, or it is
+//     lagging, or its disk hangs, the read falls back to the other replicas.
+//  4. For key order, the tablets' streams are merged (query.Merge). Otherwise rows are returned one
+//     tablet after another.
 //
-// Between steps 2 and 3 a user's read is admitted: it takes its memory from the budget (admission.go).
+// Between steps 2 and 3, a user's read passes admission control, which reserves its memory from the
+// budget (admission.go).
 //
-// The same timestamp gives the same rows again, on any node, as long as the table's history goes
-// back to it.
+// Reads are repeatable: the same timestamp returns the same rows on any node, as long as it is
+// within the table's history.
 //
-// The package needs little of the node that it runs on: the interface Node says what. Package
-// query, below this one, has the parts that need no node: requests, conditions, merges and formats
-// of rows.
+// The interface Node defines the little that this package needs from its node. The subpackage query
+// contains the parts that need no node: requests, filters, merges and output formats.
 package read

@@ -1,10 +1,11 @@
-// Package rowfile reads the rows of NDJSON, CSV, Parquet and Arrow, one after the other, and finds
-// the table's column for each of the file's.
+// Package rowfile iterates over the rows of NDJSON, CSV, Parquet and Arrow files, and maps the
+// file's columns to the table's.
 //
-// It gives values as text and judges none. So one decoder says what a column takes, whatever the
-// format. The text loses nothing: floats have all their digits, times their zone, and bytes for a
-// binary column are in base64. Lists, maps and structs are JSON. Rows of Parquet and Arrow also have
-// their typed values, for a caller that passes them on: the rules of CSV must not apply to them.
+// It returns values as text and does not validate them, so that a single decoder defines what a
+// column accepts for all formats. The text is lossless: floats have all their digits, times have
+// their zone, and bytes for a binary column are base64-encoded. Lists, maps and structs are JSON.
+// Parquet and Arrow rows also expose their typed values for callers that forward them, because the
+// CSV rules must not apply to those values.
 //
 // The package has no goroutines.
 package rowfile

@@ -1,33 +1,35 @@
-// Package verify compares a table with the topics that it was read from, record by record.
+// Package verify compares a table with its source topics, record by record.
 //
-// It reads the records again and decides on them with the code of ingest. Each record, and each row
-// of the table, becomes a digest of fixed size: hashes of its key and of its content. Digests are
-// grouped by key into buckets, in files if there are many. So a table of any size is compared in
-// bounded memory, one bucket after the other. The hashes have new secrets in each run, 128 bits for
-// keys and 64 for content: nobody can prepare rows that look equal.
+// It consumes the records again, and decodes them with the code of package ingest. Each record and
+// each row is reduced to a fixed-size digest, which consists of hashes of its key and content.
+// Digests are partitioned by key into buckets, which spill to files if there are many. Buckets are
+// compared one at a time, so a table of any size is verified in bounded memory. The hashes have 128
+// bits for keys and 64 for content, and use new secrets in each run, so that nobody can craft
+// colliding rows.
 //
-// # What is judged
+// # What is checked
 //
-// For each key, judge works out which rows the table may have. Of a source of upserts that is the
-// last record, of a source of inserts the first. With several sources it may be any of those, since
-// nothing orders them. Records from CompleteBelow on and below NothingFrom may be in the table or
-// not. If Kafka has deleted records of the table, a row without a record is not an error: it counts
-// as not checkable.
+// For each key, judge computes which rows the table may contain. That is the last record for a
+// source of upserts, and the first for a source of inserts. With several sources, any of their
+// candidates is valid, because sources are not ordered. Records at or above CompleteBelow and below
+// NothingFrom may or may not be in the table. If Kafka has deleted some of the table's records, a
+// row without a record is counted as not checkable instead of as an error.
 //
-// Records that are no rows must be in nyala.dead_letters, once and with their own bytes. Records
-// that nyala.gaps names were never read, so they explain no row. If Kafka still has one of them,
-// that is a difference.
+// Bad records must be in nyala.dead_letters exactly once, with their original bytes. Records listed
+// in nyala.gaps were never consumed, so they cannot account for a row. If Kafka still has such a
+// record, it is reported as a difference.
 //
-// A dead letter that was replayed is a record of its replay. Its row is the one that nyala.replays
-// has for it. If an older release removed that, it is the row that the connector makes of the
-// letter today. If neither is known, the row is not checkable.
+// A replayed dead letter counts as a record of its replay. Its expected row is the one stored in
+// nyala.replays. If an older release deleted that, it is the row that the connector produces from
+// the dead letter now. If neither is available, the row is not checkable.
 //
-// A column that some records keep is judged by itself, in a second run. A truncation is a delete of
-// every key, or of the rows of its source table (scopes.go).
-// Each row that was written by hand excuses one difference (changes.go).
+// A column that some records leave unchanged is checked separately, in a second run. A truncation
+// is treated as a delete of every key, or of the rows of its source table (scopes.go). Each
+// directly written row allows for one difference (changes.go).
 //
-// Only differences cost a second reading. The table is scanned once more for their keys, and Kafka
-// is asked for their records, to name the record and the column.
+// Data is read a second time only if there are differences. The table is then scanned again for
+// their keys, and their records are fetched from Kafka, so that the report can name the record and
+// the column.
 //
 // The package has no goroutines.
 package verify

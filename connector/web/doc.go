@@ -1,3 +1,4 @@
-// Package web has what all HTTP routes of a node share: errors with a status and a code, parameters
-// of a URL, and answers that no client takes for whole when they are not.
+// Package web contains what all of a node's HTTP routes share: errors with a status and a code, URL
+// parameter parsing, and responses that a client cannot mistake for complete when they are
+// truncated.
 package web

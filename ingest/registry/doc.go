@@ -1,8 +1,8 @@
-// Package registry reads schemas from a schema registry that has Confluent's API.
+// Package registry fetches schemas from a Confluent-compatible schema registry.
 //
-// An answer is a schema, the registry's own word that it has no such schema, or a failure. Only the
-// second makes a bad record. A proxy's 404, a wrong path or a refused password say nothing about the
-// schema, so the caller tries again.
+// A lookup has three possible results: a schema, the registry's explicit statement that the schema
+// does not exist, or a failure. Only the second makes a record a bad record. A proxy's 404, a wrong
+// path or a rejected password says nothing about the schema, so the caller retries.
 //
-// A Client keeps no goroutine and no connection between calls, so it is not closed.
+// A Client keeps no goroutines or connections between calls, so it does not need to be closed.
 package registry

@@ -1,28 +1,28 @@
-// Package transform does what a connector's settings ask for around the decoding of a record, in
-// any format. The steps are, in this order:
+// Package transform applies a connector's transforms around the decoding of a record, for any
+// format. The steps are, in order:
 //
-//  1. A CloudEvent is opened.
-//  2. The format fills the row. Columns of dropped fields are not read.
-//  3. Dropped fields are cut out of json columns.
-//  4. The condition is tested.
+//  1. A CloudEvent is unwrapped.
+//  2. The format decodes the row, skipping the columns of dropped fields.
+//  3. Dropped fields are removed from json columns.
+//  4. The filter is evaluated.
 //  5. Columns are hashed.
 //
-// Constant columns are among the added ones of package decode.
+// Constant columns are handled by package decode, along with the other added columns.
 //
-// # Conditions and changes
+// # Filters and change streams
 //
-// A row that does not fit the condition is left out. In a stream of changes it becomes a deletion
-// instead, because the table may have an older version that did fit. A deletion has only its key, so
-// it always passes. Both are left out only if the condition needs nothing but the primary key: such
-// a row has never fitted.
+// A row that does not match the filter is skipped. In a change stream it becomes a delete instead,
+// because the table may contain an older version that did match. A delete has only its key, so it
+// always passes the filter. Both are skipped only if the filter uses nothing but the primary key,
+// because such a row can never have matched.
 //
-// Debezium's events of a source table that can never fit are left out too, whatever they do
-// (origin.go).
+// All Debezium events of a source table that can never match are skipped too, whatever their
+// operation (origin.go).
 //
-// Topics with several kinds of events are the usual reason for a condition, and the other kinds
-// seldom fit the table. So a bad record is read again, for the condition's columns alone. If it does
-// not fit the condition, it is no dead letter.
+// Filters are mostly used on topics with several event types, and the other types rarely fit the
+// table. A bad record is therefore decoded again, for the filter's columns only. If it does not
+// match the filter, it is not a dead letter.
 //
-// What becomes of a record is a function of the record and the settings alone. A Decoder belongs to
-// one goroutine.
+// A record's outcome is a pure function of the record and the settings. A Decoder is not safe for
+// concurrent use.
 package transform

@@ -1,16 +1,16 @@
-// Package simnet is a network in memory for tests: listeners and connections between named hosts,
-// with latency, a bandwidth, one-way and two-way partitions, resets, random loss and crashes of a
-// host.
+// Package simnet is an in-memory network for tests. It provides listeners and connections between
+// named hosts, and simulates latency, limited bandwidth, one-way and two-way partitions, resets,
+// random loss and host crashes.
 //
-// It models TCP as a user of sockets sees it. A partition delays: bytes written into it are kept
-// and arrive when it heals, unless a deadline or a keepalive of the user ends the connection first.
-// Loss is what is left of it when retransmission gives up: a reset of the connection. Bytes never
-// arrive twice, changed or out of order.
+// It models TCP as seen through the socket API. A partition only delays data: bytes written during
+// it arrive when it heals, unless the caller's deadline or keepalive closes the connection first.
+// Loss appears as a connection reset, as when retransmission gives up. Bytes are never duplicated,
+// corrupted or reordered.
 //
-// Everything blocks on sync.Cond, channels and timers of package time, so that a testing/synctest
-// bubble sees it as durably blocked and its clock advances. Nothing sleeps while it holds a lock.
-// There are no goroutines here except those of expiring timers.
+// All blocking uses sync.Cond, channels and the timers of package time, so a testing/synctest
+// bubble sees it as durably blocked and advances its clock. Nothing sleeps while holding a lock.
+// The only goroutines are those of expiring timers.
 //
-// Lock order: Network.mu, then pipe.mu. A pipe never calls back into the Network while it is
-// locked.
+// The lock order is Network.mu, then pipe.mu. A pipe never calls into the Network while it holds
+// its own lock.
 package simnet

@@ -1,15 +1,15 @@
-// Package batch is the unit that a record travels in: a set of rows laid out column by column as
-// Arrow does (validity bitmap, values, int32 offsets and bytes; little endian; buffers on 8 bytes).
-// The same bytes are the Raft entry, the record in the write-ahead log, the rows of a MemRowSet and
-// the answer of a scan, so a row is decoded once in its life.
+// Package batch defines the unit in which records move through the system: a set of rows in Arrow's
+// columnar layout (validity bitmap, values, int32 offsets and bytes; little-endian; buffers aligned
+// to 8 bytes). The same bytes serve as the Raft entry, the record in the write-ahead log, the rows
+// of a MemRowSet and the result of a scan, so a row is decoded only once.
 //
-// A Builder makes columns row by row (the decoders do). AppendWrite gathers rows from such columns,
-// in primary-key order, into a log entry; ParseWrite views an entry in place, without a copy.
+// Decoders use a Builder to build columns row by row. AppendWrite gathers rows from such columns
+// into a log entry, in primary key order. ParseWrite returns a zero-copy view of an entry.
 //
 // # Entry
 //
-// All integers are little endian; offsets count from the start of the body. The header is stamped
-// by the leader (timestamp, header CRC); the body never changes once made.
+// All integers are little-endian, and offsets are relative to the start of the body. The leader
+// sets the timestamp and the header CRC. The body is immutable.
 //
 //	header, 40 bytes
 //	 0  4  magic "NYE1"
@@ -30,20 +30,20 @@
 //	 8  4  segments
 //	12  1  operation of all rows: 0 upsert, 1 insert, 2 delete, 3 update, 4 truncate; or 255: one byte a row.
 //	       A truncation has no rows, or one with the columns of its Scope
-//	13  1  1: rows have origins (segment and offset); 2: they have none, and segments say how far their sources have come; 0: neither
+//	13  1  1: rows have origins (segment and offset); 2: they have none, and segments carry their sources' progress; 0: neither
 //	14  2  zero
 //	16     segments, each: 8 start, 8 first, 8 next, 16 topic id, 4 partition, 4 settings version, 4 zero, 4 name length, name, zeros to 8 bytes
-//	 .     if rows have origins: 2 bytes a row, the segment; then 4 bytes a row, offset less the segment's first
+//	 .     if rows have origins: 2 bytes a row, the segment; then 4 bytes a row, offset minus the segment's first
 //	 .     if operations differ: 1 byte a row
 //	 .     column directory, 32 bytes a column:
 //	         4 column id, 1 kind, 1 precision, 1 scale, 1 zero,
 //	         4 null count, 4 validity bitmap's offset (0: no nulls), 4 values' offset, 4 values' length,
-//	         4 offsets' offset (0: none), 4 offset of the bitmap of cells that keep what the table's row has (0: none)
+//	         4 offsets' offset (0: none), 4 offset of the bitmap of cells that keep their current value (0: none)
 //	 .     buffers
-//	 .     64 zero bytes, so that word-wise readers may run over the end
+//	 .     64 zero bytes, so that word-wise readers may read past the end
 //
 //	kinds of columns: 1 bool, 2 int8, 3 int16, 4 int32, 5 int64, 6 float32, 7 float64, 8 decimal (an unscaled int64),
 //	9 string, 10 binary, 11 uuid, 12 date (int32 days), 13 timestamp (int64 microseconds), 14 json
 //
-// Every part starts on 8 bytes.
+// Every part is aligned to 8 bytes.
 package batch

@@ -1,23 +1,25 @@
-// Package rowset writes and reads DiskRowSets: an immutable set of rows in primary-key order, held
-// in two files.
+// Package rowset writes and reads DiskRowSets. A DiskRowSet is an immutable set of rows in primary
+// key order, stored in two files:
 //
-//   - N.parquet has the rows, in a form that every Parquet reader reads. It is written by a
-//     column-chunk writer of our own over parquet-go's exported encodings, because a table's schema
-//     is known at run time only; and it is read by typed pages, never row by row.
-//   - N.keys has what Parquet cannot hold: a Bloom filter, the encoded primary keys for point
-//     lookups, the birth of each row, and the checksums of the Parquet file.
+//   - N.parquet contains the rows, in a form that any Parquet reader can read. Because a table's
+//     schema is known only at run time, the package has its own column chunk writer on top of
+//     parquet-go's exported encodings. The file is read in typed pages, never row by row.
+//   - N.keys contains what Parquet cannot: a Bloom filter, the encoded primary keys for point
+//     lookups, each row's insert time (its "birth" in the code), and the checksums of the Parquet
+//     file.
 //
-// The bytes of both files depend on the rows alone: not on how they were cut into batches, not on
-// the processor. So replicas that hold the same rows write the same files, and compare hashes.
+// Both files are deterministic: their bytes depend only on the rows, not on the batching or the
+// processor. Replicas with the same rows therefore write identical files, and can compare hashes.
 //
-// A Writer makes both files of a DiskRowSet from rows in memory, or merges DiskRowSets into one; a
-// Stream writes a Parquet file alone, of the same form, from batches that come in order (exports). Open gives a RowSet: Scan for
-// columns, Lookup for keys, Births, Verify for everything.
+// A Writer creates both files from rows in memory, or compacts several DiskRowSets into one. A
+// Stream writes only a Parquet file of the same form, from batches that arrive in order; exports
+// use it. Open returns a RowSet, which provides Scan for columns, Lookup for keys, Births for
+// insert times, and Verify for a full integrity check.
 //
-// The package has no goroutines and no locks. A Writer and a Stream belong to one goroutine; a
-// RowSet may be used by many, a Scan of it by one.
+// The package has no goroutines and no locks. A RowSet is safe for concurrent use. A Writer, a
+// Stream and a Scan are not.
 //
-// # Use
+// # Usage
 //
 //	w, err := NewWriter(schema, Options{})
 //	written, err := w.Write(fsys, "dir/7", &Rows{Batches, Refs, Births}) // dir/7.parquet, dir/7.keys
@@ -36,24 +38,25 @@
 //
 // # N.parquet
 //
-// Data pages of version 2 with CRCs, a column index and an offset index, field ids that are the
-// column ids, codec ZSTD (a page that does not shrink is kept as it is). Encodings: uuid, floats
-// and bool PLAIN, integers DELTA_BINARY_PACKED, text DELTA_LENGTH_BYTE_ARRAY, a dictionary for
-// anything but an integer of the key where it pays. A chunk with a NaN has neither bounds nor a
-// column index: a reader to which NaN is above all would prune its rows away. Footer keys:
-// nyala.format, nyala.schema (JSON), and the caller's.
+// The file has version 2 data pages with CRCs, a column index and an offset index. Field ids are
+// the column ids. The codec is ZSTD, and a page that does not shrink is stored uncompressed. The
+// encodings are PLAIN for uuid, floats and bool, DELTA_BINARY_PACKED for integers, and
+// DELTA_LENGTH_BYTE_ARRAY for text. A dictionary is used where it pays off, except for integer key
+// columns. A chunk that contains a NaN has neither bounds nor a column index, because a reader that
+// sorts NaN highest would wrongly prune its rows. The footer has the keys nyala.format,
+// nyala.schema (JSON), and any that the caller adds.
 //
 // Small integers are INT32, decimals INT64 with DECIMAL, uuids FIXED_LEN_BYTE_ARRAY(16), dates
-// DATE, and timestamps TIMESTAMP in microseconds of UTC. A row group has at most 500,000 rows.
-// Options.Int32Decimals makes small decimals INT32.
+// DATE, and timestamps TIMESTAMP in UTC microseconds. Options.Int32Decimals stores small decimals
+// as INT32. A row group has at most 500,000 rows.
 //
 // # N.keys
 //
-// All integers are little endian. Keys are encoded so that they compare as bytes
+// All integers are little-endian. Keys use an order-preserving encoding, so they compare as bytes
 // (schema.AppendKeyValue).
 //
 //	 0     8  magic "NYKEYS1\n"
-//	 8        sections, each on 8 bytes, zeros between: see below
+//	 8        sections, each zero-padded to 8-byte alignment: see below
 //	 .        footer
 //	 .     4  length of the footer in bytes
 //	 .     4  CRC32C of the footer and its length
@@ -62,16 +65,16 @@
 //	footer, 168 bytes and the bounds
 //	 0     4  version, 1
 //	 4     4  rows
-//	 8     8  least birth
-//	16     8  greatest birth
+//	 8     8  minimum insert time
+//	16     8  maximum insert time
 //	24     8  size of the Parquet file
-//	32     4  length of the least key     36     4  length of the greatest key
+//	32     4  length of the minimum key   36     4  length of the maximum key
 //	40     4  number of sections, 5       44     4  zero
-//	48        sections: 8 offset, 8 length, 4 CRC32C of it and the zeros behind, 4 zero
-//	 .        least key, greatest key
+//	48        sections: 8 offset, 8 length, 4 CRC32C of the section and its padding, 4 zero
+//	 .        minimum key, maximum key
 //
 //	section 0, bloom: blocks of 32 bytes, split block Bloom filter of Parquet, xxHash64 of the encoded key
-//	section 1, index: the first key and the place of each key block, see keysWriter.appendIndex
+//	section 1, index: the first key and the position of each key block, see keysWriter.appendIndex
 //	section 2, blocks: see keyBlock; each block carries its own CRC32C in the index
 //	section 3, births: see births, birthList
 //	section 4, pages: 8 bytes, where the pages of the Parquet file end; CRC32C of every page in its order; CRC32C of the rest

@@ -1,7 +1,7 @@
-// Package schema says what a table's rows are: typed columns with permanent ids, the primary key,
-// and how a key chooses its tablet (hash bucket and range partition).
+// Package schema defines the rows of a table: typed columns with permanent ids, the primary key,
+// and the mapping from a key to its tablet (hash bucket and range partition).
 //
-// Everything here that turns a value into bytes or a bucket is frozen: a record of Kafka must reach
-// the same tablet under the same key for as long as its table lives (docs/exactly-once.md). The
-// golden tests of this package pin it.
+// Everything here that maps a value to bytes or to a bucket is frozen, because a Kafka record must
+// reach the same tablet under the same key for the lifetime of its table (docs/exactly-once.md).
+// The package's golden tests enforce this.
 package schema

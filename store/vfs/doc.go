@@ -1,21 +1,23 @@
-// Package vfs is the seam between Nyala and a file system. Everything that writes a file goes
-// through an FS, so that the same code runs on a disk, on a memory that loses power, and on a
-// disk that fails, and so that a test can pin the order of its durability calls.
+// Package vfs abstracts the file system. All file writes use an FS, so that the same code runs on a
+// real disk, on an in-memory file system that can lose power, and on one that injects errors. It
+// also lets tests assert the order of durability calls.
 //
-// It is a leaf: it imports nothing of ours but assert, has no goroutines, and knows no file format.
+// It is a leaf package: it imports no package of ours except assert, has no goroutines, and knows
+// no file format. The implementations are:
 //
-//   - OS is the real one. File.Sync is fdatasync on Linux and a full fsync elsewhere.
-//   - Mem is a memory with the crash semantics that a disk is allowed to have, see its comment.
-//   - Faulty makes chosen calls fail, wait, hang or write short.
-//   - Recorder writes down the calls that change something.
+//   - OS is the real file system. File.Sync is fdatasync on Linux and a full fsync elsewhere.
+//   - Mem is in memory, and simulates the crash behaviour that a disk is allowed to have.
+//   - Faulty makes selected calls fail, stall, hang or write short.
+//   - Recorder records the mutating calls.
 //
-// An FS may be a DirectFS, which writes past the page cache; those above are, OS only on Linux.
+// An FS may implement DirectFS, whose writes bypass the page cache. All of the above do, OS only on
+// Linux.
 //
-// Names are slash paths. A missing file gives an error for which errors.Is(err, fs.ErrNotExist)
-// holds. A file may be used by many goroutines at once; Write, which moves the file's own
-// position, only by one at a time.
+// Names are slash-separated paths. The error for a missing file satisfies errors.Is(err,
+// fs.ErrNotExist). A file is safe for concurrent use, except for Write, which advances the file's
+// position.
 //
-// What survives a power cut, on every FS: the bytes of a file after its Sync, and the entries of
-// a directory (files created, renamed, removed, directories made) after its SyncDir. A file that
-// is synced in a directory that is not can be gone.
+// On every FS, a file's content survives a power failure after Sync, and a directory's entries
+// (created, renamed and removed files, and new directories) survive after SyncDir. A synced file
+// can be lost if its directory was not synced.
 package vfs

@@ -1,6 +1,6 @@
-// Package where reads conditions on rows as people type them. Parse makes a tree of the text. Bind
-// finds the columns and values of the tree in a table. Split takes out the predicates that each
-// tablet evaluates itself. The rest is evaluated on the rows that come.
+// Package where parses and evaluates row filters. Parse builds a syntax tree from the text. Bind
+// resolves the tree's columns and values against a table. Split extracts the predicates that can be
+// pushed down to tablets. The remainder is evaluated on the rows that they return.
 //
 //	condition  = and {"or" and}
 //	and        = not {"and" not}
@@ -12,12 +12,13 @@
 //	           | column "is" ["not"] ("null" | "true" | "false")
 //	           | column                                             a column of type bool
 //
-// Letter case and spaces do not matter. Other common spellings work too: == <> ≥ ≤ => =<, a list in
-// square brackets or in none, `isnull`, `where` at the beginning, a semicolon at the end. Texts
-// have single or double quotes, also typographic ones, and a quote inside is doubled. A plain text
-// needs no quotes. A quoted operand may be a column or a value: the table's columns decide.
+// The syntax is insensitive to case and whitespace. It also accepts common variants: == <> ≥ ≤ =>
+// =<, a list in square brackets or without brackets, `isnull`, a leading `where`, and a trailing
+// semicolon. Strings use single or double quotes, including typographic ones, and a quote inside a
+// string is doubled. A simple string needs no quotes. A quoted operand is a column or a value,
+// depending on the table's columns.
 //
-// Nulls work as in SQL: a comparison with null is neither true nor false, and rows fit only if the
-// condition is true. There is one exception. `= null` is never true in SQL; here it means `is
-// null`, for that is what people mean.
+// Nulls follow SQL's three-valued logic: a comparison with null is neither true nor false, and a
+// row matches only if the condition is true. The one exception is `= null`. In SQL it is never
+// true, but here it means `is null`, because that is what users intend.
 package where

@@ -1,6 +1,5 @@
-// Package acceptance drives the built binary as its users do, beside a real Apache Kafka: node
-// processes that are killed, stopped and woken, a broker that is killed, a topic that changes, and
-// a comparison of every committed record with the table. cluster.go has the processes; of the
-// tests, trial_test.go one run, faults_test.go what happens in it, oracle_test.go what must hold
-// after it.
+// Package acceptance tests the built binary end to end against a real Apache Kafka. It kills,
+// pauses and resumes node processes, kills the broker, changes the topic, and compares every
+// committed record with the table. cluster.go manages the processes. trial_test.go defines one run,
+// faults_test.go its faults, and oracle_test.go the invariants that are checked afterwards.
 package acceptance

@@ -1,8 +1,8 @@
-// Package debezium tests the built binary against real programs: PostgreSQL, Debezium's connector
-// in Kafka Connect, Apache Kafka, Apicurio Registry, and Confluent's serializers for Python.
+// Package debezium tests the built binary against real systems: PostgreSQL, the Debezium connector
+// in Kafka Connect, Apache Kafka, Apicurio Registry, and Confluent's Python serializers.
 //
-// `make test-debezium` runs the tests, which have the build tag debezium. They need PostgreSQL's
-// server, a JDK of 17 or later, mvn, and python3 with venv. They fetch the rest once, into the
-// user's cache folder. All servers listen on free ports of the loopback interface, and are children
-// (nyala/tools/child) that end with the test.
+// The tests have the build tag debezium, and are run by `make test-debezium`. They require the
+// PostgreSQL server, JDK 17 or later, mvn, and python3 with venv. Everything else is downloaded
+// once into the user's cache directory. All servers listen on free loopback ports, and are
+// subprocesses (nyala/tools/child) that exit with the test.
 package debezium

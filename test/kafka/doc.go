@@ -1,12 +1,12 @@
-// Package kafka gives the tests a real Apache Kafka: one process, in KRaft mode, on free ports, of
-// this machine only.
+// Package kafka provides tests with a real Apache Kafka: a single process in KRaft mode that
+// listens on free local ports.
 //
-// Start fetches it with mvn the first time (pom.xml says what; a JDK of 17 or later is needed too),
-// formats a folder and waits until it answers. Kill and Restart are for tests that want it to fail.
-// Producer writes transactions, some of them aborted, and remembers the hash of every event that
-// was committed, by partition and offset: the truth that a table is compared with. `go run
-// ./test/kafka/serve` runs a broker by hand.
+// On first use, Start downloads Kafka with mvn, as specified in pom.xml; this also requires JDK 17
+// or later. It then formats a directory and waits until the broker responds. Kill and Restart
+// inject broker failures. Producer writes transactions, aborts some of them, and records the hash
+// of every committed event by partition and offset. Tests compare tables with this record. To run a
+// broker manually, use `go run ./test/kafka/serve`.
 //
-// The process of a Broker is a child (nyala/tools/child); Stop, Kill and Close wait for its end. On
-// Linux the process ends with ours, however ours ends.
+// A Broker's process is managed by nyala/tools/child, and Stop, Kill and Close wait for it to exit.
+// On Linux it also exits with this process, however this process ends.
 package kafka

@@ -1,6 +1,7 @@
-// Package lake tests exports with software of others. A node writes to MinIO through a proxy that
-// makes S3's errors. DuckDB and PyIceberg read the result, and pandas, Polars and pyarrow read rows
-// over HTTP. Everything listens on loopback.
+// Package lake tests exports against third-party software. A node writes to MinIO through a proxy
+// that injects S3 errors. DuckDB and PyIceberg read the result, and pandas, Polars and pyarrow read
+// rows over HTTP. Everything listens on loopback.
 //
-// The test has the build tag foreign. It needs python3 with venv, and minio or micromamba on the PATH.
+// The test has the build tag foreign. It requires python3 with venv, and minio or micromamba on the
+// PATH.
 package lake

@@ -1,19 +1,21 @@
-// Package models searches all orders of events in protocols where a step at a bad time loses or
-// doubles rows. Each protocol has a model: a small world, as logs, catalogs, nodes and readers see
-// it. There are only tests here.
+// Package models model-checks the protocols in which a badly timed step could lose or duplicate
+// rows. Each protocol has a small model of its logs, catalogs, nodes and readers, and the tests
+// explore all interleavings of its events. The package contains only tests.
 //
-//   - sleep_test.go: a tablet that nobody writes sleeps, and a late row wakes it (packages store
-//     and connector/catalog)
-//   - settings_test.go: settings and columns change while a tablet sleeps (package connector/control)
-//   - drop_test.go: an old range is dropped, and its late records are decided once (packages
+//   - sleep_test.go: an idle tablet sleeps, and a late row wakes it (packages store and
+//     connector/catalog)
+//   - settings_test.go: settings and columns change while a tablet sleeps (package
+//     connector/control)
+//   - drop_test.go: an old range is dropped, and each late record has exactly one outcome (packages
 //     connector/catalog and ingest)
-//   - compact_test.go: several files of a tablet become one while rows die in them (package store)
+//   - compact_test.go: a tablet's files are compacted while rows in them are being deleted (package
+//     store)
 //
-// A model has the rules of the code, and nothing else of it. Each rule has a switch. The world must
-// hold with all rules, and break without any one of them. The shortest way there is the reason for
-// the rule:
+// A model shares only its rules with the real code, and each rule can be switched off. The
+// invariants must hold with all rules, and fail without any one of them. The shortest
+// counterexample explains why the rule exists:
 //
 //	go test ./test/models -v
 //
-// Who changes a protocol changes its model first.
+// When you change a protocol, change its model first.
 package models

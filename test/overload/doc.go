@@ -1,9 +1,9 @@
-// Package overload tests a node that is given more than it can take: its memory must stay within
-// node.memory, nothing may be refused, and every record must be in its table once when the flood is
-// over.
+// Package overload tests a node under more load than it can handle. Its memory must stay within
+// node.memory, it must reject nothing, and every record must be in its table exactly once when the
+// load ends.
 //
-// The tests start real processes of their own binary: one that is a Kafka cluster with its
-// producers, and one for each node. What counts is what the kernel says of a node's process
-// (VmHWM), because a collector's figures leave out what the collector itself takes. A disk is
-// slowed down in the node's process, by a file system that lets so many bytes a second through.
+// The tests run their own binary as subprocesses: one for the Kafka cluster and its producers, and
+// one for each node. Memory is measured by the kernel (VmHWM), because the garbage collector's
+// statistics omit its own overhead. A slow disk is simulated in the node's process by a
+// rate-limited file system.
 package overload

@@ -1,10 +1,10 @@
-// Package child runs processes that end with this one: the nodes of a demo, brokers, and what tests
-// start and kill.
+// Package child runs subprocesses that exit with this process: the nodes of a demo, brokers, and
+// processes that tests start and kill.
 //
-// A child has a process group of its own. So a signal reaches its own children, too, and Ctrl-C
-// reaches it only through this process. On Linux the kernel kills a child when this process ends.
-// Elsewhere nobody does (Guarded).
+// Each child has its own process group, so a signal also reaches its descendants, and Ctrl-C
+// reaches it only through this process. On Linux, the kernel kills a child when this process exits.
+// Other systems do not (see Guarded).
 //
-// Each Process has one goroutine, which ends with it. It stays on one thread, since Linux kills a
-// child when the thread that started it ends.
+// Each Process has one goroutine, which ends with it. The goroutine is locked to its thread,
+// because Linux kills a child when the thread that started it exits.
 package child

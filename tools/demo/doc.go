@@ -1,12 +1,12 @@
-// Package demo runs a whole cluster on one machine: three nodes as processes, a Kafka broker and a
-// producer in this process. At the end it exports the table and proves that each record is there
-// once.
+// Package demo runs a complete cluster on one machine: three node processes, and a Kafka broker and
+// a producer in this process. At the end, it exports the table and verifies that each record is
+// present exactly once.
 //
-// The proof does not rely on what it checks. The producer keeps a hash of each event that the
+// The check is independent of the code under test. The producer keeps a hash of each event that the
 // broker acknowledged, by partition and offset (tally). Each row of a scan and of the exported
-// files names its partition and offset. Each offset must come exactly once, with the same hash.
+// files carries its partition and offset. Each offset must appear exactly once, with the same hash.
 //
-// Goroutines: the producer, chaos, restartEnded and the watch, which run waits for; and one for
-// each process, which ends with it. The processes end with the demo, however it ends: on Linux the
-// kernel kills them, elsewhere a guard does.
+// The goroutines are the producer, chaos, restartEnded and the watch, all of which run waits for,
+// and one per process, which ends with its process. The processes exit with the demo, however it
+// ends: on Linux the kernel kills them, and elsewhere a guard does.
 package demo

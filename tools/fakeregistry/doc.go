@@ -1,3 +1,3 @@
-// Package fakeregistry is a schema registry for tests. It serves on any listener, so that it also runs
-// in a simulated network, and it fails on demand.
+// Package fakeregistry is a schema registry for tests. It serves on any listener, so it also works
+// in a simulated network, and it can inject failures.
 package fakeregistry

@@ -1,9 +1,13 @@
-// Package mistakes breaks rules of the design on purpose, to prove that the tests notice.
+// Package mistakes implements mutation testing: it breaks the design's safety rules on purpose, to
+// prove that the tests detect each violation.
 //
-// No switch for that is in the code of the product. The table in rules.go says for each rule which text of which file to
-// replace. Overlay makes changed copies of those files, and a test binary is built of them with the -overlay flag of the go
-// command: once, with every rule behind a switch that the environment sets (Switch). The tests here run that binary for each
-// mistake, and want the finding that the table names: a run that fails for another reason proves nothing.
+// Product code has no switches for this. For each mutation, the table in rules.go specifies the
+// file and the text to replace. Overlay creates mutated copies of those files, and the go command's
+// -overlay flag builds a test binary from them. The binary is built once, with each mutation
+// guarded by a switch that is set through the environment (Switch). The tests in this package run
+// the binary for each mutation, and expect the failure that the table specifies, because a run that
+// fails for another reason proves nothing.
 //
-// Who changes a line that a rule replaces is told by TestRulesFindTheirCode in the repository's root.
+// TestRulesFindTheirCode in the repository's root fails if a line that a mutation replaces has
+// changed.
 package mistakes

@@ -1,67 +1,74 @@
-// Package perf measures a cluster on this machine: `nyala perf ingest`, `scan`, `recover`, `heal` and `age`.
-// Each prints its figures and the machine, for people or as JSON with stable names.
+// Package perf benchmarks a cluster on the local machine. It implements `nyala perf ingest`,
+// `scan`, `recover`, `heal` and `age`. Each prints its results and a description of the machine, as
+// text or as JSON with stable field names.
 //
 // # Processes and files
 //
-// The Kafka broker is a process of its own (`perf broker`), so that its CPU time does not count. It
-// deletes records that were read, so that a long measurement fits into memory. For ingest, scan and heal
-// all nodes run in this process, with TCP on 127.0.0.1, real files and fsync. For recover and age
-// each node is a process, `nyala run`. All data are in a temporary folder, which is removed at the
-// end; age can keep its own. In the end all rows are counted: if one is missing, the measurement
-// fails.
+// The Kafka broker runs in a separate process (`perf broker`), so that its CPU time is not counted.
+// It deletes consumed records, so that a long run fits in memory. For ingest, scan and heal, all
+// nodes run in this process, with TCP on 127.0.0.1, real files and fsync. For recover and age, each
+// node is a separate `nyala run` process. All data is in a temporary directory that is removed at
+// the end, although age can keep its data. Every run ends by counting all rows, and fails if any is
+// missing.
 //
 // # perf ingest
 //
-// With --stored, that many events are ingested and flushed before the measurement. With --for, the
-// rate is found first, with --events. Then the broker is loaded while consumers are held: batches
-// of lz4, in runs of 4000 events to one partition. The clock starts when the consumers are
-// released.
+// --stored ingests and flushes that many events before the measurement. With --for, a preliminary
+// run of --events determines the rate. The broker is then preloaded while the consumers are paused,
+// with lz4 batches in runs of 4000 events per partition. The clock starts when the consumers
+// resume.
 //
-//   - events_per_second: until every event is in a Parquet file on every replica. All tablets are
-//     flushed as soon as the last event is committed.
-//   - committed_per_second: until every event is committed by a majority, applied and readable.
+//   - events_per_second: measured until every event is in a Parquet file on every replica. All
+//     tablets are flushed as soon as the last event is committed.
+//   - committed_per_second: measured until every event is committed by a quorum, applied and
+//     readable.
 //   - cpu_us_per_event: user and system time of this process over the same interval.
-//     cpu_us_by_stage divides it by a CPU profile.
-//   - allocated_bytes_per_event: bytes of the Go heap over the same interval.
-//   - bytes_per_event: DiskRowSets (Parquet and keys) and manifests of one replica.
-//   - freshness_ms: events are produced at --rate, or at --share of events_per_second. Each batch
-//     of rows counts with the age of its oldest record when it becomes readable.
-//   - upserts: a random sample of the stored keys is written again, measured like new events. Of
-//     several --rounds the last one counts, so the table has the dead rows and files of the others.
-//   - resume_ms: the node that leads the most tablets loses its network. The time is until each of
-//     these tablets has accepted a write through its log. With one replica it is a restart.
-//   - samples: a line for each second of the throughput and freshness phases, see the type second.
-//   - merging: with --samples, the seconds in which a node merged files beside those in which none did.
+//     cpu_us_by_stage breaks it down using a CPU profile.
+//   - allocated_bytes_per_event: Go heap allocations over the same interval.
+//   - bytes_per_event: the size of one replica's DiskRowSets (Parquet and keys) and manifests.
+//   - freshness_ms: events are produced at --rate, or at --share of events_per_second. The sample
+//     for each batch of rows is the age of its oldest record when the batch becomes readable.
+//   - upserts: a random sample of the stored keys is overwritten, and measured like new events.
+//     With several --rounds, only the last is reported, so the table contains the deleted rows and
+//     files of the earlier rounds.
+//   - resume_ms: the node that leads the most tablets is disconnected. This is the time until each
+//     of those tablets has accepted a write through its log. With one replica, the node is
+//     restarted instead.
+//   - samples: one line per second of the throughput and freshness phases. See the type second.
+//   - merging: with --samples, compares the seconds in which a node compacted files with those in
+//     which none did.
 //
 // # perf scan
 //
-// Rows are flushed. Then each kind of read is repeated over HTTP, one read at a time. The rate
-// counts all rows of the table, whether or not the read had to look at them. With --rate, events
-// come in meanwhile.
+// After a flush, each kind of read is repeated over HTTP, one read at a time. The rate is based on
+// all rows of the table, whether or not the read had to examine them. With --rate, events are
+// ingested concurrently.
 //
 // # perf recover
 //
-// resume_ms is as above, but processes are killed by SIGKILL while events are produced. The next
-// one is killed when the last one has caught up. restart_ms: all processes are killed while all
-// rows are in the log only. The time is from the start of the first one until a count has every
-// row. The first restart reads the log from the disk, since it was written past the kernel's page
-// cache.
+// resume_ms is as above, except that processes are killed with SIGKILL while events are produced.
+// Each kill waits until the previously killed node has caught up. For restart_ms, all processes are
+// killed while all rows are still unflushed. It is the time from starting the first process until a
+// count returns every row. The first restart reads the log from disk, because the log's writes
+// bypassed the page cache.
 //
 // # perf heal
 //
-// Events come at --rate in three periods: undisturbed, rolling_restart, and refill. The last one is
-// from the start of a node with an empty data directory until the cluster is healthy.
+// Events arrive at --rate during three periods: undisturbed, rolling_restart and refill. The last
+// one lasts from starting a node with an empty data directory until the cluster is healthy.
 //
 // # perf age
 //
-// A table gets a year of days in their order, with updates and late rows (year.go). Only then, with
-// the broker gone and the old tablets asleep, are all nodes started anew and measured. So the first
-// measurement and later ones of the same folder see the same: nodes without connectors.
+// A table is filled with a year of days in order, including updates and late rows (year.go). Once
+// the broker is stopped and the old tablets are asleep, all nodes are restarted and measured. The
+// first run and later runs on the same directory therefore measure the same thing: nodes without
+// connectors.
 //
-//   - ready_seconds: from the start of all nodes until GET /ready succeeds on each.
-//   - idle_cores: user and system time of all nodes while nobody asks them anything.
-//   - count_day_ms: of days all over the table, before anything else has opened their files.
-//   - rss_bytes_max: since that start, so the fill is not part of it.
+//   - ready_seconds: from starting all nodes until GET /ready succeeds on each.
+//   - idle_cores: user and system time of all nodes while they receive no requests.
+//   - count_day_ms: counts of days from across the table, before anything else has opened their
+//     files.
+//   - rss_bytes_max: the peak since that restart, which excludes filling the table.
 //
-// Goroutines end with the measurement. Whoever starts nodes or the broker closes them.
+// All goroutines end with the run. The code that starts a node or the broker also closes it.
 package perf

@@ -1,41 +1,44 @@
-// Package lake keeps a copy of a table as an Iceberg table in a folder or a bucket. Export brings it up
-// to date, and a Scheduler does so again and again.
+// Package lake implements scheduled exports: it maintains a copy of a table as an Iceberg table in
+// a directory or a bucket. Export brings the copy up to date, and a Scheduler calls it
+// periodically.
 //
 //	data/N-nyala-ATTEMPT-K.parquet            rows of one tablet, in key order
-//	data/N-nyala-ATTEMPT-K-deletes.parquet    all dead positions of one such file
+//	data/N-nyala-ATTEMPT-K-deletes.parquet    all deleted positions of one such file
 //	metadata/N-nyala-ATTEMPT-*.avro           manifests and manifest list of export N
-//	metadata/N-nyala-ATTEMPT-state.json       what the next export goes on from (state.go)
+//	metadata/N-nyala-ATTEMPT-state.json       the state from which the next export continues (state.go)
 //	metadata/vN.metadata.json                 export N exists as soon as this does
-//	metadata/version-hint.text                N, for readers that do not list
-//	metadata/nyala-table.txt                  which table of which cluster the place belongs to
+//	metadata/version-hint.text                N, for readers that do not list files
+//	metadata/nyala-table.txt                  the table and cluster that own the destination
 //
-// The place has all that is known of earlier exports. The cluster keeps nothing.
+// All state about earlier exports is at the destination. The cluster stores none.
 //
-// # What changed
+// # Finding changes
 //
-// A row keeps the time at which it was written, also beyond the table's history. So new rows are a
-// read with since=. The rows that one export wrote of a tablet are a generation. Counts with since= say
-// how many rows of each generation still live. Only where some died, their keys are read back to find
-// the positions (deaths.go).
+// A row keeps its insert time even beyond the table's history, so a read with since= returns the
+// new rows. The rows of one tablet that one export wrote form a generation. Counts with since=
+// reveal how many rows of each generation are still live. Only for generations with deleted rows
+// are the keys read back to find the positions (deaths.go).
 //
-// An export that only adds rows, but also rewrites or drops files, is two snapshots with a number each
-// (steps.go). The files of both are written before the first is committed.
+// An export that only inserts rows, but also rewrites or drops files, consists of two snapshots,
+// each with its own number (steps.go). The files of both are written before the first is committed.
 //
-// To copy the tablets' own files would be simpler. But each compaction would then be uploaded again.
+// Copying the tablets' own files would be simpler, but the result of every compaction would then
+// have to be uploaded again.
 //
-// # Two writers
+// # Concurrent writers
 //
-// A node may hang, and go on when another has taken over. No lease is needed for that:
+// A node may hang, and resume after another has taken over. This is safe without a lease:
 //
-//   - Each attempt has random names of its own.
-//   - Export N is made from export N-1, and commits by creating vN.metadata.json. One attempt can.
-//   - The writer of N removes only files with numbers up to N that none of its snapshots needs. Later
-//     exports use files of N, or files with higher numbers.
-//   - A very late writer may create vN again after it was removed. A higher version exists then, so it
-//     looks for one before it removes anything.
+//   - Each attempt uses its own random file names.
+//   - Export N is built on export N-1, and commits by creating vN.metadata.json. Only one attempt
+//     can create it.
+//   - The writer of N deletes only files that are numbered up to N and that none of its snapshots
+//     references. Later exports use only files of N, or files with higher numbers.
+//   - A very late writer may recreate vN after it was deleted. A higher version exists in that
+//     case, so every writer checks for one before deleting anything.
 //
 // # Goroutines
 //
-// Scheduler.Run has one for each export of the configuration, and waits for them. No lock is held
+// Scheduler.Run runs one goroutine per configured export, and waits for them. No lock is held
 // across I/O.
 package lake

@@ -1,4 +1,4 @@
-// Package query has the parts of a read that need no node: the request and its conditions, the
-// merge of ordered streams, the formats of rows, and the stream of rows between nodes. Package read
-// puts them together.
+// Package query contains the parts of a read that do not depend on a node: requests and their
+// filters, the merge of sorted streams, output formats, and the row stream between nodes. Package
+// read combines them.
 package query

@@ -1,18 +1,19 @@
 // Package avro decodes records in Avro's binary encoding into rows.
 //
-// github.com/twmb/avro parses and checks a writer's schema. A [Plan] binds it to the table's columns,
-// once for each schema id. A record is then read from front to back, and each value is appended to
-// its column or skipped. There is no reader's schema: fields find their columns by name, as in JSON.
-// In edition 2 they also answer to their aliases.
-// BenchmarkEvent compares that with the library's own decoding.
+// github.com/twmb/avro parses and validates the writer's schema. A [Plan] binds it to the table's
+// columns, once per schema id. A record is then decoded in one pass, in which each value is
+// appended to its column or skipped. BenchmarkEvent compares this with the library's own decoder.
+//
+// There is no reader's schema: fields map to columns by name, as in JSON. In edition 2 they also
+// match by their aliases.
 //
 // # Bounds
 //
-// A record is not trusted, and nothing is allocated for a length that it claims.
+// Records are untrusted input, so nothing is allocated based on a length that a record claims.
 //
-//   - Values of no bytes, such as nulls and records of them, are skipped in one step, however many
-//     there are. Every other value takes at least a byte of the record.
-//   - Records, arrays and maps are nested at most decode.DepthMax deep.
-//   - The text for json columns has at most ten times the bytes of the record, and 1 MiB more.
-//     Names of fields are in the schema, so a few bytes can stand for any amount of text.
+//   - Zero-length values, such as nulls and records of nulls, are skipped in one step, however many
+//     there are. Every other value consumes at least one byte of the record.
+//   - Records, arrays and maps are nested at most decode.DepthMax levels deep.
+//   - The text for json columns is limited to ten times the record's size plus 1 MiB. Field names
+//     come from the schema, so a few bytes could otherwise expand to any amount of text.
 package avro

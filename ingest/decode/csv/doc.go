@@ -1,10 +1,11 @@
-// Package csv decodes records that are one row of CSV, with or without a line of names above it.
+// Package csv decodes records that contain one CSV row, optionally preceded by a header line.
 //
-// A header counts only for the record that has it. What becomes of a record must not depend on the
-// records before it: those may be in another partition, or deleted. So the settings name the values
-// of records without a header. A record that only repeats these names is left out.
+// A header applies only to the record that contains it. A record's outcome must not depend on
+// earlier records, which may be in another partition or already deleted. For records without a
+// header, the field names therefore come from the settings. A record that only repeats these names
+// is skipped.
 //
-// Quotes are those of RFC 4180. A byte-order mark, empty lines, spaces around quotes and any of the
-// three line ends are allowed. encoding/csv is not used because it allocates for every row, and
-// does not tell an empty value, which is null, from "", which is text.
+// Quoting follows RFC 4180. A byte-order mark, empty lines, spaces around quotes and all three line
+// endings are accepted. encoding/csv is not used, because it allocates for every row and cannot
+// distinguish an empty field, which is null, from "", which is the empty string.
 package csv

@@ -1,22 +1,24 @@
-// Package debezium decodes Debezium's change events, in JSON and in Avro.
+// Package debezium decodes Debezium's change events, in JSON and Avro.
 //
-// A record's shape says what it is, so all forms can be in one topic:
+// Each record is classified by its shape, so a topic may mix all of these forms:
 //
-//	envelope   op, with before, after or source as a record. c, r and u upsert after, d deletes the
-//	           row of before, t truncates the table, and m is no row
-//	notice     a heartbeat, the border of a transaction, or a change of a schema: no row
-//	flattened  any other record is the row itself, as ExtractNewRecordState leaves it. It is deleted
-//	           if __deleted is true or __op is d
-//	tombstone  a record without a value deletes the row of its key
+//	envelope   has op, and before, after or source as a record. c, r and u upsert after, d deletes
+//	           the row in before, t truncates the table, and m produces no row
+//	notice     a heartbeat, a transaction boundary or a schema change; produces no row
+//	flattened  any other record is the row itself, as produced by ExtractNewRecordState. It is a
+//	           delete if __deleted is true or __op is d
+//	tombstone  a record without a value; deletes the row with its key
 //
-// Inserts are upserts, because Debezium sends events again after a crash, and whole snapshots too.
+// Inserts are applied as upserts, because Debezium redelivers events, and even entire snapshots,
+// after a crash.
 //
-// A record has one row, with one exception: an update whose before has another primary key also
-// deletes the row of that key (before.go). A topic may have several source tables, which the columns
-// of origin.go tell apart. With batch.Insert and edition 2 the table is a history: each event is a row.
+// A record produces one row, with one exception: an update whose before has a different primary key
+// also deletes the row with that key (before.go). A topic may contain several source tables, which
+// are distinguished by the columns described in origin.go. With batch.Insert and edition 2, the
+// table is a change history in which each event is a row.
 //
-// event.go has what an event does, for both encodings. An encoding finds the parts of a record and
-// reads them into columns. Its caches of schemas never change what becomes of a record.
+// event.go implements the semantics of events for both encodings. An encoding locates the parts of
+// a record and decodes them into columns. Its schema caches never affect a record's outcome.
 //
-// A decoder belongs to one worker. It owns no goroutine and does no I/O.
+// A decoder belongs to one worker. It has no goroutines and does no I/O.
 package debezium

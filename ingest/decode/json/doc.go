@@ -1,37 +1,40 @@
-// Package json decodes records that are JSON objects. Package decode says what each type of column
-// takes; this one knows where the values are.
+// Package json decodes records that are JSON objects. This package locates the values, and package
+// decode converts them to column types.
 //
-// # What a record is
+// # Accepted records
 //
-// A record is one JSON object in valid UTF-8, nested at most 512 deep. What a column takes is
-// checked completely, by the grammar of JSON; surrogates without their other half are refused,
-// where encoding/json would put U+FFFD. Of a field that no column takes only the end must be
-// certain: NaN, half a surrogate, \x22 or None there are no reason to refuse the row.
+// A record is one JSON object in valid UTF-8, nested at most 512 levels deep. Values that map to a
+// column are fully validated against the JSON grammar. Unpaired surrogates are rejected, whereas
+// encoding/json would substitute U+FFFD. An unmapped field only needs an unambiguous end, so NaN,
+// an unpaired surrogate, \x22 or None in such a field does not cause the record to be rejected.
 //
-// Around the object may be white space, a byte-order mark, the header that serializers of a schema
-// registry write, and zeros at its end. The object may also be the text of a JSON string. A record
-// is refused as an envelope if it has no field that a column takes, but has schema and payload, or
-// before, after and op: it would be a row of nulls.
+// The object may be surrounded by whitespace, preceded by a byte-order mark or a schema registry's
+// prefix, and followed by zero bytes. It may also be encoded inside a JSON string. A record is
+// rejected as an envelope if it has no mapped field, but has either schema and payload, or before,
+// after and op. It would otherwise become a row of nulls.
 //
-// An object or array stands for one value where a library writes it so: MongoDB's {"$date": ..},
-// {"$numberLong": ..} and their kin, {"seconds": .., "nanos": ..}, [2006,1,2].
+// An object or array is read as a single value where common libraries encode values that way:
+// MongoDB's {"$date": ..}, {"$numberLong": ..} and similar, {"seconds": .., "nanos": ..}, and
+// [2006,1,2].
 //
-// When a key comes twice, the last one counts, whole: {"u":{"a":1},"u":{"b":2}} has no u.a. A path
-// like user.id descends objects, also such as are text in a string, and [] is an empty one. A dot
-// that is part of a name is written \. in a path. A column without a path takes its own name, dots
-// and all.
+// For duplicate keys, the last value replaces earlier ones entirely: {"u":{"a":1},"u":{"b":2}} has
+// no u.a. A path such as user.id descends into objects, including objects encoded in a string, and
+// [] counts as an empty object. In a path, a dot within a name is escaped with a backslash. A
+// column without a path matches its own name literally, including any dots.
 //
-// # What deletes a row
+// # Deletes
 //
-// With Options.Changes a record without a value deletes the row that its key names. The key is an
-// object with the primary key's columns or, if that is one column, the value itself, as JSON or
-// bare. Kafka Connect's envelope is opened here. A value whose field __deleted is true deletes the
-// row of its key's columns. No default stands in for a part of the key that is missing, and a key
-// that is a number in binary or a printed Struct is refused: each would delete another row.
+// With Options.Changes, a tombstone deletes the row identified by its key. The key is an object
+// with the primary key columns. For a single-column primary key it may also be the value itself, as
+// JSON or bare text. Kafka Connect's envelope is unwrapped in keys. A value whose field __deleted
+// is true deletes the row identified by its primary key columns.
+//
+// Defaults are never substituted for missing parts of the key, and a key that is a binary number or
+// a printed Struct is rejected. Either would delete the wrong row.
 //
 // # The first rules
 //
-// Under the first [decode.Rules] a field that no column takes must be JSON too, the object stands
-// alone but for white space, no envelope is noticed, and a tombstone's key takes defaults and
-// whatever text there is.
+// Under the first version of [decode.Rules], unmapped fields must be valid JSON too, only
+// whitespace may surround the object, envelopes are not detected, and a tombstone's key accepts
+// defaults and any text.
 package json

@@ -1,23 +1,25 @@
-// Package protobuf decodes records that are Protobuf messages. protocompile reads the schema. The
-// wire format is read here, because the library's dynamic messages allocate for every field.
+// Package protobuf decodes records that are Protobuf messages. It uses protocompile to parse
+// schemas, but decodes the wire format itself, because the library's dynamic messages allocate for
+// every field.
 //
-// A schema is compiled once for its id (source.go, message.go), and a message of it is bound to the
-// table's columns when the first record names it (binding.go). A message is then read in two steps.
-// The first notes where each field stands (scan.go). The second gives the values to columns
-// (decoder.go, cell.go) or writes them as JSON (jsontext.go). It takes two, because a later field
-// may replace or extend an earlier one. A value whose fields are in order needs only one (run.go).
+// A schema is compiled once per id (source.go, message.go). A message type is bound to the table's
+// columns when a record first uses it (binding.go). A message is then decoded in two passes,
+// because a later field may replace or extend an earlier one. The first pass records the position
+// of each field (scan.go). The second appends the values to columns (decoder.go, cell.go) or
+// encodes them as JSON (jsontext.go). A message whose fields are in order needs only one pass
+// (run.go).
 //
-// # Values that are not written
+// # Unset fields
 //
-// A field without presence, which is a plain field of proto3, has its zero. A field of proto2 has
-// the default that it declares. A repeated field and a map are empty. Any other field is absent, as
-// are all fields below it.
+// A field without presence, that is, a plain proto3 field, has its zero value. A proto2 field has
+// its declared default. Repeated fields and maps are empty. Any other field is absent, and so are
+// all fields nested in it.
 //
-// # What is checked
+// # Validation
 //
-// Of a field that no column takes only the end must be certain. A field of the schema with another
-// wire type makes a bad record, where the library would skip it: the schema is the writer's own, so
-// the record is of another message, and would become a row of zeros.
+// An unmapped field only needs an unambiguous end. If a field's wire type differs from the schema,
+// the record is a bad record, whereas the library would skip the field. The schema is the writer's
+// own, so the record must be of another message type, and would otherwise become a row of zeros.
 //
-// The package owns no goroutine and reads no file.
+// The package has no goroutines and reads no files.
 package protobuf
