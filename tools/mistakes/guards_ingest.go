@@ -10,7 +10,7 @@ func init() {
 			"connector", "TestRecreatedTopicStartsAtItsFirstOffset", `got 100 rows`},
 		guard{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
 			`Since: map[bool]time.Time{false: r.o.Created[c.Name]}[$broken],`}}},
-			"connector", "TestVerifyChecksTheStart", `want 20 missing rows`},
+			"connector", "TestVerifyChecksTheStart", `"exact":true`},
 		guard{rule{"a lane moves up to the start of a chunk, not to its first record", []edit{{"ingest/worker.go", `c.first = records[0].Offset`, `$code
 			if $broken {
 				c.first = c.span.First
