@@ -141,6 +141,7 @@ func (l *leaf) open() error {
 // decoder reads pages as a column. It takes a page only when it is called after the end of its last
 // one, so two decoders can share the pages.
 func (l *leaf) decoder(as *pqschema.Column, pages pqfile.PageReader) func() (int, error) {
+	//lint:ignore SA1019 Nothing else decodes pages as another type. It is safe with the file's own buffer pool.
 	switch r := pqfile.NewColumnReader(as, pages, memory.DefaultAllocator, l.file.in.BufferPool()).(type) {
 	case *pqfile.BooleanColumnChunkReader:
 		return batches(l, r, func(v bool) any { return v })
