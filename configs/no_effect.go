@@ -65,7 +65,7 @@ func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 
 func (t *tableSettings) idleSettings() (list []idleSetting) {
 	if t.History < historyKeptMin {
-		list = append(list, t.idle("history", "a table keeps at least "+formatDuration(historyKeptMin), "write 1m or more"))
+		list = append(list, t.idle("history", "a table keeps at least "+formatDuration(historyKeptMin), "write 1m"))
 	}
 	if t.Range == nil {
 		return list

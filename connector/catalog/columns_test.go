@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -177,4 +178,24 @@ func TestPlanOfColumns(t *testing.T) {
 	_, errs = Plan(Wanted{Tables: wide}, r.Snapshot(), 0)
 	fmt.Fprintf(&text, "%v\n", errs)
 	golden(t, "columns", text.String())
+}
+
+func TestSettingsWithoutEffectMayBeCorrected(t *testing.T) {
+	spec := func(kind schema.Kind, history time.Duration, ahead int) TableSpec {
+		s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Range: &schema.Range{Every: 10}}
+		s.Columns = []schema.Column{{ID: 1, Name: "k", Type: schema.Type{Kind: kind}}}
+		return TableSpec{Name: "t", Schema: s, History: history, Ahead: ahead}
+	}
+	for _, c := range []struct {
+		is, want TableSpec
+		accepted bool
+	}{
+		{spec(schema.Int64, time.Second, 5), spec(schema.Int64, time.Minute, 2), true},
+		{spec(schema.Int64, time.Second, 5), spec(schema.Int64, time.Hour, 5), false},
+		{spec(schema.Timestamp, time.Hour, 5), spec(schema.Timestamp, time.Hour, 2), false},
+	} {
+		if _, err := Grown(c.want, &Table{TableSpec: c.is}); (err == nil) != c.accepted {
+			t.Errorf("from %+v to %+v: got %v", c.is, c.want, err)
+		}
+	}
 }
