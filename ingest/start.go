@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/offsets"
 )
 
 // findStarts fills in where each candidate starts if it has no checkpoint: at the group's commit,
@@ -69,7 +71,7 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 			continue
 		}
 		id := candidates[i].source.Topic
-		if known, err := s.options.HasRead(ctx, topic, id); err != nil {
+		if known, err := s.hasRead(ctx, topic, id); err != nil {
 			return nil, err
 		} else if known {
 			continue
@@ -150,4 +152,12 @@ func (s *session) noteTopics(ctx context.Context) {
 			return // the next survey tries again
 		}
 	}
+}
+
+// hasRead reports whether the connector has read a topic. An owner on this node proves that.
+func (s *session) hasRead(ctx context.Context, topic string, id offsets.TopicID) (bool, error) {
+	if slices.ContainsFunc(s.all(), func(o *owner) bool { return o.source.Topic == id }) {
+		return true, nil
+	}
+	return s.options.HasRead(ctx, topic, id)
 }
