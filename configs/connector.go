@@ -63,7 +63,6 @@ func (c *connectorSettings) read(known tables) {
 	s, faults := c.section, len(c.faults)
 	c.name = required(s, "name", "it is how status and logs name the connector", parseGroupName)
 	c.Name = c.name.value
-	c.Edition = optional(s, "edition", 0, parseEdition).value
 	c.readTopics()
 	c.group = optional(s, "consumer_group", defaultGroupPrefix+c.Name, parseGroupName)
 	if !c.group.given {
@@ -71,26 +70,32 @@ func (c *connectorSettings) read(known tables) {
 	}
 	c.ConsumerGroup = c.group.value
 	c.readTableName(known)
-	c.readFormat()
-	c.Write = optional(s, "write", defaultWrite, choice(WriteUpsert, WriteInsert, WriteChanges)).value
-	c.TimestampUnit = optional(s, "timestamp_unit", defaultTimestampUnit,
-		choice(timestampUnits...)).value
-	c.TimeZone = optional(s, "time_zone", "", parseZone).value
-	c.EmptyAsNull = optional(s, "empty_as_null", false, parseBool).value
-	c.StartFrom = optional(s, "start_from", StartFrom{At: defaultStartPosition}, parseStartFrom).value
-	c.OnOffsetOutOfRange = optional(s, "on_offset_out_of_range", defaultOnOffsetOutOfRange,
-		choice(OutOfRangeFail, OutOfRangeSkip)).value
-	c.OnBadRecord = optional(s, "on_bad_record", defaultOnBadRecord,
-		choice(BadRecordDeadLetter, BadRecordFail)).value
-	c.OnUnknownField = optional(s, "on_unknown_field", defaultOnUnknownField,
-		choice(UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)).value
-	c.readDeadLetterTopic()
+	c.readKeys()
+	c.checkDeadLetterTopic()
 	c.readFields()
 	c.checkDebezium()
 	c.readAdd()
-	c.readTransforms()
-	c.readKeyFormat()
+	c.readConstants()
+	c.readDropFields()
+	c.readHashColumns()
+	c.checkKeyFormat()
 	c.checkDecoding(len(c.faults) == faults)
+}
+
+// readKeys reads the format, and then each key that depends on no other.
+func (c *connectorSettings) readKeys() {
+	format := optional(c.section, "format", defaultFormat, choice(formats...))
+	c.Format = format.value
+	for _, k := range c.keySpecs() {
+		switch {
+		case k.formats != nil && !format.ok:
+		case k.formats != nil && !slices.Contains(k.formats, c.Format):
+			c.notOfFormat(k.name)
+		case k.read != nil:
+			k.read(c.section)
+		}
+	}
+	c.checkSchemas()
 }
 
 func (c *connectorSettings) readTopics() {
@@ -175,15 +180,15 @@ func parseStartFrom(v value) (StartFrom, error) {
 	return StartFrom{}, p
 }
 
-func (c *connectorSettings) readDeadLetterTopic() {
-	found := optional(c.section, "dead_letter_topic", "", parseOptionalTopic)
-	c.DeadLetterTopic = found.value
-	if !found.ok || found.value == "" {
+func (c *connectorSettings) checkDeadLetterTopic() {
+	topic := c.DeadLetterTopic
+	if topic == "" {
 		return
 	}
 	pattern, err := regexp.Compile(c.TopicsRegex)
-	if slices.Contains(c.Topics, found.value) || c.TopicsRegex != "" && err == nil && pattern.MatchString(found.value) {
-		c.fault(found.at, c.object("dead_letter_topic"), problem{fmt.Sprintf("the connector reads %q itself", found.value), "dead letters would come back for ever"})
+	if slices.Contains(c.Topics, topic) || c.TopicsRegex != "" && err == nil && pattern.MatchString(topic) {
+		c.fault(c.node("dead_letter_topic").at, c.object("dead_letter_topic"),
+			problem{fmt.Sprintf("the connector reads %q itself", topic), "dead letters would come back for ever"})
 	}
 }
 

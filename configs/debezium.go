@@ -16,7 +16,7 @@ const (
 // checkDebezium makes changes the default of write, and refuses what would give a wrong table. With
 // edition 2, insert keeps a history of all events.
 func (c *connectorSettings) checkDebezium() {
-	if c.Format != FormatDebeziumJSON && c.Format != FormatDebeziumAvro {
+	if !c.isDebezium() {
 		return
 	}
 	if history := c.Write == WriteInsert && c.Edition >= 2; !history {

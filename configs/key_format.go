@@ -19,13 +19,14 @@ const (
 	KeyProtobuf KeyFormat = "protobuf" // the same
 )
 
-// readKeyFormat needs the connector's added and constant columns.
-func (c *connectorSettings) readKeyFormat() {
-	found := optional(c.section, "key_format", "", choice(KeyBinary, KeyText, KeyAvro, KeyProtobuf))
-	if c.KeyFormat = found.value; c.KeyFormat == "" {
+// checkKeyFormat needs the connector's added and constant columns.
+func (c *connectorSettings) checkKeyFormat() {
+	if c.KeyFormat == "" {
 		return
 	}
-	fault := func(message, hint string) { c.fault(found.at, c.object("key_format"), problem{message, hint}) }
+	fault := func(message, hint string) {
+		c.fault(c.node("key_format").at, c.object("key_format"), problem{message, hint})
+	}
 	bare := c.KeyFormat == KeyBinary || c.KeyFormat == KeyText
 	switch {
 	case c.Format == FormatDebeziumJSON:

@@ -11,7 +11,7 @@ import (
 // leads to it, where [] is any element of a list and COLUMN the name of any column.
 //
 // The table stands apart from the code that reads the sections so that an unknown key can be
-// told from one that was put into the wrong section.
+// told from one that was put into the wrong section. registerKeys adds the keys of connectors.
 var keys = map[string][]string{
 	"":                   {"cluster", "node", "kafka", "tables", "connectors", "exports"},
 	"cluster":            {"name", "replicas", "repair_after", "repair_rate", "nodes"},
@@ -25,14 +25,7 @@ var keys = map[string][]string{
 	"exports[]":          {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
-	"connectors[]": {
-		"name", "edition",
-		"topics", "topics_regex", "consumer_group", "table", "format", "write", "timestamp_unit", "time_zone", "empty_as_null", "start_from",
-		"on_offset_out_of_range", "on_bad_record", "on_unknown_field", "on_truncate", "dead_letter_topic", "fields", "add",
-		"schema", "schema_file", "key_schema", "key_schema_file", "key_format", "message",
-		"csv", "cloudevents", "where", "drop_fields", "hash_columns", "hash_secret", "constants",
-	},
-	"connectors[].csv":           {"separator", "header", "names", "null_text"},
+
 	"connectors[].fields.COLUMN": {"path", "unit", "zone"},
 	"kafka.schema_registry":      {"url", "username", "password", "password_file", "ca_file", "cert_file", "key_file", "server_name"},
 }

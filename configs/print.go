@@ -130,35 +130,13 @@ func (p *printer) table(t Table) {
 }
 
 func (p *printer) connector(k Connector) {
-	p.line(1, "- name: "+scalarText(k.Name))
-	if k.Edition != 0 {
-		p.line(2, "edition: "+strconv.Itoa(k.Edition))
+	lead := "- "
+	for _, key := range k.keySpecs() {
+		if !key.omit {
+			p.line(1, lead+key.name+": "+key.yaml)
+			lead = "  "
+		}
 	}
-	if k.TopicsRegex != "" {
-		p.line(2, "topics_regex: "+scalarText(k.TopicsRegex))
-	} else {
-		p.line(2, "topics: "+flowList(k.Topics))
-	}
-	for _, pair := range [][2]string{
-		{"consumer_group", k.ConsumerGroup}, {"table", k.Table}, {"format", string(k.Format)}, {"write", string(k.Write)},
-		{"timestamp_unit", string(k.TimestampUnit)}, {"time_zone", k.TimeZone}, {"start_from", k.StartFrom.String()},
-		{"on_offset_out_of_range", string(k.OnOffsetOutOfRange)}, {"on_bad_record", string(k.OnBadRecord)},
-		{"on_unknown_field", string(k.OnUnknownField)}, {"dead_letter_topic", k.DeadLetterTopic},
-	} {
-		p.line(2, pair[0]+": "+scalarText(pair[1]))
-	}
-	p.line(2, "empty_as_null: "+strconv.FormatBool(k.EmptyAsNull))
-	p.format(k)
-	var fields, add []string
-	for _, f := range k.Fields {
-		fields = append(fields, scalarText(f.Column), formatField(f))
-	}
-	for _, a := range k.Add {
-		add = append(add, scalarText(a.Column), scalarText(a.String()))
-	}
-	p.line(2, "fields: "+flowMapping(fields...))
-	p.line(2, "add: "+flowMapping(add...))
-	p.transforms(k.Transforms)
 }
 
 // formatField prints where a column finds its value, in the short form where that says it all.

@@ -217,23 +217,16 @@ func (s *section) node(key string) *node {
 
 // wants says in messages what a scalar key takes, by the key's path; others take "a single value".
 var wants = map[string]string{
-	"kafka.brokers":             "a list such as [kafka-1:9092, kafka-2:9092]",
-	"cluster.nodes":             "a list of nodes",
-	"tables":                    "a list of tables",
-	"connectors":                "a list of connectors",
-	"exports":                   "a list of exports",
-	"tables[].columns":          "a list of columns",
-	"tables[].primary_key":      "a list of columns such as [tenant, event_id]",
-	"tables[].hash.columns":     "a list of columns such as [event_id]",
-	"connectors[].topics":       "a list of topics such as [app-events]",
-	"connectors[].fields":       "column: path pairs such as {user_id: user.id}",
-	"connectors[].add":          "column: source pairs such as {kafka_offset: offset}",
-	"connectors[].drop_fields":  "a list of paths such as [user.email]",
-	"connectors[].hash_columns": "a list of columns such as [email]",
-	"connectors[].constants":    "column: value pairs such as {region: eu}",
-	"connectors[].csv.names":    "a list of names such as [id, price]",
-	"connectors[].where":        `one condition such as "country = 'DE' and price > 0"`,
-	"tables[].columns[].type":   "a type such as int64 or decimal(18,2)",
+	"kafka.brokers":           "a list such as [kafka-1:9092, kafka-2:9092]",
+	"cluster.nodes":           "a list of nodes",
+	"tables":                  "a list of tables",
+	"connectors":              "a list of connectors",
+	"exports":                 "a list of exports",
+	"tables[].columns":        "a list of columns",
+	"tables[].primary_key":    "a list of columns such as [tenant, event_id]",
+	"tables[].hash.columns":   "a list of columns such as [event_id]",
+	"connectors[].where":      `one condition such as "country = 'DE' and price > 0"`,
+	"tables[].columns[].type": "a type such as int64 or decimal(18,2)",
 }
 
 // want describes what a key takes, for one that got a list, a mapping or nothing.

@@ -27,15 +27,6 @@ type Constant struct {
 // hashSecretBytesMin keeps the secret from being found by trying, with one value and its hash.
 const hashSecretBytesMin = 16
 
-// readTransforms needs the connector's fields and added columns.
-func (c *connectorSettings) readTransforms() {
-	c.CloudEvents = optional(c.section, "cloudevents", false, parseBool).value
-	c.Where = optional(c.section, "where", "", parseCondition).value
-	c.readConstants()
-	c.readDropFields()
-	c.readHashColumns()
-}
-
 // parseCondition takes text of any number of lines. DecodingChecks know its language.
 func parseCondition(v value) (string, error) {
 	text := strings.TrimSpace(strings.ReplaceAll(v.text, "\r\n", "\n"))
@@ -137,28 +128,4 @@ func parseHashSecret(v value) (string, error) {
 		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin), "openssl rand -hex 32 makes one"}
 	}
 	return v.text, nil
-}
-
-// transforms prints those that are set.
-func (p *printer) transforms(t Transforms) {
-	if t.CloudEvents {
-		p.line(2, "cloudevents: true")
-	}
-	if t.Where != "" {
-		p.line(2, "where: "+scalarText(t.Where))
-	}
-	if len(t.DropFields) > 0 {
-		p.line(2, "drop_fields: "+flowList(t.DropFields))
-	}
-	if len(t.HashColumns) > 0 {
-		p.line(2, "hash_columns: "+flowList(t.HashColumns))
-		p.line(2, "hash_secret: "+scalarText(t.HashSecret.String()))
-	}
-	var pairs []string
-	for _, k := range t.Constants {
-		pairs = append(pairs, scalarText(k.Column), scalarText(k.Text))
-	}
-	if pairs != nil {
-		p.line(2, "constants: "+flowMapping(pairs...))
-	}
 }

@@ -9,12 +9,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/ingest/transform"
 	"nyala/offsets"
 	"nyala/store/batch"
 )
@@ -55,7 +57,15 @@ type guardSettings struct {
 // recordSettings are those that came with catalog.FormatRecords. Each is left out of the text where
 // it has its default.
 type recordSettings struct {
-	transformSettings
+	CSV         decode.CSV        `json:"csv,omitzero"`
+	CloudEvents bool              `json:"cloudevents,omitempty"`
+	Where       string            `json:"where,omitempty"`
+	DropFields  []string          `json:"drop_fields,omitempty"`
+	Constants   map[string]string `json:"constants,omitempty"`
+	HashColumns []string          `json:"hash_columns,omitempty"`
+	// HashSecret is kept, and not only a fingerprint: after the file has got another one, records of
+	// this version may still be read again. Dumps of the catalog hide it by its name.
+	HashSecret []byte             `json:"hash_secret,omitempty"`
 	OnTruncate configs.OnTruncate `json:"on_truncate,omitempty"`
 
 	Schema    string `json:"schema,omitempty"`
@@ -72,6 +82,21 @@ type timeForm struct {
 // errNewerSettings says that a newer release wrote the settings, and that this one cannot read
 // them.
 var errNewerSettings = errors.New("a newer nyala made them: restart this node with the nyala that the others run; until then its partitions wait")
+
+// needsRecords tells whether a node that does not know catalog.FormatRecords would refuse the
+// settings, or misread them: it takes every format for JSON.
+func (s *settings) needsRecords() bool {
+	added, err := json.Marshal(s.recordSettings)
+	return err != nil || string(added) != "{}" || s.Format != "" && s.Format != configs.FormatJSON ||
+		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
+}
+
+// needsGuards reports whether a node that does not know catalog.FormatGuards would reject the
+// settings.
+func (s *settings) needsGuards() bool {
+	added, err := json.Marshal(s.guardSettings)
+	return err != nil || string(added) != "{}"
+}
 
 // oldestRules is the oldest version of the decoder's rules that has all that the settings use.
 func (s *settings) oldestRules() decode.Rules {
@@ -97,18 +122,26 @@ func (s settings) text(rules decode.Rules) (string, error) {
 	return string(text), nil
 }
 
+// settingsOf sorts the lists whose order has no meaning, because another text is a new version.
 func settingsOf(k configs.Connector) settings {
 	s := settings{
 		Format: k.Format, Write: k.Write, TimestampUnit: k.TimestampUnit, OnUnknownField: k.OnUnknownField,
 		Fields: map[string]string{}, Add: map[string]string{},
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull,
+		recordSettings: recordSettings{
+			CSV: decode.CSV(k.CSV), CloudEvents: k.CloudEvents, Where: k.Where, Constants: map[string]string{},
+			DropFields: slices.Sorted(slices.Values(k.DropFields)), HashColumns: slices.Sorted(slices.Values(k.HashColumns)),
+			HashSecret: []byte(k.HashSecret.Reveal()), OnTruncate: k.OnTruncate,
+			Schema: k.Schema.Text, KeySchema: k.KeySchema.Text, Message: k.Message,
+		},
+		guardSettings: guardSettings{KeyFormat: k.KeyFormat},
 	}
-	s.transformSettings = transformsOf(k)
-	s.OnTruncate, s.KeyFormat = k.OnTruncate, k.KeyFormat
 	if k.Edition > 1 {
 		s.Edition = k.Edition
 	}
-	s.Schema, s.KeySchema, s.Message = k.Schema.Text, k.KeySchema.Text, k.Message
+	for _, c := range k.Constants {
+		s.Constants[c.Column] = c.Text
+	}
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
 		form := timeForm{f.Unit, f.Zone}
@@ -141,18 +174,26 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	if s.Rules > newest {
 		return ingest.Settings{}, fmt.Errorf("%w (they ask for version %d of the decoder's rules, and version %d is the newest here)", errNewerSettings, s.Rules, newest)
 	}
-	out := ingest.Settings{Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Options: decode.Options{
-		Fields: s.Fields, Add: s.Add, TimestampUnit: timestampUnits[s.TimestampUnit],
-		Rules: max(s.Rules, decode.FirstRules), TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
-		Evolve:              s.OnUnknownField == configs.UnknownFieldEvolve,
-		RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter, Changes: s.Write == configs.WriteChanges,
-	}}
+	out := ingest.Settings{
+		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
+		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns, Secret: transform.Secret(s.HashSecret)},
+		Options: decode.Options{
+			Rules: max(s.Rules, decode.FirstRules), Edition: s.Edition, Changes: s.Write == configs.WriteChanges,
+			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat),
+			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
+			Evolve: s.OnUnknownField == configs.UnknownFieldEvolve, RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
+			Given: decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message},
+		},
+	}
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
 	}
-	out.Edition, out.KeyFormat = s.Edition, decode.KeyFormat(s.KeyFormat)
-	s.addTransforms(&out)
-	out.Given = decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}
+	for column, text := range s.Constants {
+		if out.Add == nil {
+			out.Add = map[string]string{}
+		}
+		out.Add[column] = decode.ConstantPrefix + text
+	}
 	for column, form := range s.Times {
 		if out.Times == nil {
 			out.Times = map[string]decode.TimeForm{}
@@ -161,7 +202,6 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Unit: timestampUnits[cmp.Or(form.Unit, s.TimestampUnit)], Zone: cmp.Or(form.Zone, s.TimeZone),
 		}
 	}
-	out.Truncations = truncations[s.OnTruncate]
 	if s.Write == configs.WriteInsert {
 		out.Op = batch.Insert
 	}

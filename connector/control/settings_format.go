@@ -7,24 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"nyala/configs"
 	"nyala/connector/catalog"
 )
-
-// needsRecords tells whether a node that does not know catalog.FormatRecords would refuse the
-// settings, or misread them: it takes every format for JSON.
-func (s *settings) needsRecords() bool {
-	added, err := json.Marshal(s.recordSettings)
-	return err != nil || string(added) != "{}" || s.Format != "" && s.Format != configs.FormatJSON ||
-		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
-}
-
-// needsGuards reports whether a node that does not know catalog.FormatGuards would reject the
-// settings.
-func (s *settings) needsGuards() bool {
-	added, err := json.Marshal(s.guardSettings)
-	return err != nil || string(added) != "{}"
-}
 
 // oldestFormat is the oldest format of a catalog that may hold the settings.
 func (s *settings) oldestFormat() int {

@@ -1,0 +1,230 @@
+package configs
+
+// A connector's settings: their fields, their keys in the file, and their values.
+
+import (
+	"slices"
+	"time"
+)
+
+// Connector brings topics into one table.
+type Connector struct {
+	Name              string
+	Edition           int      // 1 or 2; 0 when not given, which means 1
+	Topics            []string // nil when TopicsRegex is set
+	TopicsRegex       string   // "" when Topics is set
+	Watches           string   // the file's topics_regex, in the first of those that a table: "{topic}" stands for
+	ConsumerGroup     string   // unique among the connectors
+	Table             string   // the name of one of Config.Tables
+	Format            Format
+	Schema, KeySchema GivenSchema
+	KeyFormat         KeyFormat // "" when not given
+	Message           string    // of Schema, with Protobuf; "" means the first
+	Write             Write
+	TimestampUnit     TimestampUnit
+	TimeZone          string // of times that name none, such as Europe/Berlin; "" when not given
+	EmptyAsNull       bool
+	CSV               CSV
+	Transforms
+	StartFrom          StartFrom
+	OnOffsetOutOfRange OnOffsetOutOfRange
+	OnTruncate         OnTruncate // "" when not given
+	OnBadRecord        OnBadRecord
+	OnUnknownField     OnUnknownField
+	DeadLetterTopic    string  // "" means none
+	Fields             []Field // where a column's path is not its name; in the order of the file
+	Add                []Add   // columns that are not filled from the record's value; in the order of the file
+}
+
+// keySpecs lists a connector's keys in the order in which they are printed. To add a setting, see
+// docs/architecture.md.
+func (k *Connector) keySpecs() []keySpec {
+	var fields, add, constants []string
+	for _, f := range k.Fields {
+		fields = append(fields, scalarText(f.Column), formatField(f))
+	}
+	for _, a := range k.Add {
+		add = append(add, scalarText(a.Column), scalarText(a.String()))
+	}
+	for _, c := range k.Constants {
+		constants = append(constants, scalarText(c.Column), scalarText(c.Text))
+	}
+	return slices.Concat([]keySpec{
+		{name: "name", yaml: scalarText(k.Name)},
+		optionalKey("edition", &k.Edition, parseEdition),
+		{name: "topics", yaml: flowList(k.Topics), omit: k.TopicsRegex != "", want: "a list of topics such as [app-events]"},
+		{name: "topics_regex", yaml: scalarText(k.TopicsRegex), omit: k.TopicsRegex == ""},
+		{name: "consumer_group", yaml: scalarText(k.ConsumerGroup)},
+		{name: "table", yaml: scalarText(k.Table)},
+		{name: "format", yaml: scalarText(string(k.Format))},
+		defaultKey("write", &k.Write, defaultWrite, choice(WriteUpsert, WriteInsert, WriteChanges)),
+		defaultKey("timestamp_unit", &k.TimestampUnit, defaultTimestampUnit, choice(timestampUnits...)),
+		defaultKey("time_zone", &k.TimeZone, "", parseZone),
+		defaultKey("start_from", &k.StartFrom, StartFrom{At: defaultStartPosition}, parseStartFrom),
+		defaultKey("on_offset_out_of_range", &k.OnOffsetOutOfRange, defaultOnOffsetOutOfRange, choice(OutOfRangeFail, OutOfRangeSkip)),
+		defaultKey("on_bad_record", &k.OnBadRecord, defaultOnBadRecord, choice(BadRecordDeadLetter, BadRecordFail)),
+		defaultKey("on_unknown_field", &k.OnUnknownField, defaultOnUnknownField,
+			choice(UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)),
+		defaultKey("dead_letter_topic", &k.DeadLetterTopic, "", parseOptionalTopic),
+		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
+		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(FormatCSV),
+		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).only(FormatDebeziumJSON, FormatDebeziumAvro),
+	}, k.Schema.keySpecs("schema"), k.KeySchema.keySpecs("key_schema"), []keySpec{
+		optionalKey("key_format", &k.KeyFormat, choice(KeyBinary, KeyText, KeyAvro, KeyProtobuf)),
+		optionalKey("message", &k.Message, parseText).only(FormatProtobuf),
+		{name: "fields", yaml: flowMapping(fields...), want: "column: path pairs such as {user_id: user.id}"},
+		{name: "add", yaml: flowMapping(add...), want: "column: source pairs such as {kafka_offset: offset}"},
+		optionalKey("cloudevents", &k.CloudEvents, parseBool),
+		optionalKey("where", &k.Where, parseCondition),
+		{name: "drop_fields", yaml: flowList(k.DropFields), omit: len(k.DropFields) == 0, want: "a list of paths such as [user.email]"},
+		{name: "hash_columns", yaml: flowList(k.HashColumns), omit: len(k.HashColumns) == 0, want: "a list of columns such as [email]"},
+		{name: "hash_secret", yaml: scalarText(k.HashSecret.String()), omit: len(k.HashColumns) == 0},
+		{name: "constants", yaml: flowMapping(constants...), omit: constants == nil, want: "column: value pairs such as {region: eu}"},
+	})
+}
+
+// CSV says how records of CSV are written. It is zero for other formats.
+type CSV struct {
+	Separator string   // one character
+	Header    bool     // each record begins with a line of names
+	Names     []string // of the values of records without one; nil: the table's columns
+	NullText  string   // stands for null
+}
+
+func (c *CSV) keySpecs() []keySpec {
+	return []keySpec{
+		defaultKey("separator", &c.Separator, ",", parseSeparator),
+		defaultKey("header", &c.Header, false, parseBool),
+		listKey("names", &c.Names, anyText, "a list of names such as [id, price]"),
+		defaultKey("null_text", &c.NullText, "", func(v value) (string, error) { return v.text, nil }),
+	}
+}
+
+// Format says how a record's value is encoded.
+type Format string
+
+// FormatJSON is one JSON object a record.
+const FormatJSON Format = "json"
+
+// Write says what a record does to the row of its key.
+type Write string
+
+// WriteUpsert lets the last record win, WriteInsert the first; WriteChanges is an upsert
+// where a record without a value deletes the row that its key names.
+const (
+	WriteUpsert  Write = "upsert"
+	WriteInsert  Write = "insert"
+	WriteChanges Write = "changes"
+)
+
+// TimestampUnit is the unit of a number that is read into a timestamp column.
+type TimestampUnit string
+
+// The units that a producer may count time since 1970 UTC in.
+const (
+	Seconds      TimestampUnit = "s"
+	Milliseconds TimestampUnit = "ms"
+	Microseconds TimestampUnit = "us"
+	Nanoseconds  TimestampUnit = "ns"
+)
+
+var timestampUnits = []TimestampUnit{Seconds, Milliseconds, Microseconds, Nanoseconds}
+
+// StartFrom says where a source starts that has neither a checkpoint nor a commit.
+type StartFrom struct {
+	At   StartPosition
+	Time time.Time // UTC; only with StartAtTime
+}
+
+// StartPosition is the kind of a StartFrom.
+type StartPosition string
+
+// The three places to start from; StartAtTime is written as an RFC 3339 time in the file.
+const (
+	StartEarliest StartPosition = "earliest"
+	StartLatest   StartPosition = "latest"
+	StartAtTime   StartPosition = "time"
+)
+
+// String returns the position as it is written in the file.
+func (s StartFrom) String() string {
+	if s.At == StartAtTime {
+		return s.Time.UTC().Format(time.RFC3339Nano)
+	}
+	return string(s.At)
+}
+
+// OnOffsetOutOfRange says what to do when Kafka no longer has the offset to go on from.
+type OnOffsetOutOfRange string
+
+// OutOfRangeFail stops the partition; OutOfRangeSkip goes on and writes a row to nyala.gaps.
+const (
+	OutOfRangeFail OnOffsetOutOfRange = "fail"
+	OutOfRangeSkip OnOffsetOutOfRange = "skip"
+)
+
+// OnTruncate says what to do with a truncation in a change stream. Without it, one is applied if its
+// partition is the table's only source. Else the partition waits.
+type OnTruncate string
+
+// The values of OnTruncate.
+const (
+	TruncateApply OnTruncate = "apply"
+	TruncateSkip  OnTruncate = "skip"
+)
+
+// OnBadRecord says what to do with a record that does not fit the table.
+type OnBadRecord string
+
+// BadRecordDeadLetter writes it to nyala.dead_letters; BadRecordFail stops the partition.
+const (
+	BadRecordDeadLetter OnBadRecord = "dead_letter"
+	BadRecordFail       OnBadRecord = "fail"
+)
+
+// OnUnknownField says what to do with a record that has a field without a column.
+type OnUnknownField string
+
+// UnknownFieldIgnore drops the field; UnknownFieldDeadLetter makes the record a bad one;
+// UnknownFieldEvolve gives the table a column for it.
+const (
+	UnknownFieldIgnore     OnUnknownField = "ignore"
+	UnknownFieldDeadLetter OnUnknownField = "dead_letter"
+	UnknownFieldEvolve     OnUnknownField = "evolve"
+)
+
+// Field maps a column to the path of its value in the record, such as "user.id".
+type Field struct {
+	Column string
+	Path   string        // names separated by dots, none of them empty; a dot in a name is written \.
+	Unit   TimestampUnit // of a timestamp column; "" means the connector's
+	Zone   string        // likewise
+}
+
+// Add fills a column from the record's envelope.
+type Add struct {
+	Column string
+	From   AddFrom
+	Header string // the header's name; only with AddHeader
+}
+
+// AddFrom is the part of a record that an Add takes its value from.
+type AddFrom string
+
+// The parts of a record; AddHeader is written as headers.NAME in the file.
+const (
+	AddTopic     AddFrom = "topic"
+	AddPartition AddFrom = "partition"
+	AddOffset    AddFrom = "offset"
+	AddTimestamp AddFrom = "timestamp"
+	AddKey       AddFrom = "key"
+	AddHeader    AddFrom = "header"
+)
+
+// String returns the source as it is written in the file, such as "headers.trace".
+func (a Add) String() string {
+	if a.From == AddHeader {
+		return headerPrefix + a.Header
+	}
+	return string(a.From)
+}

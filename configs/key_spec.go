@@ -1,0 +1,80 @@
+package configs
+
+// One description of a key, by which it is recognized, read and printed.
+
+import "fmt"
+
+// keySpec describes a key of a connector, and is bound to the field that holds its value.
+type keySpec struct {
+	name    string
+	yaml    string   // the field's value, as Print writes it
+	omit    bool     // Print leaves the key out
+	want    string   // what the key takes, for errors; "" means a single value
+	formats []Format // the formats that take the key; nil means all
+	inner   []keySpec
+	// read sets the field. It is nil if connectorSettings.read does that, together with other keys.
+	read func(*section)
+}
+
+func init() { registerKeys("connectors[]", new(Connector).keySpecs()) }
+
+// registerKeys adds a section's keys to keys and wants. Their initializers cannot, because reading
+// a key refers to them.
+func registerKeys(path string, specs []keySpec) {
+	for _, k := range specs {
+		keys[path] = append(keys[path], k.name)
+		if k.want != "" {
+			wants[join(path, k.name)] = k.want
+		}
+		registerKeys(join(path, k.name), k.inner)
+	}
+}
+
+// defaultKey describes a key with a single value and a default. It is always printed.
+func defaultKey[T any](name string, field *T, fallback T, parse func(value) (T, error)) keySpec {
+	k := keySpec{name: name, yaml: fmt.Sprint(*field), read: func(s *section) { *field = optional(s, name, fallback, parse).value }}
+	switch any(field).(type) {
+	case *bool, *int:
+	default:
+		k.yaml = scalarText(k.yaml)
+	}
+	return k
+}
+
+// optionalKey describes a key with a single value that is zero, and not printed, unless it is set.
+func optionalKey[T comparable](name string, field *T, parse func(value) (T, error)) keySpec {
+	var zero T
+	k := defaultKey(name, field, zero, parse)
+	k.omit = *field == zero
+	return k
+}
+
+// listKey describes a key with a list of texts.
+func listKey(name string, field *[]string, parse func(value) (string, error), want string) keySpec {
+	return keySpec{name: name, yaml: flowList(*field), want: want, read: func(s *section) {
+		found, _ := list(s, name, parse)
+		*field = values(found)
+	}}
+}
+
+// sectionKey describes a key that contains other keys.
+func sectionKey(name string, inner []keySpec, omit bool) keySpec {
+	var pairs []string
+	for _, k := range inner {
+		if !k.omit {
+			pairs = append(pairs, k.name, k.yaml)
+		}
+	}
+	return keySpec{name: name, yaml: flowMapping(pairs...), omit: omit, inner: inner, read: func(outer *section) {
+		s := outer.section(outer.node(name), join(outer.path, name), outer.object(name), outer.at)
+		for _, k := range inner {
+			k.read(s)
+		}
+	}}
+}
+
+// only restricts a key to some formats. With any other format, it is an error.
+func (k keySpec) only(formats ...Format) keySpec {
+	k.formats = formats
+	return k
+}

@@ -1,0 +1,55 @@
+package control
+
+// The checks of a configuration file that need a decoder.
+
+import (
+	"errors"
+	"strings"
+
+	"nyala/configs"
+	"nyala/ingest/decode"
+	"nyala/store/where"
+)
+
+// DecodingChecks makes configs.Load check conditions and schemas, too.
+func DecodingChecks() configs.Option {
+	return configs.Decoding(configs.DecodingChecks{Where: checkWhere, Format: checkFormat})
+}
+
+func checkWhere(condition string, t configs.Table) (from, to int, err error) {
+	s, err := tableSchema(t)
+	if err != nil {
+		return 0, 0, nil // the table's own faults are reported
+	}
+	_, err = where.BindLasting(condition, t.Name, s)
+	if e, ok := errors.AsType[*where.Error](err); ok {
+		from = min(e.At, len(condition))
+		return from, min(from+len(e.Near), len(condition)), errors.New(e.What)
+	}
+	return 0, 0, err
+}
+
+func checkFormat(k configs.Connector, t configs.Table) (key string, err error) {
+	table, err := tableSchema(t)
+	if err != nil {
+		return "", nil // the table's own faults are reported
+	}
+	text, err := settingsOf(k).text(decode.NewestRules)
+	if err != nil {
+		return "format", err
+	}
+	s, err := parseSettings(text, decode.NewestRules)
+	if err == nil {
+		err = s.Check(table)
+	}
+	if err == nil {
+		return "", nil
+	}
+	message := strings.TrimPrefix(err.Error(), "decode: ")
+	for _, key := range []string{"schema", "key_schema", "constants"} { // a decoder names the setting first
+		if rest, ok := strings.CutPrefix(message, key+": "); ok {
+			return key, errors.New(rest)
+		}
+	}
+	return "format", errors.New(message)
+}
