@@ -111,10 +111,8 @@ func parseTimestamp(text string) (Value, error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return Value{Int: n}, nil
 	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02 15:04:05", "2006-01-02"} {
-		if ts, err := time.Parse(layout, text); err == nil {
-			return Value{Int: ts.UnixMicro()}, nil
-		}
+	if at, ok := ParseTime(text, ZoneOptional); ok {
+		return Value{Int: at.UnixMicro()}, nil
 	}
 	return Value{}, fmt.Errorf("want RFC 3339, a date, or microseconds since 1970")
 }

@@ -139,11 +139,11 @@ func boolOf(text string) (constant, error) {
 func uuidOf(text string) (constant, error) {
 	plain := strings.TrimPrefix(strings.ToLower(text), "urn:uuid:")
 	plain = strings.TrimSuffix(strings.TrimPrefix(plain, "{"), "}")
-	b, err := hex.DecodeString(strings.ReplaceAll(plain, "-", ""))
-	if err != nil || len(b) != 16 {
+	v, err := schema.ParseValue(schema.Type{Kind: schema.UUID}, plain)
+	if err != nil {
 		return constant{}, fmt.Errorf("want 32 hexadecimal digits, as %s", exampleOf(schema.Type{Kind: schema.UUID}))
 	}
-	return exactly(schema.Value{Bytes: b}), nil
+	return exactly(v), nil
 }
 
 // binaryOf reads base64, as rows are printed, or PostgreSQL's \x68656c6c6f. Plain text would be

@@ -12,14 +12,11 @@ import (
 	"nyala/store/schema"
 )
 
-// Times as people and programs write them: a date alone, minutes, a zone or none (then it is UTC).
+// Relative times, such as 5m ago.
 var (
-	writtenTime = regexp.MustCompile(`^(\d{4})-(\d\d?)-(\d\d?)(?:[Tt\s_]\s*(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?\s*(.*)$`)
-	basicTime   = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)[Tt](\d\d)(\d\d)(?:(\d\d)(?:[.,](\d+))?)?\s*(.*)$`)
-	offset      = regexp.MustCompile(`^(?:UTC|GMT|utc|gmt)?\s*([+-])(\d\d?):?(\d\d)?$`)
-	ago         = regexp.MustCompile(`^(?:now\s*)?-\s*(\d[\d.]*\s*[a-zµ]+(?:\d+[a-z]+)*)$|^(\d[\d.]*\s*[a-zµ]+(?:\d+[a-z]+)*)\s+ago$`)
-	span        = regexp.MustCompile(`^([\d.]+)\s*(s|sec|secs|seconds?|m|min|mins|minutes?|h|hrs?|hours?|d|days?|w|weeks?)$`)
-	spanUnits   = map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour, 'w': 7 * 24 * time.Hour}
+	ago       = regexp.MustCompile(`^(?:now\s*)?-\s*(\d[\d.]*\s*[a-zµ]+(?:\d+[a-z]+)*)$|^(\d[\d.]*\s*[a-zµ]+(?:\d+[a-z]+)*)\s+ago$`)
+	span      = regexp.MustCompile(`^([\d.]+)\s*(s|sec|secs|seconds?|m|min|mins|minutes?|h|hrs?|hours?|d|days?|w|weeks?)$`)
+	spanUnits = map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour, 'w': 7 * 24 * time.Hour}
 )
 
 // TimeOf reads a point in time as microseconds since 1970: a date or a time in the usual spellings,
@@ -32,7 +29,7 @@ func TimeOf(text string, now time.Time) (int64, error) {
 	if at, ok := relative(strings.ToLower(text), now); ok {
 		return at.UnixMicro(), nil
 	}
-	at, ok := absolute(text)
+	at, ok := schema.ParseTime(text, schema.ZoneNames)
 	if !ok {
 		return 0, fmt.Errorf("want a time, as '2026-11-20 10:00', '2026-11-20T10:00:00+01:00', 2026-11-20 or '5m ago', or microseconds since 1970")
 	}
@@ -54,50 +51,6 @@ func relative(text string, now time.Time) (time.Time, bool) {
 	}
 	d, err := time.ParseDuration(strings.Join(strings.Fields(back), ""))
 	return now.Add(-d), err == nil
-}
-
-func absolute(text string) (time.Time, bool) {
-	m := writtenTime.FindStringSubmatch(text)
-	if m == nil {
-		if m = basicTime.FindStringSubmatch(text); m == nil {
-			return time.Time{}, false
-		}
-	}
-	part := [7]int{}
-	for i := range 6 {
-		part[i], _ = strconv.Atoi(m[i+1]) // digits, or nothing
-	}
-	part[6], _ = strconv.Atoi((m[7] + "000000")[:6]) // cut to microseconds, as times of records are
-	zone, ok := zoneOf(m[8])
-	if !ok {
-		return time.Time{}, false
-	}
-	at := time.Date(part[0], time.Month(part[1]), part[2], part[3], part[4], part[5], part[6]*1000, zone)
-	day := time.Date(part[0], time.Month(part[1]), part[2], 0, 0, 0, 0, time.UTC)
-	return at, day.Day() == part[2] && int(day.Month()) == part[1] && part[3] < 24 && part[4] < 60 && part[5] < 60
-}
-
-// zoneOf reads what stands behind a time.
-func zoneOf(text string) (*time.Location, bool) {
-	text = strings.Trim(text, "[]")
-	switch strings.ToUpper(text) {
-	case "", "Z", "UTC", "GMT", "ZULU":
-		return time.UTC, true
-	}
-	if m := offset.FindStringSubmatch(text); m != nil {
-		hours, _ := strconv.Atoi(m[2])
-		minutes, _ := strconv.Atoi(m[3])
-		seconds := hours*3600 + minutes*60
-		if m[1] == "-" {
-			seconds = -seconds
-		}
-		return time.FixedZone("", seconds), hours < 24 && minutes < 60
-	}
-	if !strings.Contains(text, "/") { // a short name, as CET, is of several zones
-		return nil, false
-	}
-	zone, err := time.LoadLocation(text)
-	return zone, err == nil
 }
 
 // units are those in which programs count time, and how many microseconds one has, or how many make
@@ -144,7 +97,7 @@ func dateOf(text string, now time.Time) (constant, error) {
 	if t, err := time.Parse("20060102", text); err == nil {
 		return exactly(schema.Value{Int: t.Unix() / 86400}), nil
 	}
-	at, ok := absolute(text)
+	at, ok := schema.ParseTime(text, schema.ZoneNames)
 	if !ok {
 		if at, ok = relative(strings.ToLower(text), now); !ok {
 			return constant{}, fmt.Errorf("want a date, as 2026-11-20")
