@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // Failed work is tried again after a pause that doubles from retryMin to retryMax. There is no last
@@ -143,7 +144,7 @@ func (t *Tablet) freezeEntry(s *state) []byte {
 // horizonNow is the time up to which the history of the tablet may end now.
 func (t *Tablet) horizonNow() Timestamp {
 	o := &t.manager.options
-	horizon := o.Now().Add(-max(t.spec.History, historyMin)).UnixMicro()
+	horizon := o.Now().Add(-max(t.spec.History, schema.HistoryMin)).UnixMicro()
 	if held := o.Held(); held != 0 {
 		return min(horizon, held)
 	}

@@ -138,10 +138,6 @@ const tick = time.Second
 // pressurePause is the least time between two searches for the largest MemRowSet.
 const pressurePause = 2 * time.Millisecond
 
-// historyMin is the shortest history that a tablet keeps: a read chooses its time first and opens
-// its scans later.
-const historyMin = time.Minute
-
 // NewManager makes a Manager without tablets.
 func NewManager(o ManagerOptions) (*Manager, error) {
 	if err := o.fill(); err != nil {

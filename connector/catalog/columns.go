@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"nyala/store/schema"
 )
@@ -49,16 +48,13 @@ func (s *Snapshot) writers(table string) (list []*Connector) {
 	return list
 }
 
-// historyMin is the history that tablets keep if their table's is shorter.
-const historyMin = time.Minute
-
 // Grown is the table's newest schema with the columns that its definition has behind it. It is nil
 // if there are none. The error says how else the two differ, or why a column cannot be appended.
 func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 	is := t.TableSpec
 	is.Schema, spec.Schema = t.Newest(), t.Completed(spec.Schema)
 	// Values that have no effect may be corrected: `config check` asks for that.
-	if max(spec.History, historyMin) == max(is.History, historyMin) {
+	if max(spec.History, schema.HistoryMin) == max(is.History, schema.HistoryMin) {
 		spec.History = is.History
 	}
 	if r := is.Schema.Range; r != nil && !slices.Contains([]schema.Kind{schema.Timestamp, schema.Date}, is.Schema.Columns[r.Column].Type.Kind) {

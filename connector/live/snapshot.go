@@ -16,6 +16,7 @@ import (
 	"nyala/connector/read"
 	"nyala/connector/web"
 	"nyala/store"
+	"nyala/store/schema"
 )
 
 const (
@@ -54,7 +55,8 @@ func (p *present) newest() int64 { return roundDown(p.Timestamp, time.Second) }
 // oldest is where the table's history begins; tablets keep a minute at least. A table counts as empty
 // for a minute before it was made, for engines whose clocks are behind.
 func (p *present) oldest() int64 {
-	return max(p.newest()-max(p.Table.History, time.Minute).Microseconds(), int64(p.Table.Created)-time.Minute.Microseconds(), int64(p.Table.Forgotten)+1)
+	history := max(p.Table.History, schema.HistoryMin)
+	return max(p.newest()-history.Microseconds(), int64(p.Table.Created)-time.Minute.Microseconds(), int64(p.Table.Forgotten)+1)
 }
 
 // instants lists the snapshots of the table, the oldest first.

@@ -7,9 +7,14 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 )
+
+// HistoryMin is the shortest history that a tablet keeps: a read chooses its time first and opens
+// its scans later.
+const HistoryMin = time.Minute
 
 // ColumnID names a column for ever; ids start at 1 and are never given twice in a table.
 type ColumnID uint32
