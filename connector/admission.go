@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/wait"
 	"nyala/connector/web"
@@ -34,6 +36,7 @@ type admission struct {
 	n      *Node
 	passed atomic.Bool            // await sets it
 	held   atomic.Pointer[string] // why await waits; nil if it does not
+	mixed  atomic.Pointer[error]  // watchReleases sets it
 }
 
 // await returns when no peer objects to this node, or with an error when ctx is done.
@@ -82,10 +85,44 @@ func (a *admission) meetPeers(ctx context.Context) error {
 	if 2*len(strangers) > len(a.n.options.Config.Cluster.Nodes) {
 		return a.explain(strangers[0])
 	}
+	if err := a.checkReleases(ctx, met); err != nil {
+		return err
+	}
 	if len(met) == 0 && a.held.Load() == nil { // an objection stands until a peer lifts it
 		return nil
 	}
 	return a.unreachable(ctx, met)
+}
+
+// checkReleases returns an error if one of the nodes runs a release that supports no rolling upgrade
+// to this one. The handshake cannot tell such a release from the previous one.
+func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
+	if a.n.catalog.Snapshot().Format >= catalog.FormatRecords {
+		return nil // every node has run a later release, and no earlier one opens its catalog
+	}
+	old := askEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, tooOld bool) {
+		all := a.n.options.Config.Cluster.Nodes
+		address := all[slices.IndexFunc(all, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
+		err := a.n.peers.get(ctx, node, address, "/internal/v1/local", &l)
+		return l, err == nil && l.Format < catalog.FormatRecords
+	})
+	if len(old) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the nyala on %s is too old for a rolling upgrade, which needs data format %d: "+
+		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(old)), ", "), catalog.FormatRecords)
+}
+
+// watchReleases ends this node if a release that is too old starts after it. Once the format is
+// raised, the handshake rejects that release instead.
+func (a *admission) watchReleases(ctx context.Context) {
+	for ctx.Err() == nil && a.n.catalog.Snapshot().Format < catalog.FormatRecords {
+		connected := slices.DeleteFunc(slices.Clone(a.n.data.others), func(node string) bool { return !a.n.raft.Connected(node) })
+		if err := a.checkReleases(ctx, connected); err != nil {
+			a.mixed.Store(&err)
+		}
+		wait.Sleep(ctx, probeLimit)
+	}
 }
 
 // askEach asks nodes in parallel, and returns the answers that came within a limit.
@@ -122,6 +159,9 @@ func (a *admission) outdated() error {
 func (a *admission) evicted() error {
 	if !a.passed.Load() {
 		return nil
+	}
+	if err := a.mixed.Load(); err != nil {
+		return *err
 	}
 	return a.outdated()
 }

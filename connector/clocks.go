@@ -115,12 +115,9 @@ func (c *clocks) ask(ctx context.Context, peer configs.ClusterNode) (r clockRead
 	if c.n.catalog.Snapshot().Format >= catalog.FormatGuards || !c.n.raft.Connected(peer.ID) {
 		return r, err
 	}
-	var older api.Local // an older release has its clock in its status, and the first one nowhere
+	var older api.Local // an older release has its clock in its status
 	err = c.n.peers.get(ctx, peer.ID, peer.HTTP, "/internal/v1/local", &older)
-	if r.Clock = older.Clock; r.Clock == 0 {
-		r.Clock = c.Own().UnixMicro()
-	}
-	return r, err
+	return clockReading{Clock: older.Clock}, err
 }
 
 // answer answers methodClock.

@@ -21,6 +21,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest/decode"
@@ -36,6 +37,7 @@ type cluster struct {
 	config    *configs.Config
 	given     map[string]*configs.Config // a node's own file, where it is another one
 	knows     map[string]decode.Rules    // the newest that a node's nyala knows, where it is an older one
+	oldFormat int                        // the data format of such a node; 0: that of the previous release
 	net       *simnet.Network
 	kafka     kfake.VirtualNetwork
 	broker    *kfake.Cluster
@@ -174,13 +176,21 @@ func (c *cluster) start(id string) {
 	}
 }
 
+// formatOf returns the newest data format that a node knows, 0 for that of this release.
+func (c *cluster) formatOf(id string) int {
+	if c.knows[id] == 0 {
+		return 0
+	}
+	return cmp.Or(c.oldFormat, catalog.FormatRecords)
+}
+
 func (c *cluster) tryStart(id string) error {
 	c.starts++
 	n, err := Start(Options{
 		Config: cmp.Or(c.given[id], c.config), Node: id, FS: c.files(id), Dial: c.dial(id), Entropy: c.entropy(), Now: c.clocks[id].now, Logger: c.logger(),
 		Listen: func(addr string) (net.Listener, error) { return c.net.Host(addr).Listen(), nil },
 		Flush:  c.flush, Segment: c.segment, Timings: c.timings,
-		rules: c.knows[id], format: int(c.knows[id]), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays, sleepAfter: c.sleep, heartbeat: c.beat,
+		rules: c.knows[id], format: c.formatOf(id), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays, sleepAfter: c.sleep, heartbeat: c.beat,
 	})
 	if err == nil {
 		c.nodes[id] = n

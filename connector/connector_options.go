@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/ingest"
 	"nyala/ingest/registry"
+	"nyala/internal/failpoint"
 	"nyala/offsets"
 )
 
@@ -55,7 +56,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas, ChangeTable: n.changeTable,
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason, Attempted: n.failures.attempted,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
-		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: reached[ingest.Point](n.options.reached),
+		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
 		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
 		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
 	}

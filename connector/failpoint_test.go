@@ -30,7 +30,7 @@ func failpoints() (names []string) {
 	for _, p := range control.Points() {
 		names = append(names, p.String())
 	}
-	return append(names, pointNames[:]...)
+	return append(names, pointNames...)
 }
 
 // trap cuts a node's disk and network at the very moment at which it reaches a point. The goroutine

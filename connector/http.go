@@ -132,8 +132,8 @@ func (s *site) addRoutes() {
 	handle(s.peers, "POST /internal/v1/exports/{location}", s.n.postExportHere)
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/flush", flushTablet.postHere(s))
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/compact", compactTablet.postHere(s))
-	// Nodes of the first release ask these at the http address. They go from there when no cluster
-	// can have such a node any more.
+	// The routes below are also served at the http address. A node, also one of release bf2ae78, uses it
+	// for a minute after the peer port has failed, which happens in every restart (peerClient).
 	handle(s.peers, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRows)
 	handle(s.users, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRowsAdmitted)
 	handle(s.peers, "GET "+live.PiecePath, engines.ServePiece)

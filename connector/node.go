@@ -27,6 +27,7 @@ import (
 	"nyala/connector/wait"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/internal/failpoint"
 	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/vfs"
@@ -161,7 +162,7 @@ func Start(o Options) (*Node, error) {
 	n.phase.log, n.data = n.log, newDataDirectory(&o, self, n.log)
 	n.faults = control.NewFaults(n.log)
 	n.groups = &control.Groups{Node: controlNode{n}, Name: o.Node, Faults: n.faults, Logger: n.log}
-	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Times: n.clocks.times, Quiet: o.sleepAfter, Reached: reached[control.Point](o.reached)}
+	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Times: n.clocks.times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
 	n.healer = &control.Healer{Node: controlNode{n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
@@ -174,7 +175,7 @@ func Start(o Options) (*Node, error) {
 	n.contact, n.admission = &contact{n: n}, &admission{n: n}
 	n.peers.admission = n.admission
 	n.router = &router{n: n}
-	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: reached[ingest.Point](o.reached)}
+	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached)}
 	n.sender = ingest.NewSender(sender)
 	if err := n.open(); err != nil {
 		n.cancel(err)
@@ -219,7 +220,7 @@ func (n *Node) open() (err error) {
 	n.site = newSite(n, web)
 	used, err := n.data.used(n.replicas.disks)
 	if err == nil {
-		n.catalog, err = n.data.openCatalog(reached[catalog.Point](o.reached))
+		n.catalog, err = n.data.openCatalog(failpoint.ByName[catalog.Point](o.reached))
 	}
 	if err != nil {
 		return errors.Join(err, peers.Close())
@@ -237,7 +238,7 @@ func (n *Node) open() (err error) {
 		Merges:  func() bool { return n.catalog.Snapshot().Format >= catalog.FormatMerges },
 		Changes: func() bool { return n.catalog.Snapshot().Format >= catalog.FormatSleep },
 		Held:    func() store.Timestamp { return int64(n.catalog.Snapshot().Held(catalog.Micros(o.Now().UnixMicro()))) },
-		Merged:  n.metrics.observeMerge, Asleep: r.allAsleep, Failed: func(store.ID) { r.lookNow() }, Logger: n.log, Reached: reached[store.Point](o.reached),
+		Merged:  n.metrics.observeMerge, Asleep: r.allAsleep, Failed: func(store.ID) { r.lookNow() }, Logger: n.log, Reached: failpoint.ByName[store.Point](o.reached),
 	})
 	if err != nil {
 		return errors.Join(err, peers.Close())
@@ -254,7 +255,7 @@ func (n *Node) open() (err error) {
 		ClusterID: n.admission.clusterID, Knows: n.admission.knows, RejectOlder: n.admission.rejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: r.preferredLeader, Gone: n.isGone, VotesFrom: r.votesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
-		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.tablets.Budget().Await, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: reached[raftlog.Point](o.reached),
+		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.tablets.Budget().Await, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
 		return errors.Join(n.data.refused(err), peers.Close())
@@ -271,12 +272,16 @@ func (n *Node) open() (err error) {
 // ctx is done.
 func (n *Node) join(ctx context.Context) {
 	n.raft.BeginRun()
-	if n.admission.await(ctx) != nil || n.joiner.startSystemGroup(ctx) != nil {
+	if n.admission.await(ctx) != nil {
+		return
+	}
+	n.background(n.admission.watchReleases)
+	if n.joiner.startSystemGroup(ctx) != nil {
 		return
 	}
 	leader := &control.Leader{
 		Node: controlNode{n}, Cluster: n.options.Config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
-		Now: n.options.Now, Times: n.clocks.times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: reached[control.Point](n.options.reached),
+		Now: n.options.Now, Times: n.clocks.times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: failpoint.ByName[control.Point](n.options.reached),
 	}
 	n.background(func(ctx context.Context) {
 		n.clocks.awaitAgreed(ctx)
@@ -298,14 +303,6 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.clearDropped)
 	n.background(n.restoreReplays)
 	n.background(n.holdHistory)
-}
-
-// reached gives the points of a room their names; nil when nobody asks.
-func reached[P fmt.Stringer](tell func(point string)) func(P) {
-	if tell == nil {
-		return nil
-	}
-	return func(p P) { tell(p.String()) }
 }
 
 // background runs f in a goroutine that Close waits for.

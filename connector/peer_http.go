@@ -24,9 +24,8 @@ const (
 	peerAskAgain  = time.Minute            // after it did not, the node is asked at its http address for so long
 )
 
-// peerClient asks other nodes by HTTP. It asks at the peer port first. Nodes of the first release
-// do not answer HTTP there, nor do nodes that are opening their files: those it asks at their http
-// address.
+// peerClient asks other nodes by HTTP. It asks at the peer port first, and at the http address if
+// that fails: the node may be opening its files, or run a release that has to be rejected.
 type peerClient struct {
 	nodes     []configs.ClusterNode
 	peers     *http.Client // over connections of the peer port

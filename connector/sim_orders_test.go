@@ -73,7 +73,7 @@ connectors:
 exports: [{table: orders, to: /lake, every: 30s}]
 `
 
-// prepareOrders gives the table to two of three seeds whose nodes do not begin with the first release.
+// prepareOrders gives the table to two of three seeds whose nodes do not begin with an older release.
 func (s *simulation) prepareOrders() {
 	if s.old() || rand.New(rand.NewPCG(s.seed, 6)).IntN(3) == 0 {
 		return

@@ -10,7 +10,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-// Half of the seeds begin with nodes of the first release, which are replaced by today's one after
+// Half of the seeds begin with nodes of an older release, which are replaced by today's one after
 // the other, some of them back and forth. Some of the odd records are written in a form that only
 // one of the two takes.
 
@@ -54,13 +54,13 @@ func rulesTake(d catalog.SettingsVersion, key int64) bool {
 	return true
 }
 
-// prepareUpgrade has all nodes of half of the seeds begin with the first release. It knows no
+// prepareUpgrade has all nodes of half of the seeds begin with an older release. It knows no
 // bounds of ranges, so wild times would be rows.
 func (s *simulation) prepareUpgrade() {
 	if rand.New(rand.NewPCG(s.seed, 5)).IntN(2) == 0 {
 		return
 	}
-	s.note("all nodes run the first release")
+	s.note("all nodes run an older release")
 	for _, id := range s.ids() {
 		s.knows[id] = decode.FirstRules
 	}
@@ -69,10 +69,10 @@ func (s *simulation) prepareUpgrade() {
 	}
 }
 
-// old tells whether the nodes began with the first release.
+// old tells whether the nodes began with an older release.
 func (s *simulation) old() bool { return s.streams[0].tame }
 
-// upgrade restarts nodes one after the other, most of them with today's nyala, some with the first
+// upgrade restarts nodes one after the other, most of them with today's nyala, some with the older
 // release again.
 func (s *simulation) upgrade(string) {
 	ids := s.ids()

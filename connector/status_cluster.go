@@ -102,7 +102,7 @@ func (s *clusterStatus) mergeTables() {
 		if what := s.nodes.ColumnsWait(s.wanted, table); what != "" {
 			s.warn("table %s: %s", table.Name, what)
 		}
-		if what := s.nodes.RetainWait(s.view, table); what != "" {
+		if what := s.nodes.RetainWait(table); what != "" {
 			s.warn("table %s: %s", table.Name, what)
 		}
 		if what := s.nodes.ReplicasWait(s.view, table); what != "" {

@@ -2,6 +2,7 @@ package connector
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +16,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-// upgrade is a cluster whose nodes run the first release at the beginning.
+// upgrade is a cluster whose nodes run an older release at the beginning: format 5 and the first rules.
 type upgrade struct {
 	*cluster
 	produced int
@@ -99,7 +100,7 @@ func withLateConnector(c *configs.Config) *configs.Config {
 	return &out
 }
 
-// TestRollingUpgrade restarts nodes of the first release one after the other with today's nyala.
+// TestRollingUpgrade restarts nodes of an older release one after the other with today's nyala.
 // The rules of before hold until the last one is new, also for a connector that is made meanwhile;
 // and the status speaks of the upgrade, not of the file.
 func TestRollingUpgrade(t *testing.T) {
@@ -111,13 +112,13 @@ func TestRollingUpgrade(t *testing.T) {
 		u.restart("n2", 0, file)
 		u.restart("n3", decode.FirstRules, file) // another leads the system group, at the latest now
 		if late := u.inForce("n1", "late", decode.FirstRules); strings.Contains(late.InForce().Settings, "rules") {
-			t.Errorf("the first release cannot read the settings %s", late.InForce().Settings)
+			t.Errorf("the older release cannot read the settings %s", late.InForce().Settings)
 		}
 		if app := u.inForce("n1", "app", decode.FirstRules); app.InForce().Version != 1 {
 			t.Errorf("settings version %d before the last node is new", app.InForce().Version)
 		}
 		u.says("n2", "connector late: its settings change with the upgrade of nyala: waiting for n3", false)
-		if f := u.nodes["n1"].catalog.Snapshot().Format; f != catalog.FirstFormat {
+		if f := u.nodes["n1"].catalog.Snapshot().Format; f != catalog.FormatRecords {
 			t.Errorf("format %d before the last node is new", f)
 		}
 		u.restart("n3", 0, file)
@@ -157,6 +158,40 @@ func TestOlderNodeComesBack(t *testing.T) {
 		u.restart("n3", 0, nil)
 		u.await("n3", u.produced)
 		u.awaitHealthy("n1")
+		u.stopAll()
+	})
+}
+
+// TestTooOldReleaseRejected: a node does not run together with one below data format 5, whichever of
+// them starts first, and says what to do.
+func TestTooOldReleaseRejected(t *testing.T) {
+	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 5: stop all nodes, then start"
+	synctest.Test(t, func(t *testing.T) {
+		u := &upgrade{cluster: newCluster(t, 3, 3, 1)}
+		u.oldFormat, u.knows["n3"] = catalog.FirstFormat, decode.FirstRules
+		u.start("n3")
+		u.start("n1")
+		u.awaitThat("a new node rejects the mix", func() bool { return strings.Contains(u.nodes["n1"].notReady(), want) })
+		stop := func() {
+			for id, n := range u.nodes {
+				n.Close()
+				delete(u.nodes, id)
+				u.net.Host(id + ":7401").Crash()
+				u.net.Host(id + ":7481").Crash()
+			}
+		}
+		stop()
+
+		u.start("n1")
+		u.awaitThat("n1 is admitted while it is alone", u.nodes["n1"].admission.passed.Load)
+		u.start("n3")
+		u.awaitThat("n1 ends", func() bool { return strings.Contains(fmt.Sprint(u.nodes["n1"].broken()), want) })
+		stop()
+
+		u.knows["n3"] = 0
+		u.startAll()
+		u.more()
+		u.await("n1", u.produced)
 		u.stopAll()
 	})
 }

@@ -216,7 +216,7 @@ func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32
 type sums struct {
 	entries uint64 // of the checksums, places and births of the batches in the MemRowSet
 	deaths  uint64 // of when its rows died, up to the Freeze
-	before  uint64 // of the tablet as of the Freeze, without its rows; from nodes of the first release that of the manifest before
+	before  uint64 // of the tablet as of the Freeze, without its rows
 }
 
 // sumsOf computes the checksums for the Commit of f, but not before.
@@ -251,37 +251,10 @@ func frozenSum(f *frozenRowSet) uint64 {
 	return frozenMark<<32 | xxhash.Sum64(f.manifest.appendTo(nil, nil))>>32
 }
 
-// firstSum is what nodes of the first release compare: a checksum of the manifest that the Commit
-// replaces, 0 if that is of the empty tablet. Since then replicas write manifests at times of their
-// own.
-func (t *Tablet) firstSum() uint64 {
-	d, body, _ := t.Manifest()
-	if d.Index == 0 {
-		return 0
-	}
-	return xxhash.Sum64(body)
-}
-
-// before is what this replica has for the sum before of a Commit, of whichever release that is. A
-// proposer may not know yet that the cluster merges. Its sum says nothing about a manifest that was
-// written while idle, or that a Compact may have changed since the Freeze.
-func (t *Tablet) before(f *frozenRowSet, want uint64) uint64 {
-	s := t.stateNow()
-	switch {
-	case want>>32 == frozenMark:
-		return frozenSum(f)
-	case s.savedIdle() || s.committed > f.freeze:
-		return want
-	}
-	return t.firstSum()
-}
-
 // commitOf is the Commit of the files that this replica has encoded, if it is the next one.
 func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
-	s, now := t.sumsOf(f), t.stateNow()
-	if s.before = frozenSum(f); !t.manager.options.Merges() && !now.savedIdle() {
-		s.before = t.firstSum()
-	}
+	s := t.sumsOf(f)
+	s.before = frozenSum(f)
 	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added}
 }
 
@@ -292,7 +265,9 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) {
 	}
 	f.compared = true
 	got, want := t.sumsOf(f), w.sums
-	got.before = t.before(f, want.before)
+	if got.before = frozenSum(f); want.before>>32 != frozenMark {
+		got.before = want.before // a Commit of data format 1 has a sum that cannot be recomputed
+	}
 	f.same = got.entries == want.entries && got.deaths == want.deaths
 	for _, s := range []struct {
 		what      string

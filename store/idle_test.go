@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,40 +76,24 @@ func TestIdleInAnOlderCluster(t *testing.T) {
 	})
 }
 
-// TestFirstReleaseLeads: a leader that does not know yet that replicas write manifests by themselves
-// compares what nodes of the first release do. A replica that has written one is no other replica,
-// and one that has not, and differs, is noticed.
-func TestFirstReleaseLeads(t *testing.T) {
-	for name, c := range map[string]struct {
-		change  func(s *single)
-		differs bool
-	}{
-		"same":  {func(*single) {}, false},
-		"idle":  {func(s *single) { s.saveIdle() }, false},
-		"other": {func(s *single) { s.mu.saved.horizon++ }, true},
-	} {
-		a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
-		a.manager.options.Merges = func() bool { return false }
-		for flush := range int64(2) {
-			both := func(data []byte) {
-				a.apply(bytes.Clone(data), 0)
-				b.apply(bytes.Clone(data), 0)
-			}
-			both(pairs(batch.Upsert, 1, flush))
-			both(freezeCommand{after: a.mu.lastFreeze}.entry())
-			if err := errors.Join(a.work(), b.work()); err != nil {
-				t.Fatal(err)
-			}
-			both(a.commitOf(a.mu.frozen[0]).entry())
-			if err := errors.Join(a.work(), b.work()); err != nil {
-				t.Fatal(err)
-			}
-			if flush == 0 {
-				c.change(b)
-			}
+// TestCommitOfFirstFormat: the log of release 9e26a73 has Commits whose third checksum is of another
+// kind. They are no difference between replicas, but a wrong checksum of the present kind is.
+func TestCommitOfFirstFormat(t *testing.T) {
+	for before, differs := range map[uint64]bool{0: false, 0x1234_5678_9abc_def0: false, frozenMark << 32: true} {
+		s := newSingle(t, vfs.NewMem())
+		s.apply(pairs(batch.Upsert, 1, 1), 0)
+		s.apply(freezeCommand{after: s.mu.lastFreeze}.entry(), 0)
+		if err := s.work(); err != nil {
+			t.Fatal(err)
 		}
-		if err := b.Status().Differs; (err != nil) != c.differs {
-			t.Errorf("%s: got %v", name, err)
+		commit := s.commitOf(s.mu.frozen[0])
+		commit.sums.before = before
+		s.apply(commit.entry(), 0)
+		if err := s.work(); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Status().Differs; (err != nil) != differs {
+			t.Errorf("checksum %x: got %v", before, err)
 		}
 	}
 }

@@ -27,7 +27,7 @@ type group struct {
 	hang     chan struct{} // proposals wait for it, if not nil
 	log      []Entry
 	durable  [3]int // calls of Durable
-	points   [3][pointCount]atomic.Int32
+	points   [3][Restored + 1]atomic.Int32
 }
 
 func newGroup(tb testing.TB, o ManagerOptions) *group {

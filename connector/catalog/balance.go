@@ -31,10 +31,9 @@ func unevenPairs(nodes []*carrier, slack int, carries func(*carrier) int) (pairs
 	return pairs
 }
 
-// balance moves replicas to nodes that have far fewer than others. Older releases keep replicas where
-// they are, so it begins when all nodes know this one.
+// balance moves replicas to nodes that have far fewer than others.
 func (h *healer) balance() {
-	for h.Format >= FormatMembers && !h.Storage.Returning {
+	for !h.Storage.Returning {
 		t, old, to := h.replicaToMove()
 		if t == nil || !h.change(t, old, to) {
 			return

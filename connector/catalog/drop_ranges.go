@@ -100,7 +100,7 @@ func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 // planDrops drops the ranges whose time is over, as far as they sleep, and forgets those that were
 // dropped long ago.
 func (s *Snapshot) planDrops(t *Table, at Times) []Command {
-	if s.Format < FormatSleep || t.Schema.Range == nil {
+	if t.Schema.Range == nil {
 		return nil
 	}
 	if t.FloorAhead(at) {

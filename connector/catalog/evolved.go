@@ -17,9 +17,6 @@ func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.
 	if !ok || k.floor().Version != version {
 		return nil, nil
 	}
-	if s.Format < FormatRecords {
-		return nil, fmt.Errorf("table %s follows its records as soon as every node has run this version of nyala", k.Table)
-	}
 	t, _ := s.Table(k.Table)
 	c, ok := planColumns(Wanted{}, s, t, next)
 	if !ok {

@@ -6,6 +6,10 @@ package catalog
 // and manifests. Snapshot.Format is the newest one that every node knows. During a rolling upgrade
 // it stays that of the older release, and nodes write nothing newer. A node of an older release
 // refuses a catalog of a newer format.
+//
+// A new catalog, and that of release 9e26a73, has FirstFormat. No rolling upgrade starts below
+// FormatRecords, so the leader raises the format before it plans anything, and planners need not
+// check it. Apply still does: an old log must lead to the same state.
 const (
 	FirstFormat  = 1
 	FormatMerges = 2 // tablets merge their files, and write manifests without a flush

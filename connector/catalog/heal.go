@@ -170,11 +170,7 @@ func (h *healer) noteStates() {
 
 // noteState does not end a drain that has begun since the catalog was looked at.
 func (h *healer) noteState(c *carrier, to NodeState) {
-	command := SetNodeState{Name: c.Name, Incarnation: c.Incarnation, State: to}
-	if h.Format >= FormatMembers {
-		command.From = c.State
-	}
-	h.out.Commands = append(h.out.Commands, command)
+	h.out.Commands = append(h.out.Commands, SetNodeState{Name: c.Name, Incarnation: c.Incarnation, State: to, From: c.State})
 }
 
 // replaceLost is for nodes that came back without their data, and for changes that cannot go on.

@@ -44,7 +44,7 @@ func (t *Tablet) votesOn(node string) bool {
 // moves a leader as well. Tablets that sleep have no leader, and do not count: beside a year of them,
 // one node could lead all that are written.
 func (h *healer) spreadLeaders() {
-	if h.Format < FormatMembers || h.changing > 0 {
+	if h.changing > 0 {
 		return
 	}
 	for range leadersAtOnce {

@@ -23,7 +23,7 @@ func burdens(from, to, rate int64) bool { return to+rate >= busyFrom && gain(fro
 // relieveBusy moves a replica away from a node that applies much more than another one. If there is none,
 // it does the same for leaders: they write the files.
 func (h *healer) relieveBusy() {
-	if !h.Load.Fresh || h.Format < FormatMembers || h.changing > 0 {
+	if !h.Load.Fresh || h.changing > 0 {
 		return
 	}
 	fits := func(t *Tablet, p pair) bool { return h.mayMove(t, p) && h.hasRoom(t, p) }

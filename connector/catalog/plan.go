@@ -62,9 +62,6 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			continue
 		}
 		if !exists { // its ranges and connectors come with the next plan: there may be too few nodes yet
-			if s.Format < FormatSleep {
-				spec.Retain = 0
-			}
 			commands = append(commands, CreateTable{spec})
 			continue
 		}
@@ -79,7 +76,12 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 				commands = append(commands, c)
 			}
 		}
-		commands = append(append(commands, planReplicas(spec, t, s.Format)...), planRetain(spec, t, s.Format)...)
+		if spec.Replicas != t.Replicas {
+			commands = append(commands, SetReplicas{t.Name, spec.Replicas})
+		}
+		if spec.Retain != t.Retain {
+			commands = append(commands, SetRetain{t.Name, spec.Retain})
+		}
 		ranges, err := planRanges(t, at.Now)
 		if counted := t.RetentionTime(at); counted != at.Now { // either may be the present
 			more, _ := planRanges(t, counted)
@@ -129,15 +131,6 @@ func planColumns(w Wanted, s *Snapshot, t *Table, next *schema.Schema) (ChangeTa
 		c.Connectors = append(c.Connectors, ChangeSettings{k.Name, k.InForce().Version + 1, settings})
 	}
 	return c, true
-}
-
-// planReplicas lists the command that gives a table the number of replicas of its definition. Nodes of
-// an older format would skip it.
-func planReplicas(spec TableSpec, t *Table, format int) []Command {
-	if format < FormatMembers || spec.Replicas == t.Replicas {
-		return nil
-	}
-	return []Command{SetReplicas{t.Name, spec.Replicas}}
 }
 
 // planRanges is for tables that are partitioned by time; others get their ranges when records need

@@ -122,7 +122,7 @@ func TestPlanNamesDifferences(t *testing.T) {
 	var text strings.Builder
 	for _, change := range []func(*TableSpec, *schema.Schema){
 		func(s *TableSpec, _ *schema.Schema) { s.History = 0 },
-		func(s *TableSpec, _ *schema.Schema) { s.Retain = 5 * microsPerDay; s.Ahead = 1 },
+		func(s *TableSpec, _ *schema.Schema) { s.Ahead = 1 },
 		func(s *TableSpec, _ *schema.Schema) { s.RangesMax = 9 },
 		func(_ *TableSpec, s *schema.Schema) { s.Buckets = 3 },
 		func(_ *TableSpec, s *schema.Schema) { s.Hash = []int{0, 2} },
@@ -156,25 +156,24 @@ func TestPlanNamesDifferences(t *testing.T) {
 	golden(t, "differences", text.String())
 }
 
-// TestPlanReplicas gives a table another number of replicas, once all nodes know how, and when there
-// are enough of them.
+// TestPlanReplicas gives a table another number of replicas when there are enough nodes.
 func TestPlanReplicas(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
 	spec := events("events", 2, 0)
 	w := Wanted{Tables: []TableSpec{spec}}
+	r.want(Done, RaiseFormat{FormatRecords})
 	r.carryOut(w, 0)
 	for _, step := range []struct {
-		format, replicas int
-		want             string
+		replicas int
+		want     string
 	}{
-		{FormatSleep, 1, "[]"}, {FormatMembers, 3, "[]"}, {FormatMembers, 1, "[{events 1}]"}, {FormatMembers, 1, "[]"}, {FormatMembers, 3, "[{events 3}]"},
+		{3, "[]"}, {1, "[{events 1}]"}, {1, "[]"}, {3, "[{events 3}]"},
 	} {
-		r.propose(RaiseFormat{step.format})
 		w.Tables[0].Replicas = step.replicas
 		commands, errs := Plan(w, r.Snapshot(), 0)
 		if got := fmt.Sprint(commands); got != step.want || len(errs) > 0 {
-			t.Errorf("format %d, %d replicas: got %s, %v, want %s", step.format, step.replicas, got, errs, step.want)
+			t.Errorf("%d replicas: got %s, %v, want %s", step.replicas, got, errs, step.want)
 		}
 		for _, c := range commands {
 			r.want(Done, c)

@@ -3,7 +3,6 @@ package catalog
 // Which ranges are made for records, and which are beyond a table's limits.
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -31,8 +30,8 @@ const (
 // refuses them and remembers that.
 //
 // EnsureRange itself counts all ranges. So it is told Scheduled where there is room, and is right to
-// refuse where there is none. The proposer counts, not Apply: nodes of the first release apply the
-// same log to the same state.
+// refuse where there is none. The proposer counts, not Apply: the log of an earlier release must
+// still apply to the same state.
 func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange, refused bool, err error) {
 	cmd = EnsureRange{Table: t.Name, Value: value}
 	if t.Schema.Range == nil {
@@ -49,8 +48,6 @@ func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange
 	switch {
 	case timed && !old && !t.isFarAhead(low, present):
 		cmd.Scheduled = true
-	case s.Format < FormatSleep:
-		cmd.Scheduled, refused = t.hasRoom(low, made, present, timed)
 	case (old || !timed) && t.refusesUnseen(made):
 		refused = true
 	case len(t.Partitions) < rangesMost:
@@ -86,23 +83,6 @@ func (t *Table) refusesUnseen(made int64) bool {
 	return t.countRefusedBelow(made) >= refusedMax/2 || len(t.Refused) >= refusedMax
 }
 
-// hasRoom is the limit of ranges while a node runs a release in which tablets do not sleep: there are
-// RangesMax ranges from before the table was made, and as many far ahead of now. Refusals of old
-// ranges need no memory here, since none is dropped: by the time that one is no longer remembered, so
-// many commands have gone by since the last old range was made that no node can still ask for one as
-// if there were room.
-func (t *Table) hasRoom(low, made, present int64, timed bool) (room, refused bool) {
-	switch {
-	case !timed:
-		return false, len(t.Partitions) >= t.RangesMax && t.refusesUnseen(made)
-	case low >= made || low > present:
-		return t.countFarAhead(present) < t.RangesMax, false
-	case t.countBelow(made) < t.RangesMax:
-		return true, false
-	}
-	return false, t.refusesUnseen(made)
-}
-
 // countRefusedBelow counts the remembered refusals of ranges below v.
 func (t *Table) countRefusedBelow(v int64) int {
 	n, _ := slices.BinarySearch(t.Refused, v)
@@ -113,18 +93,4 @@ func (t *Table) countRefusedBelow(v int64) int {
 // limit counts it.
 func (t *Table) isFarAhead(low, present int64) bool {
 	return (low-t.Schema.Range.RangeOf(present))/t.Schema.Range.Every > int64(max(t.RangesMax, remoteRanges))
-}
-
-// countFarAhead counts the partitions that are far ahead of the present.
-func (t *Table) countFarAhead(present int64) (n int) {
-	for i := len(t.Partitions) - 1; i >= 0 && t.Partitions[i].Low > present && t.isFarAhead(t.Partitions[i].Low, present); i-- {
-		n++
-	}
-	return n
-}
-
-// countBelow counts the partitions that begin below v.
-func (t *Table) countBelow(v int64) int {
-	n, _ := slices.BinarySearchFunc(t.Partitions, v, func(p Partition, v int64) int { return cmp.Compare(p.Low, v) })
-	return n
 }

@@ -36,52 +36,23 @@ func agedTable(t *testing.T, days, outage int) *replica {
 	return r
 }
 
-// TestOrdinaryDays wants a range for every day of the table's life, however many there are and
-// whatever was refused.
+// TestOrdinaryDays wants a range for every day of the table's life, however many are awake. Other
+// ranges wait until some sleep.
 func TestOrdinaryDays(t *testing.T) {
-	r := agedTable(t, 100, 10)
-	for d := range refusedMax/2 + 200 { // wild times of long ago: the first 16 have a place, and no refusal fills anything up
-		want := TooManyRanges
-		if d < 16 {
-			want = Done
-		}
-		if code := r.ask(day(-1000-d), 100); code != want {
-			t.Fatalf("%d days before the table was made: got %s, want %s", 1000+d, code, want)
+	r := agedTable(t, awakeTablets+10, 10)
+	const today = awakeTablets + 10
+	for _, d := range []int{-1000, today + remoteRanges + 1} {
+		if code := r.ask(day(d), today); code != RangesFull {
+			t.Errorf("day %d: got %s, want %s", d, code, RangesFull)
 		}
 	}
-	if table, _ := r.Snapshot().Table("events"); len(table.Refused) != refusedMax/2 {
-		t.Errorf("%d refusals are remembered, want %d", len(table.Refused), refusedMax/2)
-	}
-	for d := 90; d <= 100+remoteRanges; d++ { // an outage, today, and what is ahead
-		if code := r.ask(day(d), 100); code != Done {
+	for d := today - 10; d <= today+remoteRanges; d++ { // an outage, today, and what is ahead
+		if code := r.ask(day(d), today); code != Done {
 			t.Fatalf("day %d: got %s, want %s", d, code, Done)
 		}
 	}
-	for i := range 17 { // another unit made these
-		want := Done
-		if i == 16 {
-			want = TooManyRanges
-		}
-		if code := r.ask(day(1_000_000+i), 100); code != want {
-			t.Errorf("day %d: got %s, want %s", 1_000_000+i, code, want)
-		}
-	}
-	if code := r.ask(day(101+remoteRanges), 101); code != Done {
+	if code := r.ask(day(today+remoteRanges+1), today+1); code != Done {
 		t.Errorf("a day later: got %s, want %s", code, Done)
-	}
-}
-
-// TestManyScheduled has more scheduled ranges than a table gets for its records, from its first
-// day.
-func TestManyScheduled(t *testing.T) {
-	r := agedTable(t, 40, 0)
-	for d := 1; d <= 16; d++ {
-		if code := r.ask(day(-10*d), 0); code != Done {
-			t.Errorf("%d days before the table was made: got %s, want %s", 10*d, code, Done)
-		}
-	}
-	if code := r.ask(day(-1), 0); code != TooManyRanges {
-		t.Errorf("the 17th: got %s, want %s", code, TooManyRanges)
 	}
 }
 

@@ -87,7 +87,7 @@ func (h *healer) empty(nodes []*carrier, stuck string) {
 			lost++
 		case to != nil:
 			h.change(t, old.Member, to)
-		case old.isJoining() && h.Format >= FormatMembers:
+		case old.isJoining():
 			h.do(t, RemoveReplica{t.ID, old.Member})
 		default:
 			homeless[old.Node]++

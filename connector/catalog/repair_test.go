@@ -155,24 +155,3 @@ func TestNumberOfReplicasFollows(t *testing.T) {
 		}
 	}
 }
-
-// TestUpgradeKeepsReplicas: while an older release runs somewhere, only what it knows is sent, and
-// nothing is evened out.
-func TestUpgradeKeepsReplicas(t *testing.T) {
-	h := newHealed(t, 4, 0, 3, 3)
-	h.join(5, 0)
-	older := *h.Snapshot()
-	older.Format = FormatSleep
-	if now := Heal(&older, Presence{RepairAfter: time.Minute}); len(now.Commands) > 0 {
-		t.Errorf("got %+v", now.Commands)
-	}
-	now := Heal(&older, Presence{RepairAfter: time.Minute, Silent: map[string]time.Duration{"n1": time.Hour}})
-	for _, c := range now.Commands {
-		if c.Kind() > KindSetRetain {
-			t.Errorf("got %s", c.Kind())
-		}
-	}
-	if len(now.Commands) < 2 {
-		t.Errorf("a node is gone: got %+v", now.Commands)
-	}
-}

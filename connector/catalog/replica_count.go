@@ -149,9 +149,6 @@ func (cmd SetReplicas) apply(c *change) Result {
 
 // fitCounts adds and removes replicas where a table wants another number of them.
 func (h *healer) fitCounts() {
-	if h.Format < FormatMembers {
-		return
-	}
 	short := 0
 	for _, t := range h.awakeFirst() {
 		staying, want := t.staying(), h.replicasOf(t)

@@ -34,16 +34,6 @@ func (cmd SetRetain) apply(c *change) Result {
 	return c.withTable(&next)
 }
 
-// planRetain lists the command that gives a table the retention of its definition. Nodes of an
-// older format would drop ranges that are still written, so there is none until all know the newer
-// one.
-func planRetain(spec TableSpec, t *Table, format int) []Command {
-	if format < FormatSleep || spec.Retain == t.Retain {
-		return nil
-	}
-	return []Command{SetRetain{t.Name, spec.Retain}}
-}
-
 // keepingFor is t if it keeps its rows at least for so long, and otherwise a copy that does. While
 // a longer retention is on its way, nothing is dropped that it would keep.
 func (t *Table) keepingFor(retain int64) *Table {

@@ -19,15 +19,11 @@ func TestRetainChanges(t *testing.T) {
 		spec.Retain = days * microsPerDay
 		return fmt.Sprint(r.carryOut(Wanted{Tables: []TableSpec{spec}}, Micros(day(int(today)))))
 	}
-	spec.Retain = 3 * microsPerDay
 	r.carryOut(Wanted{Tables: []TableSpec{spec}}, 0)
 	for d := 90; d < 100; d++ {
 		r.want(Done, EnsureRange{Table: "events", Value: day(d)})
 	}
 	r.putToSleep("events")
-	if got := plan(3, 100); got != "[]" {
-		t.Errorf("before all nodes know of it: got %s", got)
-	}
 	r.want(Done, RaiseFormat{FormatSleep})
 	for _, step := range []struct {
 		retain, today int64

@@ -95,7 +95,7 @@ func (t *Table) IsPresent(low, high int64, now Micros, after time.Duration) (pre
 // planCleaning wakes tablets with many dead rows when their history has ended, so that their files are
 // written again. Each plan wakes a few, and none while the table has many ranges awake.
 func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
-	if s.Format < FormatSleep || t.Schema.Range == nil {
+	if t.Schema.Range == nil {
 		return nil
 	}
 	for _, p := range t.Partitions {

@@ -48,7 +48,7 @@ func (h *healer) hasRoom(t *Tablet, p pair) bool {
 
 // relieve moves the largest replicas of crowded nodes to nodes with room.
 func (h *healer) relieve() {
-	if !h.Storage.Fresh || h.Format < FormatMembers || h.changing > 0 {
+	if !h.Storage.Fresh || h.changing > 0 {
 		return
 	}
 	for _, from := range h.nodes {

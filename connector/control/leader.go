@@ -89,10 +89,11 @@ func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 
 // followConfiguration proposes what the catalog lacks of the configuration.
 func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot) {
-	l.Faults.Clear(commandFault) // a command that is no longer planned is no fault any more
-	wanted, err := wantedAt(l.Wanted, view.Format)
-	if err != nil {
-		l.Faults.Set(configurationFault, err)
+	l.Faults.Clear(commandFault)             // a command that is no longer planned is no fault any more
+	if view.Format < catalog.FormatRecords { // a new cluster, or the data of an old release: plans assume this format
+		if known := l.Node.Nodes(ctx).format(view.Format); known > view.Format {
+			l.propose(ctx, catalog.RaiseFormat{Format: known})
+		}
 		return
 	}
 	times := timesOf(l.Times, l.Now)
@@ -102,19 +103,19 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		}
 		l.propose(ctx, c)
 	}
-	commands, errs := catalog.PlanAt(wanted, view, times)
+	commands, errs := catalog.PlanAt(l.Wanted, view, times)
 	drops := slices.ContainsFunc(commands, isDrop)
 	if older := view.Format < catalog.NewestFormat; older || drops || needAgreement(commands) {
 		nodes := l.Node.Nodes(ctx)
 		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent: the clocks are read again
 			times.Now = at
-			commands, errs = catalog.PlanAt(wanted, view, times)
+			commands, errs = catalog.PlanAt(l.Wanted, view, times)
 		} else if drops {
 			commands = slices.DeleteFunc(commands, isDrop)
 		}
 		agreed, faults := nodes.agreed(commands)
 		commands, errs = agreed, append(errs, faults...)
-		if known := nodes.format(); older && known > view.Format {
+		if known := nodes.format(view.Format); known > view.Format {
 			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // more can be planned then
 		}
 	}

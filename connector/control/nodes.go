@@ -122,16 +122,18 @@ func (n Nodes) rules() (all, any decode.Rules) {
 	return max(all, decode.FirstRules), max(any, decode.FirstRules)
 }
 
-// format is the newest format that every node of the configuration knows. All must be up: one that
-// is down may be of an older release, and would find what it cannot read.
-func (n Nodes) format() int {
-	known := catalog.NewestFormat
-	for _, name := range n.Names {
-		l, ok := n.Said[name]
-		if !ok || l.Node.State == api.StateDown {
-			return catalog.FirstFormat
-		}
-		known = min(known, max(l.Format, catalog.FirstFormat))
+// format returns the format to which a catalog of the current one may be raised: the newest that all
+// nodes know. A node that is down may run the previous release, so a rolling upgrade waits for it.
+// There is no rolling upgrade below FormatRecords: if all nodes that are up run this release, the
+// format is raised at once, and from then on the handshake rejects any older release.
+func (n Nodes) format(current int) int {
+	up, known := n.up(), catalog.NewestFormat
+	for _, name := range up {
+		known = min(known, n.Said[name].Format)
+	}
+	rolling := current >= catalog.FormatRecords || known < catalog.NewestFormat
+	if known < catalog.FormatRecords || rolling && len(up) < len(n.Names) {
+		return current
 	}
 	return known
 }

@@ -98,43 +98,37 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 }
 
 func TestFormatOfAll(t *testing.T) {
-	fresh := said{format: catalog.NewestFormat}
+	const first, previous, newest = catalog.FirstFormat, catalog.FormatRecords, catalog.NewestFormat
+	fresh, older, down := said{format: newest}, said{format: previous}, said{state: api.StateDown}
+	const guards, all = "the guards against wrong clocks and the connectors of edition 2", "all changes of tables, connectors and replicas"
 	for name, c := range map[string]struct {
-		nodes Nodes
-		want  int
+		nodes         Nodes
+		current, want int
+		waiting       string // for n3
 	}{
-		"all nodes are new":             {nodesOf(fresh, fresh, fresh), catalog.NewestFormat},
-		"the first release runs on one": {nodesOf(fresh, said{}, fresh), catalog.FirstFormat},
-		"one is down":                   {nodesOf(fresh, fresh, said{state: api.StateDown}), catalog.FirstFormat},
-		"one is newer":                  {nodesOf(said{format: catalog.NewestFormat + 1}), catalog.NewestFormat},
+		"all nodes are new":                     {nodesOf(fresh, fresh, fresh), previous, newest, ""},
+		"one is newer":                          {nodesOf(said{format: newest + 1}), first, newest, ""},
+		"rolling upgrade":                       {nodesOf(fresh, fresh, older), previous, previous, guards},
+		"rolling upgrade, one is down":          {nodesOf(fresh, fresh, down), previous, previous, guards},
+		"after the upgrade, one is down":        {nodesOf(fresh, fresh, down), newest, newest, ""},
+		"new cluster of two releases":           {nodesOf(fresh, fresh, older), first, previous, all},
+		"first format, one is down":             {nodesOf(fresh, fresh, down), first, newest, all},
+		"first format, the first release is up": {nodesOf(fresh, fresh, said{}), first, first, all},
+		"first format, one knows only format 4": {nodesOf(fresh, fresh, said{format: catalog.FormatMembers}), first, first, all},
 	} {
-		if got := c.nodes.format(); got != c.want {
+		if got := c.nodes.format(c.current); got != c.want {
 			t.Errorf("%s: got format %d, want %d", name, got, c.want)
 		}
-		waits := c.nodes.FormatWait(&catalog.Snapshot{Format: catalog.FirstFormat})
-		if (waits != "") != (c.want == catalog.FirstFormat) || waits != "" && !strings.Contains(waits, "until n") {
-			t.Errorf("%s: the status says %q", name, waits)
+		got, want := c.nodes.FormatWait(&catalog.Snapshot{Format: c.current}), ""
+		if c.waiting != "" {
+			want = c.waiting + " wait until n3 has run this version of nyala"
 		}
-		if waits := c.nodes.FormatWait(&catalog.Snapshot{Format: catalog.NewestFormat}); waits != "" {
-			t.Errorf("%s: the status says %q behind the upgrade", name, waits)
+		if got != want {
+			t.Errorf("%s: the status says %q, want %q", name, got, want)
 		}
 	}
-}
-
-// TestFormatWait: what waits for the last node is told, not what works already.
-func TestFormatWait(t *testing.T) {
-	nodes := nodesOf(said{format: catalog.NewestFormat}, said{format: catalog.FirstFormat})
-	for format, want := range map[int]string{
-		catalog.FirstFormat:   "tablets keep their small files until n2 has run this version of nyala",
-		catalog.FormatMerges:  "tablets that nobody writes do not sleep until n2 has run this version of nyala",
-		catalog.FormatSleep:   "tables keep their number of replicas, and nodes cannot be removed, until n2 has run this version of nyala",
-		catalog.FormatMembers: "other formats than JSON, writes by hand and exports by schedule wait until n2 has run this version of nyala",
-		catalog.FormatRecords: "the guards against wrong clocks and the connectors of edition 2 wait until n2 has run this version of nyala",
-		catalog.FormatGuards:  "",
-	} {
-		if got := nodes.FormatWait(&catalog.Snapshot{Format: format}); got != want {
-			t.Errorf("format %d: got %q, want %q", format, got, want)
-		}
+	if got := nodesOf(fresh, older, down).format(first); got != first {
+		t.Errorf("got format %d, at which the handshake would admit any release on the node that is down", got)
 	}
 }
 

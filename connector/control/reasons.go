@@ -66,32 +66,15 @@ func (n Nodes) ColumnsWait(wanted []catalog.TableSpec, t *catalog.Table) string 
 // FormatWait says what the cluster cannot do yet, and which nodes keep it from that: each must have
 // been up with a nyala that knows how. It is "" when the catalog has the newest format, or is about to.
 func (n Nodes) FormatWait(view *catalog.Snapshot) string {
-	missing := n.withoutFormat(catalog.NewestFormat)
+	missing := slices.DeleteFunc(slices.Clone(n.Names), func(name string) bool { return n.Said[name].Format >= catalog.NewestFormat })
 	if view.Format >= catalog.NewestFormat || len(missing) == 0 {
 		return ""
 	}
 	what := "the guards against wrong clocks and the connectors of edition 2 wait"
-	switch {
-	case view.Format < catalog.FormatMerges:
-		what = "tablets keep their small files"
-	case view.Format < catalog.FormatSleep:
-		what = "tablets that nobody writes do not sleep"
-	case view.Format < catalog.FormatMembers:
-		what = "tables keep their number of replicas, and nodes cannot be removed,"
-	case view.Format < catalog.FormatRecords:
-		what = "other formats than JSON, writes by hand and exports by schedule wait"
+	if view.Format < catalog.FormatRecords {
+		what = "all changes of tables, connectors and replicas wait"
 	}
 	return fmt.Sprintf("%s until %s has run this version of nyala", what, strings.Join(missing, ", "))
-}
-
-// withoutFormat lists the nodes that are not known to know a format.
-func (n Nodes) withoutFormat(format int) (missing []string) {
-	for _, name := range n.Names {
-		if l, ok := n.Said[name]; !ok || l.Node.State == api.StateDown || l.Format < format {
-			missing = append(missing, name)
-		}
-	}
-	return missing
 }
 
 // FilesBehind says which nodes have a file from before the table got its newest columns, "" if none

@@ -21,7 +21,7 @@ func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
 	var values []int
 	nodes := map[int][]string{}
 	for _, name := range n.up() {
-		if v := n.Said[name].Copies[t.Name]; v > 0 { // else its file does not have the table, or it is of an older release
+		if v := n.Said[name].Copies[t.Name]; v > 0 { // else its file does not have the table
 			if nodes[v] == nil {
 				values = append(values, v)
 			}
@@ -29,7 +29,7 @@ func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
 		}
 	}
 	switch {
-	case len(values) == 0 || len(values) == 1 && values[0] == t.Replicas || view.Format < catalog.FormatMembers:
+	case len(values) == 0 || len(values) == 1 && values[0] == t.Replicas:
 		return ""
 	case len(values) > 1:
 		var each []string

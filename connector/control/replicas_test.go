@@ -9,7 +9,7 @@ import (
 
 // TestReplicasAgreed changes how many replicas a table has only when the files of all nodes say so.
 func TestReplicasAgreed(t *testing.T) {
-	copies := func(wanted ...int) Nodes { // 0: of an older release; -1: the node is down
+	copies := func(wanted ...int) Nodes { // -1: the node is down
 		n := nodesOf(make([]said, len(wanted))...)
 		for i, name := range n.Names {
 			l := n.Said[name]
@@ -26,23 +26,21 @@ func TestReplicasAgreed(t *testing.T) {
 	for _, c := range []struct {
 		nodes     Nodes
 		joined    int
-		format    int
 		wantAgree bool
 		want      string
 	}{
-		{copies(3, 3, 3), 5, catalog.FormatMembers, false, ""},
-		{copies(5, 5, 5), 5, catalog.FormatMembers, true, "it has 3 replicas, and soon 5"},
-		{copies(5, -1, 5), 5, catalog.FormatMembers, true, "it has 3 replicas, and soon 5"},
-		{copies(5, 5, 5), 4, catalog.FormatMembers, true, "it keeps its number of replicas, 3, until 5 nodes have joined; there are 4"},
-		{copies(5, 3, 5), 5, catalog.FormatMembers, false, "`replicas` differs between the nodes (5 on n1, n3; 3 on n2): it keeps 3 until all have the same configuration"},
-		{copies(5, 0, 5), 5, catalog.FormatSleep, false, ""},
-		{copies(5, -1, -1), 5, catalog.FormatMembers, false, "it has 3 replicas, and soon 5"},
+		{copies(3, 3, 3), 5, false, ""},
+		{copies(5, 5, 5), 5, true, "it has 3 replicas, and soon 5"},
+		{copies(5, -1, 5), 5, true, "it has 3 replicas, and soon 5"},
+		{copies(5, 5, 5), 4, true, "it keeps its number of replicas, 3, until 5 nodes have joined; there are 4"},
+		{copies(5, 3, 5), 5, false, "`replicas` differs between the nodes (5 on n1, n3; 3 on n2): it keeps 3 until all have the same configuration"},
+		{copies(5, -1, -1), 5, false, "it has 3 replicas, and soon 5"},
 	} {
 		got, _ := c.nodes.agreed([]catalog.Command{catalog.SetReplicas{Table: "events", Replicas: 5}})
 		if (len(got) == 1) != c.wantAgree {
 			t.Errorf("%q: got %v", c.want, got)
 		}
-		if got := c.nodes.ReplicasWait(&catalog.Snapshot{Format: c.format, Nodes: make([]*catalog.Node, c.joined)}, table); got != c.want {
+		if got := c.nodes.ReplicasWait(&catalog.Snapshot{Nodes: make([]*catalog.Node, c.joined)}, table); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}

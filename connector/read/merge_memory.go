@@ -19,8 +19,7 @@ const (
 	mergeShare = 16      // one read in key order may hold this part of the memory for rows: a sixteenth
 	mergeLeast = 1 * mib // or this much, if that is more
 
-	// mergeUnsaid is for a tablet that another node reads without saying how much memory it may
-	// take. Nodes of the first release do not say it.
+	// mergeUnsaid is for a tablet that another node reads without saying how much memory it may take.
 	mergeUnsaid = 4 * mib
 )
 

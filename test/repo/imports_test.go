@@ -26,6 +26,7 @@ var below = map[string][]string{
 	"store":     {"offsets"},
 	"offsets":   nil,
 	"configs":   nil,
+	"internal":  nil, // any package may import those below it
 	"tools":     {"connector", "ingest", "raftlog", "store", "offsets", "configs"},
 	"test":      {"tools", "connector", "ingest", "raftlog", "store", "offsets", "configs"},
 }
@@ -224,7 +225,7 @@ func ownImportFault(from, to string) string {
 	if from == foundation {
 		return "the package imports nothing of ours"
 	}
-	if to == foundation {
+	if to == foundation || room(to) == "internal" {
 		return ""
 	}
 	if _, leaf := leaves[from]; leaf {
@@ -359,6 +360,8 @@ func TestImportRules(t *testing.T) {
 		{"raftlog/wal/wal.go", "nyala/store", false},
 		{"raftlog/log.go", "nyala/store/batch", false},
 		{"store/vfs/os.go", "nyala/offsets", false},
+		{"raftlog/log.go", "nyala/internal/failpoint", true},
+		{"internal/failpoint/failpoint.go", "nyala/store", false},
 		{"store/vfs/os.go", "nyala/store/schema", false},
 		{"store/vfs/direct.go", "nyala/offsets/assert", true},
 		{"configs/file.go", "nyala/offsets/assert", true},

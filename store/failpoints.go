@@ -2,6 +2,8 @@ package store
 
 // The named steps at which tests cut the power.
 
+import "nyala/internal/failpoint"
+
 // Point is a step on the way of rows to files, or of files to another replica, at which tests cut
 // the power of a node (ManagerOptions.Reached). There is a test for each.
 type Point int
@@ -33,13 +35,13 @@ const (
 	Prepared                       // all that a manifest of another replica names are
 	RestoreRenamed                 // they have their names
 	Restored                       // the tablet is what that manifest says
-	pointCount
 )
 
-var pointNames = [pointCount]string{
+var pointNames = failpoint.Names[Point]{
 	"store.freeze-applied", "store.parquet-written", "store.keys-written", "store.files-synced", "store.commit-proposing",
-	"store.commit-applied", "store.copying", "store.flush-file-copied", "store.copied", "store.copy-failed", "store.renaming", "store.renamed", "store.directory-synced", "store.manifest-appending",
-	"store.manifest-appended", "store.manifest-synced", "store.swapped", "store.compact-written", "store.compact-proposing", "store.log-released", "store.garbage-found",
+	"store.commit-applied", "store.copying", "store.flush-file-copied", "store.copied", "store.copy-failed", "store.renaming",
+	"store.renamed", "store.directory-synced", "store.manifest-appending", "store.manifest-appended", "store.manifest-synced",
+	"store.swapped", "store.compact-written", "store.compact-proposing", "store.log-released", "store.garbage-found",
 	"store.file-fetched", "store.prepared", "store.restore-renamed", "store.restored",
 }
 
@@ -47,16 +49,6 @@ var pointNames = [pointCount]string{
 func (p Point) String() string { return pointNames[p] }
 
 // Points lists all of them.
-func Points() []Point {
-	all := make([]Point, pointCount)
-	for i := range all {
-		all[i] = Point(i)
-	}
-	return all
-}
+func Points() []Point { return pointNames.All() }
 
-func (m *Manager) reached(p Point) {
-	if m.options.Reached != nil {
-		m.options.Reached(p)
-	}
-}
+func (m *Manager) reached(p Point) { failpoint.Reach(m.options.Reached, p) }

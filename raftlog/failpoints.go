@@ -2,7 +2,10 @@ package raftlog
 
 // Point: the steps of a group at which tests cut the power.
 
-import "nyala/raftlog/wal"
+import (
+	"nyala/internal/failpoint"
+	"nyala/raftlog/wal"
+)
 
 // Point is a step of a group's log at which a test cuts the power of a node: see Options.Reached.
 // Each is crossed by a test of its name.
@@ -20,33 +23,18 @@ const (
 	pointCount
 )
 
-var pointNames = [pointCount]string{
-	"raftlog.bootstrap-term", "raftlog.applied", "raftlog.log-cut",
-	"raftlog.manifest-received", "raftlog.manifest-prepared", "raftlog.manifest-restored", "raftlog.manifest-installed",
-}
+var pointNames = append(failpoint.Names[Point]{
+	"raftlog.bootstrap-term", "raftlog.applied", "raftlog.log-cut", "raftlog.manifest-received", "raftlog.manifest-prepared",
+	"raftlog.manifest-restored", "raftlog.manifest-installed",
+}, failpoint.NamesOf(wal.Points())...)
 
 // String names the point in the whole program.
-func (p Point) String() string {
-	if p >= pointCount {
-		return wal.Point(p - pointCount).String()
-	}
-	return pointNames[p]
-}
+func (p Point) String() string { return pointNames[p] }
 
 // Points lists all of them.
-func Points() []Point {
-	all := make([]Point, int(pointCount)+len(wal.Points()))
-	for i := range all {
-		all[i] = Point(i)
-	}
-	return all
-}
+func Points() []Point { return pointNames.All() }
 
-func (l *Log) reached(p Point) {
-	if l.o.Reached != nil {
-		l.o.Reached(p)
-	}
-}
+func (l *Log) reached(p Point) { failpoint.Reach(l.o.Reached, p) }
 
 // walReached is for the WAL's points, nil when nobody asks.
 func (o *Options) walReached() func(wal.Point) {

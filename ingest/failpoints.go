@@ -2,6 +2,8 @@ package ingest
 
 // The steps of a record at which tests cut the power.
 
+import "nyala/internal/failpoint"
+
 // Point is a step between Kafka and an acknowledged record, at which a test cuts the power of a
 // node: see Options.Reached. A test of its own crosses each.
 type Point int
@@ -26,10 +28,9 @@ const (
 	Committed                      // Kafka knows
 	Revoking                       // partitions are taken away
 	Drained                        // what was sent of them is decided
-	pointCount
 )
 
-var pointNames = [pointCount]string{
+var pointNames = failpoint.Names[Point]{
 	"ingest.checkpoint-created", "ingest.owner-began", "ingest.fetched", "ingest.decoded", "ingest.routed", "ingest.letter-sending",
 	"ingest.gap-sending", "ingest.entry-built", "ingest.proposing", "ingest.answered", "ingest.letter-written", "ingest.gap-written",
 	"ingest.tracked", "ingest.checkpoint-raising", "ingest.checkpoint-raised", "ingest.committed", "ingest.revoking", "ingest.drained",
@@ -39,22 +40,8 @@ var pointNames = [pointCount]string{
 func (p Point) String() string { return pointNames[p] }
 
 // Points lists all points.
-func Points() []Point {
-	all := make([]Point, pointCount)
-	for i := range all {
-		all[i] = Point(i)
-	}
-	return all
-}
+func Points() []Point { return pointNames.All() }
 
-func (o *Options) reached(p Point) {
-	if o.Reached != nil {
-		o.Reached(p)
-	}
-}
+func (o *Options) reached(p Point) { failpoint.Reach(o.Reached, p) }
 
-func (o *SenderOptions) reached(p Point) {
-	if o.Reached != nil {
-		o.Reached(p)
-	}
-}
+func (o *SenderOptions) reached(p Point) { failpoint.Reach(o.Reached, p) }

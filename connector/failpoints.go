@@ -2,6 +2,8 @@ package connector
 
 // The named steps of a node around tablets that sleep or go, for tests that cut its power at each.
 
+import "nyala/internal/failpoint"
+
 // point is such a step.
 type point int
 
@@ -12,18 +14,14 @@ const (
 	tabletWoken                 // the catalog has woken the tablet for a late row, and this node does not know it
 	filesDeleted                // the catalog places no replica here any more, and only its log is left
 	replicaDeleted              // nothing of it is left
-	pointCount
 )
 
-var pointNames = [pointCount]string{
-	"connector.log-let-go", "connector.replica-stopped", "connector.tablet-woken", "connector.files-deleted", "connector.replica-deleted",
+var pointNames = failpoint.Names[point]{
+	"connector.log-let-go", "connector.replica-stopped", "connector.tablet-woken", "connector.files-deleted",
+	"connector.replica-deleted",
 }
 
 // String names the point in the whole program.
 func (p point) String() string { return pointNames[p] }
 
-func (n *Node) reached(p point) {
-	if n.options.reached != nil {
-		n.options.reached(p.String())
-	}
-}
+func (n *Node) reached(p point) { failpoint.Reach(n.options.reached, p.String()) }

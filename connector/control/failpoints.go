@@ -2,6 +2,8 @@ package control
 
 // The named steps at which tests cut the power.
 
+import "nyala/internal/failpoint"
+
 // Point is a step on the way of new settings or columns into force, or of a tablet that goes to sleep,
 // wakes or goes. A test cuts the power of the node that leads at each of them.
 type Point int
@@ -19,35 +21,20 @@ const (
 	TabletOpened                 // it does, and has the columns of now
 	RangesDropping               // the catalog is about to drop old ranges, or to forget dropped ones
 	RangesDropped                // it has
-	pointCount
 )
 
-var pointNames = [pointCount]string{
-	"control.version-begun", "control.columns-added", "control.tablets-prepared", "control.version-in-force",
-	"control.tablet-closed", "control.tablet-rested", "control.tablet-asleep", "control.tablet-opening", "control.tablet-opened",
-	"control.ranges-dropping", "control.ranges-dropped",
+var pointNames = failpoint.Names[Point]{
+	"control.version-begun", "control.columns-added", "control.tablets-prepared", "control.version-in-force", "control.tablet-closed",
+	"control.tablet-rested", "control.tablet-asleep", "control.tablet-opening", "control.tablet-opened", "control.ranges-dropping",
+	"control.ranges-dropped",
 }
 
 // String names the point in the whole program.
 func (p Point) String() string { return pointNames[p] }
 
 // Points lists all of them.
-func Points() []Point {
-	all := make([]Point, pointCount)
-	for i := range all {
-		all[i] = Point(i)
-	}
-	return all
-}
+func Points() []Point { return pointNames.All() }
 
-func (l *Leader) reached(p Point) {
-	if l.Reached != nil {
-		l.Reached(p)
-	}
-}
+func (l *Leader) reached(p Point) { failpoint.Reach(l.Reached, p) }
 
-func (s *Sleepers) reached(p Point) {
-	if s.Reached != nil {
-		s.Reached(p)
-	}
-}
+func (s *Sleepers) reached(p Point) { failpoint.Reach(s.Reached, p) }
