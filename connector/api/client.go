@@ -1,6 +1,6 @@
 package api
 
-// Asks one node over HTTP.
+// An HTTP client for one node.
 
 import (
 	"bytes"
@@ -15,15 +15,15 @@ import (
 	"strings"
 )
 
-// TimestampHeader carries the snapshot that an answer shows, microseconds since 1970.
+// TimestampHeader carries the timestamp of a response's snapshot, in microseconds since 1970.
 const TimestampHeader = "Nyala-Timestamp"
 
-// SinceHeader repeats the since= of a read. A node that does not know it would give all rows, and
-// has no such header.
+// SinceHeader echoes a read's since= parameter. A node that does not support it returns all rows,
+// and omits this header.
 const SinceHeader = "Nyala-Since"
 
-// ErrorTrailer ends a stream that failed after its first byte, for a client that sends `TE:
-// trailers`; for any other the connection breaks.
+// ErrorTrailer ends a stream that failed after its first byte, if the client sent `TE: trailers`.
+// For other clients the connection is aborted.
 const ErrorTrailer = "Nyala-Error"
 
 // Client talks to the HTTP address of one node.
@@ -32,7 +32,7 @@ type Client struct {
 	HTTP   *http.Client
 }
 
-// RemoteError is an error that a node answered with.
+// RemoteError is an error response from a node.
 type RemoteError struct {
 	Status int
 	ErrorBody
@@ -40,8 +40,8 @@ type RemoteError struct {
 
 func (e *RemoteError) Error() string { return e.Message }
 
-// Do sends a request and returns the answer of a success; the caller closes its body. body may be
-// nil. Where the node ended the answer early, reading it ends with the node's error.
+// Do sends a request and returns a successful response, whose body the caller closes. body may be
+// nil. If the node aborts the response, reading it returns the node's error.
 func (c *Client) Do(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
 	var in io.Reader
 	if body != nil {
@@ -54,7 +54,7 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 	return c.Send(ctx, method, path, query, "", in)
 }
 
-// Send is Do with a body that is sent as it is.
+// Send is Do with a raw request body.
 func (c *Client) Send(ctx context.Context, method, path string, query url.Values, contentType string, in io.Reader) (*http.Response, error) {
 	u := url.URL{Scheme: "http", Host: c.Server, Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), in)
@@ -85,7 +85,7 @@ func (c *Client) Send(ctx context.Context, method, path string, query url.Values
 	return nil, &RemoteError{res.StatusCode, e.Error}
 }
 
-// trailed is the body of an answer whose trailer may say that it is not whole.
+// trailed is a response body whose trailer may report that it is incomplete.
 type trailed struct {
 	io.ReadCloser
 	answer *http.Response
@@ -102,7 +102,7 @@ func (t *trailed) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// UnreachableError says that nobody listens at a node's address.
+// UnreachableError means that nothing is listening at a node's address.
 type UnreachableError struct {
 	Server string
 	Err    error
@@ -122,7 +122,7 @@ func (c *Client) explain(err error) error {
 	return fmt.Errorf("api: %s: %w", c.Server, err)
 }
 
-// Get reads a JSON answer into out.
+// Get decodes a JSON response into out.
 func (c *Client) Get(ctx context.Context, path string, query url.Values, out any) error {
 	res, err := c.Do(ctx, http.MethodGet, path, query, nil)
 	if err != nil {
@@ -130,7 +130,7 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, out any
 	}
 	defer res.Body.Close()
 	if err := json.NewDecoder(res.Body).Decode(out); err != nil {
-		return fmt.Errorf("api: %s: answer of %s: %w", c.Server, path, err)
+		return fmt.Errorf("api: %s: response to %s: %w", c.Server, path, err)
 	}
 	return nil
 }

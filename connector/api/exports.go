@@ -1,24 +1,24 @@
 package api
 
-// The JSON of exports by schedule.
+// JSON types for scheduled exports.
 
 // The states of an export.
 const (
-	ExportWaiting    = "waiting" // for its next time
+	ExportWaiting    = "waiting" // for its next scheduled time
 	ExportRunning    = "running"
-	ExportFailed     = "failed"     // the last attempt did; there will be another
-	ExportUnassigned = "unassigned" // no node that is up writes it
+	ExportFailed     = "failed"     // the last attempt failed; it will be retried
+	ExportUnassigned = "unassigned" // no running node writes it
 )
 
-// Export is an export of the configuration: in Status, and as the answer of POST /api/v1/exports.
+// Export is a configured export. It appears in Status, and in the response to POST /api/v1/exports.
 type Export struct {
 	Table        string  `json:"table"`
-	To           string  `json:"to"` // the folder of the Iceberg table
+	To           string  `json:"to"` // the Iceberg table's directory
 	EverySeconds float64 `json:"every_seconds"`
-	Node         string  `json:"node,omitempty"` // that writes it
+	Node         string  `json:"node,omitempty"` // the node that writes it
 	State        string  `json:"state"`
 	Reason       string  `json:"reason,omitempty"`
-	// LagSeconds is the age of Last. Without one, it is how long the node has tried.
+	// LagSeconds is the age of Last or, if there is none, how long the node has been trying.
 	LagSeconds float64    `json:"lag_seconds"`
 	Last       *ExportRun `json:"last,omitempty"`
 }
@@ -27,11 +27,11 @@ type Export struct {
 type ExportRun struct {
 	Metadata  string `json:"metadata"`  // the file that Iceberg engines open
 	Timestamp int64  `json:"timestamp"` // microseconds since 1970, and the id of the snapshot
-	Rows      int64  `json:"rows"`      // of the table
-	Files     int64  `json:"files"`     // data files, those of earlier exports included
+	Rows      int64  `json:"rows"`      // rows in the table
+	Files     int64  `json:"files"`     // data files, including those of earlier exports
 	Bytes     int64  `json:"bytes"`     // of these files
 
 	WrittenRows     int64 `json:"written_rows"`
 	WrittenBytes    int64 `json:"written_bytes"`
-	RepairedTablets int   `json:"repaired_tablets,omitempty"` // were written whole, since their earlier files could not be used
+	RepairedTablets int   `json:"repaired_tablets,omitempty"` // rewritten in full, because their earlier files were unusable
 }

@@ -1,40 +1,41 @@
 package api
 
-// The JSON of an export's manifest.
+// JSON types for an export's manifest.
 
 // ExportFormat is the version of ExportManifest.
 const ExportFormat = 1
 
-// ExportChangesFormat is that of a manifest with Since. A reader of ExportFormat would take its files
-// for the whole table.
+// ExportChangesFormat is the version of a manifest with Since. A reader of ExportFormat would
+// misread its files as the complete table.
 const ExportChangesFormat = 2
 
-// ExportManifest is DIR/TABLE/_manifest.json, or the file that the export was told: what the export
-// holds. It is written last, by rename; an export without one does not exist.
+// ExportManifest lists the contents of an export. It is stored in DIR/TABLE/_manifest.json unless
+// the export names another file. It is written last, by rename; an export without a manifest does
+// not exist.
 type ExportManifest struct {
 	Format    int            `json:"format"`
 	Cluster   string         `json:"cluster"`
 	Table     string         `json:"table"`
 	Schema    ExportSchema   `json:"schema"`
 	Timestamp int64          `json:"timestamp"`           // of the snapshot, microseconds since 1970
-	KeptFrom  string         `json:"kept_from,omitempty"` // of the range column: rows of older ranges were dropped (retain), or left out
+	KeptFrom  string         `json:"kept_from,omitempty"` // a value of the range column; older ranges were dropped (retain) or skipped
 	Rows      int64          `json:"rows"`
 	Files     []ExportFile   `json:"files"`
 	Sources   []ExportSource `json:"sources"`
-	TableID   string         `json:"table_id,omitempty"` // differs if the table, or the cluster, is made anew
-	Since     *ExportSince   `json:"since,omitempty"`    // nil: Files have the whole table
+	TableID   string         `json:"table_id,omitempty"` // changes if the table or the cluster is recreated
+	Since     *ExportSince   `json:"since,omitempty"`    // nil if Files hold the complete table
 }
 
-// ExportSince names the export that another one builds on. The table is the earlier export without
-// the Deleted keys, and with the rows of the later one, which replace rows of the same key.
+// ExportSince names the base of an incremental export. The table is the base without the Deleted
+// keys, plus the rows of the later export, which replace rows with the same key.
 type ExportSince struct {
 	Manifest    string       `json:"manifest"` // an absolute path, or s3://BUCKET/KEY
 	Timestamp   int64        `json:"timestamp"`
 	DeletedRows int64        `json:"deleted_rows"`
-	Deleted     []ExportFile `json:"deleted"` // have the columns of the primary key
+	Deleted     []ExportFile `json:"deleted"` // files with the primary key columns
 }
 
-// ExportSchema is the table's schema, types as a configuration writes them.
+// ExportSchema is the table's schema, with types in configuration syntax.
 type ExportSchema struct {
 	Version    uint32         `json:"version"`
 	Columns    []ExportColumn `json:"columns"`
@@ -57,11 +58,11 @@ type ExportFile struct {
 	SHA256 string `json:"sha256"`
 	MinKey string `json:"min_key"`
 	MaxKey string `json:"max_key"`
-	Tablet uint64 `json:"tablet,omitempty"` // that the rows are of
+	Tablet uint64 `json:"tablet,omitempty"` // the tablet that the rows come from
 }
 
-// ExportSource says how much of a source the export holds: every record below CompleteBelow that
-// belongs to the table and is not older than KeptFrom, and none from NothingFrom on.
+// ExportSource describes how much of a source the export holds: every record below CompleteBelow
+// that belongs to the table and is not older than KeptFrom, and none from NothingFrom on.
 type ExportSource struct {
 	Connector     string `json:"connector"`
 	Topic         string `json:"topic"`

@@ -1,37 +1,38 @@
 package api
 
-// What is lost with a majority of replicas, and how it goes on.
+// JSON types for recovery from quorum loss.
 
-// Recovery is GET /api/v1/recovery?lost=n2,n3: what these nodes took with them, and what goes on without
-// them. POST carries it out, and answers the same.
+// Recovery is the response to GET /api/v1/recovery?lost=n2,n3: what was lost with these nodes, and
+// what continues without them. POST executes the recovery, and returns the same.
 type Recovery struct {
-	Lost    []string        `json:"lost"`              // nodes that do not come back
-	Catalog string          `json:"catalog,omitempty"` // the node whose copy of the catalog goes on; "": it has its majority
-	Tablets []LostTablet    `json:"tablets"`           // that lost a majority of their replicas
-	Records []MissingRecord `json:"records"`           // that may be missing in them
+	Lost    []string        `json:"lost"`              // permanently lost nodes
+	Catalog string          `json:"catalog,omitempty"` // the node whose catalog is kept; "" if the catalog has a quorum
+	Tablets []LostTablet    `json:"tablets"`           // tablets that lost their quorum
+	Records []MissingRecord `json:"records"`           // records that they may lack
 }
 
-// LostTablet is a tablet that lost a majority of its replicas.
+// LostTablet is a tablet that lost its quorum.
 type LostTablet struct {
 	ID     string `json:"id"`
 	Table  string `json:"table"`
 	Range  string `json:"range,omitempty"`
 	Bucket int    `json:"bucket"`
-	Node   string `json:"node"` // that has most of it; "": no replica is left
+	Node   string `json:"node"` // the most up-to-date replica; "" if none is left
 	Whole  bool   `json:"whole,omitempty"`
 }
 
-// MissingRecord is a part of a partition of which some records may be missing. They are read again, as
-// far as Kafka has them.
+// MissingRecord is an offset range of a partition in which records may be missing. They are re-read
+// if Kafka still has them.
 type MissingRecord struct {
 	Connector string `json:"connector"`
-	Topic     string `json:"topic"` // "": Kafka does not know it any more
+	Topic     string `json:"topic"` // "" if Kafka no longer has the topic
 	TopicID   string `json:"topic_id"`
 	Partition int32  `json:"partition"`
 	First     int64  `json:"first"`
-	Next      int64  `json:"next"` // behind the last one
-	// Kept is the first of them that Kafka still has. Those below are lost; Next: all are.
+	Next      int64  `json:"next"` // one past the last offset
+	// Kept is the first of these offsets that Kafka still has. Those below it are lost; if it
+	// equals Next, all are.
 	Kept int64 `json:"kept"`
-	// Unknown says why Kafka could not be asked. Kept is First then.
+	// Unknown is the error if Kafka could not be queried. Kept then equals First.
 	Unknown string `json:"unknown,omitempty"`
 }

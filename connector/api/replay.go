@@ -1,24 +1,24 @@
 package api
 
-// The JSON of how far a replay of dead letters is.
+// JSON types for the progress of a dead-letter replay.
 
-// Replay is how far a replay of dead letters is: POST /api/v1/dead-letters/replay answers with one
-// after the other, a line each. The last one has Done or Error; an answer without was cut.
+// Replay is the progress of a dead-letter replay. POST /api/v1/dead-letters/replay streams one per
+// line. The last has Done or Error; a response without either was truncated.
 type Replay struct {
 	Run       string          `json:"run"`
 	Dry       bool            `json:"dry_run,omitempty"`
-	Letters   int64           `json:"letters"`             // looked at: of the selection, and not replayed before
-	Replayed  int64           `json:"replayed"`            // of these in their tables now; of a dry run: would be
-	Finished  int64           `json:"finished,omitempty"`  // of earlier replays that were interrupted
-	Elsewhere int64           `json:"elsewhere,omitempty"` // taken up by another replay at the same time
-	Refused   []ReplayRefusal `json:"refused,omitempty"`   // still no rows
-	Sample    []ReplayLetter  `json:"sample,omitempty"`    // of a dry run: what would become of each
+	Letters   int64           `json:"letters"`             // examined: selected and not replayed before
+	Replayed  int64           `json:"replayed"`            // those now in their tables; in a dry run, those that would be
+	Finished  int64           `json:"finished,omitempty"`  // completed on behalf of earlier, interrupted replays
+	Elsewhere int64           `json:"elsewhere,omitempty"` // claimed by a concurrent replay
+	Refused   []ReplayRefusal `json:"refused,omitempty"`   // still rejected
+	Sample    []ReplayLetter  `json:"sample,omitempty"`    // in a dry run, the outcome for each
 	Done      bool            `json:"done,omitempty"`
 	Error     string          `json:"error,omitempty"`
 }
 
-// ReplayRefusal counts letters that are still no rows, by what refuses them. The reason is that of
-// one of them.
+// ReplayRefusal counts the dead letters that are still rejected, by stage and code. Reason is an
+// example.
 type ReplayRefusal struct {
 	Connector string `json:"connector"`
 	Stage     string `json:"stage"`
@@ -27,8 +27,8 @@ type ReplayRefusal struct {
 	Reason    string `json:"reason"`
 }
 
-// ReplayLetter is what would become of one letter. Reason is empty where it would be a row of the
-// table.
+// ReplayLetter is the expected outcome for one dead letter. Reason is empty if it would become a
+// row.
 type ReplayLetter struct {
 	Connector string `json:"connector"`
 	Topic     string `json:"topic"`

@@ -1,6 +1,6 @@
 package api
 
-// The JSON of status, offsets, tables, errors.
+// JSON types for status, offsets, tables and errors.
 
 import "time"
 
@@ -8,8 +8,8 @@ import "time"
 type Status struct {
 	Cluster         string      `json:"cluster"`
 	Healthy         bool        `json:"healthy"`
-	Reasons         []string    `json:"reasons,omitempty"`  // why it is not, a sentence each
-	Warnings        []string    `json:"warnings,omitempty"` // what wants attention though it is
+	Reasons         []string    `json:"reasons,omitempty"`  // why it is unhealthy, one sentence each
+	Warnings        []string    `json:"warnings,omitempty"` // notes that do not affect health
 	Durability      string      `json:"durability"`         // fsync or page_cache
 	Version         string      `json:"version"`
 	Nodes           []Node      `json:"nodes"`
@@ -21,10 +21,10 @@ type Status struct {
 	Exports         []Export    `json:"exports,omitempty"`
 }
 
-// Healing is what the cluster does by itself to stay whole.
+// Healing describes the cluster's automatic re-replication and balancing.
 type Healing struct {
-	Changing int      `json:"changing_tablets"` // whose replicas are being moved, added or removed
-	Waits    []string `json:"waits,omitempty"`  // what is not done yet, and why, a sentence each
+	Changing int      `json:"changing_tablets"` // tablets whose replicas are being moved, added or removed
+	Waits    []string `json:"waits,omitempty"`  // what is pending and why, one sentence each
 }
 
 // The states of nodes, replicas and connectors.
@@ -37,9 +37,9 @@ const (
 	CatalogVotes = "votes"
 
 	ReplicaRunning = "running"
-	ReplicaAsleep  = "asleep" // its tablet sleeps: the files are there, and are opened for reads
+	ReplicaAsleep  = "asleep" // the tablet sleeps; its files are opened for reads
 	ReplicaFailed  = "failed"
-	ReplicaDamaged = "damaged" // it is being made whole from another replica
+	ReplicaDamaged = "damaged" // being repaired from another replica
 	ReplicaMissing = "missing"
 	ReplicaUnknown = "unknown"
 	ReplicaJoining = "joining"
@@ -52,8 +52,8 @@ const (
 	ConnectorFailed     = "failed"
 )
 
-// These begin the reason of a partition or a connector that waits for memory or for room on a disk,
-// which is no fault of it.
+// Prefixes of the reason of a partition or connector that is under backpressure, which is not an
+// error.
 const (
 	PausedMemory = "paused: memory"
 	PausedDisk   = "paused: disk"
@@ -71,33 +71,33 @@ type Node struct {
 	Peer        string `json:"peer"`
 	Rack        string `json:"rack,omitempty"`
 	Memory      string `json:"memory,omitempty"` // what is wrong with its memory
-	Disk        string `json:"disk,omitempty"`   // why reading from Kafka waits for room on a disk
-	Reads       string `json:"reads,omitempty"`  // why reads wait, if any does
+	Disk        string `json:"disk,omitempty"`   // why a full disk has paused reading from Kafka
+	Reads       string `json:"reads,omitempty"`  // why reads are queued, if any are
 	MemoryUsed  int64  `json:"memory_used_bytes"`
 	MemoryLimit int64  `json:"memory_limit_bytes"`
 	Leaders     int    `json:"leaders"`
-	Replicas    int    `json:"replicas"` // that run: those of tablets that sleep do not
-	// Draining is true from `nyala node drain` on until `undrain`: the node leads nothing, and gets no
+	Replicas    int    `json:"replicas"` // running replicas, which excludes sleeping tablets
+	// Draining is true from `nyala node drain` until `undrain`: the node leads nothing, and gets no
 	// new replicas.
 	Draining  bool      `json:"draining,omitempty"`
-	Successor string    `json:"successor,omitempty"` // of a node that is replaced: the one that takes what it has
-	Since     time.Time `json:"since,omitzero"`      // when the cluster noted that it is up, down or draining
-	Catalog   string    `json:"catalog,omitempty"`   // CatalogLeads, CatalogVotes, or "": it follows
-	Placed    int       `json:"placed_replicas"`     // those that run, sleep, or are on their way to the node
-	Joining   int       `json:"joining,omitempty"`   // of them: they get the files and the log
-	Leaving   int       `json:"leaving,omitempty"`   // that were replaced, and go when their successors vote
-	// ToMove are the replicas of a drained node that others are about to take, its vote on the catalog
-	// included. What no other node can take stays.
+	Successor string    `json:"successor,omitempty"` // the node that is replacing this one
+	Since     time.Time `json:"since,omitzero"`      // when the cluster marked it up, down or draining
+	Catalog   string    `json:"catalog,omitempty"`   // CatalogLeads, CatalogVotes, or "" for a non-voter
+	Placed    int       `json:"placed_replicas"`     // replicas that run, sleep, or are being copied to the node
+	Joining   int       `json:"joining,omitempty"`   // those still receiving files and log
+	Leaving   int       `json:"leaving,omitempty"`   // replaced replicas, deleted once their successors vote
+	// ToMove counts a drained node's replicas that are yet to move, including its vote on the
+	// catalog. Replicas that no other node can accept stay.
 	ToMove   int   `json:"to_move,omitempty"`
 	Bytes    int64 `json:"bytes"`           // of its tablets, on disk and in memory
-	DiskFree int64 `json:"disk_free_bytes"` // of the disks of its tablets
+	DiskFree int64 `json:"disk_free_bytes"` // on the disks that hold its tablets
 	DiskSize int64 `json:"disk_total_bytes"`
 
-	DiskFault string `json:"disk_fault,omitempty"`       // which of its disks do not work
-	Missing   int    `json:"missing_replicas,omitempty"` // whose files were lost, and are not copied yet
+	DiskFault string `json:"disk_fault,omitempty"`       // which of its disks have failed
+	Missing   int    `json:"missing_replicas,omitempty"` // replicas whose files were lost and are not copied yet
 }
 
-// Table is what a table holds: live rows, and bytes on disk and in memory of one replica of each
+// Table is a table's size: live rows, and bytes on disk and in memory, counting one replica of each
 // tablet.
 type Table struct {
 	Name    string `json:"name"`
@@ -113,7 +113,7 @@ type Tablet struct {
 	Range    string    `json:"range"` // "" without range partitions, else "[low, high)"
 	Bucket   int       `json:"bucket"`
 	Leader   string    `json:"leader"`           // "" when there is none
-	Asleep   bool      `json:"asleep,omitempty"` // nobody writes it: it needs no leader, and is read all the same
+	Asleep   bool      `json:"asleep,omitempty"` // it receives no writes and needs no leader, but is still readable
 	Rows     int64     `json:"rows"`
 	Bytes    int64     `json:"bytes"`
 	Replicas []Replica `json:"replicas"`
@@ -127,30 +127,31 @@ type Replica struct {
 	Leader       bool   `json:"leader,omitempty"`
 	AppliedIndex uint64 `json:"applied_index"`
 	DurableIndex uint64 `json:"durable_index"`
-	// CommittedIndex is that of the last flush or compaction whose files this replica has taken over.
+	// CommittedIndex is the index of the last flush or compaction whose files this replica has
+	// adopted.
 	CommittedIndex uint64 `json:"committed_index"`
-	Hash           string `json:"hash"` // of the files and deletion vectors up to the durable index: equal where both indexes are
+	Hash           string `json:"hash"` // of files and deletion vectors up to DurableIndex; equal if both indexes are
 	Rows           int64  `json:"rows"`
 	Bytes          int64  `json:"bytes"`
 	DiskRowSets    int    `json:"disk_rowsets"`
-	Height         int    `json:"height"`     // the most of them that a lookup of one key may have to ask
-	DeadRows       int64  `json:"dead_rows"`  // in them, replaced or deleted
-	DeadBytes      int64  `json:"dead_bytes"` // about what merging could give back for them
-	// MergesBehind says why small files are not merged as they come, if they are not.
+	Height         int    `json:"height"`     // the most rowsets that a lookup of one key may have to search
+	DeadRows       int64  `json:"dead_rows"`  // replaced or deleted rows in the rowsets
+	DeadBytes      int64  `json:"dead_bytes"` // estimated bytes that compaction could reclaim
+	// MergesBehind explains why compaction of small files is lagging, if it is.
 	MergesBehind string `json:"merges_behind,omitempty"`
 }
 
-// Connector is a connector over all nodes.
+// Connector is a connector's status across all nodes.
 type Connector struct {
 	Name       string      `json:"name"`
 	Table      string      `json:"table"`
 	State      string      `json:"state"` // running, paused, failed, starting, unassigned
 	Reason     string      `json:"reason,omitempty"`
-	Decision   uint32      `json:"decision"` // version of the settings in force that decide about records
+	Decision   uint32      `json:"decision"` // the settings version in force
 	LagRecords int64       `json:"lag_records"`
 	LagSeconds float64     `json:"lag_seconds"`
-	LagUnknown bool        `json:"lag_unknown,omitempty"`  // the lag is not known yet: both numbers are the least that it may be, and never 0
-	Late       int64       `json:"late_records,omitempty"` // left out because the table no longer keeps their ranges; since the nodes that read it were started
+	LagUnknown bool        `json:"lag_unknown,omitempty"`  // the lag is not known yet; both numbers are lower bounds, and never 0
+	Late       int64       `json:"late_records,omitempty"` // skipped because retention dropped their ranges, since the reading nodes started
 	Partitions []Partition `json:"partitions,omitempty"`
 }
 
@@ -161,19 +162,19 @@ type Partition struct {
 	Partition  int32   `json:"partition"`
 	Node       string  `json:"node"`
 	State      string  `json:"state"`
-	Held       bool    `json:"held,omitempty"` // it stands still until something is done about the reason
+	Held       bool    `json:"held,omitempty"` // blocked until the cause in Reason is fixed
 	Reason     string  `json:"reason,omitempty"`
 	Position   int64   `json:"position"`   // next offset to read
-	Watermark  int64   `json:"watermark"`  // all below is decided
-	Checkpoint int64   `json:"checkpoint"` // all below is decided, and a restart goes on here
+	Watermark  int64   `json:"watermark"`  // all offsets below are processed
+	Checkpoint int64   `json:"checkpoint"` // all offsets below are processed, and a restart resumes here
 	End        int64   `json:"end"`        // next offset to be produced
 	LagRecords int64   `json:"lag_records"`
 	LagSeconds float64 `json:"lag_seconds"`
-	LagUnknown bool    `json:"lag_unknown,omitempty"` // as of a connector
-	Reader     string  `json:"reader,omitempty"`      // a consumer that is no node of this cluster and was given the partition
+	LagUnknown bool    `json:"lag_unknown,omitempty"` // see Connector
+	Reader     string  `json:"reader,omitempty"`      // a consumer outside this cluster to which the partition is assigned
 }
 
-// Offset is where a source stands: GET /api/v1/offsets, `nyala offsets`.
+// Offset is the position of a source: GET /api/v1/offsets, `nyala offsets`.
 type Offset struct {
 	Connector  string `json:"connector"`
 	Topic      string `json:"topic"`
@@ -193,28 +194,28 @@ type Offset struct {
 // Deprecated: use NodeConnector.
 type Feed = NodeConnector
 
-// NodeConnector is what one node says of its part of a connector.
+// NodeConnector is one node's status of its share of a connector.
 type NodeConnector struct {
 	State      string            `json:"state"`
 	Reason     string            `json:"reason,omitempty"`
 	Partitions []Partition       `json:"partitions"`
-	Unread     []Partition       `json:"unread,omitempty"`       // of its topics, which no node of this cluster was given
+	Unread     []Partition       `json:"unread,omitempty"`       // partitions that are not assigned to any node of this cluster
 	Absent     map[string]string `json:"absent,omitempty"`       // topics that cannot be read, and why
-	Silent     string            `json:"silent,omitempty"`       // for how long Kafka has not answered, and what it says
-	LagSeconds float64           `json:"lag_seconds,omitempty"`  // the least that it may be, while no partition is known
-	Late       int64             `json:"late_records,omitempty"` // as of a connector
+	Silent     string            `json:"silent,omitempty"`       // how long Kafka has not responded, and the last error
+	LagSeconds float64           `json:"lag_seconds,omitempty"`  // a lower bound, while no partition is known
+	Late       int64             `json:"late_records,omitempty"` // see Connector
 	Recent     Recent            `json:"recent,omitzero"`
 	Filled     Filled            `json:"filled,omitzero"`
 }
 
-// Recent is what became of the records that a node read in the last minutes.
+// Recent summarizes the records that a node read in the last few minutes.
 type Recent struct {
 	Records  int64     `json:"records"`
 	Refused  int64     `json:"refused"`
 	Refusals []Refusal `json:"refusals,omitempty"`
 }
 
-// Refusal is how many records became dead letters for a reason, and what was said of one of them.
+// Refusal counts the records that became dead letters for one reason, with an example.
 type Refusal struct {
 	Stage   string `json:"stage"`
 	Reason  string `json:"reason"`
@@ -222,30 +223,30 @@ type Refusal struct {
 	Example string `json:"example"`
 }
 
-// Filled is how many rows a node has made of records, and which columns had no value in any of
+// Filled counts the rows that a node has decoded, and lists the columns that had no value in any of
 // them.
 type Filled struct {
 	Rows  int64    `json:"rows"`
 	Empty []string `json:"empty,omitempty"`
 }
 
-// Local is what one node says of itself: other nodes merge it into a Status.
+// Local is one node's own status, which other nodes merge into a Status.
 type Local struct {
 	Node       Node                     `json:"node"`
 	Replicas   map[string]Replica       `json:"replicas"`           // by tablet id
 	Connectors map[string]NodeConnector `json:"connectors"`         // by name
-	Settings   map[string]string        `json:"settings"`           // of connectors: a fingerprint of what its file has
-	Tables     map[string]string        `json:"tables"`             // of tables: a fingerprint of the definition in its file
-	Retain     map[string]int64         `json:"retain,omitempty"`   // of tables: how long its file keeps rows, in the range column's unit; 0: for ever
-	Copies     map[string]int           `json:"copies,omitempty"`   // of tables: how many replicas its file wants
-	Rules      int                      `json:"rules,omitempty"`    // of the decoder: the newest that it knows; 0 means 1
+	Settings   map[string]string        `json:"settings"`           // by connector: a fingerprint of the settings in its file
+	Tables     map[string]string        `json:"tables"`             // by table: a fingerprint of the definition in its file
+	Retain     map[string]int64         `json:"retain,omitempty"`   // by table: its file's retention, in the range column's unit; 0 means forever
+	Copies     map[string]int           `json:"copies,omitempty"`   // by table: the number of replicas in its file
+	Rules      int                      `json:"rules,omitempty"`    // the newest decoder rules that it knows; 0 means 1
 	Awake      string                   `json:"awake,omitempty"`    // why tablets that it leads cannot sleep
-	Healing    *Healing                 `json:"healing,omitempty"`  // of the node that leads the catalog
-	Clock      int64                    `json:"clock,omitempty"`    // microseconds since 1970 when it said so; 0: an older release
-	Format     int                      `json:"format,omitempty"`   // of logs and manifests: the newest that it knows; 0 means 1
-	Spare      []uint64                 `json:"spare,omitempty"`    // tablets that it gave away, and of which it still has files
+	Healing    *Healing                 `json:"healing,omitempty"`  // set by the node that leads the catalog
+	Clock      int64                    `json:"clock,omitempty"`    // its clock in microseconds since 1970; 0 from older releases
+	Format     int                      `json:"format,omitempty"`   // the newest data format that it knows; 0 means 1
+	Spare      []uint64                 `json:"spare,omitempty"`    // reassigned tablets whose files it still has
 	Applied    map[uint64]int64         `json:"applied,omitempty"`  // by tablet: bytes of entries since its replica was started
-	Exports    []Export                 `json:"exports,omitempty"`  // that it writes
+	Exports    []Export                 `json:"exports,omitempty"`  // the exports that it writes
 	Failures   map[string]string        `json:"failures,omitempty"` // what cannot run here, and why
 	Failing    []string                 `json:"failing,omitempty"`  // background work that keeps failing, with cause and remedy
 	Config     map[string]string        `json:"config,omitempty"`   // fingerprints of the parts of its file that all nodes must share
@@ -259,13 +260,14 @@ type TableDetail struct {
 	Hash        []string          `json:"hash"`
 	Buckets     int               `json:"buckets"`
 	RangeColumn string            `json:"range_column,omitempty"`
-	Retain      string            `json:"retain,omitempty"`    // how long rows are kept; "": for ever
-	KeptFrom    string            `json:"kept_from,omitempty"` // of the range column: older ranges are gone for good
+	Retain      string            `json:"retain,omitempty"`    // how long rows are kept; "" means forever
+	KeptFrom    string            `json:"kept_from,omitempty"` // a value of the range column; older ranges are permanently dropped
 	History     string            `json:"history"`
 	Partitions  []PartitionDetail `json:"partitions"`
 }
 
-// PartitionDetail is one range partition; a table without ranges has one. Tablets are by bucket.
+// PartitionDetail is one range partition; a table without ranges has one. Tablets is indexed by
+// bucket.
 type PartitionDetail struct {
 	Range   string   `json:"range"`
 	Low     int64    `json:"low"`
@@ -273,7 +275,7 @@ type PartitionDetail struct {
 	Tablets []string `json:"tablets"`
 }
 
-// Error is the body of every answer that is not a success.
+// Error is the body of every error response.
 type Error struct {
 	Error ErrorBody `json:"error"`
 }

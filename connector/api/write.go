@@ -1,6 +1,6 @@
 package api
 
-// Rows that are written by hand.
+// JSON types for direct writes.
 
 // The limits of one request that writes rows.
 const (
@@ -8,22 +8,22 @@ const (
 	WriteRowsMax  = 250_000
 )
 
-// Written is the answer to a request that writes rows.
+// Written is the response to a direct write.
 type Written struct {
 	Table     string `json:"table"`
 	Source    string `json:"source"`
 	Sequence  int64  `json:"sequence"`
 	Rows      int64  `json:"rows"`
-	Timestamp int64  `json:"timestamp"` // as of which all rows are there; 0: they are not
-	// Ignored rows changed nothing: inserts of a key that was there, updates and deletes of one that
-	// was not. Those that an interrupted attempt had sent are not counted.
+	Timestamp int64  `json:"timestamp"` // all rows are visible from this timestamp on; 0 if the write is incomplete
+	// Ignored counts rows that had no effect: inserts of an existing key, and updates and deletes
+	// of a missing one. It excludes rows sent by an interrupted attempt.
 	Ignored int64 `json:"ignored"`
 }
 
-// RepeatedHeader is "true" in the answer to a write that was finished before the request came.
+// RepeatedHeader is "true" in the response to a write that had already completed.
 const RepeatedHeader = "Nyala-Repeated"
 
-// WriteSource is what a table remembers of a source that writes it by hand.
+// WriteSource is what a table remembers of a source of direct writes.
 type WriteSource struct {
-	Writes []Written `json:"writes"` // the last ones, oldest first
+	Writes []Written `json:"writes"` // the most recent, oldest first
 }

@@ -1,6 +1,6 @@
 package arrowio
 
-// Writer: batches as an Arrow stream.
+// Writes batches as an Arrow stream.
 
 import (
 	"io"
@@ -17,13 +17,13 @@ import (
 // ContentType is the media type of an Arrow stream.
 const ContentType = "application/vnd.apache.arrow.stream"
 
-// Writer writes one record batch for each batch. It writes nothing before the first one, or Close.
+// Writer writes one record batch for each batch. It writes nothing until the first batch or Close.
 type Writer struct {
 	schema *arrow.Schema
 	out    *ipc.Writer
 }
 
-// NewWriter makes a Writer for batches of these columns.
+// NewWriter creates a Writer for batches with these columns.
 func NewWriter(columns []schema.Column, w io.Writer) *Writer {
 	fields := make([]arrow.Field, len(columns))
 	for i, c := range columns {
@@ -46,7 +46,7 @@ func (w *Writer) Write(b *batch.Batch) error {
 	return w.out.Write(array.NewRecordBatch(w.schema, columns, int64(b.Rows)))
 }
 
-// Close ends the stream. It does not close the writer below.
+// Close ends the stream. It does not close the underlying writer.
 func (w *Writer) Close() error { return w.out.Close() }
 
 var arrowTypes = map[schema.Kind]arrow.DataType{
@@ -66,7 +66,7 @@ var arrowTypes = map[schema.Kind]arrow.DataType{
 }
 
 func arrowType(t schema.Type) arrow.DataType {
-	if t.Kind == schema.Decimal { // few readers know decimal64
+	if t.Kind == schema.Decimal { // few readers support decimal64
 		return &arrow.Decimal128Type{Precision: int32(t.Precision), Scale: int32(t.Scale)}
 	}
 	return arrowTypes[t.Kind]

@@ -1,6 +1,6 @@
 package disks
 
-// The start: whose each disk is, and which of its tablets count.
+// Startup: checks who owns each disk, and which copies of tablets are valid.
 
 import (
 	"errors"
@@ -15,10 +15,10 @@ import (
 
 const ownerFile = "owner"
 
-// errNotOurs is a person's mistake, and no failure of the disk.
+// errNotOurs is an operator error, not a disk failure.
 var errNotOurs = errors.New("give this node an empty directory of its own in `disks`")
 
-// Open takes the disks of a node. It leaves out those that do not work. Scan must follow.
+// Open claims a node's disks, and skips those that have failed. The caller must call Scan next.
 func Open(o Options) (s *Set, err error) {
 	data := &disk{dir: path.Clean(o.Data), takes: len(o.Dirs) == 0}
 	s = &Set{options: o, disks: []*disk{data}, saving: make(chan struct{}, 1)}
@@ -41,24 +41,24 @@ func Open(o Options) (s *Set, err error) {
 		}
 		d.takes, d.free = true, s.freeOn(d)
 	}
-	if err := s.refuseTwins(); err != nil {
+	if err := s.rejectAliases(); err != nil {
 		return nil, err
 	}
 	return s, s.Err()
 }
 
-// claim checks that a disk is this node's, or makes it so. The directory of a disk that was used
-// before is never made again: where a disk is not mounted, it would fill the one below.
+// claim checks that a disk belongs to this node, or claims it if it is new. It never recreates the
+// directory of a previously used disk: if the disk is not mounted, that would fill the underlying
+// file system.
 func (s *Set) claim(dir string, known bool) error {
 	fsys := s.options.FS
 	owner, err := vfs.ReadFile(fsys, path.Join(dir, ownerFile))
 	if got := strings.TrimSpace(string(owner)); err == nil && got != s.options.Owner {
-		return fmt.Errorf("it belongs to %q, and this is %q: check that the volumes of this disk and of the data directory %s are both mounted; "+
-			"if they are, %w", got, s.options.Owner, s.options.Data, errNotOurs)
+		return fmt.Errorf("it belongs to %q, but this node is %q: check that the volumes of this disk and of the data directory %s are both mounted; if they are, %w", got, s.options.Owner, s.options.Data, errNotOurs)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := fsys.List(dir); err != nil && known {
-			return fmt.Errorf("mount it, or make the directory on a new disk: %w", err)
+			return fmt.Errorf("mount it, or create the directory on a new disk: %w", err)
 		}
 		if _, err := fsys.List(path.Join(dir, Tablets)); err == nil {
 			return fmt.Errorf("it has tablets of an unknown node: %w", errNotOurs)
@@ -73,14 +73,15 @@ func (s *Set) claim(dir string, known bool) error {
 	return errors.Join(vfs.MakeDir(fsys, path.Join(dir, Tablets)), s.probe(dir))
 }
 
-// refuseTwins refuses two names of one directory, as links and mounts make them. Scan would find each
-// tablet twice, and delete it once. A directory can be locked only once.
-func (s *Set) refuseTwins() error {
+// rejectAliases rejects two paths to the same directory, as created by links and mounts. Scan would
+// find each tablet twice, and delete its only copy. A directory can be locked only once, which
+// detects this.
+func (s *Set) rejectAliases() error {
 	for _, d := range s.disks[1:] {
 		if d.failed != nil {
 			continue
 		}
-		lock, err := s.options.FS.Lock(path.Join(d.dir, "LOCK")) // the node holds that of its data directory
+		lock, err := s.options.FS.Lock(path.Join(d.dir, "LOCK")) // the node already holds its data directory's lock
 		if errors.Is(err, vfs.ErrLocked) {
 			return fmt.Errorf("disks: %s: it is another name of a directory that is in use: %w", d.dir, errNotOurs)
 		}
@@ -99,7 +100,7 @@ type Found struct {
 	whole bool // its manifest can be read
 }
 
-// before tells whether f counts rather than another directory of the same tablet.
+// before reports whether f takes precedence over another directory of the same tablet.
 func (f Found) before(o Found) bool {
 	switch {
 	case f.whole != o.whole:
@@ -110,10 +111,10 @@ func (f Found) before(o Found) bool {
 	return f.Index > o.Index
 }
 
-// Scan finds the tablets, and returns those that have a manifest. fits says why a manifest cannot
-// belong to the node's log. That is an error, unless the node has run without the disk: then the
-// replica was deleted meanwhile. Scan deletes such tablets, and those that were made anew on another
-// disk.
+// Scan finds the tablets, and returns those that have a manifest. fits returns an error if a
+// manifest cannot belong to the node's log. That is fatal, unless the node has run without the
+// disk, in which case the replica was deleted meanwhile. Scan deletes such tablets, and those that
+// were recreated on another disk.
 func (s *Set) Scan(fits func(Found) error) (whole map[store.ID]bool, err error) {
 	best := map[store.ID]Found{}
 	var stale []Found
@@ -154,7 +155,7 @@ func (s *Set) Scan(fits func(Found) error) (whole map[store.ID]bool, err error) 
 	})
 }
 
-// settle notes where the tablets lie, and returns those that have a manifest.
+// settle records each tablet's disk, and returns the tablets that have a manifest.
 func (s *Set) settle(found map[store.ID]Found) map[store.ID]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

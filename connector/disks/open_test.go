@@ -10,7 +10,7 @@ import (
 	"nyala/store/vfs"
 )
 
-func TestDisksOfOthersAreRefused(t *testing.T) {
+func TestDisksOfOthersAreRejected(t *testing.T) {
 	root := t.TempDir()
 	at := func(name string) string { return filepath.Join(root, name) }
 	open := func(owner string, dirs ...string) error {

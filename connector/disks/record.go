@@ -1,6 +1,6 @@
 package disks
 
-// disks.json: the disks that a data directory has had.
+// disks.json lists the disks that a data directory has used.
 
 import (
 	"encoding/json"
@@ -24,7 +24,7 @@ type record struct {
 	Working map[string]bool `json:"working"`
 }
 
-// Recorded lists the directories of tablets that a stopped node used last.
+// Recorded lists the tablet directories that a stopped node last used.
 func Recorded(fsys vfs.FS, data string) ([]string, error) {
 	r, err := readRecord(fsys, data)
 	dirs := []string{path.Join(data, Tablets)}
@@ -57,7 +57,7 @@ func readRecord(fsys vfs.FS, data string) (r record, err error) {
 	return r, nil
 }
 
-// save changes the record, durably.
+// save updates the record durably.
 func (s *Set) save(change func(working map[string]bool)) error {
 	s.saving <- struct{}{}
 	defer func() { <-s.saving }()

@@ -1,6 +1,6 @@
 package disks
 
-// Set: which tablet lies on which disk.
+// Set maps tablets to disks.
 
 import (
 	"fmt"
@@ -15,14 +15,14 @@ import (
 	"nyala/store/vfs"
 )
 
-// Tablets is the directory of a disk in which its tablets lie.
+// Tablets is the directory on each disk that holds its tablets.
 const Tablets = "tablets"
 
-// Options say which disks a node has.
+// Options list a node's disks.
 type Options struct {
 	FS     vfs.FS
-	Data   string   // the node's data directory; tablets that lie there stay there
-	Dirs   []string // a directory on each disk that takes new tablets; none: Data takes them
+	Data   string   // the node's data directory; tablets already there stay there
+	Dirs   []string // one directory per disk for new tablets; if empty, Data is used
 	Owner  string   // names the node and its incarnation
 	Logger *slog.Logger
 }
@@ -31,7 +31,7 @@ type Options struct {
 type Set struct {
 	options Options
 	disks   []*disk       // the first is the data directory
-	saving  chan struct{} // holds an element while record is changed and written
+	saving  chan struct{} // a mutex for changing and writing record
 	record  record
 	mu      struct {
 		sync.Mutex
@@ -42,46 +42,47 @@ type Set struct {
 // disk is a directory that holds tablets. Set.mu guards the fields from tablets on.
 type disk struct {
 	dir      string
-	takes    bool // new tablets
+	takes    bool // it accepts new tablets
 	returned bool // the node ran without it before this start
 
 	tablets int
-	free    int64     // bytes at the last probe; 0: unknown
-	failed  error     // why it is not used; it stays so until the next start
-	probing time.Time // since when a probe is under way; zero: none is
+	free    int64     // bytes at the last probe; 0 if unknown
+	failed  error     // why it is not used; set until the next start
+	probing time.Time // start of the running probe; zero if there is none
 }
 
-// Home is the directory in which a tablet has its own. A new tablet goes to the disk with the most
-// free space for each of its tablets.
+// Home returns the parent of a tablet's directory. A new tablet is assigned to the disk with the
+// most free space per tablet.
 func (s *Set) Home(id store.ID) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	home := s.mu.homes[id]
 	if home == nil {
-		home = s.roomiestLocked()
+		home = s.emptiestLocked()
 		home.tablets++
 		s.mu.homes[id] = home
 	}
 	return path.Join(home.dir, Tablets)
 }
 
-// roomiestLocked is a disk that has failed only if all have: then the node is about to end.
-func (s *Set) roomiestLocked() (best *disk) {
-	room := func(d *disk) float64 {
+// emptiestLocked returns a failed disk only if all have failed, in which case the node is about to
+// exit.
+func (s *Set) emptiestLocked() (best *disk) {
+	freePerTablet := func(d *disk) float64 {
 		if d.failed != nil {
 			return 0
 		}
 		return float64(d.free+1) / float64(d.tablets+1)
 	}
 	for _, d := range s.disks {
-		if d.takes && (best == nil || room(d) > room(best)) {
+		if d.takes && (best == nil || freePerTablet(d) > freePerTablet(best)) {
 			best = d
 		}
 	}
 	return best
 }
 
-// Forget says that a tablet has no files any more. It gets a new home if it is asked for again.
+// Forget records that a tablet has no files. The next call of Home assigns it a disk again.
 func (s *Set) Forget(id store.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +108,7 @@ func (s *Set) Lost() (ids []store.ID) {
 	return ids
 }
 
-// Working lists the directories of tablets that are in use, on disks that answer.
+// Working lists the tablet directories that are in use and on responsive disks.
 func (s *Set) Working() (dirs []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,27 +120,27 @@ func (s *Set) Working() (dirs []string) {
 	return dirs
 }
 
-// Fault says which disks do not work, and what to do. It is empty if all work.
+// Fault describes the failed disks and the remedy. It is empty if all disks work.
 func (s *Set) Fault() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var faults []string
 	for _, d := range s.disks {
 		if d.failed != nil {
-			faults = append(faults, fmt.Sprintf("the disk of %s is not used, and its tablets are copied from other nodes: mend it or take it out of `disks`, then restart the node (%v)", d.dir, d.failed))
+			faults = append(faults, fmt.Sprintf("the disk of %s is not used, and its tablets are copied from other nodes: repair it or remove it from `disks`, then restart the node (%v)", d.dir, d.failed))
 		} else if d.hangs() {
-			faults = append(faults, fmt.Sprintf("the disk of %s does not answer: if it stays so, take it out of `disks` and restart the node", d.dir))
+			faults = append(faults, fmt.Sprintf("the disk of %s is not responding: if this persists, remove it from `disks` and restart the node", d.dir))
 		}
 	}
 	return strings.Join(faults, "; ")
 }
 
-// Err is not nil when no disk can take tablets. The node must end then, so that others take its
-// replicas.
+// Err returns an error if no disk can hold tablets. The node must then exit, so that others take
+// over its replicas.
 func (s *Set) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if d := s.roomiestLocked(); d.failed != nil {
+	if d := s.emptiestLocked(); d.failed != nil {
 		return fmt.Errorf("disks: no disk of the node can be used: %s: %w", d.dir, d.failed)
 	}
 	return nil

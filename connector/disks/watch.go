@@ -1,6 +1,6 @@
 package disks
 
-// Notices a disk that fails while the node runs.
+// Detects disk failures at run time.
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	probeFile   = "probe"
-	probeEvery  = 5 * time.Second
-	probesToEnd = 3                // that fail one after the other: a single error may pass
-	hangsAfter  = 20 * time.Second // of a probe without an answer
+	probeFile        = "probe"
+	probeEvery       = 5 * time.Second
+	probeFailuresMax = 3                // consecutive failures; a single error may be transient
+	hangsAfter       = 20 * time.Second // a probe that takes this long counts as hung
 )
 
-// Watch tries the disks until ctx is done. The data directory never fails here: the log is on it, and
-// ends the node.
+// Watch probes the disks until ctx is done. It never marks the data directory as failed: the log is
+// there, and its failure stops the node.
 func (s *Set) Watch(ctx context.Context) {
 	if len(s.disks) == 1 {
 		return
@@ -41,12 +41,12 @@ func (s *Set) watch(ctx context.Context, d *disk) {
 		if errs++; err == nil {
 			errs = 0
 		}
-		if errs < probesToEnd {
+		if errs < probeFailuresMax {
 			continue
 		}
-		// The record comes first: from then on the disk's tablets may be out of date.
+		// Save the record first, because from now on the disk's tablets may be stale.
 		if err := s.save(func(working map[string]bool) { working[d.dir] = false }); err != nil {
-			s.options.Logger.Error("failed disk not noted yet", "dir", d.dir, "error", err)
+			s.options.Logger.Error("disk failure not recorded yet", "dir", d.dir, "error", err)
 			continue
 		}
 		s.mu.Lock()
@@ -57,7 +57,7 @@ func (s *Set) watch(ctx context.Context, d *disk) {
 	}
 }
 
-// try probes a disk, and notes its free space.
+// try probes a disk, and records its free space.
 func (s *Set) try(d *disk) (err error) {
 	s.mu.Lock()
 	d.probing = time.Now()
@@ -72,7 +72,7 @@ func (s *Set) try(d *disk) (err error) {
 	return err
 }
 
-// probe writes to a disk. One that is full has not failed, and one that was unmounted has.
+// probe writes to a disk. A full disk does not count as failed, but an unmounted one does.
 func (s *Set) probe(dir string) error {
 	_, err := s.options.FS.Stat(path.Join(dir, ownerFile))
 	if err == nil {

@@ -12,10 +12,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
-// arrowPart collects the rows of one request. Equal rows give equal bytes, so a part can be resent.
+// arrowPart collects the rows of one request. The encoding is deterministic, so a part can be
+// resent.
 type arrowPart struct {
 	names   [][]byte
-	columns []array.Builder // nil until a column has a value, which gives it its type
+	columns []array.Builder // nil until a column's first value determines its type
 	rows    int
 }
 
@@ -56,7 +57,7 @@ func (p *arrowPart) column(i int, t arrow.DataType) array.Builder {
 	return b
 }
 
-// stream ends the part.
+// stream finishes the part, and returns its encoding.
 func (p *arrowPart) stream() ([]byte, error) {
 	fields, columns := make([]arrow.Field, len(p.names)), make([]arrow.Array, len(p.names))
 	for i, name := range p.names {

@@ -1,6 +1,6 @@
 package load
 
-// Loader: checks a file, and writes it from where it stands.
+// Loader validates a file, and writes it or resumes writing it.
 
 import (
 	"bytes"
@@ -22,16 +22,17 @@ import (
 	"nyala/store/schema"
 )
 
-// Options say what is loaded, and how.
+// Options configure a load.
 type Options struct {
 	Table, Op     string
 	TimestampUnit string
 	File          rowfile.Options // without Columns, BatchBytes and DayLength
-	Again         bool            // also a file that was loaded before
-	Dry           bool            // only check
-	// Connect finds a node to ask: at first, and after one has failed.
+	Again         bool            // load a file even if it was loaded before
+	Dry           bool            // only validate
+	// Connect finds a node to use, initially and after a failure.
 	Connect func(context.Context) (*api.Client, error)
-	// Progress is told after each part how many rows are checked or written; of is 0 while checking.
+	// Progress is called after each part with the rows checked or written so far; of is 0 while
+	// checking.
 	Progress func(rows, of int64)
 }
 
@@ -41,22 +42,23 @@ type Loader struct {
 	client *api.Client
 }
 
-// Result is what became of a file.
+// Result is the outcome of loading a file.
 type Result struct {
-	Rows      int64 // of the file
-	Before    int64 // of them: written by an earlier run
-	Ignored   int64 // of the others: those that changed nothing
-	Timestamp int64 // as of which all are there
+	Rows      int64 // rows in the file
+	Before    int64 // those written by an earlier run
+	Ignored   int64 // those of the rest that had no effect
+	Timestamp int64 // all rows are visible from this timestamp on
 	Begun     bool  // rows may have been written, by this run or an earlier one
 
 	FromPath string // the columns that were filled from the file's path, separated by commas
 }
 
-// position is how far a load has come. Its sequence number has the three in its decimal digits.
+// position is the progress of a load. The decimal digits of a sequence number encode its three
+// fields.
 type position struct {
 	pass int64 // how often the file was loaded before
 	rows int64
-	last bool // the file ends there
+	last bool // the end of the file was reached
 }
 
 const passStep = 1e13
@@ -75,13 +77,13 @@ func (p position) sequence() int64 {
 const (
 	batchBytes   = 2 << 30
 	retryFor     = 30 * time.Second // after a request has failed
-	requestLimit = 30 * time.Minute // a part may have to make hundreds of ranges
+	requestLimit = 30 * time.Minute // a part may have to create hundreds of ranges
 )
 
-// dayLengths has a day in each unit of timestamps.
+// dayLengths is the length of a day in each timestamp unit.
 var dayLengths = map[string]int64{"s": 86_400, "ms": 86_400e3, "us": 86_400e6, "ns": 86_400e9}
 
-// New asks for the table's columns.
+// New creates a Loader, and fetches the table's columns.
 func New(ctx context.Context, o Options) (l *Loader, err error) {
 	l = &Loader{Options: o}
 	if l.client, err = o.Connect(ctx); err != nil {
@@ -107,7 +109,7 @@ func (l *Loader) path(below string) string { return "/api/v1/tables/" + l.Table 
 // Load loads one file.
 func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, err error) {
 	var partition []rowfile.PartitionValue
-	if in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), l.File); err == nil { // else check reports it
+	if in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), l.File); err == nil { // otherwise check reports the error
 		partition = in.Partition
 	}
 	for i, p := range partition {
@@ -128,7 +130,7 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	if n := len(known.Writes); n > 0 {
 		last := known.Writes[n-1]
 		switch at = positionOf(last.Sequence); {
-		case last.Timestamp == 0: // this part is sent again
+		case last.Timestamp == 0: // resend this part
 			r.Before, r.Begun = at.rows-last.Rows, true
 		case !at.last:
 			r.Before, r.Begun = at.rows, true
@@ -162,7 +164,8 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	return r, err
 }
 
-// sourceOf names a file by its bytes, and by the options and folders that change its rows.
+// sourceOf derives a source name from a file's bytes, and from the options and directories that
+// affect its rows.
 func (l *Loader) sourceOf(file *io.SectionReader, partition []rowfile.PartitionValue) (string, error) {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q %q %t\n", l.Op, l.TimestampUnit, l.File.TimeZone, l.File.Encoding, l.File.Null, l.File.DecimalComma)
@@ -173,7 +176,7 @@ func (l *Loader) sourceOf(file *io.SectionReader, partition []rowfile.PartitionV
 	return fmt.Sprintf("load-%x", h.Sum(nil)[:12]), err
 }
 
-// check has a node read all rows but the first ones, and counts all.
+// check validates all rows after the first skip on a node, and returns the total row count.
 func (l *Loader) check(ctx context.Context, file *io.SectionReader, skip int64) (int64, error) {
 	p, err := openParts(file, l.File, skip)
 	for err == nil && !p.ended {
@@ -185,7 +188,7 @@ func (l *Loader) check(ctx context.Context, file *io.SectionReader, skip int64) 
 	return p.rows, err
 }
 
-// send sends the part at hand until it is answered.
+// send sends the current part, with retries.
 func (l *Loader) send(ctx context.Context, p *parts, q url.Values) (w api.Written, err error) {
 	for name, value := range map[string]string{
 		"op": l.Op, "timestamp_unit": l.TimestampUnit, "time_zone": l.File.TimeZone, "null": nullWord, "ignore_unknown": strconv.FormatBool(l.File.IgnoreUnknown),
@@ -209,7 +212,7 @@ func (l *Loader) send(ctx context.Context, p *parts, q url.Values) (w api.Writte
 	return w, p.locate(err)
 }
 
-// retry asks again for a while, and another node if there is one, unless the request was refused.
+// retry retries for a while, on another node if there is one, unless the request was rejected.
 func (l *Loader) retry(ctx context.Context, ask func() error) error {
 	err := ask()
 	for end := time.Now().Add(retryFor); err != nil && ctx.Err() == nil && time.Now().Before(end); err = ask() {

@@ -1,6 +1,6 @@
 package load
 
-// A file cut into the bodies of requests.
+// Splits a file into request bodies.
 
 import (
 	"bytes"
@@ -19,26 +19,27 @@ import (
 const (
 	partBytes = 4 << 20
 	partRows  = 50_000
-	cellBytes = 16   // that a column may take on the node although the file lacks it
-	nullWord  = `\N` // in the CSV that is sent; all values have quotes
+	cellBytes = 16   // memory that a cell may use on the node, even if the file lacks the column
+	nullWord  = `\N` // null in the CSV that is sent; all values are quoted
 )
 
-// parts cuts a file. NDJSON and CSV are sent in their own format, Parquet and Arrow as an Arrow stream.
+// parts splits a file. NDJSON and CSV are sent in their own format, Parquet and Arrow as an Arrow
+// stream.
 type parts struct {
 	in      *rowfile.Reader
 	columns []schema.Column
-	ahead   rowfile.Row // the first that is in no part
-	ended   bool        // there is none
-	rows    int64       // before it
+	ahead   rowfile.Row // the first row not yet in a part
+	ended   bool        // there is no such row
+	rows    int64       // rows before ahead
 
-	// Of the part at hand.
-	text   []byte     // as NDJSON or CSV. Its size cuts the parts of all formats
-	typed  *arrowPart // nil for a file of text
+	// The current part.
+	text   []byte     // as NDJSON or CSV; its size bounds the parts of all formats
+	typed  *arrowPart // nil for a text file
 	lines  []int64    // per row: its line in text
-	places []int64    // and its place in the file
+	places []int64    // per row: its position in the file
 }
 
-// openParts begins behind some rows.
+// openParts opens a file, and skips its first skip rows.
 func openParts(file *io.SectionReader, o rowfile.Options, skip int64) (*parts, error) {
 	in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), o)
 	p := &parts{in: in, columns: o.Columns, rows: -1}
@@ -56,9 +57,10 @@ func (p *parts) advance() (err error) {
 	return err
 }
 
-// cut makes the next part. It ends behind row until, if that lies ahead; else when it is full.
+// cut builds the next part. It ends after row until if that row is still ahead, and otherwise when
+// it is full.
 func (p *parts) cut(until int64) error {
-	p.text, p.lines, p.places = nil, p.lines[:0], p.places[:0] // a request that failed may still read the last body
+	p.text, p.lines, p.places = nil, p.lines[:0], p.places[:0] // a failed request may still be reading the previous body
 	line, fixed := int64(1), until > p.rows
 	if p.in.Format != rowfile.NDJSON {
 		var names [][]byte
@@ -123,7 +125,7 @@ func (p *parts) body() (contentType string, body []byte, err error) {
 	return "text/csv", p.text, nil
 }
 
-// locate makes an error that names a line of the part name the place in the file.
+// locate rewrites an error that names a line of the part to name the position in the file.
 func (p *parts) locate(err error) error {
 	var remote *api.RemoteError
 	if !errors.As(err, &remote) || remote.Code != "bad_row" {

@@ -1,6 +1,6 @@
 package read
 
-// Admission: users' reads take their memory from the budget, or wait, or are rejected.
+// Admission control: user reads reserve memory from the budget, wait for it, or are rejected.
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 	"nyala/store"
 )
 
-// AdmitTimeout is how long a read waits for memory. It outlasts the 30 s after which a stalled
-// client loses its connection, and so its memory.
+// AdmitTimeout is how long a read waits for memory. It exceeds the 30 s after which a stalled
+// client loses its connection, and with it its memory.
 const AdmitTimeout = 45 * time.Second
 
 // queueMax is the default of Options.QueueMax.
@@ -25,9 +25,9 @@ const queueMax = 1024
 
 // admission bounds the memory of users' reads.
 //
-// A read takes its memory once, before it begins, so it never waits while it holds any. Each lane
-// admits in order of arrival and has its own share of the budget: lookups and engines do not queue
-// behind long scans, and no reader blocks ingestion or flushes.
+// A read reserves all its memory before it starts, so it never waits while holding any. Each lane
+// is FIFO and has its own share of the budget: lookups and engines do not queue for long scans, and
+// no reader blocks ingestion or flushes.
 //
 // The node's own reads, such as scheduled exports, and reads on behalf of other nodes are counted in
 // the budget but never wait. Users cannot starve them, and two nodes cannot wait for each other.
@@ -60,7 +60,7 @@ func (l *lane) init(name string, bytes int64) {
 	l.name, l.bytes, l.free = name, bytes, semaphore.NewWeighted(bytes)
 }
 
-// admit takes memory in a lane. A read that needs more than the lane has runs alone in it.
+// admit reserves memory in a lane. A read that needs more than the lane's size runs alone in it.
 func (a *admission) admit(ctx context.Context, l *lane, bytes int64) (release func(), err error) {
 	share := min(bytes, l.bytes)
 	if !l.free.TryAcquire(share) {
@@ -90,19 +90,20 @@ func (a *admission) wait(ctx context.Context, l *lane, bytes int64) error {
 		"the node is busy: other %s hold all of their %d MiB of memory. Retry later or on another node, or raise node.memory", l.name, l.bytes/mib)
 }
 
-// reason says why reads wait, "" if none does.
+// reason returns why reads are queued, or "" if none is.
 func (a *admission) reason() string {
 	var parts []string
 	for _, l := range []*lane{&a.scans, &a.lookups, &a.objects} {
 		if n := l.waiting.Load(); n > 0 {
-			parts = append(parts, fmt.Sprintf("%s wait for memory: %d are queued, and those that run may take %d MiB", l.name, n, l.bytes/mib))
+			parts = append(parts, fmt.Sprintf("%s wait for memory: %d are queued, and the running ones may use %d MiB", l.name, n, l.bytes/mib))
 		}
 	}
 	return strings.Join(parts, "; ")
 }
 
-// Admit takes memory for a user's request that streams no rows. It waits while similar requests hold
-// their share of the budget, and then fails with the status 503. The caller calls release once.
+// Admit reserves memory for a user request that streams no rows. It waits while similar requests
+// exhaust their share of the budget, and eventually fails with status 503. The caller calls release
+// once.
 func (r *Reader) Admit(ctx context.Context, bytes int64) (release func(), err error) {
 	return r.admission.admit(ctx, &r.admission.objects, bytes)
 }

@@ -1,6 +1,6 @@
 package read
 
-// Reads of tablets that sleep.
+// Reads of sleeping tablets.
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 	"nyala/store/batch"
 )
 
-// A tablet that sleeps takes no rows, and its group does not run. The catalog says what it has, so a
-// read asks the catalog alone whether there is more, and any replica can answer it. Rows that come
-// after a Wake are younger than all that the catalog's clock had said before.
+// A sleeping tablet accepts no rows, and its group is stopped. The catalog records its content, so
+// a read checks only the catalog for newer rows, and any replica can serve it. Rows written after a
+// Wake are newer than every earlier value of the catalog's clock.
 
-// contentOf returns what a tablet has if it sleeps; nil: it is awake.
+// contentOf returns a sleeping tablet's content, or nil if the tablet is awake.
 func contentOf(view *catalog.Snapshot, id catalog.TabletID) *catalog.Content {
 	if t, ok := view.Tablet(id); ok {
 		return t.Asleep
@@ -27,14 +27,15 @@ func contentOf(view *catalog.Snapshot, id catalog.TabletID) *catalog.Content {
 	return nil
 }
 
-// replicaAt returns this node's replica of a tablet if it has all rows up to at. closed is the index
-// of the Close behind which a sleeping tablet has none; 0: the tablet is awake.
+// replicaAt returns this node's replica of a tablet if it has all rows up to at. closed is the
+// index of a sleeping tablet's Close entry, after which it has no rows, or 0 if the tablet is
+// awake.
 func (r *Reader) replicaAt(ctx context.Context, id catalog.TabletID, at int64, closed uint64, until time.Time) (Replica, bool) {
 	local, ok := r.Node.Replica(id)
 	if !ok {
 		tablet, err := r.Node.Asleep(id)
 		if err != nil {
-			r.Logger.Warn("the files of a sleeping tablet cannot be read, another replica is asked", "tablet", id, "error", err)
+			r.Logger.Warn("cannot read the files of a sleeping tablet, trying another replica", "tablet", id, "error", err)
 		}
 		if err != nil || tablet == nil {
 			return Replica{}, false
@@ -49,12 +50,12 @@ func (r *Reader) replicaAt(ctx context.Context, id catalog.TabletID, at int64, c
 	return local, caughtUp(ctx, local, at, until)
 }
 
-// wakePatience is how long a read waits for a tablet that was woken to find a leader.
-const wakePatience = 10 * time.Second
+// wakeTimeout is how long a read waits for a woken tablet to elect a leader.
+const wakeTimeout = 10 * time.Second
 
-// settledAgain tells whether a tablet of which no replica answered is worth another try. It may have been
-// woken since the time at was settled: then nobody has told its log that time. Or it may have fallen
-// asleep, and this node has not heard of it.
+// settledAgain reports whether to retry a tablet after no replica responded. The tablet may have
+// been woken since at was settled, in which case its log has not been advanced to that time. Or it
+// may have gone to sleep without this node knowing yet.
 func (r *Reader) settledAgain(ctx context.Context, id catalog.TabletID, at int64, failed error) bool {
 	if known, ok := errors.AsType[*web.Error](failed); !ok || known.Status != http.StatusServiceUnavailable {
 		return false
@@ -62,7 +63,7 @@ func (r *Reader) settledAgain(ctx context.Context, id catalog.TabletID, at int64
 	if table, ok := tableOfTablet(r.Node.Catalog(), id); !ok || table.Schema.Range == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, wakePatience)
+	ctx, cancel := context.WithTimeout(ctx, wakeTimeout)
 	defer cancel()
 	view, err := r.Node.Barrier(ctx, at)
 	if err != nil {
@@ -79,7 +80,7 @@ func (r *Reader) settledAgain(ctx context.Context, id catalog.TabletID, at int64
 	return err == nil
 }
 
-// countAsleep answers a scan that only counts the rows of a sleeping tablet, without its files.
+// countAsleep serves a count of a sleeping tablet's rows without opening its files.
 func countAsleep(content *catalog.Content, scan *tabletScan) (query.Stream, bool) {
 	if content == nil || scan.since != 0 || scan.at < int64(content.Last) || len(scan.plan.Fetch) > 0 || len(scan.plan.Where) > 0 || scan.plan.Rest != nil {
 		return nil, false

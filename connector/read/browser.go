@@ -1,6 +1,6 @@
 package read
 
-// Which clients get CSV that is safe for spreadsheets without asking for it.
+// Chooses the clients that get spreadsheet-safe CSV by default.
 
 import (
 	"net/http"
@@ -9,11 +9,11 @@ import (
 	"nyala/connector/read/query"
 )
 
-// formatRawCSV is CSV as programs get it, also for a browser.
+// formatRawCSV requests unescaped CSV, even from a browser.
 const formatRawCSV = "csv-raw"
 
-// csvFor returns the format in which a client gets the one that it has named. A file that a browser
-// downloads is usually opened in a spreadsheet.
+// csvFor maps the requested format to the one that the client gets. A file that a browser downloads
+// is usually opened in a spreadsheet.
 func csvFor(w http.ResponseWriter, r *http.Request, format string) string {
 	switch format {
 	case formatRawCSV:

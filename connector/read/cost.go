@@ -1,6 +1,6 @@
 package read
 
-// How much memory a read will hold, estimated before it begins.
+// Estimates a read's memory before it starts.
 
 import (
 	"slices"
@@ -14,13 +14,13 @@ import (
 const (
 	smallLimit = 1000 // rows up to which a read counts as small
 
-	readBytes = 256 * kib // of any read: buffers of the answer and of a decoder
+	readBytes = 256 * kib // overhead of any read: response and decoder buffers
 
 	// A scan holds a few pages of each column as stored, as decoded, and as a batch.
 	fixedColumnBytes    = 128 * kib
 	variableColumnBytes = 1 * mib
 
-	// A Parquet writer holds a row group, the row numbers of it, and its encoders.
+	// A Parquet writer holds a row group, its row numbers, and its encoders.
 	parquetGroupMax     = 8 * mib
 	parquetGroupShare   = 48 // of the budget
 	parquetEncoderBytes = 6 * mib
@@ -28,7 +28,7 @@ const (
 	mergedBatchBytes = 4 * mib // of query.Merge
 )
 
-// cost returns the lane of a user's read and the memory that it takes. format is that of the answer.
+// cost returns the lane and the memory of a user read. format is the response format.
 func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.TabletID, format string) (*lane, int64) {
 	lane, byKey := &r.admission.scans, namesOneKey(scan.plan)
 	if q.Count || byKey || q.Limit > 0 && q.Limit <= smallLimit {
@@ -46,7 +46,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	return lane, readBytes + bytes + scan.memory + r.formatBytes(format)
 }
 
-// namesOneKey reports whether the conditions fix the whole primary key.
+// namesOneKey reports whether the conditions fix the entire primary key.
 func namesOneKey(p *query.Plan) bool {
 	return !slices.ContainsFunc(p.Schema.Key, func(k int) bool {
 		return !slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool { return w.Column == p.Schema.Columns[k].ID && w.Op == rowset.Equal })
@@ -64,7 +64,7 @@ func scannedColumns(p *query.Plan) []schema.Column {
 	return columns
 }
 
-// guessScanBytes is the memory of a scan whose values are much smaller than a page.
+// guessScanBytes estimates the memory of a scan whose values are much smaller than a page.
 func guessScanBytes(columns []schema.Column) (bytes int64) {
 	for _, c := range columns {
 		if c.Type.Layout() == schema.Bytes {
@@ -76,7 +76,7 @@ func guessScanBytes(columns []schema.Column) (bytes int64) {
 	return bytes
 }
 
-// localScanBytes is the memory of a scan by the sizes of the values in this node's running replicas.
+// localScanBytes estimates a scan's memory from the value sizes in this node's running replicas.
 func (r *Reader) localScanBytes(columns []schema.Column, tablets []catalog.TabletID) (bytes int64) {
 	for _, id := range tablets {
 		if local, ok := r.Node.Replica(id); ok {
@@ -93,7 +93,7 @@ func (r *Reader) formatBytes(format string) int64 {
 	return 0
 }
 
-// parquetGroupBytes bounds the rows that an answer in Parquet holds in memory.
+// parquetGroupBytes bounds the rows that a Parquet response buffers.
 func (r *Reader) parquetGroupBytes() int64 {
 	if r.Budget == nil {
 		return parquetGroupMax

@@ -1,6 +1,6 @@
 package read
 
-// Reads that stop waiting for a disk that hangs.
+// Reads that stop waiting for a hung disk.
 
 import (
 	"context"
@@ -10,20 +10,20 @@ import (
 	"nyala/store/batch"
 )
 
-// diskPatience is how long a read waits for this node's disk before it asks another replica.
-const diskPatience = 3 * time.Second
+// diskTimeout is how long a read waits for the local disk before it tries another replica.
+const diskTimeout = 3 * time.Second
 
-// codeDiskHangs is the error code of a node whose scan has made no progress for diskPatience.
+// codeDiskHangs is the error code of a node whose scan has made no progress for diskTimeout.
 const codeDiskHangs = "disk_hangs"
 
-// diskStream reads a stream from this node's disk. Its reader can stop waiting: the read itself
-// then goes on in a goroutine until the disk answers. It belongs to one goroutine.
+// diskStream reads a stream from the local disk. Its caller can stop waiting, and the read then
+// continues in a goroutine until the disk responds. It is not safe for concurrent use.
 type diskStream struct {
 	r    *Reader
 	ctx  context.Context
 	from *store.Scanner
-	next chan diskBatch // gets the batch that is being read; nil: none is
-	done func()         // is called when nobody reads it any more
+	next chan diskBatch // receives the batch being read; nil if there is none
+	done func()         // called by Close
 }
 
 type diskBatch struct {
@@ -31,7 +31,7 @@ type diskBatch struct {
 	err error
 }
 
-// read begins to read the next batch, unless that is under way.
+// read starts reading the next batch, unless a read is already running.
 func (d *diskStream) read() {
 	if d.next != nil {
 		return
@@ -44,8 +44,8 @@ func (d *diskStream) read() {
 	})
 }
 
-// answers waits for the first batch, which Next returns then. It gives up when the scan has stood
-// still for limit. A search for a rare value may take far longer than that, and gets on all the time.
+// answers waits for the first batch, which Next then returns. It fails if the scan makes no
+// progress for limit. A search for a rare value may take far longer, but keeps making progress.
 func (d *diskStream) answers(limit time.Duration) bool {
 	d.read()
 	tick := time.NewTicker(limit / 16)
@@ -78,8 +78,8 @@ func (d *diskStream) Next() (*batch.Batch, error) {
 	}
 }
 
-// Close implements query.Stream. If the disk has not answered yet, the stream below is closed once
-// it does.
+// Close implements query.Stream. If a disk read is still pending, the underlying stream is closed
+// when it completes.
 func (d *diskStream) Close() error {
 	d.done()
 	if d.next == nil {
@@ -89,7 +89,7 @@ func (d *diskStream) Close() error {
 	d.r.Go(func(context.Context) {
 		<-next
 		if err := d.from.Close(); err != nil {
-			d.r.Logger.Warn("a read that was given up ended with an error", "err", err)
+			d.r.Logger.Warn("an abandoned read failed", "err", err)
 		}
 	})
 	return nil

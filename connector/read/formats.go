@@ -1,6 +1,6 @@
 package read
 
-// The formats in which users get rows over HTTP.
+// The row formats of HTTP responses.
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"nyala/store/schema"
 )
 
-// contentTypes has all formats, by name.
+// contentTypes maps each format to its content type.
 var contentTypes = map[string]string{
 	"ndjson":      "application/x-ndjson",
 	"csv":         "text/csv; charset=utf-8",

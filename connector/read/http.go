@@ -20,18 +20,19 @@ import (
 )
 
 const (
-	afterLimit     = 10 * time.Second // how long after= waits, unless timeout= says otherwise
-	schemaPatience = time.Second      // how long to wait for columns that another node's catalog shows already
+	afterLimit    = 10 * time.Second // how long after= waits, unless timeout= is set
+	schemaTimeout = time.Second      // how long to wait for columns that another node's catalog already has
 
-	// A query longer than longQueryBytes is admitted before it is parsed, which multiplies its size.
+	// A query longer than longQueryBytes is admitted before it is parsed, because parsing
+	// multiplies its size.
 	longQueryBytes    = 4 * kib
 	parsedQueryFactor = 32
 )
 
-// rowsParameters are the parameters of a read of rows.
+// rowsParameters are the parameters of a row read.
 var rowsParameters = append(slices.Clone(query.Parameters), "format", "after", "timeout")
 
-// ServeRows answers with the rows of a table.
+// ServeRows serves the rows of a table.
 func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if n := int64(len(req.URL.RawQuery)); n > longQueryBytes {
 		release, err := r.Admit(req.Context(), n*parsedQueryFactor)
@@ -101,7 +102,7 @@ func writeCount(w http.ResponseWriter, s query.Stream) error {
 	return nil
 }
 
-// writeBatches streams rows as frames for programs of nyala. An error is a frame of its own.
+// writeBatches streams rows as frames for other nyala processes. An error is sent as its own frame.
 func (r *Reader) writeBatches(w http.ResponseWriter, s query.Stream) error {
 	w.Header().Set("Content-Type", "application/x-nyala-batches")
 	out := query.NewStreamWriter(w)
@@ -114,15 +115,16 @@ func (r *Reader) writeBatches(w http.ResponseWriter, s query.Stream) error {
 	return nil
 }
 
-// repeatSince tells the client that this node knows since=. One that does not would give all rows.
+// repeatSince tells the client that this node supports since=. A node that does not would return
+// all rows.
 func repeatSince(w http.ResponseWriter, q query.Request) {
 	if q.Since > 0 {
 		w.Header().Set(api.SinceHeader, strconv.FormatInt(q.Since, 10))
 	}
 }
 
-// awaitRecord waits until the record is readable that after= names, as topic:partition:offset.
-// after= may also be the timestamp of an earlier answer: every read reaches that by itself.
+// awaitRecord waits until the record named by after=topic:partition:offset is readable. after= may
+// also be the timestamp of an earlier response, which every read reaches anyway.
 func (r *Reader) awaitRecord(ctx context.Context, after, timeout string) error {
 	parts := strings.Split(after, ":")
 	if after == "" || len(parts) == 1 {
@@ -132,7 +134,7 @@ func (r *Reader) awaitRecord(ctx context.Context, after, timeout string) error {
 	if timeout != "" {
 		var err error
 		if limit, err = time.ParseDuration(timeout); err != nil {
-			return web.BadRequest("timeout %q: want a duration, as 10s", timeout)
+			return web.BadRequest("timeout %q: want a duration, such as 10s", timeout)
 		}
 	}
 	last := len(parts) - 1
@@ -151,25 +153,25 @@ func (r *Reader) awaitRecord(ctx context.Context, after, timeout string) error {
 			}
 		}
 		if ctx.Err() != nil {
-			return web.Errorf(http.StatusGatewayTimeout, "not_in_yet", "the record %s is not readable after %s: `nyala status` says how far its partition is read", after, limit)
+			return web.Errorf(http.StatusGatewayTimeout, "not_in_yet", "the record %s is not readable after %s: `nyala status` shows how far its partition has been read", after, limit)
 		}
 		wait.Sleep(ctx, 20*time.Millisecond)
 	}
 }
 
-// ServeTabletRows answers openRemote of other nodes with the rows of this node's replica. The other
-// node has settled the timestamp.
+// ServeTabletRows serves this node's replica to another node's openRemote. That node has already
+// settled the timestamp.
 func (r *Reader) ServeTabletRows(w http.ResponseWriter, req *http.Request) error {
 	return r.serveTabletRows(w, req, "")
 }
 
-// ServeTabletRowsAdmitted is ServeTabletRows for the address that users can reach. The read has to be
-// admitted as theirs are.
+// ServeTabletRowsAdmitted is ServeTabletRows for the address that users can reach, so the read
+// passes admission control.
 func (r *Reader) ServeTabletRowsAdmitted(w http.ResponseWriter, req *http.Request) error {
 	return r.serveTabletRows(w, req, "batches")
 }
 
-// serveTabletRows takes a format as reserve does.
+// serveTabletRows passes format to reserve.
 func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, format string) error {
 	values := req.URL.Query()
 	q, err := query.ParseRequest(values)
@@ -206,15 +208,15 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 		return err
 	}
 	defer s.Close()
-	if !values.Has("wait") && !s.answers(diskPatience) {
-		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s", r.Member.Node, diskPatience)
+	if !values.Has("wait") && !s.answers(diskTimeout) {
+		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s", r.Member.Node, diskTimeout)
 	}
 	repeatSince(w, q)
 	return r.writeBatches(w, s)
 }
 
-// tableOf returns the table of a tablet, with the version of its schema that another node
-// asks for; "": any. That node's catalog may be ahead, so tableOf waits a little.
+// tableOf returns a tablet's table at the schema version that another node requests, or at any
+// version for "". That node's catalog may be ahead, so tableOf waits briefly.
 func (r *Reader) tableOf(ctx context.Context, tablet catalog.TabletID, schema string) (*catalog.Table, error) {
 	version := uint64(0)
 	if schema != "" {
@@ -223,14 +225,14 @@ func (r *Reader) tableOf(ctx context.Context, tablet catalog.TabletID, schema st
 			return nil, web.BadRequest("schema %q: want a number", schema)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, schemaPatience)
+	ctx, cancel := context.WithTimeout(ctx, schemaTimeout)
 	defer cancel()
 	for {
 		view := r.Node.Catalog()
 		table, ok := tableOfTablet(view, tablet)
 		if ok && uint64(table.Schema.Version) >= version {
 			then := *table
-			if version > 0 { // a column may be wider by now
+			if version > 0 { // a column may have been widened since
 				then.Schema = table.SchemaAt(uint32(version))
 			}
 			return &then, nil
@@ -243,7 +245,7 @@ func (r *Reader) tableOf(ctx context.Context, tablet catalog.TabletID, schema st
 			}
 		}
 		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_behind",
-			"the catalog of node %s does not have the table of tablet %d, or not yet version %d of its columns", r.Member.Node, tablet, version)
+			"the catalog of node %s lacks the table of tablet %d, or version %d of its columns", r.Member.Node, tablet, version)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 	"nyala/store/schema"
 )
 
-// failing gives batches, and then an error.
+// failing returns batches, and then an error.
 type failing struct {
 	batches int
 	b       batch.Batch
@@ -34,7 +34,7 @@ func (f *failing) Next() (*batch.Batch, error) {
 	b := batch.Batch{Rows: f.b.Rows, Columns: slices.Clone(f.b.Columns)}
 	b.Columns[0].Values = slices.Clone(b.Columns[0].Values)
 	ids := b.Columns[0].Int64s()
-	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] }) // else Parquet would have too few bytes to send any
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] }) // otherwise Parquet would compress too well to send any bytes
 	return &b, nil
 }
 
@@ -58,7 +58,7 @@ func serveFailing(t *testing.T, batches int, err error) string {
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// A client that knows nothing of trailers must see that rows are missing, in each version of HTTP.
+// A client that ignores trailers must see that rows are missing, in each HTTP version.
 func TestRowsThatFailBreakTheConnection(t *testing.T) {
 	for format, batches := range map[string]int{"csv": 50, "ndjson": 50, "arrow": 50, "parquet": 500} {
 		server := serveFailing(t, batches, errors.New("tablet 7 went away"))
@@ -85,7 +85,7 @@ func TestRowsThatFailBreakTheConnection(t *testing.T) {
 	}
 }
 
-// Who says that trailers are welcome learns the cause from one; the client of package api does, and
+// A client that accepts trailers learns the cause from one. The client of package api does, and
 // returns it.
 func TestRowsThatFailNameTheCause(t *testing.T) {
 	server := serveFailing(t, 50, errors.New("tablet 7\nwent away"))
@@ -103,7 +103,7 @@ func TestRowsThatFailNameTheCause(t *testing.T) {
 	}
 }
 
-// Before its first byte an answer can still say by its status that it failed.
+// Before its first byte, a response can still report failure with its status.
 func TestRowsThatFailAtOnceHaveAStatus(t *testing.T) {
 	for _, batches := range []int{0, 1} { // a batch that is not sent yet
 		server := serveFailing(t, batches, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable", "tablet 7 went away"))

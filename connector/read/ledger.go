@@ -1,6 +1,6 @@
 package read
 
-// Which records of Kafka a table holds: the ledgers of its tablets, and the checkpoints.
+// Determines which Kafka records a table holds, from its tablets' ledgers and the checkpoints.
 
 import (
 	"context"
@@ -17,27 +17,27 @@ import (
 	"nyala/store/schema"
 )
 
-// ReplayPrefix begins the connector's name in the source of a replay of dead letters. The name of a
-// connector has no colon.
+// ReplayPrefix precedes the connector's name in the source of a dead-letter replay. Connector names
+// cannot contain a colon.
 const ReplayPrefix = "replay:"
 
-// TopicID writes a topic's id as UUIDs are written.
+// TopicID formats a topic's id as a UUID.
 func TopicID(id offsets.TopicID) string {
 	return string(schema.AppendText(nil, schema.Type{Kind: schema.UUID}, schema.Value{Bytes: id[:]}))
 }
 
-// SettledTable is a table as of one timestamp, with what is known of its sources as of then.
+// SettledTable is a table as of one timestamp, with the offsets of its sources at that time.
 type SettledTable struct {
 	*Settled
-	Complete []catalog.Checkpoint     // of all sources: the table has all of their records below Next
+	Complete []catalog.Checkpoint     // per source: the table has all records below Next
 	Nothing  map[offsets.Source]int64 // the table has no record of the source from here on
 }
 
-// SettleTable settles all tablets of a table at a timestamp; 0: now.
+// SettleTable settles all tablets of a table at a timestamp, or at the current time if it is 0.
 //
-// The order matters. Checkpoints are read first: what they cover was acknowledged before, so it is
-// in the past of each tablet once that has advanced. Ledgers are read last: what they do not cover
-// cannot be in the snapshot.
+// The order matters. Checkpoints are read first: the records that they cover were already
+// acknowledged, so they precede the timestamp to which each tablet is advanced. Ledgers are read
+// last: records that they do not cover cannot be in the snapshot.
 func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*SettledTable, error) {
 	s := &SettledTable{Complete: r.Node.Checkpoints(), Nothing: map[offsets.Source]int64{}}
 	var err error
@@ -65,7 +65,7 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 			s.Nothing[l.Source] = max(s.Nothing[l.Source], l.Next)
 		}
 	}
-	if sleeps { // all that such a tablet holds was decided
+	if sleeps { // a sleeping tablet holds only processed records
 		for _, c := range r.Node.Checkpoints() {
 			if writer, ok := s.View.Connector(c.Source.Connector); ok && writer.Table == table {
 				s.Nothing[c.Source] = max(s.Nothing[c.Source], s.View.Decided(c.Source, c.Next))
@@ -75,7 +75,8 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 	return s, nil
 }
 
-// LedgerEntry says how far a tablet has applied a source: it takes no record below Next any more.
+// LedgerEntry is how far a tablet has applied a source. The tablet accepts no more records below
+// Next.
 type LedgerEntry struct {
 	Source offsets.Source
 	Next   int64
@@ -83,7 +84,7 @@ type LedgerEntry struct {
 
 // Ledger reads a tablet's ledger from a replica that has applied all entries up to at.
 func (r *Reader) Ledger(ctx context.Context, id catalog.TabletID, at int64) ([]LedgerEntry, error) {
-	if local, ok := r.replicaAt(ctx, id, at, 0, time.Now().Add(localPatience)); ok {
+	if local, ok := r.replicaAt(ctx, id, at, 0, time.Now().Add(localTimeout)); ok {
 		return ledgerOf(local), nil
 	}
 	var answer []ledgerJSON
@@ -117,7 +118,7 @@ func ledgerOf(local Replica) []LedgerEntry {
 	return out
 }
 
-// ledgerJSON is a LedgerEntry between nodes.
+// ledgerJSON is the wire format of a LedgerEntry.
 type ledgerJSON struct {
 	Connector string          `json:"connector"`
 	Topic     offsets.TopicID `json:"topic"`
@@ -125,7 +126,7 @@ type ledgerJSON struct {
 	Next      int64           `json:"next"`
 }
 
-// ServeTabletLedger answers Ledger of other nodes.
+// ServeTabletLedger serves the Ledger calls of other nodes.
 func (r *Reader) ServeTabletLedger(w http.ResponseWriter, req *http.Request) error {
 	at, err := query.ParseTime(req.URL.Query().Get("at"))
 	if err != nil {
@@ -142,8 +143,8 @@ func (r *Reader) ServeTabletLedger(w http.ResponseWriter, req *http.Request) err
 	return web.WriteJSON(w, out)
 }
 
-// askedReplica finds the replica that another node asks for by its URL, and waits until it has
-// applied all entries up to at.
+// askedReplica finds the replica named in another node's request, and waits until it has applied
+// all entries up to at.
 func (r *Reader) askedReplica(req *http.Request, at int64) (catalog.TabletID, Replica, error) {
 	text := req.PathValue("tablet")
 	number, err := strconv.ParseUint(text, 10, 64)
@@ -157,7 +158,7 @@ func (r *Reader) askedReplica(req *http.Request, at int64) (catalog.TabletID, Re
 		}
 	}
 	id := catalog.TabletID(number)
-	local, ok := r.replicaAt(req.Context(), id, at, closed, time.Now().Add(localPatience))
+	local, ok := r.replicaAt(req.Context(), id, at, closed, time.Now().Add(localTimeout))
 	if !ok {
 		return 0, Replica{}, web.Errorf(http.StatusServiceUnavailable, "replica_behind",
 			"node %s has no replica of tablet %d, or it is still catching up", r.Member.Node, id)

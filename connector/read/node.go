@@ -1,6 +1,6 @@
 package read
 
-// Reader, and what it needs of the node that it runs on.
+// Reader, and its dependencies on the node.
 
 import (
 	"cmp"
@@ -17,68 +17,70 @@ import (
 	"nyala/store"
 )
 
-// Node is what reads ask of the node that they run on.
+// Node is what reads need from the node that they run on.
 type Node interface {
-	// Catalog returns the catalog as this node knows it. Other nodes may know a later one.
+	// Catalog returns this node's view of the catalog, which may be stale.
 	Catalog() *catalog.Snapshot
-	// Clock returns a time, in microseconds since 1970. Each range that a view of the catalog lacks,
-	// if it is taken after the call, begins at that time or later.
+	// Clock returns a time in microseconds since 1970. Any range that is missing from a catalog
+	// snapshot taken after the call is created at that time or later.
 	Clock() int64
-	// Barrier returns a catalog that has all that was committed before the call. What is made after
-	// it is stamped later than at, which is in microseconds since 1970.
+	// Barrier returns a catalog with everything committed before the call. Anything created
+	// afterwards is stamped later than at, in microseconds since 1970.
 	Barrier(ctx context.Context, at int64) (*catalog.Snapshot, error)
 	// Checkpoints returns where the next owner of each source starts. All records below are
-	// decided.
+	// processed.
 	Checkpoints() []catalog.Checkpoint
-	// Offsets returns how far the cluster has read each partition of Kafka.
+	// Offsets returns how far the cluster has read each Kafka partition.
 	Offsets(ctx context.Context) []api.Offset
-	// Replica returns this node's replica of a tablet; false: it has none, or does not run it yet.
+	// Replica returns this node's replica of a tablet, or false if it has none running.
 	Replica(id catalog.TabletID) (Replica, bool)
-	// Asleep opens this node's replica of a tablet whose group does not run; nil: it has none, or the
-	// tablet is about to run. It may be closed as soon as nobody has asked for it for a while.
+	// Asleep opens this node's replica of a tablet whose group is stopped. It returns nil if there
+	// is none, or if the tablet is about to run. The replica may be closed after it has been idle
+	// for a while.
 	Asleep(id catalog.TabletID) (*store.Tablet, error)
-	// Propose appends an entry to a tablet's log, wherever its leader is, and returns what applying
-	// it answered.
+	// Propose appends an entry to a tablet's log, wherever its leader is, and returns the result of
+	// applying it.
 	Propose(ctx context.Context, id catalog.TabletID, entry []byte) ([]byte, error)
-	// Ask sends a GET to one of the routes that nodes have for each other. The caller closes the
-	// answer's body.
+	// Ask sends a GET request to an internal route of another node. The caller closes the response
+	// body.
 	Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error)
 }
 
 // Replica is a tablet's replica on this node.
 type Replica struct {
 	Tablet *store.Tablet
-	Group  *raftlog.Group // nil: it does not run, because the tablet sleeps
+	Group  *raftlog.Group // nil if the tablet sleeps
 }
 
-// Options are what a Reader is made from.
+// Options configure a Reader.
 type Options struct {
 	Node    Node
 	Member  catalog.Member // this node, as the catalog names it
 	Budget  *store.Budget  // counts the memory of reads
 	Now     func() time.Time
 	Logger  *slog.Logger
-	Go      func(func(ctx context.Context)) // runs a function in a goroutine; the node ends ctx and waits for it when it closes
-	Scanned func(rows int)                  // is told of the rows that tablets gave
-	Reading func(at int64) (done func())    // is told of each read of a replica here as of a time, and of its end
-	// Order puts those replicas last whose nodes may not answer; nil: none.
+	Go      func(func(ctx context.Context)) // runs a function in a goroutine; on close, the node cancels ctx and waits for it
+	Scanned func(rows int)                  // called with the number of rows that tablets return
+	Reading func(at int64) (done func())    // called when a read of a local replica starts; done is called at its end
+	// Order, if not nil, moves replicas on unresponsive nodes to the end.
 	Order func([]catalog.Replica) []catalog.Replica
-	// QueueMax is how many of users' reads may wait for memory, each with its connection; 0 means 1024.
+	// QueueMax is how many user reads may be queued for memory, each holding a connection; 0 means
+	// 1024.
 	QueueMax int
 }
 
-// Reader reads tables. Any number of goroutines may use it.
+// Reader reads tables. It is safe for concurrent use.
 type Reader struct {
 	Options
 	admission *admission
 	rounds    *rounds
 	mu        struct {
 		sync.Mutex
-		reached map[catalog.TabletID]int64 // the latest timestamp that a tablet has answered
+		reached map[catalog.TabletID]int64 // the latest timestamp that each tablet has reported
 	}
 }
 
-// New makes a Reader.
+// New creates a Reader.
 func New(o Options) *Reader {
 	r := &Reader{Options: o, admission: newAdmission(o.Budget, cmp.Or(o.QueueMax, queueMax))}
 	r.rounds = newRounds(o.Go, r.settleNow)
@@ -86,5 +88,5 @@ func New(o Options) *Reader {
 	return r
 }
 
-// Waiting says why reads wait, "" if none does.
+// Waiting returns why reads are queued, or "" if none is.
 func (r *Reader) Waiting() string { return r.admission.reason() }

@@ -13,19 +13,19 @@ import (
 	"nyala/store/schema"
 )
 
-// Rows is a read that has begun.
+// Rows is an open read.
 type Rows struct {
 	Columns   []schema.Column
 	Timestamp int64 // of the snapshot, in microseconds since 1970
 	Stream    query.Stream
 }
 
-// Rows begins a read for the node itself, which never waits for memory. The caller closes the stream.
+// Rows starts an internal read, which bypasses admission control. The caller closes the stream.
 func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows, error) {
 	return r.rows(ctx, table, q, "")
 }
 
-// rows begins a read. With the format of an answer it is a user's, and has to be admitted.
+// rows starts a read. If it has a response format, it is a user read and must be admitted.
 func (r *Reader) rows(ctx context.Context, table string, q query.Request, format string) (*Rows, error) {
 	t, ok := r.Node.Catalog().Table(table)
 	if !ok {
@@ -45,7 +45,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order == query.OrderKey && !q.Count}
 	if scan.ordered {
 		scan.memory = r.mergeBytes()
-		if plan.Rest == nil { // else some of the rows that tablets give are left out afterwards
+		if plan.Rest == nil { // otherwise some of the tablets' rows are filtered out later
 			scan.limit = q.Limit
 		}
 	}
@@ -53,7 +53,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 	if err != nil {
 		return nil, err
 	}
-	scan.localUntil = time.Now().Add(localPatience)
+	scan.localUntil = time.Now().Add(localTimeout)
 	var stream query.Stream
 	if !scan.ordered {
 		stream = r.inTurn(ctx, s.Tablets, scan)
@@ -67,7 +67,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 	return &Rows{Columns: plan.Columns, Timestamp: s.Timestamp, Stream: &releasing{stream, release}}, nil
 }
 
-// reserve takes the memory of a read. Without a format the read is only counted.
+// reserve reserves a read's memory. Without a format, the memory is only accounted for.
 func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, tablets []catalog.TabletID, format string) (func(), error) {
 	lane, bytes := r.cost(q, scan, tablets, format)
 	if format == "" {
@@ -78,8 +78,8 @@ func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, 
 	return r.admission.admit(ctx, lane, bytes)
 }
 
-// pruneTablets lists the tablets that may have rows for a plan, by the range column and the columns
-// that are hashed. only is the one tablet that was asked for; 0: all.
+// pruneTablets lists the tablets that may have rows for a plan, using the range column and the hash
+// columns. A nonzero only restricts the result to that tablet.
 func pruneTablets(t *catalog.Table, plan *query.Plan, only uint64) []catalog.TabletID {
 	low, high, ok := plan.RangeBounds()
 	hash, oneBucket := plan.Hash()
@@ -120,8 +120,8 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 	return s
 }
 
-// ordered reads tablets in the order of the primary key. If the key begins with the range column,
-// the ranges follow each other, and only the tablets of one range are merged at a time.
+// ordered reads tablets in primary key order. If the key begins with the range column, the ranges
+// are consecutive, and only the tablets of one range are merged at a time.
 func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	groups := [][]catalog.TabletID{tablets}
 	if g := t.Schema.Range; g != nil && t.Schema.Key[0] == g.Column {
@@ -136,7 +136,7 @@ func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalo
 	for _, g := range groups {
 		all.left = append(all.left, func() (query.Stream, error) { return r.merge(ctx, t.Schema, g, scan) })
 	}
-	if len(all.left) > 0 { // an error of the first group still gets a status of its own
+	if len(all.left) > 0 { // so that an error in the first group still sets the HTTP status
 		if err := all.open(); err != nil {
 			return nil, err
 		}
@@ -144,7 +144,7 @@ func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalo
 	return all, nil
 }
 
-// merge gives the rows of several tablets in one order.
+// merge merges the rows of several tablets in key order.
 func (r *Reader) merge(ctx context.Context, s *schema.Schema, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	if len(tablets) == 1 && len(scan.plan.Fetch) == len(scan.plan.Columns) { // nothing to merge, and no column to leave out
 		return r.inTurn(ctx, tablets, scan), nil
@@ -156,7 +156,7 @@ func (r *Reader) merge(ctx context.Context, s *schema.Schema, tablets []catalog.
 	return query.NewMerge(s, scan.plan.Fetch, scan.plan.Columns, streams)
 }
 
-// byRange groups tablets by their range, the lowest first.
+// byRange groups tablets by range, in ascending order.
 func byRange(t *catalog.Table, tablets []catalog.TabletID) (groups [][]catalog.TabletID) {
 	for _, p := range t.Partitions {
 		var g []catalog.TabletID

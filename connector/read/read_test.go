@@ -11,8 +11,8 @@ import (
 	"nyala/store/schema"
 )
 
-// A read of a row by its key asks the tablet that has the row, and no other.
-func TestReadsOfOneKeyAskOneTablet(t *testing.T) {
+// A lookup by key reads only the tablet that has the row.
+func TestKeyLookupReadsOneTablet(t *testing.T) {
 	column := func(id schema.ColumnID, name string, kind schema.Kind) schema.Column {
 		return schema.Column{ID: id, Name: name, Type: schema.Type{Kind: kind}}
 	}

@@ -1,6 +1,6 @@
 package read
 
-// The replicas of a tablet, for readers that want its files and not its rows.
+// Access to a tablet's replicas, for readers that need its files rather than its rows.
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"nyala/store"
 )
 
-// LocalTablet returns this node's replica of a tablet if it has all rows up to at, or gets them in a
-// moment. closed is the index of the Close of a tablet that sleeps, else 0.
+// LocalTablet returns this node's replica of a tablet if it has all rows up to at, or catches up
+// shortly. closed is the index of a sleeping tablet's Close entry, or 0.
 func (r *Reader) LocalTablet(ctx context.Context, id catalog.TabletID, at int64, closed uint64) (*store.Tablet, bool) {
-	local, ok := r.replicaAt(ctx, id, at, closed, time.Now().Add(localPatience))
+	local, ok := r.replicaAt(ctx, id, at, closed, time.Now().Add(localTimeout))
 	return local.Tablet, ok
 }

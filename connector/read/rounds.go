@@ -1,6 +1,6 @@
 package read
 
-// Rounds: reads that wait for the same tablets ask them together.
+// Rounds batch the concurrent reads that wait for the same tablets.
 
 import (
 	"context"
@@ -12,29 +12,29 @@ import (
 	"nyala/connector/catalog"
 )
 
-// rounds lets reads share what it takes to settle a time: one entry in the log of the catalog, and
-// one in that of each tablet. A node has one round under way for the same tablets of a table. A read
-// that comes meanwhile waits for the next one: the tablets may have answered the running one before
-// rows were acknowledged that the read must see.
+// rounds lets reads share the cost of settling a timestamp: one entry in the catalog's log, and one
+// in each tablet's. A node runs one round at a time for a given set of tablets. A read that arrives
+// meanwhile waits for the next round, because the tablets may have responded to the running one
+// before acknowledging rows that the read must see.
 //
-// Reads of other tablets have rounds of their own, so none waits for a tablet that it does not need.
+// Reads of other tablets use separate rounds, so no read waits for a tablet that it does not need.
 type rounds struct {
 	spawn  func(func(ctx context.Context))
 	settle func(ctx context.Context, table string, at int64, choose choice) (*Settled, error)
 	mu     struct {
 		sync.Mutex
-		next map[string]*round // that is not begun, by table and tablets; nil: one runs, and nobody waits for the next
+		next map[string]*round // the pending round, by table and tablets; nil if one is running and none is pending
 	}
 }
 
-// round is one settling of a time, and the reads that wait for it.
+// round is one attempt to settle a timestamp, and the reads that wait for it.
 type round struct {
-	at      int64    // the latest time that a read asks for
-	choices []choice // of the reads
-	waiting int      // reads that have not given up
+	at      int64    // the latest timestamp that a read has requested
+	choices []choice // one per read
+	waiting int      // reads that are still waiting
 	ctx     context.Context
-	cancel  context.CancelFunc // ends the round when all reads have given up
-	done    chan struct{}      // closed when the result is there
+	cancel  context.CancelFunc // cancels the round when all reads have left
+	done    chan struct{}      // closed when the result is set
 	settled *Settled
 	err     error
 }
@@ -45,8 +45,8 @@ func newRounds(spawn func(func(ctx context.Context)), settle func(context.Contex
 	return r
 }
 
-// join waits for the next round of the tablets that were chosen of a table. Its time is now, or at if
-// that is later.
+// join waits for the next round of a table's chosen tablets. The round's timestamp is the later of
+// now and at.
 func (r *rounds) join(ctx context.Context, of *Settled, at int64, choose choice) (*Settled, error) {
 	table := of.Table.Name
 	key := keyOf(table, of.Tablets)
@@ -78,7 +78,7 @@ func (r *rounds) join(ctx context.Context, of *Settled, at int64, choose choice)
 	return &out, nil
 }
 
-// leave takes a read that gives up out of its round. Without reads a round ends.
+// leave removes a cancelled read from its round. A round without reads is cancelled.
 func (r *rounds) leave(key string, in *round) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,11 +87,11 @@ func (r *rounds) leave(key string, in *round) {
 	}
 	in.cancel()
 	if r.mu.next[key] == in {
-		r.mu.next[key] = nil // a read that comes now needs one that goes on
+		r.mu.next[key] = nil // a new read must not join the cancelled round
 	}
 }
 
-// run carries out rounds until no read waits. ctx ends with the node.
+// run executes rounds until no read is waiting. ctx is done when the node stops.
 func (r *rounds) run(ctx context.Context, table, key string) {
 	for {
 		r.mu.Lock()

@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// Reads that come while a round runs share the next one, and see what was acknowledged before they came.
+// Reads that arrive during a round share the next one, and see everything acknowledged before they
+// arrived.
 func TestReadsShareTheNextRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, true)
 		a, _ := l.tablets()
 		var reads sync.WaitGroup
 		reads.Go(func() { l.settle(r, 0) })
-		time.Sleep(commitTime * 3 / 4) // the tablets have answered, and the answer is on its way
+		time.Sleep(commitTime * 3 / 4) // the tablets have responded, and the response is in flight
 		at := time.Now().UnixMicro()
 		l.write(a, at)
 		for range 20 {
@@ -31,12 +32,12 @@ func TestReadsShareTheNextRound(t *testing.T) {
 	})
 }
 
-// A read that gives up takes nobody with it. A round that all have given up ends.
-func TestReadsThatGiveUp(t *testing.T) {
+// A cancelled read does not affect the others. A round ends when all its reads are cancelled.
+func TestCancelledReadsLeaveTheirRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, false)
 		a, _ := l.tablets()
-		l.cutOff(a, true) // so a round goes on until the tablet has a leader
+		l.cutOff(a, true) // so a round continues until the tablet has a leader
 		settle := func(ctx context.Context) chan error {
 			done := make(chan error, 1)
 			go func() {
@@ -60,7 +61,7 @@ func TestReadsThatGiveUp(t *testing.T) {
 		time.Sleep(2 * commitTime) // for the other tablet's answer
 		r.rounds.mu.Lock()
 		if len(r.rounds.mu.next) != 0 {
-			t.Error("a round goes on without reads")
+			t.Error("a round continues without reads")
 		}
 		r.rounds.mu.Unlock()
 
@@ -69,7 +70,7 @@ func TestReadsThatGiveUp(t *testing.T) {
 		giveUp(end, settle(impatient)) // alone in the next round
 		impatient, end = context.WithCancel(t.Context())
 		patient = append(patient, settle(t.Context()))
-		giveUp(end, settle(impatient)) // together with a patient one
+		giveUp(end, settle(impatient)) // together with a read that keeps waiting
 		l.cutOff(a, false)
 		for _, done := range patient {
 			if err := <-done; err != nil {
@@ -79,7 +80,7 @@ func TestReadsThatGiveUp(t *testing.T) {
 	})
 }
 
-// A node that closes ends the rounds, and all reads that wait for them hear why.
+// Closing a node ends its rounds, and all waiting reads get the cause.
 func TestRoundsEndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, false)

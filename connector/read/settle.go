@@ -1,6 +1,6 @@
 package read
 
-// The timestamp of a read, and how the past of a table becomes final up to it.
+// Chooses a read's timestamp, and makes the table's history final up to it.
 
 import (
 	"context"
@@ -20,7 +20,8 @@ import (
 // futureLimit is how far a read may be ahead of this node's clock.
 const futureLimit = time.Second
 
-// Settled is a table as of a timestamp up to which its past is final: no row will be added to it.
+// Settled is a table as of a timestamp up to which its history is final: no row will be added to
+// it.
 type Settled struct {
 	View      *catalog.Snapshot
 	Table     *catalog.Table
@@ -28,10 +29,10 @@ type Settled struct {
 	Tablets   []catalog.TabletID // those that the read chose
 }
 
-// choice picks the tablets that a read needs. Any goroutine may call it.
+// choice picks the tablets that a read needs. It must be safe for concurrent use.
 type choice func(*catalog.Table) []catalog.TabletID
 
-// AllTablets is the choice of a read of the whole table.
+// AllTablets chooses all tablets of a table.
 func AllTablets(t *catalog.Table) (all []catalog.TabletID) {
 	for _, p := range t.Partitions {
 		all = append(all, p.Tablets...)
@@ -39,13 +40,13 @@ func AllTablets(t *catalog.Table) (all []catalog.TabletID) {
 	return all
 }
 
-// Settle makes the past of a table final up to a timestamp: at, or now if at is 0. All that was
-// acknowledged before a read of now is in its past.
+// Settle makes a table's history final up to at, or up to now if at is 0. A read at now sees every
+// write that was acknowledged before it.
 //
-// A time that is final by what this node knows is not settled again. So a read of the past, a
-// second page and a retry leave no entry in any log. All others wait for a round.
+// A timestamp that this node knows to be final is not settled again, so historical reads, second
+// pages and retries write no log entries. All other reads wait for a round.
 func (r *Reader) Settle(ctx context.Context, table string, at int64, choose func(*catalog.Table) []catalog.TabletID) (*Settled, error) {
-	clock := r.Node.Clock() // before the look: that finds all ranges that were made until then
+	clock := r.Node.Clock() // before look, which then finds all ranges created up to this time
 	s, err := r.look(table, at, choose)
 	if err != nil {
 		return nil, err
@@ -53,7 +54,7 @@ func (r *Reader) Settle(ctx context.Context, table string, at int64, choose func
 	if at <= 0 || !r.isFinal(s, clock) {
 		now := r.Now().UnixMicro()
 		least := at
-		if at > now+futureLimit.Microseconds() { // right only if the clock of a leader is ahead
+		if at > now+futureLimit.Microseconds() { // valid only if a leader's clock is ahead
 			least = 0
 		}
 		if s, err = r.rounds.join(ctx, s, least, choose); err != nil {
@@ -75,7 +76,7 @@ func (r *Reader) Settle(ctx context.Context, table string, at int64, choose func
 	return s, r.reachesBack(s)
 }
 
-// look returns a table as this node knows it, with the ranges that a read as of at finds; 0: now.
+// look returns this node's view of a table, with the ranges visible at at, or now if at is 0.
 func (r *Reader) look(table string, at int64, choose choice) (*Settled, error) {
 	view := r.Node.Catalog()
 	t, ok := view.Table(table)
@@ -88,8 +89,9 @@ func (r *Reader) look(table string, at int64, choose choice) (*Settled, error) {
 	return &Settled{View: view, Table: t, Timestamp: at, Tablets: choose(t)}, nil
 }
 
-// isFinal tells whether this node knows that nothing is added to a table's past: what is made later
-// begins later. Of ranges the catalog's clock says so, and of rows the last timestamp of a tablet.
+// isFinal reports whether this node knows that nothing can be added to a table at or before the
+// timestamp. The catalog's clock guarantees this for ranges, and each tablet's last timestamp for
+// rows.
 func (r *Reader) isFinal(s *Settled, clock int64) bool {
 	if s.Table.Schema.Range != nil && clock < s.Timestamp {
 		return false
@@ -99,8 +101,8 @@ func (r *Reader) isFinal(s *Settled, clock int64) bool {
 	})
 }
 
-// finalUntil returns a time up to which no row will be added to a tablet. Its log has an entry of
-// that time, and gives all later ones a later time, whoever leads.
+// finalUntil returns a time up to which no row will be added to a tablet. Its log has an entry with
+// that timestamp, and any leader stamps later entries with later ones.
 func (r *Reader) finalUntil(id catalog.TabletID) int64 {
 	r.mu.Lock()
 	until := r.mu.reached[id]
@@ -111,7 +113,8 @@ func (r *Reader) finalUntil(id catalog.TabletID) int64 {
 	return until
 }
 
-// remember notes what tablets answered. This node may have no replica of them, or one that lags.
+// remember caches the timestamps that tablets reported. This node may have no replica of them, or a
+// lagging one.
 func (r *Reader) remember(tablets []catalog.TabletID, reached []int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,33 +123,34 @@ func (r *Reader) remember(tablets []catalog.TabletID, reached []int64) {
 	}
 }
 
-// settleNow settles a table at a time that is now or later, not below at, and not below the
-// timestamp of any row that was acknowledged before the call.
+// settleNow settles a table at a timestamp no earlier than now, at, or any row that was
+// acknowledged before the call.
 //
-// Leaders' clocks differ, so an acknowledged row may be stamped later than this node's now. Every
-// tablet is asked once for its last timestamp, through its log: a replica here may lack the last
-// rows, however late its own timestamp is. The latest answer is the time of the round. Tablets that
-// are not there yet are asked once more.
+// Leaders' clocks differ, so an acknowledged row may be stamped later than this node's now. Each
+// tablet's last timestamp is therefore read through its log: a local replica may lack the latest
+// rows, however late its own timestamp is. The maximum becomes the round's timestamp, and tablets
+// that have not reached it are advanced again.
 //
-// The catalog is told the time through its log. Otherwise a range made later could have rows from
-// before it: this read would miss them, and a later one as of the same time find them. The same holds
-// for a tablet that sleeps and is woken later. Whether it still sleeps is what the catalog says after
-// that entry.
+// The timestamp is also written to the catalog's log. Otherwise a range created later could hold
+// earlier rows, which this read would miss and a later read at the same timestamp would find. The
+// same applies to a sleeping tablet that is woken later. The catalog's state after that entry
+// decides whether a tablet still sleeps.
 func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose choice) (*Settled, error) {
 	at = max(at, r.Now().UnixMicro())
-	told := int64(0) // the time that the catalog has been told
+	told := int64(0) // the timestamp last written to the catalog's log
 	asked := map[catalog.TabletID]bool{}
 	for {
 		s, err := r.look(table, at, choose)
 		if err != nil {
 			return nil, err
 		}
-		// The catalog's clock may be ahead. The read must be repeatable all the same, also as of a whole second.
+		// The catalog's clock may be ahead. The read must still be repeatable, even with its time
+		// truncated to the second.
 		at = max(at, int64(s.Table.Created), int64(s.Table.Forgotten)+time.Second.Microseconds())
 		var ask []catalog.TabletID
 		for _, id := range s.Tablets {
 			if content := contentOf(s.View, id); content != nil {
-				at = max(at, int64(content.Last)) // of a leader whose clock is ahead, perhaps
+				at = max(at, int64(content.Last)) // possibly from a leader whose clock is ahead
 				continue
 			}
 			if !asked[id] || r.finalUntil(id) < at {
@@ -172,20 +176,20 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		r.remember(ask, answers)
 		for i, id := range ask {
 			if !asked[id] {
-				asked[id], at = answers[i] > 0, max(at, answers[i]) // one that sleeps may be woken before the next look
+				asked[id], at = answers[i] > 0, max(at, answers[i]) // a sleeping tablet may be woken before the next iteration
 			}
 		}
 	}
 }
 
-// advance makes the last timestamp of a tablet at least to, through the tablet's log. It returns
-// the last timestamp; 0 if the tablet was dropped or sleeps.
+// advance raises a tablet's last timestamp to at least to, through its log. It returns the last
+// timestamp, or 0 if the tablet was dropped or sleeps.
 func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to int64) (reached int64, err error) {
 	err = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
 		out, err := r.Node.Propose(ctx, id, store.AdvanceEntry(to))
 		if err != nil {
 			if t, ok := r.Node.Catalog().Tablet(id); !ok || t.Asleep != nil {
-				return nil // the next look at the table finds no such tablet, or that it sleeps
+				return nil // the next iteration sees that the tablet is dropped or asleep
 			}
 			return err
 		}
@@ -198,18 +202,18 @@ func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to int64) (re
 	})
 	if err != nil {
 		return 0, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable",
-			"no leader of tablet %d answers, which takes a majority of its replicas: start the nodes that are down: %v", id, err)
+			"no leader of tablet %d answers, and electing one needs a quorum of its replicas: start the nodes that are down: %v", id, err)
 	}
 	return reached, nil
 }
 
-// reachesBack refuses a time from before the table was made, from when it had ranges that are deleted,
-// or from before the history that this node's replicas keep. A read as of then would find nothing, or too
-// little, and look right.
+// reachesBack rejects a timestamp from before the table was created, from when it had ranges that
+// are now deleted, or from before the history that the local replicas keep. Such a read would
+// silently return too few rows.
 func (r *Reader) reachesBack(s *Settled) error {
-	oldest, why := int64(s.Table.Created), "when it was made"
+	oldest, why := int64(s.Table.Created), "when it was created"
 	if forgotten := int64(s.Table.Forgotten); forgotten > 0 {
-		oldest, why = forgotten+1, fmt.Sprintf("its history is %s, and ranges of before are deleted", s.Table.History)
+		oldest, why = forgotten+1, fmt.Sprintf("its history is %s, and earlier ranges have been deleted", s.Table.History)
 	}
 	for _, id := range s.Tablets {
 		if local, ok := r.Node.Replica(id); ok {
@@ -218,7 +222,7 @@ func (r *Reader) reachesBack(s *Settled) error {
 			}
 		}
 	}
-	// This node's clock may be behind that of the node that made the table.
+	// This node's clock may be behind that of the node that created the table.
 	if s.Timestamp >= oldest || s.Timestamp >= int64(s.Table.Created)-futureLimit.Microseconds() && oldest == int64(s.Table.Created) {
 		return nil
 	}
@@ -230,5 +234,5 @@ func tooOld(table string, at, oldest int64, why string) error {
 		table, instant(at), instant(oldest), why)
 }
 
-// instant writes a time for people, in a form that `at` takes.
+// instant formats a time for users, in a form that `at` accepts.
 func instant(micros int64) string { return time.UnixMicro(micros).UTC().Format(time.RFC3339Nano) }

@@ -17,31 +17,31 @@ import (
 )
 
 const (
-	commitTime = 4 * time.Millisecond // until the answer of a log is here
+	commitTime = 4 * time.Millisecond // latency of a proposal
 	day        = 24 * int64(time.Hour/time.Microsecond)
 )
 
-// logs is the node that reads see: a catalog, and a tablet's leader and its replica here. It counts
-// what is proposed. What is not implemented is not asked when a time is settled.
+// logs is the node that reads see: a catalog, and each tablet's leader and local replica. It counts
+// proposals. Settling a timestamp does not call the unimplemented methods.
 type logs struct {
 	Node
 	t        *testing.T
 	catalog  *catalog.Catalog
 	commands sync.Mutex // one command at a time
-	entries  uint64     // of the catalog; under commands
+	entries  uint64     // of the catalog; guarded by commands
 
 	mu        sync.Mutex
-	told      int                      // how often the catalog was told a time
-	proposed  map[catalog.TabletID]int // entries that reads left
+	told      int                      // how often a timestamp was written to the catalog's log
+	proposed  map[catalog.TabletID]int // entries that reads proposed
 	leaders   map[catalog.TabletID]*store.Tablet
 	here      map[catalog.TabletID]*store.Tablet
 	cut       map[catalog.TabletID]bool // has no leader
-	late      map[catalog.TabletID]bool // the replica here does not apply what is new
-	elsewhere map[catalog.TabletID]bool // there is no replica here
-	close     func()                    // ends what the node does for reads
+	late      map[catalog.TabletID]bool // the local replica applies no new entries
+	elsewhere map[catalog.TabletID]bool // it has no local replica
+	close     func()                    // stops the node's goroutines for reads
 }
 
-// newLogs makes a table of 2 tablets, or of 2 for each day, and a Reader.
+// newLogs creates a Reader and a table with 2 tablets, or 2 for each day.
 func newLogs(t *testing.T, ranges bool) (*logs, *Reader) {
 	var tablets [2]*store.Manager
 	for i := range tablets {
@@ -93,7 +93,7 @@ func newLogs(t *testing.T, ranges bool) (*logs, *Reader) {
 // Asleep implements Node.
 func (l *logs) Asleep(catalog.TabletID) (*store.Tablet, error) { return nil, nil }
 
-// command applies a command of the catalog, which has the time of its proposer's clock.
+// command applies a catalog command, stamped with its proposer's clock.
 func (l *logs) command(at int64, c catalog.Command) {
 	l.commands.Lock()
 	defer l.commands.Unlock()
@@ -111,7 +111,7 @@ func (l *logs) command(at int64, c catalog.Command) {
 	}
 }
 
-// write has a tablet acknowledge an entry of that time. It returns the answer.
+// write makes a tablet acknowledge an entry with that timestamp, and returns the result.
 func (l *logs) write(id catalog.TabletID, at int64) []byte {
 	return l.apply(id, store.AdvanceEntry(at))
 }
@@ -154,13 +154,13 @@ func (l *logs) Propose(ctx context.Context, id catalog.TabletID, entry []byte) (
 	if cut {
 		return nil, errors.New("no leader")
 	}
-	time.Sleep(commitTime / 2) // on the way there, and back
+	time.Sleep(commitTime / 2) // in each direction
 	out := l.apply(id, entry)
 	time.Sleep(commitTime / 2)
 	return out, nil
 }
 
-// cutOff takes a tablet its leader, or gives it one.
+// cutOff removes or restores a tablet's leader.
 func (l *logs) cutOff(id catalog.TabletID, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -177,7 +177,8 @@ func (l *logs) settle(r *Reader, at int64) *Settled {
 	return s
 }
 
-// spent says what reads have left in logs since the last call: entries of the catalog, then of each tablet.
+// spent returns the entries that reads have written since the last call: the catalog's, then each
+// tablet's.
 func (l *logs) spent() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -197,15 +198,15 @@ func (l *logs) want(what, spent string) {
 	}
 }
 
-// tablets are the two that the table begins with.
+// tablets returns the table's two initial tablets.
 func (l *logs) tablets() (a, b catalog.TabletID) {
 	table, _ := l.catalog.Snapshot().Table("events")
 	all := AllTablets(table)
 	return all[0], all[1]
 }
 
-// A time that is final leaves no entry in any log, whoever asks for it how often.
-func TestFinalTimesAreFree(t *testing.T) {
+// A final timestamp writes no log entry, however often it is requested.
+func TestFinalTimesWriteNoEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, true)
 		a, b := l.tablets()
@@ -217,7 +218,7 @@ func TestFinalTimesAreFree(t *testing.T) {
 		}
 		for _, at := range []int64{first.Timestamp, first.Timestamp - 1, first.Timestamp} {
 			if s := l.settle(r, at); s.Timestamp != at || len(s.Tablets) != 2 {
-				t.Errorf("a read of %d gives %+v", at, s)
+				t.Errorf("a read of %d returns %+v", at, s)
 			}
 		}
 		l.want("reads of the same time and of an earlier one", "[0 0 0]")
@@ -234,8 +235,8 @@ func TestFinalTimesAreFree(t *testing.T) {
 	})
 }
 
-// A range that is made after a read begins after the time of the read, also if all tablets that
-// there were had reached that time before.
+// A range created after a read begins after the read's timestamp, even if all existing tablets had
+// already reached it.
 func TestLaterRangesBeginLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, true)
@@ -254,14 +255,14 @@ func TestLaterRangesBeginLater(t *testing.T) {
 	})
 }
 
-// A read of now sees what was acknowledged before it, whatever clocks and replicas say.
+// A read at now sees everything acknowledged before it, whatever the clocks and replicas say.
 func TestNowIsAfterAllThatWasAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, false)
 		a, b := l.tablets()
 		ahead := time.Now().Add(10 * time.Second).UnixMicro() // the clock of a leader
 		l.write(a, ahead)
-		l.late[a] = true // the replica here is above now, and lacks the next one
+		l.late[a] = true // the local replica is ahead of now, and lacks the next entry
 		l.write(a, ahead+5)
 		s := l.settle(r, 0)
 		if s.Timestamp < ahead+5 {
@@ -277,9 +278,9 @@ func TestNowIsAfterAllThatWasAcknowledged(t *testing.T) {
 	})
 }
 
-// A tablet that sleeps when a read asks for its last timestamp, and is awake at the next look, is asked
-// once more: it may have rows of a leader whose clock is ahead.
-func TestTabletsWokenMeanwhileAreAsked(t *testing.T) {
+// A tablet that sleeps when a read queries its last timestamp, and is awake in the next iteration,
+// is queried again: it may have rows from a leader whose clock is ahead.
+func TestTabletsWokenMeanwhileAreAdvanced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, true)
 		a, b := l.tablets()
@@ -301,8 +302,8 @@ func TestTabletsWokenMeanwhileAreAsked(t *testing.T) {
 	})
 }
 
-// A read of now can be repeated, also if it asks no tablet and this node's clock is so far behind
-// that the table is not made yet.
+// A read at now is repeatable, even if it touches no tablet and this node's clock is before the
+// table's creation.
 func TestClockBeforeTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, r := newLogs(t, true)

@@ -1,6 +1,6 @@
 package read
 
-// Streams made of other streams.
+// Streams that wrap other streams.
 
 import (
 	"io"
@@ -9,15 +9,15 @@ import (
 	"nyala/store/batch"
 )
 
-// Each gives every batch of a stream to a function, until the stream ends or the function fails.
-func Each(s query.Stream, give func(*batch.Batch) error) error {
+// Each passes every batch of a stream to a function, until the stream ends or the function fails.
+func Each(s query.Stream, visit func(*batch.Batch) error) error {
 	for {
 		b, err := s.Next()
 		if err == io.EOF {
 			return nil
 		}
 		if err == nil {
-			err = give(b)
+			err = visit(b)
 		}
 		if err != nil {
 			return err
@@ -25,10 +25,10 @@ func Each(s query.Stream, give func(*batch.Batch) error) error {
 	}
 }
 
-// sequence is streams one after the other. Each is opened when the one before it has ended.
+// sequence concatenates streams. Each is opened when the previous one has ended.
 type sequence struct {
 	left []func() (query.Stream, error) // not opened yet
-	now  query.Stream                   // nil: the next one must be opened
+	now  query.Stream                   // nil if the next one must be opened
 }
 
 // Next implements query.Stream.
@@ -51,7 +51,7 @@ func (s *sequence) Next() (*batch.Batch, error) {
 	}
 }
 
-// open begins the next stream.
+// open opens the next stream.
 func (s *sequence) open() error {
 	now, err := s.left[0]()
 	if err == nil {
@@ -70,7 +70,7 @@ func (s *sequence) Close() error {
 	return now.Close()
 }
 
-// counted tells how many rows a stream gave.
+// counted reports the number of rows that a stream returns.
 type counted struct {
 	query.Stream
 	tell func(rows int)

@@ -19,43 +19,43 @@ import (
 	"nyala/store"
 )
 
-// localPatience is how long a read waits for this node's replicas to apply what their leaders have.
-// After it the read asks other nodes.
-const localPatience = 200 * time.Millisecond
+// localTimeout is how long a read waits for the local replicas to catch up with their leaders,
+// before it tries other nodes.
+const localTimeout = 200 * time.Millisecond
 
-// tabletScan says what is read of each tablet.
+// tabletScan describes what is read from each tablet.
 type tabletScan struct {
 	plan    *query.Plan
 	at      int64  // the settled timestamp
-	since   int64  // only rows written after it; 0: all
+	since   int64  // only rows written after it; 0 means all
 	ordered bool   // by primary key
-	limit   int64  // rows that are wanted of an ordered scan; 0: all
+	limit   int64  // row limit of an ordered scan; 0 means none
 	memory  int64  // bytes that an ordered scan of one tablet may hold
-	closed  uint64 // index of the Close behind which a sleeping tablet has no rows; 0: it is awake
+	closed  uint64 // index of a sleeping tablet's Close entry; 0 if it is awake
 
-	// localUntil is when the read stops to wait for this node's replicas. All tablets of a read
-	// share it, because they lag at the same time.
+	// localUntil is when the read stops waiting for local replicas. All tablets of a read share it,
+	// because they lag at the same time.
 	localUntil time.Time
 }
 
 // Tablet reads one tablet as of a settled timestamp. The caller closes the stream.
 func (r *Reader) Tablet(ctx context.Context, id catalog.TabletID, plan *query.Plan, at int64) (query.Stream, error) {
-	return r.openTablet(ctx, id, tabletScan{plan: plan, at: at, localUntil: time.Now().Add(localPatience)})
+	return r.openTablet(ctx, id, tabletScan{plan: plan, at: at, localUntil: time.Now().Add(localTimeout)})
 }
 
-// openTablet reads a tablet, whether it sleeps, is awake, or goes from one to the other.
+// openTablet reads a tablet that is asleep, awake, or in transition.
 func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	s, err := r.openReplica(ctx, id, scan)
 	if r.settledAgain(ctx, id, scan.at, err) {
-		scan.localUntil = time.Now().Add(localPatience)
+		scan.localUntil = time.Now().Add(localTimeout)
 		return r.openReplica(ctx, id, scan)
 	}
 	return s, err
 }
 
-// openReplica reads this node's replica if it has one that is up to date and whose disk answers.
-// Otherwise it asks other nodes. A scan that makes no progress may only lack a processor, so it is
-// given up for another replica, but never for an error.
+// openReplica reads the local replica if it is up to date and its disk responds, and otherwise
+// tries other nodes. A stalled scan may merely be starved of CPU, so it is abandoned only for
+// another replica, and never fails for that reason.
 func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	if content := contentOf(r.Node.Catalog(), id); content != nil {
 		if s, ok := countAsleep(content, &scan); ok {
@@ -75,12 +75,12 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 	if err != nil {
 		return nil, err
 	}
-	for warned := false; !s.answers(diskPatience); warned = true {
+	for warned := false; !s.answers(diskTimeout); warned = true {
 		if ctx.Err() != nil {
 			return nil, errors.Join(context.Cause(ctx), s.Close())
 		}
 		if !warned {
-			r.Logger.Warn("read makes no progress on this node; it waits unless another replica answers", "tablet", id)
+			r.Logger.Warn("read is stalled on this node; it waits unless another replica responds", "tablet", id)
 		}
 		if remote, _, err := r.openElsewhere(ctx, id, scan); err == nil {
 			return remote, s.Close()
@@ -89,8 +89,8 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 	return s, nil
 }
 
-// openElsewhere reads the first replica of another node that answers. If none does, slow is a node
-// whose scan began but made no progress, or nil.
+// openElsewhere reads the first remote replica that responds. If none does, slow is a node whose
+// scan started but stalled, or nil.
 func (r *Reader) openElsewhere(ctx context.Context, id catalog.TabletID, scan tabletScan) (s query.Stream, slow *catalog.Node, err error) {
 	err = r.AskReplicas(id, func(node *catalog.Node) (err error) {
 		s, err = r.openRemote(ctx, node, id, scan, false)
@@ -102,8 +102,8 @@ func (r *Reader) openElsewhere(ctx context.Context, id catalog.TabletID, scan ta
 	return s, slow, err
 }
 
-// caughtUp waits until a replica has applied all entries up to at, and tells whether it has. It
-// does not wait for a replica that applies its log again after a start: that takes seconds.
+// caughtUp waits until a replica has applied all entries up to at, and reports whether it has. It
+// does not wait for a replica that is replaying its log after a restart, which takes seconds.
 func caughtUp(ctx context.Context, local Replica, at int64, until time.Time) bool {
 	if local.Tablet.LastTimestamp() >= at {
 		return true
@@ -119,7 +119,7 @@ func caughtUp(ctx context.Context, local Replica, at int64, until time.Time) boo
 // openLocal reads this node's replica.
 func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (*diskStream, error) {
 	o := store.ScanOptions{
-		At: min(scan.at, local.Tablet.LastTimestamp()), After: scan.since, // a sleeping tablet has no time of now
+		At: min(scan.at, local.Tablet.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
 		Where: scan.plan.Where, Schema: scan.plan.Schema,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory,
 	}
@@ -136,13 +136,13 @@ func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) 
 	return &diskStream{r: r, ctx: ctx, from: s, done: r.Reading(scan.at)}, nil
 }
 
-// AskReplicas asks the other nodes that have a tablet, one after the other, until one answers. The
-// leader comes first: it has applied everything.
+// AskReplicas tries the other nodes that have a tablet in turn, until one succeeds. The leader
+// comes first, because it has applied everything.
 func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error) error {
 	view := r.Node.Catalog()
 	t, ok := view.Tablet(id)
 	if !ok {
-		return web.Errorf(http.StatusGone, "tablet_dropped", "tablet %d was dropped while it was read: read again", id)
+		return web.Errorf(http.StatusGone, "tablet_dropped", "tablet %d was dropped during the read: read again", id)
 	}
 	leader := t.Leader
 	if local, ok := r.Node.Replica(id); ok {
@@ -167,7 +167,7 @@ func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error)
 		if err == nil {
 			return nil
 		}
-		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Code == "history_too_old" { // it is on all of them
+		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Code == "history_too_old" { // the same on all replicas
 			return web.Errorf(http.StatusBadRequest, remote.Code, "%s", remote.Message)
 		}
 		errs = append(errs, fmt.Errorf("node %s: %w", replica.Node, err))
@@ -181,8 +181,8 @@ type remoteStream struct {
 	io.Closer
 }
 
-// openRemote reads a replica of another node, by its route ServeTabletRows. With wait, that node
-// waits for its disk however long it takes.
+// openRemote reads another node's replica through ServeTabletRows. With wait, that node waits for
+// its disk indefinitely.
 func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.TabletID, scan tabletScan, wait bool) (query.Stream, error) {
 	q := query.Request{At: scan.at, Since: scan.since, Where: scan.plan.Conditions, Count: len(scan.plan.Fetch) == 0, Limit: scan.limit}
 	for _, c := range scan.plan.Fetch {
@@ -207,7 +207,7 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		return nil, err
 	}
 	if scan.since > 0 && res.Header.Get(api.SinceHeader) == "" {
-		return nil, errors.Join(errors.New("it runs a version that does not know since= and would give all rows: upgrade it"), res.Body.Close())
+		return nil, errors.Join(errors.New("it runs a release that does not support since= and would return all rows: upgrade it"), res.Body.Close())
 	}
 	return &remoteStream{query.NewStreamReader(res.Body), res.Body}, nil
 }

@@ -16,33 +16,33 @@ import (
 	"nyala/store/vfs"
 )
 
-// buckets holds digests until all of them are there. All digests of a key are in one bucket, and
-// each bucket fits in memory when it is loaded. A full buffer goes to the file of its bucket. A
-// crash leaves files behind, which Clean removes.
+// buckets collects digests. All digests of a key are in one bucket, and each bucket fits in memory
+// when it is loaded. A full buffer spills to its bucket's file. Clean removes the files that a
+// crash leaves.
 type buckets struct {
 	fs     vfs.FS
 	dir    string
-	limit  int  // bytes of a buffer: a full one goes to its file
+	limit  int  // buffer size in bytes at which a bucket spills
 	fold   bool // records that later ones supersede may be dropped
 	all    []bucket
-	spills int64 // bytes that went to files
+	spills int64 // bytes spilled to files
 }
 
 type bucket struct {
 	buffer []byte
-	file   vfs.File // nil: nothing was spilled
+	file   vfs.File // nil if nothing was spilled
 	size   int64
 }
 
 const (
 	bucketsMax   = 2048
-	bucketBuffer = 1 << 20 // of one bucket, at most
+	bucketBuffer = 1 << 20 // maximum per bucket
 	bufferLeast  = 8 << 10
 	loadedDigest = 48 // bytes of a digest in memory
-	loadFifths   = 2  // fifths of the memory for the bucket that is compared; one fifth is for the buffers, the rest for Kafka and the scan
+	loadFifths   = 2  // fifths of the memory for the loaded bucket; one is for buffers, the rest for Kafka and the scan
 )
 
-// newBuckets makes buckets for about that many digests.
+// newBuckets creates buckets for approximately the given number of digests.
 func newBuckets(o *Options, digests int64, fold bool) *buckets {
 	perBucket := max(o.MemoryBytes*loadFifths/5/loadedDigest, 1024)
 	n := int(min(max(digests/perBucket+1, 1), bucketsMax))
@@ -67,7 +67,7 @@ func Clean(fsys vfs.FS, dir string) error {
 
 func (b *buckets) name(i int) string { return path.Join(b.dir, fmt.Sprintf("%04d.digests", i)) }
 
-// add takes one digest.
+// add adds one digest.
 func (b *buckets) add(d *digest) error {
 	i, _ := bits.Mul64(d.key[0], uint64(len(b.all)))
 	k := &b.all[i]
@@ -96,8 +96,8 @@ func (b *buckets) spill(i int) (err error) {
 	return nil
 }
 
-// load returns the digests of bucket i, sorted by key, part, kind, source and offset, and removes its
-// file. list is memory that may be used again.
+// load returns the digests of bucket i, sorted by key, part, kind, source and offset, and removes
+// its file. It reuses the memory of list.
 func (b *buckets) load(i int, list []digest) ([]digest, error) {
 	k := &b.all[i]
 	list = list[:0]
@@ -139,8 +139,9 @@ func sortDigests(list []digest) {
 	})
 }
 
-// fold drops records that others of their source supersede: of consecutive upserts all but the
-// last, of inserts all but the first. It keeps records that may have had their effect or not.
+// fold drops records that others of the same source supersede: all but the last of consecutive
+// upserts, and all but the first of inserts. It keeps open records, which may or may not have been
+// applied.
 func fold(list []digest) []digest {
 	sortDigests(list)
 	out := list[:0]

@@ -23,7 +23,7 @@ func TestDigestBytes(t *testing.T) {
 	}
 }
 
-// draw makes digests of some keys, in an order in which they are read: by source, by offset.
+// draw generates digests of some keys, in read order: by source, then by offset.
 func draw(rng *rand.Rand, keys, digests int) []digest {
 	var out []digest
 	for i := range digests {
@@ -33,9 +33,9 @@ func draw(rng *rand.Rand, keys, digests int) []digest {
 	return out
 }
 
-// TestBucketsGiveBackWhatTheyTook spills nearly everything, and a key that comes in every second
-// digest must not fill the memory.
-func TestBucketsGiveBackWhatTheyTook(t *testing.T) {
+// TestBucketsSpillAndLoad spills nearly everything. A key that occurs in every second digest must
+// not fill the memory.
+func TestBucketsSpillAndLoad(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for _, folds := range []bool{false, true} {
 		mem := vfs.NewMem()
@@ -60,7 +60,7 @@ func TestBucketsGiveBackWhatTheyTook(t *testing.T) {
 			}
 			if folds {
 				if cap(list) > 250_000 {
-					t.Errorf("bucket %d took room for %d digests", i, cap(list))
+					t.Errorf("bucket %d allocated %d digests", i, cap(list))
 				}
 				list = fold(list)
 			}
@@ -79,7 +79,7 @@ func TestBucketsGiveBackWhatTheyTook(t *testing.T) {
 	}
 }
 
-// TestBucketsOnADiskThatFails names the file, and leaves nothing behind.
+// TestBucketsOnADiskThatFails: the error names the file, and no file is left.
 func TestBucketsOnADiskThatFails(t *testing.T) {
 	mem := vfs.NewMem()
 	faulty := vfs.NewFaulty(mem)

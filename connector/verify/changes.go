@@ -1,6 +1,6 @@
 package verify
 
-// Records that are more than a row: they keep values, or empty the table. And rows written by hand.
+// Records that keep column values or truncate the table, and direct writes.
 
 import (
 	"errors"
@@ -9,12 +9,12 @@ import (
 	"nyala/store/batch"
 )
 
-// errKept ends a run that has met records which keep columns that Options.Kept lacks, or the first
-// scopedTruncation. The hash of a row cannot be taken apart afterwards, and to hash each column by
-// itself from the start would multiply the digests of all tables.
+// errKept ends a run that has found kept columns that Options.Kept lacks, or the first
+// scopedTruncation. A row's hash cannot be split afterwards, and hashing each column separately
+// from the start would multiply the digests of all tables.
 var errKept = errors.New("verify: records keep further columns")
 
-// noteKept notes which columns the rows of records keep.
+// noteKept records which columns the rows of b keep.
 func (r *Run) noteKept(b *batch.Batch) {
 	for i := range b.Columns {
 		if b.Columns[i].Kept != nil && !slices.Contains(r.kept, i) {
@@ -23,8 +23,8 @@ func (r *Run) noteKept(b *batch.Batch) {
 	}
 }
 
-// hashParts returns the hashes of the rows of b without the columns of Options.Kept. Each of these
-// is hashed by itself, for add.
+// hashParts returns the hashes of the rows of b, excluding the columns of Options.Kept. It hashes
+// each of those separately, for add.
 func (r *Run) hashParts(b *batch.Batch) []uint64 {
 	r.noteKept(b)
 	for i := range r.o.Kept {
@@ -33,8 +33,8 @@ func (r *Run) hashParts(b *batch.Batch) []uint64 {
 	return r.hash.hash(b, r.columns)
 }
 
-// add takes the digest of a row of b, and one for each column of Options.Kept. For such a column a
-// record that keeps it is an insert: its own value counts only if there is no row.
+// add adds the digest of a row of b, and one for each column of Options.Kept. For such a column, a
+// record that keeps it acts as an insert: its own value counts only if no row exists.
 func (r *Run) add(d digest, b *batch.Batch, row int) error {
 	err := r.buckets.add(&d)
 	for i := 0; i < len(r.o.Kept) && err == nil; i++ {
@@ -48,8 +48,8 @@ func (r *Run) add(d digest, b *batch.Batch, row int) error {
 	return err
 }
 
-// withoutKeeping drops the records that surely kept a column: they follow a row of their own source,
-// which no other source deletes.
+// withoutKeeping drops the records that certainly kept a column: those that follow a row of their
+// own source that no other source deletes.
 func withoutKeeping(records []digest) []digest {
 	var out []digest
 	othersDelete := false
@@ -64,8 +64,8 @@ func withoutKeeping(records []digest) []digest {
 	return out
 }
 
-// addTruncation takes a record that deletes all rows. Of the settled ones of a source only the last
-// one matters.
+// addTruncation adds a record that deletes all rows. Only a source's last settled truncation
+// matters.
 func (r *Run) addTruncation(at uint32, offset int64, scope batch.Scope) {
 	d := digest{offset: offset, kind: recordKind, op: batch.Delete, source: at, open: offset >= r.sources[at].CompleteBelow}
 	if !scope.All() {
@@ -78,7 +78,7 @@ func (r *Run) addTruncation(at uint32, offset int64, scope batch.Scope) {
 	r.truncations = append(r.truncations, d)
 }
 
-// withTruncations adds them to the records of one key and part, which like has, as deletes.
+// withTruncations adds the truncations, as deletes, to the records with the key and part of like.
 func (r *Run) withTruncations(records []digest, like digest) []digest {
 	if len(r.truncations) == 0 {
 		return records
@@ -92,9 +92,9 @@ func (r *Run) withTruncations(records []digest, like digest) []digest {
 	return records
 }
 
-// byHand tells whether a write by hand may explain a verdict. Nobody keeps which keys were written,
-// but each row that was explains one at most.
-func (r *Run) byHand(v verdict) bool {
+// explainedByWrite reports whether a direct write may explain a verdict. The written keys are not
+// recorded, but each written row explains at most one verdict.
+func (r *Run) explainedByWrite(v verdict) bool {
 	left := &r.written
 	if v == missing {
 		left = &r.deleted

@@ -1,6 +1,6 @@
 package verify
 
-// A digest of a record or row in 40 bytes, and the hashes in it.
+// The 40-byte digest of a record or row, and its hashes.
 
 import (
 	"encoding/binary"
@@ -17,21 +17,21 @@ import (
 type digest struct {
 	key    [2]uint64
 	row    uint64 // hash of all columns
-	offset int64  // of a record or letter
+	offset int64  // of a record or dead letter
 	kind   kind
 	op     batch.Op
-	open   bool // a record that may have had its effect or not: it was on its way when the snapshot was taken
+	open   bool // the record was in flight at the snapshot, so it may or may not be applied
 	source uint32
-	part   uint16 // 0: of the row; else of one column: its position in Options.Kept plus one
+	part   uint16 // 0 for the row; otherwise a column's position in Options.Kept plus one
 }
 
-// kind says what a digest is of.
+// kind is what a digest describes.
 type kind uint8
 
 const (
-	recordKind kind = iota // a record that makes a row, or deletes one
+	recordKind kind = iota // a record that writes or deletes a row
 	rowKind                // a row of the table
-	badKind                // a record that is no row
+	badKind                // a bad record
 	letterKind             // a row of nyala.dead_letters
 )
 
@@ -59,8 +59,8 @@ func parseDigest(b []byte) (d digest) {
 	return d
 }
 
-// hasher hashes rows and keys. Each run has secrets of its own, so hashes of two runs cannot be
-// compared.
+// hasher hashes rows and keys. Each run has its own secrets, so hashes from different runs are not
+// comparable.
 type hasher struct {
 	seeds [2]maphash.Seed
 	a, b  uint64 // secrets
@@ -75,7 +75,7 @@ func newHasher(s *schema.Schema) *hasher {
 	return &hasher{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, a: rand.Uint64(), b: rand.Uint64(), null: rand.Uint64(), keys: batch.NewKeys(s)}
 }
 
-// mix adds a value to a hash. Both halves of the product count.
+// mix adds a value to a hash, using both halves of the product.
 func (x *hasher) mix(h, v uint64) uint64 {
 	hi, lo := bits.Mul64(h^x.a, v^x.b)
 	return hi ^ lo
@@ -94,8 +94,8 @@ func (x *hasher) hash(b *batch.Batch, columns []int) []uint64 {
 	return x.rows
 }
 
-// column adds a column to the hashes in x.rows. All nulls count the same, whatever bytes are in
-// their place.
+// column adds a column to the hashes in x.rows. All nulls hash the same, whatever bytes their slots
+// hold.
 func (x *hasher) column(c *batch.Column) {
 	if c.Valid == nil {
 		x.values(c)
@@ -134,12 +134,12 @@ func (x *hasher) values(c *batch.Column) {
 	}
 }
 
-// keyOf is the hash of an encoded key.
+// keyOf hashes an encoded key.
 func (x *hasher) keyOf(encoded []byte) [2]uint64 {
 	return [2]uint64{maphash.Bytes(x.seeds[0], encoded), maphash.Bytes(x.seeds[1], encoded)}
 }
 
-// letterKey is the key of a record as a dead letter.
+// letterKey returns the key of a record's dead letter.
 func (x *hasher) letterKey(source uint32, offset int64) [2]uint64 {
 	var b [13]byte
 	binary.LittleEndian.PutUint32(b[:], source)

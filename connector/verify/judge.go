@@ -1,6 +1,6 @@
 package verify
 
-// Which rows a key may have by its records, and whether it has one of them.
+// Decides which rows a key's records allow, and whether the table has one of them.
 
 import (
 	"slices"
@@ -8,17 +8,17 @@ import (
 	"nyala/store/batch"
 )
 
-// verdict is how the rows of a key fit its records.
+// verdict is the result of comparing a key's rows with its records.
 type verdict uint8
 
 const (
 	fine      verdict = iota
 	unchecked         // not checkable: a record that Kafka has deleted may explain it
-	missing           // there is no row, and there must be one
-	differs           // there is a row, but of none of the candidates
-	extra             // there is a row that no record explains
-	doubled           // there is more than one row
-	deleted           // there is a row, but the last record deleted it
+	missing           // a required row is absent
+	differs           // the row matches none of the candidates
+	extra             // no record explains the row
+	doubled           // the key has more than one row
+	deleted           // the row exists, but the last record deleted it
 )
 
 // evidence is what is known of a source besides its records.
@@ -31,15 +31,15 @@ type evidence struct {
 	unknown bool // nothing is known of its records: no connector that writes the table has it
 }
 
-// judge compares the rows of one key with its records, which are sorted by source and offset.
-// culprit is the position of the record that should be there if the row is missing or is another
-// one; -1: none.
+// judge compares the rows of one key with its records, which are sorted by source and offset. If
+// the row is missing or differs, culprit is the position of the expected record, or -1 if there is
+// none.
 //
-// Records of one source take effect in order, but nothing orders two sources. So each source has
-// candidates for the row. Of a source of upserts those are its last settled record and any open one
-// after it. Of a source of inserts it is the first record. The last candidate to come wins. An
-// insert wins only if there is no row yet: once an upsert has happened for sure, no insert can win
-// unless some record deletes.
+// Records of one source take effect in order, but sources are not ordered relative to each other,
+// so each source has its own candidates for the row. For upserts, they are the last settled record
+// and any open record after it. For inserts, it is the first record. The last candidate to arrive
+// wins. An insert wins only if no row exists yet: after a settled upsert, no insert can win unless
+// some record deletes.
 func judge(records, rows []digest, sources []evidence) (v verdict, culprit int) {
 	if len(rows) > 1 {
 		return doubled, -1
@@ -72,11 +72,11 @@ func judge(records, rows []digest, sources []evidence) (v verdict, culprit int) 
 // judgement gathers the candidates of all sources.
 type judgement struct {
 	sources []evidence
-	settled []uint32 // those of which an upsert or delete has surely happened
+	settled []uint32 // sources with a settled upsert or delete
 
-	lasts, firsts []digest // candidates of sources of upserts, and of inserts
-	upserted      bool     // some upsert or delete has surely happened
-	present       bool     // some record has surely had its effect
+	lasts, firsts []digest // candidates from upsert sources, and from insert sources
+	upserted      bool     // some upsert or delete is settled
+	present       bool     // some record is settled
 	deletes       bool     // some record deletes
 	culprit       int
 }
@@ -93,7 +93,7 @@ func (j *judgement) take(records []digest, at int) {
 	if settled > 0 {
 		j.present = true
 	}
-	last := settled - 1 // the last settled one that is no insert
+	last := settled - 1 // the last settled record that is not an insert
 	for last >= 0 && records[last].op == batch.Insert {
 		last--
 	}
@@ -118,7 +118,7 @@ func (j *judgement) take(records []digest, at int) {
 	}
 }
 
-// finish drops the inserts that cannot be there.
+// finish drops the inserts that cannot have won.
 func (j *judgement) finish() {
 	switch {
 	case j.deletes: // any insert may have come after a deletion
@@ -159,9 +159,9 @@ func (j *judgement) mayBe(row uint64) bool {
 	return false
 }
 
-// lostExplains tells whether records that Kafka has deleted may be why a row is there, or is not.
-// They are older than those that can still be read, except in a compacted topic. Only a deletion
-// explains that there is no row.
+// lostExplains reports whether records that Kafka has deleted may explain a row's presence or
+// absence. They are older than the remaining records, except in a compacted topic. Only a deletion
+// can explain an absent row.
 func (j *judgement) lostExplains(there bool) bool {
 	for i, e := range j.sources {
 		switch {

@@ -11,8 +11,8 @@ import (
 
 // history is the records of one key by source, and what is known of the sources.
 type history struct {
-	records [][]digest // by source, in the order of offsets; those that are gone are not given to judge
-	gone    [][]bool   // by source and record: those that cannot be read any more, of the beginning or of anywhere
+	records [][]digest // by source, in offset order; those that are gone are not passed to judge
+	gone    [][]bool   // by source and record: those that are no longer readable, at the start or anywhere
 	sources []evidence
 }
 
@@ -54,8 +54,8 @@ func drawHistory(t *rapid.T) history {
 	return h
 }
 
-// outcomes are all rows that may be there, 0 for none: every order that keeps the sources' own, and
-// every number of open records.
+// outcomes returns all possible rows, 0 for none: for every interleaving of the sources, and every
+// number of applied open records.
 func (h history) outcomes() map[uint64]bool {
 	out := map[uint64]bool{}
 	at := make([]int, len(h.records))
@@ -95,7 +95,7 @@ func (h history) outcomes() map[uint64]bool {
 	return out
 }
 
-// readable is what judge is given.
+// readable returns the input of judge.
 func (h history) readable() []digest {
 	var out []digest
 	for s, list := range h.records {
@@ -108,9 +108,9 @@ func (h history) readable() []digest {
 	return out
 }
 
-// TestJudgeAgreesWithEveryOrder holds judge against all orders in which the records of a key may
-// have had their effect: what is possible is never called a difference; and where nothing is lost,
-// what is impossible always is. Folding changes neither.
+// TestJudgeAgreesWithEveryOrder checks judge against all orders in which a key's records may have
+// been applied. A possible row is never a difference, and if nothing is lost, an impossible row
+// always is. Folding changes neither.
 func TestJudgeAgreesWithEveryOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawHistory(t)
@@ -138,9 +138,9 @@ func (h history) judgeAll(t *rapid.T, records []digest) {
 		case possible[row] && v != fine && v != unchecked, possible[row] && v == unchecked && !loses:
 			t.Fatalf("%+v: row %d is possible, got verdict %d", h, row, v)
 		case row == last+1 && v == fine:
-			t.Fatalf("%+v: a row of nobody is fine", h)
+			t.Fatalf("%+v: a row without a record was accepted", h)
 		case row == 0 && v == unchecked && !h.deleting():
-			t.Fatalf("%+v: nothing deletes, and that there is no row is not checkable", h)
+			t.Fatalf("%+v: nothing deletes, but the missing row is not checkable", h)
 		case !possible[row] && v == fine && !loses && h.strict():
 			t.Fatalf("%+v: row %d is impossible, and fine", h, row)
 		case (v == missing || v == differs || v == deleted) && (culprit < 0 || records[culprit].open):
@@ -149,8 +149,8 @@ func (h history) judgeAll(t *rapid.T, records []digest) {
 	}
 }
 
-// strict tells whether judge is exact: with inserts beside deletions, or beside upserts of the same
-// source, it lets some impossible rows pass.
+// strict reports whether judge is exact. It accepts some impossible rows if inserts mix with
+// deletions, or with upserts of the same source.
 func (h history) strict() bool {
 	inserts, deletes := false, false
 	for _, e := range h.sources {
@@ -166,7 +166,7 @@ func (h history) deleting() bool {
 	return slices.ContainsFunc(h.sources, func(e evidence) bool { return e.deletes })
 }
 
-// mixed tells whether inserts and deletions meet: then nothing is folded.
+// mixed reports whether there are both inserts and deletions, in which case nothing is folded.
 func (h history) mixed() bool {
 	var all evidence
 	for _, e := range h.sources {

@@ -12,8 +12,8 @@ import (
 	"nyala/store/schema"
 )
 
-// letterColumns are the columns of a dead letter that follow from its record alone. The reason does
-// not: its words may change between versions. Nor does the time.
+// letterColumns are the dead-letter columns that depend only on the record. That excludes the time,
+// and the reason, whose wording may change between releases.
 var letterColumns = []string{"topic", "timestamp", "key", "value", "headers", "stage"}
 
 // letterHasher hashes rows of nyala.dead_letters.
@@ -31,8 +31,8 @@ func newLetterHasher() *letterHasher {
 	return l
 }
 
-// origin has the positions of the columns that say where a row of a system table comes from. first
-// is the column with the offset.
+// origin holds the positions of the columns that identify the source of a system table's row. first
+// is the offset column.
 type origin struct{ connector, topic, partition, first int }
 
 func originOf(s *schema.Schema, first string) origin {
@@ -45,10 +45,10 @@ func (o origin) of(b *batch.Batch, row int) (offsets.Source, int64) {
 	return s, b.Columns[o.first].Int(row)
 }
 
-// ours tells whether a source belongs to a connector of the table.
+// ours reports whether a source belongs to one of the table's connectors.
 func (r *Run) ours(s offsets.Source) bool { return r.readers[s.Connector] != nil }
 
-// readGaps reads nyala.gaps: offsets that were gone from Kafka before they could be read.
+// readGaps reads nyala.gaps: offsets that Kafka deleted before they could be read.
 func (r *Run) readGaps(ctx context.Context) error {
 	from, next := originOf(schema.Gaps(), "first"), schema.Gaps().Position("next")
 	in, err := r.o.System(ctx, schema.GapsTable)
@@ -64,8 +64,8 @@ func (r *Run) readGaps(ctx context.Context) error {
 	})
 }
 
-// beganLater tells whether a source that the snapshot does not have began after it. It asks once
-// for each source.
+// beganLater reports whether a source that the snapshot lacks started after it. It caches the
+// result.
 func (r *Run) beganLater(ctx context.Context, s offsets.Source) bool {
 	began, asked := r.later[s]
 	if !asked {
@@ -75,11 +75,11 @@ func (r *Run) beganLater(ctx context.Context, s offsets.Source) bool {
 	return began
 }
 
-// addLetter makes a digest of a row of nyala.dead_letters.
+// addLetter adds the digest of a row of nyala.dead_letters.
 func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, hash uint64) error {
 	at, known := r.index[s]
 	if !known && r.beganLater(ctx, s) {
-		return nil // the source began after the snapshot, and letters are read later than that
+		return nil // the source started after the snapshot, and dead letters are read later
 	}
 	if !known { // none of its records was ever read
 		r.differ(found{kind: api.ExtraLetter, source: -1})
@@ -90,8 +90,8 @@ func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, has
 	return r.buckets.add(&d)
 }
 
-// addBad makes digests of records that should be dead letters. letters are the rows of
-// nyala.dead_letters that ingest makes of them. open: they may be dead letters or not.
+// addBad adds digests of records that should be dead letters. Its batch holds the rows of
+// nyala.dead_letters that ingest produces for them. If open is set, the dead letters are optional.
 func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) error {
 	if letters.Rows == 0 {
 		return nil
@@ -111,7 +111,7 @@ func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) erro
 	return nil
 }
 
-// compare judges all keys, one bucket after the other.
+// compare judges all keys, one bucket at a time.
 func (r *Run) compare(ctx context.Context) error {
 	if len(r.kept) > len(r.o.Kept) || len(r.scoped) > 0 && r.o.scoped == nil {
 		return errKept
@@ -158,7 +158,8 @@ func (r *Run) judgeKey(list []digest) {
 	}
 }
 
-// judgePart judges those of one part, and tells whether there is a row that is right in it.
+// judgePart judges the digests of one part, and reports whether a row exists and matches in that
+// part.
 func (r *Run) judgePart(list []digest) bool {
 	first := list[0]
 	var of [letterKind + 1][]digest
@@ -183,7 +184,7 @@ func (r *Run) judgePart(list []digest) bool {
 		return len(rows) > 0
 	case v == unchecked:
 		r.result.NotCheckable++
-	case r.byHand(v):
+	case r.explainedByWrite(v):
 		r.result.ByHand++
 	case culprit >= 0:
 		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: int(records[culprit].source), offset: records[culprit].offset})

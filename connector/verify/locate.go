@@ -1,6 +1,6 @@
 package verify
 
-// Which record, key and column a difference is.
+// Finds the record, key and column of each difference.
 
 import (
 	"bytes"
@@ -33,8 +33,7 @@ func valuesOf(b *batch.Batch, row int) values {
 	return out
 }
 
-// locate looks up the differences that are listed, and gives them out in the order of their
-// sources.
+// locate looks up the listed differences, and reports them in source order.
 func (r *Run) locate(ctx context.Context, difference func(*api.Difference) error) error {
 	if len(r.found) == 0 {
 		return nil
@@ -58,7 +57,7 @@ func (r *Run) locate(ctx context.Context, difference func(*api.Difference) error
 	return nil
 }
 
-// findRows reads the table once more, for the rows whose keys differ.
+// findRows scans the table again for the rows with differences.
 func (r *Run) findRows(ctx context.Context) (map[[2]uint64]values, error) {
 	out := map[[2]uint64]values{}
 	for _, f := range r.found {
@@ -90,8 +89,8 @@ func (r *Run) findRows(ctx context.Context) (map[[2]uint64]values, error) {
 	return out, nil
 }
 
-// findRecords reads the records of differences once more. It goes in rounds: each reads one record
-// of each partition.
+// findRecords re-reads the records with differences. It works in rounds, each of which reads one
+// record per partition.
 func (r *Run) findRecords(ctx context.Context) (map[int]values, error) {
 	out := map[int]values{}
 	open := map[int]bool{}
@@ -142,7 +141,7 @@ func (r *Run) findRound(ctx context.Context, c ingest.Options, which []int, out 
 	})
 }
 
-// describe writes what a person needs to find a difference.
+// describe builds the report of a difference.
 func (r *Run) describe(f *found, record, row values) *api.Difference {
 	d := &api.Difference{Kind: f.kind}
 	if f.source >= 0 {
@@ -172,7 +171,7 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 	return d
 }
 
-// same compares as the digests do: by bits.
+// same compares values bitwise, as the digests do.
 func same(t schema.Type, a, b schema.Value) bool {
 	if a.Null || b.Null {
 		return a.Null == b.Null

@@ -1,6 +1,6 @@
 package verify
 
-// Dead letters that were replayed: each is a record of its replay.
+// Replayed dead letters, each of which counts as a record of its replay.
 
 import (
 	"bytes"
@@ -19,10 +19,10 @@ import (
 	"nyala/store/schema"
 )
 
-const unknownReplay = "a dead letter was replayed as a row that nobody knows any more"
+const unknownReplay = "a dead letter was replayed as a row that is no longer known"
 
-// replayOf returns the connector whose dead letters a source replays; false: the source is no
-// replay.
+// replayOf returns the connector whose dead letters a source replays, or false if the source is not
+// a replay.
 func (r *Run) replayOf(s offsets.Source) (connector string, ok bool) {
 	connector, ok = strings.CutPrefix(s.Connector, read.ReplayPrefix)
 	return connector, ok && r.readers[connector] != nil
@@ -49,10 +49,10 @@ func (s *Server) replayedBefore(ctx context.Context, table string) (map[offsets.
 	})
 }
 
-// replays makes records of the dead letters that were replayed. Each is a record of its replay,
-// with its sequence number as the offset. nyala.replays has the row of each letter, unless an older
-// release marked the claim. Then the connector decides on the letter once more, which gives the same
-// row as long as its settings are the same.
+// replays converts replayed dead letters to records of their replay, with the sequence number as
+// the offset. nyala.replays has each one's row, unless an older release marked the claim. The
+// connector then decodes the dead letter again, which yields the same row as long as its settings
+// are unchanged.
 type replays struct {
 	r      *Run
 	claims *query.Cursor
@@ -78,8 +78,8 @@ func (r *Run) openReplays(ctx context.Context) (*replays, query.Stream, error) {
 	return p, in, nil
 }
 
-// of makes a record of a letter if the letter was replayed into this table. Letters come in the
-// order of their keys, as the rows of nyala.replays do.
+// of adds a record for a dead letter that was replayed into this table. Dead letters arrive in key
+// order, like the rows of nyala.replays.
 func (p *replays) of(ctx context.Context, key []byte, connector string, letter func() *ingest.DeadLetter) error {
 	if claimed, err := p.seek(key); err != nil || !claimed {
 		return err
@@ -90,7 +90,7 @@ func (p *replays) of(ctx context.Context, key []byte, connector string, letter f
 	run := offsets.Source{Connector: read.ReplayPrefix + connector, Topic: offsets.TopicID(p.claims.Value(p.column["run"]).Bytes)}
 	at, known := p.r.index[run]
 	if !known {
-		return nil // no tablet has anything of the run yet
+		return nil // no tablet has rows of this run yet
 	}
 	row, op, err := p.content(ctx, connector, letter)
 	if err != nil {
@@ -103,7 +103,8 @@ func (p *replays) of(ctx context.Context, key []byte, connector string, letter f
 	return p.r.addReplayed(at, p.claims.Value(p.column["sequence"]).Int, op, row)
 }
 
-// seek goes to the row of nyala.replays with a letter's key, and tells whether there is one.
+// seek advances to the row of nyala.replays with a dead letter's key, and reports whether it
+// exists.
 func (p *replays) seek(key []byte) (bool, error) {
 	for !p.ended {
 		if p.claims.Rows != nil {
@@ -123,7 +124,7 @@ func (p *replays) seek(key []byte) (bool, error) {
 	return false, nil
 }
 
-// content returns the row that a replayed letter becomes, nil if that is not known any more.
+// content returns the row of a replayed dead letter, or nil if it is no longer known.
 func (p *replays) content(ctx context.Context, connector string, letter func() *ingest.DeadLetter) (*batch.Batch, batch.Op, error) {
 	var row []byte
 	var op batch.Op
@@ -146,21 +147,21 @@ func (p *replays) content(ctx context.Context, connector string, letter func() *
 	if w.Batch.Rows != 1 && w.Batch.Rows != 2 {
 		return nil, 0, nil
 	}
-	return rowset.Fill(&w.Batch, p.r.o.Table.Schema.Columns), op, nil // it may have been made under another schema
+	return rowset.Fill(&w.Batch, p.r.o.Table.Schema.Columns), op, nil // it may have been decoded with another schema
 }
 
 var operations = map[string]batch.Op{"upsert": batch.Upsert, "insert": batch.Insert, "delete": batch.Delete}
 
-// addReplayed makes a digest of the row of a replayed letter. The row is in the table for sure if
-// its claim is marked, or its tablet has applied the replay further than that.
+// addReplayed adds the digest of a replayed dead letter's row. The row is certainly in the table if
+// its claim is marked, or if its tablet has applied the replay past it.
 func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Batch) error {
 	s := &r.sources[at]
 	hashes := r.hashParts(row)
 	r.hash.encode(row)
 	r.place(row)
 	for i := range row.Rows {
-		p, place := r.placeOf(row, i)
-		if place != hasPlace {
+		p, place := r.rangeOf(row, i)
+		if place != existingRange {
 			continue // its range is no longer kept
 		}
 		if i == 0 {
@@ -178,8 +179,8 @@ func (r *Run) addReplayed(at uint32, sequence int64, op batch.Op, row *batch.Bat
 	return nil
 }
 
-// readLetters makes a digest of every dead letter of the table's connectors, and a record of each
-// that was replayed.
+// readLetters adds a digest for every dead letter of the table's connectors, and a record for each
+// replayed one.
 func (r *Run) readLetters(ctx context.Context) error {
 	p, claims, err := r.openReplays(ctx)
 	if err != nil {
@@ -212,7 +213,7 @@ func (r *Run) readLetters(ctx context.Context) error {
 	return errors.Join(eof(err), in.Close(), claims.Close())
 }
 
-// letterOf is the letter at a cursor.
+// letterOf returns the dead letter at a cursor.
 func letterOf(s *schema.Schema, c *query.Cursor) *ingest.DeadLetter {
 	text := func(name string) []byte {
 		v := c.Value(s.Position(name))

@@ -1,6 +1,6 @@
 package verify
 
-// Run: one verification. It makes digests of the table and of its topics.
+// Run is one verification, which computes digests of the table and its topics.
 
 import (
 	"context"
@@ -21,33 +21,33 @@ import (
 	"nyala/store/vfs"
 )
 
-// Options are what a verification is made from.
+// Options configure a verification.
 type Options struct {
 	FS          vfs.FS
 	Dir         string // for temporary files; it belongs to one run at a time
-	MemoryBytes int64  // that it may use, about
+	MemoryBytes int64  // approximate memory limit
 
 	Table     *catalog.Table // as of the snapshot
 	Cluster   string
 	Timestamp int64
 	Sources   []Source
-	Writers   []catalog.Writer // that have written the table by hand, up to the snapshot at least
+	Writers   []catalog.Writer // sources of direct writes, at least up to the snapshot
 	// Connectors are those whose topics are read, with their settings.
 	Connectors []ingest.Options
-	// SettingsSince is when a connector's present settings came into force, in microseconds since
-	// 1970. 0: it never had others.
+	// SettingsSince is when a connector's current settings came into force, in microseconds since
+	// 1970, or 0 if they never changed.
 	SettingsSince map[string]int64
-	Created       map[string]time.Time // by connector: when it existed at the latest
+	Created       map[string]time.Time // by connector: an upper bound of its creation time
 
 	Scan     func(ctx context.Context, tablet catalog.TabletID) (query.Stream, error) // all columns of a tablet, as of the snapshot
 	System   func(ctx context.Context, table string) (query.Stream, error)            // all columns of a system table, by primary key, as of now
-	Began    func(context.Context, offsets.Source) bool                               // whether a source is known by now; one that is not takes a while
+	Began    func(context.Context, offsets.Source) bool                               // whether a source is known by now; slow for unknown ones
 	Progress func(api.VerifyProgress)
 	Limit    int   // differences that are looked up and listed; the others are counted
 	Values   bool  // list values, too
-	Kept     []int // positions of the columns that some records keep; an earlier run has found them
+	Kept     []int // positions of the columns that some records keep, found by an earlier run
 
-	scoped []scopedTruncation // an earlier run has found them
+	scoped []scopedTruncation // found by an earlier run
 }
 
 // Source is a source of the table, with what is known of its records before they are read.
@@ -56,13 +56,12 @@ type Source struct {
 	Begun         int64 // the offset at which the source was first read: records below are not in the table
 	CompleteBelow int64 // every record below is in the table, in nyala.dead_letters or in nyala.gaps
 	NothingFrom   int64 // no record from here on is in the table
-	// Applied is how far each tablet had applied the source before the snapshot, by its ledger: it
-	// has all of its records below. This is mostly ahead of CompleteBelow, which covers all
-	// tablets.
+	// Applied is each tablet's ledger offset for the source before the snapshot: the tablet has all
+	// its records below that. It is usually ahead of CompleteBelow, which covers all tablets.
 	Applied map[catalog.TabletID]int64
 }
 
-// Run is one verification. It belongs to one goroutine.
+// Run is one verification. It is not safe for concurrent use.
 type Run struct {
 	o         Options
 	began     time.Time
@@ -77,48 +76,48 @@ type Run struct {
 	total     int64 // offsets to read
 	result    api.Verification
 	found     []found            // at most Limit
-	columns   []int              // positions of the schema's columns, but for Options.Kept
-	lastPlace *catalog.Partition // the range of the row before: the next one is mostly in it
-	placing   []uint64           // hashes of the present batch's rows: they choose the bucket
+	columns   []int              // positions of the schema's columns, except Options.Kept
+	lastRange *catalog.Partition // the previous row's range, which usually holds the next row too
+	placing   []uint64           // bucket hashes of the current batch's rows
 
 	kept             []int              // Options.Kept, and those that this run has found
-	parts            [][]uint64         // by column of Options.Kept: hashes of the present batch's values
-	scoped           []scopedTruncation // that this run has found
+	parts            [][]uint64         // by column of Options.Kept: hashes of the current batch's values
+	scoped           []scopedTruncation // found by this run
 	truncations      []digest           // without keys
-	written, deleted int64              // rows by hand that have explained no difference yet
+	written, deleted int64              // directly written rows that have not explained a difference yet
 }
 
 // source is a Source with what the run finds out about it.
 type source struct {
 	Source
 	topic   string
-	wanted  offsets.Range // offsets to read, as far as Kafka still has them
+	wanted  offsets.Range // offsets to read, limited to those that Kafka still has
 	gaps    []gap
 	records int64
 	letters int64
 	gone    int64  // offsets that Kafka has deleted
 	skipped int64  // offsets before its start that Kafka has
-	holes   int64  // offsets that a compacted topic has no record of
+	holes   int64  // offsets without a record in a compacted topic
 	compact bool   // the topic is compacted
-	unknown string // why none of its records can be read; "": they can
+	unknown string // why none of its records can be read; "" if they can
 }
 
 type gap struct {
 	offsets.Range
-	contradicted bool // Kafka has a record of it
+	contradicted bool // Kafka has a record in this range
 }
 
-// found is a difference that is not looked up yet.
+// found is a difference that has not been looked up yet.
 type found struct {
 	kind   string
 	key    [2]uint64
-	source int   // -1: none
+	source int   // -1 if none
 	offset int64 // of the record or dead letter
 	tablet catalog.TabletID
 	part   uint16 // of the digests that differ
 }
 
-// Prepare asks Kafka which records there are to read. The caller closes the run.
+// Prepare queries Kafka for the records to read. The caller closes the run.
 func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r := &Run{o: o, began: time.Now(), readers: map[string]*ingest.Rereader{}, index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
@@ -133,7 +132,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 		r.written, r.deleted = r.written+w.Written, r.deleted+w.Deleted
 	}
 	for i, s := range o.Sources {
-		r.sources = append(r.sources, source{Source: s, unknown: "no connector that writes the table reads this topic now"})
+		r.sources = append(r.sources, source{Source: s, unknown: "none of the table's connectors currently reads this topic"})
 		r.index[s.Source] = uint32(i)
 	}
 	r.evidence = make([]evidence, len(o.Sources))
@@ -165,7 +164,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	return r, nil
 }
 
-// open asks Kafka for the sources of one connector.
+// open queries Kafka for the sources of one connector.
 func (r *Run) open(ctx context.Context, c ingest.Options) error {
 	reader, err := ingest.OpenReread(ctx, ingest.RereadOptions{
 		Connector: c, Schema: r.o.Table.Schema, Sources: r.wanted(c.Name), FetchBytes: int(r.o.MemoryBytes / 5),
@@ -183,7 +182,7 @@ func (r *Run) open(ctx context.Context, c ingest.Options) error {
 		s.Begun, s.skipped = f.Wanted.First, f.Skipped
 		r.evidence[i] = e
 		if f.Topic == "" {
-			s.unknown = "kafka has no topic with this id any more"
+			s.unknown = "kafka no longer has a topic with this id"
 			s.gone = max(0, s.NothingFrom-s.Begun)
 			continue
 		}
@@ -192,8 +191,7 @@ func (r *Run) open(ctx context.Context, c ingest.Options) error {
 	return nil
 }
 
-// evidenceOf says what the records of a connector may do, under any of the settings that decided
-// them.
+// evidenceOf returns what a connector's records may do under any of its settings versions.
 func evidenceOf(reader *ingest.Rereader) (e evidence) {
 	for _, s := range reader.Settings() {
 		insert := s.Op == batch.Insert
@@ -212,7 +210,7 @@ func (r *Run) wanted(connector string) []ingest.RereadSource {
 	return out
 }
 
-// Close closes the clients of Kafka and removes the temporary files.
+// Close closes the Kafka clients and removes the temporary files.
 func (r *Run) Close() error {
 	for _, reader := range r.readers {
 		reader.Close()
@@ -223,8 +221,8 @@ func (r *Run) Close() error {
 	return r.buckets.close()
 }
 
-// Do compares, and gives each difference that it lists to a function. It reads the table first: its
-// history is kept for a shorter time than the records in Kafka.
+// Do runs the comparison, and passes each listed difference to a function. It reads the table
+// first, because its history expires sooner than the records in Kafka.
 func (r *Run) Do(ctx context.Context, difference func(*api.Difference) error) (*api.Verification, error) {
 	for _, step := range []func(context.Context) error{r.readGaps, r.readTable, r.readLetters, r.readTopics, r.compare} {
 		if err := step(ctx); err != nil {
@@ -267,8 +265,7 @@ func (r *Run) differ(f found) {
 	}
 }
 
-// each gives the batches of a stream to visit, and closes the stream. err is the one that opening
-// it returned.
+// each passes a stream's batches to visit, and closes the stream. err is the error from opening it.
 func each(s query.Stream, err error, visit func(*batch.Batch) error) error {
 	for err == nil {
 		var b *batch.Batch
@@ -289,8 +286,7 @@ func eof(err error) error {
 	return err
 }
 
-// readTable makes a digest of every row. It also checks that each row is in the tablet where it
-// belongs.
+// readTable adds a digest for every row. It also checks that each row is in the right tablet.
 func (r *Run) readTable(ctx context.Context) error {
 	for p := range r.o.Table.Partitions {
 		for bucket, id := range r.o.Table.Partitions[p].Tablets {
@@ -307,7 +303,7 @@ func (r *Run) readTable(ctx context.Context) error {
 func (r *Run) addRows(b *batch.Batch, partition, bucket int) error {
 	hashes := r.hashParts(b)
 	r.hash.encode(b)
-	r.checkPlaces(b, partition, bucket)
+	r.checkPlacement(b, partition, bucket)
 	for i := range b.Rows {
 		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], kind: rowKind}
 		if err := r.add(d, b, i); err != nil {
@@ -320,7 +316,7 @@ func (r *Run) addRows(b *batch.Batch, partition, bucket int) error {
 }
 
 // checkPlaces checks that rows are in the tablet where a reader would look for their key.
-func (r *Run) checkPlaces(b *batch.Batch, partition, bucket int) {
+func (r *Run) checkPlacement(b *batch.Batch, partition, bucket int) {
 	s, p := r.o.Table.Schema, &r.o.Table.Partitions[partition]
 	r.place(b)
 	for i := range b.Rows {
@@ -335,7 +331,7 @@ func (r *Run) checkPlaces(b *batch.Batch, partition, bucket int) {
 	}
 }
 
-// readTopics makes a digest of every record.
+// readTopics adds a digest for every record.
 func (r *Run) readTopics(ctx context.Context) error {
 	done := int64(0)
 	for _, c := range r.o.Connectors {
@@ -375,29 +371,29 @@ func (r *Run) readTopics(ctx context.Context) error {
 	return nil
 }
 
-// addRecords makes digests of records that are rows, or that delete rows.
+// addRecords adds digests for records that write or delete rows.
 func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 	b := &in.Rows
 	hashes := r.hashParts(b)
 	r.hash.encode(b)
 	r.place(b)
-	var refused, dropped []int
+	var rejected, dropped []int
 	for i := range b.Rows {
 		offset := in.Offsets[i]
 		s.contradict(offset)
 		open, late := offset >= s.CompleteBelow, false
-		switch p, place := r.placeOf(b, i); place {
-		case refusedPlace:
-			refused = append(refused, i)
+		switch p, place := r.rangeOf(b, i); place {
+		case rejectedRange:
+			rejected = append(rejected, i)
 			continue
-		case droppedPlace:
+		case droppedRange:
 			dropped = append(dropped, i)
 			continue
-		case noPlace:
+		case missingRange:
 			if open {
-				continue // its range may have been made after the snapshot
+				continue // its range may have been created after the snapshot
 			}
-		case hasPlace:
+		case existingRange:
 			open = open && offset >= s.Applied[p.Tablets[schema.BucketOf(r.placing[i], len(p.Tablets))]]
 			if late = r.isDropped(p); late {
 				dropped = append(dropped, i)
@@ -411,15 +407,15 @@ func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 			return err
 		}
 	}
-	return r.addUnplaced(s, at, in, slices.DeleteFunc(refused, in.Former), slices.DeleteFunc(dropped, in.Former))
+	return r.addUnplaced(s, at, in, slices.DeleteFunc(rejected, in.Former), slices.DeleteFunc(dropped, in.Former))
 }
 
-// addUnplaced takes records whose range the table does not have. If the range was refused, they
-// must be dead letters. If it was dropped, they were rows until then, or came later: then they are
-// dead letters or were left out.
-func (r *Run) addUnplaced(s *source, at uint32, in *ingest.Reread, refused, dropped []int) error {
-	if len(refused) > 0 {
-		letters := in.Refused(refused)
+// addUnplaced handles records whose range the table lacks. If the range was rejected, they must be
+// dead letters. If it was dropped, they were either rows until then, or arrived later and became
+// dead letters or were skipped.
+func (r *Run) addUnplaced(s *source, at uint32, in *ingest.Reread, rejected, dropped []int) error {
+	if len(rejected) > 0 {
+		letters := in.Refused(rejected)
 		if err := r.addBad(s, at, &letters, false); err != nil {
 			return err
 		}
@@ -432,7 +428,7 @@ func (r *Run) addUnplaced(s *source, at uint32, in *ingest.Reread, refused, drop
 	return r.addBad(s, at, &letters, true)
 }
 
-// wantGap checks that nyala.gaps names a batch that is too large to be read. span ends with that
+// wantGap checks that nyala.gaps lists a batch that is too large to read. span ends with that
 // batch.
 func (r *Run) wantGap(s *source, at int, span offsets.Range) {
 	for _, g := range s.gaps {
@@ -445,7 +441,7 @@ func (r *Run) wantGap(s *source, at int, span offsets.Range) {
 	}
 }
 
-// contradict notes that Kafka still has a record, although nyala.gaps may say that it was gone.
+// contradict records that Kafka still has a record that nyala.gaps may list as deleted.
 func (s *source) contradict(offset int64) {
 	for i := range s.gaps {
 		if g := &s.gaps[i]; g.First <= offset && offset < g.Next {
@@ -454,14 +450,14 @@ func (s *source) contradict(offset int64) {
 	}
 }
 
-// placement says what the table does with a value of its range column.
+// placement is how the table treats a value of its range column.
 type placement uint8
 
 const (
-	hasPlace     placement = iota
-	noPlace                // its range does not exist yet
-	refusedPlace           // its range will never exist
-	droppedPlace           // its range was dropped, or is older than dropped ones
+	existingRange placement = iota
+	missingRange            // its range does not exist yet
+	rejectedRange           // its range will never exist
+	droppedRange            // its range was dropped, or is older than dropped ones
 )
 
 // place fills r.placing with the hashes of the rows of b.
@@ -470,35 +466,35 @@ func (r *Run) place(b *batch.Batch) {
 	batch.HashRows(r.o.Table.Schema, b, 0, b.Rows, r.placing)
 }
 
-// isDropped tells whether a range was dropped that the snapshot still has. A record of it may have
-// come later, and has no row then.
+// isDropped reports whether a range that is still in the snapshot has been dropped. A record for it
+// may have arrived later, and then has no row.
 func (r *Run) isDropped(p *catalog.Partition) bool {
 	return r.o.Table.Schema.Range != nil && p.Low < r.o.Table.Floor
 }
 
-// placeOf finds the range that a row belongs to.
-func (r *Run) placeOf(b *batch.Batch, row int) (*catalog.Partition, placement) {
+// rangeOf finds the range that a row belongs to.
+func (r *Run) rangeOf(b *batch.Batch, row int) (*catalog.Partition, placement) {
 	t := r.o.Table
 	v := int64(0)
 	if t.Schema.Range != nil {
 		v = b.Columns[t.Schema.Range.Column].Int(row)
 	}
-	if p := r.lastPlace; p != nil && (t.Schema.Range == nil || p.Low <= v && v < p.High) {
-		return p, hasPlace
+	if p := r.lastRange; p != nil && (t.Schema.Range == nil || p.Low <= v && v < p.High) {
+		return p, existingRange
 	}
 	if p, ok := t.Partition(v); ok {
-		r.lastPlace = &p
-		return r.lastPlace, hasPlace
+		r.lastRange = &p
+		return r.lastRange, existingRange
 	}
 	low := t.Schema.Range.RangeOf(v)
-	_, refused := slices.BinarySearch(t.Refused, low)
+	_, rejected := slices.BinarySearch(t.Refused, low)
 	switch high := low + t.Schema.Range.Every; {
-	case low > v || high <= low: // the bounds of the range overflow, so it cannot be made
-		return nil, refusedPlace
+	case low > v || high <= low: // the range's bounds overflow, so it cannot be created
+		return nil, rejectedRange
 	case low < t.Floor:
-		return nil, droppedPlace
-	case refused:
-		return nil, refusedPlace
+		return nil, droppedRange
+	case rejected:
+		return nil, rejectedRange
 	}
-	return nil, noPlace
+	return nil, missingRange
 }

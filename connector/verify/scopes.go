@@ -8,14 +8,15 @@ import (
 	"nyala/store/batch"
 )
 
-// scopedTruncation is such a record. A digest does not say which source table its row is of. So a
-// first run only finds them, and a second one applies them to each record as it is read.
+// scopedTruncation is such a truncation. A digest does not identify its row's source table, so a
+// first run only finds these truncations, and a second run applies them to each record as it is
+// read.
 type scopedTruncation struct {
 	digest // without a key
 	scope  batch.Scope
 }
 
-// noteScoped keeps one. Of the settled ones of a source and scope only the last one matters.
+// noteScoped records a scoped truncation. Only the last settled one of a source and scope matters.
 func (r *Run) noteScoped(d digest, scope batch.Scope) {
 	if !d.open {
 		r.scoped = slices.DeleteFunc(r.scoped, func(t scopedTruncation) bool { return t.source == d.source && t.scope.Equal(&scope) })
@@ -23,8 +24,9 @@ func (r *Run) noteScoped(d digest, scope batch.Scope) {
 	r.scoped = append(r.scoped, scopedTruncation{d, scope})
 }
 
-// addRecord takes the digest of a record's row. If a truncation has surely deleted the row, the
-// record counts as a delete: that leaves a later row of the key from another source table alone.
+// addRecord adds the digest of a record's row. If a truncation has certainly deleted the row, the
+// record counts as a delete, which does not affect a later row with that key from another source
+// table.
 func (r *Run) addRecord(d digest, b *batch.Batch, row int) error {
 	for i := 0; i < len(r.o.scoped) && d.op != batch.Delete; i++ {
 		switch t := &r.o.scoped[i]; {

@@ -1,7 +1,6 @@
 package verify
 
-// The route that compares a table with its topics: it prepares a Run on a node, and streams what
-// comes of it.
+// The verification route: it prepares a Run on a node, and streams the results.
 
 import (
 	"context"
@@ -28,23 +27,23 @@ import (
 )
 
 const (
-	memoryShare = 16 // a verification may take this part of the memory for rows: a sixteenth
+	memoryShare = 16 // a verification may use a sixteenth of the memory for rows
 	memoryLeast = 8 << 20
 	memoryMost  = 64 << 20
 
-	listed     = 20   // differences that are looked up and listed, unless limit= says otherwise
+	listed     = 20   // differences that are looked up and listed, unless limit= is set
 	listedMost = 1000 // each of them is looked up in Kafka
 
-	settleTries  = 3 // to find a moment at which no record is on its way into the table
+	settleTries  = 3 // to find a moment with no records in flight
 	settlePause  = 1200 * time.Millisecond
-	settleLimit  = 2 * time.Minute        // for all tries: a tablet without a quorum never answers
+	settleLimit  = 2 * time.Minute        // for all tries: a tablet without a quorum never responds
 	progressTick = 200 * time.Millisecond // between lines of progress
 
-	beginPatience = 10 * time.Second // for this node's catalog to know a source that another one's knows
-	beginPause    = 10 * time.Millisecond
+	beginTimeout = 10 * time.Second // for this node's catalog to learn of a source that another node knows
+	beginPause   = 10 * time.Millisecond
 
-	tabletPatience = 10 * time.Second // for some node to run a tablet
-	tabletPause    = 100 * time.Millisecond
+	tabletTimeout = 10 * time.Second // for some node to run a tablet
+	tabletPause   = 100 * time.Millisecond
 )
 
 // Server verifies tables on a node, one at a time.
@@ -58,8 +57,8 @@ type Server struct {
 	Running    atomic.Bool // a verification runs; ServeVerification sets it
 }
 
-// ServeVerification compares a table with its topics. The answer is a stream of api.VerifyEvent,
-// one a line. The last one has the result.
+// ServeVerification compares a table with its topics. The response is a stream of api.VerifyEvent,
+// one per line. The last one has the result.
 func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) error {
 	o := Options{Limit: listed}
 	values, err := web.Parameters(req, "limit", "values")
@@ -103,7 +102,7 @@ func (s *Server) verify(ctx context.Context, w *web.Answer, table string, o Opti
 	return s.run(ctx, w, table, o)
 }
 
-// run answers with a verification. It begins again if records keep more columns than o knows of.
+// run responds with a verification. It restarts if records keep columns that o does not list.
 func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options) error {
 	bounded, cancel := context.WithTimeout(ctx, settleLimit)
 	defer cancel()
@@ -150,8 +149,8 @@ func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options
 type eventStream struct {
 	w       http.ResponseWriter
 	encoder *json.Encoder
-	last    time.Time // of the last line of progress
-	step    string    // that it named
+	last    time.Time // time of the last progress line
+	step    string    // the step in that line
 }
 
 func (s *eventStream) send(e api.VerifyEvent) error {
@@ -161,8 +160,8 @@ func (s *eventStream) send(e api.VerifyEvent) error {
 	return http.NewResponseController(s.w).Flush()
 }
 
-// progress sends a line from time to time, and where a new step begins. It ignores errors: a client
-// that is gone ends the request's context.
+// progress sends a line periodically, and at the start of each step. It ignores errors, because a
+// disconnect cancels the request's context.
 func (s *eventStream) progress(p api.VerifyProgress) {
 	if p.Step == s.step && time.Since(s.last) < progressTick {
 		return
@@ -171,14 +170,14 @@ func (s *eventStream) progress(p api.VerifyProgress) {
 	_ = s.send(api.VerifyEvent{Progress: &p})
 }
 
-// connectorsOf returns the connectors that write a table, as they read Kafka.
+// connectorsOf returns the ingest options of the connectors that write to a table.
 func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 	view := s.Reader.Node.Catalog()
 	if _, ok := view.Table(table); !ok {
 		return nil, web.NoTable(table)
 	}
 	if strings.HasPrefix(table, "nyala.") {
-		return nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is made by nyala itself and of no topic: verify the tables of its connectors, which compares their dead letters and gaps too", table)
+		return nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is a system table and has no topic: verify the connectors' tables, which also compares their dead letters and gaps", table)
 	}
 	var out []ingest.Options
 	for _, c := range s.Connectors {
@@ -187,7 +186,7 @@ func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 		}
 		if state, ok := view.Connector(c.Name); ok && state.Coming != nil {
 			return nil, web.Errorf(http.StatusConflict, "settings_changing",
-				"connector %s: its settings are being changed, and it is not yet known which records the new ones decide: try again in a minute", c.Name)
+				"connector %s: its settings are being changed, and it is not yet known which records the new ones apply to: try again in a minute", c.Name)
 		}
 		o, err := s.Options(c)
 		if err != nil {
@@ -196,14 +195,14 @@ func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 		out = append(out, o)
 	}
 	if len(out) == 0 {
-		return nil, web.Errorf(http.StatusBadRequest, "no_connector", "no connector writes table %s: there is no topic to compare it with", table)
+		return nil, web.Errorf(http.StatusBadRequest, "no_connector", "no connector writes table %s, so it has no topic to compare with", table)
 	}
 	return out, nil
 }
 
-// settle chooses the timestamp and says which records the table holds as of it. It tries a few
-// times to find a moment at which no record is on its way: such a record may be in the table or
-// not, and cannot be checked.
+// settle chooses the timestamp, and determines which records the table holds at it. It tries a few
+// times to find a moment with no records in flight, because those may or may not be in the table,
+// and cannot be checked.
 func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 	for try := range settleTries {
 		if try > 0 {
@@ -227,8 +226,9 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 			break
 		}
 	}
-	// A write by hand may have begun after the table's view was taken, and be in the snapshot.
-	brief, cancel := context.WithTimeout(ctx, beginPatience)
+	// A direct write may have started after the table's view was taken, and still be in the
+	// snapshot.
+	brief, cancel := context.WithTimeout(ctx, beginTimeout)
 	defer cancel()
 	view, err := s.Reader.Node.Barrier(brief, 0)
 	if err != nil {
@@ -259,10 +259,10 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 	return nil
 }
 
-// began tells whether the catalog knows a source. Its dead letters may come from a node that heard
-// of it before this one, so began waits for a while.
+// began reports whether the catalog knows a source. It waits for a while, because the source's dead
+// letters may come from a node that learned of it earlier.
 func (s *Server) began(ctx context.Context, source offsets.Source) bool {
-	for until := time.Now().Add(beginPatience); ; wait.Sleep(ctx, beginPause) {
+	for until := time.Now().Add(beginTimeout); ; wait.Sleep(ctx, beginPause) {
 		if _, began := s.Begun(source); began {
 			return true
 		}
@@ -272,9 +272,8 @@ func (s *Server) began(ctx context.Context, source offsets.Source) bool {
 	}
 }
 
-// settingsSince says from when on the present settings decided replayed dead letters for sure, by
-// connector. It adds a minute to the time at which they came into force: the clocks of two nodes
-// are compared.
+// settingsSince returns, by connector, the time from which replays certainly used the current
+// settings. It adds a minute to when they came into force, to allow for clock skew between nodes.
 func (s *Server) settingsSince(connectors []ingest.Options) map[string]int64 {
 	out := map[string]int64{}
 	for _, o := range connectors {
@@ -285,9 +284,9 @@ func (s *Server) settingsSince(connectors []ingest.Options) map[string]int64 {
 	return out
 }
 
-// appliedBefore returns what the ledgers of a table's tablets say now. All of it was acknowledged
-// before, so it is in every snapshot that is settled afterwards. A replica that lags says less,
-// which is true as well.
+// appliedBefore returns the current ledgers of a table's tablets. Everything in them was already
+// acknowledged, so it is in every snapshot settled afterwards. A lagging replica reports less,
+// which is still correct.
 func (s *Server) appliedBefore(ctx context.Context, table string) (map[offsets.Source]map[catalog.TabletID]int64, error) {
 	t, ok := s.Reader.Node.Catalog().Table(table)
 	if !ok {
@@ -311,10 +310,10 @@ func (s *Server) appliedBefore(ctx context.Context, table string) (map[offsets.S
 	return out, nil
 }
 
-// ledger reads what a tablet has applied. It waits for one that was just made or woken, and that no
-// node runs yet.
+// ledger reads a tablet's ledger. It waits for a newly created or woken tablet that no node runs
+// yet.
 func (s *Server) ledger(ctx context.Context, id catalog.TabletID) ([]read.LedgerEntry, error) {
-	for until := time.Now().Add(tabletPatience); ; wait.Sleep(ctx, tabletPause) {
+	for until := time.Now().Add(tabletTimeout); ; wait.Sleep(ctx, tabletPause) {
 		ledger, err := s.Reader.Ledger(ctx, id, 0)
 		known, ok := errors.AsType[*web.Error](err)
 		if !ok || known.Status != http.StatusServiceUnavailable || ctx.Err() != nil || time.Now().After(until) {
@@ -346,7 +345,7 @@ func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[ca
 	for source, next := range t.Nothing {
 		at(source).NothingFrom = next
 	}
-	for source, tablets := range applied { // replays have no checkpoints, and may be in tablets that sleep alone
+	for source, tablets := range applied { // replays have no checkpoints, and may be only in sleeping tablets
 		for _, next := range tablets {
 			at(source).NothingFrom = max(at(source).NothingFrom, next)
 		}

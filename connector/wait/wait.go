@@ -1,7 +1,7 @@
-// Package wait has the waits of a node: all of them end with a context.
+// Package wait provides retries and sleeps that end when their context is done.
 package wait
 
-// Retries without an end of their own, and pauses.
+// Unbounded retries, and sleeps.
 
 import (
 	"context"
@@ -10,9 +10,8 @@ import (
 	"github.com/cenkalti/backoff/v4"
 )
 
-// Retry calls try until it returns nil or a permanent error, or ctx is done. The first pause is
-// about as long as first. Each is about twice as long as the one before, with jitter, and none is
-// much longer than limit.
+// Retry calls try until it returns nil or a permanent error, or ctx is done. It backs off
+// exponentially with jitter, from about first up to about limit.
 func Retry(ctx context.Context, first, limit time.Duration, try func() error) error {
 	b := backoff.NewExponentialBackOff(
 		backoff.WithInitialInterval(first), backoff.WithMaxInterval(limit), backoff.WithMaxElapsedTime(0))

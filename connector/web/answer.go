@@ -1,6 +1,6 @@
 package web
 
-// Answer: a stream to a client that never looks whole when it is not.
+// Answer is a streaming response that never looks complete when it is truncated.
 
 import (
 	"errors"
@@ -10,22 +10,22 @@ import (
 	"nyala/connector/api"
 )
 
-// Answer is a stream of rows or events to a client. No client may take it for whole when it ended
+// Answer streams rows or events to a client. A client must never treat it as complete if it ended
 // early:
 //
-//   - Before its first byte, an error still has a status of its own.
-//   - After it, the connection is cut. curl, pandas and browsers all notice that.
+//   - Before the first byte, an error sets the HTTP status.
+//   - After it, the connection is aborted. curl, pandas and browsers all notice that.
 //   - A client that sends `TE: trailers` gets the error as a trailer instead, and the connection
 //     stays open.
 //
-// A trailer alone would not do: hardly any client reads one.
+// A trailer alone would not be enough, because few clients read one.
 type Answer struct {
 	http.ResponseWriter
 	request *http.Request
-	began   bool // the first byte is written
+	began   bool // the first byte has been written
 }
 
-// NewAnswer begins the answer to a request.
+// NewAnswer starts the response to a request.
 func NewAnswer(w http.ResponseWriter, r *http.Request) *Answer {
 	return &Answer{ResponseWriter: w, request: r}
 }
@@ -42,8 +42,8 @@ func (a *Answer) Write(b []byte) (int, error) {
 // Unwrap is for http.ResponseController.
 func (a *Answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// Fail ends the answer with an error. It returns the error if no byte is written yet: the caller
-// answers with it then.
+// Fail ends the response with an error. If nothing has been written yet, it returns the error for
+// the caller to respond with.
 func (a *Answer) Fail(err error) error {
 	if !a.began {
 		return err
@@ -57,14 +57,14 @@ func (a *Answer) Fail(err error) error {
 	if a.request.ProtoAtLeast(1, 1) {
 		panic(http.ErrAbortHandler) // the client waits for the last chunk, which never comes
 	}
-	// In HTTP/1.0 an answer ends where the connection is closed. Only a reset shows that it is not
-	// whole.
+	// An HTTP/1.0 response ends when the connection is closed, so only a reset shows that it is
+	// incomplete.
 	conn, _, herr := out.Hijack()
 	if errors.Join(err, herr) != nil {
 		panic(http.ErrAbortHandler)
 	}
 	if tcp, ok := conn.(interface{ SetLinger(int) error }); ok {
-		_ = tcp.SetLinger(0) // makes Close a reset; it fails only where the connection is broken already
+		_ = tcp.SetLinger(0) // Close then sends a reset; fails only if the connection is already broken
 	}
 	conn.Close()
 	return nil

@@ -1,4 +1,3 @@
 // Package web contains what all of a node's HTTP routes share: errors with a status and a code, URL
-// parameter parsing, and responses that a client cannot mistake for complete when they are
-// truncated.
+// parameter parsing, and responses that never look complete when they are truncated.
 package web

@@ -1,6 +1,6 @@
 package web
 
-// Errors as a client gets them.
+// HTTP error responses.
 
 import (
 	"context"
@@ -14,32 +14,32 @@ import (
 	"nyala/store"
 )
 
-// Error is an error that a client gets with a status and a code of its own. Any other error is
-// answered as an internal one.
+// Error is an error with its own HTTP status and code. Any other error is reported as an internal
+// error.
 type Error struct {
-	Status int    // of HTTP
+	Status int    // the HTTP status
 	Code   string // for programs; it never changes
 	Text   string // for people
 }
 
 func (e *Error) Error() string { return e.Text }
 
-// Errorf makes an Error.
+// Errorf creates an Error.
 func Errorf(status int, code, format string, args ...any) error {
 	return &Error{status, code, fmt.Sprintf(format, args...)}
 }
 
-// BadRequest is the error of a request that cannot be understood.
+// BadRequest returns the error for a malformed request.
 func BadRequest(format string, args ...any) error {
 	return Errorf(http.StatusBadRequest, "bad_request", format, args...)
 }
 
-// NoTable is the error of a request for a table that the catalog does not have.
+// NoTable returns the error for a table that is not in the catalog.
 func NoTable(name string) error {
-	return Errorf(http.StatusNotFound, "table_not_found", "there is no table %q; `nyala status` lists them", name)
+	return Errorf(http.StatusNotFound, "table_not_found", "there is no table %q; `nyala status` lists the tables", name)
 }
 
-// WriteError answers a request with an error. Internal errors are also logged.
+// WriteError responds with an error. Internal errors are also logged.
 func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 	status, code := http.StatusInternalServerError, "internal"
 	var known *Error
@@ -56,16 +56,16 @@ func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err er
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(api.Error{Error: api.ErrorBody{Code: code, Message: err.Error()}}) // who is gone needs no answer
+	_ = json.NewEncoder(w).Encode(api.Error{Error: api.ErrorBody{Code: code, Message: err.Error()}}) // fails only if the client has disconnected
 }
 
-// WriteJSON answers a request with a value, indented for people.
+// WriteJSON responds with a value as indented JSON.
 func WriteJSON(w http.ResponseWriter, v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(append(text, '\n')) // who is gone needs no answer
+	_, _ = w.Write(append(text, '\n')) // fails only if the client has disconnected
 	return nil
 }

@@ -1,6 +1,6 @@
 package web
 
-// Parameters of a URL: what stands behind its question mark.
+// Parses the query parameters of a URL.
 
 import (
 	"net/http"
@@ -11,13 +11,12 @@ import (
 	"nyala/configs"
 )
 
-// repeatable are the parameters that a URL may have several times. Of any other one only the first
-// would count, so a second one is refused.
+// repeatable lists the parameters that may occur more than once. A repeat of any other is rejected,
+// because only the first would count.
 var repeatable = []string{"where", "columns"}
 
-// Parameters returns the parameters of a request. known are the names that its route has. Any other
-// name is refused: without its misspelt limit or condition, the answer to a read would still look
-// right.
+// Parameters returns a request's query parameters. Names that are not in known are rejected,
+// because a read that ignored a misspelt limit or condition would still look correct.
 func Parameters(r *http.Request, known ...string) (url.Values, error) {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -25,14 +24,14 @@ func Parameters(r *http.Request, known ...string) (url.Values, error) {
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {
-			hint := "there are " + strings.Join(known, ", ")
+			hint := "want one of " + strings.Join(known, ", ")
 			if near := configs.Nearest(name, known); near != "" {
 				hint = "did you mean " + near + "?"
 			}
 			return nil, Errorf(http.StatusBadRequest, "unknown_parameter", "%s has no parameter %q: %s", r.URL.Path, name, hint)
 		}
 		if len(values) > 1 && !slices.Contains(repeatable, name) {
-			return nil, BadRequest("parameter %s is there %d times, want it once", name, len(values))
+			return nil, BadRequest("parameter %s appears %d times, want it once", name, len(values))
 		}
 	}
 	return q, nil

@@ -13,7 +13,7 @@ func TestParameters(t *testing.T) {
 		"":                         "",
 		"limt=2":                   "did you mean limit?",
 		"Where=a":                  "did you mean where?",
-		"frobnicate=1":             "there are columns, where",
+		"frobnicate=1":             "want one of columns, where",
 		"limit=1&limit=2":          "want it once",
 		"where=s%20like%20'%a%'":   "write % as %25",
 		"where=a%20=%201;limit=10": "write % as %25",

@@ -1,6 +1,6 @@
 package write
 
-// Bodies are received before they take a place, in bounded memory.
+// Request bodies are received in bounded memory before the request takes a slot.
 
 import (
 	"context"
@@ -13,17 +13,17 @@ import (
 
 const (
 	chunkBytes = 32 << 10
-	bodyShare  = 16 // bodies that are arriving may take this part of node.memory, and one body more
+	bodyShare  = 16 // incoming bodies may use this fraction of node.memory, plus one body
 
-	// bodyLimit is the time for a client to send the body. Its waits for memory do not count.
+	// bodyLimit is the time that a client has to send the body, not counting waits for memory.
 	bodyLimit = 2 * time.Minute
 )
 
-// bodies bounds the memory of bodies that have no place yet.
+// bodies bounds the memory of bodies whose requests have no slot yet.
 //
-// A body takes memory chunk by chunk as it arrives, so a stalled client holds only what it has sent.
-// The first chunk is part of the connection's memory, so a small write never waits here. Partial
-// bodies could use up all chunks and wait for each other; therefore one at a time may overdraw.
+// A body reserves memory chunk by chunk as it arrives, so a stalled client holds only what it has
+// sent. The first chunk counts as the connection's memory, so a small write never waits here.
+// Partial bodies could use up all chunks and deadlock, so one body at a time may overdraw.
 type bodies struct {
 	chunks    chan struct{} // one element for each chunk in use
 	overdraft chan struct{} // holds an element while a body overdraws
@@ -37,7 +37,7 @@ func newBodies(memoryBytes int64) *bodies {
 type upload struct {
 	from      *bodies
 	chunks    [][]byte
-	taken     int // of from.chunks
+	taken     int // chunks reserved in from.chunks
 	overdrawn bool
 }
 

@@ -1,6 +1,6 @@
 package write
 
-// A write may take long, but not stand still.
+// Detects stalled writes. A write may take long, as long as it makes progress.
 
 import (
 	"context"
@@ -14,17 +14,17 @@ import (
 )
 
 // stallLimit is how long a write waits for its next step. A new range may have to wait more than a
-// minute for others to fall asleep.
+// minute for others to go to sleep.
 const stallLimit = 2 * time.Minute
 
-var errStalled = errors.New("no memory, room on disk or majority of replicas; nyala status says which")
+var errStalled = errors.New("out of memory or disk, or no quorum; nyala status shows which")
 
-// progress ends a context when no range was made and no entry applied for stallLimit.
+// progress cancels a context when no range has been created and no entry applied for stallLimit.
 type progress struct {
 	ingest.Router
 	timer  *time.Timer
 	cancel context.CancelCauseFunc
-	fault  atomic.Pointer[error] // of the last attempt that failed by itself
+	fault  atomic.Pointer[error] // the last error that was not caused by cancellation
 }
 
 func watchProgress(ctx context.Context) (context.Context, *progress) {
@@ -52,7 +52,7 @@ func (p *progress) watch(w ingest.TableWriter) ingest.TableWriter {
 
 // EnsureRange implements ingest.Router.
 func (p *progress) EnsureRange(ctx context.Context, table string, value int64) error {
-	if _, err := p.Layout(table); err != nil { // it was dropped, and its name may be another's
+	if _, err := p.Layout(table); err != nil { // the table was dropped, and its name may have been reused
 		return ingest.ErrRangeRefused
 	}
 	return p.note(ctx, p.Router.EnsureRange(ctx, table, value))
@@ -67,11 +67,11 @@ func (p *progress) note(ctx context.Context, err error) error {
 	return err
 }
 
-// explain is the error of a write for its client.
+// explain converts a write's error for its client.
 func (p *progress) explain(ctx context.Context, err error) error {
 	if context.Cause(ctx) != errStalled {
 		return err
 	}
 	return web.Errorf(http.StatusServiceUnavailable, "write_unfinished",
-		"the write stood still for %s, and some rows may be in the table: send the same request again. The cause: %v", stallLimit, *p.fault.Load())
+		"the write stalled for %s, and some rows may be in the table: send the same request again. The cause: %v", stallLimit, *p.fault.Load())
 }

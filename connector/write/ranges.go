@@ -1,6 +1,6 @@
 package write
 
-// Rows whose time the table does not take.
+// Rejects rows whose time is outside the table's bounds.
 
 import (
 	"math"
@@ -13,8 +13,8 @@ import (
 
 const microsPerDay = 24 * 60 * 60 * 1_000_000
 
-// checkRanges refuses rows that retention would drop, and those further from now than the range's
-// past and future allow: a number in another unit would make ranges that nobody needs.
+// checkRanges rejects rows that retention would drop, and rows further from now than the range's
+// past and future allow. A number in the wrong unit would otherwise create useless ranges.
 func (s *Server) checkRanges(t *catalog.Table, b *body) error {
 	r := t.Schema.Range
 	if r == nil {
@@ -31,17 +31,18 @@ func (s *Server) checkRanges(t *catalog.Table, b *body) error {
 	for row := range values.Rows {
 		switch v := values.Int(row); {
 		case v < low:
-			return b.refuse(row, "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
+			return b.reject(row, "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
 		case v > high:
-			return b.refuse(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
+			return b.reject(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
 		case v < kept && r.RangeOf(v)+r.Every <= kept:
-			return b.refuse(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)", c.Name, text(v), text(r.RangeOf(kept)))
+			return b.reject(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)", c.Name, text(v), text(r.RangeOf(kept)))
 		}
 	}
 	return nil
 }
 
-// bounds are the earliest and the latest time of a table's rows, in microseconds since 1970.
+// bounds returns the earliest and latest allowed time of a table's rows, in microseconds since
+// 1970.
 func (s *Server) bounds(table string, now int64) (low, high int64) {
 	low, high = math.MinInt64, math.MaxInt64
 	i := slices.IndexFunc(s.Tables, func(t configs.Table) bool { return t.Name == table })

@@ -1,6 +1,6 @@
 package write
 
-// What a request says: its parameters and its body.
+// Parses a write request's parameters and body.
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ import (
 	"nyala/store/batch"
 )
 
-// request is a write as its client gave it.
+// request is a write as the client sent it.
 type request struct {
 	table, source string
 	sequence      int64
@@ -41,10 +41,10 @@ var (
 
 const sourceBytesMax = 128
 
-// parseRequest reads all but the body.
+// parseRequest parses everything but the body.
 func parseRequest(r *http.Request) (*request, error) {
-	// Browsers send Origin with every POST, and no page of a node writes. To compare it with Host
-	// would let in a page whose name was pointed at this node.
+	// Browsers send Origin with every POST, and none of the node's pages writes. Comparing it with
+	// Host would allow DNS rebinding.
 	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
 		return nil, web.Errorf(http.StatusForbidden, "from_browser", "a page in a browser may not write rows: send them from a program, without the header Origin")
 	}
@@ -72,7 +72,7 @@ func parseRequest(r *http.Request) (*request, error) {
 		return nil, web.BadRequest("source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in ?source=fixes&sequence=1", q.source, sourceBytesMax)
 	}
 	if q.sequence, err = strconv.ParseInt(v.Get("sequence"), 10, 64); err != nil || q.sequence < 0 {
-		return nil, web.BadRequest("sequence %q: want a whole number from 0 on, higher for each new request of the source", v.Get("sequence"))
+		return nil, web.BadRequest("sequence %q: want an integer of 0 or more, higher for each new request of the source", v.Get("sequence"))
 	}
 	return q, nil
 }
@@ -91,13 +91,13 @@ func receiveBody(w http.ResponseWriter, r *http.Request, u *upload) error {
 		return tooLarge("got a body of more than %d bytes", large.Limit)
 	}
 	if _, known := errors.AsType[*web.Error](err); err != nil && !known {
-		return web.BadRequest("the body did not arrive whole, and nothing was written: %v", err)
+		return web.BadRequest("the body is incomplete, and nothing was written: %v", err)
 	}
 	return err
 }
 
-// takeBody moves the body out of u and finds its format. curl calls every body a form, so the first
-// bytes count for more than Content-Type.
+// takeBody moves the body out of u and detects its format. curl labels every body as a form, so the
+// first bytes take precedence over Content-Type.
 func (q *request) takeBody(r *http.Request, u *upload) error {
 	q.body = bytes.Join(u.chunks, nil)
 	u.release()
@@ -106,7 +106,7 @@ func (q *request) takeBody(r *http.Request, u *upload) error {
 		text = rowfile.CSV
 	}
 	q.file.Format = cmp.Or(rowfile.ByMagic(q.body), text)
-	if q.file.Format == rowfile.Parquet || bytes.HasPrefix(q.body, []byte(rowfile.GzipMagic)) || bytes.HasPrefix(q.body, []byte(rowfile.ArrowFileMagic)) { // a few bytes of them may need any memory
+	if q.file.Format == rowfile.Parquet || bytes.HasPrefix(q.body, []byte(rowfile.GzipMagic)) || bytes.HasPrefix(q.body, []byte(rowfile.ArrowFileMagic)) { // a few bytes in these formats can expand without bound
 		return web.Errorf(http.StatusUnsupportedMediaType, "unsupported_format", "got Parquet, Feather or gzip, want NDJSON, CSV or an Arrow stream: nyala load reads such files")
 	}
 	h := sha256.New()

@@ -1,6 +1,6 @@
 package write
 
-// The body of a request becomes rows of its table.
+// Decodes a request body into rows of its table.
 
 import (
 	"bytes"
@@ -21,19 +21,19 @@ import (
 	"nyala/store/schema"
 )
 
-// rowsBytesMax bounds the rows of a request. They may be larger than its body: columns that it does
-// not name take room, and Arrow may be compressed.
+// rowsBytesMax bounds the decoded rows of a request. They may be larger than its body, because
+// omitted columns take space and Arrow may be compressed.
 const rowsBytesMax = 32 << 20
 
-// body is the rows of a request.
+// body holds the decoded rows of a request.
 type body struct {
 	rows   *batch.Builder
-	unit   string  // what places count: line or row
-	places []int64 // per row
+	unit   string  // the unit of places: line or row
+	places []int64 // each row's position in the body
 }
 
-// refuse is the error of a request with a bad row.
-func (b *body) refuse(row int, format string, args ...any) error {
+// reject returns the error for a request with a bad row.
+func (b *body) reject(row int, format string, args ...any) error {
 	return web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, b.places[row], fmt.Sprintf(format, args...))
 }
 
@@ -59,7 +59,7 @@ func (q *request) decode(s *schema.Schema) (*body, error) {
 		}
 		b.places = append(b.places, f.row.Place)
 		if _, err := decode.Decode(f, record, b.rows); err != nil {
-			return nil, b.refuse(len(b.places)-1, "%s", f.explain(err))
+			return nil, b.reject(len(b.places)-1, "%s", f.explain(err))
 		}
 		if len(b.places) > api.WriteRowsMax || b.rows.Bytes() > rowsBytesMax {
 			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns", b.unit, f.row.Place, api.WriteRowsMax, rowsBytesMax)
@@ -67,7 +67,8 @@ func (q *request) decode(s *schema.Schema) (*body, error) {
 	}
 }
 
-// format is a decode.Format for the rows of a file. Columns take what they take of Kafka's records.
+// format is a decode.Format for the rows of a file. Columns accept the same values as from Kafka
+// records.
 type format struct {
 	*json.Decoder
 	in  *rowfile.Reader
@@ -84,7 +85,7 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 	for i := 0; op == batch.Update && reason == "" && i < len(f.Columns); i++ {
 		switch {
 		case f.Columns[i].Rows() > f.Above:
-		case slices.Contains(f.Options.Schema.Key, i): // its default would name another row
+		case slices.Contains(f.Options.Schema.Key, i): // its default would identify another row
 			f.Fault.Got = "no value"
 			reason = f.Stop(decode.BadKey, i, 0, "all of the primary key")
 		default:
@@ -94,7 +95,7 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 	return op, reason
 }
 
-// object reads a line of NDJSON. Only to an update is null not the same as absent.
+// object reads a line of NDJSON. Only an update distinguishes null from absent.
 func (f *format) object() decode.Reason {
 	text := f.row.Object
 	if _, reason := f.Decoder.Value(text); reason != "" || f.Options.Op != batch.Update {
@@ -137,7 +138,8 @@ func (f *format) cells() decode.Reason {
 	return ""
 }
 
-// null sets a column to null. One that takes none is left to its default, but not by an update.
+// null sets a column to null. A non-nullable column gets its default instead, except in an update,
+// which fails.
 func (f *format) null(column int) decode.Reason {
 	if f.Options.Schema.Columns[column].Nullable {
 		f.Columns[column].AppendNull()
@@ -149,7 +151,7 @@ func (f *format) null(column int) decode.Reason {
 	return ""
 }
 
-// Describe implements decode.Format. It shows the value: only its sender gets the message.
+// Describe implements decode.Format. It shows the value, since only the sender sees the message.
 func (f *format) Describe(_ []byte, at int) string {
 	if k := slices.Index(f.in.Columns, f.Fault.Column); k >= 0 {
 		return fmt.Sprintf("%.60q", f.row.Cells[k])
@@ -163,7 +165,7 @@ func (f *format) Describe(_ []byte, at int) string {
 	return fmt.Sprintf("%s at byte %d", f.Decoder.Describe(text, at), at)
 }
 
-// explain says why the row at hand is bad.
+// explain describes why the current row is bad.
 func (f *format) explain(err error) string {
 	var bad *decode.BadRecord
 	if !errors.As(err, &bad) {

@@ -1,6 +1,6 @@
 package write
 
-// The steps of a write, and its answer.
+// The steps of a write, and its response.
 
 import (
 	"context"
@@ -20,36 +20,37 @@ import (
 	"nyala/store/batch"
 )
 
-// Options are what a node gives its Server.
+// Options are a Server's dependencies on its node.
 type Options struct {
 	Tables []configs.Table
 	Now    func() time.Time
-	// Barrier returns a catalog with all that was committed before.
+	// Barrier returns a catalog with everything committed before the call.
 	Barrier func(ctx context.Context, at int64) (*catalog.Snapshot, error)
-	// Propose runs a command, and returns a catalog that shows it.
+	// Propose runs a command, and returns a catalog that includes its effect.
 	Propose func(context.Context, catalog.Command) (*catalog.Snapshot, error)
-	// Writer writes the tables of a catalog, and none that has their name later.
+	// Writer returns a writer for the tables of a snapshot, never for later tables with the same
+	// names.
 	Writer      func(*catalog.Snapshot) ingest.TableWriter
 	Acquire     func(ctx context.Context, bytes int64) error
 	Release     func(bytes int64)
 	MemoryBytes int64 // of the node
 }
 
-// Server answers the writes that come to a node.
+// Server handles a node's direct writes.
 type Server struct {
 	Options
-	places chan struct{} // one for each request that is being decoded or written
+	slots  chan struct{} // one element for each request being decoded or written
 	bodies *bodies
 }
 
 const (
-	memoryPerPlace = 512 << 20 // of the node, for each request at a time
-	placesMax      = 16
+	memoryPerSlot = 512 << 20 // node memory per concurrent request
+	slotsMax      = 16
 )
 
-// New makes a Server.
+// New creates a Server.
 func New(o Options) *Server {
-	return &Server{o, make(chan struct{}, min(max(o.MemoryBytes/memoryPerPlace, 1), placesMax)), newBodies(o.MemoryBytes)}
+	return &Server{o, make(chan struct{}, min(max(o.MemoryBytes/memoryPerSlot, 1), slotsMax)), newBodies(o.MemoryBytes)}
 }
 
 // ServeRows writes the rows of a request.
@@ -64,10 +65,10 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	select {
-	case s.places <- struct{}{}:
-		defer func() { <-s.places }()
+	case s.slots <- struct{}{}:
+		defer func() { <-s.slots }()
 	case <-time.After(stallLimit):
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again", cap(s.places))
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again", cap(s.slots))
 	case <-r.Context().Done():
 		return r.Context().Err()
 	}
@@ -87,7 +88,7 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, answerOf(q.table, q.source, done))
 }
 
-// ServeSource says how far a source has come.
+// ServeSource responds with a source's most recent writes.
 func (s *Server) ServeSource(w http.ResponseWriter, r *http.Request) error {
 	_, t, err := s.table(r.Context(), r.PathValue("table"))
 	if err != nil {
@@ -108,17 +109,17 @@ func answerOf(table, source string, k catalog.Write) api.Written {
 // catalogLimit is how long a request waits for the catalog before it has written anything.
 const catalogLimit = 20 * time.Second
 
-// table finds a table that may be written, as it is now.
+// table returns the current definition of a writable table.
 func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *catalog.Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
 	defer cancel()
 	view, err := s.Barrier(ctx, s.Now().UnixMicro())
-	for err == nil && view.Format < catalog.FormatRecords { // a new cluster raises it in a moment
+	for err == nil && view.Format < catalog.FormatRecords { // a new cluster raises its format shortly
 		select {
 		case <-view.Superseded():
 			view, err = s.Barrier(ctx, s.Now().UnixMicro())
 		case <-ctx.Done():
-			err = web.Errorf(http.StatusServiceUnavailable, "not_ready", "rows can be written as soon as every node has run this version of nyala")
+			err = web.Errorf(http.StatusServiceUnavailable, "not_ready", "rows cannot be written directly until every node has been upgraded to data format 5")
 		}
 	}
 	if err != nil {
@@ -129,12 +130,12 @@ func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *ca
 		return nil, nil, web.NoTable(name)
 	}
 	if strings.HasPrefix(name, "nyala.") {
-		return nil, nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is written by nyala alone", name)
+		return nil, nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is a system table: only nyala writes to it", name)
 	}
 	return view, t, nil
 }
 
-// write takes a request through its steps.
+// write executes the steps of a request.
 func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.Write, repeated bool, err error) {
 	view, t, err := s.table(ctx, q.table)
 	if err != nil {
@@ -150,7 +151,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 		return k, false, web.NoTable(q.table)
 	}
 	b, err := q.decode(layout.Schema)
-	// What was begun must be finished, although time has passed and ranges may have gone.
+	// A started write must be finished, even if its ranges have been dropped since.
 	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert)
 	if err == nil && needsRanges {
 		err = s.checkRanges(t, b)
@@ -169,7 +170,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	defer s.Release(held)
 	rows, err := writer.Place(ctx, q.table, layout, b.rows, q.op)
 	if err == nil && needsRanges && len(rows.Unplaced) > 0 {
-		err = b.refuse(int(rows.Unplaced[0]), "column %s: the table has no place for a row of this range", t.Schema.Columns[t.Schema.Range.Column].Name)
+		err = b.reject(int(rows.Unplaced[0]), "column %s: the table has no range partition for this row", t.Schema.Columns[t.Schema.Range.Column].Name)
 	}
 	if err == nil && !begun {
 		k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows, Deletes: q.op == batch.Delete})
@@ -186,8 +187,8 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	return k, false, err
 }
 
-// note proposes a command until it is answered, and returns what the catalog has of the request
-// then. A refusal may be that of a second copy, so only the catalog's state counts.
+// note proposes a command until it gets a result, and returns the request's state in the catalog. A
+// rejection may apply to a duplicate proposal, so only the catalog's state counts.
 func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c catalog.Command) (catalog.Write, error) {
 	var view *catalog.Snapshot
 	err := wait.Retry(ctx, 20*time.Millisecond, time.Second, func() (err error) {
@@ -206,12 +207,12 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 	}
 	k, begun, err := q.standing(t)
 	if err == nil && !begun {
-		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was under way: send this one again", q.source)
+		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again", q.source)
 	}
 	return k, err
 }
 
-// standing finds the request in the catalog. The error says why it cannot be carried out.
+// standing finds the request in the catalog. The error says why it cannot be applied.
 func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err error) {
 	w := t.Writer(q.source)
 	k, begun = w.Find(q.sequence)
@@ -223,15 +224,15 @@ func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err e
 	case q.dry:
 		return catalog.Write{}, false, nil
 	case begun && k.Sum != q.sum:
-		err = conflict("sequence_reused", "the number was used with another body, op or option. Give new rows a number above %d", last.Sequence)
+		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d", last.Sequence)
 	case begun:
 	case !wrote && len(t.Writers) >= catalog.WritersMax:
 		err = conflict("too_many_sources", "the table has its limit of %d sources. Use the name of an earlier one, with a higher number", catalog.WritersMax)
 	case !wrote:
 	case q.sequence < last.Sequence:
-		err = conflict("sequence_out_of_order", "the source is at %d, and this number is not among the %d that are remembered of it. Give new rows a higher number", last.Sequence, len(w.Writes))
+		err = conflict("sequence_out_of_order", "the source is at %d, and this number is not among its %d remembered ones. For new rows, use a higher number", last.Sequence, len(w.Writes))
 	case last.Timestamp == 0:
-		err = conflict("sequence_unfinished", "sequence %d is under way or was interrupted, and may be written in part. Send that again first; if its body is lost, go on under another source", last.Sequence)
+		err = conflict("sequence_unfinished", "sequence %d is in progress or was interrupted, and may be partly written. Send it again first; if its body is lost, continue under another source", last.Sequence)
 	}
 	return k, begun, err
 }

@@ -1,6 +1,6 @@
 package query
 
-// Cursor: the rows of an ordered stream, one by one, with their keys.
+// Cursor iterates over the rows and keys of an ordered stream.
 
 import (
 	"slices"
@@ -9,17 +9,17 @@ import (
 	"nyala/store/schema"
 )
 
-// Cursor steps through a stream that is ordered by primary key. It has the key of each row.
+// Cursor iterates over a stream that is ordered by primary key, and provides each row's key.
 type Cursor struct {
-	Rows *batch.Batch // the batch that has the present row; nil: the stream has ended
+	Rows *batch.Batch // the batch with the current row; nil after the end
 	At   int          // the row's position in it
 	in   Stream
 	keys *batch.Keys
 	err  error // why the stream ended
 }
 
-// NewCursor makes a cursor that stands before the first row. columns are those of the stream. They
-// must include the key of s.
+// NewCursor creates a cursor positioned before the first row. columns are the stream's columns,
+// which must include the key of s.
 func NewCursor(s *schema.Schema, columns []schema.Column, in Stream) *Cursor {
 	key := &schema.Schema{Columns: columns}
 	for _, k := range s.Key {
@@ -29,8 +29,7 @@ func NewCursor(s *schema.Schema, columns []schema.Column, in Stream) *Cursor {
 	return &Cursor{in: in, keys: batch.NewKeys(key)}
 }
 
-// Next goes to the next row. It returns io.EOF after the last one. Once it has returned an error,
-// it always returns that error.
+// Next advances to the next row, or returns io.EOF after the last one. Errors are sticky.
 func (c *Cursor) Next() error {
 	if c.At++; c.Rows != nil && c.At < c.Rows.Rows {
 		return nil
@@ -47,7 +46,7 @@ func (c *Cursor) Next() error {
 	return nil
 }
 
-// Key returns the primary key of the row, encoded.
+// Key returns the row's encoded primary key.
 func (c *Cursor) Key() []byte { return c.keys.At(c.At) }
 
 // Value returns the value of the row in column i of the stream.

@@ -11,7 +11,7 @@ import (
 	"nyala/store/where"
 )
 
-// filtered is a stream without the rows that do not fulfil a condition.
+// filtered is a stream of the rows that satisfy a condition.
 type filtered struct {
 	Stream
 	filter    *where.Filter
@@ -20,7 +20,7 @@ type filtered struct {
 	selection []uint64
 }
 
-// Filter returns the rows of in that fulfil p.Rest, with some of their columns. in has the columns
+// Filter returns the rows of in that satisfy p.Rest, projected to columns. in has the columns
 // p.Fetch.
 func (p *Plan) Filter(in Stream, columns []schema.Column) (Stream, error) {
 	if p.Rest == nil {

@@ -1,6 +1,6 @@
 package query
 
-// Rows as a table for people, as CSV or as NDJSON.
+// Formats rows as an aligned table, CSV or NDJSON.
 
 import (
 	"bufio"
@@ -20,21 +20,20 @@ import (
 	"nyala/store/schema"
 )
 
-// RowWriter writes batches of rows in one format. Close writes what is left. It does not close the
-// writer below.
+// RowWriter writes batches of rows in one format. Close flushes it, but does not close the
+// underlying writer.
 type RowWriter interface {
 	Write(b *batch.Batch) error
 	Close() error
 }
 
-// Formats are the names that NewRowWriter takes.
+// Formats are the names that NewRowWriter accepts.
 var Formats = []string{"table", "csv", SafeCSV, "ndjson"}
 
-// SafeCSV is CSV in which text that a spreadsheet would evaluate has an apostrophe in front.
+// SafeCSV is CSV in which text that a spreadsheet would evaluate is prefixed with an apostrophe.
 const SafeCSV = "csv-safe"
 
-// FormatOf returns the format that a person means by a name: letter case does not matter, and
-// NDJSON has other names.
+// FormatOf normalizes a format name: it ignores case, and resolves the aliases of NDJSON.
 func FormatOf(name string) string {
 	switch name = strings.ToLower(strings.TrimSpace(name)); name {
 	case "json", "jsonl", "jsonlines":
@@ -47,7 +46,7 @@ func FormatOf(name string) string {
 // columns.
 const TableRows = 10_000
 
-// NewRowWriter makes a writer of the named format for rows of the given columns.
+// NewRowWriter creates a writer of the named format for rows with the given columns.
 func NewRowWriter(format string, columns []schema.Column, w io.Writer) (RowWriter, error) {
 	out := bufio.NewWriterSize(w, 64<<10)
 	switch format {
@@ -134,9 +133,9 @@ func (w *csvWriter) Write(b *batch.Batch) error {
 
 func (w *csvWriter) Close() error { return w.out.Flush() }
 
-// ndjsonWriter writes one JSON object a line. Floats that JSON does not have become the strings
-// "NaN", "Infinity" and "-Infinity". Decimals are numbers with all their digits. Binary values are
-// base64. JSON values are embedded as they are.
+// ndjsonWriter writes one JSON object per line. Non-finite floats become the strings "NaN",
+// "Infinity" and "-Infinity". Decimals are numbers with all their digits. Binary values are base64.
+// JSON values are embedded unchanged.
 type ndjsonWriter struct {
 	names [][]byte // `"name":`
 	out   *bufio.Writer

@@ -1,6 +1,6 @@
 package query
 
-// JSON columns as strings, for Parquet files: Polars refuses Parquet's type for JSON.
+// Converts JSON columns to strings for Parquet files, because Polars rejects Parquet's JSON type.
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// JSONAsStrings returns b with strings in place of JSON. It copies no values.
+// JSONAsStrings returns b with its JSON columns retyped as strings. It copies no values.
 func JSONAsStrings(b *batch.Batch) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
 	for i := range out.Columns {

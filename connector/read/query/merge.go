@@ -1,6 +1,6 @@
 package query
 
-// Merge: many ordered streams in one order.
+// The k-way merge of ordered streams.
 
 import (
 	"bytes"
@@ -19,8 +19,8 @@ const (
 	mergeBytes = 4 << 20
 )
 
-// Merge gives the rows of several streams in one order. Each stream is ordered by primary key and
-// has the columns fetch. The rows that come out have only columns.
+// Merge merges several streams, each ordered by primary key and with the columns fetch. Its output
+// has only columns.
 type Merge struct {
 	heads   mergeHeap
 	streams []Stream

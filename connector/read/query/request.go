@@ -1,6 +1,6 @@
 package query
 
-// Request: a read as people ask for it. Plan: the same, with the columns of a table.
+// Request is a read as a user specifies it, and Plan is that request bound to a table's columns.
 
 import (
 	"errors"
@@ -17,56 +17,56 @@ import (
 	"nyala/store/where"
 )
 
-// Stream gives batches until io.EOF. The caller closes it once, at any time.
+// Stream returns batches until io.EOF. The caller closes it once, at any time.
 type Stream interface {
 	Next() (*batch.Batch, error)
 	Close() error
 }
 
-// OrderKey asks for rows in the order of their primary key.
+// OrderKey requests rows in primary key order.
 const OrderKey = "key"
 
-// Request is a read as a person asks for it.
+// Request is a read as a user specifies it.
 type Request struct {
-	Columns []string // empty: all
-	Where   []string // conditions as package where reads them, all of which must hold
-	At      int64    // microseconds since 1970; 0: now
-	Since   int64    // microseconds since 1970: only rows that were written after it; 0: all
-	Limit   int64    // rows; 0: all
+	Columns []string // empty means all
+	Where   []string // conditions in the syntax of package where, all of which must hold
+	At      int64    // microseconds since 1970; 0 means now
+	Since   int64    // only rows written after this time, in microseconds since 1970; 0 means all
+	Limit   int64    // rows; 0 means all
 	Order   string   // "" or OrderKey
-	Tablet  uint64   // 0: the whole table
+	Tablet  uint64   // 0 means all tablets
 	Count   bool     // only the number of rows
 	Exact   bool     // Where has the Conditions of another node's Plan; never part of a URL
 }
 
-// Plan is a request whose names and conditions were found in a table.
+// Plan is a request whose names and conditions are resolved against a table.
 type Plan struct {
 	Schema  *schema.Schema
-	Columns []schema.Column    // of the answer, in the order asked for
-	Fetch   []schema.Column    // to read: Columns, those that Rest needs, and those of the key for reads in key order
-	Where   []rowset.Predicate // that each tablet evaluates
+	Columns []schema.Column    // of the response, in the requested order
+	Fetch   []schema.Column    // columns to read: Columns, those that Rest needs, and the key for ordered reads
+	Where   []rowset.Predicate // evaluated by each tablet
 	// Conditions are Where as text, for another node.
 	Conditions []string
-	// Rest is the part of the conditions that tablets do not evaluate; nil: none.
+	// Rest is the part of the conditions that tablets do not evaluate, or nil.
 	Rest *where.Condition
 	all  *where.Condition // Where and Rest
 
 	repeated error
 }
 
-// Repeated returns an error if the plan has a column twice. Bind rejects more repeats than that, for
-// each multiplies the memory of a read. It allows one because `nyala scan --newest` sends one.
+// Repeated returns an error if the plan has a column twice. Bind rejects further repeats, because
+// each multiplies a read's memory. It allows one because `nyala scan --newest` sends one.
 func (p *Plan) Repeated() error { return p.repeated }
 
-// ParseTime reads a point in time as people write it. It returns microseconds since 1970, or 0 for
-// an empty text.
+// ParseTime parses a time as users write it. It returns microseconds since 1970, or 0 for empty
+// text.
 func ParseTime(text string) (int64, error) {
 	if strings.TrimSpace(text) == "" {
 		return 0, nil
 	}
 	at, err := where.TimeOf(text, time.Now())
 	if err == nil && at <= 0 {
-		err = errors.New("want a time after 1970, as 2026-11-20T10:00:00Z")
+		err = errors.New("want a time after 1970, such as 2026-11-20T10:00:00Z")
 	}
 	if err != nil {
 		return 0, fmt.Errorf("query: time %q: %w", text, err)
@@ -74,7 +74,7 @@ func ParseTime(text string) (int64, error) {
 	return at, nil
 }
 
-// Values writes the request as parameters of a URL.
+// Values encodes the request as URL parameters.
 func (r Request) Values() url.Values {
 	v := url.Values{}
 	set := func(key, value string) {
@@ -97,10 +97,10 @@ func (r Request) Values() url.Values {
 	return v
 }
 
-// Parameters are the names that ParseRequest takes.
+// Parameters are the names that ParseRequest accepts.
 var Parameters = []string{"columns", "where", "at", "since", "limit", "order", "tablet", "count"}
 
-// ParseRequest reads the parameters of a URL.
+// ParseRequest parses URL parameters.
 func ParseRequest(v url.Values) (r Request, err error) {
 	for _, list := range v["columns"] {
 		for _, c := range strings.Split(list, ",") {
@@ -137,7 +137,7 @@ func ParseRequest(v url.Values) (r Request, err error) {
 	return r, nil
 }
 
-// Bind finds the columns and conditions of a request in a table. Its error names what is wrong.
+// Bind resolves a request's columns and conditions against a table's schema.
 func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 	p := &Plan{Schema: s}
 	for _, name := range r.Columns {
@@ -149,7 +149,7 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 			if p.repeated != nil {
 				return nil, p.repeated
 			}
-			p.repeated = fmt.Errorf("query: column %s is asked for twice: name each column once", s.Columns[i].Name)
+			p.repeated = fmt.Errorf("query: column %s is requested twice: name each column once", s.Columns[i].Name)
 		}
 		p.Columns = append(p.Columns, s.Columns[i])
 	}
@@ -200,8 +200,8 @@ func (p *Plan) bindWhere(table string, r Request) error {
 	return nil
 }
 
-// RangeBounds returns which values of the range column fulfil the conditions: low to high, both
-// included. ok is false if none does.
+// RangeBounds returns the inclusive bounds of the range column's values that satisfy the
+// conditions. ok is false if no value does.
 func (p *Plan) RangeBounds() (low, high int64, ok bool) {
 	low, high = -1<<63, 1<<63-1
 	if p.Schema.Range != nil {
@@ -210,8 +210,9 @@ func (p *Plan) RangeBounds() (low, high int64, ok bool) {
 	return low, high, low <= high && !p.all.Never()
 }
 
-// Hash returns the hash of all rows that fulfil the conditions: schema.BucketOf maps it to a tablet of
-// each range. ok is false if the conditions do not fix the value of every column that is hashed.
+// Hash returns the hash shared by all rows that satisfy the conditions, which schema.BucketOf maps
+// to one tablet of each range. ok is false unless the conditions fix the value of every hash
+// column.
 func (p *Plan) Hash() (hash uint64, ok bool) {
 	row := batch.NewBuilder(p.Schema.Columns, 1)
 	for _, h := range p.Schema.Hash {

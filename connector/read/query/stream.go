@@ -11,13 +11,13 @@ import (
 	"nyala/store/batch"
 )
 
-// A stream is a row of frames:
+// A stream is a sequence of frames:
 //
 //	4  length n of the entry, little endian; 0: the end; 0xffffffff: an error follows
 //	n  an entry of kind Rows (package batch)
 //
-// An error is 4 bytes of length and its text. A stream that stops without an end or an error was
-// cut: the reader returns ErrCut, so that nobody takes a part for the whole.
+// An error is a 4-byte length followed by its text. A stream that stops without an end or an error
+// was truncated, and the reader returns ErrCut so that a partial result never looks complete.
 
 const (
 	frameEnd   = 0
@@ -25,8 +25,8 @@ const (
 	frameMax   = 256 << 20
 )
 
-// ErrCut says that a stream of rows ended before its end frame.
-var ErrCut = errors.New("the stream of rows was cut")
+// ErrCut means that a stream of rows ended before its end frame.
+var ErrCut = errors.New("the stream of rows was truncated")
 
 // StreamWriter writes batches as frames.
 type StreamWriter struct {
@@ -49,7 +49,7 @@ func (s *StreamWriter) Write(b *batch.Batch) error {
 	return err
 }
 
-// End says that all rows were sent.
+// End signals that all rows were sent.
 func (s *StreamWriter) End() error {
 	var head [4]byte
 	_, err := s.w.Write(head[:])
@@ -71,8 +71,8 @@ type StreamReader struct{ r io.Reader }
 // NewStreamReader reads from r.
 func NewStreamReader(r io.Reader) *StreamReader { return &StreamReader{r} }
 
-// Next returns the next batch, which has memory of its own. It returns io.EOF after the end, ErrCut
-// if the stream stopped before it, and the sender's error if there was one.
+// Next returns the next batch, in newly allocated memory. It returns io.EOF after the end frame,
+// ErrCut if the stream stopped before it, and the sender's error if there was one.
 func (s *StreamReader) Next() (*batch.Batch, error) {
 	n, err := s.length()
 	if err != nil {

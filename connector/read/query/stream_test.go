@@ -29,7 +29,7 @@ func TestStreamRoundTrip(t *testing.T) {
 	if _, err := r.Next(); err != io.EOF {
 		t.Fatalf("got %v, want EOF", err)
 	}
-	// Cut anywhere, it never looks whole.
+	// A stream that is truncated anywhere never looks complete.
 	for cut := range whole {
 		r := NewStreamReader(bytes.NewReader(whole[:cut]))
 		var err error

@@ -1,13 +1,13 @@
 package query
 
-// Times of day and timestamps in requests.
+// Distinguishes wall-clock times from timestamps in requests.
 
 import (
 	"strconv"
 	"strings"
 )
 
-// IsTimeOfDay reports whether a point in time is written as a date or relative to now. A number is a
+// IsTimeOfDay reports whether a time is written as a date or relative to now. A number is a
 // timestamp instead. The two differ while a cluster's timestamps are ahead of its clocks.
 func IsTimeOfDay(text string) bool {
 	text = strings.TrimSpace(text)
