@@ -1,6 +1,6 @@
 package simnet
 
-// Connections with a window, as sockets have.
+// Connections with a socket-like send window.
 
 import (
 	"io"
@@ -10,11 +10,10 @@ import (
 	"time"
 )
 
-// windowBytes is how much one direction of a connection holds before a writer waits, as socket
-// buffers do.
+// windowBytes is how much one direction of a connection buffers before a writer blocks.
 const windowBytes = 256 << 10
 
-// conn is one end of a connection: two pipes, one shared with the other end in each direction.
+// conn is one end of a connection. It shares two pipes with the other end, one per direction.
 type conn struct {
 	n             *Network
 	local, remote string
@@ -26,7 +25,7 @@ type conn struct {
 func (c *conn) Read(p []byte) (int, error)  { return c.in.read(p) }
 func (c *conn) Write(p []byte) (int, error) { return c.out.write(p, c) }
 
-// Close lets the other end read what was written, then the end of the stream.
+// Close lets the other end read the remaining data, followed by EOF.
 func (c *conn) Close() error {
 	c.in.closeReader()
 	c.out.closeWriter()
@@ -34,7 +33,7 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// fail ends both directions at once for both ends.
+// fail immediately breaks both directions, for both ends.
 func (c *conn) fail(err error) {
 	c.in.fail(err)
 	c.out.fail(err)
@@ -66,13 +65,13 @@ type pipe struct {
 		sync.Mutex
 		segments        []segment
 		size            int
-		held            bool // a partition keeps the bytes
+		held            bool // a partition is delaying the bytes
 		eof             bool // the writer closed
 		gone            bool // the reader closed
 		err             error
 		readBy, writeBy time.Time
-		timer           *time.Timer // one for all waits: a message costs two of them
-		due             time.Time   // when it goes off; zero: it does not
+		timer           *time.Timer // shared by all waits, because each message needs two
+		due             time.Time   // when the timer fires; zero if it is not armed
 	}
 }
 
@@ -126,7 +125,7 @@ func (p *pipe) setDeadline(field *time.Time, t time.Time) {
 	p.cond.Broadcast()
 }
 
-// waitLocked waits for a change, but not beyond the earliest of the given times that is set.
+// waitLocked waits for a change, or until the earliest non-zero time.
 func (p *pipe) waitLocked(times ...time.Time) {
 	var first time.Time
 	for _, t := range times {
@@ -142,7 +141,7 @@ func (p *pipe) waitLocked(times ...time.Time) {
 	p.cond.Wait()
 }
 
-// wakeLocked makes those who wait look again at a time, and maybe before.
+// wakeLocked wakes the waiters at the given time, or possibly earlier.
 func (p *pipe) wakeLocked(at time.Time) {
 	switch {
 	case p.mu.timer == nil:
@@ -216,7 +215,7 @@ func (p *pipe) write(b []byte, c *conn) (int, error) {
 	}
 }
 
-// push waits for room and appends a copy of b.
+// push waits for buffer space and appends a copy of b.
 func (p *pipe) push(b []byte, latency, transmission time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -240,7 +239,7 @@ func (p *pipe) push(b []byte, latency, transmission time.Duration) error {
 			if first := p.mu.segments[0].at; expired(first) {
 				p.cond.Broadcast()
 			} else {
-				p.wakeLocked(first) // not at once: whoever reads would only wait again
+				p.wakeLocked(first) // not immediately: the reader would only block again
 			}
 			return nil
 		}

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// Network connects hosts. The zero faults of a new one are none: no latency, no limit of bandwidth,
-// no loss.
+// Network connects hosts. A new one has no latency, bandwidth limit or loss.
 type Network struct {
 	mu struct {
 		sync.Mutex
@@ -23,7 +22,7 @@ type Network struct {
 		bytesPerSecond         int64
 		loss                   float64
 		blocked                map[[2]string]bool // [from, to]: bytes of that direction are held
-		doomed                 map[[2]string]int  // [from, to]: so many writes pass, the next is lost
+		doomed                 map[[2]string]int  // [from, to]: this many writes succeed, and the next is lost
 		far                    map[[2]string]time.Duration
 		hosts                  map[string]*Host
 		conns                  map[*conn]bool
@@ -31,7 +30,7 @@ type Network struct {
 	}
 }
 
-// New returns a network whose random choices follow from the seed.
+// New returns a network whose random choices are determined by the seed.
 func New(seed uint64) *Network {
 	n := &Network{}
 	n.mu.rng = rand.New(rand.NewPCG(seed, 0x5157))
@@ -44,7 +43,7 @@ func New(seed uint64) *Network {
 	return n
 }
 
-// SetLatency makes each write arrive between low and high later than it was made, in order.
+// SetLatency delays each write by between low and high, preserving order.
 func (n *Network) SetLatency(low, high time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -65,15 +64,15 @@ func (n *Network) SetLoss(probability float64) {
 	n.mu.loss = probability
 }
 
-// LoseOne makes one write from one host to the other be lost, after so many that arrive: its
-// connection is reset.
+// LoseOne loses one write between two hosts, after the given number of successful ones, and resets
+// its connection.
 func (n *Network) LoseOne(from, to string, after int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.mu.doomed[[2]string{from, to}] = after
 }
 
-// SetDistance makes each write from one host to the other take so much longer; 0 ends it.
+// SetDistance adds latency to each write from one host to the other. 0 removes it.
 func (n *Network) SetDistance(from, to string, more time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -84,10 +83,10 @@ func (n *Network) SetDistance(from, to string, more time.Duration) {
 	n.mu.far[[2]string{from, to}] = more
 }
 
-// Block holds the bytes that from sends to to, on connections open now and later, until Unblock.
+// Block delays all bytes in one direction, on current and future connections, until Unblock.
 func (n *Network) Block(from, to string) { n.block(from, to, true) }
 
-// Unblock ends Block; what was held arrives.
+// Unblock ends Block, and delivers the delayed bytes.
 func (n *Network) Unblock(from, to string) { n.block(from, to, false) }
 
 func (n *Network) block(from, to string, on bool) {
@@ -168,7 +167,7 @@ func (n *Network) changedLocked() {
 	n.mu.changed = make(chan struct{})
 }
 
-// delay draws the latency of one write, the time its bytes take, and whether it is lost.
+// delay returns the random latency of one write, its transmission time, and whether it is lost.
 func (n *Network) delay(from, to string, size int) (latency, transmission time.Duration, lost bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -206,7 +205,7 @@ func (n *Network) forget(c *conn) {
 	}
 }
 
-// Host is a machine of the network: it listens under its own name and dials others by theirs.
+// Host is a machine on the network. It listens under its own name, and dials others by theirs.
 type Host struct {
 	n    *Network
 	name string
@@ -230,7 +229,7 @@ func (h *Host) Listen() net.Listener {
 	h.n.mu.Lock()
 	defer h.n.mu.Unlock()
 	if h.ln != nil {
-		panic("simnet: " + h.name + " listens already")
+		panic("simnet: " + h.name + " is already listening")
 	}
 	h.ln = &listener{h: h, accepted: make(chan *conn, 128), closed: make(chan struct{})}
 	h.n.changedLocked()
@@ -249,8 +248,7 @@ func (h *Host) Crash() {
 	h.n.reset(func(c *conn) bool { return c.local == h.name || c.remote == h.name })
 }
 
-// Dial connects to the host named addr. It waits while a partition lies between the two, until ctx
-// is done.
+// Dial connects to the host named addr. It blocks while the two are partitioned, until ctx is done.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	n := h.n
 	n.mu.Lock()

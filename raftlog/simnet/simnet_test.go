@@ -167,7 +167,7 @@ func TestLoseOneAndDistance(t *testing.T) {
 			t.Errorf("the write that is lost: %v", err)
 		}
 		if _, err := far.Read(b); !errors.Is(err, errReset) {
-			t.Errorf("read behind it: %v", err)
+			t.Errorf("read after it: %v", err)
 		}
 		near = again(t, n)
 		if _, err := near.Write([]byte("three")); err != nil {

@@ -1,11 +1,11 @@
 package wal
 
-// cache: the newest entries in memory, up to a number of bytes.
+// A size-limited cache of the newest entries.
 
-// cache keeps the newest entries of all groups in memory, up to a number of bytes, and forgets the
-// oldest first. raft reads the end of the log, to replicate and to apply. The cache keeps the
-// caller's own slices, so it copies nothing. It is a list through the cached entries themselves,
-// because entries also leave from its middle when a log is cut. WAL.mu guards it.
+// cache holds the newest entries of all groups, up to a size limit, and evicts the oldest first.
+// raft reads the tail of the log to replicate and to apply. The cache retains the caller's slices
+// without copying. It is an intrusive list, because cutting a log also removes entries from its
+// middle. It is guarded by WAL.mu.
 type cache struct {
 	limit  int64
 	bytes  int64
@@ -21,7 +21,7 @@ type cached struct {
 
 func (c *cached) size() int64 { return recordSize(&c.record) }
 
-// add caches an entry that owner's index has, and makes room for it.
+// add caches an entry that is in owner's index, and evicts older ones as needed.
 func (c *cache) add(owner *GroupLog, r Record) *cached {
 	e := &cached{record: r, owner: owner}
 	if e.size() > c.limit {

@@ -1,17 +1,17 @@
 package wal
 
-// chain: finds the segments that are the log, and its end.
+// chain finds the segments that form the log, and the log's end.
 
 import (
 	"math"
 	"slices"
 )
 
-// chain is the log as the newest valid header gives it.
+// chain is the log as described by the newest valid header.
 type chain struct {
 	images []*image // all slots
 	newest *image   // nil when the log has no segment yet
-	live   []link   // what the newest lists, and itself, by number
+	live   []link   // the newest segment and those that it lists, by number
 	cut    bool     // there are newer segments, which are not part of the log
 }
 
@@ -19,10 +19,10 @@ type chain struct {
 type link struct {
 	liveSegment
 	img    *image // nil when it is missing
-	sealed bool   // all but the newest: its end is known
+	sealed bool   // its end is known; true for all but the newest
 }
 
-// newChain finds the chain, of segments up to a number.
+// newChain finds the chain among the segments numbered up to upTo.
 func newChain(images []*image, upTo uint64) (*chain, *Problem) {
 	c := &chain{images: images}
 	byNumber := map[uint64]*image{}
@@ -31,7 +31,7 @@ func newChain(images []*image, upTo uint64) (*chain, *Problem) {
 			continue
 		}
 		if other := byNumber[img.header.number]; other != nil {
-			return c, img.problem(0, "segment %d, as %s", img.header.number, other.name)
+			return c, img.problem(0, "segment %d is also in %s", img.header.number, other.name)
 		}
 		byNumber[img.header.number] = img
 		if img.header.number > upTo {
@@ -53,19 +53,19 @@ func newChain(images []*image, upTo uint64) (*chain, *Problem) {
 
 // ending is where a walk along the chain found the end of the log.
 type ending struct {
-	broken   bool     // in the middle of the chain
-	missing  bool     // that is, a segment is missing, so that nobody knows what last would be
-	number   uint64   // of the last segment that can be a part of the log
-	scan     *scanner // of the segment where it is; nil if that is missing
+	broken   bool     // the log ends in the middle of the chain
+	missing  bool     // broken by a missing segment, so last is unknown
+	number   uint64   // the last segment that can be part of the log
+	scan     *scanner // for the segment that contains the end; nil if that is missing
 	last     uint64   // sequence of the last valid drain before it
-	problem  *Problem // what is there instead of a next drain; nil for a log without segments
-	leftover bool     // valid drains of the newest segment are behind it, which only PageCache allows
+	problem  *Problem // what was found instead of the next drain; nil for a log without segments
+	leftover bool     // the newest segment has valid drains after the end; only possible with PageCache
 }
 
-// readLog reads the log. Normally it is the chain of the newest header. With PageCache, a power cut
-// may leave that header and lose parts of older segments. Then the log ends at the first lost part,
-// and it is the chain of the header before that place: later headers leave out segments because of
-// records that may be lost.
+// readLog reads the log, which is normally the chain of the newest header. With PageCache, a power
+// failure may keep that header but lose parts of older segments. The log then ends at the first
+// lost part, and is the chain of the last header before it. Later headers may omit segments because
+// of records that were lost.
 func readLog(images []*image) (*chain, *ending, *replay, error) {
 	var first *Problem
 	for upTo := uint64(math.MaxUint64); ; {
@@ -79,7 +79,7 @@ func readLog(images []*image) (*chain, *ending, *replay, error) {
 			first = e.problem
 		}
 		if err == nil && !e.missing {
-			err = c.judge(e, first)
+			err = c.checkEnd(e, first)
 		}
 		if err == nil && !e.broken {
 			err = r.check(c)
@@ -91,15 +91,15 @@ func readLog(images []*image) (*chain, *ending, *replay, error) {
 	}
 }
 
-// walk reads all drains of the log in order, until one is not valid. There always is such a one: if
-// nothing is wrong, it is at the end of the newest segment.
+// walk reads the drains of the log in order, up to the first invalid one. There always is one: in
+// an intact log, it is at the end of the newest segment.
 func (c *chain) walk(visit func(l link, d *drainImage) error) (*ending, error) {
 	e := &ending{}
 	for _, l := range c.live {
 		e.broken, e.number, e.scan = l.sealed, l.number, nil
 		if l.img == nil {
 			e.missing = true
-			e.number-- // the end can only be in one before it
+			e.number-- // the end must be in an earlier segment
 			var err error
 			e.problem, err = c.missing(l.number)
 			return e, err
@@ -127,8 +127,8 @@ func (c *chain) walk(visit func(l link, d *drainImage) error) (*ending, error) {
 	return e, nil
 }
 
-// missing says where a segment should be: in the file that has drains of it behind a damaged
-// header, if there is one.
+// missing reports a missing segment. If a file with a corrupt header contains its drains, the
+// problem names that file.
 func (c *chain) missing(number uint64) (*Problem, error) {
 	problem := c.newest.problem(0, "segment %d, which it lists, is missing", number)
 	for _, img := range c.images {
@@ -147,13 +147,13 @@ func (c *chain) missing(number uint64) (*Problem, error) {
 	return problem, nil
 }
 
-// judge tells the end of a log from damage. Bytes behind the last valid drain may be missing if
-// they were never synced: that is the end. But if any valid header says that more had been synced
-// when it was written, something durable is lost: that is damage.
+// checkEnd distinguishes the end of the log from corruption. Bytes after the last valid drain may
+// be missing because they were never synced, which is a normal end. If any valid header says that
+// more had been synced, durable data is lost, which is corruption.
 //
-// If all is well, judge reads only the rest of the newest segment, and files without a header.
-// Headers in other files are of older lives, or were verified.
-func (c *chain) judge(e *ending, first *Problem) error {
+// For an intact log, checkEnd reads only the rest of the newest segment, and the files without a
+// header. Headers in other files are from earlier uses of the slot, or were already verified.
+func (c *chain) checkEnd(e *ending, first *Problem) error {
 	thorough := e.broken || c.cut
 	for _, img := range c.images {
 		from := int64(0)
@@ -184,23 +184,23 @@ func (c *chain) judge(e *ending, first *Problem) error {
 	return nil
 }
 
-// damage names the place where the log ends too early, as a header at an offset of img proves.
-// first is the first place that cannot be read. If there is none, img itself has lost its header
-// and is the place.
+// damage reports where the log ends too early, as proved by the header at an offset of img. first
+// is the first unreadable position. If there is none, img itself has lost its header and is
+// reported.
 func (c *chain) damage(first *Problem, img *image, at int64) error {
 	if img.header == nil && !c.cut {
-		return *img.problem(0, "the header is lost of a segment that was synced, as its drain at %d says: %v", at, img.why)
+		return *img.problem(0, "lost the header of a synced segment, according to its drain at %d: %v", at, img.why)
 	}
 	if first == nil {
-		return *img.problem(at, "something was synced, but the log is empty")
+		return *img.problem(at, "data was synced, but the log is empty")
 	}
 	return *first
 }
 
-// maxNumber returns the highest segment number that there ever was. A damaged header counts: half
-// of it may be lost in one power cut, and made whole by the next one, when it tears another header
-// that was written over it and has the same list. Then two segments would have one number. But no
-// more than there are files, because the damage may be to the number.
+// maxNumber returns the highest segment number ever used. A corrupt header counts: one power
+// failure may lose half of it, and the next may complete it again by tearing a newer header with
+// the same list. Two segments would then have the same number. A corrupt header can raise the
+// result by at most the number of files, because the number itself may be corrupt.
 func (c *chain) maxNumber() uint64 {
 	highest := uint64(0)
 	for _, img := range c.images {

@@ -29,7 +29,7 @@ func take(t testing.TB, fsys vfs.FS) snapshot {
 	return s
 }
 
-// restore makes a file system of a snapshot, with one file replaced.
+// restore creates a file system from a snapshot, with one file replaced.
 func (s snapshot) restore(t testing.TB, name string, data []byte) *vfs.Mem {
 	t.Helper()
 	m := vfs.NewMem()
@@ -51,8 +51,8 @@ func (s snapshot) restore(t testing.TB, name string, data []byte) *vfs.Mem {
 	return m
 }
 
-// wornLog makes a closed log of several segments in recycled slots, and returns it with what each
-// group has.
+// wornLog creates a closed log of several segments in recycled slots, and returns it with each
+// group's entries.
 func wornLog(t testing.TB) (snapshot, map[uint64][]Record, Options) {
 	t.Helper()
 	return wornLogOf(t, 30)
@@ -93,7 +93,8 @@ func readsAs(t testing.TB, w *WAL, have map[uint64][]Record) {
 	}
 }
 
-// region is a part of a file whose damage must be found, and named by its offset.
+// region is a part of a file in which corruption must be detected, and reported at the offset
+// named.
 type region struct{ from, to, named int64 }
 
 // vital returns the regions of each file on which the log depends.
@@ -113,7 +114,7 @@ func vital(t testing.TB, s snapshot) map[string][]region {
 	}
 	_, err = c.walk(func(l link, d *drainImage) error {
 		if d.flags&flagClose != 0 {
-			return nil // it is only the proof of the others
+			return nil // it only proves that the others were synced
 		}
 		add := func(from, to, named int64) {
 			regions[l.img.name] = append(regions[l.img.name], region{from, to, named})
@@ -131,8 +132,8 @@ func vital(t testing.TB, s snapshot) map[string][]region {
 	return regions
 }
 
-// TestFlippedBits flips a bit at many places of a log. Where the log depends on it Open names the
-// place; elsewhere nothing changes. Never does it open a log that has something else.
+// TestFlippedBits flips a bit at many positions of a log. If the log depends on the bit, Open
+// reports the position, and otherwise nothing changes. Open never returns different contents.
 func TestFlippedBits(t *testing.T) {
 	s, have, opts := wornLog(t)
 	regions := vital(t, s)
@@ -176,7 +177,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// TestMissingFiles removes files, or cuts their ends off.
+// TestMissingFiles removes or truncates files.
 func TestMissingFiles(t *testing.T) {
 	s, have, opts := wornLog(t)
 	regions := vital(t, s)
@@ -187,7 +188,7 @@ func TestMissingFiles(t *testing.T) {
 			w, err := Open(s.restore(t, name, rest), "/wal", opts)
 			switch {
 			case name+":" == newest && err == nil:
-				check(t, w.Close()) // the newest segment, or its end, can go without a trace
+				check(t, w.Close()) // the loss of the newest segment, or of its end, is undetectable
 			case needed && !errors.Is(err, ErrCorrupt):
 				t.Fatalf("%s cut to %d: %v", name, len(rest), err)
 			case !needed:
@@ -215,8 +216,8 @@ func dump(t testing.TB, fsys vfs.FS) string {
 	return out.String()
 }
 
-// TestTornTail cuts the power in the middle of a drain: it is there as a whole or not at all, and
-// the log goes on from there.
+// TestTornTail cuts the power in the middle of a drain. The drain survives completely or not at
+// all, and the log continues from there.
 func TestTornTail(t *testing.T) {
 	seen := map[uint64]int{}
 	for seed := range uint64(300) {
@@ -253,8 +254,8 @@ func TestTornTail(t *testing.T) {
 	}
 }
 
-// TestStaleTail has drains of a slot's former life exactly where the next drain of its present one
-// would be: valid by themselves, but not of this life.
+// TestStaleTail leaves valid drains from a slot's previous use exactly where the current segment's
+// next drain would be.
 func TestStaleTail(t *testing.T) {
 	opts := Options{SegmentBytes: 5 * pageSize, SpareSegments: 1, Salt: salts()}
 	m := vfs.NewMem()
@@ -285,8 +286,8 @@ func TestStaleTail(t *testing.T) {
 	check(t, w.Close())
 }
 
-// TestForeignRecord puts a record that is valid by itself, of the same segment and size, into a
-// drain that was not written with it: so could a torn drain be patched with what was there before.
+// TestForeignRecord puts a valid record of the same segment and size into a drain that was written
+// without it. A torn drain could be mixed with old data in this way.
 func TestForeignRecord(t *testing.T) {
 	m := vfs.NewMem()
 	w := open(t, m, small())
@@ -320,8 +321,8 @@ func TestDuplicateSegment(t *testing.T) {
 	}
 }
 
-// TestNumberOfDamagedHeader has a header of which a power cut left the first half: its number is
-// not given again, because a second power cut can make it whole.
+// TestNumberOfDamagedHeader has a header of which only the first half survived a power failure. Its
+// number is not reused, because a second failure could complete the header.
 func TestNumberOfDamagedHeader(t *testing.T) {
 	s, have, opts := wornLog(t)
 	m := s.restore(t, "", nil)
@@ -329,7 +330,7 @@ func TestNumberOfDamagedHeader(t *testing.T) {
 	check(t, err)
 	c, _ := newChain(images, math.MaxUint64)
 	half := segmentHeader{identity: identity{number: c.maxNumber() + 1, salt: 5}, first: 99}
-	for i := range uint64(40) { // so many that they end with a sector, behind which the next header may differ
+	for i := range uint64(40) { // enough to end at a sector boundary, after which the next header may differ
 		half.live = append(half.live, liveSegment{i + 1, 4096, i})
 	}
 	closeImages(images)
@@ -337,7 +338,7 @@ func TestNumberOfDamagedHeader(t *testing.T) {
 	next.number, next.live = half.number+1, append(slices.Clone(half.live), liveSegment{half.number, 4096, 99})
 	page := append(half.encode()[:512], next.encode()[512:1024]...)
 	if h, err := parseSegmentHeader(append(page, make([]byte, pageSize-1024)...)); err != nil || h.number != half.number {
-		t.Fatalf("two halves do not make a whole: %v", err)
+		t.Fatalf("the two halves do not form a valid header: %v", err)
 	}
 
 	f, err := m.Create("/wal/00000099.wal")
@@ -355,7 +356,7 @@ func TestNumberOfDamagedHeader(t *testing.T) {
 	check(t, w.Close())
 }
 
-func TestVersion(t *testing.T) {
+func TestNewerVersionIsRejected(t *testing.T) {
 	s, _, opts := wornLog(t)
 	for name := range vital(t, s) {
 		data := bytes.Clone(s[name])
@@ -367,7 +368,8 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// TestCheck reports several damages at once, each with its place, and changes nothing.
+// TestCheck: Check reports several corruptions at once, each with its position, and changes
+// nothing.
 func TestCheck(t *testing.T) {
 	s, _, _ := wornLog(t)
 	m := s.restore(t, "", nil)
@@ -399,10 +401,9 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestDamagedFiles zeroes pages, appends garbage, and puts older copies in the place of files: of
-// one, and of all. The log is refused with the place, or it has what it had; or, where the newest
-// segment or all of it is an older one, it ends earlier. It never has a hole, and never anything
-// else.
+// TestDamagedFiles zeroes pages, appends garbage, and replaces one or all files with older copies.
+// The log is either rejected with the position, or intact. It may end earlier only if the newest
+// segment or the entire log is an older copy. It never has a hole or different contents.
 func TestDamagedFiles(t *testing.T) {
 	older, _, _ := wornLogOf(t, 22)
 	s, have, opts := wornLogOf(t, 30)
@@ -416,7 +417,7 @@ func TestDamagedFiles(t *testing.T) {
 			if !errors.Is(err, ErrCorrupt) || !errors.As(err, &p) || p.File == "" {
 				t.Fatalf("%s of %s: %v", what, name, err)
 			}
-			found[what+": refused"]++
+			found[what+": rejected"]++
 			return
 		}
 		defer func() { check(t, w.Close()) }()
@@ -432,7 +433,7 @@ func TestDamagedFiles(t *testing.T) {
 				}
 			}
 		}
-		found[what+": whole"]++
+		found[what+": intact"]++
 	}
 	for name, data := range s {
 		for at := 0; at < len(data); at += pageSize {
@@ -453,7 +454,7 @@ func TestDamagedFiles(t *testing.T) {
 	}
 	try("older copy of all", "", older.restore(t, "", nil))
 	t.Log(found)
-	for _, what := range []string{"zeroed page: refused", "zeroed page: whole", "older copy: refused", "another's copy: refused", "garbage: whole"} {
+	for _, what := range []string{"zeroed page: rejected", "zeroed page: intact", "older copy: rejected", "another's copy: rejected", "garbage: intact"} {
 		if found[what] == 0 {
 			t.Errorf("%s: never", what)
 		}

@@ -1,6 +1,6 @@
 package wal
 
-// deadline: a time limit for the disk.
+// deadline is a timeout for disk operations.
 
 import (
 	"sync"
@@ -10,10 +10,10 @@ import (
 // deadlineSteps is the number of steps of a deadline.
 const deadlineSteps = 8
 
-// deadline calls a function unless it is stopped within a time. It counts in steps, so that time
-// does not count while the process is stopped or the machine sleeps: after that, one step is
-// overdue, and the disk answers before the next one. With a single timer the node would give up for
-// nothing.
+// deadline calls a function unless it is stopped in time. It counts in steps, so that time during
+// which the process or the machine is suspended does not count. After a resume only one step is
+// overdue, and the disk responds before the next. With a single timer, the node would fail
+// needlessly.
 type deadline struct {
 	step    time.Duration
 	expired func()
@@ -46,7 +46,7 @@ func (d *deadline) look() {
 	}
 }
 
-// stop is called when the disk has answered. The function is not called afterwards, though it may
+// stop is called when the disk has responded. The function is not called afterwards, though it may
 // be running.
 func (d *deadline) stop() {
 	d.mu.Lock()

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// A deadline that is stopped, at whatever step, does not expire; one that is not, does so once, at
-// its limit.
+// A deadline that is stopped at any step does not expire. Otherwise it expires once, at its limit.
 func TestDeadlineSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 800 * time.Millisecond
@@ -29,8 +28,8 @@ func TestDeadlineSteps(t *testing.T) {
 	})
 }
 
-// The time for which nothing of the process runs counts as one step: what was overdue meanwhile
-// comes late, and the others after it.
+// Time during which the process is suspended counts as one step. The overdue step fires late, and
+// the others follow it.
 func TestDeadlineOfAStoppedProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var expired atomic.Bool

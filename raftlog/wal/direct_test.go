@@ -11,11 +11,12 @@ import (
 	"nyala/store/vfs"
 )
 
-// plainFS hides that a file system has direct writes.
+// plainFS hides a file system's support for direct I/O.
 type plainFS struct{ vfs.FS }
 
-// TestDirectIsTheSame writes one log past the page cache and one through it. Not a byte differs.
-func TestDirectIsTheSame(t *testing.T) {
+// TestDirectIOWritesSameBytes writes one log with direct I/O and one without. The files are
+// identical.
+func TestDirectIOWritesSameBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		direct, plain := vfs.NewMem(), vfs.NewMem()
 		calls := map[*vfs.Mem]string{}
@@ -56,9 +57,9 @@ func fsysOf(fsys vfs.FS, rec *vfs.Recorder) vfs.FS {
 	return rec
 }
 
-// TestDisk reads from a real disk, through the page cache, while segments are used again and
-// written past it: whoever reads an entry gets what was written last.
-func TestDisk(t *testing.T) {
+// TestReadsDuringDirectWrites reads from a real disk through the page cache, while segments are
+// recycled and written with direct I/O. Every read returns the latest data.
+func TestReadsDuringDirectWrites(t *testing.T) {
 	const groups, rounds, keep = 3, 150, 12
 	dir := t.TempDir()
 	opts := Options{SegmentBytes: 64 * pageSize, CacheBytes: -1, WriteTimeout: time.Minute}
@@ -94,7 +95,8 @@ func TestDisk(t *testing.T) {
 					return
 				default:
 				}
-				// What another goroutine cuts meanwhile is not found; damage is never seen.
+				// An entry that another goroutine cuts concurrently is not found, but never appears
+				// corrupt.
 				if _, err := g.Get(g.Last()); err != nil && !errors.Is(err, ErrNotFound) {
 					t.Error(err)
 					return

@@ -9,12 +9,12 @@ import (
 	"nyala/store/vfs"
 )
 
-// BenchmarkDisk appends 1 GiB to a real disk, in records of 256 KiB from 4 groups at once, and
-// tells the processor time of the process for it, the tidier's included. That is what a node has
-// less of than the disk has speed. Run it with -benchtime 1x.
+// BenchmarkDisk appends 1 GiB to a real disk, in records of 256 KiB from 4 concurrent groups. It
+// reports the process's CPU time, including the tidier's, because a node runs out of CPU before
+// disk bandwidth. Run it with -benchtime 1x.
 //
-//   - fresh: nothing is cut, every segment is in a file that was made for it.
-//   - recycled: old entries are cut, after a while every file has been used before.
+//   - fresh: nothing is cut, so every segment is in a new file.
+//   - recycled: old entries are cut, so files are soon reused.
 func BenchmarkDisk(b *testing.B) {
 	const warmUp, measured = 512 << 20, 1 << 30
 	for _, bench := range []struct {
@@ -43,7 +43,8 @@ func BenchmarkDisk(b *testing.B) {
 	}
 }
 
-// appendBytes appends so many bytes from 4 goroutines, and lets each group keep so many entries.
+// appendBytes appends the given number of bytes from 4 goroutines, and each group retains keep
+// entries.
 func appendBytes(b *testing.B, w *WAL, bytes int64, keep uint64) {
 	const groups, size = 4, 256 << 10
 	var wg sync.WaitGroup

@@ -15,8 +15,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestOrder pins the calls that make things durable, and their order.
-func TestOrder(t *testing.T) {
+// TestOrderOfFileCalls pins the calls that make things durable, and their order.
+func TestOrderOfFileCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := vfs.NewRecorder(vfs.NewMem())
 		opts := Options{SegmentBytes: 4 * pageSize, SpareSegments: 1, Salt: salts()}
@@ -51,8 +51,8 @@ func TestOrder(t *testing.T) {
 	})
 }
 
-// byGoroutine puts what the writer did in a step before what the tidier did beside it, each in its
-// order: the tidier's calls are those from a create on, but for the writer's on files that exist.
+// byGoroutine sorts a step's calls so that the writer's come before the tidier's, each in their own
+// order. The tidier's are those from a create on, except for the writer's calls on existing files.
 func byGoroutine(calls string) string {
 	var writer, tidier strings.Builder
 	created := ""
@@ -130,7 +130,7 @@ syncdir /wal
 -- close when nothing was written
 `
 
-// TestPoison fails one sync: the log refuses everything from then on and never writes again.
+// TestPoison fails one sync. The log then rejects everything, and never writes again.
 func TestPoison(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
 		rec := vfs.NewRecorder(vfs.NewMem())
@@ -163,7 +163,7 @@ func TestPoison(t *testing.T) {
 	}
 }
 
-// TestPoisonedReads serves what is durable after the poisoning, also from the file.
+// TestPoisonedReads: a poisoned log still serves durable entries, including from disk.
 func TestPoisonedReads(t *testing.T) {
 	faulty := vfs.NewFaulty(vfs.NewMem())
 	opts := small()
@@ -183,7 +183,7 @@ func TestPoisonedReads(t *testing.T) {
 	}
 }
 
-// TestDeadline hangs the disk: who waits is answered after WriteTimeout, and so is Close.
+// TestDeadline hangs the disk. Pending requests fail after WriteTimeout, and Close returns too.
 func TestDeadline(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
 		synctest.Test(t, func(t *testing.T) {
@@ -223,7 +223,7 @@ func TestDeadline(t *testing.T) {
 	}
 }
 
-// TestSlowButInTime is not a hang.
+// TestSlowButInTime: a slow write within the timeout does not count as a hang.
 func TestSlowButInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faulty := vfs.NewFaulty(vfs.NewMem(), vfs.Rule{Op: vfs.OpSync, Delay: 900 * time.Millisecond})
@@ -263,7 +263,8 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-// TestLargeAppend splits what is more than a drain, and writes what is more than a segment.
+// TestLargeAppend: an append larger than a drain is split, and a record larger than a segment is
+// written.
 func TestLargeAppend(t *testing.T) {
 	m := vfs.NewMem()
 	w := open(t, m, small())
@@ -311,7 +312,7 @@ func TestCache(t *testing.T) {
 	check(t, w.Close())
 }
 
-// TestPins says who holds what, and that segments go when nobody does.
+// TestPins checks which group pins which segment, and that unpinned segments are freed.
 func TestPins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -326,7 +327,7 @@ func TestPins(t *testing.T) {
 		if len(pins) != 2 || pins[0].Group != 3 || pins[0].Segment != 1 || pins[0].First != 5 || pins[1].Group != 1 || pins[1].First != 200 {
 			t.Fatalf("pins %v", pins)
 		}
-		// Group 3's one entry holds its segment, but not those behind it.
+		// Group 3's single entry pins its segment, but not the later ones.
 		if s := w.Stats(); s.Segments > 5 || s.LogBytes > 5*8*pageSize {
 			t.Fatalf("%d segments of %d bytes", s.Segments, s.LogBytes)
 		}
@@ -344,7 +345,7 @@ func TestPins(t *testing.T) {
 	})
 }
 
-// TestDump pins the print of a small log.
+// TestDump pins the dump of a small log.
 func TestDump(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

@@ -8,9 +8,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestFillLeavesDisk: the file that is needed next is filled at the disk's speed. The one after it
-// leaves the disk to the writer most of the time.
-func TestFillLeavesDisk(t *testing.T) {
+// TestFillYieldsDisk: the file that is needed next is filled at full speed. The one after it mostly
+// yields the disk to the writer.
+func TestFillYieldsDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, vfs.NewFaulty(vfs.NewMem(), vfs.Rule{Delay: time.Millisecond}), Options{SegmentBytes: 8 << 20})
 		var took [sparesAhead]time.Duration

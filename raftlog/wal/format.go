@@ -1,6 +1,6 @@
 package wal
 
-// The file format in code: headers, records and checksums. doc.go has the bytes.
+// Encoding of headers, records and checksums. doc.go specifies the format.
 
 import (
 	"encoding/binary"
@@ -16,8 +16,8 @@ const (
 	segmentMagic  = "NYALAWAL"
 	drainMagic    = 0x6e417264 // "drAn"
 
-	// pageSize is what drains and headers begin at a multiple of. A page that was synced is never
-	// written again by a later drain, so that a torn write cannot reach what was acknowledged.
+	// pageSize is the alignment of drains and headers. A later drain never rewrites a synced page,
+	// so a torn write cannot damage acknowledged data.
 	pageSize = 4096
 
 	segmentHeaderSize = 64
@@ -37,7 +37,7 @@ func padded(n int64) int64 { return (n + pageSize - 1) &^ (pageSize - 1) }
 
 func aligned(n int) int { return (n + 7) &^ 7 }
 
-// identity is what makes a segment's records its own: the seed of every checksum in it.
+// identity ties records to their segment. It seeds every checksum in the segment.
 type identity struct {
 	number uint64
 	salt   uint64
@@ -50,14 +50,14 @@ func (id identity) seed() uint32 {
 	return crc32.Checksum(b[:], castagnoli)
 }
 
-// liveSegment is how a segment's header speaks of an older segment that is needed.
+// liveSegment is a header's reference to an older segment that is still needed.
 type liveSegment struct {
 	number uint64
 	end    int64  // where its last drain ends, with padding
 	last   uint64 // sequence of its last drain
 }
 
-// segmentHeader begins a segment. Number 0 marks a file that was prepared and never used.
+// segmentHeader starts a segment. Number 0 marks a file that was preallocated and never used.
 type segmentHeader struct {
 	identity
 	first   uint64 // sequence of its first drain
@@ -88,12 +88,12 @@ func (h *segmentHeader) encode() []byte {
 	return b
 }
 
-// segmentHeaderCRC covers the whole padded header but itself.
+// segmentHeaderCRC covers the entire padded header, except for the checksum field.
 func segmentHeaderCRC(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:12], castagnoli), castagnoli, b[16:])
 }
 
-// segmentHeaderLength returns how long the header is that begins with b, 0 if b begins none.
+// segmentHeaderLength returns the length of the header at the start of b, or 0 if there is none.
 func segmentHeaderLength(b []byte) int64 {
 	if len(b) < segmentHeaderSize || string(b[:8]) != segmentMagic {
 		return 0
@@ -127,19 +127,19 @@ func parseSegmentHeader(b []byte) (*segmentHeader, error) {
 	return h, nil
 }
 
-// drainHeader begins a drain: what one write and one sync carry.
+// drainHeader starts a drain, which is the data of one write and one sync.
 type drainHeader struct {
 	identity
 	sequence uint64
 	durable  uint64 // every drain up to this sequence was synced when this one was written
 	length   int64  // from the header's start, without the padding to a page
-	count    int    // records
+	count    int    // number of records
 	records  uint32 // checksum of the header checksums of all records
 	flags    uint32
 	written  int64 // microseconds since 1970
 }
 
-// flagClose marks the drain that a Close writes.
+// flagClose marks the drain that Close writes.
 const flagClose = 1
 
 func (h *drainHeader) encode(b []byte, seed uint32) {
@@ -156,8 +156,8 @@ func (h *drainHeader) encode(b []byte, seed uint32) {
 	order.PutUint32(b[0:], crc32.Update(seed, castagnoli, b[4:drainHeaderSize]))
 }
 
-// parseDrainHeader reads a drain's header by itself: it checks it against the segment and salt
-// that it names, not against those of the file that it stands in.
+// parseDrainHeader parses a drain header in isolation. It verifies the header against the segment
+// and salt that it names, not against those of its file.
 func parseDrainHeader(b []byte) (drainHeader, error) {
 	var h drainHeader
 	if len(b) < drainHeaderSize || order.Uint32(b[4:]) != drainMagic {
@@ -181,13 +181,13 @@ func parseDrainHeader(b []byte) (drainHeader, error) {
 	return h, nil
 }
 
-// recordType says what a record is to the log; Record.Kind is the caller's.
+// recordType is the log's own type of a record. Record.Kind is defined by the caller.
 type recordType uint8
 
 const (
 	entryRecord recordType = 1 // one log entry
-	stateRecord recordType = 2 // the small state of a group, replacing all of what was said before
-	dropRecord  recordType = 3 // the same of a group that was dropped: nothing of it is left
+	stateRecord recordType = 2 // the state of a group, which supersedes all earlier ones
+	dropRecord  recordType = 3 // the state of a dropped group, which has no data left
 )
 
 // rawRecord is a record in the file.
@@ -204,7 +204,7 @@ func recordSize(r *Record) int64 {
 	return int64(recordHeaderSize + aligned(len(r.Data)) + aligned(len(r.Extensions)))
 }
 
-// payloadCRC is not salted, so that it can be computed before the record has its place.
+// payloadCRC is not salted, so that it can be computed before the record is assigned to a segment.
 func payloadCRC(r *Record) uint32 {
 	return crc32.Update(crc32.Checksum(r.Data, castagnoli), castagnoli, r.Extensions)
 }
@@ -225,7 +225,7 @@ func encodeRecordHeader(b []byte, typ recordType, group uint64, r *Record, paylo
 	return crc
 }
 
-// parseRecord reads the record that b begins with. Data and Extensions are parts of b.
+// parseRecord parses the record at the start of b. Data and Extensions alias b.
 func parseRecord(b []byte, seed uint32) (rawRecord, error) {
 	var r rawRecord
 	if len(b) < recordHeaderSize {
@@ -255,15 +255,15 @@ func parseRecord(b []byte, seed uint32) (rawRecord, error) {
 	return r, nil
 }
 
-// groupState is the small state of a group. The newest record of it tells all; entries that come
-// behind it extend it.
+// groupState is a group's bounds and stable values. The newest state record is self-contained, and
+// the entries after it extend it.
 type groupState struct {
-	first, next uint64            // the entries are [first, next); 0, 0: none ever, any may come
+	first, next uint64            // the entries are [first, next); 0, 0 if there never was one, and any index may come next
 	values      map[string][]byte // never changed, only replaced
 	dropped     bool
 }
 
-// record makes the state's record: first in Index, next in Term, the values in Data.
+// record encodes the state as a record: first in Index, next in Term, and the values in Data.
 func (s *groupState) record() (recordType, Record) {
 	data := order.AppendUint32(nil, uint32(len(s.values)))
 	for _, key := range sortedKeys(s.values) {
@@ -281,7 +281,7 @@ func (s *groupState) record() (recordType, Record) {
 
 func sortedKeys(values map[string][]byte) []string { return slices.Sorted(maps.Keys(values)) }
 
-// parseState is the inverse of record. The state keeps nothing of r.
+// parseState is the inverse of record. The result does not alias r.
 func parseState(r *rawRecord) (groupState, error) {
 	s := groupState{first: r.Index, next: r.Term, dropped: r.typ == dropRecord, values: map[string][]byte{}}
 	if s.first > s.next {
@@ -310,7 +310,7 @@ func parseState(r *rawRecord) (groupState, error) {
 		s.values[string(key)] = slices.Clone(value)
 	}
 	if len(b) != 0 {
-		return s, fmt.Errorf("group state: %d bytes behind its last value", len(b))
+		return s, fmt.Errorf("group state: %d bytes after the last value", len(b))
 	}
 	return s, nil
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzFile lets any bytes be a slot: nothing panics, and what opens can be closed and opened again
-// with the same content.
+// FuzzFile uses arbitrary bytes as a slot. Nothing panics, and a log that opens has the same
+// contents after a reopen.
 func FuzzFile(f *testing.F) {
 	s, _, opts := wornLog(f)
 	for _, data := range s {
@@ -33,7 +33,8 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// FuzzRecord lets any bytes be a record, with the right checksums, so that the lengths are reached.
+// FuzzRecord uses arbitrary bytes as a record, with valid checksums so that the length checks are
+// reached.
 func FuzzRecord(f *testing.F) {
 	r := entry(1, 4, 1, 50)
 	b := make([]byte, recordHeaderSize+aligned(50)+aligned(len(r.Extensions)))

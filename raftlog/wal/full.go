@@ -1,6 +1,7 @@
 package wal
 
-// A full disk: the writer waits for room, and some files are kept for giving others back.
+// Handling of a full disk: the writer waits for free space, and reserves files so that it can free
+// others.
 
 import (
 	"fmt"
@@ -11,36 +12,36 @@ import (
 	"nyala/store/vfs"
 )
 
-// A full disk is no failure of the log. The writer waits, and with it all who wait for an answer:
-// raft panics if a term is not stored, and a leader that gets an error steps down, only to write
-// more for the next election. What the writer does again it writes whole, from the segment's header
-// or the start of the drain on, and syncs all of that. So nothing hangs on what a failed write or
-// sync has left.
+// A full disk does not fail the log. The writer blocks, and so do its callers. Returning an error
+// would be worse: raft panics if it cannot store a term, and a leader that gets an error steps
+// down, only to write more in the next election. A retry rewrites and syncs everything from the
+// segment's header or the start of the drain, so nothing depends on what a failed write or sync
+// left in the file.
 //
-// A file is free for use again when the header of a later segment is synced, which needs a file. So
-// on a full disk two spare files are kept, and the log comes on as soon as its groups need less of it.
-// The last one is taken only for a segment that sets another one free, and the one before it for the
-// cut of a log, which must be written first. A log that was just opened may take both: without what a
-// node writes when it starts, no group has a leader that could give anything back.
+// A file can be reused only once the header of a later segment is synced, and that segment needs a
+// file. So on a full disk, two spare files are reserved, and the log resumes as soon as its groups
+// need less of it. The last spare is used only for a segment that frees another, and the second to
+// last only to record a cut, which must be written first. A newly opened log may use both: without
+// the node's startup writes, no group has a leader that could free anything.
 const keptWhenFull = 2
 
-// roomPause is how long the writer waits before it tries a full disk again.
-const roomPause = time.Second
+// fullPause is how long the writer waits before it retries on a full disk.
+const fullPause = time.Second
 
-// awaitRoom is called when a write found no room. It waits, and tells whether to write again.
-func (w *WAL) awaitRoom(err error) bool {
+// awaitSpace is called when a write failed on a full disk. It waits, and reports whether to retry.
+func (w *WAL) awaitSpace(err error) bool {
 	w.mu.Lock()
 	w.mu.stats.Full = err
-	failed := w.mu.err != nil // the deadline has answered
+	failed := w.mu.err != nil // the deadline has already failed the requests
 	w.mu.Unlock()
 	if failed {
 		return false
 	}
 	if w.opts.OnSlow != nil {
-		w.opts.OnSlow() // others can lead meanwhile
+		w.opts.OnSlow() // other nodes can lead in the meantime
 	}
 	signal(w.tidy)
-	timer := time.NewTimer(w.opts.roomPause)
+	timer := time.NewTimer(w.opts.fullPause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -51,13 +52,13 @@ func (w *WAL) awaitRoom(err error) bool {
 	return true
 }
 
-// Hurry makes a write fail that finds no room, now or later, and with it the log. It is for a node
-// that is about to end: whoever waits for the log must get an answer.
+// Hurry makes current and future writes to a full disk fail the log instead of waiting. A node
+// calls it before it shuts down, so that no caller stays blocked.
 func (w *WAL) Hurry() { w.hurryOnce.Do(func() { close(w.hurry) }) }
 
-// spareAllowed tells whether the writer may begin a segment in a spare file.
+// spareAllowed reports whether the writer may start a segment in a spare file.
 func (w *WAL) spareAllowed() bool {
-	full := w.checkRoom() != nil
+	full := w.checkSpace() != nil
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	keep := 0
@@ -71,15 +72,15 @@ func (w *WAL) spareAllowed() bool {
 	return len(w.mu.spares) > keep
 }
 
-// freesFileLocked tells whether the next segment will set a file free.
+// freesFileLocked reports whether starting the next segment will free a file.
 func (w *WAL) freesFileLocked() bool {
 	return len(w.writer.quarantine) > 0 ||
 		slices.ContainsFunc(w.mu.segments, func(s *segment) bool { return s.refs == 0 && s.last >= s.first })
 }
 
-// checkRoom returns an error if the disk has no room for another file. To fill it until the disk is
-// full would take the room from those who need less.
-func (w *WAL) checkRoom() error {
+// checkSpace returns an error if the disk has no space for another file. Filling the disk with a
+// partial file would take the space from smaller writes.
+func (w *WAL) checkSpace() error {
 	space, err := vfs.SpaceOf(w.fs, w.dir)
 	if err == nil && space.Free < w.opts.SegmentBytes {
 		return fmt.Errorf("wal: create a file in %s: %d bytes free, want %d: %w", w.dir, space.Free, w.opts.SegmentBytes, syscall.ENOSPC)

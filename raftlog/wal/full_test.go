@@ -11,8 +11,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// fill appends to a group until the disk is full, and returns how many entries are acknowledged and
-// the answer that the next one waits for.
+// fill appends to a group until the disk is full. It returns the number of acknowledged entries,
+// and the channel for the blocked append's result.
 func fill(t *testing.T, w *WAL, id uint64, size int) (last uint64, waiting chan error) {
 	t.Helper()
 	g := w.Group(id)
@@ -43,8 +43,8 @@ func wantWaiting(t *testing.T, w *WAL, answer chan error) {
 	}
 }
 
-// TestFullDisk: an append that finds no room waits, and goes on when there is some. What was
-// acknowledged is there after a crash at the full disk, and the log opens there.
+// TestFullDisk: an append to a full disk waits, and continues once there is space. Acknowledged
+// entries survive a crash on the full disk, and the log opens on it.
 func TestFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
@@ -63,11 +63,11 @@ func TestFullDisk(t *testing.T) {
 		<-waiting
 
 		w = open(t, m, small())
-		synctest.Wait() // the tidier has found no room
+		synctest.Wait() // the tidier has found no space
 		wantEntries(t, w.Group(1), entries(1, 1, last, 1, 3000))
-		check(t, w.Group(2).Set("term", []byte("2"))) // in the file that is kept
+		check(t, w.Group(2).Set("term", []byte("2"))) // in the reserved file
 		check(t, w.Group(1).CutBelow(last+1))
-		for next := w.Group(1).Next(); next < last+200; next++ { // which gives room back
+		for next := w.Group(1).Next(); next < last+200; next++ { // which frees space
 			check(t, w.Group(1).Append(entries(1, next, next, 1, 3000)))
 			check(t, w.Group(1).CutBelow(next))
 		}
@@ -75,10 +75,10 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// TestFullDiskGivesBack: a log comes on as soon as its groups need less of it, though the disk has
-// no room for another file. Without the one that is kept there was no way to begin a segment, and so
-// none to set the others free.
-func TestFullDiskGivesBack(t *testing.T) {
+// TestFullDiskFreesSegments: a log resumes as soon as its groups need less of it, even if the disk
+// has no space for another file. Without the reserved file it could not start a segment, and so
+// could not free the others.
+func TestFullDiskFreesSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()
 		m.SetTotal(12 * 8 * pageSize)
@@ -95,7 +95,7 @@ func TestFullDiskGivesBack(t *testing.T) {
 	})
 }
 
-// TestFullDiskHurry: a node that ends while its disk is full gets its answers.
+// TestFullDiskHurry: pending requests return when a node stops with a full disk.
 func TestFullDiskHurry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

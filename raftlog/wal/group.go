@@ -10,39 +10,39 @@ import (
 	"nyala/offsets/assert"
 )
 
-// GroupLog is the log of one group, and its stable values. Its methods may be called from any
-// goroutine; those that write take effect in the order in which they were called.
+// GroupLog is the log and the stable values of one group. Its methods are safe for concurrent use,
+// and writes take effect in call order.
 type GroupLog struct {
 	wal *WAL
 	id  uint64
 
-	// What is durable; WAL.mu guards it. Entries below first were cut, and are kept until the
-	// record that says so is durable.
+	// The durable state, guarded by WAL.mu. Entries below first were cut, and are kept until the
+	// record of the cut is durable.
 	first, next uint64 // [first, next) can be read
 	base        uint64 // index of entries[0]
 	entries     []position
 	values      map[string][]byte
-	state       *segment // that has the newest record of the group's state; nil for none
+	state       *segment // holds the group's newest state record; nil if there is none
 	dropped     bool
-	dropSegment uint64 // where it was dropped: older segments may have records of it
-	dirty       bool   // is in WAL.mu.dirty
+	dropSegment uint64 // the segment in which it was dropped; older ones may still have its records
+	dirty       bool   // it is listed in WAL.mu.dirty
 
-	// What will be durable after the current drain. Only the writer uses it.
+	// The state that will be durable after the current drain. Owned by the writer.
 	planned      groupState
-	statePlanned bool // the current drain has the group's state
+	statePlanned bool // the current drain contains the group's state
 }
 
 // position is where an entry is in the files.
 type position struct {
 	segment *segment
 	offset  int64
-	size    int32   // of at most recordBytesMax
-	kind    uint8   // of the record
-	cached  *cached // nil when it must be read
+	size    int32   // at most recordBytesMax
+	kind    uint8   // Record.Kind
+	cached  *cached // nil if it must be read from disk
 }
 
-// Append writes entries and returns when they are durable. The first one must follow the last one
-// that the log had, see TruncateAfter and Reset; in a log that never had one it may be any.
+// Append writes entries and returns when they are durable. The first must follow the log's last
+// entry; see TruncateAfter and Reset. In a log that never had an entry, any index is allowed.
 func (g *GroupLog) Append(records []Record) error {
 	if len(records) == 0 {
 		return nil
@@ -56,7 +56,7 @@ func (g *GroupLog) Append(records []Record) error {
 			return fmt.Errorf("wal: group %d: append %d: %d bytes, want at most %d",
 				g.id, records[i].Index, recordSize(&records[i]), recordBytesMax)
 		}
-		// Callers do this in parallel; the writer could not.
+		// Callers compute checksums in parallel, which the single writer could not.
 		r.sums[i] = payloadCRC(&records[i])
 	}
 	return g.wal.do(r)
@@ -67,7 +67,8 @@ func (g *GroupLog) TruncateAfter(index uint64) error {
 	return g.wal.do(&request{group: g, kind: truncateRequest, index: index})
 }
 
-// Reset removes all entries, and returns when that is durable. The next one appended is first.
+// Reset removes all entries, and returns when that is durable. The next entry must have index
+// first.
 func (g *GroupLog) Reset(first uint64) error {
 	return g.wal.do(&request{group: g, kind: resetRequest, index: first})
 }
@@ -77,21 +78,21 @@ func (g *GroupLog) Set(key string, value []byte) error {
 	return g.wal.do(&request{group: g, kind: setRequest, key: key, value: slices.Clone(value)})
 }
 
-// Value returns what Set stored, nil if there is nothing. It must not be changed.
+// Value returns what Set stored, or nil. The caller must not modify it.
 func (g *GroupLog) Value(key string) []byte {
 	g.wal.mu.Lock()
 	defer g.wal.mu.Unlock()
 	return g.values[key]
 }
 
-// Drop removes all of a group, entries and values, and returns when that is durable. The group may
-// be used again, it is then a new one.
+// Drop removes a group's entries and values, and returns when that is durable. The id may be reused
+// for a new group.
 func (w *WAL) Drop(id uint64) error {
 	return w.do(&request{group: w.Group(id), kind: dropRequest})
 }
 
-// CutBelow removes the entries below index, or all if there are no others. They are gone at once,
-// but the cut becomes durable only with the next write: after a crash some may be back.
+// CutBelow removes the entries below index, which may be all of them. The cut is visible
+// immediately, but becomes durable only with the next write, so entries may reappear after a crash.
 func (g *GroupLog) CutBelow(index uint64) error {
 	w := g.wal
 	w.mu.Lock()
@@ -112,7 +113,7 @@ func (g *GroupLog) CutBelow(index uint64) error {
 	return nil
 }
 
-// markLocked makes the next drain write the group's state.
+// markLocked schedules the group's state for the next drain.
 func (w *WAL) markLocked(g *GroupLog) {
 	if !g.dirty {
 		g.dirty = true
@@ -140,14 +141,14 @@ func (g *GroupLog) Last() uint64 {
 	return g.next - 1
 }
 
-// Next returns the index that the next entry must have, 0 when it may be any.
+// Next returns the index that the next entry must have, or 0 if any is allowed.
 func (g *GroupLog) Next() uint64 {
 	g.wal.mu.Lock()
 	defer g.wal.mu.Unlock()
 	return g.next
 }
 
-// Get returns an entry, from memory or from the file. It returns ErrNotFound as it is.
+// Get returns an entry, from the cache or from disk. It returns ErrNotFound unwrapped.
 func (g *GroupLog) Get(index uint64) (Record, error) {
 	p, ok := g.find(index)
 	if !ok {
@@ -160,7 +161,7 @@ func (g *GroupLog) Get(index uint64) (Record, error) {
 	if err == nil {
 		return r, nil
 	}
-	// The entry may have been cut, and its file used for something else, while it was read.
+	// The entry may have been cut, and its file recycled, during the read.
 	if again, ok := g.find(index); !ok || again.segment != p.segment || again.offset != p.offset {
 		return Record{}, ErrNotFound
 	}
@@ -173,7 +174,7 @@ func (g *GroupLog) Kind(index uint64) (kind uint8, ok bool) {
 	return p.kind, ok
 }
 
-// Bytes is the size of the entries from index on in the files.
+// Bytes returns the size on disk of the entries starting at index.
 func (g *GroupLog) Bytes(index uint64) (n int64) {
 	g.wal.mu.Lock()
 	defer g.wal.mu.Unlock()
@@ -183,8 +184,8 @@ func (g *GroupLog) Bytes(index uint64) (n int64) {
 	return n
 }
 
-// Reach returns the last entry up to which the entries from index on have at most so many bytes,
-// and at least index.
+// Reach returns the last index such that the entries from index up to it fit in the given bytes.
+// The result is at least index.
 func (g *GroupLog) Reach(index uint64, bytes int64) uint64 {
 	g.wal.mu.Lock()
 	defer g.wal.mu.Unlock()
@@ -207,8 +208,8 @@ func (g *GroupLog) find(index uint64) (position, bool) {
 	return g.entries[index-g.base], true
 }
 
-// read reads an entry from its file. One buffer serves its header and its bytes, which so begin at
-// a multiple of 8 in memory as they do in the file.
+// read reads an entry from its file. Header and data share one buffer, so the data is 8-byte
+// aligned in memory, as it is in the file.
 func (g *GroupLog) read(p position, index uint64) (Record, error) {
 	b := make([]byte, p.size)
 	if n, err := p.segment.slot.file.ReadAt(b, p.offset); n < len(b) {
@@ -224,7 +225,7 @@ func (g *GroupLog) read(p position, index uint64) (Record, error) {
 	return r.Record, nil
 }
 
-// appendLocked adds an entry behind the last one.
+// appendLocked adds an entry after the last one.
 func (g *GroupLog) appendLocked(r Record, p position) {
 	assert.That(g.next == 0 || r.Index == g.next, "wal: group %d: append %d, want %d", g.id, r.Index, g.next)
 	if g.next == 0 {
@@ -271,8 +272,8 @@ func (g *GroupLog) forgetLocked(p *position) {
 	*p = position{}
 }
 
-// setStateLocked makes a state that is durable in seg the group's. Its first may be behind a cut
-// that came later, unless reset says that nothing of the old log counts.
+// setStateLocked applies a state that is durable in seg. A later cut may have moved first past the
+// state's. That cut is kept, unless reset discards the old log.
 func (g *GroupLog) setStateLocked(s groupState, seg *segment, reset bool) {
 	if reset || s.dropped {
 		g.truncateLocked(0)
@@ -291,7 +292,7 @@ func (g *GroupLog) setStateLocked(s groupState, seg *segment, reset bool) {
 	g.dropped = s.dropped
 }
 
-// moveStateLocked makes seg, nil for none, the segment that is needed for the group's state.
+// moveStateLocked records seg, which may be nil, as the segment that holds the group's state.
 func (g *GroupLog) moveStateLocked(seg *segment) {
 	if g.state != nil {
 		g.state.refs--
@@ -304,7 +305,7 @@ func (g *GroupLog) moveStateLocked(seg *segment) {
 	}
 }
 
-// withValue returns values with one changed.
+// withValue returns a copy of values with one key changed.
 func withValue(values map[string][]byte, key string, value []byte) map[string][]byte {
 	values = maps.Clone(values)
 	if values == nil {

@@ -14,9 +14,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// Dump prints the files of a log readably: each with its segment, its drains and their records, and
-// what stands behind the last one. It changes nothing; of a log that is open elsewhere it shows
-// some state between two writes.
+// Dump prints each file of a log: its segment, its drains and their records, and what follows the
+// last drain. It does not modify the log. If the log is open elsewhere, Dump shows some state
+// between two writes.
 func Dump(fsys vfs.FS, dir string, out io.Writer) error {
 	images, err := openImages(fsys, dir, fsys.Open)
 	if err != nil {
@@ -108,8 +108,8 @@ func dumpRecord(r *rawRecord, out io.Writer) {
 	fmt.Fprintln(out)
 }
 
-// Check verifies every record of the log in a directory and returns what is wrong with it, nothing
-// for a log that Open would take. It changes nothing. The log must not be open elsewhere.
+// Check verifies every record of the log in a directory, without modifying it. It returns no
+// problems if Open would accept the log. The log must not be open elsewhere.
 func Check(fsys vfs.FS, dir string) ([]Problem, error) {
 	images, err := openImages(fsys, dir, fsys.Open)
 	if err != nil {
@@ -131,7 +131,7 @@ func Check(fsys vfs.FS, dir string) ([]Problem, error) {
 		}
 		problems = append(problems, more...)
 	}
-	// What Open would refuse the log for, if it is not among them.
+	// Add the problem for which Open would reject the log, if it is not listed yet.
 	var first Problem
 	if _, _, _, err := readLog(images); errors.As(err, &first) {
 		known := func(p Problem) bool { return p.File == first.File && p.Offset == first.Offset }
@@ -144,8 +144,8 @@ func Check(fsys vfs.FS, dir string) ([]Problem, error) {
 	return problems, nil
 }
 
-// check reads all drains of a segment, also behind those that are damaged, and returns the damage.
-// What is not valid at the end of the newest segment, with nothing behind it, is not damage.
+// check reads all drains of a segment, continuing after corrupt ones, and returns the corruption
+// found. Invalid data at the very end of the newest segment is not corruption.
 func (l *link) check() ([]Problem, error) {
 	s := newScanner(l.img)
 	var problems []Problem
@@ -175,8 +175,8 @@ func (l *link) check() ([]Problem, error) {
 	}
 }
 
-// nextDrain finds the first header of the same life behind the place where the scanner stands, of
-// which the sequence proves that it was synced before that header was written.
+// nextDrain finds the segment's first drain header after the scanner's position that proves that
+// the drain at that position had been synced.
 func (l *link) nextDrain(s *scanner) (*drainImage, error) {
 	var next *drainImage
 	err := l.img.headersFrom(s.at+pageSize, func(at int64, h drainHeader) {
@@ -187,14 +187,14 @@ func (l *link) nextDrain(s *scanner) (*drainImage, error) {
 	return next, err
 }
 
-// Span is what a log has of a group: entries [First, Next), and its stable values.
+// Span is what a log holds for a group: the entries [First, Next), and its stable values.
 type Span struct {
 	First, Next uint64
 	Values      map[string][]byte
 }
 
-// Spans reads a log that is not open, as Open would, and returns what it has of each group. It
-// changes nothing.
+// Spans reads a closed log as Open would, without modifying it, and returns what it holds for each
+// group.
 func Spans(fsys vfs.FS, dir string) (map[uint64]Span, error) {
 	images, err := openImages(fsys, dir, fsys.Open)
 	if err != nil {

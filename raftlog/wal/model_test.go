@@ -39,15 +39,15 @@ func newModelGroup() *modelGroup {
 	return &modelGroup{records: map[uint64]Record{}, values: map[string]string{}}
 }
 
-// wish is an operation of one group, and the states that it may leave behind if it is not
-// acknowledged; the last one is the state if it is.
+// wish is an operation on one group, with the states that it may leave if it is not acknowledged.
+// The last is the state if it is.
 type wish struct {
 	text   string
 	do     func() error
 	states []*modelGroup
 }
 
-// simulation drives one log through many lives.
+// simulation drives one log through many restarts.
 type simulation struct {
 	t      *testing.T
 	rng    *rand.Rand
@@ -145,7 +145,8 @@ func (m *modelGroup) truncate(next uint64) {
 	m.next, m.first, m.low = next, min(m.first, next), min(m.low, next)
 }
 
-// matches tells whether the group in the log is in this state; exactly if no crash came between.
+// matches checks that the log's group is in this state. The match must be exact unless there was a
+// crash.
 func (m *modelGroup) matches(g *GroupLog, crashed bool) error {
 	first, next := g.first, g.next
 	if next != m.next || first > m.first || first < m.low || (!crashed && first != m.first) {
@@ -158,7 +159,7 @@ func (m *modelGroup) matches(g *GroupLog, crashed bool) error {
 		}
 	}
 	if _, err := g.Get(next); err != ErrNotFound {
-		return fmt.Errorf("entry %d behind the last: %v", next, err)
+		return fmt.Errorf("entry %d after the last: %v", next, err)
 	}
 	if first > 0 {
 		if _, err := g.Get(first - 1); err != ErrNotFound {
@@ -173,7 +174,7 @@ func (m *modelGroup) matches(g *GroupLog, crashed bool) error {
 	return nil
 }
 
-// round lets every group do one thing, all at once.
+// round runs one operation on every group concurrently.
 func (s *simulation) round() (open map[uint64][]*modelGroup) {
 	wishes := map[uint64]wish{}
 	errs := map[uint64]error{}
@@ -212,8 +213,8 @@ func (s *simulation) round() (open map[uint64][]*modelGroup) {
 
 var errFault = errors.New("fault")
 
-// life opens the log, checks it, works until a fault or for a while, and ends it in one of the ways
-// in which a process ends.
+// life opens and checks the log, runs operations until a fault or for a while, and ends as a
+// process might.
 func (s *simulation) life(open map[uint64][]*modelGroup, crashed bool) (map[uint64][]*modelGroup, bool) {
 	s.faulty = vfs.NewFaulty(s.mem)
 	s.note("open")
@@ -235,7 +236,7 @@ func (s *simulation) life(open map[uint64][]*modelGroup, crashed bool) (map[uint
 		op := []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir, vfs.OpCreate}[s.rng.IntN(4)]
 		s.faulty.Add(vfs.Rule{Op: op, After: s.rng.IntN(60), Count: 1 + s.rng.IntN(2), Err: errFault, Short: s.rng.IntN(20000)})
 	}
-	for range s.rng.IntN(3) { // the disk is full for a while, which is no fault
+	for range s.rng.IntN(3) { // the disk is temporarily full, which is not a failure
 		op := []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir, vfs.OpCreate}[s.rng.IntN(4)]
 		s.faulty.Add(vfs.Rule{Op: op, After: s.rng.IntN(60), Count: 1 + s.rng.IntN(9), Err: syscall.ENOSPC, Short: s.rng.IntN(20000)})
 	}
@@ -274,7 +275,7 @@ func (s *simulation) end(open map[uint64][]*modelGroup) (map[uint64][]*modelGrou
 	return open, true
 }
 
-// settle finds which of the possible states a group is in, and makes it the model's.
+// settle finds which of the possible states a group is in, and updates the model to it.
 func (s *simulation) settle(id uint64, m *modelGroup, states []*modelGroup, crashed bool) {
 	if states == nil {
 		states = []*modelGroup{m}
@@ -304,7 +305,7 @@ func TestAgainstModel(t *testing.T) {
 			s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 1)), mem: vfs.NewMem(), groups: map[uint64]*modelGroup{}}
 			s.opts = small()
 			s.opts.SpareSegments = s.rng.IntN(4) - 1
-			s.opts.WriteTimeout, s.opts.roomPause = time.Minute, time.Microsecond
+			s.opts.WriteTimeout, s.opts.fullPause = time.Minute, time.Microsecond
 			for id := range uint64(5) {
 				s.groups[id+1] = newModelGroup()
 			}
@@ -318,7 +319,7 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
-// checkFiles closes the log of a last life and has Check and Dump read it.
+// checkFiles opens and closes the log once more, and runs Check and Dump on it.
 func (s *simulation) checkFiles() {
 	w, err := Open(s.mem, "/wal", s.opts)
 	if err != nil {

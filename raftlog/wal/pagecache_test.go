@@ -10,16 +10,16 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestPageCache cuts the power of a log that does not sync. It opens again, and what it has is what
-// it had after one of the operations: a part of the end may be gone, never something in the middle.
-// What a Close or an Open saw stays.
+// TestPageCache cuts the power of a log that does not sync. It reopens in the state after one of
+// the operations: a suffix may be lost, but never something in the middle. Everything that a Close
+// or an Open saw survives.
 func TestPageCache(t *testing.T) {
 	lost, kept := 0, 0
 	for i := range uint64(*seeds) {
 		seed := *seed0 + i
 		s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 3)), mem: vfs.NewMem(), groups: map[uint64]*modelGroup{}}
 		s.opts = small()
-		s.opts.DrainBytes = 1 << 20 // so that each operation is one drain, and there or not
+		s.opts.DrainBytes = 1 << 20 // so that each operation is one atomic drain
 		s.opts.PageCache, s.opts.SpareSegments, s.opts.WriteTimeout = true, s.rng.IntN(4)-1, time.Minute
 		for id := range uint64(3) {
 			s.groups[id+1] = newModelGroup()
@@ -53,7 +53,7 @@ func TestPageCache(t *testing.T) {
 			}
 			s.note("power cut")
 			s.mem = s.mem.Crash(s.rng, []float64{0, 0.3, 0.8, 0.99, 1}[s.rng.IntN(5)])
-			s.wal.Close() // of the dead memory
+			s.wal.Close() // on the crashed file system
 		}
 	}
 	if lost == 0 || kept == 0 {
@@ -69,7 +69,7 @@ func (s *simulation) cloned() map[uint64]*modelGroup {
 	return c
 }
 
-// one does one thing and returns the state after it.
+// one runs one operation and returns the resulting state.
 func (s *simulation) one() map[uint64]*modelGroup {
 	id := 1 + s.rng.Uint64N(uint64(len(s.groups)))
 	w := s.wish(id)
@@ -81,18 +81,18 @@ func (s *simulation) one() map[uint64]*modelGroup {
 	return s.cloned()
 }
 
-// findIn returns the newest state in which all groups of the log are, -1 for none.
+// findIn returns the newest state that matches all groups of the log, or -1.
 func (s *simulation) findIn(history []map[uint64]*modelGroup) int {
 	for i := len(history) - 1; i >= 0; i-- {
-		whole := true
+		complete := true
 		for id, m := range history[i] {
 			err := m.matches(s.wal.Group(id), true)
 			if err != nil {
 				s.note("state %d, group %d: %v", i, id, err)
 			}
-			whole = whole && err == nil
+			complete = complete && err == nil
 		}
-		if whole {
+		if complete {
 			return i
 		}
 	}

@@ -1,6 +1,6 @@
 package wal
 
-// Opens a log: verify, replay, make durable what was read.
+// Opens a log: verifies it, replays it, and syncs what was read.
 
 import (
 	"fmt"
@@ -9,11 +9,11 @@ import (
 	"nyala/store/vfs"
 )
 
-// recover reads the log in w.dir, verifies it, and fills w. Nobody else has w yet, so it needs no
-// lock.
+// recover reads and verifies the log in w.dir, and initializes w. It needs no lock, because w is
+// not shared yet.
 func (w *WAL) recover() error {
 	if err := vfs.MakeDir(w.fs, w.dir); err != nil {
-		return fmt.Errorf("wal: make %s: %w", w.dir, err)
+		return fmt.Errorf("wal: create %s: %w", w.dir, err)
 	}
 	images, err := openImages(w.fs, w.dir, w.fs.OpenFile)
 	if err != nil {
@@ -42,7 +42,7 @@ func (w *WAL) load(images []*image) error {
 	w.adopt(r)
 	w.writer.number, w.writer.sequence, w.mu.durable = c.maxNumber(), e.last, e.last
 	w.writer.switchNow, w.writer.proved = e.leftover || c.cut, r.proved
-	if err := w.settle(c, e); err != nil {
+	if err := w.syncRecovered(c, e); err != nil {
 		return err
 	}
 	w.assignFiles(c)
@@ -67,11 +67,11 @@ func (w *WAL) adopt(r *replay) {
 	}
 }
 
-// settle makes durable what was read, because after the end of a process it may only be in the page
-// cache. It first writes the last drain and the newest header again, as they are: if a sync of the
-// old process failed, the page cache takes them for written although they are not. Writing the same
-// bytes over themselves does no harm, whenever the power goes.
-func (w *WAL) settle(c *chain, e *ending) error {
+// syncRecovered syncs what was read, because after a process crash it may be only in the page
+// cache. It first rewrites the last drain and the newest header unchanged: if the old process's
+// sync failed, the page cache considers them clean although they are not on disk. Overwriting bytes
+// with themselves is safe, even in a power failure.
+func (w *WAL) syncRecovered(c *chain, e *ending) error {
 	if c.newest != nil {
 		if err := rewrite(c.newest.slot, 0, c.newest.header.size()); err != nil {
 			return err
@@ -100,18 +100,19 @@ func rewrite(s *slot, off, n int64) error {
 		_, err = s.file.WriteAt(b[:k], off)
 	}
 	if err != nil {
-		return fmt.Errorf("wal: write %s at %d again: %w", s.name, off, err)
+		return fmt.Errorf("wal: rewrite %s at %d: %w", s.name, off, err)
 	}
 	return nil
 }
 
-// assignFiles gives each file its use: live segment, current segment, or spare. After a cut, the
-// newest header on disk still lists files that are no longer live. They wait for the next header.
+// assignFiles classifies each file as a live segment, the current segment, or a spare. If the chain
+// was cut, the newest header on disk still lists files that are no longer live. They are
+// quarantined until the next header.
 func (w *WAL) assignFiles(c *chain) {
 	if n := len(w.mu.segments); n > 0 {
 		w.writer.segment = w.mu.segments[n-1]
 	}
-	w.mu.usage = usage{since: time.Now(), most: len(c.images)} // before the start, or they would not be there
+	w.mu.usage = usage{since: time.Now(), most: len(c.images)} // the previous run needed them all, or they would not exist
 	inUse := map[*slot]bool{}
 	for _, s := range w.mu.segments {
 		inUse[s.slot] = true

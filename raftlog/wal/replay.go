@@ -1,6 +1,6 @@
 package wal
 
-// replay: finds what the log holds of each group, from all its records.
+// replay reconstructs each group's log from the records.
 
 import (
 	"fmt"
@@ -8,12 +8,11 @@ import (
 	"slices"
 )
 
-// replay carries out the records of a log in the order in which they were written, and so finds
-// what each group has.
+// replay applies the records of a log in write order to reconstruct each group.
 //
-// Segments that nobody needed are gone from the middle of the log. With them went entries that were
-// cut or truncated later, and the states that said so. So on the way a group may seem to jump
-// ahead, to have a hole, or to go back. Only the result must have no hole.
+// Unneeded segments are removed from the middle of the log, along with entries that were later cut
+// or truncated and the states that recorded this. So during the replay, a group may appear to jump
+// ahead, have a hole, or move backwards. Only the final result must be contiguous.
 type replay struct {
 	segments []*segment
 	groups   map[uint64]*replayed
@@ -28,7 +27,7 @@ type replayed struct {
 	runs         []run // ascending, with holes between them
 }
 
-// run is a part of a group's log without a hole.
+// run is a contiguous part of a group's log.
 type run struct {
 	base    uint64
 	entries []position
@@ -36,7 +35,7 @@ type run struct {
 
 func (r *run) end() uint64 { return r.base + uint64(len(r.entries)) }
 
-// drain carries out one drain.
+// drain applies one drain.
 func (r *replay) drain(l link, d *drainImage) error {
 	seg := r.segmentOf(l)
 	for i := range d.records {
@@ -131,8 +130,8 @@ func (g *replayed) release(first uint64) {
 func (r *replay) check(c *chain) error {
 	for _, id := range slices.Sorted(maps.Keys(r.groups)) {
 		g := r.groups[id]
-		whole := len(g.runs) == 1 && g.runs[0].base == g.first && g.runs[0].end() == g.next
-		if !whole && (g.first < g.next || len(g.runs) > 0) {
+		complete := len(g.runs) == 1 && g.runs[0].base == g.first && g.runs[0].end() == g.next
+		if !complete && (g.first < g.next || len(g.runs) > 0) {
 			has := "nothing"
 			if n := len(g.runs); n > 0 {
 				has = fmt.Sprintf("%d parts of [%d, %d)", n, g.runs[0].base, g.runs[n-1].end())

@@ -12,7 +12,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// Problem is damage: a place where the log is not what was written. It is an ErrCorrupt.
+// Problem is corruption: a position at which the log differs from what was written. It wraps
+// ErrCorrupt.
 type Problem struct {
 	File   string // without the directory
 	Offset int64
@@ -21,15 +22,15 @@ type Problem struct {
 
 func (p Problem) Error() string { return fmt.Sprintf("wal: %s at %d: %s", p.File, p.Offset, p.Text) }
 
-// Unwrap makes errors.Is(p, ErrCorrupt) hold.
+// Unwrap returns ErrCorrupt.
 func (p Problem) Unwrap() error { return ErrCorrupt }
 
-// image is a slot as it was found.
+// image is a slot as found on disk.
 type image struct {
 	*slot
 	header *segmentHeader // nil if there is no valid one
-	why    error          // why there is none
-	claim  uint64         // the number in a header that is damaged
+	why    error          // why header is nil
+	claim  uint64         // the segment number in a corrupt header
 }
 
 // openImages opens all slots of a directory with open, by name.
@@ -45,7 +46,7 @@ func openImages(fsys vfs.FS, dir string, open func(string) (vfs.File, error)) ([
 		}
 		img, err := openImage(path.Join(dir, name), name, open)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // the tidier of an open log, which Dump may look at, removed it just now
+			continue // Dump may read an open log, whose tidier has just removed the file
 		}
 		if err != nil {
 			closeImages(images)
@@ -102,21 +103,20 @@ func (img *image) problem(offset int64, format string, args ...any) *Problem {
 	return &Problem{File: img.name, Offset: offset, Text: fmt.Sprintf(format, args...)}
 }
 
-// drainImage is a valid drain as it was found. Its records are parts of a buffer that is used
-// again.
+// drainImage is a valid drain as found on disk. Its records alias a reused buffer.
 type drainImage struct {
 	drainHeader
 	offset  int64
 	records []rawRecord
 }
 
-// scanner reads the drains of one segment, from the first on.
+// scanner reads the drains of one segment in order.
 type scanner struct {
 	img   *image
 	seed  uint32
 	at    int64  // where the next drain begins
 	next  uint64 // its sequence
-	begin int64  // where the last drain began that was read; 0 for none
+	begin int64  // offset of the last drain read, or 0
 	buf   []byte
 }
 
@@ -124,8 +124,8 @@ func newScanner(img *image) *scanner {
 	return &scanner{img: img, seed: img.header.seed(), at: img.header.size(), next: img.header.first}
 }
 
-// read reads the next drain. A drain that is not valid is a Problem, not an error: whether it is
-// damage or the end of the log is for the caller to tell.
+// read reads the next drain. An invalid drain is a Problem, not an error: the caller decides
+// whether it is corruption or the end of the log.
 func (s *scanner) read() (*drainImage, *Problem, error) {
 	head := make([]byte, drainHeaderSize)
 	n, err := readFull(s.img.file, head, s.at)
@@ -179,8 +179,8 @@ func (s *scanner) records(d *drainImage, body []byte) *Problem {
 	return nil
 }
 
-// headersFrom calls visit for each valid drain header at a page boundary from off on, of whatever
-// life of the slot it is.
+// headersFrom calls visit for each valid drain header at a page boundary at or after off, including
+// those from earlier uses of the slot.
 func (img *image) headersFrom(off int64, visit func(at int64, h drainHeader)) error {
 	buf := make([]byte, min(1<<20, max(pageSize, padded(img.size-off))))
 	for off < img.size {

@@ -1,6 +1,6 @@
 package wal
 
-// Files that hold one segment after another, and the tidier that prepares them.
+// Recycled segment files, and the tidier that prepares them.
 
 import (
 	"errors"
@@ -16,20 +16,20 @@ import (
 	"nyala/store/vfs"
 )
 
-// slot is a file that holds the life of one segment after another. What is written over an old life
-// is faster to sync than what makes a file grow: its blocks are there already.
+// slot is a file that is recycled for one segment after another. An overwrite syncs faster than an
+// append, because its blocks are already allocated.
 type slot struct {
 	name string   // without the directory
-	file vfs.File // for reading, and for what recovery writes
+	file vfs.File // for reads, and for the writes of recovery
 
 	// Guarded by its holder: the writer, the tidier, or the lists in WAL.mu.
 	size   int64
-	direct vfs.File // for writing past the page cache; nil: not opened yet; file: not wanted
+	direct vfs.File // for direct I/O; nil until opened; equal to file if direct I/O is not used
 }
 
 const slotSuffix = ".wal"
 
-// slotNumber returns the number in a slot's name, and whether the name is one.
+// slotNumber returns the number in a slot's name, and whether the name is valid.
 func slotNumber(name string) (uint64, bool) {
 	digits, ok := strings.CutSuffix(name, slotSuffix)
 	if !ok || len(digits) < 8 {
@@ -39,7 +39,7 @@ func slotNumber(name string) (uint64, bool) {
 	return n, err == nil
 }
 
-// readFull reads b, or up to the end of the file, and tells a short file from an error.
+// readFull fills b, or reads up to the end of the file. A short file is not an error.
 func readFull(file vfs.File, b []byte, off int64) (int, error) {
 	n, err := file.ReadAt(b, off)
 	if errors.Is(err, io.EOF) {
@@ -48,7 +48,8 @@ func readFull(file vfs.File, b []byte, off int64) (int, error) {
 	return n, err
 }
 
-// close closes all handles. What counts was synced, so that only who removes the file cares.
+// close closes all handles. All relevant data was synced, so the error matters only to a caller
+// that removes the file.
 func (s *slot) close() error {
 	err := s.file.Close()
 	if s.direct != nil && s.direct != s.file {
@@ -57,9 +58,9 @@ func (s *slot) close() error {
 	return err
 }
 
-// openDirect opens a slot for writing, past the page cache if drains are synced: then the copy that
-// would be left in it is of little use, and making it the most expensive part of a write. A file
-// that can not be opened a second time is written through the handle that it has.
+// openDirect opens a slot for writing, with direct I/O if drains are synced. The copy in the page
+// cache is then of little use, and is the most expensive part of a write. If the file cannot be
+// opened a second time, the existing handle is used.
 func (w *WAL) openDirect(s *slot) {
 	if s.direct != nil {
 		return
@@ -73,13 +74,13 @@ func (w *WAL) openDirect(s *slot) {
 	s.direct = s.file
 }
 
-// gatherBytes is the most that one direct write carries: large enough for what the drains of a busy
-// log have, small enough to stay in the processor's cache. The memory for it grows with the drains.
+// gatherBytes is the maximum size of one direct write: large enough for the drains of a busy log,
+// and small enough to stay in the CPU cache. The buffer grows with the drains.
 const gatherFirst, gatherBytes = 64 << 10, 2 << 20
 
-// write writes the buffers, which together begin and end at a multiple of pageSize. A direct write
-// needs them in one piece of aligned memory: that copy, into memory that stays in the processor's
-// cache, costs far less than the one into the page cache.
+// write writes the buffers, which together must start and end at a multiple of pageSize. Direct I/O
+// needs them in one aligned buffer. That copy stays in the CPU cache, and costs far less than one
+// into the page cache.
 func (s *slot) write(bufs [][]byte, off int64, gather *[]byte) (int, error) {
 	if s.direct == s.file {
 		return s.file.WritevAt(bufs, off)
@@ -111,7 +112,7 @@ func (s *slot) write(bufs [][]byte, off int64, gather *[]byte) (int, error) {
 	return total, flush()
 }
 
-// createSlot makes a new, empty file. Its name is not durable yet.
+// createSlot creates an empty file. Its directory entry is not durable yet.
 func (w *WAL) createSlot() (*slot, error) {
 	w.mu.Lock()
 	w.mu.nextSlot++
@@ -125,7 +126,7 @@ func (w *WAL) createSlot() (*slot, error) {
 	return s, nil
 }
 
-// takeSpare returns a file that is ready for a new segment, nil if there is none to take.
+// takeSpare returns a file that is ready for a new segment, or nil if none may be used.
 func (w *WAL) takeSpare() *slot {
 	if !w.spareAllowed() {
 		return nil
@@ -140,7 +141,7 @@ func (w *WAL) takeSpare() *slot {
 	return s
 }
 
-// usage is how many segments the log needed at most, in the window that runs and in the one before.
+// usage is the peak number of live segments in the current and the previous window.
 type usage struct {
 	since        time.Time
 	most, before int
@@ -159,9 +160,9 @@ func (w *WAL) noteUsageLocked() {
 	u.most = max(u.most, len(w.mu.segments))
 }
 
-// sparesMaxLocked is how many free files are kept. A log that is cut needs the room again soon: to
-// remove files and to fill new ones doubles what is written, and a file system that discards the
-// blocks of what is removed holds up syncs meanwhile.
+// sparesMaxLocked returns how many free files to keep. A log that is cut soon needs the space
+// again. Removing files and preallocating new ones would double the writes, and a file system that
+// discards freed blocks delays syncs while it does so.
 func (w *WAL) sparesMaxLocked() int {
 	if !w.opts.sparesFollow {
 		return w.opts.SpareSegments
@@ -169,15 +170,14 @@ func (w *WAL) sparesMaxLocked() int {
 	return max(w.opts.SpareSegments, max(w.mu.usage.most, w.mu.usage.before)+sparesAhead-len(w.mu.segments))
 }
 
-// sparesAhead is how many files are made ready before they are needed. More come from segments that
-// are done with, up to sparesMaxLocked.
+// sparesAhead is how many files are preallocated. Recycled segments add more, up to
+// sparesMaxLocked.
 const sparesAhead = 2
 
-// keepTidy is the tidier goroutine: it makes files that are done with ready to be used again,
-// removes those that are too many, and creates new ones ahead of their use. An error makes it wait
-// until it is called again: the log can be written without spares, only slower, and a disk that is
-// full or broken will tell the writer.
-func (w *WAL) keepTidy() {
+// runTidier is the tidier goroutine. It recycles freed files, removes surplus ones, and
+// preallocates new ones. After an error it waits for the next signal: the log works without spares,
+// only more slowly, and the writer will notice a full or broken disk itself.
+func (w *WAL) runTidier() {
 	defer close(w.tidied)
 	for {
 		more, err := w.tidyOnce()
@@ -197,7 +197,7 @@ func (w *WAL) keepTidy() {
 	}
 }
 
-// tidyOnce does one thing that is to be done, and reports whether there was one.
+// tidyOnce performs one pending task, and reports whether there was one.
 func (w *WAL) tidyOnce() (more bool, err error) {
 	var s *slot
 	var sync, keep, create bool
@@ -210,13 +210,13 @@ func (w *WAL) tidyOnce() (more bool, err error) {
 	case len(w.mu.freed) > 0:
 		s = w.mu.freed[0]
 		w.mu.freed = slices.Delete(w.mu.freed, 0, 1)
-		// A file that one huge record made larger is not worth its room.
+		// Do not keep a file that a huge record has enlarged.
 		keep = spares < most && s.size <= w.opts.SegmentBytes
 	case spares > most:
 		s = w.mu.spares[spares-1]
 		w.mu.spares = w.mu.spares[:spares-1]
 	default:
-		coming := len(w.writer.quarantine) // free in a moment, when the drain that is being written is synced
+		coming := len(w.writer.quarantine) // free as soon as the current drain is synced
 		create = spares+coming < min(sparesAhead, w.opts.SpareSegments)
 	}
 	w.mu.Unlock()
@@ -225,7 +225,7 @@ func (w *WAL) tidyOnce() (more bool, err error) {
 		return true, w.syncAll()
 	case create:
 		keep = true
-		if err = w.checkRoom(); err == nil {
+		if err = w.checkSpace(); err == nil {
 			s, err = w.createSlot()
 		}
 		if err != nil {
@@ -246,7 +246,7 @@ func (w *WAL) tidyUp(s *slot, keep bool) error {
 	w.opts.reached(SegmentFilling)
 	err := w.fill(s)
 	if err != nil && err != ErrClosed {
-		// A file of which a sync failed is not worth a second try.
+		// Do not reuse a file whose sync has failed.
 		return errors.Join(err, s.close(), w.fs.Remove(path.Join(w.dir, s.name)))
 	}
 	if err == nil {
@@ -257,13 +257,13 @@ func (w *WAL) tidyUp(s *slot, keep bool) error {
 	if err == nil {
 		w.mu.spares = append(w.mu.spares, s)
 	} else {
-		w.mu.freed = append(w.mu.freed, s) // closed in the middle: the next Open goes on with it
+		w.mu.freed = append(w.mu.freed, s) // interrupted by Close; the next Open resumes it
 	}
 	return nil
 }
 
-// fill writes a file to its full size, with zeros, and makes it durable. It writes little at a time
-// and syncs often, so that the writer's syncs never wait behind much of it.
+// fill extends a file to its full size with zeros, and syncs it. It writes small chunks and syncs
+// often, so that it never delays the writer's syncs for long.
 func (w *WAL) fill(s *slot) error {
 	const chunk, syncEvery = 256 << 10, 1 << 20
 	if s.size >= w.opts.SegmentBytes {
@@ -272,7 +272,7 @@ func (w *WAL) fill(s *slot) error {
 	w.openDirect(s)
 	zeros := vfs.AlignedBytes(int(min(chunk, w.opts.SegmentBytes)))
 	if n := padded(s.size) - s.size; n > 0 {
-		// A crash left the file with a part of a page, which only a plain write can fill.
+		// A crash left a partial page, which only a buffered write can complete.
 		if _, err := s.file.WriteAt(zeros[:n], s.size); err != nil {
 			return err
 		}
@@ -296,7 +296,7 @@ func (w *WAL) fill(s *slot) error {
 				return err
 			}
 		}
-		if s.size < w.opts.SegmentBytes && !w.leaveDisk(time.Since(began)) {
+		if s.size < w.opts.SegmentBytes && !w.yieldDisk(time.Since(began)) {
 			return ErrClosed
 		}
 	}
@@ -306,13 +306,13 @@ func (w *WAL) fill(s *slot) error {
 	return w.fs.SyncDir(w.dir)
 }
 
-// A file that is filled at the disk's speed holds up every commit until it is full. So the tidier
-// rests fillRest times as long as it wrote, and at most fillRestMax.
+// Filling a file at full speed would stall every commit until it is done. So the tidier sleeps
+// fillRest times as long as it wrote, and at most fillRestMax.
 const fillRest, fillRestMax = 15, 10 * time.Millisecond
 
-// leaveDisk leaves the disk to the writer for a moment, unless the file that is being filled is the
-// next one needed, or other work waits. It returns false if the log is being closed.
-func (w *WAL) leaveDisk(wrote time.Duration) bool {
+// yieldDisk briefly yields the disk to the writer, unless the file being filled is needed next or
+// other work is pending. It returns false if the log is closing.
+func (w *WAL) yieldDisk(wrote time.Duration) bool {
 	w.mu.Lock()
 	hurry := len(w.mu.spares) == 0 || len(w.mu.freed) > 0 || w.mu.syncFirst
 	w.mu.Unlock()

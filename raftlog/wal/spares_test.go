@@ -9,9 +9,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestSparesFollow: the files of a log that was cut are kept for as long as it needed as many of
-// late. It then grows without a new file; when it has been smaller for long they go.
-func TestSparesFollow(t *testing.T) {
+// TestSparesFollowDemand: a log that was cut keeps as many files as it recently needed, and grows
+// again without new ones. They are removed once it has been small for a long time.
+func TestSparesFollowDemand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := vfs.NewMem()
 		w := open(t, fsys, small())
@@ -27,7 +27,7 @@ func TestSparesFollow(t *testing.T) {
 		cut := func() {
 			t.Helper()
 			check(t, g.CutBelow(next))
-			for at := w.Stats().Segments; w.Stats().Segments >= at; { // what is not needed any more is seen when a segment begins
+			for at := w.Stats().Segments; w.Stats().Segments >= at; { // unneeded segments are detected when a new one starts
 				check(t, g.Append(entries(1, next, next, 1, 9000)))
 				check(t, g.CutBelow(next))
 				next++

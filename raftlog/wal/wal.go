@@ -16,22 +16,22 @@ import (
 )
 
 var (
-	// ErrNotFound says that a log has no entry of that index. It is returned as it is, never
-	// wrapped, because raft compares it with ==.
+	// ErrNotFound means that a log has no entry at that index. It is never wrapped, because raft
+	// compares it with ==.
 	ErrNotFound = errors.New("wal: no such entry")
-	// ErrCorrupt says that something is lost or changed that had been synced. The error that wraps
-	// it is a Problem, which names the file and the offset.
+	// ErrCorrupt means that synced data was lost or modified. It is wrapped by a Problem, which
+	// names the file and the offset.
 	ErrCorrupt = errors.New("wal: corrupt")
-	// ErrDeadline says that a write or sync took longer than WriteTimeout. The log is poisoned.
-	ErrDeadline = errors.New("wal: the disk did not answer in time")
-	// ErrClosed is the answer of a closed log.
+	// ErrDeadline means that a write or sync took longer than WriteTimeout. The log is poisoned.
+	ErrDeadline = errors.New("wal: the disk did not respond in time")
+	// ErrClosed is returned by a closed log.
 	ErrClosed = errors.New("wal: closed")
 
 	errVersion = vfs.ErrNewerFormat
 )
 
-// Record is one log entry. Its slices are kept by the log after Append, and shared by all who Get
-// it: nobody changes them.
+// Record is one log entry. The log retains its slices after Append and shares them with all callers
+// of Get, so they must not be modified.
 type Record struct {
 	Index, Term uint64
 	Kind        uint8
@@ -43,24 +43,24 @@ type Record struct {
 // Options of a log. The zero value of a field means its default.
 type Options struct {
 	SegmentBytes  int64 // size of a segment, a multiple of 4096; 0 means 64 MiB
-	SpareSegments int   // free segments that are kept; 0 means 4 or as many as were needed lately; negative: none
-	CacheBytes    int64 // of the newest entries of all groups in memory; 0 means 64 MiB; negative: none
-	DrainBytes    int64 // most bytes in one write, unless one record has more; 0 means 8 MiB
+	SpareSegments int   // free segments to keep; 0 means 4 or the recent peak; negative means none
+	CacheBytes    int64 // cache for the newest entries of all groups; 0 means 64 MiB; negative disables it
+	DrainBytes    int64 // maximum size of a write, except for one larger record; 0 means 8 MiB
 
-	WriteTimeout time.Duration // limit for a write and its sync; 0 means 1s; negative: none
-	PageCache    bool          // never sync: a power cut loses acknowledged entries, the end of the process does not
+	WriteTimeout time.Duration // timeout of a write and its sync; 0 means 1s; negative disables it
+	PageCache    bool          // never sync: acknowledged entries survive a process crash, but not a power failure
 
-	// These are called by goroutines of the log, and must be quick.
+	// These are called on the log's goroutines, and must be fast.
 	OnSync    func(took time.Duration, bytes int64) // after each write and its sync
-	SlowWrite time.Duration                         // OnSlow is called when a write has taken so long; 0: never
-	OnSlow    func()                                // it may come when the write has just ended
+	SlowWrite time.Duration                         // OnSlow is called when a write has taken this long; 0 means never
+	OnSlow    func()                                // may be called just after the write has ended
 	OnFailed  func(err error)                       // once, when the log failed, before any caller gets the error
 
-	Reached func(Point)   // called at each Point; only tests set it
-	Salt    func() uint64 // makes the salt of a segment; nil means random
+	Reached func(Point)   // called at each failpoint; only tests set it
+	Salt    func() uint64 // returns the salt for a segment; nil means random
 
-	sparesFollow bool          // SpareSegments is a minimum, and grows with the need
-	roomPause    time.Duration // the constant; tests have a shorter one
+	sparesFollow bool          // SpareSegments is a minimum, which grows with demand
+	fullPause    time.Duration // defaults to the constant; tests shorten it
 }
 
 func (o *Options) setDefaults() {
@@ -70,7 +70,7 @@ func (o *Options) setDefaults() {
 	o.CacheBytes = max(0, valueOr(o.CacheBytes, 64<<20))
 	o.DrainBytes = valueOr(o.DrainBytes, 8<<20)
 	o.WriteTimeout = valueOr(o.WriteTimeout, time.Second)
-	o.roomPause = valueOr(o.roomPause, roomPause)
+	o.fullPause = valueOr(o.fullPause, fullPause)
 	if o.Salt == nil {
 		o.Salt = randomSalt
 	}
@@ -102,24 +102,22 @@ func (o *Options) validate() error {
 	return errors.Join(faults...)
 }
 
-// WAL is the write-ahead log of a node: the logs of all its groups in one sequence of segments, so
-// that one sync makes durable what all of them wait for.
+// WAL is a node's write-ahead log. It stores the logs of all groups in one sequence of segments, so
+// that one sync serves all of them.
 //
-// The writer goroutine takes what waits, writes it as one drain, syncs once, and answers all. While
-// it does that the next ones gather: the slower the disk, the larger the drains. A log per group
-// would sync as often as there are groups, and N syncs at once cost the disk about as much as N
-// one after another.
+// The writer goroutine takes the queued requests, writes them as one drain, syncs once, and
+// acknowledges them. New requests queue in the meantime, so a slower disk gets larger drains. A log
+// per group would need a sync per group, and N concurrent syncs cost the disk about as much as N
+// sequential ones.
 //
 // Invariants:
-//   - A drain is written only after the one before it was synced (not with PageCache). So a valid
-//     drain proves that every byte before it had been durable, and only the last one may be torn.
-//   - What a group's index shows is durable. The index follows the file, never the other way.
-//   - A segment's file is used again only after the header of a later segment, which no longer
-//     lists it as live, was synced. So whatever a crash leaves, the newest header that can be read
-//     lists only files that nobody has touched.
-//   - After a write or sync that failed or hung nothing is written any more: the state of the file
-//     is unknown, and a second sync that succeeds would prove nothing. A full disk is the exception,
-//     see awaitRoom.
+//   - A drain is written only after the previous one was synced (except with PageCache). So a valid
+//     drain proves that everything before it was durable, and only the last one can be torn.
+//   - Everything in a group's index is durable. The index is updated after the file, never before.
+//   - A segment's file is reused only after a later header that no longer lists it was synced. So
+//     after any crash, the newest readable header lists only files that have not been overwritten.
+//   - Nothing is written after a write or sync has failed or hung: the file's state is unknown, and
+//     a successful second sync would prove nothing. A full disk is the exception; see awaitSpace.
 type WAL struct {
 	fs   vfs.FS
 	dir  string
@@ -131,29 +129,29 @@ type WAL struct {
 	written chan struct{} // closed when the writer has ended
 	tidied  chan struct{} // closed when the tidier has ended
 	hurry   chan struct{} // closed by Hurry
-	writer  writer        // the writer goroutine's own
+	writer  writer        // owned by the writer goroutine
 	mu      struct {      // never held across I/O, a channel or a callback
 		sync.Mutex
-		err       error // the poison; never changes once set
+		err       error // the error that poisoned the log; never changes once set
 		closed    bool
-		queue     []*request // bounded by its senders: each waits for its answer
-		inflight  []*request // taken by the writer, not answered
+		queue     []*request // bounded, because each sender waits for its result
+		inflight  []*request // taken by the writer, but not acknowledged yet
 		groups    map[uint64]*GroupLog
-		dirty     []*GroupLog // their state is to be written with the next drain
+		dirty     []*GroupLog // groups whose state the next drain must write
 		segments  []*segment  // by number; the last one is written to
 		spares    []*slot     // ready to become a segment
-		freed     []*slot     // for the tidier to make ready or remove
+		freed     []*slot     // for the tidier to recycle or remove
 		usage     usage
 		nextSlot  uint64 // number of the newest file
 		durable   uint64 // sequence of the last drain that is known to be synced
-		syncFirst bool   // before freed is used: PageCache has not synced what made it free
+		syncFirst bool   // sync before reusing freed: with PageCache, the header that freed it is not durable
 		cache     cache
 		stats     Stats
 	}
 	hurryOnce sync.Once
 }
 
-// segment is the life of a slot as a part of the log.
+// segment is one use of a slot as part of the log.
 type segment struct {
 	identity
 	seed  uint32
@@ -161,37 +159,37 @@ type segment struct {
 	first uint64 // sequence of its first drain
 
 	// The rest is guarded by WAL.mu.
-	end    int64  // where the next drain goes
+	end    int64  // offset of the next drain
 	last   uint64 // sequence of its last drain; first-1 when it has none
-	refs   int    // entries and states in it that are needed
-	states int    // of which states, which can be written again elsewhere
+	refs   int    // number of live entries and states in it
+	states int    // how many of refs are states, which can be rewritten elsewhere
 }
 
-// Stats are counts since Open, and sizes now.
+// Stats holds counters since Open, and current sizes.
 type Stats struct {
 	Syncs      int64 // also counts writes without a sync when PageCache is set
 	Records    int64
 	Bytes      int64 // written to segments, with headers and padding
-	Segments   int   // that are needed
-	Spares     int   // files that are free
-	LogBytes   int64 // of the segments that are needed
+	Segments   int   // live segments
+	Spares     int   // free files
+	LogBytes   int64 // size of the live segments
 	CacheBytes int64
 	Groups     int
-	FreeBytes  int64 // of files that are free, or will be with the next segment
-	SpareError error // why the newest attempt to make a spare file or to remove one failed
-	Full       error // the log waits for room on its disk; nil: it does not
+	FreeBytes  int64 // size of the files that are free, or that the next segment will free
+	SpareError error // why the last attempt to create or remove a spare file failed
+	Full       error // non-nil while the log waits for disk space
 }
 
-// Pin says what a group holds on to.
+// Pin describes the segments that a group keeps from being recycled.
 type Pin struct {
 	Group   uint64
 	Segment uint64 // the oldest segment that has an entry of the group
 	First   uint64 // index of the group's first entry
-	Bytes   int64  // of all segments from that one on: what could go at most if the group let go
+	Bytes   int64  // size of that and all later segments: the most that a cut could free
 }
 
-// Open opens the log in a directory, and creates it if it is not there. It reads and verifies every
-// record that is needed. An error that is ErrCorrupt means that something durable was lost.
+// Open opens the log in a directory, or creates it. It reads and verifies every live record. An
+// error that wraps ErrCorrupt means that durable data was lost.
 func Open(fsys vfs.FS, dir string, opts Options) (*WAL, error) {
 	opts.setDefaults()
 	if err := opts.validate(); err != nil {
@@ -209,7 +207,7 @@ func Open(fsys vfs.FS, dir string, opts Options) (*WAL, error) {
 		return nil, err
 	}
 	go w.write()
-	go w.keepTidy()
+	go w.runTidier()
 	return w, nil
 }
 
@@ -229,7 +227,7 @@ func (w *WAL) groupLocked(id uint64) *GroupLog {
 	return g
 }
 
-// Groups returns the ids of all groups of which the log holds anything, in order.
+// Groups returns the sorted ids of all groups that have data in the log.
 func (w *WAL) Groups() []uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -241,15 +239,15 @@ func (w *WAL) Groups() []uint64 {
 
 func (w *WAL) groupIDsLocked() []uint64 { return slices.Sorted(maps.Keys(w.mu.groups)) }
 
-// Err returns why the log can not be written any more, nil if it can.
+// Err returns why the log is no longer writable, or nil.
 func (w *WAL) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.mu.err
 }
 
-// Sequences returns the numbers of the last write, and of the last one that is synced. They differ
-// only with PageCache. The second never falls, not even in a crash.
+// Sequences returns the sequence numbers of the last write and of the last synced write. They
+// differ only with PageCache. The second never decreases, even after a crash.
 func (w *WAL) Sequences() (written, synced uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -259,7 +257,7 @@ func (w *WAL) Sequences() (written, synced uint64) {
 	return max(written, w.mu.durable), w.mu.durable
 }
 
-// SyncSoon has what is written synced in the background. Without PageCache it is synced already.
+// SyncSoon schedules a background sync of all writes. Without PageCache they are already synced.
 func (w *WAL) SyncSoon() {
 	w.mu.Lock()
 	w.mu.syncFirst = w.opts.PageCache
@@ -267,7 +265,7 @@ func (w *WAL) SyncSoon() {
 	signal(w.tidy)
 }
 
-// Pins returns what each group with entries holds on to, the oldest segment first.
+// Pins returns the pin of each group that has entries, oldest segment first.
 func (w *WAL) Pins() []Pin {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -321,8 +319,8 @@ func (w *WAL) Stats() Stats {
 	return s
 }
 
-// Close writes what waits, ends the goroutines and closes the files. If the disk hangs it waits no
-// longer than WriteTimeout, leaves the hung goroutine behind, and says so.
+// Close writes the queued requests, stops the goroutines and closes the files. If the disk hangs,
+// Close gives up after twice WriteTimeout, abandons the blocked goroutine, and returns an error.
 func (w *WAL) Close() error {
 	w.mu.Lock()
 	if w.mu.closed {
@@ -351,8 +349,8 @@ func (w *WAL) Close() error {
 	return w.Err()
 }
 
-// closeFiles runs when no goroutine uses the files any more. They were synced where it counts, so
-// that there is nothing that an error of a close could tell.
+// closeFiles runs once no goroutine uses the files. All relevant data was synced, so it ignores
+// close errors.
 func (w *WAL) closeFiles() {
 	w.mu.Lock()
 	slots := slices.Concat(w.mu.spares, w.mu.freed, w.writer.quarantine)
@@ -365,7 +363,7 @@ func (w *WAL) closeFiles() {
 	}
 }
 
-// poison makes err the answer to every request from now on, and to those that wait.
+// poison fails all pending and future requests with err.
 func (w *WAL) poison(err error) {
 	w.mu.Lock()
 	first := w.mu.err == nil

@@ -9,8 +9,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// BenchmarkAppend appends from several groups at once, as many entries in flight as there are
-// groups, to a real disk.
+// BenchmarkAppend appends to a real disk from several concurrent groups, with one entry in flight
+// per group.
 func BenchmarkAppend(b *testing.B) {
 	for _, groups := range []int{1, 4, 32} {
 		for _, size := range []int{4 << 10, 64 << 10, 256 << 10} {

@@ -17,7 +17,7 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// small are options with which a few records fill segments and caches.
+// small returns options with which a few records fill segments and caches.
 func small() Options {
 	return Options{SegmentBytes: 8 * pageSize, CacheBytes: 20_000, DrainBytes: 10_000, Salt: salts()}
 }
@@ -34,7 +34,7 @@ func open(t testing.TB, fsys vfs.FS, opts Options) *WAL {
 	return w
 }
 
-// entry makes a record whose bytes tell which one it is.
+// entry returns a record whose bytes identify it.
 func entry(group, index, term uint64, size int) Record {
 	text := fmt.Appendf(nil, "%d/%d/%d ", group, index, term)
 	r := Record{Index: index, Term: term, Kind: uint8(index % 3), AppendedAt: int64(index * 1000)}
@@ -75,7 +75,7 @@ func wantEntries(t testing.TB, g *GroupLog, want []Record) {
 	}
 }
 
-func TestLife(t *testing.T) {
+func TestLogLifecycle(t *testing.T) {
 	fsys := vfs.NewMem()
 	w := open(t, fsys, small())
 	a, b := w.Group(1), w.Group(7)
@@ -154,8 +154,8 @@ func TestAlignment(t *testing.T) {
 	check(t, w.Close())
 }
 
-// TestOnDisk has several goroutines use a log on the machine's own file system, with cuts that let
-// its files be used again.
+// TestOnDisk has several goroutines use a log on the real file system, with cuts that recycle its
+// files.
 func TestOnDisk(t *testing.T) {
 	dir := t.TempDir()
 	opts := Options{SegmentBytes: 1 << 18, CacheBytes: 1 << 16}

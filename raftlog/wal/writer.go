@@ -23,7 +23,7 @@ const (
 	dropRequest
 )
 
-// request is one caller's wish. The caller waits for done, which gets one answer.
+// request is one write operation. The caller waits on done, which receives one result.
 type request struct {
 	group    *GroupLog
 	kind     requestKind
@@ -32,12 +32,12 @@ type request struct {
 	index    uint64
 	key      string
 	value    []byte
-	taken    int // records that are in a drain already; the writer's own
+	taken    int // number of records already in a drain; owned by the writer
 	answered bool
 	done     chan error
 }
 
-// answer is called with WAL.mu held. It cannot block: done has room for the only answer.
+// answer is called with WAL.mu held. It cannot block, because done buffers the only result.
 func (r *request) answer(err error) {
 	if !r.answered {
 		r.answered = true
@@ -45,7 +45,7 @@ func (r *request) answer(err error) {
 	}
 }
 
-// do hands a request to the writer and waits for the answer.
+// do passes a request to the writer and waits for the result.
 func (w *WAL) do(r *request) error {
 	r.done = make(chan error, 1)
 	w.mu.Lock()
@@ -64,23 +64,24 @@ func (w *WAL) do(r *request) error {
 	return <-r.done
 }
 
-// writer is what the writer goroutine owns. Open fills it before that goroutine begins.
+// writer is the state owned by the writer goroutine. Open initializes it before the goroutine
+// starts.
 type writer struct {
-	segment    *segment // written to; nil or full: a new one is begun
-	switchNow  bool     // nothing may be written behind what segment holds
-	number     uint64   // the highest segment number there ever was
-	sequence   uint64   // of the last drain
-	proved     bool     // nothing was written since a drain that says it closes the log
+	segment    *segment // the current segment; a new one is started if it is nil or full
+	switchNow  bool     // nothing more may be appended to segment
+	number     uint64   // the highest segment number ever used
+	sequence   uint64   // sequence of the last drain
+	proved     bool     // the last drain has flagClose
 	wrote      bool     // a drain was written since Open
-	starved    bool     // the drain found no room where segment ends
-	header     []byte   // of segment, as long as it is not synced; nil afterwards
-	created    bool     // the name of segment's file is not synced
+	starved    bool     // the disk was full when the drain was appended to segment
+	header     []byte   // segment's header, until it is synced; then nil
+	created    bool     // the directory entry of segment's file is not synced
 	quarantine []*slot  // free once the header of the next segment is synced; changed with WAL.mu held
-	drain      drain    // used again and again
-	gather     []byte   // likewise, see slot.write; nil until it is needed
+	drain      drain    // reused for each write
+	gather     []byte   // also reused, see slot.write; allocated lazily
 }
 
-// write is the writer goroutine. It ends after Close with what was asked for before it.
+// write is the writer goroutine. After Close, it completes the queued requests and exits.
 func (w *WAL) write() {
 	defer close(w.written)
 	for {
@@ -90,7 +91,7 @@ func (w *WAL) write() {
 		select {
 		case <-w.wake:
 		case <-w.closing:
-			// No request comes any more: do refuses them since before closing was closed.
+			// No more requests can arrive: do rejects them since before closing was closed.
 			for w.takeDrain() {
 				w.writeDrain()
 			}
@@ -100,7 +101,7 @@ func (w *WAL) write() {
 	}
 }
 
-// step is one record of a drain, and what it does once it is durable.
+// step is one record of a drain, and its effect once it is durable.
 type step struct {
 	group  *GroupLog
 	typ    recordType
@@ -111,12 +112,12 @@ type step struct {
 	reset  bool
 }
 
-// drain is what one write and one sync carry.
+// drain is the data of one write and one sync.
 type drain struct {
 	steps    []step
-	requests []*request // to be answered when it is durable
-	size     int64      // of its records
-	durable  uint64     // the last drain that was known to be synced when this one was begun
+	requests []*request // acknowledged once the drain is durable
+	size     int64      // total size of its records
+	durable  uint64     // the last drain known to be synced when this one was started
 	flags    uint32
 	scratch  []byte
 	iov      [][]byte
@@ -126,7 +127,7 @@ type drain struct {
 // and reports whether there is anything to write.
 func (w *WAL) takeDrain() bool {
 	d := &w.writer.drain
-	clear(d.steps) // the last one's entries are the garbage collector's, if the cache lets them go
+	clear(d.steps) // do not keep the previous drain's entries alive once the cache evicts them
 	clear(d.iov)
 	*d = drain{steps: d.steps[:0], scratch: d.scratch[:0], iov: d.iov[:0]}
 	w.mu.Lock()
@@ -154,7 +155,7 @@ func (w *WAL) takeDrain() bool {
 	return true
 }
 
-// take adds a request's records, and reports whether all of them are in.
+// take adds a request's records, and reports whether all of them fit.
 func (d *drain) take(r *request, limit int64) bool {
 	g := r.group
 	switch r.kind {
@@ -210,8 +211,8 @@ func (d *drain) add(s step) {
 	d.size += recordSize(&s.record)
 }
 
-// addState adds the record of a group's planned state, and with it any cut that waited. After a
-// reset or a truncation below it, a cut of the old log means nothing any more.
+// addState adds a record with the group's planned state, including any pending cut. A reset, or a
+// truncation below the cut, makes the cut obsolete.
 func (d *drain) addState(g *GroupLog, reset bool) {
 	if !reset {
 		g.planned.first = min(max(g.planned.first, g.first), g.planned.next)
@@ -221,8 +222,8 @@ func (d *drain) addState(g *GroupLog, reset bool) {
 	g.dirty, g.statePlanned = false, true
 }
 
-// takeDirtyLocked adds the states that are to be written with this drain. A group whose state is
-// in it already waits for the next one: its planned log and the one that was cut may differ.
+// takeDirtyLocked adds the states of dirty groups to this drain. A group whose state is already in
+// it waits for the next drain, because its planned log may differ from the one that was cut.
 func (w *WAL) takeDirtyLocked() {
 	var later []*GroupLog
 	for _, g := range w.mu.dirty {
@@ -237,8 +238,8 @@ func (w *WAL) takeDirtyLocked() {
 	w.mu.dirty = later
 }
 
-// writeDrain writes the drain, syncs it, and answers its requests; or poisons the log. It waits while
-// the disk is full.
+// writeDrain writes and syncs the drain and acknowledges its requests, or poisons the log. It
+// blocks while the disk is full.
 func (w *WAL) writeDrain() {
 	d := &w.writer.drain
 	if len(d.steps) == 0 && d.flags == 0 {
@@ -246,7 +247,7 @@ func (w *WAL) writeDrain() {
 		return
 	}
 	n, err := w.storeInTime()
-	for vfs.IsFull(err) && w.awaitRoom(err) {
+	for vfs.IsFull(err) && w.awaitSpace(err) {
 		n, err = w.storeInTime()
 	}
 	if err != nil {
@@ -256,11 +257,11 @@ func (w *WAL) writeDrain() {
 	w.finish(n)
 }
 
-// storeInTime is store, with a time limit for the disk.
+// storeInTime is store with a timeout.
 func (w *WAL) storeInTime() (int64, error) {
 	var limit *deadline
 	if w.opts.WriteTimeout > 0 {
-		// It fires while this goroutine hangs in the kernel, and answers in its place.
+		// The timer fails the requests while this goroutine is blocked in the kernel.
 		limit = newDeadline(w.opts.WriteTimeout, func() {
 			w.poison(fmt.Errorf("wal: write in %s: longer than %v: %w", w.dir, w.opts.WriteTimeout, ErrDeadline))
 		})
@@ -282,8 +283,8 @@ func (w *WAL) storeInTime() (int64, error) {
 	return n, err
 }
 
-// store puts the drain into the current segment, or into a new one if it does not fit, and makes
-// it durable. It returns the bytes written.
+// store writes the drain to the current segment, or to a new one if it does not fit, and syncs it.
+// It returns the number of bytes written.
 func (w *WAL) store() (int64, error) {
 	d, seg := &w.writer.drain, w.writer.segment
 	begin := w.writer.switchNow || seg == nil || w.writer.starved && w.spareAllowed()
@@ -330,24 +331,24 @@ func (w *WAL) store() (int64, error) {
 	w.writer.sequence++
 	w.writer.wrote, w.writer.starved, w.writer.header, w.writer.created = true, false, nil, false
 	if prefix != nil {
-		signal(w.tidy) // only now: what it prepares would compete with this write
+		signal(w.tidy) // not earlier: preallocation would compete with this write
 	}
 	return want, nil
 }
 
-// encode lays the drain out behind the segment's end. Small payloads are copied beside their
-// headers, large ones are written from where they are.
+// encode lays out the drain at the segment's end. Small payloads are copied next to their headers,
+// and large ones are written without a copy.
 func (d *drain) encode(seg *segment, h *drainHeader) [][]byte {
 	const copyBelow = 4096
 	var zeros [pageSize]byte
-	room := drainHeaderSize + pageSize
+	scratchBytes := drainHeaderSize + pageSize
 	for i := range d.steps {
-		room += recordHeaderSize + 16
+		scratchBytes += recordHeaderSize + 16
 		if r := &d.steps[i].record; len(r.Data)+len(r.Extensions) < copyBelow {
-			room += len(r.Data) + len(r.Extensions)
+			scratchBytes += len(r.Data) + len(r.Extensions)
 		}
 	}
-	b := slices.Grow(d.scratch[:0], room)[:drainHeaderSize]
+	b := slices.Grow(d.scratch[:0], scratchBytes)[:drainHeaderSize]
 	iov, from := d.iov[:0], 0
 	put := func(p []byte) {
 		if len(p) >= copyBelow {
@@ -373,14 +374,14 @@ func (d *drain) encode(seg *segment, h *drainHeader) [][]byte {
 	h.count, h.length = len(d.steps), at-seg.end
 	h.encode(b, seg.seed)
 	b = append(b, zeros[:padded(h.length)-h.length]...)
-	assert.That(cap(b) >= room, "wal: a drain outgrew its scratch")
+	assert.That(cap(b) >= scratchBytes, "wal: a drain outgrew its scratch buffer")
 	d.scratch = b
 	d.iov = append(iov, b[from:])
 	return d.iov
 }
 
-// begin makes a new segment the current one, in a spare file or, if none is ready, in a new one. The
-// segment's header goes to disk with the first drain.
+// begin starts a new segment in a spare file, or in a new file if none is ready. The header is
+// written with the first drain.
 func (w *WAL) begin() error {
 	s, created, err := w.takeSlot()
 	if err != nil {
@@ -412,8 +413,8 @@ func (w *WAL) begin() error {
 	return nil
 }
 
-// moveStatesLocked has the states of segments in which nothing else is needed written again, so
-// that those segments can go.
+// moveStatesLocked rewrites the states in segments that have no other live records, so that those
+// segments can be freed.
 func (w *WAL) moveStatesLocked(live []*segment) {
 	var move []*GroupLog
 	for _, g := range w.mu.groups {
@@ -428,7 +429,8 @@ func (w *WAL) moveStatesLocked(live []*segment) {
 	w.takeDirtyLocked()
 }
 
-// dropTombstonesLocked forgets that groups were dropped where no older segment can bring them back.
+// dropTombstonesLocked discards the tombstones of dropped groups that no older segment can
+// resurrect.
 func (w *WAL) dropTombstonesLocked() {
 	oldest := w.writer.number
 	for _, s := range w.mu.segments {
@@ -453,13 +455,13 @@ func (w *WAL) takeSlot() (*slot, bool, error) {
 	return s, true, err
 }
 
-// finish makes a durable drain visible, and answers.
+// finish makes a durable drain visible, and acknowledges its requests.
 func (w *WAL) finish(bytes int64) {
 	d, seg := &w.writer.drain, w.writer.segment
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.err != nil {
-		return // the deadline has answered already
+		return // the deadline has already failed the requests
 	}
 	if bytes > 0 {
 		w.mu.stats.Full = nil
@@ -499,8 +501,8 @@ func (w *WAL) applyLocked(s *step, seg *segment) {
 	g.entries[len(g.entries)-1].cached = w.mu.cache.add(g, s.record)
 }
 
-// writeLast ends the log with a drain that proves that all before it was durable, so that from now
-// on any damage can be told from a torn write. In page cache mode it syncs once.
+// writeLast ends the log with a drain that proves that all earlier ones were durable, so that any
+// later corruption can be distinguished from a torn write. With PageCache, it also syncs.
 func (w *WAL) writeLast() {
 	if w.Err() != nil || w.writer.segment == nil || w.writer.proved {
 		return
@@ -516,17 +518,17 @@ func (w *WAL) writeLast() {
 	w.mu.Unlock()
 	w.writeDrain()
 	if w.opts.PageCache && w.Err() == nil {
-		w.syncAll() // poisons the log if it fails, and so Close tells
+		w.syncAll() // poisons the log on failure, which Close reports
 	}
 }
 
-// syncAll makes durable all that was written when it was called, or poisons the log. It is for page
-// cache mode only: there no drain syncs, but files must not be used again, and damage can not be
-// told from loss, unless something says what is durable.
+// syncAll syncs everything written before the call, or poisons the log. It is only used with
+// PageCache. Drains are not synced then, but a known durable position is needed to reuse files and
+// to distinguish corruption from lost writes.
 func (w *WAL) syncAll() error {
 	w.mu.Lock()
-	// The header of a segment that was just begun is not written yet. Until it is, the newest one
-	// may be that of a segment in quarantine, which says what is free, and has drains up to last.
+	// The header of a newly started segment is not written yet. Until it is, the newest header may
+	// be in a quarantined segment, which determines what is free and has drains up to last.
 	slots := slices.Clone(w.writer.quarantine)
 	w.mu.syncFirst = false
 	last := uint64(0)
