@@ -22,42 +22,41 @@ import (
 
 const (
 	host = "127.0.0.1"
-	// startWait bounds the wait for a broker that says nothing; a slow machine under load needs
-	// some 20 s.
+	// startWait is the startup timeout of a broker. A slow machine under load needs about 20 s.
 	startWait = 2 * time.Minute
-	// stopWait is how long a broker may take to end by itself.
+	// stopWait is the timeout for a graceful shutdown of a broker.
 	stopWait = 30 * time.Second
-	// startTries bounds the starts over when somebody else takes a port between its choice and its
+	// startTries limits the retries when another process takes a port between its selection and its
 	// use.
 	startTries = 3
 )
 
-// errPortTaken is for Start, which tries other ports.
+// errPortTaken makes Start retry with other ports.
 var errPortTaken = errors.New("the port is taken")
 
-// Options of a broker. The zero value is one that serves well.
+// Options configure a broker. The zero value is a good default.
 type Options struct {
-	Libs      string            // the folder of Kafka's jars; "" means Fetch's
-	Dir       string            // the folder of its data, kept by Close; "" means a temporary one
+	Libs      string            // the directory of Kafka's jars; "" means Fetch's default
+	Dir       string            // its data directory, which Close keeps; "" means a temporary one
 	HeapBytes int64             // 0 means 768 MiB
-	Port      int               // where clients connect; 0 means any that is free
-	Settings  map[string]string // server.properties that are added, or replace ours
+	Port      int               // the client port; 0 means any free one
+	Settings  map[string]string // additions to, or overrides of, server.properties
 }
 
-// Broker is an Apache Kafka that runs, or ran. Not safe for concurrent use.
+// Broker is a running or stopped Apache Kafka. It is not safe for concurrent use.
 type Broker struct {
 	options   Options
 	libs, dir string
 	broker    int // ports
 	control   int
-	process   *child.Process // nil when it does not run
-	tail      *tail          // of what the process says
+	process   *child.Process // nil while it is not running
+	tail      *tail          // the end of the process's output
 }
 
-// Start fetches Kafka if need be, formats a folder and returns when the broker answers.
+// Start downloads Kafka if necessary, formats a directory, and returns when the broker responds.
 func Start(ctx context.Context, o Options) (*Broker, error) {
 	if _, err := exec.LookPath("java"); err != nil {
-		return nil, fmt.Errorf("kafka: it needs a JDK or JRE of 17 or later (apt-get install default-jre-headless): %w", err)
+		return nil, fmt.Errorf("kafka: requires a JDK or JRE 17 or later (apt-get install default-jre-headless): %w", err)
 	}
 	b := &Broker{options: o, dir: o.Dir}
 	var err error
@@ -80,7 +79,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	return b, nil
 }
 
-// begin chooses ports, formats the folder unless it is, and runs.
+// begin chooses ports, formats the directory if necessary, and starts the broker.
 func (b *Broker) begin(ctx context.Context) error {
 	ports, err := FreePorts(2)
 	if err != nil {
@@ -98,7 +97,7 @@ func (b *Broker) begin(ctx context.Context) error {
 	}
 	format := exec.CommandContext(ctx, "java", b.java("kafka.tools.StorageTool", "format", "--ignore-formatted",
 		"--cluster-id="+clusterID(), "--config", b.file("server.properties"))...)
-	if _, err := os.Stat(filepath.Join(b.file("data"), "meta.properties")); err != nil { // a folder that was used before keeps its id
+	if _, err := os.Stat(filepath.Join(b.file("data"), "meta.properties")); err != nil { // a previously used directory keeps its id
 		if out, err := format.CombinedOutput(); err != nil {
 			return fmt.Errorf("kafka: format %s: %w\n%s", b.dir, err, out)
 		}
@@ -106,17 +105,17 @@ func (b *Broker) begin(ctx context.Context) error {
 	return b.Restart(ctx)
 }
 
-// Addr is where clients connect: host:port. It stays the same for the life of the Broker.
+// Addr returns the host:port for clients. It never changes for a Broker.
 func (b *Broker) Addr() string { return fmt.Sprintf("%s:%d", host, b.broker) }
 
-// Dir is the folder of its data and settings.
+// Dir returns the directory of its data and settings.
 func (b *Broker) Dir() string { return b.dir }
 
-// Restart runs a broker that was stopped or killed again, on the same address and data, and returns
-// when it answers.
+// Restart restarts a stopped or killed broker with the same address and data, and returns when it
+// responds.
 func (b *Broker) Restart(ctx context.Context) error {
 	if b.process != nil {
-		return errors.New("kafka: restart of a broker that runs")
+		return errors.New("kafka: cannot restart a running broker")
 	}
 	log, err := os.OpenFile(b.file("broker.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -136,7 +135,7 @@ func (b *Broker) Restart(ctx context.Context) error {
 	return nil
 }
 
-// await returns when the broker has said that it has started and takes connections.
+// await returns when the broker has logged its start and accepts connections.
 func (b *Broker) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
@@ -147,7 +146,7 @@ func (b *Broker) await(ctx context.Context) error {
 		if strings.Contains(out, "Address already in use") {
 			return fmt.Errorf("kafka: %s: %w", b.Addr(), errPortTaken)
 		}
-		return fmt.Errorf("kafka: the broker ended before it had started: %s\n%s", child.Cause(b.process.Wait()), out)
+		return fmt.Errorf("kafka: the broker exited during startup: %s\n%s", child.Cause(b.process.Wait()), out)
 	case <-ctx.Done():
 		return fmt.Errorf("kafka: the broker has not started: %w\n%s", ctx.Err(), b.tail.String())
 	}
@@ -158,8 +157,7 @@ func (b *Broker) await(ctx context.Context) error {
 	return conn.Close()
 }
 
-// Stop ends the broker as an operator would: it hands over, flushes and ends by itself. One that
-// does not is killed. Data stay.
+// Stop shuts the broker down gracefully, and kills it after a timeout. Its data is kept.
 func (b *Broker) Stop() error {
 	if b.process == nil {
 		return nil
@@ -169,13 +167,13 @@ func (b *Broker) Stop() error {
 	if cerr := b.tail.log.Close(); cerr != nil {
 		return fmt.Errorf("kafka: %w", cerr)
 	}
-	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) { // a JVM that is asked to end does so with 143
+	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) { // a JVM exits with status 143 on SIGTERM
 		return fmt.Errorf("kafka: broker: %w\n%s", err, b.tail)
 	}
 	return nil
 }
 
-// Kill ends the broker with SIGKILL, in the middle of whatever it does. Data stay.
+// Kill stops the broker with SIGKILL. Its data is kept.
 func (b *Broker) Kill() error {
 	if b.process == nil {
 		return nil
@@ -185,13 +183,13 @@ func (b *Broker) Kill() error {
 	return b.tail.log.Close()
 }
 
-// Freeze stops the broker's process, as a hung machine would; Thaw lets it go on.
+// Freeze suspends the broker's process, to simulate a hung machine.
 func (b *Broker) Freeze() { b.process.Signal(syscall.SIGSTOP) }
 
-// Thaw ends Freeze.
+// Thaw resumes the broker after Freeze.
 func (b *Broker) Thaw() { b.process.Signal(syscall.SIGCONT) }
 
-// Close kills the broker if it runs, and removes its data unless they are in Options.Dir.
+// Close kills the broker if it is running, and removes its data unless that is in Options.Dir.
 func (b *Broker) Close() error {
 	err := b.Kill()
 	if b.options.Dir == "" {
@@ -211,9 +209,8 @@ func (b *Broker) java(class string, args ...string) []string {
 		"-Dlog4j2.configurationFile=" + b.file("log4j2.properties"), "-cp", filepath.Join(b.libs, "*"), class}, args...)
 }
 
-// properties is the content of server.properties: one node that is broker and controller, whose
-// internal topics have one replica and few partitions. Topics are made by the tests and never by
-// accident.
+// properties returns server.properties for a single node that is both broker and controller. Its
+// internal topics have one replica and few partitions. Topics are never created automatically.
 func (b *Broker) properties() []byte {
 	set := map[string]string{
 		"process.roles":                                    "broker,controller",
@@ -231,7 +228,7 @@ func (b *Broker) properties() []byte {
 		"transaction.state.log.num.partitions":             "4",
 		"transaction.state.log.replication.factor":         "1",
 		"transaction.state.log.min.isr":                    "1",
-		"broker.session.timeout.ms":                        "4000", // a killed broker may come back only when its old self has timed out
+		"broker.session.timeout.ms":                        "4000", // a killed broker can rejoin only after its old session has expired
 		"share.coordinator.state.topic.replication.factor": "1",
 		"share.coordinator.state.topic.min.isr":            "1",
 	}
@@ -246,7 +243,7 @@ func (b *Broker) properties() []byte {
 	return []byte(strings.Join(lines, ""))
 }
 
-// logging is quiet, but for the line that says that the broker has started (startedLine).
+// logging is quiet, except for the line that announces the broker's start (startedLine).
 const logging = `status=error
 appender.out.type=Console
 appender.out.name=out
@@ -258,7 +255,7 @@ logger.server.name=kafka.server.KafkaRaftServer
 logger.server.level=info
 `
 
-// clusterID is in the form of Kafka's own ids: 16 bytes in URL-safe base64.
+// clusterID returns a random id in Kafka's format: 16 bytes in URL-safe base64.
 func clusterID() string {
 	var id [16]byte
 	rand.Read(id[:])

@@ -14,8 +14,8 @@ const (
 	partitions = 8
 )
 
-// A read_committed consumer of a real broker sees what the producer says is committed and nothing
-// else, before and after a kill.
+// A read_committed consumer of a real broker sees exactly what the producer reports as committed,
+// before and after a kill.
 func TestTransactionsThroughARealBroker(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -60,9 +60,8 @@ func TestTransactionsThroughARealBroker(t *testing.T) {
 	t.Logf("stopped in %s", time.Since(begin))
 }
 
-// A transaction whose end the producer does not learn is looked up: it is in the topic whole, or
-// not at all.
-func TestTransactionsOfUnknownFate(t *testing.T) {
+// A transaction with an unknown outcome is looked up. It is in the topic completely, or not at all.
+func TestTransactionsWithUnknownOutcome(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	broker, err := Start(ctx, Options{HeapBytes: 512 << 20})
@@ -113,7 +112,7 @@ func TestTransactionsOfUnknownFate(t *testing.T) {
 	compare(ctx, t, broker.Addr(), producer.Committed(), left+1000)
 }
 
-// fence takes the producer's transactional id from it.
+// fence takes over the producer's transactional id.
 func fence(ctx context.Context, t *testing.T, addr string) {
 	t.Helper()
 	other, err := NewProducer(addr, topic, 2, 1)

@@ -1,6 +1,6 @@
 package kafka
 
-// The events that it produces: rows of the README's table.
+// The generated events, which are rows of the README's table.
 
 import (
 	"encoding/binary"
@@ -10,12 +10,12 @@ import (
 	"strconv"
 )
 
-// Event is a row of the table `events` of the README's configuration: what is produced as JSON, and
-// what a table must give back.
+// Event is a row of the table `events` in the README's configuration. It is produced as JSON, and a
+// table must return it unchanged.
 type Event struct {
 	Tenant     int32
 	TimeMicros int64 // since 1970, UTC; JSON has whole milliseconds
-	ID         int64 // the number of the event; no two have the same
+	ID         int64 // the unique number of the event
 	User       int64
 	Session    [16]byte
 	URL        string // null unless HasURL
@@ -25,16 +25,15 @@ type Event struct {
 	compact    bool // without white space
 }
 
-// CompactSeed is the seed of events without white space between their tokens: the first release may
-// refuse others.
+// CompactSeed is the seed for events without white space between tokens. Release 9e26a73 may reject
+// other events.
 const CompactSeed = 1 << 40
 
-// eventsBegin is ten minutes before midnight, 19 November 2026, in microseconds: events are a
-// millisecond apart, so that a longer run crosses into another day, which is another range
-// partition.
+// eventsBegin is ten minutes before midnight on 19 November 2026, in microseconds. Events are a
+// millisecond apart, so a longer run crosses into the next day's range partition.
 const eventsBegin = 1_795_132_200_000_000
 
-// EventAt is the n-th event of a seed: the same at every call.
+// EventAt returns the n-th event of a seed. It is deterministic.
 func EventAt(seed uint64, n int64) Event {
 	a := mix(seed ^ mix(uint64(n)))
 	b, c := mix(a), mix(a+1)
@@ -66,13 +65,13 @@ var (
 	spacings = [...]spacing{
 		{"{", ", ", ": ", "}"},                   // Python
 		{"{\n  ", ",\n  ", ": ", "\n}"},          // pretty-printed
-		{" {\t", " ,\r\n\t", " :  ", "\r\n} \n"}, // by hand
+		{" {\t", " ,\r\n\t", " :  ", "\r\n} \n"}, // irregular
 	}
 )
 
-// AppendJSON appends the event as the configuration of the tests expects it: event_time in `ts`, in
-// milliseconds, and user_id in `user.id`. A null is left out by half of the events, and written by
-// the others. Three of eight have white space between the tokens, each in a way of its own.
+// AppendJSON appends the event as the tests' configuration expects it: event_time in `ts`, in
+// milliseconds, and user_id in `user.id`. Half of the events omit nulls, and the others write them.
+// Three in eight have white space between tokens, in three different styles.
 func (e Event) AppendJSON(b []byte) []byte {
 	s := &compact
 	if form := int(e.Session[0] % 8); form < len(spacings) && !e.compact {
@@ -121,7 +120,7 @@ func (e Event) AppendJSON(b []byte) []byte {
 	return append(b, s.end...)
 }
 
-// appendQuoted is for the text of URLs: quotes are all that needs an escape in them.
+// appendQuoted quotes a generated URL, in which only quotes need escaping.
 func appendQuoted(b []byte, text string) []byte {
 	b = append(b, '"')
 	for i := range len(text) {
@@ -135,7 +134,7 @@ func appendQuoted(b []byte, text string) []byte {
 
 var crc = crc64.MakeTable(crc64.ECMA)
 
-// Hash is over every value of the event, whatever text they were in.
+// Hash returns a hash of all values of the event, independent of their encoding.
 func (e Event) Hash() uint64 {
 	b := make([]byte, 0, 128)
 	b = binary.LittleEndian.AppendUint32(b, uint32(e.Tenant))

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// What is written as JSON is what is hashed: parsed by somebody else's parser it gives the same
-// event.
+// The JSON matches the hash: an independent parser returns the same event.
 func TestEventJSON(t *testing.T) {
 	hashes, forms := map[uint64]bool{}, map[string]int{}
 	for n := range int64(2000) {
@@ -34,7 +33,7 @@ func TestEventJSON(t *testing.T) {
 	}
 }
 
-// Every value counts in the hash.
+// Every value affects the hash.
 func TestEventHash(t *testing.T) {
 	base := Event{HasURL: true, HasValue: true, URL: "u"}
 	seen := map[uint64]string{base.Hash(): "base"}

@@ -1,6 +1,6 @@
 package kafka
 
-// Its jars, fetched once.
+// Downloads and caches Kafka's jars.
 
 import (
 	"context"
@@ -11,25 +11,26 @@ import (
 	"path/filepath"
 )
 
-// Version is the Kafka of pom.xml.
+// Version is the Kafka version in pom.xml.
 const Version = "4.3.1"
 
 //go:embed pom.xml
 var pom []byte
 
-// Fetch returns a folder with Kafka's jars. They are copied there by mvn the first time, 44 MB;
-// later nothing is asked of the network. dir is the folder; "" means nyala-test/kafka-<version> in
-// the user's cache folder (XDG_CACHE_HOME).
+// Fetch returns a directory with Kafka's jars. The first call downloads them with mvn (44 MB), and
+// later calls need no network. An empty dir means nyala-test/kafka-<version> in the user's cache
+// directory (XDG_CACHE_HOME).
 func Fetch(ctx context.Context, dir string) (string, error) {
 	return FetchProject(ctx, dir, "kafka-"+Version, pom)
 }
 
-// FetchProject is Fetch for the dependencies of any Maven project. name is its folder in the cache.
+// FetchProject is Fetch for the dependencies of any Maven project. name is its directory in the
+// cache.
 func FetchProject(ctx context.Context, dir, name string, pom []byte) (string, error) {
 	if dir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
-			return "", fmt.Errorf("kafka: cache folder: %w", err)
+			return "", fmt.Errorf("kafka: cache directory: %w", err)
 		}
 		dir = filepath.Join(cache, "nyala-test", name)
 	}
@@ -42,7 +43,7 @@ func FetchProject(ctx context.Context, dir, name string, pom []byte) (string, er
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return "", fmt.Errorf("kafka: %w", err)
 	}
-	// All jars or none: they come into a folder beside it, which gets its name when they are there.
+	// Download into a sibling directory and rename it, so that the result is atomic.
 	partial, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".partial-")
 	if err != nil {
 		return "", fmt.Errorf("kafka: %w", err)

@@ -1,6 +1,6 @@
 package kafka
 
-// Ports that connections do not take.
+// Selection of ports outside the ephemeral range.
 
 import (
 	"errors"
@@ -9,22 +9,22 @@ import (
 	"net"
 )
 
-// Ports are chosen here. Systems give ports above to connections: one of those would take the port
-// of a process that was killed before it is back, and a client that tries to reach it may even be
-// given the same port and reach itself.
+// Ports are chosen below the ephemeral range. Otherwise an outgoing connection could take the port
+// of a killed process before it restarts, and a client that dials that port could even connect to
+// itself.
 const (
 	portFirst = 12_000
 	portLast  = 32_000
 	portTries = 1000
 )
 
-// FreePorts are ports of the loopback interface that nobody listens on now.
+// FreePorts returns n loopback ports that are currently unused.
 func FreePorts(n int) (ports []int, err error) {
 	for try := 0; len(ports) < n; try++ {
 		port := portFirst + rand.IntN(portLast-portFirst)
 		l, listenErr := net.Listen("tcp", fmt.Sprintf("%s:%d", host, port))
 		if err = errors.Join(err, listenErr); listenErr == nil {
-			defer l.Close() // together, so that they differ
+			defer l.Close() // keep all open until the end, so that they differ
 			ports = append(ports, port)
 		} else if try == portTries {
 			return nil, fmt.Errorf("kafka: free port: %w", err)

@@ -1,7 +1,6 @@
 package kafka
 
-// A transactional producer with aborts, which knows what was committed, also when the broker was
-// killed over it.
+// A transactional producer with aborts that tracks what was committed, even across broker kills.
 
 import (
 	"cmp"
@@ -16,24 +15,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Record is what is remembered of a committed event: 16 bytes, so that millions of them fit.
+// Record is the summary of a committed event. It has 16 bytes, so that millions fit in memory.
 type Record struct {
 	Offset int64
 	Hash   uint64 // Event.Hash
 }
 
-// Committed is the truth: the records that read_committed consumers see, by partition and offset.
+// Committed is the ground truth: the records that read_committed consumers see, by partition and
+// offset.
 type Committed struct {
 	partitions [][]Record // ascending by offset
 }
 
-// Partitions is the number of partitions.
+// Partitions returns the number of partitions.
 func (c *Committed) Partitions() int { return len(c.partitions) }
 
-// Partition is the records of a partition, ascending by offset.
+// Partition returns the records of a partition, sorted by offset.
 func (c *Committed) Partition(p int32) []Record { return c.partitions[p] }
 
-// Len is the number of records.
+// Len returns the number of records.
 func (c *Committed) Len() (n int) {
 	for _, records := range c.partitions {
 		n += len(records)
@@ -41,8 +41,8 @@ func (c *Committed) Len() (n int) {
 	return n
 }
 
-// Find is the place in Partition(p) of the record at an offset; false when no committed record is
-// there.
+// Find returns the index in Partition(p) of the record at an offset, or false if no committed
+// record is there.
 func (c *Committed) Find(p int32, offset int64) (int, bool) {
 	if int(p) >= len(c.partitions) {
 		return 0, false
@@ -51,9 +51,9 @@ func (c *Committed) Find(p int32, offset int64) (int, bool) {
 }
 
 // Producer writes the events of a seed to a topic in transactions. Events of aborted transactions
-// have numbers of their own, so that one in a table is recognised. A transaction whose end is not
-// known, since the broker died over it or another producer has fenced this one, is looked up in the
-// topic. Not safe for concurrent use; Committed may be read between transactions.
+// have their own numbers, so that they can be detected in a table. If a transaction's outcome is
+// unknown, because the broker died or the producer was fenced, it is looked up in the topic. A
+// Producer is not safe for concurrent use; Committed may be read between transactions.
 type Producer struct {
 	client    *kgo.Client
 	addr      string
@@ -62,13 +62,13 @@ type Producer struct {
 	next      int64 // the number of the next event
 	lookedUp  int
 	committed Committed
-	before    []int       // records of each partition before the last committed transaction
-	doubt     atomic.Bool // the broker ended since the last transaction was committed
-	doubted   []int       // before of when that was noticed; nil: nothing is in doubt
+	before    []int       // record count of each partition before the last committed transaction
+	doubt     atomic.Bool // the broker has stopped since the last transaction was committed
+	doubted   []int       // the value of before when that was noticed; nil if nothing is in doubt
 }
 
-// pending is the acknowledged records of one transaction. The client's callbacks write; they may
-// come late.
+// pending holds the acknowledged records of one transaction. The client's callbacks write to it,
+// possibly late.
 type pending struct {
 	mu struct {
 		sync.Mutex
@@ -77,8 +77,8 @@ type pending struct {
 	}
 }
 
-// NewProducer is a producer with a transactional id made of the topic and the seed: two with the
-// same fence each other.
+// NewProducer returns a producer whose transactional id is derived from the topic and the seed. Two
+// producers with the same id fence each other.
 func NewProducer(addr, topic string, partitions int32, seed uint64) (*Producer, error) {
 	p := &Producer{addr: addr, topic: topic, seed: seed}
 	p.committed.partitions = make([][]Record, partitions)
@@ -99,21 +99,21 @@ func (p *Producer) connect() (err error) {
 	return nil
 }
 
-// Committed is the truth so far; it grows with every committed transaction.
+// Committed returns the ground truth so far. It grows with every committed transaction.
 func (p *Producer) Committed() *Committed { return &p.committed }
 
-// LookedUp is how many transactions had to be looked up in the topic.
+// LookedUp returns how many transactions had to be looked up in the topic.
 func (p *Producer) LookedUp() int { return p.lookedUp }
 
-// BrokerEnds is called, from anywhere, before a broker is killed or stopped; Recheck once it is
-// back and no transaction is written.
+// BrokerEnds must be called, from any goroutine, before a broker is killed or stopped. Call Recheck
+// once the broker is back and no transaction is in progress.
 func (p *Producer) BrokerEnds() { p.doubt.Store(true) }
 
-// Recheck takes what became of the last transactions before a broker ended out of the topic. Kafka
-// 4.3.1 acknowledges a commit when the coordinator's log has it, and writes the markers to the
-// partitions afterwards. One that begins again may find that it knows no leaders yet, takes the
-// partitions for deleted, and completes the transaction without markers; then the next one decides
-// what becomes of it.
+// Recheck reads from the topic the outcome of the last transactions before a broker stopped. Kafka
+// 4.3.1 acknowledges a commit once it is in the coordinator's log, and writes the markers to the
+// partitions afterwards. A restarted broker may know no leaders yet, conclude that the partitions
+// were deleted, and complete the transaction without markers. The next transaction's marker then
+// decides its outcome.
 func (p *Producer) Recheck(ctx context.Context) error {
 	p.notice()
 	if p.doubted == nil {
@@ -123,7 +123,7 @@ func (p *Producer) Recheck(ctx context.Context) error {
 		return err
 	}
 	for i := range p.committed.partitions {
-		n := 0 // a partition that came later
+		n := 0 // stays 0 for a partition that was added later
 		if i < len(p.doubted) {
 			n = p.doubted[i]
 		}
@@ -133,41 +133,41 @@ func (p *Producer) Recheck(ctx context.Context) error {
 	return p.readOn(ctx, func(int32, Record, int64) error { return nil })
 }
 
-// abortAll aborts a transaction in all partitions, and with it one that has no marker there, and
-// waits for the markers.
+// abortAll aborts a transaction in all partitions, which also aborts any earlier one without a
+// marker, and waits for the markers.
 func (p *Producer) abortAll(ctx context.Context) error {
 	for {
 		if err := p.settle(ctx); err != nil {
 			return err
 		}
 		first := p.next
-		p.next += int64(100 * len(p.committed.partitions)) // which leave none out
+		p.next += int64(100 * len(p.committed.partitions)) // enough events to reach every partition
 		if p.transaction(ctx, first, false) == nil {
 			return p.settle(ctx)
 		}
 	}
 }
 
-// notice keeps where the transactions begin that are in doubt.
+// notice records where the transactions in doubt start.
 func (p *Producer) notice() {
 	if p.doubt.Swap(false) && p.doubted == nil {
 		p.doubted = append([]int{}, p.before...)
 	}
 }
 
-// Close gives up the connections.
+// Close closes the connections.
 func (p *Producer) Close() { p.client.Close() }
 
-// Grow is called after the topic was given more partitions: from now on the producer writes to all
-// of them.
+// Grow must be called after partitions were added to the topic. The producer then writes to all of
+// them.
 func (p *Producer) Grow(partitions int32) error {
 	p.committed.partitions = append(p.committed.partitions, make([][]Record, int(partitions)-len(p.committed.partitions))...)
-	p.client.Close() // it does not know the new ones
+	p.client.Close() // it does not know the new partitions
 	return p.connect()
 }
 
-// Renew is called after the topic was deleted and made again: it returns the truth of the old one
-// and goes on with the next events.
+// Renew must be called after the topic was deleted and recreated. It returns the old topic's ground
+// truth, and the producer continues with the next events.
 func (p *Producer) Renew(partitions int32) (*Committed, error) {
 	old := p.committed
 	p.before, p.doubted = nil, nil
@@ -202,7 +202,7 @@ func (p *Producer) Transaction(ctx context.Context, events int, commit bool) (in
 	return p.committed.Len() - before, nil
 }
 
-// transaction writes the events from first on. After an error it is not known what became of it.
+// transaction writes the events starting at first. After an error, its outcome is unknown.
 func (p *Producer) transaction(ctx context.Context, first int64, commit bool) error {
 	if err := p.client.BeginTransaction(); err != nil {
 		return fmt.Errorf("kafka: begin: %w", err)
@@ -245,8 +245,7 @@ func (h *pending) acknowledged(hash uint64) func(*kgo.Record, error) {
 	}
 }
 
-// lookUp takes what became of the last transaction, whose events begin with first, out of the
-// topic.
+// lookUp reads from the topic the outcome of the last transaction, whose events start at first.
 func (p *Producer) lookUp(ctx context.Context, first int64) error {
 	p.lookedUp++
 	if err := p.settle(ctx); err != nil {
@@ -260,10 +259,10 @@ func (p *Producer) lookUp(ctx context.Context, first int64) error {
 	})
 }
 
-// settle connects anew, when there is a broker, which ends a transaction that is open.
+// settle reconnects once a broker is available, which ends any open transaction.
 func (p *Producer) settle(ctx context.Context) error {
 	for {
-		p.client.Close() // one that has failed to get its producer's id does not try again
+		p.client.Close() // a client that failed to get its producer id does not retry
 		if err := p.connect(); err != nil {
 			return err
 		}
@@ -274,12 +273,13 @@ func (p *Producer) settle(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("kafka: producer: %w: %w", ctx.Err(), err)
-		case <-time.After(askAgain):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// readOn takes what is in the topic behind the last committed records, and may be by check.
+// readOn reads the topic after the last known committed records, validates each record with check,
+// and adds them.
 func (p *Producer) readOn(ctx context.Context, check func(partition int32, r Record, n int64) error) error {
 	from := make([]int64, len(p.committed.partitions))
 	for i, records := range p.committed.partitions {
@@ -298,8 +298,8 @@ func (p *Producer) readOn(ctx context.Context, check func(partition int32, r Rec
 	return p.commit(found)
 }
 
-// commit takes over the records of committed transactions. What is in doubt begins before the last
-// one, and none that are not there move that on.
+// commit adds the records of committed transactions. The doubtful span starts before the last of
+// them, and does not move if there are no records.
 func (p *Producer) commit(partitions [][]Record) error {
 	p.notice()
 	if !slices.ContainsFunc(partitions, func(records []Record) bool { return len(records) > 0 }) {
@@ -312,7 +312,7 @@ func (p *Producer) commit(partitions [][]Record) error {
 	return p.committed.add(partitions)
 }
 
-// add takes over the records of a committed transaction.
+// add adds the records of a committed transaction.
 func (c *Committed) add(partitions [][]Record) error {
 	for i, records := range partitions {
 		for _, r := range records {

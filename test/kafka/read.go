@@ -1,6 +1,6 @@
 package kafka
 
-// Reads what is committed, and checks every byte.
+// Reads committed records, and verifies every byte.
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Read visits the committed records of a topic of a producer's seed, each with the number of its
-// event, from an offset of each partition on (nil: from their beginnings) to what is their end now.
-// A record that is not byte for byte its event is an error.
+// Read visits the committed records of a topic that was produced from seed, each with its event
+// number. It reads each partition from an offset (the beginning if from is nil) to its current end.
+// A record that differs from its event in any byte is an error.
 func Read(ctx context.Context, addr, topic string, seed uint64, from []int64, visit func(partition int32, r Record, n int64) error) error {
 	at, ends, err := bounds(ctx, addr, topic, from)
 	if err != nil || len(at) == 0 {
@@ -55,7 +55,7 @@ func Read(ctx context.Context, addr, topic string, seed uint64, from []int64, vi
 	return nil
 }
 
-// bounds is where reading begins and ends; partitions in which nothing is to be read are left out.
+// bounds returns where reading starts and ends. It omits partitions with nothing to read.
 func bounds(ctx context.Context, addr, topic string, from []int64) (at map[int32]kgo.Offset, ends map[int32]int64, err error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	if err != nil {
@@ -64,11 +64,11 @@ func bounds(ctx context.Context, addr, topic string, from []int64) (at map[int32
 	defer client.Close()
 	first, err := kadm.NewClient(client).ListStartOffsets(ctx, topic)
 	if err != nil {
-		return nil, nil, fmt.Errorf("kafka: beginnings of %s: %w", topic, err)
+		return nil, nil, fmt.Errorf("kafka: start offsets of %s: %w", topic, err)
 	}
 	last, err := kadm.NewClient(client).ListCommittedOffsets(ctx, topic)
 	if err != nil {
-		return nil, nil, fmt.Errorf("kafka: ends of %s: %w", topic, err)
+		return nil, nil, fmt.Errorf("kafka: end offsets of %s: %w", topic, err)
 	}
 	at, ends = map[int32]kgo.Offset{}, map[int32]int64{}
 	for p, o := range last[topic] {
@@ -86,7 +86,7 @@ func bounds(ctx context.Context, addr, topic string, from []int64) (at map[int32
 	return at, ends, nil
 }
 
-// identify finds out which event of a seed a record is.
+// identify returns which event of a seed a record contains.
 func identify(seed uint64, value []byte) (n int64, hash uint64, err error) {
 	_, text, _ := bytes.Cut(value, []byte(`"event_id"`))
 	text, _, _ = bytes.Cut(text, []byte(","))

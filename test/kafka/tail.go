@@ -1,6 +1,6 @@
 package kafka
 
-// The end of what it writes.
+// Captures the end of the broker's output.
 
 import (
 	"bytes"
@@ -9,14 +9,13 @@ import (
 	"sync"
 )
 
-// startedLine is in what the broker writes when it is ready.
+// startedLine is what the broker logs when it is ready.
 const startedLine = "Kafka Server started"
 
 // tailBytes is what is kept of the output: enough for a Java exception and its causes.
 const tailBytes = 16 << 10
 
-// tail keeps the end of what a broker writes to its log, and looks for the line that says that it
-// has started.
+// tail keeps the end of a broker's output, and watches for startedLine.
 type tail struct {
 	log     *os.File
 	started chan struct{} // closed by that line

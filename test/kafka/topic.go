@@ -1,6 +1,6 @@
 package kafka
 
-// Topics made, grown, deleted; records deleted.
+// Creates, grows and deletes topics, and deletes records.
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// askAgain is how often a broker is asked whether it knows what it was told.
-const askAgain = 50 * time.Millisecond
+// pollInterval is how often a broker is polled until a change is visible.
+const pollInterval = 50 * time.Millisecond
 
-// CreateTopic makes a topic of one replica.
+// CreateTopic creates a topic with one replica.
 func CreateTopic(ctx context.Context, addr, topic string, partitions int32) error {
 	return administer(addr, func(admin *kadm.Client) error {
 		if _, err := admin.CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
@@ -24,7 +24,7 @@ func CreateTopic(ctx context.Context, addr, topic string, partitions int32) erro
 	})
 }
 
-// GrowTopic gives a topic more partitions.
+// GrowTopic adds partitions to a topic.
 func GrowTopic(ctx context.Context, addr, topic string, partitions int32) error {
 	return administer(addr, func(admin *kadm.Client) error {
 		r, err := admin.UpdatePartitions(ctx, int(partitions), topic)
@@ -38,7 +38,7 @@ func GrowTopic(ctx context.Context, addr, topic string, partitions int32) error 
 	})
 }
 
-// DeleteTopic deletes a topic and all that is in it.
+// DeleteTopic deletes a topic and its records.
 func DeleteTopic(ctx context.Context, addr, topic string) error {
 	return administer(addr, func(admin *kadm.Client) error {
 		if _, err := admin.DeleteTopic(ctx, topic); err != nil {
@@ -76,7 +76,7 @@ func administer(addr string, do func(*kadm.Client) error) error {
 	return do(kadm.NewClient(client))
 }
 
-// awaitPartitions waits until the broker tells clients of so many partitions.
+// awaitPartitions waits until the broker reports this number of partitions.
 func awaitPartitions(ctx context.Context, admin *kadm.Client, topic string, want int) error {
 	for {
 		topics, err := admin.ListTopics(ctx, topic)
@@ -86,7 +86,7 @@ func awaitPartitions(ctx context.Context, admin *kadm.Client, topic string, want
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("kafka: %s: got %d partitions, want %d: %w", topic, len(topics[topic].Partitions), want, ctx.Err())
-		case <-time.After(askAgain):
+		case <-time.After(pollInterval):
 		}
 	}
 }

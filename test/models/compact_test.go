@@ -6,24 +6,24 @@ import (
 	"testing"
 )
 
-// The world of a tablet whose files are compacted. It has one key and two replicas. The index of an
-// entry is its timestamp, too, and the name of the row that it brings. Replica 0 carries out
-// flushes and compactions as soon as the log has them. Replica 1 copies files, and is late. Either
-// may lead, make one file of all that it has, and propose it much later, or twice. Either may crash
-// at any time, and apply its log again.
+// compactState models a tablet whose files are compacted. It has one key and two replicas. An
+// entry's index is also its timestamp and the name of its row. Replica 0 executes flushes and
+// compactions as soon as they are in the log. Replica 1 copies files, and lags. Either may lead,
+// compact all its files into one, and propose that much later, or twice. Either may crash at any
+// time and replay its log.
 //
-// At first rowset 1 has row 1, which died at 2, and rowset 2 has row 2.
+// Initially, rowset 1 has row 1, which was deleted at time 2, and rowset 2 has row 2.
 type compactState struct {
 	log      [compactEnd]compactEntry // above the durable indexes
 	last     int8
 	truth    compactRows // as if there were no files
 	replicas [2]compactReplica
-	made     compaction // that a leader may propose
+	made     compaction // a finished compaction that a leader may propose
 }
 
 const (
 	compactEnd = 9  // no entry has this index
-	inMemory   = 15 // in place of a rowset: the MemRowSet
+	inMemory   = 15 // the rowset number that stands for the MemRowSet
 )
 
 // numbers is a set of indexes. 0 and inMemory are never in it.
@@ -32,7 +32,8 @@ type numbers uint16
 func (s numbers) has(i int8) bool { return s>>i&1 == 1 }
 func (s numbers) least() int8     { return int8(bits.TrailingZeros16(uint16(s))) }
 
-// compactRows says where each row is, and when it died. The zero value is a row that is nowhere.
+// compactRows holds each row's location and delete time. The zero value is a row that does not
+// exist.
 type compactRows [compactEnd]compactRow
 
 type compactRow struct{ rowset, died int8 }
@@ -40,8 +41,8 @@ type compactRow struct{ rowset, died int8 }
 // compaction is the command Compact.
 type compaction struct {
 	removed numbers // rowsets
-	rows    numbers // that the new file has
-	horizon int8    // it has no rows that were dead by then
+	rows    numbers // rows in the new file
+	horizon int8    // it omits the rows deleted by this time
 }
 
 type compactKind int8
@@ -58,19 +59,19 @@ const (
 
 type compactEntry struct {
 	kind       compactKind
-	freeze     int8 // commit: of which Freeze
+	freeze     int8 // for a commit: the index of its Freeze
 	compaction compaction
 }
 
 type compactReplica struct {
 	rows    compactRows
 	files   numbers // rowsets that are on disk
-	logged  numbers // rowsets that are there when all that waits is carried out
+	logged  numbers // rowsets that will exist once all waiting entries are executed
 	pending numbers // Freezes without a Commit
-	waiting numbers // Commits and Compacts that are not carried out
+	waiting numbers // Commits and Compacts that are not executed yet
 	horizon int8    // no read may look below it
 	saved   compactManifest
-	misfits bool // a compacted file has other rows than those that it replaced
+	misfits bool // a compacted file has different rows than the files that it replaced
 }
 
 type compactManifest struct {
@@ -79,16 +80,16 @@ type compactManifest struct {
 	durable, committed, horizon int8
 }
 
-// compactRules are the rules of the protocol that can be broken.
+// compactRules has a switch to break each rule of the protocol.
 type compactRules struct {
 	leaveOutDead   bool // a compaction leaves out all dead rows
-	leaveOutFrozen bool // it leaves out what was dead at the last Freeze, though that flush is not committed
-	forgetLate     bool // rows that died since the Compact live again
-	removeGone     bool // a Compact counts though its rowsets were replaced
-	removeHere     bool // a Compact counts if its rowsets are among the files of the replica
-	ownHorizon     bool // a replica finds out by itself which rows were left out
+	leaveOutFrozen bool // it omits rows deleted before the last Freeze, although that flush is not committed
+	forgetLate     bool // rows deleted since the Compact are resurrected
+	removeGone     bool // a Compact takes effect although its rowsets were replaced
+	removeHere     bool // a Compact takes effect if its rowsets are among the replica's files
+	ownHorizon     bool // a replica determines by itself which rows were omitted
 	moveDurable    bool // a compaction moves the durable index
-	saveLate       bool // the manifest has deaths from above its durable index
+	saveLate       bool // the manifest has delete times above its durable index
 	anyOrder       bool // a flush does not wait for a compaction before it
 	idleEarly      bool // an idle replica writes its manifest though a compaction waits
 	readBelow      bool // reads below the horizon are answered
@@ -102,12 +103,12 @@ func (r compactRules) start() compactState {
 	return s
 }
 
-// open is a replica that has read its manifest, and no log yet.
+// open returns a replica that has read its manifest, but not its log.
 func (m compactManifest) open() compactReplica {
 	return compactReplica{rows: m.rows, files: m.files, logged: m.files, horizon: m.horizon, saved: m}
 }
 
-// write carries out the entry at index i.
+// write applies the entry at index i.
 func (rows *compactRows) write(i int8, kind compactKind) {
 	alive := int8(0)
 	for b, row := range rows {
@@ -123,7 +124,7 @@ func (rows *compactRows) write(i int8, kind compactKind) {
 	}
 }
 
-// apply does what each replica does with an entry, also when it applies its log again.
+// apply does what each replica does with an entry, including during a replay.
 func (r compactRules) apply(x *compactReplica, i int8, e compactEntry) {
 	switch e.kind {
 	case upsert, remove, insert:
@@ -154,8 +155,8 @@ func (r compactRules) apply(x *compactReplica, i int8, e compactEntry) {
 	}
 }
 
-// carryOut makes the files of the Commit or Compact at index i count.
-func (r compactRules) carryOut(x *compactReplica, i int8, e compactEntry) {
+// execute activates the files of the Commit or Compact at index i.
+func (r compactRules) execute(x *compactReplica, i int8, e compactEntry) {
 	x.waiting &^= 1 << i
 	x.saved.committed = i
 	if e.kind == commit {
@@ -189,7 +190,7 @@ func (x *compactReplica) save(late bool) {
 	}
 }
 
-// replace puts a compacted file in the place of others. The deaths of their rows go with them.
+// replace swaps a compacted file in for its inputs, and carries over their delete times.
 func (r compactRules) replace(x *compactReplica, i int8, m compaction) {
 	horizon := m.horizon
 	if r.ownHorizon {
@@ -222,12 +223,12 @@ func (rows *compactRows) of(rowsets numbers, horizon int8) (kept numbers) {
 	return kept
 }
 
-// have tells whether a rowset has rows.
+// have reports whether a rowset has rows.
 func (rows *compactRows) have(rowset int8) bool {
 	return slices.ContainsFunc(rows[:], func(row compactRow) bool { return row.rowset == rowset })
 }
 
-// compact makes one file of all that the replica has.
+// compact compacts all of the replica's files into one.
 func (r compactRules) compact(x *compactReplica, last int8) compaction {
 	m := compaction{removed: x.files, horizon: x.saved.horizon}
 	if r.leaveOutFrozen {
@@ -255,7 +256,7 @@ func (r compactRules) idle(x *compactReplica, last int8) bool {
 	return true
 }
 
-// restart opens a manifest, and applies the log above it again.
+// restart opens a manifest, and replays the log above it.
 func (r compactRules) restart(s *compactState, m compactManifest) compactReplica {
 	x := m.open()
 	for i := m.durable + 1; i <= s.last; i++ {
@@ -281,8 +282,8 @@ func (r compactRules) next(s compactState, visit func(compactState, step)) {
 	}
 	for w := s.replicas[1].waiting; w != 0; w &= w - 1 {
 		c := s
-		r.carryOut(&c.replicas[1], w.least(), s.log[w.least()])
-		visit(r.cut(c), step{"replica 1 carries out entry %d", w.least(), 0})
+		r.execute(&c.replicas[1], w.least(), s.log[w.least()])
+		visit(r.cut(c), step{"replica 1 executes entry %d", w.least(), 0})
 		if !r.anyOrder {
 			break
 		}
@@ -294,7 +295,7 @@ func (r compactRules) next(s compactState, visit func(compactState, step)) {
 	visit(c, step{format: "replica 1 lost its disk, and begins with the files of replica 0"})
 }
 
-// entries visits what the log may get next.
+// entries visits each possible next log entry.
 func (r compactRules) entries(s compactState, visit func(compactState, step)) {
 	log := func(name string, e compactEntry) {
 		c := s
@@ -307,7 +308,7 @@ func (r compactRules) entries(s compactState, visit func(compactState, step)) {
 			r.apply(&c.replicas[i], c.last, e)
 		}
 		if x := &c.replicas[0]; x.waiting != 0 {
-			r.carryOut(x, x.waiting.least(), c.log[x.waiting.least()])
+			r.execute(x, x.waiting.least(), c.log[x.waiting.least()])
 		}
 		visit(r.cut(c), step{name, c.last, e.freeze})
 	}
@@ -351,12 +352,12 @@ func (r compactRules) fault(s compactState) string {
 	}
 	a, b := &s.replicas[0], &s.replicas[1]
 	if a.waiting|b.waiting == 0 && (a.files != b.files || a.rows != b.rows) {
-		return "replicas have other files for ever"
+		return "replicas have different files forever"
 	}
 	return ""
 }
 
-// shows tells whether reads as of all times from the horizon on find the right rows.
+// shows reports whether reads at every time from the horizon on return the correct rows.
 func (x *compactReplica) shows(truth *compactRows) bool {
 	for b, row := range x.rows {
 		want := truth[b]
@@ -379,13 +380,13 @@ func TestCompactNeedsEveryRule(t *testing.T) {
 		{"rows stay that an entry may find when it is applied again", "shows", compactRules{leaveOutFrozen: true}},
 		{"rows that die meanwhile are dead in the new file", "shows", compactRules{forgetLate: true}},
 		{"rowsets are replaced once", "does not have the rows", compactRules{removeGone: true}},
-		{"the log says which rowsets are there, and not the disk", "other files", compactRules{removeHere: true}},
+		{"the log says which rowsets are there, and not the disk", "different files", compactRules{removeHere: true}},
 		{"the command says which rows were left out", "does not have the rows", compactRules{ownHorizon: true}},
 		{"the durable index stays", "shows", compactRules{moveDurable: true}},
 		{"the manifest ends at its durable index", "shows", compactRules{saveLate: true}},
-		{"files change in the order of the log", "other files", compactRules{anyOrder: true}},
-		{"a tablet is not idle while a compaction waits", "other files", compactRules{idleEarly: true}},
-		{"reads below the horizon are refused", "shows", compactRules{readBelow: true}},
+		{"files change in the order of the log", "different files", compactRules{anyOrder: true}},
+		{"a tablet is not idle while a compaction waits", "different files", compactRules{idleEarly: true}},
+		{"reads below the horizon are rejected", "shows", compactRules{readBelow: true}},
 	} {
 		t.Run(c.rule, func(t *testing.T) { mustBreak(t, c.without, c.fault) })
 	}

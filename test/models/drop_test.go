@@ -5,28 +5,27 @@ import (
 	"testing"
 )
 
-// The world of a range that is dropped when it is old. One source has records for it and for a
-// younger range, whose rows always find their tablet. Sleep and wake are one step each here.
+// dropState models a range that is dropped when it expires. One source has records for it and for a
+// newer range, whose rows always reach their tablet. Sleep and wake are single steps here.
 //
-// Owners have no state but their start, and there is no bound on how many there are: whoever
-// started once is there for ever. An owner sends any segment at any time, again and again, and
-// learns of the answer or not. Its catalog may be as old as it likes. So two owners at once, lost
-// answers and crashes are among it.
+// Owners have no state except their start offset. Their number is unbounded, and they never stop.
+// An owner sends any segment at any time, repeatedly, and may or may not get the response. Its
+// catalog may be arbitrarily stale. This covers concurrent owners, lost responses and crashes.
 //
-// A late record is skipped and counted, until new settings make dead letters of late records.
+// A late record is skipped and counted, until new settings turn late records into dead letters.
 type dropState struct {
-	tablet     tabletState
-	ledger     int8
-	rows       records // that readers saw in the old range, before it was dropped
-	young      records // that are in the young range
-	skipped    records // that were counted as late
-	letters    records // that are dead letters
-	checkpoint int8
-	dropped    int8    // the checkpoint when the range was dropped
-	starts     records // a bit for each offset that an owner started at
+	tablet      tabletState
+	ledger      int8
+	rows        records // that readers saw in the old range, before it was dropped
+	young       records // that are in the young range
+	skipped     records // that were counted as late
+	deadLetters records // that are dead letters
+	checkpoint  int8
+	dropped     int8    // the checkpoint when the range was dropped
+	starts      records // a bit for each offset that an owner started at
 
-	noted    int8 // the ledger of the dead letters: how far late records were decided
-	changed  bool // the new settings are in force
+	noted    int8 // the dead letters' ledger: how far late records were processed
+	changed  bool // the new settings are active
 	changeAt int8 // from this offset on
 }
 
@@ -44,7 +43,7 @@ const (
 	gone
 )
 
-// dropRules are the rules of the protocol that can be broken.
+// dropRules has a switch to break each rule of the protocol.
 type dropRules struct {
 	end int8    // how many records there are
 	old records // those of the old range
@@ -52,10 +51,10 @@ type dropRules struct {
 	dropAwake     bool // a range is dropped though its tablet is awake
 	sleepEarly    bool // a tablet sleeps though its ledger is above the checkpoint
 	wakeNever     bool // a late row does not wake a tablet that is about to be dropped
-	lateAnyway    bool // an owner does not ask whether the checkpoint has passed a late record
-	rangeAgain    bool // a range that was dropped can be made again
-	skipUnnoted   bool // a record is skipped without a note for those who change settings
-	passUndecided bool // an owner passes on from all records of a range that was dropped
+	lateAnyway    bool // an owner does not check whether the checkpoint has passed a late record
+	rangeAgain    bool // a dropped range can be recreated
+	skipUnnoted   bool // a record is skipped without a note that a settings change would see
+	passUndecided bool // an owner advances past all records of a dropped range
 }
 
 func (r dropRules) start() dropState { return dropState{starts: 1} }
@@ -76,11 +75,11 @@ func (r dropRules) next(s dropState, visit func(dropState, step)) {
 	if !s.changed {
 		s.changed = true
 		s.changeAt = max(s.checkpoint, s.ledger, s.noted, int8(bits.Len8(uint8(s.young))))
-		visit(s, step{"new settings decide from %d on: late records are dead letters", s.changeAt, 0})
+		visit(s, step{"new settings apply from %d on: late records are dead letters", s.changeAt, 0})
 	}
 }
 
-// retention visits the steps from a range that is written to one that is gone.
+// retention visits the steps from an active range to a dropped one.
 func (r dropRules) retention(s dropState, visit func(dropState, step)) {
 	c := s
 	switch {
@@ -98,7 +97,7 @@ func (r dropRules) retention(s dropState, visit func(dropState, step)) {
 	}
 }
 
-// sends visits what becomes of the entries that an owner may send.
+// sends visits the outcomes of the entries that an owner may send.
 func (r dropRules) sends(s dropState, start int8, visit func(dropState, step)) {
 	for first := start; first < r.end; first++ {
 		if !r.old.has(first) {
@@ -117,8 +116,8 @@ func (r dropRules) sends(s dropState, start int8, visit func(dropState, step)) {
 	}
 }
 
-// write applies an entry. A tablet that was dropped while it was open goes on for a while, on nodes
-// that have not heard of it.
+// write applies an entry. A tablet that was dropped while it was open keeps running for a while on
+// nodes with a stale catalog.
 func (r dropRules) write(s *dropState, start, first, next int8) bool {
 	if s.tablet != open && !(s.tablet == gone && r.dropAwake) || first > max(s.ledger, start) {
 		return false
@@ -132,7 +131,7 @@ func (r dropRules) write(s *dropState, start, first, next int8) bool {
 	return true
 }
 
-// wake lets a tablet take rows again.
+// wake lets a tablet accept rows again.
 func (r dropRules) wake(s *dropState) bool {
 	if s.tablet == gone && r.rangeAgain {
 		s.tablet, s.ledger = open, 0
@@ -145,15 +144,15 @@ func (r dropRules) wake(s *dropState) bool {
 	return true
 }
 
-// late visits what becomes of a record whose range was dropped, and that the checkpoint had not
-// passed then. The owner takes the checkpoint from the catalog that told it of the drop.
+// late visits the outcomes of a record whose range was dropped before the checkpoint had passed it.
+// The owner takes the checkpoint from the catalog view in which it saw the drop.
 func (r dropRules) late(s dropState, o int8, visit func(dropState, step)) {
 	c := s
 	if s.changed && o >= s.changeAt {
-		c.letters |= 1 << o
+		c.deadLetters |= 1 << o
 		visit(c, step{"late record %d is a dead letter", o, 0})
 		if !r.skipUnnoted {
-			return // the dead letters take no note of an owner that has the old settings
+			return // the dead letters reject a note from an owner with the old settings
 		}
 	}
 	c = s
@@ -164,7 +163,7 @@ func (r dropRules) late(s dropState, o int8, visit func(dropState, step)) {
 	visit(c, step{"late record %d is skipped", o, 0})
 }
 
-// checkpoints visits all checkpoints that an owner may ask for. It knows of all answers.
+// checkpoints visits all checkpoints that an owner may propose, assuming that it got all responses.
 func (r dropRules) checkpoints(s dropState, start int8, visit func(dropState, step)) {
 	for o := start; o < r.end && r.decided(&s, o); o++ {
 		if o >= s.checkpoint {
@@ -176,18 +175,18 @@ func (r dropRules) checkpoints(s dropState, start int8, visit func(dropState, st
 	}
 }
 
-// decided tells whether an owner may count a record as decided.
+// decided reports whether an owner may count a record as processed.
 func (r dropRules) decided(s *dropState, o int8) bool {
 	if !r.old.has(o) {
 		return s.young.has(o)
 	}
 	passes := s.tablet == gone && (o < s.checkpoint || r.passUndecided)
-	return o < s.ledger || (s.skipped | s.letters).has(o) || passes
+	return o < s.ledger || (s.skipped | s.deadLetters).has(o) || passes
 }
 
 func (r dropRules) fault(s dropState) string {
 	for o := range r.end {
-		row, skipped, letter := (s.rows | s.young).has(o), s.skipped.has(o), s.letters.has(o)
+		row, skipped, letter := (s.rows | s.young).has(o), s.skipped.has(o), s.deadLetters.has(o)
 		switch {
 		case row && letter:
 			return "a record was a row, and is a dead letter"
@@ -207,7 +206,7 @@ func (r dropRules) fault(s dropState) string {
 	return ""
 }
 
-// finishes tells whether a new owner, left alone, brings everything in.
+// finishes reports whether a new, undisturbed owner ingests everything.
 func (r dropRules) finishes(s dropState) bool {
 	for o := s.checkpoint; o < r.end; o++ {
 		if r.old.has(o) && s.tablet != gone {
@@ -219,7 +218,7 @@ func (r dropRules) finishes(s dropState) bool {
 	return true
 }
 
-// TestDrop visits every way to share four records among the ranges.
+// TestDrop visits every distribution of four records over the ranges.
 func TestDrop(t *testing.T) {
 	for old := range records(16) {
 		mustHold(t, dropRules{end: 4, old: old})
@@ -234,8 +233,8 @@ func TestDropNeedsEveryRule(t *testing.T) {
 		{"only ranges that sleep are dropped", "nowhere", dropRules{dropAwake: true}},
 		{"a tablet sleeps when the checkpoint has passed its ledger", "was a row", dropRules{sleepEarly: true}},
 		{"a late row wakes a tablet that is to be dropped", "to the end", dropRules{wakeNever: true}},
-		{"an owner asks whether the checkpoint has passed a late record", "was a row", dropRules{lateAnyway: true}},
-		{"a range that was dropped is never made again", "was a row", dropRules{rangeAgain: true}},
+		{"an owner checks whether the checkpoint has passed a late record", "was a row", dropRules{lateAnyway: true}},
+		{"a dropped range is never recreated", "was a row", dropRules{rangeAgain: true}},
 		{"a record is noted before it is skipped", "late, and is a dead letter", dropRules{skipUnnoted: true}},
 		{"an owner passes on below the checkpoint only", "nowhere", dropRules{passUndecided: true}},
 	} {

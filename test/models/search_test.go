@@ -1,6 +1,6 @@
 package models
 
-// The search through all states of a world.
+// Breadth-first search over all states of a model.
 
 import (
 	"fmt"
@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-// world is a protocol with its rules. Two states that are equal have the same future.
+// world is a model of a protocol with its rules. Equal states have the same successors.
 type world[S comparable] interface {
 	start() S
 	// next visits each state that may come after s.
 	next(s S, visit func(S, step))
-	// fault says what is wrong in s, or nothing.
+	// fault describes the invariant that s violates, or returns "".
 	fault(s S) string
 }
 
-// step says what happened. It is written out only for the way to a fault.
+// step describes a transition. It is formatted only for the path to a violation.
 type step struct {
 	format string
 	a, b   int8
@@ -28,8 +28,8 @@ func (s step) String() string {
 	return fmt.Sprintf(s.format, []any{s.a, s.b}[:strings.Count(s.format, "%")]...)
 }
 
-// search visits the states of a world, nearest first, until it finds a fault that contains want. So
-// way is the shortest one there.
+// search visits the states of a world breadth-first, until it finds a violation that contains want.
+// way is therefore a shortest path to it.
 func search[S comparable](w world[S], want string) (states int, fault string, way []string) {
 	queue, from := []S{w.start()}, []int32{-1}
 	known := map[S]struct{}{queue[0]: {}}
@@ -51,7 +51,7 @@ func search[S comparable](w world[S], want string) (states int, fault string, wa
 	return len(queue), "", nil
 }
 
-// between is the step that leads from one state to another.
+// between returns the step that leads from one state to another.
 func between[S comparable](w world[S], s, to S) (name string) {
 	w.next(s, func(n S, by step) {
 		if n == to && name == "" {
@@ -61,7 +61,7 @@ func between[S comparable](w world[S], s, to S) (name string) {
 	return name
 }
 
-// mustHold wants a world without faults.
+// mustHold requires that a world has no violations.
 func mustHold[S comparable](t *testing.T, w world[S]) {
 	t.Helper()
 	states, fault, way := search(w, "")
@@ -71,7 +71,7 @@ func mustHold[S comparable](t *testing.T, w world[S]) {
 	t.Logf("holds in all %d states", states)
 }
 
-// mustBreak wants a way to a fault that contains want.
+// mustBreak requires a path to a violation that contains want.
 func mustBreak[S comparable](t *testing.T, w world[S], want string) {
 	t.Helper()
 	states, fault, way := search(w, want)

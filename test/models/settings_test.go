@@ -2,34 +2,34 @@ package models
 
 import "testing"
 
-// The world of a change of settings while a tablet sleeps. Before new settings are in force, all
-// tablets must refuse rows that old settings made (docs/exactly-once.md). A tablet that sleeps is
-// passed over, and gets to know it when it is woken. New columns come in the same way.
+// settingsState models a change of settings while a tablet sleeps. Before new settings are
+// activated, all tablets must reject rows decoded with the old ones (docs/exactly-once.md). A
+// sleeping tablet is skipped, and is fenced when it wakes. New columns work the same way.
 //
-// The nodes that lead the system group and the tablet may go by any view of the catalog that has
-// what they act upon.
+// The leaders of the system group and of the tablet may use any view of the catalog that contains
+// what they act on.
 type settingsState struct {
 	closed  bool
 	opened  int8 // the number of the last Open
-	refuses bool // the tablet's log refuses rows of the old settings
+	rejects bool // the tablet's log rejects rows of the old settings
 	open    bool // it has such a row that the checkpoint has not passed
 
 	asleep  bool
 	wakes   int8
 	coming  bool                    // the new settings are announced
-	knows   [settingsWakes + 1]bool // by wake: whoever knows of it knows of the new settings, too
+	knows   [settingsWakes + 1]bool // by wake: every view with that wake also has the new settings
 	slept   bool                    // some view with the new settings says that the tablet sleeps
 	inForce bool
 	flaw    string
 }
 
-// settingsWakes is how often the tablet is woken at most.
+// settingsWakes is the maximum number of wakes.
 const settingsWakes = 3
 
-// settingsRules are the rules of the protocol that can be broken.
+// settingsRules has a switch to break each rule of the protocol.
 type settingsRules struct {
-	openAsWas   bool // a tablet is opened without what its leader knows of settings
-	passOldView bool // a tablet is passed over because it slept before the new settings were announced
+	openAsWas   bool // a tablet is opened without the settings floors that its leader knows
+	passOldView bool // a tablet is skipped because it slept before the new settings were announced
 	sleepEarly  bool // a tablet sleeps though the checkpoint has not passed its rows
 }
 
@@ -45,7 +45,7 @@ func (r settingsRules) next(s settingsState, each func(settingsState, step)) {
 		c.closed = true
 		visit(c, "the tablet is closed")
 	}
-	if !s.closed && !s.refuses {
+	if !s.closed && !s.rejects {
 		c := s
 		c.open = true
 		if s.inForce {
@@ -72,7 +72,7 @@ func (r settingsRules) next(s settingsState, each func(settingsState, step)) {
 	for wake := s.opened + 1; s.closed && wake <= s.wakes; wake++ {
 		c := s
 		c.closed, c.opened = false, wake
-		c.refuses = s.refuses || s.knows[wake] && !r.openAsWas
+		c.rejects = s.rejects || s.knows[wake] && !r.openAsWas
 		visit(c, "the tablet is opened")
 	}
 	r.changes(s, visit)
@@ -85,18 +85,18 @@ func (r settingsRules) changes(s settingsState, visit func(settingsState, string
 		visit(s, "new settings are announced")
 		return
 	}
-	if !s.refuses {
+	if !s.rejects {
 		c := s
-		c.refuses = true
-		visit(c, "the tablet is told to refuse rows of the old settings")
+		c.rejects = true
+		visit(c, "the tablet is told to reject rows of the old settings")
 	}
 	if s.inForce {
 		return
 	}
-	if s.refuses {
+	if s.rejects {
 		c := s
 		c.inForce = true
-		visit(c, "the new settings are in force behind all rows of the tablet")
+		visit(c, "the new settings are active after all rows of the tablet")
 	}
 	if s.slept {
 		c := s
@@ -104,7 +104,7 @@ func (r settingsRules) changes(s settingsState, visit func(settingsState, string
 		if s.open {
 			c.flaw = "new settings decide about a record that is a row of the old ones"
 		}
-		visit(c, "the new settings are in force behind the checkpoint, for the tablet sleeps")
+		visit(c, "the new settings are active after the checkpoint, because the tablet sleeps")
 	}
 }
 

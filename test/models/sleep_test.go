@@ -2,37 +2,37 @@ package models
 
 import "testing"
 
-// The world of a tablet that sleeps and wakes. Its log is what a majority has committed. Whoever
-// leads it may go by any view of the catalog that there ever was, and its clock may be slow or
-// fast. Close, Sleep, Wake and Open may arrive at any time after they were sent, or never, or
-// twice. One replica lags as far as it likes. Reads come at any time, on any node.
+// sleepState models a tablet that sleeps and wakes. Its log is what a quorum has committed. Its
+// leader may use any past view of the catalog, and its clock may be slow or fast. Close, Sleep,
+// Wake and Open may be delayed, lost or duplicated. One replica lags arbitrarily. Reads occur at
+// any time, on any node.
 type sleepState struct {
-	// The tablet, by its log.
+	// The tablet, according to its log.
 	rows   [2]int8 // the timestamps of the acknowledged rows, ascending; 0: not written yet
 	last   int8    // timestamp of the last entry
-	closed int8    // which Close it is behind, counted from 1; 0: it takes rows
+	closed int8    // the number of the Close that it is closed by, from 1; 0 if it is open
 	closes int8    // how many there were
 	opened int8    // the number of the last Open
 
-	// The tablet, by the catalog.
+	// The tablet, according to the catalog.
 	wakes  int8                 // how often it was woken
 	woken  [sleepWakes + 2]int8 // by wake: the catalog's clock then
 	asleep content              // zero: awake
-	clock  int8                 // of the catalog
-	drop   int8                 // that clock when its range was dropped; 0: it is there
+	clock  int8                 // the catalog's clock
+	drop   int8                 // that clock when the range was dropped; 0 if it exists
 
-	sent    sleepCommand // a Sleep on its way
+	sent    sleepCommand // a Sleep in flight
 	known   content      // readOldCatalog: what some node still believes
 	replica replica      // the one that lags
 	read    sleepRead
 }
 
 const (
-	sleepWakes = 2 // the tablet is woken at most so often
-	sleepTime  = 7 // and nothing happens after this time
+	sleepWakes = 2 // maximum number of wakes
+	sleepTime  = 7 // nothing happens after this time
 )
 
-// content is what the catalog says of a tablet that sleeps.
+// content is the catalog's summary of a sleeping tablet.
 type content struct {
 	closed int8 // by which Close
 	last   int8 // timestamp of the last entry then
@@ -46,11 +46,11 @@ type sleepCommand struct {
 // replica is how far a replica has applied the log.
 type replica struct{ rows, last, closed int8 }
 
-// sleepRead is a read, and then its answer, which must stay true.
+// sleepRead is a read, and then its result, which must stay valid.
 type sleepRead struct {
 	phase  readPhase
 	at     int8 // its timestamp
-	rows   int8 // that were acknowledged before it began; answered: that it returned
+	rows   int8 // rows acknowledged before it began; once answered, the rows that it returned
 	told   bool // the catalog's clock has reached its timestamp
 	asked  bool // the tablet's log has reached its timestamp
 	closed int8 // answered: the Close of the content that was read; 0: the tablet was awake
@@ -65,23 +65,23 @@ const (
 	answered
 )
 
-// sleepRules are the rules of the protocol that can be broken.
+// sleepRules has a switch to break each rule of the protocol.
 type sleepRules struct {
 	closedTakesRows bool
 	closedTwice     bool // a closed tablet can be closed again
 	sleepOld        bool // a Sleep counts although the tablet was woken since
 	sleepOfCatalog  bool // a Sleep has the catalog's number, and not that of the tablet's last Open
-	sleepOnMajority bool // a tablet sleeps before all replicas have the Close
+	sleepOnQuorum   bool // a tablet sleeps before all replicas have the Close
 	wakeOld         bool // a Wake counts although the tablet was woken since
 	wakeAsleepOnly  bool // a closed tablet can only be woken when it sleeps
 	openOld         bool // an Open counts although the tablet was closed again since
 	openWithoutTime bool // an Open does not raise the tablet's time to that of the Wake
 	readAtOwnTime   bool // a read does not go up to the last row of a tablet that sleeps
 	readOldCatalog  bool // a read believes what its node knew of the catalog before
-	readUntold      bool // the catalog does not hear of it when the time of a read goes up
-	readUnasked     bool // a read counts a tablet as asked that slept when it asked
-	readAfterDrop   bool // a read as of the very time of the drop does not see the range
-	readAnyReplica  bool // a replica answers without a look at what it has
+	readUntold      bool // the catalog is not told when a read's timestamp is raised
+	readUnasked     bool // a read counts a tablet as advanced although it slept at the time
+	readAfterDrop   bool // a read at exactly the time of the drop does not see the range
+	readAnyReplica  bool // a replica serves a read without checking its progress
 }
 
 func (r sleepRules) start() sleepState { return sleepState{} }
@@ -99,7 +99,7 @@ func (r sleepRules) next(s sleepState, each func(sleepState, step)) {
 	}
 }
 
-// tidy forgets what cannot matter any more, so that more states are the same.
+// tidy clears irrelevant state, so that more states compare equal.
 func (r sleepRules) tidy(s sleepState) sleepState {
 	if s.sent.wakes < s.wakes && !r.sleepOld {
 		s.sent = sleepCommand{}
@@ -112,10 +112,10 @@ func (r sleepRules) tidy(s sleepState) sleepState {
 	return s
 }
 
-// written is how many rows were acknowledged.
+// written returns how many rows were acknowledged.
 func (s *sleepState) written() int8 { return s.rowsAt(sleepTime * 2) }
 
-// rowsAt is how many rows were acknowledged with a timestamp up to at.
+// rowsAt returns how many rows were acknowledged with a timestamp up to at.
 func (s *sleepState) rowsAt(at int8) (n int8) {
 	for _, t := range s.rows {
 		if t > 0 && t <= at {
@@ -125,10 +125,10 @@ func (s *sleepState) rowsAt(at int8) (n int8) {
 	return n
 }
 
-// logs visits what the tablet's log may get next.
+// logs visits each possible next entry of the tablet's log.
 func (r sleepRules) logs(s sleepState, visit func(sleepState, step)) {
 	if n := s.written(); int(n) < len(s.rows) && (s.closed == 0 || r.closedTakesRows) {
-		for _, ahead := range []int8{1, 3} { // of the last entry, by the leader's clock
+		for _, ahead := range []int8{1, 3} { // how far the leader's clock is ahead of the last entry
 			c := s
 			c.last += ahead
 			c.rows[n] = c.last
@@ -167,7 +167,7 @@ func (r sleepRules) open(s *sleepState, wake int8) bool {
 	return true
 }
 
-// catalog visits what the catalog's log may get next.
+// catalog visits each possible next entry of the catalog's log.
 func (r sleepRules) catalog(s sleepState, visit func(sleepState, step)) {
 	if c := s; r.send(&c) && c.sent != s.sent {
 		visit(c, step{"the leader sends sleep, after wake %d", c.sent.wakes, 0})
@@ -185,9 +185,9 @@ func (r sleepRules) catalog(s sleepState, visit func(sleepState, step)) {
 	}
 }
 
-// send makes the Sleep that the leader sends now.
+// send creates the Sleep that the leader would send now.
 func (r sleepRules) send(s *sleepState) bool {
-	if s.closed == 0 || s.replica.closed != s.closed && !r.sleepOnMajority {
+	if s.closed == 0 || s.replica.closed != s.closed && !r.sleepOnQuorum {
 		return false
 	}
 	s.sent = sleepCommand{s.opened, content{s.closed, s.last}}
@@ -208,8 +208,8 @@ func (r sleepRules) sleep(s *sleepState) bool {
 	return true
 }
 
-// wake carries out the Wake of a node that has a row. Either its catalog says that the tablet
-// sleeps, or the tablet refused the row and told the number of its last Open.
+// wake applies the Wake of a node that has a row. Either its catalog says that the tablet sleeps,
+// or the tablet rejected the row and returned the number of its last Open.
 func (r sleepRules) wake(s *sleepState) bool {
 	refused := s.closed != 0 && (s.opened == s.wakes || r.wakeOld)
 	if s.drop != 0 || s.asleep == (content{}) && (!refused || r.wakeAsleepOnly) {
@@ -220,8 +220,8 @@ func (r sleepRules) wake(s *sleepState) bool {
 	return true
 }
 
-// reads visits what a read may do next. It may ask the tablet's log although the tablet sleeps:
-// then its node, and a majority of those with a replica, have not heard of it yet.
+// reads visits the possible next steps of a read. It may use the tablet's log although the tablet
+// sleeps, if its node and a quorum of the replicas do not know that yet.
 func (r sleepRules) reads(s sleepState, visit func(sleepState, step)) {
 	if s.read.phase != settling {
 		c := s
@@ -253,7 +253,7 @@ func (r sleepRules) reads(s sleepState, visit func(sleepState, step)) {
 	if s.asleep != (content{}) && r.readUnasked {
 		c := s
 		c.read.asked = true
-		visit(c, step{format: "the read cannot ask the log, for the tablet sleeps"})
+		visit(c, step{format: "the read cannot use the log, because the tablet sleeps"})
 	}
 	c := s
 	c.clock, c.read.told = max(s.clock, s.read.at), true
@@ -277,7 +277,7 @@ func (r sleepRules) reads(s sleepState, visit func(sleepState, step)) {
 	}
 }
 
-// answer ends a read. of is what the catalog says of a tablet that sleeps.
+// answer completes a read. of is the catalog's summary of a sleeping tablet.
 func (s *sleepState) answer(of content) {
 	before, at := s.read.rows, max(s.read.at, of.last)
 	s.read = sleepRead{phase: answered, at: at, rows: s.rowsAt(at), closed: of.closed}
@@ -286,7 +286,7 @@ func (s *sleepState) answer(of content) {
 	}
 }
 
-// sees tells whether the range is there for a read as of the time of this one.
+// sees reports whether the range is visible at the read's timestamp.
 func (r sleepRules) sees(s *sleepState) bool {
 	return s.drop == 0 || s.read.at < s.drop || s.read.at == s.drop && !r.readAfterDrop
 }
@@ -309,15 +309,15 @@ func (r sleepRules) fault(s sleepState) string {
 	case s.asleep.closed != 0 && s.closed != 0 && s.asleep.closed != s.replica.closed:
 		return "the tablet sleeps, and a replica cannot answer alone"
 	case s.drop == 0 && !r.takesRow(s):
-		return "a late row is refused for ever"
+		return "a late row is rejected forever"
 	case !r.fallsAsleep(s):
-		return "nobody writes, and the tablet does not fall asleep"
+		return "the tablet is idle, but does not fall asleep"
 	}
 	return ""
 }
 
-// takesRow tells whether the tablet takes a late row in the end. It does not fall asleep meanwhile:
-// the source of that row keeps it from it.
+// takesRow reports whether the tablet eventually accepts a late row. The row's source keeps it
+// awake in the meantime.
 func (r sleepRules) takesRow(s sleepState) bool {
 	if s.closed != 0 && (s.wakes == s.opened || s.asleep != (content{})) && !r.wake(&s) {
 		return false
@@ -325,7 +325,7 @@ func (r sleepRules) takesRow(s sleepState) bool {
 	return s.closed == 0 || r.open(&s, s.wakes)
 }
 
-// fallsAsleep tells whether the tablet sleeps behind the next Close if nobody writes.
+// fallsAsleep reports whether an idle tablet sleeps after the next Close.
 func (r sleepRules) fallsAsleep(s sleepState) bool {
 	if s.asleep != (content{}) {
 		return true
@@ -345,14 +345,14 @@ func TestSleepNeedsEveryRule(t *testing.T) {
 		without, fault string
 		rules          sleepRules
 	}{
-		{"a closed tablet refuses rows", "lacks a row", sleepRules{closedTakesRows: true}},
+		{"a closed tablet rejects rows", "lacks a row", sleepRules{closedTakesRows: true}},
 		{"a closed tablet is not closed again", "cannot answer", sleepRules{closedTwice: true}},
-		{"a Sleep from before a Wake is refused", "misses", sleepRules{sleepOld: true}},
+		{"a Sleep from before a Wake is rejected", "misses", sleepRules{sleepOld: true}},
 		{"a Sleep has the number that the tablet's log knows", "misses", sleepRules{sleepOfCatalog: true}},
-		{"all replicas have the Close", "cannot answer", sleepRules{sleepOnMajority: true}},
-		{"a Wake from before another is refused", "fall asleep", sleepRules{wakeOld: true}},
-		{"a closed tablet can be woken", "refused for ever", sleepRules{wakeAsleepOnly: true}},
-		{"an Open from before a Close is refused", "misses", sleepRules{openOld: true}},
+		{"all replicas have the Close", "cannot answer", sleepRules{sleepOnQuorum: true}},
+		{"a Wake from before another is rejected", "fall asleep", sleepRules{wakeOld: true}},
+		{"a closed tablet can be woken", "rejected forever", sleepRules{wakeAsleepOnly: true}},
+		{"an Open from before a Close is rejected", "misses", sleepRules{openOld: true}},
 		{"an Open brings the time of the Wake", "another row", sleepRules{openWithoutTime: true}},
 		{"a read goes up to the last row", "misses", sleepRules{readAtOwnTime: true}},
 		{"a read asks the catalog through its log", "misses", sleepRules{readOldCatalog: true}},

@@ -1,4 +1,4 @@
-// Command serve runs an Apache Kafka for trying things by hand: it prints the address, and stops on
+// Command serve runs an Apache Kafka for manual experiments. It prints the address, and stops on
 // SIGINT or SIGTERM.
 package main
 
@@ -14,10 +14,10 @@ import (
 )
 
 func main() {
-	dir := flag.String("dir", "", "folder of its data, kept at the end; without it a temporary one")
+	dir := flag.String("dir", "", "data directory, which is kept on exit (default: a temporary one)")
 	topic := flag.String("topic", "", "a topic to create")
 	partitions := flag.Int("partitions", 8, "partitions of the topic")
-	port := flag.Int("port", 9092, "where clients connect; 0: any that is free")
+	port := flag.Int("port", 9092, "client port; 0 means any free one")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -28,7 +28,7 @@ func main() {
 }
 
 func serve(ctx context.Context, o kafka.Options, topic string, partitions int32) error {
-	fmt.Fprintln(os.Stderr, "Kafka starts; the first time it is fetched, which takes a minute or two")
+	fmt.Fprintln(os.Stderr, "starting Kafka; the first run downloads it, which takes a minute or two")
 	broker, err := kafka.Start(ctx, o)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -43,7 +43,7 @@ func serve(ctx context.Context, o kafka.Options, topic string, partitions int32)
 		}
 	}
 	fmt.Println(broker.Addr())
-	fmt.Fprintln(os.Stderr, "Ctrl-C ends it, and removes its data unless -dir was given")
+	fmt.Fprintln(os.Stderr, "press Ctrl-C to stop Kafka; its data is removed unless -dir was given")
 	<-ctx.Done()
 	return broker.Stop()
 }
