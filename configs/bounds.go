@@ -4,19 +4,19 @@ package configs
 
 import (
 	"fmt"
+
+	"nyala/store/schema"
 )
 
 // bound reads how far a time in the range column may be from its record's own: past or future. The
 // result is in microseconds, 0 for none. Without the key it is so many ranges, and at least least.
 // Columns that are no times have no bounds.
-func (s *section) bound(key string, least, ranges int64, kind string, every int64) int64 {
-	if kind != kindTimestamp && kind != kindDate {
-		if n := s.node(key); n != nil && kind != "" {
-			s.fault(n.at, s.object(key), problem{"the range column is of type " + kind + ", want a timestamp or a date", "leave the key out"})
-		}
+func (s *section) bound(key string, least, ranges int64, kind schema.Kind, every int64) int64 {
+	if !isTime(kind) {
+		s.needsTimeRange(kind, key)
 		return 0
 	}
-	if kind == kindDate {
+	if kind == schema.Date {
 		every = min(every, maxBound/microsPerDay) * microsPerDay
 	}
 	return optional(s, key, max(least, min(every, maxBound/ranges)*ranges), parseBound).value

@@ -4,9 +4,6 @@ package configs
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -14,42 +11,49 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
-	"nyala/offsets/assert"
-)
-
-// The kinds of column types.
-const (
-	kindBoolean   = "bool"
-	kindInt8      = "int8"
-	kindInt16     = "int16"
-	kindInt32     = "int32"
-	kindInt64     = "int64"
-	kindFloat32   = "float32"
-	kindFloat64   = "float64"
-	kindDecimal   = "decimal"
-	kindString    = "string"
-	kindBinary    = "binary"
-	kindUUID      = "uuid"
-	kindDate      = "date"
-	kindTimestamp = "timestamp"
-	kindJSON      = "json"
+	"nyala/store/schema"
 )
 
 // simpleKinds are the types without parameters.
-var simpleKinds = []string{
-	kindBoolean, kindInt8, kindInt16, kindInt32, kindInt64, kindFloat32, kindFloat64,
-	kindString, kindBinary, kindUUID, kindDate, kindTimestamp, kindJSON,
+var simpleKinds = slices.DeleteFunc(slices.Clone(schema.KindNames()), func(name string) bool { return name == schema.Decimal.String() })
+
+// parsed returns the type as package schema defines it. It is zero if the type is unknown.
+func (t Type) parsed() schema.Type {
+	parsed, _ := schema.ParseType(t.String())
+	return parsed
 }
 
-var integerBits = map[string]int{kindInt8: 8, kindInt16: 16, kindInt32: 32, kindInt64: 64}
+func (t Type) kind() schema.Kind { return t.parsed().Kind }
 
-// keyable reports whether a column of the type may be in a primary key. As in Kudu, equality of
-// floats and a key of two values are mistakes; JSON text has no one form.
-func (t Type) keyable() bool {
-	return !slices.Contains([]string{kindBoolean, kindFloat32, kindFloat64, kindJSON}, t.Kind)
+// isTime reports whether a kind is a timestamp or a date.
+func isTime(kind schema.Kind) bool { return kind == schema.Timestamp || kind == schema.Date }
+
+// integerMax returns the largest value of an integer kind.
+func integerMax(kind schema.Kind) int64 {
+	return math.MaxInt64 >> (64 - 8*schema.Type{Kind: kind}.Width())
+}
+
+// DefaultValue returns Default as package schema represents it, or nil if there is none.
+func (c Column) DefaultValue() *schema.Value {
+	switch v := c.Default.(type) {
+	case bool:
+		if v {
+			return &schema.Value{Int: 1}
+		}
+		return &schema.Value{}
+	case int64:
+		return &schema.Value{Int: v}
+	case float64:
+		return &schema.Value{Float: v}
+	case string:
+		return &schema.Value{Bytes: []byte(v)}
+	case []byte:
+		return &schema.Value{Bytes: v}
+	case [16]byte:
+		return &schema.Value{Bytes: v[:]}
+	}
+	return nil
 }
 
 var decimalType = regexp.MustCompile(`^decimal\s*\(\s*([0-9]{1,9})\s*,\s*([0-9]{1,9})\s*\)$`)
@@ -61,19 +65,19 @@ func parseType(v value) (Type, error) {
 	if match := decimalType.FindStringSubmatch(v.text); match != nil {
 		precision, _ := strconv.Atoi(match[1])
 		scale, _ := strconv.Atoi(match[2])
-		if precision < 1 || precision > maxPrecision {
-			return Type{}, problem{fmt.Sprintf("got a decimal of %s, want 1 to %d", count(precision, "digit"), maxPrecision), ""}
+		if precision < 1 || precision > schema.DecimalDigitsMax {
+			return Type{}, problem{fmt.Sprintf("got a decimal of %s, want 1 to %d", count(precision, "digit"), schema.DecimalDigitsMax), ""}
 		}
 		if scale > precision {
 			return Type{}, problem{fmt.Sprintf("got a decimal with %d of %s behind the point", scale, count(precision, "digit")),
 				fmt.Sprintf("the scale is at most the precision, %d", precision)}
 		}
-		return Type{Kind: kindDecimal, Precision: precision, Scale: scale}, nil
+		return Type{Kind: schema.Decimal.String(), Precision: precision, Scale: scale}, nil
 	}
 	p := problem{message: "unknown type " + quote(v.text)}
 	base, parameters, _ := strings.Cut(v.text, "(")
 	switch {
-	case strings.EqualFold(strings.TrimSpace(base), kindDecimal):
+	case strings.EqualFold(strings.TrimSpace(base), schema.Decimal.String()):
 		p.hint = "a decimal has a precision and a scale, such as decimal(18,2)"
 	case parameters != "" && slices.Contains(simpleKinds, strings.TrimSpace(base)):
 		p.hint = fmt.Sprintf("%s has no parameters", strings.TrimSpace(base))
@@ -117,7 +121,7 @@ func (s *section) readDefault(n *node, c Column, typed bool) any {
 	case n.kind == kindNull:
 		s.fault(n.at, object, problem{"got null, and the column is not nullable", "add nullable: true, or leave the default out"})
 		return nil
-	case n.kind > kindBool && c.Type.Kind == kindJSON:
+	case n.kind > kindBool && c.Type.kind() == schema.JSON:
 		s.fault(n.at, object, problem{"got a YAML list or mapping, want JSON as text", `put it in quotes, such as '{"a": 1}'`})
 		return nil
 	}
@@ -136,32 +140,23 @@ func (s *section) readDefault(n *node, c Column, typed bool) any {
 	return result
 }
 
-// parseDefault returns the default of a column in the Go type that Column.Default promises.
+// parseDefault returns the default of a column in the Go type that Column.Default promises. The
+// value is the one that schema.ParseValue reads, but a file may use fewer spellings.
 func parseDefault(v value, t Type) (any, error) {
 	want := "a value of type " + t.String()
-	switch t.Kind {
-	case kindBoolean:
+	switch t.kind() {
+	case schema.Bool:
 		return anyOf(parseBool(v))
-	case kindInt8, kindInt16, kindInt32, kindInt64:
-		want = "an " + t.Kind + " in plain digits"
-		n, err := strconv.ParseInt(v.text, 10, integerBits[t.Kind])
-		if err != nil || strings.HasPrefix(v.text, "+") || v.text == "-0" {
-			if errorsIsRange(err) {
-				bits := uint(integerBits[t.Kind])
-				want = fmt.Sprintf("an %s, from %d to %d", t, int64(-1)<<(bits-1), int64(1)<<(bits-1)-1)
-			}
-			return nil, got(v, want)
-		}
-		return anyOf(n, unquotedNumber(v, want))
-	case kindFloat32, kindFloat64:
-		return parseFloatDefault(v, t)
-	case kindDecimal:
-		n, err := parseDecimal(v, t)
-		return anyOf(n, cmp.Or(err, unquotedNumber(v, want)))
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
+		return anyOf(parseIntegerDefault(v, t.parsed()))
+	case schema.Float32, schema.Float64:
+		return anyOf(parseFloatDefault(v, t.parsed(), want))
+	case schema.Decimal:
+		return anyOf(parseDecimalDefault(v, t.parsed(), want))
 	}
 	text := v
 	text.kind = kindText
-	result, err := parseTextDefault(text, t)
+	result, err := parseTextDefault(text, t.parsed())
 	if err == nil && !v.isText() {
 		return nil, problem{got(v, want).message, fmt.Sprintf("put it in quotes: %q", v.text)}
 	}
@@ -178,10 +173,6 @@ func anyOf[T any](v T, err error) (any, error) {
 	return v, nil
 }
 
-func errorsIsRange(err error) bool {
-	return err != nil && strings.HasSuffix(err.Error(), strconv.ErrRange.Error())
-}
-
 // unquotedNumber refuses a number in quotes, which is text.
 func unquotedNumber(v value, want string) error {
 	if v.quoted && v.from == "" {
@@ -190,83 +181,50 @@ func unquotedNumber(v value, want string) error {
 	return nil
 }
 
+func parseIntegerDefault(v value, t schema.Type) (int64, error) {
+	want := "an " + t.String() + " in plain digits"
+	n, err := schema.ParseValue(t, v.text)
+	switch {
+	case errors.Is(err, strconv.ErrRange):
+		return 0, got(v, fmt.Sprintf("an %s, from %d to %d", t, -integerMax(t.Kind)-1, integerMax(t.Kind)))
+	case err != nil, strings.HasPrefix(v.text, "+"), v.text == "-0":
+		return 0, got(v, want)
+	}
+	return n.Int, unquotedNumber(v, want)
+}
+
 var floatPattern = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
-func parseFloatDefault(v value, t Type) (any, error) {
-	bits := 64
-	if t.Kind == kindFloat32 {
-		bits = 32
+func parseFloatDefault(v value, t schema.Type, want string) (float64, error) {
+	n, err := schema.ParseValue(t, v.text)
+	switch lower := strings.ToLower(v.text); {
+	case strings.Contains(lower, "nan"), strings.Contains(lower, "inf"):
+		return 0, got(v, "a finite number")
+	case !floatPattern.MatchString(v.text):
+		return 0, got(v, want)
+	case err != nil:
+		return 0, got(v, fmt.Sprintf("%s: a smaller number", t))
+	case n.Float == 0 && math.Signbit(n.Float):
+		return 0, problem{got(v, "a number").message, "a default cannot be -0, write 0"}
 	}
-	want := "a value of type " + t.String()
-	if strings.Contains(strings.ToLower(v.text), "nan") || strings.Contains(strings.ToLower(v.text), "inf") {
-		want = "a finite number"
-	}
-	if !floatPattern.MatchString(v.text) {
-		return nil, got(v, want)
-	}
-	f, err := strconv.ParseFloat(v.text, bits)
-	if err != nil {
-		return nil, got(v, fmt.Sprintf("%s: a smaller number", t))
-	}
-	if f == 0 && math.Signbit(f) {
-		return nil, problem{got(v, "a number").message, "a default cannot be -0, write 0"}
-	}
-	return anyOf(f, unquotedNumber(v, want))
+	return n.Float, unquotedNumber(v, want)
 }
 
-var decimalNumber = regexp.MustCompile(`^(-?)([0-9]+)(?:\.([0-9]+))?$`)
-
-// parseDecimal returns the unscaled value of a number in plain digits.
-func parseDecimal(v value, t Type) (int64, error) {
-	match := decimalNumber.FindStringSubmatch(v.text)
-	if match == nil {
+// parseDecimalDefault returns the unscaled value of a number in plain digits.
+func parseDecimalDefault(v value, t schema.Type, want string) (int64, error) {
+	n, err := schema.ParseValue(t, v.text)
+	switch {
+	case !floatPattern.MatchString(v.text), strings.ContainsAny(v.text, "eE"):
 		return 0, got(v, "a value of type "+t.String()+" in plain digits")
+	case err != nil:
+		return 0, got(v, fmt.Sprintf("%s: at most %s before and %d behind the point", t, count(int(t.Precision-t.Scale), "digit"), t.Scale))
 	}
-	whole, fraction := strings.TrimLeft(match[2], "0"), strings.TrimRight(match[3], "0")
-	if len(fraction) > t.Scale || len(whole) > t.Precision-t.Scale {
-		return 0, got(v, fmt.Sprintf("%s: at most %s before and %d behind the point", t, count(t.Precision-t.Scale, "digit"), t.Scale))
-	}
-	n, err := strconv.ParseInt(match[1]+"0"+whole+fraction+strings.Repeat("0", t.Scale-len(fraction)), 10, 64)
-	assert.That(err == nil, "configs: decimal %q: %v", v.text, err)
-	return n, nil
+	return n.Int, unquotedNumber(v, want)
 }
-
-var uuidPattern = regexp.MustCompile(`^[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}$`)
 
 // parseTextDefault reads the defaults that are written as text.
-func parseTextDefault(v value, t Type) (any, error) {
-	switch t.Kind {
-	case kindString:
-		if !utf8.ValidString(v.text) {
-			return nil, got(v, "text in UTF-8")
-		}
-		return v.text, nil
-	case kindJSON:
-		if !json.Valid([]byte(v.text)) || !utf8.ValidString(v.text) {
-			return nil, got(v, "valid JSON")
-		}
-		return v.text, nil
-	case kindBinary:
-		b, err := base64.StdEncoding.Strict().DecodeString(v.text)
-		if err != nil || strings.ContainsAny(v.text, "\r\n") {
-			return nil, got(v, "bytes in base64, such as aGVsbG8=")
-		}
-		return b, nil
-	case kindUUID:
-		if !uuidPattern.MatchString(v.text) {
-			return nil, got(v, "a uuid such as 6f1c2d3e-0000-4000-8000-0123456789ab")
-		}
-		var u [16]byte
-		_, err := hex.Decode(u[:], []byte(strings.ReplaceAll(v.text, "-", "")))
-		assert.That(err == nil, "configs: uuid %q: %v", v.text, err)
-		return u, nil
-	case kindDate:
-		d, err := time.Parse(time.DateOnly, v.text)
-		if err != nil {
-			return nil, problem{got(v, "a date such as 2026-01-31").message, otherDate(v.text)}
-		}
-		return d.Unix() / secondsPerDay, nil
-	case kindTimestamp:
+func parseTextDefault(v value, t schema.Type) (any, error) {
+	if t.Kind == schema.Timestamp {
 		want := "a time in RFC 3339, such as 2026-01-31T12:00:00Z"
 		at, err := parseTime(v, want)
 		if err != nil {
@@ -277,8 +235,38 @@ func parseTextDefault(v value, t Type) (any, error) {
 		}
 		return at.UnixMicro(), nil
 	}
-	assert.That(false, "configs: no default of type %s", t)
-	return nil, nil
+	parsed, err := schema.ParseValue(t, v.text)
+	canonical := err == nil && strings.EqualFold(string(schema.AppendText(nil, t, parsed)), v.text)
+	switch {
+	case !canonical && t.Kind == schema.Date:
+		return nil, problem{got(v, "a date such as 2026-01-31").message, otherDate(v.text)}
+	case !canonical:
+		return nil, got(v, wantedTexts[t.Kind])
+	case t.Kind == schema.Date:
+		return parsed.Int, nil
+	case t.Kind == schema.Binary:
+		return parsed.Bytes, nil
+	case t.Kind == schema.UUID:
+		return [16]byte(parsed.Bytes), nil
+	}
+	return v.text, nil
 }
 
-const secondsPerDay = 24 * 60 * 60
+var wantedTexts = map[schema.Kind]string{
+	schema.String: "text in UTF-8",
+	schema.JSON:   "valid JSON",
+	schema.Binary: "bytes in base64, such as aGVsbG8=",
+	schema.UUID:   "a uuid such as 6f1c2d3e-0000-4000-8000-0123456789ab",
+}
+
+// formatDefault prints a column's default; it is the inverse of parseDefault.
+func formatDefault(c Column) string {
+	text := string(schema.AppendText(nil, c.Type.parsed(), *c.DefaultValue()))
+	switch c.Default.(type) {
+	case string:
+		return scalarText(text)
+	case []byte, [16]byte:
+		return `"` + text + `"`
+	}
+	return text
+}

@@ -5,6 +5,8 @@ package configs
 import (
 	"fmt"
 	"time"
+
+	"nyala/store/schema"
 )
 
 // Config is a whole, checked configuration with every default filled in.
@@ -123,7 +125,7 @@ type Type struct {
 
 // String returns the type as it is written in the file, such as "decimal(18,2)".
 func (t Type) String() string {
-	if t.Kind == kindDecimal {
+	if t.Kind == schema.Decimal.String() {
 		return fmt.Sprintf("%s(%d,%d)", t.Kind, t.Precision, t.Scale)
 	}
 	return t.Kind

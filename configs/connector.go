@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"nyala/store/schema"
 )
 
 const headerPrefix = "headers."
@@ -247,7 +249,7 @@ func (c *connectorSettings) onlyOfTimes(s *section, column string, keys ...strin
 	}
 	kind := c.table.columns[column].Type
 	for _, key := range keys {
-		if n := s.node(key); n != nil && kind.Kind != "" && kind.Kind != kindTimestamp {
+		if n := s.node(key); n != nil && kind.Kind != "" && kind.kind() != schema.Timestamp {
 			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, and only a timestamp has a %s", column, kind, key), "leave it out"})
 		}
 	}
@@ -255,11 +257,11 @@ func (c *connectorSettings) onlyOfTimes(s *section, column string, keys ...strin
 
 // addTypes are the types of columns that each part of a record fits. A key and a header are text,
 // which may fit any type.
-var addTypes = map[AddFrom][]string{
-	AddTopic:     {kindString},
-	AddPartition: {kindInt32, kindInt64},
-	AddOffset:    {kindInt64},
-	AddTimestamp: {kindTimestamp, kindInt64},
+var addTypes = map[AddFrom][]schema.Kind{
+	AddTopic:     {schema.String},
+	AddPartition: {schema.Int32, schema.Int64},
+	AddOffset:    {schema.Int64},
+	AddTimestamp: {schema.Timestamp, schema.Int64},
 }
 
 func (c *connectorSettings) readAdd() {
@@ -272,9 +274,13 @@ func (c *connectorSettings) readAdd() {
 				continue
 			}
 			kinds := addTypes[add.From]
-			if len(kinds) > 0 && column.Type.Kind != "" && !slices.Contains(kinds, column.Type.Kind) {
+			if len(kinds) > 0 && column.Type.Kind != "" && !slices.Contains(kinds, column.Type.kind()) {
+				var names []string
+				for _, kind := range kinds {
+					names = append(names, kind.String())
+				}
 				c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is of type %s, and the %s needs %s",
-					p.name, column.Type, add.From, enumerate(kinds, "or")), ""})
+					p.name, column.Type, add.From, enumerate(names, "or")), ""})
 			}
 		}
 		if slices.ContainsFunc(c.Fields, func(f Field) bool { return f.Column == p.name }) {

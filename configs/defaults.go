@@ -45,7 +45,6 @@ const (
 	maxColumns     = 4096                        // each costs buffers in every batch
 	maxNameLength  = 128                         // names become directories, with room for a suffix
 	maxTopicLength = 249                         // Kafka's own limit
-	maxPrecision   = 18                          // the decimal digits that fit an int64
 )
 
 const microsPerDay = 24 * 60 * 60 * 1_000_000

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-)
 
-// historyKeptMin is the least history that a tablet keeps, whatever its table says.
-const historyKeptMin = time.Minute
+	"nyala/store/schema"
+)
 
 // idleSetting is a setting that has no effect. Releases accepted most of them, so one is an error
 // only in a file that has a key which no release knew. A value that is the default is never idle:
@@ -64,16 +62,17 @@ func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 }
 
 func (t *tableSettings) idleSettings() (list []idleSetting) {
-	if t.History < historyKeptMin {
-		list = append(list, t.idle("history", "a table keeps at least "+formatDuration(historyKeptMin), "write 1m"))
+	if t.History < schema.HistoryMin {
+		list = append(list, t.idle("history", "a table keeps at least "+formatDuration(schema.HistoryMin), "write 1m"))
 	}
 	if t.Range == nil {
 		return list
 	}
 	s := t.section.section(t.node("range"), "tables[].range", t.object("range"), t.at)
-	kind := t.columns[t.Range.Column].Type.Kind
-	if kind != kindTimestamp && kind != kindDate && t.Range.Ahead != 0 && t.Range.Ahead != defaultAhead {
-		list = append(list, s.idle("ahead", "only ranges of time are created ahead, and the column is of type "+kind, "leave it out"))
+	kind := t.columns[t.Range.Column].Type.kind()
+	if !isTime(kind) && t.Range.Ahead != 0 && t.Range.Ahead != defaultAhead {
+		list = append(list,
+			s.idle("ahead", "only ranges of time are created ahead, and the column is of type "+kind.String(), "leave it out"))
 	}
 	if t.Range.Late == LateDeadLetter && t.Range.Retain == 0 {
 		list = append(list, s.idle("late", "without retain no range is dropped", "set retain, or leave it out"))
@@ -102,7 +101,7 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 			own = c.Fields[i]
 		}
 		_, ofValue := c.valuePath(column.Name)
-		if column.Type.Kind == kindTimestamp && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {
+		if column.Type.kind() == schema.Timestamp && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {
 			unit, zone = unit || own.Unit == "", zone || own.Zone == ""
 		}
 		nullable = nullable || column.Nullable && (ofValue || c.adds(column.Name, AddKey))
@@ -183,7 +182,7 @@ func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 		} else if c.TimeZone == "" {
 			continue
 		}
-		if _, ofValue := c.valuePath(name); ofValue && c.table.columns[name].Type.Kind == kindTimestamp {
+		if _, ofValue := c.valuePath(name); ofValue && c.table.columns[name].Type.kind() == schema.Timestamp {
 			s := c.idle(key, fmt.Sprintf("in edition 1, a DATETIME in column %s of the primary key counts as UTC", name),
 				"edition: 2 applies the zone, which gives rows new keys")
 			s.harmless = true

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/store/schema"
 )
 
 func (c *connectorSettings) idleDrops() (idle []idleSetting) {
@@ -31,10 +33,10 @@ func (c *connectorSettings) judgeDrop(drop string) idleSetting {
 		key, _ := c.filledBy(column.Name)
 		path, ofValue := c.valuePath(column.Name)
 		entered = entered || len(path) > 0 && path[0] == dropped[0]
-		switch kind := column.Type.Kind; {
-		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && kind == kindJSON):
+		switch kind := column.Type.kind(); {
+		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && kind == schema.JSON):
 			works = true
-		case ofValue && c.startsWith(dropped, path) && (kind == kindString || kind == kindBinary):
+		case ofValue && c.startsWith(dropped, path) && (kind == schema.String || kind == schema.Binary):
 			return idle(fmt.Sprintf("column %s is of type %s, and keeps all of its value", column.Name, kind),
 				"fields are cut out of json columns only")
 		case c.isDebezium() && len(path) > 1 && path[0] == "before" && c.startsWith(path[1:], dropped) && !c.dropsAll(path):

@@ -3,16 +3,15 @@ package configs
 // Config.Print: the effective settings as YAML.
 
 import (
-	"encoding/base64"
 	"fmt"
 	"io"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 
 	"nyala/offsets/assert"
+	"nyala/store/schema"
 )
 
 // Print writes the effective settings as YAML: every key with its value, the defaults too.
@@ -102,15 +101,15 @@ func (p *printer) kafka(k *Kafka) {
 func (p *printer) table(t Table) {
 	p.line(1, "- name: "+scalarText(t.Name))
 	p.line(2, "columns:")
-	kinds := map[string]string{}
+	kinds := map[string]schema.Kind{}
 	for _, c := range t.Columns {
-		kinds[c.Name] = c.Type.Kind
+		kinds[c.Name] = c.Type.kind()
 		pairs := []string{"name", scalarText(c.Name), "type", c.Type.String()}
 		if c.Nullable {
 			pairs = append(pairs, "nullable", "true")
 		}
 		if c.Default != nil {
-			pairs = append(pairs, "default", formatDefault(c.Default, c.Type))
+			pairs = append(pairs, "default", formatDefault(c))
 		}
 		p.line(3, "- "+flowMapping(pairs...))
 	}
@@ -119,7 +118,7 @@ func (p *printer) table(t Table) {
 	if r := t.Range; r != nil {
 		kind := kinds[r.Column]
 		pairs := []string{"column", scalarText(r.Column), "every", formatEvery(r.Every, kind), "ahead", strconv.Itoa(r.Ahead)}
-		if kind == kindTimestamp || kind == kindDate {
+		if isTime(kind) {
 			pairs = append(pairs, "past", formatBound(r.Past), "future", formatBound(r.Future),
 				"retain", formatRetain(r.Retain, kind), "late", string(r.Late))
 		}
@@ -223,49 +222,4 @@ func isYAMLWord(text string) bool {
 		return true
 	}
 	return false
-}
-
-// formatDefault prints a column's default; it is the inverse of parseDefault.
-func formatDefault(v any, t Type) string {
-	switch v := v.(type) {
-	case bool:
-		return strconv.FormatBool(v)
-	case int64:
-		return formatIntegral(v, t)
-	case float64:
-		bits := 64
-		if t.Kind == kindFloat32 {
-			bits = 32
-		}
-		return strconv.FormatFloat(v, 'g', -1, bits)
-	case string:
-		return scalarText(v)
-	case []byte:
-		return `"` + base64.StdEncoding.EncodeToString(v) + `"`
-	case [16]byte:
-		return fmt.Sprintf(`"%x-%x-%x-%x-%x"`, v[:4], v[4:6], v[6:8], v[8:10], v[10:])
-	}
-	assert.That(false, "configs: default of type %T", v)
-	return ""
-}
-
-// formatIntegral prints the default of a type whose values are integers inside.
-func formatIntegral(v int64, t Type) string {
-	switch t.Kind {
-	case kindDate:
-		return time.Unix(v*secondsPerDay, 0).UTC().Format(time.DateOnly)
-	case kindTimestamp:
-		return time.UnixMicro(v).UTC().Format(time.RFC3339Nano)
-	case kindDecimal:
-		sign := ""
-		if v < 0 {
-			sign, v = "-", -v
-		}
-		digits := fmt.Sprintf("%0*d", t.Scale+1, v)
-		if t.Scale == 0 {
-			return sign + digits
-		}
-		return sign + digits[:len(digits)-t.Scale] + "." + digits[len(digits)-t.Scale:]
-	}
-	return strconv.FormatInt(v, 10)
 }

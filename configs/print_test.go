@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"nyala/offsets/assert"
+	"nyala/store/schema"
 )
 
 // printed returns what Print writes.
@@ -157,13 +158,13 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 		History:  time.Duration(rapid.Int64Range(minHistory.Microseconds(), 1<<50).Draw(t, "history")) * time.Microsecond,
 	}
 	for i := range rapid.IntRange(1, 8).Draw(t, "columns") {
-		kind := Type{Kind: rapid.SampledFrom(append([]string{kindDecimal}, simpleKinds...)).Draw(t, "kind")}
-		if kind.Kind == kindDecimal {
-			kind.Precision = rapid.IntRange(1, maxPrecision).Draw(t, "precision")
+		kind := Type{Kind: rapid.SampledFrom(append([]string{"decimal"}, simpleKinds...)).Draw(t, "kind")}
+		if kind.Kind == "decimal" {
+			kind.Precision = rapid.IntRange(1, schema.DecimalDigitsMax).Draw(t, "precision")
 			kind.Scale = rapid.IntRange(0, kind.Precision).Draw(t, "scale")
 		}
 		c := Column{Name: fmt.Sprintf("%s_%d", names.Draw(t, "column"), i), Type: kind}
-		if kind.keyable() && rapid.Bool().Draw(t, "key") {
+		if kind.parsed().Keyable() && rapid.Bool().Draw(t, "key") {
 			table.PrimaryKey = append(table.PrimaryKey, c.Name)
 			if table.Range == nil && rapid.Bool().Draw(t, "range") {
 				table.Range = drawRange(t, c)
@@ -177,7 +178,7 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 		table.Columns = append(table.Columns, c)
 	}
 	if len(table.PrimaryKey) == 0 {
-		table.Columns = append(table.Columns, Column{Name: "the_key", Type: Type{Kind: kindUUID}})
+		table.Columns = append(table.Columns, Column{Name: "the_key", Type: Type{Kind: "uuid"}})
 		table.PrimaryKey = []string{"the_key"}
 	}
 	table.Hash = Hash{Columns: table.PrimaryKey[:rapid.IntRange(1, len(table.PrimaryKey)).Draw(t, "hash")], Buckets: rapid.IntRange(1, maxBuckets).Draw(t, "buckets")}
@@ -186,20 +187,20 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 
 func drawRange(t *rapid.T, c Column) *Range {
 	r := &Range{Column: c.Name, Ahead: rapid.IntRange(0, maxAhead).Draw(t, "ahead")}
-	if c.Type.Kind == kindTimestamp || c.Type.Kind == kindDate {
+	if c.Type.kind() == schema.Timestamp || c.Type.kind() == schema.Date {
 		r.Past = rapid.OneOf(rapid.Just[int64](0), rapid.Int64Range(minBound, maxBound)).Draw(t, "past")
 		r.Future = rapid.OneOf(rapid.Just[int64](0), rapid.Int64Range(minBound, maxBound)).Draw(t, "future")
 		r.Late = rapid.SampledFrom([]Late{LateSkip, LateDeadLetter}).Draw(t, "late")
 	}
-	switch c.Type.Kind {
-	case kindTimestamp:
+	switch c.Type.kind() {
+	case schema.Timestamp:
 		r.Every = rapid.Int64Range(minEvery.Microseconds(), 1<<50).Draw(t, "every")
 		r.Retain = rapid.OneOf(rapid.Just[int64](0), rapid.Int64Range(r.Every, 1<<51)).Draw(t, "retain")
-	case kindDate:
+	case schema.Date:
 		r.Every = rapid.Int64Range(1, 100_000).Draw(t, "every")
 		r.Retain = rapid.OneOf(rapid.Just[int64](0), rapid.Int64Range(r.Every, 100_000)).Draw(t, "retain")
-	case kindInt8, kindInt16, kindInt32, kindInt64:
-		r.Every = rapid.Int64Range(1, int64(1)<<(integerBits[c.Type.Kind]-1)-1).Draw(t, "every")
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
+		r.Every = rapid.Int64Range(1, integerMax(c.Type.kind())).Draw(t, "every")
 	default:
 		return nil
 	}
@@ -207,36 +208,36 @@ func drawRange(t *rapid.T, c Column) *Range {
 }
 
 func drawDefault(t *rapid.T, kind Type) any {
-	switch kind.Kind {
-	case kindBoolean:
+	switch kind.kind() {
+	case schema.Bool:
 		return rapid.Bool().Draw(t, "bool")
-	case kindInt8, kindInt16, kindInt32, kindInt64:
-		most := int64(1)<<(integerBits[kind.Kind]-1) - 1
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
+		most := integerMax(kind.kind())
 		return rapid.Int64Range(-most-1, most).Draw(t, "integer")
-	case kindFloat32:
+	case schema.Float32:
 		return float64(rapid.Float32().Draw(t, "float32")) + 0 // -0 becomes 0
-	case kindFloat64:
+	case schema.Float64:
 		return rapid.Float64().Draw(t, "float64") + 0
-	case kindDecimal:
+	case schema.Decimal:
 		most := int64(1)
 		for range kind.Precision {
 			most *= 10
 		}
 		return rapid.Int64Range(1-most, most-1).Draw(t, "decimal")
-	case kindString:
+	case schema.String:
 		return freeText.Draw(t, "string")
-	case kindJSON:
+	case schema.JSON:
 		b, err := json.Marshal(freeText.Draw(t, "json"))
 		assert.That(err == nil, "configs: %v", err)
 		return string(b)
-	case kindBinary:
+	case schema.Binary:
 		return rapid.SliceOfN(rapid.Byte(), 0, 20).Draw(t, "binary")
-	case kindUUID:
+	case schema.UUID:
 		return [16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "uuid"))
-	case kindDate:
+	case schema.Date:
 		return rapid.Int64Range(-719528, 2932896).Draw(t, "date") // the years 0 to 9999
 	}
-	return rapid.Int64Range(-719528*secondsPerDay*1_000_000, 2932897*secondsPerDay*1_000_000-1).Draw(t, "timestamp")
+	return rapid.Int64Range(-719528*microsPerDay, 2932897*microsPerDay-1).Draw(t, "timestamp")
 }
 
 func drawConnector(t *rapid.T, number int, known []Table) Connector {
@@ -272,21 +273,21 @@ func drawConnector(t *rapid.T, number int, known []Table) Connector {
 		case 0:
 			path := escapeName(oneLine.Filter(func(s string) bool { _, other := otherPath(escapeName(s) + "." + escapeName(s)); return other == "" }).Draw(t, "path"))
 			f := Field{Column: column.Name, Path: path + "." + path}
-			if column.Type.Kind == kindTimestamp {
+			if column.Type.kind() == schema.Timestamp {
 				f.Unit = rapid.SampledFrom(append([]TimestampUnit{""}, timestampUnits...)).Draw(t, "unit of column")
 				f.Zone = zones.Draw(t, "zone of column")
 			}
 			c.Fields = append(c.Fields, f)
 		case 1:
 			add := Add{Column: column.Name, From: AddKey}
-			switch column.Type.Kind {
-			case kindString:
+			switch column.Type.kind() {
+			case schema.String:
 				add.From = AddTopic
-			case kindInt64:
+			case schema.Int64:
 				add.From = AddOffset
-			case kindTimestamp:
+			case schema.Timestamp:
 				add.From = AddTimestamp
-			case kindBinary:
+			case schema.Binary:
 				add.From, add.Header = AddHeader, oneLine.Draw(t, "header")
 			}
 			c.Add = append(c.Add, add)

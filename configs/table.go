@@ -4,11 +4,12 @@ package configs
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"nyala/store/schema"
 )
 
 // tables is what later sections need to know of the section tables.
@@ -163,7 +164,7 @@ func (t *tableSettings) readPrimaryKey() {
 		case c == nil:
 		case c.Nullable:
 			t.fault(key.at, object, problem{fmt.Sprintf("column %s is nullable, as line %d says", c.Name, c.nullableAt.line), "a key column always has a value"})
-		case c.Type.Kind != "" && !c.Type.keyable():
+		case c.Type.Kind != "" && !c.Type.parsed().Keyable():
 			t.fault(key.at, object, problem{fmt.Sprintf("column %s is of type %s, which cannot be a key", c.Name, c.Type),
 				"bool, float32, float64 and json cannot be in a primary key"})
 		}
@@ -213,15 +214,15 @@ func (t *tableSettings) readRange() {
 	}
 	s := t.section.section(n, "tables[].range", t.object("range"), t.at)
 	name := required(s, "column", "name the column to cut the table by, such as column: event_time", anyText)
-	kind := ""
+	var kind schema.Kind
 	if name.ok {
 		object := s.object("column")
 		if c := t.column(name.value, name.at, object); t.inKey(c, name.at, object, "a table is cut by a key column only") {
-			kind = c.Type.Kind
+			kind = c.Type.kind()
 		}
-		if !slices.Contains([]string{"", kindTimestamp, kindDate, kindInt8, kindInt16, kindInt32, kindInt64}, kind) {
+		if !slices.Contains([]schema.Kind{0, schema.Timestamp, schema.Date, schema.Int8, schema.Int16, schema.Int32, schema.Int64}, kind) {
 			s.fault(name.at, object, problem{fmt.Sprintf("column %s is of type %s, want a timestamp, a date or an integer", name.value, t.columns[name.value].Type), ""})
-			kind = ""
+			kind = 0
 		}
 	}
 	every := required(s, "every", "say how wide a range is, such as every: 1d", func(v value) (int64, error) { return parseEvery(v, kind) })
@@ -235,12 +236,12 @@ func (t *tableSettings) readRange() {
 	}
 }
 
-// parseEvery reads the width of a range in the unit of its column; "" is a column of unknown type.
-func parseEvery(v value, kind string) (int64, error) {
+// parseEvery reads the width of a range in the unit of its column; 0 is a column of unknown type.
+func parseEvery(v value, kind schema.Kind) (int64, error) {
 	switch kind {
-	case "":
+	case 0:
 		return 0, nil
-	case kindTimestamp:
+	case schema.Timestamp:
 		d, err := parseDuration(v)
 		if err == nil && d < minEvery {
 			err = got(v, "at least "+formatDuration(minEvery))
@@ -249,7 +250,7 @@ func parseEvery(v value, kind string) (int64, error) {
 			err = got(v, "whole microseconds")
 		}
 		return d.Microseconds(), err
-	case kindDate:
+	case schema.Date:
 		d, err := parseDuration(v)
 		if err == nil && (d < 24*time.Hour || d%(24*time.Hour) != 0) {
 			err = problem{got(v, "whole days").message, "the range column is a date"}
@@ -259,20 +260,20 @@ func parseEvery(v value, kind string) (int64, error) {
 		}
 		return int64(d / (24 * time.Hour)), err
 	}
-	most := int64(math.MaxInt64) >> (64 - integerBits[kind])
+	most := integerMax(kind)
 	n, err := strconv.ParseInt(v.text, 10, 64)
 	if err != nil || n < 1 || n > most || v.quoted && v.from == "" || v.text != strconv.FormatInt(n, 10) {
-		return 0, problem{got(v, fmt.Sprintf("a whole number from 1 to %d", most)).message, "the range column is of type " + kind}
+		return 0, problem{got(v, fmt.Sprintf("a whole number from 1 to %d", most)).message, "the range column is of type " + kind.String()}
 	}
 	return n, nil
 }
 
 // formatEvery is the inverse of parseEvery.
-func formatEvery(every int64, kind string) string {
+func formatEvery(every int64, kind schema.Kind) string {
 	switch kind {
-	case kindTimestamp:
+	case schema.Timestamp:
 		return formatDuration(time.Duration(every) * time.Microsecond)
-	case kindDate:
+	case schema.Date:
 		return strconv.FormatInt(every, 10) + "d"
 	}
 	return strconv.FormatInt(every, 10)

@@ -6,28 +6,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-// timeLayouts are the ways in which people and programs write a time with its zone.
-var timeLayouts = []string{
-	time.RFC3339Nano, "2006-01-02 15:04:05.999999999Z07:00", "2006-01-02T15:04:05.999999999Z0700", "2006-01-02 15:04:05.999999999Z0700",
-	"2006-01-02 15:04:05.999999999 Z0700", "2006-01-02 15:04:05.999999999 Z07:00", "2006-01-02T15:04Z07:00", "2006-01-02 15:04Z07:00",
-}
+	"nyala/store/schema"
+)
 
 // parseTime reads a time and returns it in UTC. A year that leaves 0 to 9999 by its offset could
 // not be printed again.
 func parseTime(v value, want string) (time.Time, error) {
-	text := strings.TrimSpace(v.text)
-	for _, utc := range []string{" UTC", " GMT"} {
-		if rest, found := strings.CutSuffix(text, utc); found {
-			text = rest + "Z"
-		}
-	}
-	for _, layout := range timeLayouts {
-		at, err := time.Parse(layout, text)
-		if at = at.UTC(); err == nil && at.Year() >= 0 && at.Year() <= 9999 {
-			return at, nil
-		}
+	if at, ok := schema.ParseTime(v.text, schema.ZoneRequired); ok && at.Year() >= 0 && at.Year() <= 9999 {
+		return at, nil
 	}
 	return time.Time{}, got(v, want)
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/store/schema"
 )
 
 // Transforms are what a connector does to records beside reading them.
@@ -108,7 +110,8 @@ func (c *connectorSettings) readHashColumns() {
 	found, ok := list(c.section, "hash_columns", anyText)
 	c.HashColumns = values(found)
 	for _, name := range found {
-		if column := c.column(name.value, name.at, "hash_columns"); column != nil && column.Type.Kind != kindString && column.Type.Kind != kindBinary {
+		column := c.column(name.value, name.at, "hash_columns")
+		if column != nil && column.Type.kind() != schema.String && column.Type.kind() != schema.Binary {
 			c.fault(name.at, c.object("hash_columns"), problem{
 				fmt.Sprintf("column %s is of type %s, and a hash needs string or binary", name.value, column.Type), "a string takes numbers too"})
 		}

@@ -48,7 +48,7 @@ func tableSchema(t configs.Table) (*schema.Schema, error) {
 			return nil, fmt.Errorf("connector: table %s: column %s: %w", t.Name, c.Name, err)
 		}
 		s.Columns = append(s.Columns, schema.Column{
-			ID: schema.ColumnID(i + 1), Name: c.Name, Type: kind, Nullable: c.Nullable, Default: columnDefault(c.Default),
+			ID: schema.ColumnID(i + 1), Name: c.Name, Type: kind, Nullable: c.Nullable, Default: c.DefaultValue(),
 		})
 	}
 	for _, k := range t.PrimaryKey {
@@ -64,29 +64,6 @@ func tableSchema(t configs.Table) (*schema.Schema, error) {
 		return nil, fmt.Errorf("connector: table %s: %w", t.Name, err)
 	}
 	return s, nil
-}
-
-// columnDefault converts a column's default. The configuration has fitted its Go type to the
-// column.
-func columnDefault(v any) *schema.Value {
-	switch v := v.(type) {
-	case bool:
-		if v {
-			return &schema.Value{Int: 1}
-		}
-		return &schema.Value{}
-	case int64:
-		return &schema.Value{Int: v}
-	case float64:
-		return &schema.Value{Float: v}
-	case string:
-		return &schema.Value{Bytes: []byte(v)}
-	case []byte:
-		return &schema.Value{Bytes: v}
-	case [16]byte:
-		return &schema.Value{Bytes: v[:]}
-	}
-	return nil
 }
 
 func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.ConnectorSpec, error) {

@@ -17,6 +17,7 @@ const module = "nyala"
 
 // below says which rooms a room may import; "" is main. Imports only go down: main -> tools ->
 // connector -> ingest -> {raftlog, store} -> offsets, and configs is for connector and main alone.
+// configs may import store/schema, which defines types and values.
 // A sub-package is bound like its room, but for the leaves.
 var below = map[string][]string{
 	"":          {"tools", "connector", "ingest", "raftlog", "store", "offsets", "configs"},
@@ -231,7 +232,7 @@ func ownImportFault(from, to string) string {
 	if _, leaf := leaves[from]; leaf {
 		return "the package is a leaf"
 	}
-	if room(from) == room(to) {
+	if room(from) == room(to) || from == "configs" && to == "store/schema" {
 		return ""
 	}
 	if slices.Contains(leaves[to], room(from)) || slices.Contains(below[room(from)], room(to)) {
@@ -366,6 +367,8 @@ func TestImportRules(t *testing.T) {
 		{"store/vfs/direct.go", "nyala/offsets/assert", true},
 		{"configs/file.go", "nyala/offsets/assert", true},
 		{"configs/file.go", "nyala/offsets", false},
+		{"configs/file.go", "nyala/store/schema", true},
+		{"configs/file.go", "nyala/store/where", false},
 		{"offsets/assert/assert.go", "nyala/offsets", false},
 		{"offsets/ledger.go", "nyala/store/vfs", false},
 		{"configs/file.go", "github.com/goccy/go-yaml/ast", true},
