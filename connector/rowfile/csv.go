@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/internal/csvline"
 	"nyala/store/schema"
 )
 
@@ -20,9 +21,11 @@ type csvFile struct {
 	*Reader
 	lines     *lines
 	separator byte
-	names     []string // of the header
-	padded    bool     // they have spaces around them, so those around values mean nothing either
-	text      []byte   // of the fields of the record at hand
+	names     []string      // of the header
+	padded    bool          // they have spaces around them, so those around values mean nothing either
+	line      csvline.Line  // the current record
+	more      func() []byte // continueLine, bound once to avoid an allocation per row
+	moreErr   error         // why continueLine found no line
 	record    []csvField
 	cells     [][]byte
 
@@ -44,9 +47,12 @@ const (
 	fieldsMax     = 1 << 14
 )
 
+var space = []byte{' '}
+
 // openCSV finds the header: the first line in which a separator gives names of the table's columns.
 func (r *Reader) openCSV(l *lines) error {
-	f := &csvFile{Reader: r, lines: l, text: []byte{}}
+	f := &csvFile{Reader: r, lines: l}
+	f.more = f.continueLine
 	for range titleLinesMax {
 		line, err := l.next()
 		if err == io.EOF {
@@ -69,7 +75,7 @@ func (r *Reader) openCSV(l *lines) error {
 func (f *csvFile) takeHeader(line []byte) bool {
 	most, best := 0, separators[0]
 	for _, f.separator = range []byte(separators) {
-		if f.split(line, func() ([]byte, error) { return nil, io.EOF }) != nil {
+		if f.split(line, nil) != nil {
 			continue
 		}
 		names, known := make([]string, len(f.record)), 0
@@ -101,50 +107,34 @@ func isPadded(header []csvField) (padded bool) {
 }
 
 // split cuts a record into fields. more gives the next line, where one ends in quotes.
-func (f *csvFile) split(line []byte, more func() ([]byte, error)) (err error) {
-	f.text, f.record = f.text[:0], f.record[:0]
-	line = bytes.TrimPrefix(line, []byte(byteOrderMark))
-	for goesOn := true; goesOn; {
-		if len(f.record) == fieldsMax {
-			return fmt.Errorf("want at most %d fields", fieldsMax)
-		}
-		from, spaceBefore := len(f.text), bytes.HasPrefix(line, []byte{' '})
-		inside, quoted := bytes.CutPrefix(bytes.TrimLeft(line, " "), []byte{'"'})
-		if quoted {
-			if line, err = f.unquote(inside, more); err != nil {
-				return err
-			}
-		}
-		var plain []byte
-		plain, line, goesOn = bytes.Cut(line, []byte{f.separator})
-		if !quoted {
-			f.text = append(f.text, bytes.TrimRight(plain, "\r\n")...)
-		} else if len(bytes.TrimSpace(plain)) > 0 {
-			return fmt.Errorf(`field %d goes on behind its closing quote: write a quote in quotes as ""`, len(f.record)+1)
-		}
-		f.record = append(f.record, csvField{f.text[from:], quoted, spaceBefore, bytes.HasSuffix(plain, []byte{' '})})
+func (f *csvFile) split(line []byte, more func() []byte) error {
+	l := &f.line
+	data := append(l.Data[:0], bytes.TrimPrefix(line, []byte(byteOrderMark))...) // reading the next line overwrites this one
+	*l = csvline.Line{Data: data, Separator: f.separator, AnySpace: true, More: more}
+	for f.record = f.record[:0]; l.Values <= fieldsMax && l.Next(); {
+		before, after := l.Data[l.At:], l.Data[l.At:max(l.At, l.Rest-1)]
+		text := l.Text // Content writes over it
+		f.record = append(f.record, csvField{l.Content(&text), l.Quoted, bytes.HasPrefix(before, space), bytes.HasSuffix(after, space)})
+	}
+	switch {
+	case f.moreErr != nil && f.moreErr != io.EOF:
+		return f.moreErr
+	case l.Values > fieldsMax:
+		return fmt.Errorf("want at most %d fields", fieldsMax)
+	case l.Fault == csvline.OpenQuote:
+		return fmt.Errorf("the quote that opens field %d is not closed", len(f.record)+1)
+	case l.Fault == csvline.AfterQuote:
+		return fmt.Errorf(`field %d goes on behind its closing quote: write a quote in quotes as ""`, len(f.record)+1)
 	}
 	return nil
 }
 
-// unquote appends text up to the closing quote, and returns the rest of that line.
-func (f *csvFile) unquote(line []byte, more func() ([]byte, error)) (_ []byte, err error) {
-	for {
-		text, rest, found := bytes.Cut(line, []byte{'"'})
-		f.text = append(f.text, text...)
-		switch {
-		case found && len(rest) > 0 && rest[0] == '"':
-			f.text, line = append(f.text, '"'), rest[1:]
-		case found:
-			return rest, nil
-		default:
-			if line, err = more(); err == io.EOF || len(f.text) > api.WriteBytesMax {
-				return nil, fmt.Errorf("the quote that opens field %d is not closed", len(f.record)+1)
-			} else if err != nil {
-				return nil, err
-			}
-		}
+// continueLine returns the next line of a quoted value, or nil.
+func (f *csvFile) continueLine() (next []byte) {
+	if len(f.line.Data) <= 2*api.WriteBytesMax { // doubled quotes may double the size of a value
+		next, f.moreErr = f.lines.next()
 	}
+	return next
 }
 
 func (f *csvFile) nextRow() (Row, error) {
@@ -158,7 +148,7 @@ func (f *csvFile) nextRow() (Row, error) {
 			return Row{}, err
 		}
 		place := f.lines.number
-		if err = f.split(line, f.lines.next); err == nil {
+		if err = f.split(line, f.more); err == nil {
 			if !slices.ContainsFunc(f.record, func(k csvField) bool { return k.quoted || len(bytes.TrimSpace(k.text)) > 0 }) {
 				continue
 			}

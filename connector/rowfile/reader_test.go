@@ -73,6 +73,7 @@ func TestText(t *testing.T) {
 		{file: "\ufeffsep=;\r\nSales\r\n\r\nID;Event Time;Price;\r\n;;;\r\n1;x;1.234,5;\r\n", want: "6:1|x|1234.5|EOF"},
 		{file: "id\ttext\r1\t\"a\r\n\"\"b\"\r2\t5\" disk\r", want: "2:1|a\r\n\"b|4:2|5\" disk|EOF"},
 		{file: "id, text\n1, a\n2, \" b\"", want: "2:1|a|3:2| b|EOF"},
+		{file: "text,id\n\"a\n\"\"\nb\"\t ,1\n\"c\" d,2", want: "2:a\n\"\nb|1|line 5: field 1 "},
 		{file: "id,text,\"a, b\"\n1, a ,3", want: "2:1| a |EOF", options: Options{IgnoreUnknown: true}},
 		{file: "id,text ,price\n1, a ,3", want: "2:1| a |3|EOF"},
 		{file: "id;price\n1;1.234\n2;17", want: `2:1|1.234|3:2|17|the point of "1.234" may`, options: Options{RejectThousands: true}},

@@ -9,6 +9,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
+	"nyala/internal/csvline"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -67,7 +68,7 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 	if d.key.least == 0 {
 		return "" // add fills the primary key
 	}
-	row, found := lineAt(key, 0, d.separator)
+	row, found := csvline.From(key, 0, d.separator)
 	if !found || d.key.least < 2 || bytes.HasPrefix(bytes.TrimSpace(key), []byte("{")) {
 		return d.KeyBy(d.textKeys, key)
 	}
@@ -79,9 +80,9 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 
 // Describe implements decode.Format.
 func (d *Decoder) Describe(text []byte, at int) string {
-	l := line{data: text, separator: d.separator, rest: min(at, len(text))}
-	l.next()
-	return fmt.Sprintf("a value of %d bytes", len(l.text))
+	l := csvline.Line{Data: text, Separator: d.separator, Rest: min(at, len(text))}
+	l.Next()
+	return fmt.Sprintf("a value of %d bytes", len(l.Text))
 }
 
 // Fields implements decode.FieldLister.
@@ -98,11 +99,11 @@ func (d *Decoder) refuse(reason decode.Reason, at int, got, want string) decode.
 }
 
 // findRow finds the line with a record's values, and their names.
-func (d *Decoder) findRow(data []byte) (*layout, line, decode.Reason) {
+func (d *Decoder) findRow(data []byte) (*layout, csvline.Line, decode.Reason) {
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		return nil, line{}, d.refuse(decode.BadUTF8, 0, "text in UTF-16", "UTF-8: save or send it so")
+		return nil, csvline.Line{}, d.refuse(decode.BadUTF8, 0, "text in UTF-16", "UTF-8: save or send it so")
 	}
-	first, found := lineAt(data, len(data)-len(bytes.TrimPrefix(data, []byte(byteOrderMark))), d.separator)
+	first, found := csvline.From(data, len(data)-len(bytes.TrimPrefix(data, []byte(byteOrderMark))), d.separator)
 	if !found {
 		return nil, first, decode.NoRow
 	}
@@ -110,10 +111,10 @@ func (d *Decoder) findRow(data []byte) (*layout, line, decode.Reason) {
 	if !header && !d.Options.CSV.Header {
 		return d.plain, first, ""
 	}
-	end := first.end()
-	second, found := lineAt(data, end.rest, d.separator)
+	end := first.End()
+	second, found := csvline.From(data, end.Rest, d.separator)
 	switch {
-	case end.fault != "":
+	case end.Fault != "":
 		return nil, first, d.checkShape(d.plain, end)
 	case found:
 		l, reason := d.headerLayout(first, end)
@@ -131,13 +132,13 @@ func (d *Decoder) findRow(data []byte) (*layout, line, decode.Reason) {
 }
 
 // fill gives the values of the record's last line to their columns.
-func (d *Decoder) fill(l *layout, row line) (reason decode.Reason) {
-	for row.next() {
-		if reason != "" || row.values > len(l.columns) {
+func (d *Decoder) fill(l *layout, row csvline.Line) (reason decode.Reason) {
+	for row.Next() {
+		if reason != "" || row.Values > len(l.columns) {
 			continue
 		}
-		for _, column := range l.columns[row.values-1] {
-			if reason = d.Took(column, row.at, d.cell(column, &row.cell)); reason != "" {
+		for _, column := range l.columns[row.Values-1] {
+			if reason = d.Took(column, row.At, d.cell(column, &row.Cell)); reason != "" {
 				break
 			}
 		}
@@ -149,16 +150,16 @@ func (d *Decoder) fill(l *layout, row line) (reason decode.Reason) {
 }
 
 // checkShape refuses a line, read to its end, that does not fit a layout or is not the last one.
-func (d *Decoder) checkShape(l *layout, end line) decode.Reason {
-	if end.fault != "" {
-		return d.refuse(decode.BadSyntax, end.at, end.fault, `quotes around a whole value, and "" for a quote within`+d.otherSeparator(end.data))
+func (d *Decoder) checkShape(l *layout, end csvline.Line) decode.Reason {
+	if end.Fault != "" {
+		return d.refuse(decode.BadSyntax, end.At, end.Fault, `quotes around a whole value, and "" for a quote within`+d.otherSeparator(end.Data))
 	}
-	if more, found := lineAt(end.data, end.rest, d.separator); found {
-		return d.refuse(decode.BadSyntax, more.rest, "a second row", "one row in a record: send each line by itself, or set csv.header if the first has names")
+	if more, found := csvline.From(end.Data, end.Rest, d.separator); found {
+		return d.refuse(decode.BadSyntax, more.Rest, "a second row", "one row in a record: send each line by itself, or set csv.header if the first has names")
 	}
-	if end.values < l.least || end.filled > len(l.columns) {
-		return d.refuse(decode.BadSyntax, 0, fmt.Sprintf("a line whose number of values is %d", end.values),
-			fmt.Sprintf("%d%s", len(l.columns), cmp.Or(d.otherSeparator(end.data), "; csv.names lists the values of records without a header")))
+	if end.Values < l.least || end.Filled > len(l.columns) {
+		return d.refuse(decode.BadSyntax, 0, fmt.Sprintf("a line whose number of values is %d", end.Values),
+			fmt.Sprintf("%d%s", len(l.columns), cmp.Or(d.otherSeparator(end.Data), "; csv.names lists the values of records without a header")))
 	}
 	return ""
 }
@@ -174,16 +175,16 @@ func (d *Decoder) otherSeparator(data []byte) string {
 }
 
 // cell appends a value. It appends nothing for null.
-func (d *Decoder) cell(column int, c *cell) decode.Reason {
-	text, to := c.content(&d.scratch), &d.Options.Schema.Columns[column]
+func (d *Decoder) cell(column int, c *csvline.Cell) decode.Reason {
+	text, to := c.Content(&d.scratch), &d.Options.Schema.Columns[column]
 	kind := to.Type.Kind
 	if kind != schema.String {
 		text = bytes.Trim(text, " \t")
 	}
 	switch {
-	case !c.quoted && len(text) > 0 && string(text) == d.Options.CSV.NullText,
+	case !c.Quoted && len(text) > 0 && string(text) == d.Options.CSV.NullText,
 		len(text) == 0 && kind != schema.String && kind != schema.Binary,
-		len(text) == 0 && !c.quoted && d.Options.CSV.NullText == "" && (to.Nullable || to.Default != nil):
+		len(text) == 0 && !c.Quoted && d.Options.CSV.NullText == "" && (to.Nullable || to.Default != nil):
 		d.Null(column)
 		return ""
 	case kind == schema.JSON:

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
+	"nyala/internal/csvline"
 	"nyala/store/schema"
 )
 
@@ -79,12 +80,12 @@ func settingsLayout(o *decode.Options) *layout {
 
 // isHeader tells whether a line has nothing but the layout's names, and whether they are in order.
 // A single name may as well be a value.
-func (l *layout) isHeader(first line) (header, inOrder bool) {
+func (l *layout) isHeader(first csvline.Line) (header, inOrder bool) {
 	inOrder = true
-	for first.next() {
-		name := first.name()
+	for first.Next() {
+		name := first.Name()
 		same := func(n string) bool { return len(n) == len(name) && bytes.EqualFold([]byte(n), name) }
-		switch at := first.values - 1; {
+		switch at := first.Values - 1; {
 		case at < len(l.names) && same(l.names[at]), at >= len(l.names) && len(name) == 0:
 		case slices.ContainsFunc(l.names, same):
 			inOrder = false
@@ -92,26 +93,26 @@ func (l *layout) isHeader(first line) (header, inOrder bool) {
 			return false, false
 		}
 	}
-	return first.fault == "" && first.filled >= max(2, l.least), inOrder
+	return first.Fault == "" && first.Filled >= max(2, l.least), inOrder
 }
 
 // headerLayout is the layout that a header gives. Most records have the header of the one before.
-func (d *Decoder) headerLayout(header, end line) (*layout, decode.Reason) {
-	text := header.data[header.rest:end.rest]
+func (d *Decoder) headerLayout(header, end csvline.Line) (*layout, decode.Reason) {
+	text := header.Data[header.Rest:end.Rest]
 	switch {
 	case d.header != nil && string(text) == d.headerText:
 		return d.header, ""
-	case end.filled > namesMax || len(text) > scratchMax:
-		return nil, d.refuse(decode.TooLarge, 0, fmt.Sprintf("a header of %d names in %d bytes", end.filled, len(text)),
+	case end.Filled > namesMax || len(text) > scratchMax:
+		return nil, d.refuse(decode.TooLarge, 0, fmt.Sprintf("a header of %d names in %d bytes", end.Filled, len(text)),
 			fmt.Sprintf("at most %d names in %d bytes", namesMax, scratchMax))
 	case !utf8.Valid(text):
 		return nil, d.refuse(decode.BadUTF8, 0, "a header in another encoding", "")
 	}
-	names, seen := make([]string, 0, end.filled), map[string]bool{}
-	for header.next() && header.values <= end.filled {
-		name := string(header.name())
+	names, seen := make([]string, 0, end.Filled), map[string]bool{}
+	for header.Next() && header.Values <= end.Filled {
+		name := string(header.Name())
 		if name != "" && seen[name] {
-			return nil, d.refuse(decode.BadSyntax, header.at, "a header that has a name twice", "each name once")
+			return nil, d.refuse(decode.BadSyntax, header.At, "a header that has a name twice", "each name once")
 		}
 		names, seen[name] = append(names, name), true
 	}

@@ -1,0 +1,141 @@
+package csvline
+
+// Lines and their values.
+
+import "bytes"
+
+// Cell is one value of a line.
+type Cell struct {
+	Text   []byte // without the quotes around it; quotes within are still doubled
+	At     int
+	Quoted bool
+}
+
+// Line goes through the values of one line. It keeps no list of them, which could take many times
+// the memory of the record.
+type Line struct {
+	Cell      // the value at hand; Next sets it
+	Data      []byte
+	Separator byte
+	// AnySpace accepts any white space after a closing quote, not only spaces.
+	AnySpace bool
+	// More, if set, is called when Data ends inside quotes. It returns the text to append, or nil.
+	More  func() []byte
+	Rest  int    // where the next value or, at the end, the next line begins
+	ended bool   // there is no more value
+	Fault string // what was found in place of a value
+
+	Values int // how many were read
+	Filled int // and how many up to the last one that is not blank
+}
+
+// The values of Line.Fault.
+const (
+	OpenQuote  = "a quote that is not closed"
+	AfterQuote = "text behind a closing quote"
+)
+
+// Next reads the next value. It returns false at the end of the line, or after setting Fault.
+func (l *Line) Next() bool {
+	if l.ended {
+		return false
+	}
+	end := l.spaces(l.Rest)
+	l.Cell = Cell{At: l.Rest, Quoted: end < len(l.Data) && l.Data[end] == '"'}
+	blank := l.endsValue(end)
+	if l.Quoted {
+		end = l.unquote(end + 1)
+	} else {
+		for !l.endsValue(end) {
+			end++
+		}
+		l.Text = l.Data[l.Rest:end]
+	}
+	if l.Values++; !blank {
+		l.Filled = l.Values
+	}
+	l.ended = l.Fault != "" || end == len(l.Data) || l.Data[end] != l.Separator
+	l.Rest = min(end+1, len(l.Data))
+	return l.Fault == ""
+}
+
+// unquote reads a value from behind its first quote, and returns where it ends.
+func (l *Line) unquote(from int) int {
+	for at := from; ; {
+		n := bytes.IndexByte(l.Data[at:], '"')
+		if n < 0 {
+			if at = len(l.Data); l.More != nil {
+				l.Data = append(l.Data, l.More()...)
+			}
+			if at == len(l.Data) {
+				l.Fault = OpenQuote
+				return at
+			}
+			continue
+		}
+		if at += n; at+1 < len(l.Data) && l.Data[at+1] == '"' {
+			at += 2
+			continue
+		}
+		l.Text = l.Data[from:at]
+		at = l.spaces(at + 1)
+		end := at
+		for l.AnySpace && !l.endsValue(end) {
+			end++
+		}
+		if !l.endsValue(end) || end > at && len(bytes.TrimSpace(l.Data[at:end])) > 0 {
+			l.Fault = AfterQuote
+		}
+		return end
+	}
+}
+
+func (l *Line) spaces(at int) int {
+	for at < len(l.Data) && l.Data[at] == ' ' && l.Separator != ' ' {
+		at++
+	}
+	return at
+}
+
+func (l *Line) endsValue(at int) bool {
+	return at == len(l.Data) || l.Data[at] == l.Separator || l.Data[at] == '\n' || l.Data[at] == '\r'
+}
+
+// End is the line after all its values were read.
+func (l Line) End() Line {
+	for l.Next() {
+	}
+	return l
+}
+
+// From finds the first line from a position that has more than spaces and separators.
+func From(data []byte, at int, separator byte) (l Line, found bool) {
+	for i := at; i < len(data); i++ {
+		switch data[i] {
+		case '\n', '\r':
+			at = i + 1
+		case separator, ' ', '\t':
+		default:
+			return Line{Data: data, Separator: separator, Rest: at}, true
+		}
+	}
+	return Line{}, false
+}
+
+// Name is the value as the name of a column.
+func (c *Cell) Name() []byte { return bytes.TrimSpace(c.Content(new([]byte))) }
+
+// Content is the text with single quotes for doubled ones. It may be in scratch.
+func (c *Cell) Content(scratch *[]byte) []byte {
+	if !c.Quoted || bytes.IndexByte(c.Text, '"') < 0 {
+		return c.Text
+	}
+	out := append((*scratch)[:0], c.Text...)[:0]
+	for i := 0; i < len(c.Text); i++ {
+		if out = append(out, c.Text[i]); c.Text[i] == '"' {
+			i++
+		}
+	}
+	*scratch = out
+	return out
+}
