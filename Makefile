@@ -1,5 +1,5 @@
-# Everything a developer does here. It needs Go, and nothing else for build, demo, test, bench, lint and cross;
-# race needs a C compiler, test-kafka a JDK (17 or later) and mvn.
+# Everything a developer does here. build, demo, test, bench, lint and cross need only Go; the help of
+# the other targets says what they need.
 
 export CGO_ENABLED = 0
 
@@ -13,7 +13,8 @@ EVENTS   ?= 2000000
 ROUNDS   ?= 1
 FOR      ?= 10m
 RATE     ?= 1000
-PACKAGES ?= ./...
+# The slowest packages come first, so that the others run beside them.
+PACKAGES ?= ./connector ./tools/perf ./...
 # Of make test-debezium.
 CHANGES  ?= 100000
 # Of make bench: which, how long and how often. Those skipped measure disk and network rather than code.
@@ -21,9 +22,12 @@ BENCH     ?= .
 SKIP      ?= Disk|Propose
 BENCHTIME ?= 0.3s
 COUNT     ?= 5
-# Where goroutines share memory. The tests are asked to be -short: the detector makes them ten times slower.
+# Of make race. The tests run with -short, because the detector makes them ten times slower.
 RACED    ?= ./connector/... ./ingest/... ./raftlog/... ./store/...
-PLATFORMS = linux/amd64 linux/arm64 darwin/arm64
+TAGS      = invariants,kafka,debezium,overload,nemesis,foreign,mistakes
+# make lint runs vet once, with all tags.
+GOTEST    = $(GO) test -vet=off
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
 BIN       = $(CURDIR)/bin
 
 # Of make kafka.
@@ -34,14 +38,17 @@ DESTDIR  ?=
 VERSION  ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo "0.0.0-dev+$$(git rev-parse --short=12 HEAD)")
 ARCHS    ?= amd64 arm64
 
-.PHONY: help build install package test-package demo test test-kafka test-debezium test-overload chaos nemesis test-nemesis test-foreign kafka soak soak-healing failpoints mistakes race bench bench-store lint api cross clean
+.PHONY: help build install package test-package demo test test-benchmarks release-check test-kafka test-debezium test-overload chaos
+.PHONY: nemesis test-nemesis test-foreign kafka soak soak-healing failpoints test-mistakes mistakes race race-cluster bench bench-store lint
+.PHONY: lint-python api cross clean
 
 help: ## these lines
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+# Without -trimpath, so that builds and tests share the compiled libraries. Packages are built with it.
 build: ## ./nyala for this machine
-	@[ -x nyala ] || echo 'building nyala; the first time takes some minutes, for its libraries are fetched and compiled, too'
-	$(GO) build -trimpath -o nyala .
+	@[ -x nyala ] || echo 'building nyala; the first build takes a few minutes, because it downloads and compiles the libraries'
+	$(GO) build -o nyala .
 
 install: build ## nyala, its systemd unit, example files and the manual, below PREFIX=/usr/local
 	mkdir -p $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system $(DESTDIR)$(PREFIX)/share/nyala
@@ -65,54 +72,58 @@ test-package: ## runs the demo from the Debian package
 demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS="--for 60s --chaos"
 	./nyala demo $(ARGS)
 
-test: ## vet, and all tests that need Go only
-	$(GO) vet -tags invariants,kafka,debezium,overload,nemesis ./...
-	$(GO) test -tags invariants -timeout 30m $(PACKAGES)
-	@mkdir -p $(BIN)
-	@# each benchmark once, so that none ends with an error unnoticed
-	$(GO) test -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x $(PACKAGES) >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
+# GOGC: the tests trade memory for less CPU time in the garbage collector.
+test: ## the tests that need only Go
+	GOGC=300 $(GOTEST) -tags invariants -timeout 30m $(PACKAGES)
 
-test-kafka: ## tests with a real Apache Kafka, which is fetched once into a cache folder; needs a JDK and mvn
-	$(GO) test -tags invariants,kafka -timeout 40m -count 1 ./test/...
+test-benchmarks: ## runs each benchmark once, so that none fails unnoticed
+	@mkdir -p $(BIN)
+	$(GOTEST) -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x ./... >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
+
+release-check: ## every check, with Spark, Trino and all mutations; installs what it needs, like .ci/run
+	.ci/run release
+
+test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn
+	$(GOTEST) -tags invariants,kafka -timeout 40m -count 1 ./test/acceptance ./test/kafka $(ARGS)
 
 test-debezium: ## PostgreSQL, Debezium, a schema registry; needs postgresql, a JDK, mvn, python3 with venv; CHANGES=100000 SEED=17
-	$(GO) test -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/debezium -changes $(CHANGES) -seed $(SEED)
+	$(GOTEST) -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/debezium -changes $(CHANGES) -seed $(SEED)
 
 test-overload: ## tests of memory, with nodes that have more to do than they can; Linux only
-	$(GO) test -tags overload -timeout 20m -count 1 -v ./test/overload
+	$(GOTEST) -tags overload -timeout 20m -count 1 -v ./test/overload
 
 chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 ROUNDS=1
-	$(GO) test -tags invariants,kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
+	$(GOTEST) -tags invariants,kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
 		-chaos -chaos.seed $(SEED) -chaos.events $(EVENTS) -chaos.rounds $(ROUNDS)
 
 # Without the tag invariants: its checks grow with the rows in memory, and the nodes are to work as they do for users.
 nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17 ARGS="-nemesis.faults ring,clocks"
-	$(GO) test -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
+	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
 test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
-	$(GO) test -tags nemesis -timeout 20m -count 1 -short -parallel 3 ./test/nemesis -nemesis.seed 1
+	$(GOTEST) -tags nemesis -timeout 20m -count 1 -short -parallel 3 ./test/nemesis -nemesis.seed 1
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
-	$(GO) test -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
-	$(GO) test -tags foreign -count 1 ./test/serializers
-	$(GO) test -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
-	$(GO) test -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 15m ./test/engines
-	$(GO) test -tags foreign -count 1 -timeout 15m ./test/lake
+	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
+	$(GOTEST) -tags foreign -count 1 ./test/serializers
+	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
+	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 15m ./test/engines
+	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/lake
 
 .PHONY: test-spark test-trino tpch bench-live
 test-spark: ## Spark reads live tables while nodes are killed; needs python3 with venv, a JDK and mvn
-	$(GO) test -tags foreign -run SparkReadsLive -count 1 -timeout 20m ./test/engines
+	$(GOTEST) -tags foreign -run SparkReadsLive -count 1 -timeout 20m ./test/engines
 
 test-trino: ## the same with Trino; needs python3 with venv, mvn and micromamba
-	$(GO) test -tags foreign -run TrinoReadsLive -count 1 -timeout 20m ./test/engines
+	$(GOTEST) -tags foreign -run TrinoReadsLive -count 1 -timeout 20m ./test/engines
 
 SCALE ?= 1
 tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SCALE=1
-	$(GO) test -tags foreign -run TPCH -count 1 -timeout 0 -v ./test/engines -tpch.scale $(SCALE)
+	$(GOTEST) -tags foreign -run TPCH -count 1 -timeout 0 -v ./test/engines -tpch.scale $(SCALE)
 
 bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
-	$(GO) test -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
+	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
 
 kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C; PORT=9093
 	@mkdir -p $(BIN)
@@ -120,41 +131,56 @@ kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C
 	@$(BIN)/kafka -topic app-events -port $(PORT)
 
 soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a failed seed again
-	$(GO) test -c -tags invariants -o $(BIN)/connector.test ./connector
-	cd connector && $(BIN)/connector.test -test.run '^TestSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS)
+	$(GOTEST) -c -tags invariants -o $(BIN)/connector.test ./connector
+	cd connector && $(BIN)/connector.test -test.run '^TestSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
 soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
-	$(GO) test -c -tags invariants -o $(BIN)/connector.test ./connector
-	cd connector && $(BIN)/connector.test -test.run '^TestHealingSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS)
+	$(GOTEST) -c -tags invariants -o $(BIN)/connector.test ./connector
+	cd connector && $(BIN)/connector.test -test.run '^TestHealingSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
-	$(GO) test -tags invariants -timeout 20m -count 1 -run '^TestFailpoints$$' ./connector -failpoints.all
+	$(GOTEST) -tags invariants -timeout 20m -count 1 -run '^TestFailpoints$$' ./connector -failpoints.all
 
-mistakes: ## breaks each rule on purpose: the simulation must notice
-	$(GO) test ./tools/mistakes -count 1 -timeout 0 -v -all
+test-mistakes: ## the mutations that are detected quickly
+	$(GOTEST) -tags mistakes -timeout 30m -count 1 ./tools/mistakes
+
+mistakes: ## mutation testing: breaks each safety rule, and expects a test to fail
+	$(GOTEST) -tags mistakes ./tools/mistakes -count 1 -timeout 0 -v -all
 
 # -cpu 1: a timer of a synctest bubble that is due when someone looks at its channel runs there, in a race context that
 # all of the bubble shares; two at once, and Go 1.26's race detector crashes. It finds races by order, not by chance.
+RACETEST = CGO_ENABLED=1 GOGC=300 $(GOTEST) -race -short -cpu 1 -tags invariants -timeout 45m
 race: ## short tests under the race detector; needs a C compiler
-	CGO_ENABLED=1 $(GO) test -race -short -cpu 1 -tags invariants -timeout 45m $(RACED)
+	$(RACETEST) $(RACED)
+
+CLUSTER ?= TestSimulation
+race-cluster: ## the same for some tests of ./connector; CLUSTER='TestReplay|TestPage'
+	$(RACETEST) -run '^($(CLUSTER))$$' ./connector
 
 bench: ## benchmarks, compared with docs/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
 	@mkdir -p $(BIN)
 	@GOBIN=$(BIN) $(GO) install -C tools/lint golang.org/x/perf/cmd/benchstat
-	$(GO) test -run '^$$' -bench '$(BENCH)' -skip '$(SKIP)' -benchtime $(BENCHTIME) -count $(COUNT) -timeout 60m $(PACKAGES) >$(BIN)/bench.log || { cat $(BIN)/bench.log; exit 1; }
+	$(GOTEST) -run '^$$' -bench '$(BENCH)' -skip '$(SKIP)' -benchtime $(BENCHTIME) -count $(COUNT) -timeout 60m $(PACKAGES) \
+		>$(BIN)/bench.log || { cat $(BIN)/bench.log; exit 1; }
 	@grep -E '^(goos|goarch|pkg|cpu|Benchmark)' $(BIN)/bench.log >$(BIN)/bench.txt
 	@$(BIN)/benchstat stored=docs/bench.txt now=$(BIN)/bench.txt
 
 bench-store: bench ## the same, and writes docs/bench.txt anew
 	cp $(BIN)/bench.txt docs/bench.txt
 
-lint: ## gofmt, vet and staticcheck, at the versions of tools/lint/go.mod
+lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/style.md
 	@unformatted="$$(gofmt -s -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "gofmt -s -w is needed for:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags invariants,kafka,debezium,overload,nemesis ./...
-	GOBIN=$(BIN) $(GO) install -C tools/lint tool
-	$(BIN)/staticcheck -tags invariants,kafka,debezium,overload,nemesis ./...
-	$(BIN)/staticcheck ./...
+	$(GO) vet -tags $(TAGS) ./...
+	GOBIN=$(BIN) $(GO) install -C tools/lint honnef.co/go/tools/cmd/staticcheck
+	$(BIN)/staticcheck -tags $(TAGS) ./...
+	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
+	$(GOTEST) -tags invariants -run Style ./test/repo
+
+lint-python: ## ruff on the scripts of the tests; needs python3 with venv
+	@[ -x $(BIN)/ruff/bin/pip ] || python3 -m venv $(BIN)/ruff
+	$(BIN)/ruff/bin/pip install --quiet --disable-pip-version-check ruff==0.17.8
+	$(BIN)/ruff/bin/ruff check --no-cache --isolated --select E4,E7,E9,F $$(git ls-files '*.py')
 
 api: ## compares the Go API with the releases; needs the repository's full history
 	GOBIN=$(BIN) $(GO) install -C tools/lint golang.org/x/exp/cmd/apidiff
@@ -163,7 +189,7 @@ api: ## compares the Go API with the releases; needs the repository's full histo
 cross: ## builds and vets for every platform, into bin
 	@for platform in $(PLATFORMS); do \
 		export GOOS=$${platform%/*} GOARCH=$${platform#*/}; echo "cross: $$platform"; \
-		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -trimpath -tags invariants,kafka,debezium,overload,nemesis ./... || exit 1; \
+		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -trimpath -tags $(TAGS) ./... || exit 1; \
 	done
 
 clean: ## removes what was built here

@@ -19,7 +19,15 @@ var (
 	simWorkers  = flag.Int("sim.workers", 0, "how many processes simulate at a time; 0 means one for each processor")
 	simInside   = flag.Bool("sim.inside", false, "simulate in this process, whatever the number of seeds")
 	simFailures = flag.Int("sim.failures", 5, "no more seeds are begun after so many failed")
+	simKnown    = flag.Bool("sim.regressions", false, "also simulate the seeds that have ever failed")
 )
+
+// regressionSeeds are the seeds that have ever failed, by test. Add a seed with its fix.
+var regressionSeeds = map[string][]uint64{
+	"TestSimulation": {8, 10, 36, 43, 60, 114, 166, 192, 201, 255, 277, 286, 760, 954, 1107, 1112, 1179, 1344, 2003, 2308, 4209, 4406,
+		4735, 5112, 10142, 10339, 10375, 10513, 10730, 107968},
+	"TestHealingSimulation": {294, 544},
+}
 
 const (
 	seedsInside  = 4                // so few are not worth a process
@@ -35,7 +43,8 @@ type runner struct {
 	began time.Time
 	mu    struct {
 		sync.Mutex
-		next, end    uint64 // seeds that nobody took
+		next, end    uint64   // seeds that nobody took
+		regressions  []uint64 // likewise; they are taken last, one at a time
 		done, failed int
 		cpu          time.Duration
 		events       map[string]int // in how many seeds each happened
@@ -46,6 +55,9 @@ func spread(t *testing.T, first uint64, count int, events []string) {
 	r := &runner{t: t, began: time.Now()}
 	r.mu.events = map[string]int{}
 	r.mu.next, r.mu.end = first, first+uint64(count)
+	if *simKnown {
+		r.mu.regressions = regressionSeeds[t.Name()]
+	}
 	workers := *simWorkers
 	if workers == 0 {
 		workers = runtime.NumCPU()
@@ -68,6 +80,10 @@ func (r *runner) take() (from, to uint64) {
 	defer r.mu.Unlock()
 	if r.mu.failed >= *simFailures {
 		return 0, 0
+	}
+	if r.mu.next == r.mu.end && len(r.mu.regressions) > 0 {
+		from, r.mu.regressions = r.mu.regressions[0], r.mu.regressions[1:]
+		return from, from + 1
 	}
 	from = r.mu.next
 	r.mu.next = min(r.mu.end, from+seedsChunk)

@@ -47,7 +47,7 @@ func runSeeds(t *testing.T, count int, events []string, simulate func(*testing.T
 	if *simSeeds != 0 {
 		count = *simSeeds
 	}
-	if count > seedsInside && !*simInside {
+	if (count > seedsInside || *simKnown) && !*simInside {
 		spread(t, first, count, events)
 		return
 	}
