@@ -3,6 +3,8 @@ package acceptance
 // Builds nyala as it is, and as it was at a release.
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,8 +12,11 @@ import (
 	"strings"
 )
 
-// NewestRelease is the commit of the newest release from which upgrades are tested.
-const NewestRelease = "bf2ae78"
+// The commits of the releases from which upgrades are tested.
+const (
+	FirstRelease  = "9e26a73"
+	NewestRelease = "bf2ae78"
+)
 
 // Build builds today's nyala into a folder.
 func Build(dir string) (binary string, err error) {
@@ -20,31 +25,71 @@ func Build(dir string) (binary string, err error) {
 	return binary, err
 }
 
-// FindRelease returns an error if the repository's history lacks a commit.
-func FindRelease(commit string) error {
-	if _, err := runIn("", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		return fmt.Errorf("the repository's history lacks the release %s: fetch all of it (git fetch --unshallow): %w", commit, err)
-	}
-	return nil
-}
+// Patch replaces a text in a source file of a release.
+type Patch struct{ File, Old, New string }
 
-// BuildRelease builds a commit of the repository's history into a folder. Its source stays there, in
-// "before".
-func BuildRelease(dir, commit string) (binary string, err error) {
-	root, err := runIn("", "git", "rev-parse", "--show-toplevel")
+// BuildRelease returns the binary of a commit of the repository's history. It is built once, and kept
+// in the user's cache folder. A clone that lacks the commit is an error, even if the binary is cached.
+func BuildRelease(commit string, patches ...Patch) (binary string, err error) {
+	hash, err := runIn("", "git", "rev-parse", "--verify", commit+"^{commit}")
+	if err != nil {
+		return "", fmt.Errorf("the repository's history lacks the release %s: fetch all of it (git fetch --unshallow): %w", commit, err)
+	}
+	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	source, archive := filepath.Join(dir, "before"), filepath.Join(dir, "before.tar")
-	if _, err := runIn(root, "git", "archive", "--prefix", "before/", "--output", archive, commit); err != nil {
+	dir := filepath.Join(cache, "nyala", "releases", hash)
+	if binary = filepath.Join(dir, "nyala"); len(patches) > 0 {
+		binary += fmt.Sprintf("-%.4x", sha256.Sum256(fmt.Append(nil, patches)))
+	}
+	if _, err := os.Stat(binary); err == nil {
+		return binary, nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
+	}
+	source, err := os.MkdirTemp(dir, "source-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(source)
+	if err := extract(hash, source, patches); err != nil {
+		return "", err
+	}
+	if _, err := runIn(source, "go", "build", "-buildvcs=false", "-o", "built", "."); err != nil {
+		return "", err
+	}
+	return binary, os.Rename(filepath.Join(source, "built"), binary) // so that no other test finds half of it
+}
+
+// extract writes the files of a commit to a folder, and patches them.
+func extract(commit, dir string, patches []Patch) error {
+	root, err := runIn("", "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return err
+	}
+	archive := filepath.Join(dir, "source.tar")
+	if _, err := runIn(root, "git", "archive", "--output", archive, commit); err != nil {
+		return err
 	}
 	if _, err := runIn(dir, "tar", "-xf", archive); err != nil {
-		return "", err
+		return err
 	}
-	binary = filepath.Join(dir, "nyala-before")
-	_, err = runIn(source, "go", "build", "-trimpath", "-o", binary, ".")
-	return binary, err
+	for _, p := range patches {
+		name := filepath.Join(dir, p.File)
+		text, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		if !bytes.Contains(text, []byte(p.Old)) {
+			return fmt.Errorf("acceptance: %s of %s does not contain %q", p.File, commit, p.Old)
+		}
+		if err := os.WriteFile(name, bytes.Replace(text, []byte(p.Old), []byte(p.New), 1), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // runIn runs a command of the machine in a folder and returns its output.

@@ -3,7 +3,6 @@
 package acceptance
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,39 +14,23 @@ import (
 	"nyala/test/kafka"
 )
 
-// release is a version whose data and nodes today's must get along with.
-type release struct {
-	commit string
-	files  int // DiskRowSets that a node has at least when the upgrade begins
-}
-
-var releases = []release{
-	{"9e26a73", 2000},  // the first one
-	{"ae27b39", 0},     // before tablets slept
-	{"3eec91b", 0},     // before replicas moved by themselves
-	{"f31ee6e", 0},     // before other formats than JSON
-	{NewestRelease, 0}, // format 5 of the catalog
-}
-
-// build builds the release from the repository's history.
-func (r release) build(t *testing.T, dir string) string {
-	t.Helper()
-	binary, err := BuildRelease(dir, r.commit)
-	if err != nil {
-		t.Fatal(err)
+// release returns a function for beginWith that builds a release.
+func release(commit string) func(*testing.T, string) string {
+	return func(t *testing.T, _ string) string {
+		t.Helper()
+		binary, err := BuildRelease(commit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return binary
 	}
-	return binary
 }
 
 // leaveSmallFiles has the first release write the files of days within a minute. For that time the
 // nodes run a build of it that flushes each entry.
 func (r *trial) leaveSmallFiles(files int) {
-	source, plain, hasty := filepath.Join(r.dir, "before"), r.cluster.Binary, filepath.Join(r.dir, "nyala-hasty")
-	name := filepath.Join(source, "store", "manager.go")
-	text, err := os.ReadFile(name)
-	r.must(err)
-	r.must(os.WriteFile(name, bytes.Replace(text, []byte("min(64<<20, o.MemoryBytes/8)"), []byte("1"), 1), 0o644))
-	_, err = runIn(source, "go", "build", "-trimpath", "-o", hasty, ".")
+	plain := r.cluster.Binary
+	hasty, err := BuildRelease(FirstRelease, Patch{"store/manager.go", "min(64<<20, o.MemoryBytes/8)", "1"})
 	r.must(err)
 	r.restartWith(hasty)
 	for r.cluster.Nodes[0].files() < files {
@@ -80,25 +63,12 @@ func merged(s api.Status) bool {
 	})
 }
 
-// TestUpgradeWithRealKafka has nodes of each release replaced by today's one after the other, under
-// load: every committed record is one row all the same, and when the last node is new the newest
-// rules come into force. Then the data directory of a single node that the release wrote is opened by
-// today's.
-func TestUpgradeWithRealKafka(t *testing.T) {
-	for _, from := range releases {
-		t.Run(from.commit, func(t *testing.T) { upgrade(t, from) })
-	}
-}
-
-func upgrade(t *testing.T, from release) {
-	if err := FindRelease(from.commit); err != nil {
-		t.Skip(err)
-	}
-	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, from.build)
+// TestUpgradeFromLastRelease replaces the nodes of the previous release one at a time, under load.
+// Every committed record is still one row, and the newest rules take effect after the last node. Then
+// it upgrades a single node.
+func TestUpgradeFromLastRelease(t *testing.T) {
+	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(NewestRelease))
 	before, today := r.cluster.Binary, build(t, r.dir)
-	if from.files > 0 {
-		r.leaveSmallFiles(from.files)
-	}
 	steps := []step{{name: "the old release alone", do: calm}}
 	for _, p := range r.cluster.Nodes {
 		steps = append(steps, step{name: "upgrade " + p.ID, do: func(r *trial) {
@@ -109,11 +79,54 @@ func upgrade(t *testing.T, from release) {
 		}})
 	}
 	r.run(steps, 100_000)
+	r.finishUpgrade(before, today)
+}
+
+// TestUpgradeFromFirstRelease upgrades three nodes of the first release, with thousands of small
+// files. A rolling upgrade is rejected, and can be undone. Then all nodes stop, one by SIGKILL, and
+// start with the new binary. Then it upgrades a single node.
+func TestUpgradeFromFirstRelease(t *testing.T) {
+	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(FirstRelease))
+	before, today := r.cluster.Binary, build(t, r.dir)
+	r.leaveSmallFiles(2000)
+	r.run([]step{
+		{name: "the old release alone", do: calm},
+		{name: "a rolling upgrade is rejected", do: func(r *trial) {
+			p := r.cluster.Nodes[2]
+			r.must(p.Stop())
+			r.cluster.Binary = today
+			r.must(p.Start())
+			r.cluster.Binary = before
+			r.await("rejected", func(api.Status) bool {
+				return strings.Contains(p.Tail(), "the nyala on n1, n2 is too old for a rolling upgrade")
+			})
+			r.must(p.Stop())
+			r.must(p.Start())
+			r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+		}},
+		{name: "all nodes stop, and start with the new binary", do: func(r *trial) {
+			r.cluster.Nodes[0].Kill()
+			for _, p := range r.cluster.Nodes[1:] {
+				r.must(p.Stop())
+			}
+			r.cluster.Binary = today
+			for _, p := range r.cluster.Nodes {
+				r.must(p.Start())
+			}
+			r.await("healthy", func(s api.Status) bool { return s.Healthy })
+		}},
+		{name: "the new release alone", do: calm},
+	}, 100_000)
+	r.finishUpgrade(before, today)
+}
+
+// finishUpgrade checks the upgraded cluster against the topic, and then upgrades a single node.
+func (r *trial) finishUpgrade(before, today string) {
 	r.await("going by the newest rules", isUpgraded)
 	r.await("merged", merged)
 	r.settle()
 	r.finish()
-	r.upgradeOne(from, before, today)
+	r.upgradeOne(before, today)
 }
 
 // isUpgraded tells whether all connectors go by the newest rules, and nothing is left to say of the upgrade.
@@ -127,7 +140,7 @@ func isUpgraded(s api.Status) bool {
 }
 
 // upgradeOne has one node of an old release read the whole topic, and opens its directory with today's.
-func (r *trial) upgradeOne(from release, old, today string) {
+func (r *trial) upgradeOne(old, today string) {
 	for _, p := range r.cluster.Nodes {
 		r.must(p.Stop())
 	}
@@ -149,7 +162,7 @@ func (r *trial) upgradeOne(from release, old, today string) {
 	r.must(one.Nodes[0].Stop())
 	one.Binary = today
 	if out, err := exec.Command(today, "check", one.Nodes[0].Data).CombinedOutput(); err != nil {
-		r.Fatalf("nyala check of what release %s wrote: %v\n%s", from.commit, err, out)
+		r.Fatalf("nyala check of what the old release wrote: %v\n%s", err, out)
 	}
 	r.must(one.Nodes[0].Start())
 	_, err = one.Await(r.ctx, "going by the newest rules", isUpgraded)

@@ -80,11 +80,8 @@ type operator struct {
 func newOperator(t *testing.T, today string, old bool) *operator {
 	first := today
 	if old {
-		err := acceptance.FindRelease(acceptance.NewestRelease)
-		if err != nil {
-			t.Skip(err)
-		}
-		if first, err = acceptance.BuildRelease(t.TempDir(), acceptance.NewestRelease); err != nil {
+		var err error
+		if first, err = acceptance.BuildRelease(acceptance.NewestRelease); err != nil {
 			t.Fatal(err)
 		}
 	}
