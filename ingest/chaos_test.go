@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/internal/wait"
 	"nyala/store/schema"
 )
 
@@ -132,7 +133,7 @@ func (c *chaos) faults() {
 // acquireScarce has some chunks wait while memory is scarce. Others get theirs whatever the context says.
 func (c *chaos) acquireScarce(ctx context.Context, bytes int64) error {
 	for bytes%3 == 0 && c.scarce.Load() {
-		if !pause(ctx, time.Second) {
+		if !wait.Sleep(ctx, time.Second) {
 			return ctx.Err()
 		}
 	}

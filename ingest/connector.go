@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/schema"
 )
 
@@ -133,7 +134,7 @@ func (c *Connector) supervise() {
 		if !again {
 			return
 		}
-		pause(c.ctx, c.options.RestartDelay)
+		wait.Sleep(c.ctx, c.options.RestartDelay)
 	}
 }
 

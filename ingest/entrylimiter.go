@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 // entryLimiter bounds how many entries a Sender makes a second. An entry costs about a hundred
@@ -38,8 +40,8 @@ func (p *entryLimiter) wait(ctx context.Context) {
 	turn := p.next
 	p.next = turn.Add(p.interval)
 	p.mu.Unlock()
-	if wait := turn.Sub(now); wait > 0 {
-		pause(ctx, wait)
+	if d := turn.Sub(now); d > 0 {
+		wait.Sleep(ctx, d)
 	}
 }
 
@@ -70,11 +72,11 @@ func loadOf(pieces []piece) (l load) {
 
 // rest lets rows gather after a small entry. It ends early when there are enough of them.
 func rest(ctx context.Context, trip time.Duration, enough <-chan struct{}) {
-	wait := min(restTrips*trip, restMax-trip)
-	if wait <= 0 {
+	pause := min(restTrips*trip, restMax-trip)
+	if pause <= 0 {
 		return
 	}
-	timer := time.NewTimer(wait)
+	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"nyala/internal/wait"
 )
 
 // laggingPartitions looks every 30 seconds whether fetches bring the records of partitions that are
@@ -37,7 +39,7 @@ const (
 // watchLagging ends with pollCtx. close waits for it.
 func (s *session) watchLagging() {
 	w := &laggingPartitions{session: s, admin: kadm.NewClient(s.client)}
-	for pause(s.pollCtx, laggingLookEvery) {
+	for wait.Sleep(s.pollCtx, laggingLookEvery) {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
 		if w.fetchesBringNothing(ctx) {
 			s.connector.longFetchWait.Store(true)

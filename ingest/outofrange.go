@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 )
 
@@ -43,7 +44,7 @@ func (s *session) rewritten(o *owner, why string) {
 				o.replaceFailure(TopicRecreated, why)
 				return
 			}
-			if !pause(s.ctx, recreatedPause) {
+			if !wait.Sleep(s.ctx, recreatedPause) {
 				return
 			}
 		}
@@ -75,9 +76,9 @@ const (
 func (s *session) retryRefusedOffset(o *owner, first, end int64) {
 	why := fmt.Sprintf("the broker refuses offset %d, although the log begins at %d and ends at %d, as brokers with tiered storage do at times: nyala asks again", o.nextFromKafka(), first, end)
 	o.trouble(why)
-	wait := o.refusedFetchPause()
-	s.options.Logger.Warn("offset refused", "topic", o.topic, "partition", o.source.Partition, "reason", why, "again", wait)
-	if !pause(s.ctx, wait) {
+	delay := o.refusedFetchPause()
+	s.options.Logger.Warn("offset refused", "topic", o.topic, "partition", o.source.Partition, "reason", why, "again", delay)
+	if !wait.Sleep(s.ctx, delay) {
 		return
 	}
 	o.endOffsetLookup()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
 )
@@ -60,7 +61,7 @@ func TestSlowTablet(t *testing.T) {
 		hot = w.mu.layouts["events"].Ranges[0].Tablets[0]
 		w.mu.Unlock()
 		sender := NewSender(SenderOptions{EntryRows: 100, Logger: w.logger, Write: func(ctx context.Context, tablet uint64, entry []byte) (Answer, error) {
-			if tablet == hot && !pause(ctx, time.Second) {
+			if tablet == hot && !wait.Sleep(ctx, time.Second) {
 				return Answer{}, ctx.Err()
 			}
 			return w.write(ctx, tablet, entry)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 )
 
@@ -62,8 +63,8 @@ type owner struct {
 		nextFromKafka   int64 // next offset to come from Kafka
 		committed       int64 // last committed to Kafka
 		offsetLookup    bool  // somebody looks into an offset out of range
-		// how often a good offset was called out of range since the last record
-		refusals   int
+		// the pauses after a valid offset was reported as out of range; a record resets it to nil
+		refusals   wait.Backoff
 		position   int64         // copy of owner.position for Status
 		high       int64         // end of the log, as the last fetch said; -1: unknown
 		newest     int64         // milliseconds: latest timestamp of the decided records
@@ -131,7 +132,7 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 		if o.mu.reason != "" {
 			o.attempted(WorkFetch, nil)
 		}
-		o.mu.reason, o.mu.refusals = "", 0 // the partition works again
+		o.mu.reason, o.mu.refusals = "", nil // the partition works again
 		if o.mu.newest == 0 {
 			// until something is decided, the lag in seconds counts from here
 			o.mu.newest = it.records[0].Timestamp.UnixMilli()
@@ -360,9 +361,10 @@ func (o *owner) beginOffsetLookup() bool {
 func (o *owner) refusedFetchPause() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	wait := min(refusedPauseMin<<min(o.mu.refusals, 10), refusedPauseMax)
-	o.mu.refusals++
-	return wait
+	if o.mu.refusals == nil {
+		o.mu.refusals = wait.Doubling(refusedPauseMin, refusedPauseMax)
+	}
+	return o.mu.refusals.NextBackOff()
 }
 
 func (o *owner) endOffsetLookup() {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -97,7 +98,7 @@ func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
 	return r, nil
 }
 
-func (r *Rereader) clientOptions(wait time.Duration) []kgo.Opt {
+func (r *Rereader) clientOptions(maxWait time.Duration) []kgo.Opt {
 	k := r.options.Connector.Kafka
 	k.ClientID += "-verify"
 	return append(k.clientOptions(),
@@ -107,7 +108,7 @@ func (r *Rereader) clientOptions(wait time.Duration) []kgo.Opt {
 		kgo.KeepControlRecords(),
 		kgo.FetchMaxBytes(int32(r.options.FetchBytes)),
 		kgo.FetchMaxPartitionBytes(fetchPartitionBytes),
-		kgo.FetchMaxWait(wait),
+		kgo.FetchMaxWait(maxWait),
 		kgo.MaxConcurrentFetches(2),
 		kgo.WithDecompressor(r.decompressor),
 		kgo.WithPools(r.decompressor.pool),
@@ -167,7 +168,7 @@ func (r *Rereader) find(ctx context.Context) error {
 		if err = r.begin(starts, ends); err == nil {
 			break
 		}
-		if !errors.Is(err, errEndsEarly) || !pause(ctx, time.Second) {
+		if !errors.Is(err, errEndsEarly) || !wait.Sleep(ctx, time.Second) {
 			return err
 		}
 	}
@@ -329,7 +330,7 @@ func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 				return err
 			}
 		}
-		pause(ctx, pollPause) // errors may come back at once
+		wait.Sleep(ctx, pollPause) // errors may come back at once
 	}
 	return nil
 }

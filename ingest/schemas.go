@@ -10,6 +10,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/internal/wait"
 )
 
 // schemaSource gives one converter the schemas that are at hand, and fetches the others between
@@ -70,7 +71,7 @@ func (s *schemaSource) fetch(ctx context.Context, id decode.SchemaID, written ti
 	}
 	found, err := s.registry.Fetch(ctx, id)
 	if age := time.Since(written); errors.Is(err, decode.ErrUnknownSchema) && age.Abs() < registryLag {
-		pause(ctx, registryLag-age)
+		wait.Sleep(ctx, registryLag-age)
 		found, err = s.registry.Fetch(ctx, id)
 	}
 	if err != nil && !errors.Is(err, decode.ErrUnknownSchema) {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 // Answer is the result of applying an entry.
@@ -239,7 +241,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			if q.restartOwners(pieces, nil, "its tablet was dropped") {
 				continue
 			}
-			if !pause(q.sender.ctx, time.Second) {
+			if !wait.Sleep(q.sender.ctx, time.Second) {
 				releaseAll(pieces, false)
 				return
 			}
@@ -257,7 +259,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			// checkpoint. The other owners' rows go into another entry.
 			if answer.Segment < len(owners) {
 				q.restartOwners(pieces, owners[answer.Segment], refusals[answer.Status])
-			} else if !q.restartOwners(pieces, nil, "a tablet refused its entry") && !pause(q.sender.ctx, time.Second) {
+			} else if !q.restartOwners(pieces, nil, "a tablet refused its entry") && !wait.Sleep(q.sender.ctx, time.Second) {
 				releaseAll(pieces, false)
 				return
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 )
 
@@ -309,7 +310,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 		o.trouble(fmt.Sprintf("fetching from offset %d on fails: %v", o.nextFromKafka(), err))
 		s.pause(o) // otherwise the client would ask again at once, and a broken batch stays broken
 		s.spawn(func() {
-			if pause(s.ctx, s.options.RestartDelay) && o.mayFetch() {
+			if wait.Sleep(s.ctx, s.options.RestartDelay) && o.mayFetch() {
 				s.resume(o)
 			}
 		})
@@ -371,7 +372,7 @@ func (s *session) adopt(at topicPartition, o *owner) {
 // restart replaces a refused owner by one that begins at the checkpoint.
 func (s *session) restart(o *owner) {
 	<-o.workerDone
-	if !pause(s.ctx, s.options.RestartDelay) {
+	if !wait.Sleep(s.ctx, s.options.RestartDelay) {
 		return
 	}
 	low, _ := o.watermark()

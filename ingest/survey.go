@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 )
 
@@ -92,7 +93,7 @@ func (s *session) survey() {
 			s.options.Logger.Debug("topics and group not known", "error", found.Failed)
 		}
 		s.connector.survey.Store(found)
-		if !pause(s.pollCtx, surveyEvery) {
+		if !wait.Sleep(s.pollCtx, surveyEvery) {
 			return
 		}
 	}

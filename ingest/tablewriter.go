@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -56,7 +57,7 @@ func (w *TableWriter) untilTaken(ctx context.Context, table string, do func(l *L
 		if err = do(l); !errors.Is(err, errStale) && !errors.Is(err, ErrTabletGone) {
 			return err
 		}
-		if !pause(ctx, 100*time.Millisecond) {
+		if !wait.Sleep(ctx, 100*time.Millisecond) {
 			return ctx.Err()
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -177,7 +178,7 @@ func (w *world) problem(format string, args ...any) {
 
 // write is the Sender's Write.
 func (w *world) write(ctx context.Context, id uint64, entry []byte) (Answer, error) {
-	if !pause(ctx, time.Duration(1+rand.IntN(5))*time.Millisecond) {
+	if !wait.Sleep(ctx, time.Duration(1+rand.IntN(5))*time.Millisecond) {
 		return Answer{}, ctx.Err()
 	}
 	w.mu.Lock()
@@ -329,7 +330,7 @@ func (w *world) dial(ctx context.Context, network, address string) (net.Conn, er
 }
 
 func (w *world) createCheckpoint(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
-	if !pause(ctx, time.Millisecond) {
+	if !wait.Sleep(ctx, time.Millisecond) {
 		return nil, ctx.Err()
 	}
 	w.mu.Lock()
@@ -345,7 +346,7 @@ func (w *world) createCheckpoint(ctx context.Context, sources []offsets.Source, 
 }
 
 func (w *world) raiseCheckpoints(ctx context.Context, next map[offsets.Source]int64) error {
-	if !pause(ctx, time.Millisecond) {
+	if !wait.Sleep(ctx, time.Millisecond) {
 		return ctx.Err()
 	}
 	w.mu.Lock()

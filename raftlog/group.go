@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"nyala/internal/wait"
 )
 
 // GroupID names a replicated group: a tablet, or the system group.
@@ -386,4 +388,4 @@ var (
 )
 
 // pause waits for d and reports whether the group goes on.
-func (g *Group) pause(d time.Duration) bool { return pause(d, g.stopping) }
+func (g *Group) pause(d time.Duration) bool { return wait.SleepUnless(g.stopping, d) }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"nyala/internal/wait"
 	"nyala/raftlog/wal"
 )
 
@@ -152,18 +153,7 @@ func (l *Log) Hurry() {
 }
 
 // pause waits for d and reports whether the log goes on.
-func (l *Log) pause(d time.Duration) bool { return pause(d, l.ctx.Done()) }
-
-func pause(d time.Duration, stop <-chan struct{}) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-stop:
-		return false
-	}
-}
+func (l *Log) pause(d time.Duration) bool { return wait.Sleep(l.ctx, d) }
 
 func (l *Log) stopGroups() {
 	var wg sync.WaitGroup

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cenkalti/backoff/v4"
+	"nyala/internal/wait"
 )
 
 var (
@@ -196,8 +196,7 @@ func (p *peer) take(m *message) bool {
 
 // run is the peer's goroutine. Log.Close waits for it.
 func (p *peer) run() {
-	pause := backoff.NewExponentialBackOff(
-		backoff.WithInitialInterval(p.log.o.Timings.Heartbeat/10), backoff.WithMaxInterval(2*p.log.o.Timings.Heartbeat), backoff.WithMaxElapsedTime(0))
+	pause := wait.Jittered(p.log.o.Timings.Heartbeat/10, 2*p.log.o.Timings.Heartbeat)
 	var redialUntil time.Time // until then run dials by itself, to see whether the other process has ended
 	for {
 		select {

@@ -10,6 +10,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 const (
@@ -31,7 +33,7 @@ type inbound struct {
 
 // accept is the listener's goroutine. Log.Close ends it by closing the listener, and waits.
 func (l *Log) accept() {
-	var pause time.Duration
+	pauses := wait.Doubling(5*time.Millisecond, time.Second)
 	for {
 		conn, err := l.o.Listener.Accept()
 		if l.ctx.Err() != nil {
@@ -45,17 +47,12 @@ func (l *Log) accept() {
 				return
 			}
 			// Most likely there are no free file descriptors. That passes.
-			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+			pause := pauses.NextBackOff()
 			l.logger.Warn("accept failed", "err", err, "pause", pause)
-			timer := time.NewTimer(pause)
-			select {
-			case <-timer.C:
-			case <-l.ctx.Done():
-			}
-			timer.Stop()
+			l.pause(pause)
 			continue
 		}
-		pause = 0
+		pauses.Reset()
 		select {
 		case l.inbounds <- struct{}{}:
 		default:

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 // Files are what a tablet has on disk.
@@ -136,7 +138,7 @@ func pickAll(disks []*diskRowSet, horizon Timestamp) []*diskRowSet {
 
 // awaitRoom waits until there is room to merge disks.
 func (t *Tablet) awaitRoom(ctx context.Context, disks []*diskRowSet) error {
-	for begin := time.Now(); !t.hasRoomFor(disks); rest(ctx, tick) {
+	for begin := time.Now(); !t.hasRoomFor(disks); wait.Sleep(ctx, tick) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -42,7 +43,7 @@ func (m *Manager) compactFiles(ctx context.Context) {
 	var pace mergePace
 	w := merger{step: func() { pace.step(ctx) }}
 	failed := map[ID]time.Time{}
-	for rest(ctx, tick); ctx.Err() == nil; rest(ctx, tick) {
+	for wait.Sleep(ctx, tick); ctx.Err() == nil; wait.Sleep(ctx, tick) {
 		for t := m.nextCompaction(failed); t != nil && ctx.Err() == nil; t = m.nextCompaction(failed) {
 			pace = newMergePace(t)
 			done, err := t.compactOnce(ctx, &w)

@@ -6,6 +6,8 @@ import (
 	"context"
 	"io"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 const (
@@ -50,7 +52,7 @@ func (p *mergePace) step(ctx context.Context) {
 	if worked < mergeSlice {
 		return
 	}
-	rest(ctx, restAfter(worked, p.tablet.smallFiles(), p.busy()))
+	wait.Sleep(ctx, restAfter(worked, p.tablet.smallFiles(), p.busy()))
 	p.since = time.Now()
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -173,7 +174,7 @@ func unusable(err error) bool { return errors.Is(err, rowset.ErrCorrupt) || isMi
 // scrub reads every file of every tablet once in an interval, also of those that sleep, and has damaged
 // ones copied. It reads one file at a time, with pauses. Manager.run waits for it.
 func (m *Manager) scrub(ctx context.Context) {
-	rest(ctx, scrubFirst)
+	wait.Sleep(ctx, scrubFirst)
 	for ctx.Err() == nil {
 		begin := time.Now()
 		for _, t := range m.Tablets() {
@@ -184,7 +185,7 @@ func (m *Manager) scrub(ctx context.Context) {
 				m.options.Logger.Warn("files of a sleeping tablet not checked", "tablet", uint64(id), "error", err)
 			}
 		}
-		rest(ctx, max(scrubInterval-time.Since(begin), time.Minute))
+		wait.Sleep(ctx, max(scrubInterval-time.Since(begin), time.Minute))
 	}
 }
 
@@ -198,7 +199,7 @@ func scrubAsleep(ctx context.Context, open func() (*Tablet, error)) error {
 	asking, done := context.WithCancel(ctx)
 	var asked sync.WaitGroup
 	asked.Go(func() {
-		for rest(asking, askAgain); asking.Err() == nil; rest(asking, askAgain) {
+		for wait.Sleep(asking, askAgain); asking.Err() == nil; wait.Sleep(asking, askAgain) {
 			if _, err := open(); err != nil {
 				return // it is said when it is opened the next time
 			}
@@ -206,7 +207,7 @@ func scrubAsleep(ctx context.Context, open func() (*Tablet, error)) error {
 	})
 	t.scrub(ctx)
 	for end := time.Now().Add(mendLimit); ctx.Err() == nil && t.Status().Damage != nil && time.Now().Before(end); {
-		rest(ctx, tick)
+		wait.Sleep(ctx, tick)
 	}
 	done()
 	asked.Wait()
@@ -257,16 +258,6 @@ func (f *pacedFile) ReadAt(p []byte, off int64) (int, error) {
 	}
 	begin := time.Now()
 	n, err := f.File.ReadAt(p, off)
-	rest(f.ctx, max(scrubRest*time.Since(begin), scrubRestMin))
+	wait.Sleep(f.ctx, max(scrubRest*time.Since(begin), scrubRestMin))
 	return n, err
-}
-
-// rest waits for d or until ctx is done.
-func rest(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"nyala/internal/wait"
 	"nyala/store/rowset"
 )
 
@@ -124,15 +125,11 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		t.manager.reached(CopyFailed)
 		return false
 	}
-	pause := copyPauseMin
-	wait := func() {
-		rest(ctx, pause)
-		pause = min(2*pause, copyPauseMax)
-	}
+	pauses := wait.Doubling(copyPauseMin, copyPauseMax)
 	fetch := func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
 		in, err := t.manager.options.Fetch(ctx, id, name, off)
 		if err != nil && !isCompacted(err) {
-			wait()
+			wait.Sleep(ctx, pauses.NextBackOff())
 		}
 		if err == nil && step != nil {
 			in = pacedReader{in, step}
@@ -153,7 +150,7 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 			}
 			return false
 		}
-		wait() // also when this node's disk fails
+		wait.Sleep(ctx, pauses.NextBackOff()) // also when this node's disk fails
 	}
 	t.log.Info("files copied", "job", a.id, "rows", a.rows, "bytes", a.fileBytes(), "took", time.Since(begin))
 	t.manager.reached(Copied)

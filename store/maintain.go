@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -29,13 +30,13 @@ func (t *Tablet) run(ctx context.Context) {
 	defer close(t.done)
 	defer t.attempted(WorkFlush, nil)
 	defer t.attempted(WorkCompact, nil)
-	pause := retryMin
+	pauses := wait.Doubling(retryMin, retryMax)
 	for ctx.Err() == nil {
 		more, err := t.step(ctx)
 		t.setFault(err)
 		t.attempted(WorkFlush, err)
 		if err == nil {
-			if pause = retryMin; more {
+			if pauses.Reset(); more {
 				continue
 			}
 			select {
@@ -44,14 +45,11 @@ func (t *Tablet) run(ctx context.Context) {
 			}
 			continue
 		}
+		pause := pauses.NextBackOff()
 		if ctx.Err() == nil {
 			t.log.Warn("tablet work failed", "error", err, "again", pause)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-		pause = min(2*pause, retryMax)
+		wait.Sleep(ctx, pause)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -378,7 +379,7 @@ func (m *Manager) run(ctx context.Context) {
 			return
 		case <-m.budget.pressure:
 			m.relieve()
-			rest(ctx, pressurePause) // each entry may bring a token, thousands a second
+			wait.Sleep(ctx, pressurePause) // each entry may bring a token, thousands a second
 		case <-timer.C:
 			if m.budget.pressed() {
 				m.relieve()

@@ -6,6 +6,8 @@ import (
 	"context"
 	"io"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 // Refilled is how many bytes the new, lagging and damaged replicas of this node got since the start:
@@ -52,7 +54,7 @@ func (r *limitedReader) Read(b []byte) (int, error) {
 	pause := time.Until(m.mu.refillAt)
 	m.mu.Unlock()
 	if pause > 0 {
-		rest(r.ctx, pause)
+		wait.Sleep(r.ctx, pause)
 	}
 	return n, err
 }

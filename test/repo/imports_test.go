@@ -79,7 +79,7 @@ var outside = map[string][]string{
 	"golang.org/x/text":                           {"connector"},
 	"golang.org/x/term":                           {"connector"},
 	"net/http":                                    {"connector"},
-	"github.com/cenkalti/backoff/v4":              {"connector", "ingest", "raftlog", "store"},
+	"github.com/cenkalti/backoff/v4":              {"connector", "ingest", "internal"},
 	"github.com/klauspost/compress":               {"connector", "ingest", "raftlog", "store"},
 	"github.com/cespare/xxhash/v2":                {"connector", "ingest", "raftlog", "store"},
 	"golang.org/x/sync":                           {"connector", "ingest", "raftlog", "store"},

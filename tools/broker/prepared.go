@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"nyala/internal/wait"
 )
 
 // Prepared sends events at a rate that were made and compressed before. So sending takes hardly any
@@ -165,7 +167,7 @@ func (p *Prepared) Send(ctx context.Context) error {
 	due := time.Now()
 	for b := range p.inOrder {
 		due = due.Add(tick)
-		if !wait(ctx, time.Until(due)) || failed.Load() != nil {
+		if !wait.Sleep(ctx, time.Until(due)) || failed.Load() != nil {
 			break
 		}
 		req := p.request(&b)

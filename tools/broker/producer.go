@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/internal/wait"
 )
 
 // ProducerOptions of a Producer.
@@ -125,7 +127,7 @@ func (p *Producer) Run(ctx context.Context, count, rate int64) error {
 			p.one()
 			n++
 		}
-		if rate > 0 && !wait(ctx, tick) || ctx.Err() != nil {
+		if rate > 0 && !wait.Sleep(ctx, tick) || ctx.Err() != nil {
 			break
 		}
 	}
@@ -136,17 +138,6 @@ const (
 	runMax = 1000                  // events between looks at the clock when there is no rate
 	tick   = 10 * time.Millisecond // between bursts when there is one
 )
-
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 func (p *Producer) one() {
 	if p.options.Start.IsZero() {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 const (
@@ -23,7 +25,7 @@ func (d *demo) chaos(ctx, producing context.Context) error {
 	if !d.options.chaos {
 		return nil
 	}
-	for wait(producing, between(calmMin, calmMax)) {
+	for wait.Sleep(producing, between(calmMin, calmMax)) {
 		n := d.cluster.nodes[rand.IntN(len(d.cluster.nodes))]
 		if v, _ := d.watch.now(); !v.status.Healthy {
 			continue
@@ -47,7 +49,7 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 	d.mu.kills++
 	d.mu.Unlock()
 	d.screen.say("          %s", d.screen.in(red, fmt.Sprintf("%s is killed (SIGKILL); it led %d tablets", n.id, leads)))
-	wait(producing, between(deadMin, deadMax))
+	wait.Sleep(producing, between(deadMin, deadMax))
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -87,15 +89,3 @@ func (d *demo) leads(n *node) (leads int) {
 }
 
 func between(low, high time.Duration) time.Duration { return low + rand.N(high-low) }
-
-// wait waits for d and reports whether ctx is not done.
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
