@@ -1,6 +1,6 @@
 package offsets
 
-// Checkpoints: where the next owner of each source starts.
+// Checkpoints, which record where the next owner of each source starts.
 
 import (
 	"fmt"
@@ -10,26 +10,26 @@ import (
 	"nyala/offsets/assert"
 )
 
-// Checkpoints is the table of the system group: source -> watermark, the offset below which every
-// record of the source is decided. The next owner of a source starts there. The commit in Kafka is
-// only for tools that show lag.
+// Checkpoints maps each source to its watermark, the offset below which every record is decided.
+// The system group stores the table, and the next owner of a source starts at its checkpoint.
+// Offsets are committed to Kafka only for tools that show lag.
 //
-// CreateIfAbsent writes down the first start of a source before anything is sent. Otherwise two
-// owners that both found no checkpoint could start at different ends of a growing topic, and some
-// tablets would miss what lies between. Later reads of the table may be stale, because a checkpoint
-// only rises, but for Lower. Only CreateIfAbsent tells for certain that there is none.
+// CreateIfAbsent records a source's start offset before anything is sent. Otherwise two owners that
+// both found no checkpoint could start at different offsets of a growing topic, and some tablets
+// would miss the records in between. Later reads may be stale, because only Lower ever decreases a
+// checkpoint. Only CreateIfAbsent can establish that a source has none.
 //
-// The place where a source began is kept beside its checkpoint: records below it were never meant
-// to be in a table.
+// The start offset is stored with the checkpoint. Records below it were never meant to be in a
+// table.
 //
 // The zero value is an empty table. Not safe for concurrent use.
 type Checkpoints struct {
 	next  positions
-	begun positions // where the sources began that CreateIfAbsent created
+	begun positions // start offsets of the sources that CreateIfAbsent created
 }
 
-// CreateIfAbsent gives s the checkpoint next unless it has one. It returns the checkpoint that
-// holds now; the owner starts there.
+// CreateIfAbsent sets the checkpoint of s to next unless s already has one. It returns the current
+// checkpoint, at which the owner starts.
 func (c *Checkpoints) CreateIfAbsent(s Source, next int64) (value int64, created bool) {
 	assert.That(next >= 0, "offsets: checkpoint %d of %s", next, s)
 	if v, ok := c.next[s]; ok {
@@ -43,14 +43,14 @@ func (c *Checkpoints) CreateIfAbsent(s Source, next int64) (value int64, created
 	return next, true
 }
 
-// Begun is where s began, if that is known.
+// Begun returns the start offset of s, if it is known.
 func (c *Checkpoints) Begun(s Source) (first int64, ok bool) {
 	first, ok = c.begun[s]
 	return first, ok
 }
 
-// Raise sets the checkpoint of s to next unless it is higher, and returns the one that holds now. A
-// source without a checkpoint gets one.
+// Raise advances the checkpoint of s to at least next, creating it if necessary, and returns its
+// current value.
 func (c *Checkpoints) Raise(s Source, next int64) int64 {
 	assert.That(next >= 0, "offsets: checkpoint %d of %s", next, s)
 	if c.next == nil {
@@ -59,8 +59,8 @@ func (c *Checkpoints) Raise(s Source, next int64) int64 {
 	return c.next.raise(s, next)
 }
 
-// Lower sets the checkpoint of s to next, or to where s began if that is higher, and returns it. Tablets
-// have lost records, and these are read again.
+// Lower moves the checkpoint of s back to next, but not below its start offset, and returns it. It
+// is used to reread records that tablets have lost.
 func (c *Checkpoints) Lower(s Source, next int64) int64 {
 	next = max(next, c.begun[s])
 	assert.That(next <= c.next[s], "offsets: checkpoint %d of %s lowered to %d", c.next[s], s, next)
@@ -75,26 +75,26 @@ func (c *Checkpoints) Forget(connector string) {
 	}
 }
 
-// Get is the checkpoint of s, if it has one.
+// Get returns the checkpoint of s, if it has one.
 func (c *Checkpoints) Get(s Source) (next int64, ok bool) {
 	next, ok = c.next[s]
 	return next, ok
 }
 
-// Clone is an independent copy.
+// Clone returns an independent copy.
 func (c *Checkpoints) Clone() *Checkpoints {
 	return &Checkpoints{maps.Clone(c.next), maps.Clone(c.begun)}
 }
 
-// Len is the number of sources that have a checkpoint.
+// Len returns the number of sources that have a checkpoint.
 func (c *Checkpoints) Len() int { return len(c.next) }
 
-// All lists sources and checkpoints in the order of Source.Compare. The table must not change
-// meanwhile.
+// All iterates over the checkpoints in Source.Compare order. The table must not change during the
+// iteration.
 func (c *Checkpoints) All() iter.Seq2[Source, int64] { return c.next.all() }
 
-// AppendTo appends the table's encoding to b: the same bytes for the same content. The sources that
-// began come first, so that a table that was cut never looks whole.
+// AppendTo appends the canonical encoding of the table to b. The start offsets come first, so that
+// a truncated encoding never looks complete.
 func (c *Checkpoints) AppendTo(b []byte) []byte {
 	if len(c.begun) > 0 {
 		b = appendPositions(b, kindBegun, c.begun)
@@ -102,7 +102,7 @@ func (c *Checkpoints) AppendTo(b []byte) []byte {
 	return appendPositions(b, kindCheckpoints, c.next)
 }
 
-// ParseCheckpoints reads what AppendTo wrote, all of b. The error is ErrMalformed.
+// ParseCheckpoints decodes the output of AppendTo, which must fill b. Errors wrap ErrMalformed.
 func ParseCheckpoints(b []byte) (*Checkpoints, error) {
 	var begun positions
 	var err error
@@ -111,16 +111,16 @@ func ParseCheckpoints(b []byte) (*Checkpoints, error) {
 			return nil, err
 		}
 		if len(begun) == 0 {
-			return nil, fmt.Errorf("offsets: checkpoints: the table of where sources began is empty, want no such table: %w", ErrMalformed)
+			return nil, fmt.Errorf("offsets: checkpoints: the table of start offsets is present but empty: %w", ErrMalformed)
 		}
 	}
-	next, err := parseWhole(b, kindCheckpoints)
+	next, err := parseAll(b, kindCheckpoints)
 	if err != nil {
 		return nil, err
 	}
 	for s, first := range begun {
 		if at, ok := next[s]; !ok || first > at {
-			return nil, fmt.Errorf("offsets: source %s began at %d, its checkpoint is %d: %w", s, first, at, ErrMalformed)
+			return nil, fmt.Errorf("offsets: source %s: start offset %d does not match checkpoint %d: %w", s, first, at, ErrMalformed)
 		}
 	}
 	return &Checkpoints{next, begun}, nil

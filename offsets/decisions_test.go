@@ -5,44 +5,44 @@ import (
 	"testing"
 )
 
-// A model of a change of the settings, with the real ledger. There is one source, two tablets of a
-// table and one of dead letters. Owners are as in TestExactlyOnce: any number, that may have
-// started at any value that the checkpoint ever had, send any segment at any time, and know of any
-// acknowledgement or none. Those of version 1 exist at all times, for a node may be behind; those
-// of version 2 only when it is in force.
+// A model of a settings change that uses the real ledger. It has one source, two tablets of a
+// table, and one dead letter tablet. Owners behave as in TestExactlyOnce: any number of them may
+// have started at any past checkpoint, may send any segment at any time, and may or may not see an
+// acknowledgement. Owners of version 1 always exist, because a node may lag. Owners of version 2
+// exist only once it is in force.
 const (
-	letters        = 2 // the tablet of the dead letters
+	deadLetters    = 2 // the dead letter tablet
 	changeTablets  = 3
 	changeVersions = 2
 )
 
 type changeTablet struct {
-	came [changeVersions]int8  // how far each version's entries came: what their owners may have been told
-	rows [changeVersions]uint8 // a bit for each record that an entry of the version found there or brought
-	held uint8                 // a bit for each record that is in it
-	old  bool                  // older versions are refused
-	read int8                  // what was read of the ledger; none: not yet
+	came [changeVersions]int8  // how far each version's entries got, and so what may have been acknowledged
+	rows [changeVersions]uint8 // one bit for each record that an entry of the version added or found present
+	held uint8                 // one bit for each record in the tablet
+	old  bool                  // older versions are rejected
+	read int8                  // the ledger position that was read, or none
 }
 
 type changeWorld struct {
 	tablets    [changeTablets]changeTablet
 	checkpoint int8
-	starts     uint8 // a bit for each value that the checkpoint ever had
-	step       int8  // 0: nothing changes; 1: tablets have the new floor and are read; 2: the new version is in force
-	begin      int8  // of the new version
+	starts     uint8 // one bit for each past value of the checkpoint
+	step       int8  // 0: no change; 1: floors are raised and ledgers read; 2: the new version is in force
+	begin      int8  // first offset of the new version
 	fault      string
 }
 
-// changeRules are the steps of a change, so that a test can break them.
+// changeRules lets a test break individual steps of a settings change.
 type changeRules struct {
 	records   int8
 	route     [changeVersions][]int
 	noFloor   bool // tablets get no floor
 	readFirst bool // a ledger may be read before it has the floor
-	unnoted   bool // dead letters do not raise their tablet's ledger
-	forgotten bool // the new version decides from the beginning
+	unnoted   bool // dead letters do not advance their tablet's ledger
+	forgotten bool // the new version applies from the first offset
 	copied    bool // a tablet may be copied without its floor
-	checked   bool // what is below the ledger of the dead letters is dropped there
+	checked   bool // the dead letter tablet discards rows below its ledger
 }
 
 func (t *changeTablet) ledger() *Ledger {
@@ -56,7 +56,7 @@ func (t *changeTablet) ledger() *Ledger {
 	return l
 }
 
-// decides is the tablet of a record for owners of a version, counted from 0.
+// decides returns the tablet to which version v (counted from 0) routes a record.
 func (r *changeRules) decides(w *changeWorld, v int, o int8) int {
 	if v == 1 && o < w.begin && !r.forgotten {
 		v = 0
@@ -129,13 +129,13 @@ func (r *changeRules) sends(w changeWorld, v int, start int8, visit func(changeW
 	}
 }
 
-// apply carries out an entry; those of dead letters have one record and a segment that only notes
-// it.
+// apply applies an entry. A dead letter entry has one record, and a segment that only advances the
+// ledger.
 func (r *changeRules) apply(w *changeWorld, i, v int, start, first, next int8) bool {
 	t := &w.tablets[i]
 	g := Segment{Source: worldSource, Start: int64(start), Settings: uint32(v) + 1, Range: Range{int64(first), int64(next)}}
-	if i == letters {
-		if next > first+1 || r.decides(w, v, first) != letters {
+	if i == deadLetters {
+		if next > first+1 || r.decides(w, v, first) != deadLetters {
 			return false
 		}
 		g.Start, g.First = 0, 0
@@ -150,18 +150,18 @@ func (r *changeRules) apply(w *changeWorld, i, v int, start, first, next int8) b
 		}
 		t.rows[v] |= 1 << o
 		switch {
-		case i == letters && (t.held>>o&1 == 1 || r.checked && int64(o) < l.Next(worldSource)):
+		case i == deadLetters && (t.held>>o&1 == 1 || r.checked && int64(o) < l.Next(worldSource)):
 			continue
-		case i != letters && int64(o) < l.Next(worldSource):
+		case i != deadLetters && int64(o) < l.Next(worldSource):
 			continue
 		case t.held>>o&1 == 1:
 			w.fault = "a row was applied twice"
-		case i != letters && t.held>>o != 0:
+		case i != deadLetters && t.held>>o != 0:
 			w.fault = "an older row was applied after a newer one"
 		}
 		t.held |= 1 << o
 	}
-	if l.Advance(g); i != letters || !r.unnoted {
+	if l.Advance(g); i != deadLetters || !r.unnoted {
 		t.came[v] = max(t.came[v], next)
 	}
 	return true
@@ -170,7 +170,7 @@ func (r *changeRules) apply(w *changeWorld, i, v int, start, first, next int8) b
 func (r *changeRules) checkpoints(w changeWorld, v int, start int8, visit func(changeWorld)) {
 	for next := start; next < r.records; {
 		t := &w.tablets[r.decides(&w, v, next)]
-		if t != &w.tablets[letters] && next >= t.came[v] || t == &w.tablets[letters] && t.rows[v]>>next&1 == 0 {
+		if t != &w.tablets[deadLetters] && next >= t.came[v] || t == &w.tablets[deadLetters] && t.rows[v]>>next&1 == 0 {
 			return
 		}
 		if next++; next > w.checkpoint {
@@ -182,24 +182,24 @@ func (r *changeRules) checkpoints(w changeWorld, v int, start int8, visit func(c
 	}
 }
 
-// wrong says what is wrong in w, or nothing.
+// wrong describes the invariant that w violates, if any.
 func (r *changeRules) wrong(w changeWorld) string {
 	if w.fault != "" {
 		return w.fault
 	}
-	if w.step != 1 { // a new owner, left alone, brings everything in
+	if w.step != 1 { // an undisturbed new owner must deliver every record
 		v := int(w.step / 2)
 		for i := range w.tablets {
 			for o := w.checkpoint; o < r.records; o++ {
 				first := w.checkpoint
-				if i == letters {
+				if i == deadLetters {
 					first = o
 				}
-				if i == letters && r.decides(&w, v, o) != letters {
+				if i == deadLetters && r.decides(&w, v, o) != deadLetters {
 					continue
 				}
 				if !r.apply(&w, i, v, w.checkpoint, first, o+1) {
-					return "a new owner is refused"
+					return "a new owner is rejected"
 				}
 			}
 		}
@@ -211,7 +211,7 @@ func (r *changeRules) wrong(w changeWorld) string {
 		}
 		switch {
 		case bits.OnesCount8(in) > 1:
-			return "a record is in two places"
+			return "a record is in two tablets"
 		case in == 0 && (o < w.checkpoint || w.step != 1):
 			return "a record is nowhere"
 		case w.step == 2 && in != 1<<r.decides(&w, 1, o):
@@ -241,15 +241,15 @@ func (r *changeRules) explore() (states int, fault string) {
 	return len(queue), ""
 }
 
-// TestSettingsChange visits every state of the worlds of two records, whatever becomes of them
-// before and after, and of some of three.
+// TestSettingsChange visits every state for all routings of two records before and after the
+// change, and for some routings of three.
 func TestSettingsChange(t *testing.T) {
 	var worlds [][changeVersions][]int
 	for n := range 81 {
 		worlds = append(worlds, [changeVersions][]int{{n % 3, n / 3 % 3}, {n / 9 % 3, n / 27}})
 	}
 	worlds = append(worlds,
-		[changeVersions][]int{{0, letters, 0}, {0, 0, 0}}, [changeVersions][]int{{0, 0, 0}, {0, letters, 0}}, [changeVersions][]int{{0, 0, letters}, {letters, letters, 0}})
+		[changeVersions][]int{{0, deadLetters, 0}, {0, 0, 0}}, [changeVersions][]int{{0, 0, 0}, {0, deadLetters, 0}}, [changeVersions][]int{{0, 0, deadLetters}, {deadLetters, deadLetters, 0}})
 	total := 0
 	for _, route := range worlds {
 		r := &changeRules{records: int8(len(route[0])), route: route}
@@ -262,7 +262,7 @@ func TestSettingsChange(t *testing.T) {
 	t.Logf("holds in all %d states of %d worlds", total, len(worlds))
 }
 
-// Every rule is needed: some world without it breaks.
+// Every rule is necessary: removing it causes a violation in some state.
 func TestSettingsChangeNeedsEveryRule(t *testing.T) {
 	for name, change := range map[string]func(*changeRules){
 		"tablets get no floor":                        func(r *changeRules) { r.noFloor = true },

@@ -1,6 +1,6 @@
 package offsets
 
-// Encodes and decodes sources, segments, ledgers and checkpoints; doc.go has the bytes.
+// Encoding and decoding of sources, segments, ledgers and checkpoints. doc.go describes the format.
 
 import (
 	"encoding/binary"
@@ -10,8 +10,8 @@ import (
 	"nyala/offsets/assert"
 )
 
-// ErrMalformed is wrapped by the error of every parser here, and by Ledger.Check for a segment that
-// no owner sends.
+// ErrMalformed is wrapped by all parse errors of this package, and by the error of Ledger.Check for
+// an invalid segment.
 var ErrMalformed = errors.New("malformed")
 
 const (
@@ -21,9 +21,9 @@ const (
 	kindBegun       = 'B'
 
 	positionsHeader = 8                // version, kind, zero, count
-	sourceBytes     = 2 + 16 + 4       // beside the connector's name
-	entryBytes      = sourceBytes + 8  // the shortest entry of a table
-	segmentBytes    = sourceBytes + 28 // the shortest segment
+	sourceBytes     = 2 + 16 + 4       // excluding the connector name
+	entryBytes      = sourceBytes + 8  // minimum size of a table entry
+	segmentBytes    = sourceBytes + 28 // minimum size of a segment
 )
 
 var le = binary.LittleEndian
@@ -37,7 +37,7 @@ func (s Source) AppendTo(b []byte) []byte {
 	return le.AppendUint32(b, uint32(s.Partition))
 }
 
-// ParseSource reads a source from the front of b and returns what follows it. The error is
+// ParseSource decodes a source from the front of b and returns the remaining bytes. Errors wrap
 // ErrMalformed.
 func ParseSource(b []byte) (s Source, rest []byte, err error) {
 	if len(b) < sourceBytes {
@@ -69,8 +69,8 @@ func (g Segment) AppendTo(b []byte) []byte {
 	return le.AppendUint32(b, g.Settings)
 }
 
-// ParseSegment reads a segment from the front of b and returns what follows it. The error is
-// ErrMalformed, also for a segment that no owner sends.
+// ParseSegment decodes and validates a segment from the front of b, and returns the remaining
+// bytes. Errors wrap ErrMalformed.
 func ParseSegment(b []byte) (g Segment, rest []byte, err error) {
 	if len(b) < segmentBytes {
 		return g, nil, short("segment", len(b), segmentBytes)
@@ -96,7 +96,7 @@ func appendPositions(b []byte, kind byte, p positions) []byte {
 	return b
 }
 
-// parsePositions reads a table from the front of b and returns what follows it.
+// parsePositions decodes a table from the front of b and returns the remaining bytes.
 func parsePositions(b []byte, kind byte) (p positions, rest []byte, err error) {
 	if len(b) < positionsHeader {
 		return nil, nil, short("table", len(b), positionsHeader)
@@ -106,7 +106,7 @@ func parsePositions(b []byte, kind byte) (p positions, rest []byte, err error) {
 	}
 	count := int64(le.Uint32(b[4:]))
 	b = b[positionsHeader:]
-	if int64(len(b)) < count*entryBytes { // a wrong count must not allocate memory
+	if int64(len(b)) < count*entryBytes { // a corrupt count must not cause a large allocation
 		return nil, nil, fmt.Errorf("offsets: table: %d entries in %d bytes, want at least %d: %w", count, len(b), count*entryBytes, ErrMalformed)
 	}
 	p = make(positions, count)
@@ -132,8 +132,8 @@ func parsePositions(b []byte, kind byte) (p positions, rest []byte, err error) {
 	return p, b, nil
 }
 
-// parseWhole reads a table that is all of b.
-func parseWhole(b []byte, kind byte) (positions, error) {
+// parseAll decodes a table that must fill b.
+func parseAll(b []byte, kind byte) (positions, error) {
 	p, rest, err := parsePositions(b, kind)
 	if err == nil && len(rest) > 0 {
 		return nil, fmt.Errorf("offsets: table: %d bytes after its %d entries: %w", len(rest), len(p), ErrMalformed)

@@ -30,7 +30,7 @@ func FuzzParseSegment(f *testing.F) {
 			t.Errorf("% x\nparsed and written again: % x", b, again)
 		}
 		if err := new(Ledger).Check(g); err != nil && g.First <= g.Start {
-			t.Errorf("%+v: parsed, then refused: %v", g, err)
+			t.Errorf("%+v: parsed, then rejected: %v", g, err)
 		}
 	})
 }

@@ -17,7 +17,7 @@ func sample() *Ledger {
 	return l
 }
 
-// The bytes are a file format: they stand here in full.
+// The encoding is a file format, so the expected bytes are spelled out.
 func TestLedgerBytes(t *testing.T) {
 	want := strings.ReplaceAll("01 4c 0000 02000000"+
 		" 0100 61 00000000000000000000000000000000 00000000 0000000000010000"+
@@ -30,8 +30,8 @@ func TestLedgerBytes(t *testing.T) {
 
 func TestMalformedTables(t *testing.T) {
 	good := sample().AppendTo(nil)
-	const first, second = positionsHeader, positionsHeader + entryBytes + 1 // where the two entries begin
-	const floors = 4 + floorBytes + 1                                       // their bytes, at the end
+	const first, second = positionsHeader, positionsHeader + entryBytes + 1 // offsets of the two entries
+	const floors = 4 + floorBytes + 1                                       // size of the floors, which come last
 	for name, change := range map[string]func(b []byte) []byte{
 		"empty":                       func(b []byte) []byte { return nil },
 		"another version":             func(b []byte) []byte { b[0] = 2; return b },
@@ -98,7 +98,7 @@ func TestNameTooLongPanics(t *testing.T) {
 	Source{Connector: strings.Repeat("x", MaxConnector+1)}.AppendTo(nil)
 }
 
-// canonical: what a parser takes, it writes back byte for byte.
+// canonical checks that any accepted input encodes back to the same bytes.
 func canonical[T table](t *testing.T, b []byte, parse func([]byte) (T, error)) {
 	v, err := parse(b)
 	if err != nil {

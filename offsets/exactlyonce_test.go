@@ -7,20 +7,19 @@ import (
 	"testing"
 )
 
-// The world of the exactly-once argument, small enough to visit every state of it: one source
-// (sources are independent), a few records, tablets with ledgers, the checkpoint. Ledger, Tracker
-// and Checkpoints are the real ones.
+// A model of the exactly-once argument that is small enough to explore exhaustively: one source
+// (sources are independent), a few records, tablets with ledgers, and the checkpoint. It uses the
+// real Ledger, Tracker and Checkpoints.
 //
-// Owners have no state but their start, and there is no bound on how many there are. Whoever
-// started once is there for ever: it does not know that it was replaced, or that it is dead. It
-// sends to any tablet any segment, cut anywhere, at any time, in any order, again and again, or
-// never: that covers loss, delay, copies, resends, other cuts, and many entries in flight. It
-// learns of an acknowledgement or not, and checkpoints any watermark that it ever had. An owner may
-// start at any value that the checkpoint ever had (a stale read). So whatever real owners do is
-// among it.
+// An owner's only state is its start offset, and the number of owners is unbounded. An owner never
+// stops, because it does not learn that it was replaced. It may send any segment to any tablet at
+// any time, in any order, repeatedly or never. This covers loss, delay, duplicates, resends,
+// different batch boundaries and many entries in flight. It may or may not see an acknowledgement,
+// and may checkpoint any watermark that it ever had. It may start at any past value of the
+// checkpoint (a stale read). The model therefore includes every behaviour of a real owner.
 const (
 	worldTablets = 3
-	none         = -1 // no checkpoint yet; as a route: a control record, or a hole left by compaction
+	none         = -1 // no checkpoint yet; as a route, a control record or a gap left by log compaction
 )
 
 var worldSource = Source{"app", TopicID{1}, 7}
@@ -28,42 +27,43 @@ var worldSource = Source{"app", TopicID{1}, 7}
 type world struct {
 	tablets    [worldTablets]worldTablet
 	checkpoint int8
-	origin     int8  // the first start of all: what lies below never belongs into a table
-	starts     uint8 // a bit for each offset that some owner started at
-	end        int8  // the log's end; it grows
+	origin     int8  // the source's start offset; records below it must never be in a table
+	starts     uint8 // one bit for each offset at which an owner started
+	end        int8  // the end of the log, which grows
 	backup     worldBackup
 	fault      string
 }
 
 type worldTablet struct {
 	ledger int8
-	rows   uint8 // a bit for each record that is in it
+	rows   uint8 // one bit for each record in the tablet
 }
 
-// worldBackup is copied piece by piece while everything goes on; then a new cluster starts from it.
+// worldBackup is copied piece by piece while ingestion continues. A new cluster then starts from
+// it.
 type worldBackup struct {
-	pieces     int8 // copied so far; none: restored
+	pieces     int8 // number copied so far, or none once restored
 	checkpoint int8
 	tablets    [worldTablets]worldTablet
 }
 
-// rules are the protocol, so that a test can break one of them.
+// rules defines the protocol, so that a test can break one rule.
 type rules struct {
 	records int8
 	route   []int // the tablet of each record, or none
 	tablets int
-	first   bool  // the topic is empty and without a checkpoint at first
+	first   bool  // the topic starts empty and without a checkpoint
 	backup  []int // the order in which a backup copies the tablets and (worldTablets) the checkpoint; empty: no backup
 
 	check     func(*Ledger, Segment) error
-	seen      func(ledger, offset int64, g Segment) bool // drop the row
+	seen      func(ledger, offset int64, g Segment) bool // reports whether a row is a duplicate
 	advance   func(*Ledger, Segment)
-	moved     func(worldTablet) worldTablet            // a copy of a tablet on another node
-	written   func(r *rules, g Segment, t int) Segment // how an owner writes down a segment
+	moved     func(worldTablet) worldTablet            // copies a tablet to another node
+	written   func(r *rules, g Segment, t int) Segment // how an owner builds a segment
 	decided   func(ledger, offset int64) bool          // what an owner counts as applied
 	watermark func(*Tracker, []Range) int64
 	raise     func(*Checkpoints, int64)
-	begin     func(*Checkpoints, int64) int64 // where an owner starts that found no checkpoint
+	begin     func(*Checkpoints, int64) int64 // where an owner starts if it finds no checkpoint
 }
 
 func asWritten(route []int) *rules {
@@ -92,7 +92,7 @@ func (r *rules) init() world {
 	return w
 }
 
-// step names a transition; args are formatted only when somebody has to read it.
+// step names a transition. Its args are formatted only when it is printed.
 type step struct {
 	name string
 	args [4]int
@@ -106,7 +106,7 @@ func (s step) String() string {
 	return fmt.Sprintf(s.name, args...)
 }
 
-// next visits the worlds that w may become.
+// next visits the successor states of w.
 func (r *rules) next(w world, visit func(world, step)) {
 	if w.end < r.records {
 		c := w
@@ -148,7 +148,7 @@ func (r *rules) begins(w world, v int8, visit func(world, step)) {
 	visit(w, step{"an owner that knows of no checkpoint wants %d, starts at %d", [4]int{int(v), int(start)}})
 }
 
-// sends visits what every entry that an owner may ever send does when a tablet gets it.
+// sends visits the result of applying each entry that an owner could send.
 func (r *rules) sends(w world, start int8, visit func(world, step)) {
 	for t := range r.tablets {
 		for first := int64(0); first <= int64(w.end); first++ {
@@ -185,7 +185,7 @@ func (r *rules) apply(w world, t int, g Segment) (world, bool) {
 	return w, true
 }
 
-// tableAt is the checkpoints of the world; none: it is not in them.
+// tableAt returns a checkpoint table with the source at next, or without it if next is none.
 func tableAt(next int8) *Checkpoints {
 	c := &Checkpoints{}
 	if next != none {
@@ -202,11 +202,11 @@ func ledgerAt(next int8) *Ledger {
 	return l
 }
 
-// low is the highest watermark of an owner: it knows of everything that was acknowledged.
+// low returns the highest watermark that an owner can have, having seen every acknowledgement.
 func (r *rules) low(w *world, start int8) int64 {
 	tracker := NewTracker(int64(start))
 	var done []Range
-	for t := none; t < r.tablets; t++ { // tablet by tablet, so not in the order of offsets
+	for t := none; t < r.tablets; t++ { // by tablet, so not in offset order
 		for o := int64(start); o < int64(w.end); o++ {
 			if r.route[o] == t && (t == none || r.decided(int64(w.tablets[t].ledger), o)) {
 				done = append(done, Range{o, o + 1})
@@ -224,7 +224,7 @@ func (r *rules) checkpoints(w world, start int8, visit func(world, step)) {
 		v, _ := table.Get(worldSource)
 		c := w
 		c.checkpoint = int8(v)
-		c.starts |= 1 << v // whoever starts may find it, now or, by a stale read, later
+		c.starts |= 1 << v // a new owner may read it now, or later through a stale read
 		if c.checkpoint < w.checkpoint {
 			c.fault = "the checkpoint went back"
 		}
@@ -244,7 +244,7 @@ func (r *rules) copies(w world, visit func(world, step)) {
 	visit(w, step{"the backup copies tablet %d", [4]int{piece}})
 }
 
-// fault says what is wrong in w, or nothing.
+// fault describes the invariant that w violates, if any.
 func (r *rules) fault(w world) string {
 	if w.fault != "" || w.origin == none {
 		return w.fault
@@ -271,14 +271,14 @@ func (r *rules) fault(w world) string {
 	return r.finish(w)
 }
 
-// finish says what keeps a new owner, left alone, from bringing everything in.
+// finish describes what prevents an undisturbed new owner from delivering every record.
 func (r *rules) finish(w world) string {
 	start := w.checkpoint
 	for t := range r.tablets {
 		g := r.written(r, Segment{Source: worldSource, Start: int64(start), Range: Range{int64(start), int64(w.end)}}, t)
 		c, ok := r.apply(w, t, g)
 		if !ok {
-			return "a new owner is refused"
+			return "a new owner is rejected"
 		}
 		if c.fault != "" {
 			return c.fault
@@ -291,8 +291,7 @@ func (r *rules) finish(w world) string {
 	return ""
 }
 
-// explore visits every state, nearest first, so that the first fault found has the shortest way to
-// it.
+// explore visits every state breadth first, so the first violation has the shortest trace.
 func (r *rules) explore() (states int, fault string, trace []string) {
 	type origin struct {
 		parent int
@@ -318,8 +317,8 @@ func (r *rules) explore() (states int, fault string, trace []string) {
 	return len(queue), "", nil
 }
 
-// routings visits every way to send n records to tablets, or nowhere. Tablets have no names: the
-// first record of a tablet comes after those of the tablets before it.
+// routings visits every assignment of n records to a tablet or to none. Tablets are
+// interchangeable, so they are numbered in the order of their first records.
 func routings(n int, visit func([]int)) {
 	var extend func(route []int, tablets int)
 	extend = func(route []int, tablets int) {
@@ -363,16 +362,16 @@ func TestExactlyOnceAcrossABackup(t *testing.T) {
 	t.Logf("holds in all %d states", states)
 }
 
-// checkWith replaces the check, and Advance with it, which insists on the real one.
+// checkWith replaces the ledger check. It also replaces Advance, which asserts the real check.
 func (r *rules) checkWith(check func(*Ledger, Segment) error) {
 	r.check = check
 	r.advance = func(l *Ledger, g Segment) { l.next = positions{g.Source: max(l.Next(g.Source), g.Next)} }
 }
 
-// Every rule is needed: the world without it breaks.
+// Every rule is necessary: removing it causes a violation.
 func TestExactlyOnceNeedsEveryRule(t *testing.T) {
 	for name, change := range map[string]func(*rules){
-		"segments are never refused": func(r *rules) {
+		"segments are never rejected": func(r *rules) {
 			r.checkWith(func(*Ledger, Segment) error { return nil })
 		},
 		"a segment may begin one above the ledger": func(r *rules) {
@@ -390,7 +389,7 @@ func TestExactlyOnceNeedsEveryRule(t *testing.T) {
 				return l.Check(g)
 			})
 		},
-		"refused segments raise the ledger": func(r *rules) {
+		"rejected segments raise the ledger": func(r *rules) {
 			r.checkWith(func(l *Ledger, g Segment) error {
 				if err := l.Check(g); err != nil {
 					return l.Check(Segment{Source: g.Source, Start: g.Next, Range: Range{g.Next, g.Next}})

@@ -1,6 +1,6 @@
 package offsets
 
-// Ledger: what a tablet has applied of each source. It refuses holes.
+// The Ledger, which tracks the offsets that a tablet has applied, and rejects gaps.
 
 import (
 	"fmt"
@@ -10,27 +10,28 @@ import (
 	"nyala/offsets/assert"
 )
 
-// Ledger is a tablet's memory of what it has applied: source -> next offset. It changes only inside
-// apply. It is saved in the same manifest record as the rows that it speaks of, and goes with every
-// copy of the tablet.
+// Ledger maps each source to the next offset that a tablet will apply. It changes only while an
+// entry is applied. It is saved in the same manifest record as the rows that it covers, and is part
+// of every copy of the tablet.
 //
-// Invariant: every record of a source below max(its position here, the source's checkpoint) that
-// belongs to the tablet is in it once. Check prevents holes, and dropping the rows below Next
-// prevents doubles. Simpler rules lose or double rows: a set of entry ids (a resend may be cut
-// elsewhere), or trust in the order of the sender (a lost entry is a hole). Leases or epochs for
-// owners gain nothing once holes are refused.
+// Invariant: every record that belongs to the tablet and is below max(ledger position, checkpoint)
+// is in the tablet exactly once. Check prevents gaps, and discarding the rows below Next prevents
+// duplicates. Simpler designs lose or duplicate rows: a set of entry ids fails because a resend may
+// be batched differently, and trusting the sender's order fails because a lost entry leaves a gap.
+// Once gaps are rejected, owner leases or epochs add nothing.
 //
 // The zero value is an empty ledger. Not safe for concurrent use.
 type Ledger struct {
 	next   positions
-	floors map[string]uint32 // connector -> the oldest settings version that the tablet takes
+	floors map[string]uint32 // by connector: the oldest settings version that the tablet accepts
 }
 
-// HoleError says that a segment begins above everything that the tablet is known to have. The entry
-// that carries it must change nothing. Its sender sends again from where the tablet stands.
+// HoleError reports a segment that would leave a gap, because it starts above everything that the
+// tablet is known to have. Its entry must have no effect. The sender resends from the tablet's
+// position.
 type HoleError struct {
 	Segment Segment
-	Ledger  int64 // the tablet's position of the source
+	Ledger  int64 // the tablet's position in the source
 }
 
 func (e *HoleError) Error() string {
@@ -38,13 +39,13 @@ func (e *HoleError) Error() string {
 		e.Segment.Source, e.Segment.Range, e.Segment.Start, max(e.Ledger, e.Segment.Start), e.Ledger)
 }
 
-// Next is the position of s, 0 if s is unknown. Rows of s at or above it are new; rows below it
-// were seen.
+// Next returns the position of s, or 0 if s is unknown. Rows at or above it are new, and rows below
+// it are duplicates.
 func (l *Ledger) Next(s Source) int64 { return l.next[s] }
 
-// Check refuses a segment of an old settings version (*StaleError), one that would leave a hole
-// (*HoleError), and one that no owner sends (ErrMalformed). A refusal is not an acknowledgement,
-// wherever the ledger stands.
+// Check rejects a segment that has an old settings version (*StaleError), would leave a gap
+// (*HoleError), or is invalid (ErrMalformed). A rejection is never an acknowledgement, regardless
+// of the ledger's position.
 func (l *Ledger) Check(seg Segment) error {
 	if err := seg.validate(); err != nil {
 		return err
@@ -58,9 +59,9 @@ func (l *Ledger) Check(seg Segment) error {
 	return nil
 }
 
-// Advance raises the position of the segment's source to its Next. It never lowers it, because an
-// old copy of a segment may come at any time. The caller has checked the segment against this
-// ledger, and drops the rows below the old position.
+// Advance raises the position of the segment's source to seg.Next. It never lowers it, because a
+// duplicate of an old segment may arrive at any time. The caller must have checked the segment
+// against this ledger, and must discard the rows below the old position.
 func (l *Ledger) Advance(seg Segment) {
 	if assert.Invariants {
 		err := l.Check(seg)
@@ -72,24 +73,24 @@ func (l *Ledger) Advance(seg Segment) {
 	l.next.raise(seg.Source, seg.Next)
 }
 
-// Clone is an independent copy.
+// Clone returns an independent copy.
 func (l *Ledger) Clone() *Ledger {
 	return &Ledger{next: maps.Clone(l.next), floors: maps.Clone(l.floors)}
 }
 
-// Len is the number of sources known.
+// Len returns the number of known sources.
 func (l *Ledger) Len() int { return len(l.next) }
 
-// All lists sources and positions in the order of Source.Compare. The ledger must not change
-// meanwhile.
+// All iterates over the positions in Source.Compare order. The ledger must not change during the
+// iteration.
 func (l *Ledger) All() iter.Seq2[Source, int64] { return l.next.all() }
 
-// AppendTo appends the ledger's encoding to b: the same bytes for the same content.
+// AppendTo appends the canonical encoding of the ledger to b.
 func (l *Ledger) AppendTo(b []byte) []byte {
 	return appendFloors(appendPositions(b, kindLedger, l.next), l.Floors())
 }
 
-// ParseLedger reads what AppendTo wrote, all of b. The error is ErrMalformed.
+// ParseLedger decodes the output of AppendTo, which must fill b. Errors wrap ErrMalformed.
 func ParseLedger(b []byte) (*Ledger, error) {
 	next, rest, err := parsePositions(b, kindLedger)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sources is a small world of them, so that operations meet.
+// sources draws from a small set, so that operations collide.
 var sources = rapid.Custom(func(t *rapid.T) Source {
 	return Source{
 		Connector: rapid.SampledFrom([]string{"", "a", "ab", "b", "writer:w"}).Draw(t, "connector"),
@@ -25,7 +25,7 @@ var segments = rapid.Custom(func(t *rapid.T) Segment {
 	return Segment{Source: sources.Draw(t, "source"), Start: start, Settings: rapid.Uint32Range(0, 3).Draw(t, "decision"), Range: Range{first, first + rapid.Int64Range(-1, 10).Draw(t, "length")}}
 })
 
-// entries is the sorted listing of a table, to compare it with.
+// entries returns the contents of m, sorted for comparison.
 func entries(m map[Source]int64) (list []string) {
 	keys := make([]Source, 0, len(m))
 	for s := range m {
@@ -98,8 +98,8 @@ func TestLedgerAgainstAMap(t *testing.T) {
 
 type table interface{ AppendTo([]byte) []byte }
 
-// roundTrip also says that equal content has equal bytes: what was parsed was built in another
-// order.
+// roundTrip also checks that the encoding is canonical, because the parsed table is built in a
+// different order.
 func roundTrip[T table](t *rapid.T, v T, parse func([]byte) (T, error)) {
 	b := v.AppendTo([]byte("prefix"))[len("prefix"):]
 	w, err := parse(b)
@@ -153,7 +153,7 @@ func TestCheckpointsAgainstAMap(t *testing.T) {
 			t.Fatalf("all %q (len %d), want %q", got, c.Len(), want)
 		}
 		if _, ok := c.Get(Source{Connector: "none"}); ok {
-			t.Fatal("a checkpoint that was never made")
+			t.Fatal("found a checkpoint that was never created")
 		}
 		roundTrip(t, &c, ParseCheckpoints)
 		clone := c.Clone()
@@ -164,7 +164,7 @@ func TestCheckpointsAgainstAMap(t *testing.T) {
 	})
 }
 
-func TestNamesForPeople(t *testing.T) {
+func TestSourceAndRangeStrings(t *testing.T) {
 	s := Source{"app", TopicID{0: 0xfb, 15: 1}, 3}
 	for got, want := range map[string]string{
 		s.String():                             "app/-wAAAAAAAAAAAAAAAAAAAQ/3",

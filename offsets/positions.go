@@ -1,6 +1,6 @@
 package offsets
 
-// positions: the table source -> next offset of ledgers and checkpoints.
+// The map from source to next offset that underlies ledgers and checkpoints.
 
 import (
 	"iter"
@@ -8,12 +8,12 @@ import (
 	"slices"
 )
 
-// positions is a table source -> next offset. Ledger and Checkpoints use it. It is a map and not a
-// sorted list, because every apply looks up and raises a few sources, while listings are rare.
-// Listings are sorted, so that the order of the map never shows.
+// positions maps each source to its next offset. It is a map rather than a sorted list because
+// every applied entry looks up and raises a few sources, while iteration is rare. Iteration is
+// sorted, so map order is never observable.
 type positions map[Source]int64
 
-// raise sets the position of s to at least next and returns it. The table must exist.
+// raise advances the position of s to at least next and returns it. p must not be nil.
 func (p positions) raise(s Source, next int64) int64 {
 	v, ok := p[s]
 	if !ok || next > v {
@@ -23,7 +23,7 @@ func (p positions) raise(s Source, next int64) int64 {
 	return v
 }
 
-// sorted is the sources in the order of Source.Compare.
+// sorted returns the sources in Source.Compare order.
 func (p positions) sorted() []Source {
 	return slices.SortedFunc(maps.Keys(p), Source.Compare)
 }

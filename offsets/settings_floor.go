@@ -1,6 +1,6 @@
 package offsets
 
-// SettingsFloor: the oldest version of a connector's settings that a tablet takes.
+// Settings floors: the oldest version of each connector's settings that a tablet accepts.
 
 import (
 	"fmt"
@@ -10,31 +10,30 @@ import (
 	"nyala/offsets/assert"
 )
 
-// SettingsFloor says that a tablet refuses the segments of a connector whose settings version is
-// older than Version.
+// SettingsFloor makes a tablet reject a connector's segments whose settings version is older than
+// Version.
 type SettingsFloor struct {
 	Connector string `json:"connector"`
 	Version   uint32 `json:"decision"`
 }
 
-// StaleError says that a segment was decided under settings that have been replaced. The entry that
-// carries it must change nothing. Its owner begins again at the checkpoint, with the current
-// settings.
+// StaleError reports a segment that was decided under settings that have since been replaced. Its
+// entry must have no effect. The owner restarts from the checkpoint with the current settings.
 type StaleError struct {
 	Segment Segment
-	Want    uint32 // the oldest version that the tablet takes
+	Want    uint32 // the oldest version that the tablet accepts
 }
 
 func (e *StaleError) Error() string {
 	return fmt.Sprintf("offsets: source %s: segment %s of settings version %d, want at least %d", e.Segment.Source, e.Segment.Range, e.Segment.Settings, e.Want)
 }
 
-// RaiseFloor makes the ledger refuse older segments of the connector for ever. It never lowers a
-// floor, because a late copy of an old segment may come at any time.
+// RaiseFloor makes the ledger permanently reject the connector's older segments. It never lowers a
+// floor, because a delayed duplicate of an old segment may arrive at any time.
 //
-// The floors are part of the ledger because they must be wherever it is: in the same manifest
-// record, and in every copy of a tablet. A tablet without them would take what another one has
-// refused.
+// The floors are part of the ledger because they must be stored with it: in the same manifest
+// record, and in every copy of a tablet. A copy without them would accept what another has
+// rejected.
 func (l *Ledger) RaiseFloor(f SettingsFloor) {
 	if f.Version <= l.floors[f.Connector] {
 		return
@@ -45,16 +44,16 @@ func (l *Ledger) RaiseFloor(f SettingsFloor) {
 	l.floors[f.Connector] = f.Version
 }
 
-// Forget removes the positions of a dropped connector's sources, before RaiseFloor refuses all that
-// it sent. With that floor already there it does nothing: the positions may be those of the next
-// connector of the name.
+// Forget removes the positions of a dropped connector's sources. Call it before RaiseFloor(f). If
+// that floor is already set, Forget does nothing, because the positions may belong to a new
+// connector with the same name.
 func (l *Ledger) Forget(f SettingsFloor) {
 	if f.Version > l.floors[f.Connector] {
 		maps.DeleteFunc(l.next, func(s Source, _ int64) bool { return s.Connector == f.Connector })
 	}
 }
 
-// Floors lists the settings floors by connector.
+// Floors returns the settings floors, sorted by connector.
 func (l *Ledger) Floors() []SettingsFloor {
 	var list []SettingsFloor
 	for _, name := range slices.Sorted(maps.Keys(l.floors)) {
@@ -63,7 +62,7 @@ func (l *Ledger) Floors() []SettingsFloor {
 	return list
 }
 
-const floorBytes = 2 + 4 // the shortest settings floor
+const floorBytes = 2 + 4 // minimum size of a settings floor
 
 func appendFloors(b []byte, list []SettingsFloor) []byte {
 	b = le.AppendUint32(b, uint32(len(list)))
@@ -76,14 +75,14 @@ func appendFloors(b []byte, list []SettingsFloor) []byte {
 	return b
 }
 
-// parseFloors reads settings floors that are all of b.
+// parseFloors decodes settings floors, which must fill b.
 func parseFloors(b []byte) (map[string]uint32, error) {
 	if len(b) < 4 {
 		return nil, short("settings floors", len(b), 4)
 	}
 	count := int64(le.Uint32(b))
 	b = b[4:]
-	if int64(len(b)) < count*floorBytes { // a wrong count must not allocate memory
+	if int64(len(b)) < count*floorBytes { // a corrupt count must not cause a large allocation
 		return nil, fmt.Errorf("offsets: settings floors: %d in %d bytes, want at least %d: %w", count, len(b), count*floorBytes, ErrMalformed)
 	}
 	if count == 0 && len(b) == 0 {

@@ -1,6 +1,6 @@
 package offsets
 
-// Source and Segment: which records an entry speaks of.
+// Sources and segments, which identify the records that a log entry covers.
 
 import (
 	"bytes"
@@ -10,35 +10,35 @@ import (
 	"strings"
 )
 
-// MaxConnector is the longest connector name in bytes that has an encoding. Names come from the
-// configuration and from requests, which are refused above it.
+// MaxConnector is the maximum length in bytes of an encodable connector name. Configurations and
+// requests with longer names are rejected.
 const MaxConnector = 512
 
-// TopicID is Kafka's id of a topic. A topic that was deleted and made again has another one. The
-// zero value means no topic.
+// TopicID is Kafka's id of a topic. A topic that is deleted and recreated gets a new one. The zero
+// value means no topic.
 type TopicID [16]byte
 
-// String is the form that Kafka's own tools print: URL-safe base64 without padding.
+// String formats the id as Kafka's tools do: URL-safe base64 without padding.
 func (id TopicID) String() string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
-// Source is a stream of numbered records. It is named by the topic's id and not by its name,
-// because a recreated topic counts its offsets from zero again: it is another source. A direct
-// writer has the connector "writer:NAME", no topic, and partition 0.
+// Source is a stream of numbered records. It uses the topic's id rather than its name, because a
+// recreated topic restarts at offset zero and is therefore a different source. A direct writer has
+// the connector "writer:NAME", no topic, and partition 0.
 type Source struct {
 	Connector string
 	Topic     TopicID
 	Partition int32
 }
 
-// WriterPrefix begins the connector of a direct writer.
+// WriterPrefix is the prefix of a direct writer's connector name.
 const WriterPrefix = "writer:"
 
-// OfKafka tells a partition from the sources without checkpoints: direct writers, and replays of
-// dead letters. The name of a connector has no colon.
+// OfKafka reports whether s is a Kafka partition. The other sources, direct writers and dead letter
+// replays, have no checkpoints. Their names contain a colon, which a connector's name cannot.
 func (s Source) OfKafka() bool { return !strings.Contains(s.Connector, ":") }
 
-// Compare orders sources by connector, topic id, partition: the order of every listing and
-// encoding.
+// Compare orders sources by connector, topic id and partition. All iterations and encodings use
+// this order.
 func (s Source) Compare(o Source) int {
 	if c := strings.Compare(s.Connector, o.Connector); c != 0 {
 		return c
@@ -49,7 +49,7 @@ func (s Source) Compare(o Source) int {
 	return cmp.Compare(s.Partition, o.Partition)
 }
 
-// String is for messages: connector/topic id/partition.
+// String formats s for messages, as connector/topic id/partition.
 func (s Source) String() string {
 	if s.Topic == (TopicID{}) {
 		return fmt.Sprintf("%s/%d", s.Connector, s.Partition)
@@ -57,33 +57,33 @@ func (s Source) String() string {
 	return fmt.Sprintf("%s/%s/%d", s.Connector, s.Topic, s.Partition)
 }
 
-// Range is the offsets [First, Next). It is empty when Next is not above First.
+// Range is the half-open interval of offsets [First, Next). It is empty if Next <= First.
 type Range struct{ First, Next int64 }
 
 // Empty reports whether no offset lies in r.
 func (r Range) Empty() bool { return r.Next <= r.First }
 
-// String is for messages.
+// String formats r for messages.
 func (r Range) String() string { return fmt.Sprintf("[%d,%d)", r.First, r.Next) }
 
-// Segment says which offsets of a source an entry speaks for in one tablet: every record of the
-// range that belongs to the tablet is in the entry. The segments that an owner sends to a tablet
-// are contiguous, even where no record between belongs to it. So the tablet sees that nothing is
-// missing.
+// Segment is the range of a source's offsets that an entry covers: the entry contains every record
+// in the range that belongs to its tablet. The segments that an owner sends to a tablet are
+// contiguous, even across records that belong to other tablets, so the tablet can verify that
+// nothing is missing.
 type Segment struct {
 	Source Source
-	// Start is the checkpoint that the owner found when it began. Everything below was decided
-	// before. So the first segment of an owner may begin there although this tablet never heard of
-	// the source.
+	// Start is the checkpoint at which the owner started. Everything below it is already decided,
+	// so an owner's first segment may begin there even if the tablet has never seen the source.
 	Start int64
-	// Settings is the settings version under which the owner decided what belongs to the tablet, 0
+	// Settings is the settings version under which the owner assigned records to the tablet, or 0
 	// for a source without settings.
 	Settings uint32
 	Range
 }
 
-// validate refuses what no owner sends. An owner never sends offsets below its start: below the
-// first start of all lie records that must never be in the table.
+// validate rejects segments that a correct owner never sends. In particular, an owner never sends
+// offsets below its start, because records below the source's start offset must never be in the
+// table.
 func (g Segment) validate() error {
 	if g.Start < 0 || g.First < g.Start || g.Next < g.First {
 		return fmt.Errorf("offsets: source %s: segment %s with start %d, want 0 <= start <= first <= next: %w",

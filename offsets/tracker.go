@@ -1,6 +1,6 @@
 package offsets
 
-// Tracker: the watermark of a source whose records are decided out of order.
+// The Tracker, which computes the watermark of a source whose records are decided out of order.
 
 import (
 	"slices"
@@ -9,38 +9,37 @@ import (
 	"nyala/offsets/assert"
 )
 
-// Tracker turns decisions that come in any order into a watermark: the offset below which every
-// offset of one source is decided. A record is decided when a tablet has applied it, when it is a
-// dead letter, or when a configured policy drops it. An offset without a record for us (a control
-// record, a compaction hole) is decided by whoever sees it.
+// Tracker turns out-of-order decisions into a watermark: the offset below which every offset of one
+// source is decided. A record is decided when a tablet has applied it, when it has become a dead
+// letter, or when a configured policy drops it. An offset without a data record (a control record,
+// or a gap left by log compaction) is decided as soon as it is seen.
 //
-// What is decided above the watermark is kept as ordered, disjoint ranges that do not touch. The
-// rows of a batch interleave with those of batches for other tablets, so the list is as long as
-// what is under way. DoneAll merges a whole batch into it in one pass; Done needs a search and a
-// move. A bitmap would be simpler, but a compacted topic may jump over billions of offsets. A heap
-// does not merge ranges that touch.
+// Decided offsets above the watermark are stored as sorted, disjoint, non-adjacent ranges. The rows
+// of a batch interleave with those of other tablets' batches, so the list grows with the data in
+// flight. DoneAll merges a batch into it in one pass, while Done needs a search and a move. A
+// bitmap would be simpler, but a compacted topic may skip billions of offsets. A heap would not
+// coalesce adjacent ranges.
 //
 // Not safe for concurrent use.
 type Tracker struct {
 	low   int64
 	above []Range // ascending; above[0].First > low; above[i].Next < above[i+1].First
-	other []Range // the memory of the last above; DoneAll merges into it
+	other []Range // the previous backing array of above, which DoneAll reuses
 }
 
-// NewTracker begins at start: everything below it was decided before.
+// NewTracker returns a Tracker for which all offsets below start are already decided.
 func NewTracker(start int64) *Tracker {
 	assert.That(start >= 0, "offsets: tracker starts at %d", start)
 	return &Tracker{low: start}
 }
 
-// Low is the watermark; it never goes back.
+// Low returns the watermark, which never decreases.
 func (t *Tracker) Low() int64 { return t.low }
 
-// Pending is the number of separate ranges decided above the watermark.
+// Pending returns the number of separate decided ranges above the watermark.
 func (t *Tracker) Pending() int { return len(t.above) }
 
-// Done decides the offsets of r. Offsets that were decided before do no harm. An empty range does
-// nothing.
+// Done marks the offsets of r as decided. It is idempotent, and ignores an empty range.
 func (t *Tracker) Done(r Range) {
 	if r.Empty() || r.Next <= t.low {
 		return
@@ -50,7 +49,7 @@ func (t *Tracker) Done(r Range) {
 		t.settle()
 		return
 	}
-	// The ranges [i, j) touch or overlap r: they and r become one.
+	// Coalesce r with the ranges [i, j), which overlap or adjoin it.
 	i := sort.Search(len(t.above), func(i int) bool { return t.above[i].Next >= r.First })
 	j := i
 	for j < len(t.above) && t.above[j].First <= r.Next {
@@ -61,8 +60,8 @@ func (t *Tracker) Done(r Range) {
 	t.check()
 }
 
-// DoneAll is Done for each of ranges, in one pass. They must be in ascending order of First, and
-// may touch and overlap. The slice is not kept.
+// DoneAll is equivalent to calling Done for each range, but takes one pass. The ranges must be
+// sorted by First, and may adjoin or overlap. The slice is not retained.
 func (t *Tracker) DoneAll(ranges []Range) {
 	merged := t.other[:0]
 	old := t.above
@@ -101,7 +100,7 @@ func (t *Tracker) settle() {
 	t.check()
 }
 
-// check panics if the list breaks its invariant.
+// check panics if the list violates its invariant.
 func (t *Tracker) check() {
 	if !assert.Invariants {
 		return

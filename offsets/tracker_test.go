@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// decided is the naive tracker: a set of offsets.
+// decided is a naive tracker: a set of offsets.
 type decided struct {
 	low int64
 	set map[int64]bool
@@ -65,7 +65,7 @@ func TestTrackerAgainstASet(t *testing.T) {
 	})
 }
 
-func TestTrackerTakesHugeRanges(t *testing.T) {
+func TestTrackerAcceptsHugeRanges(t *testing.T) {
 	tracker := NewTracker(5)
 	tracker.Done(Range{10, math.MaxInt64})
 	if tracker.Low() != 5 || tracker.Pending() != 1 {
@@ -77,7 +77,7 @@ func TestTrackerTakesHugeRanges(t *testing.T) {
 	}
 }
 
-func TestTrackerRefusesDisorder(t *testing.T) {
+func TestTrackerPanicsOnUnsortedRanges(t *testing.T) {
 	defer func() {
 		if recover() == nil {
 			t.Error("ranges out of order were taken")
@@ -86,8 +86,8 @@ func TestTrackerRefusesDisorder(t *testing.T) {
 	NewTracker(0).DoneAll([]Range{{5, 6}, {3, 4}})
 }
 
-// Four tablets' batches of 4096 rows that interleave at random, in flight together and applied in a
-// changing order: the common load of a busy partition.
+// The typical load of a busy partition: batches of 4096 rows for four tablets, randomly
+// interleaved, in flight together, and applied in varying order.
 func BenchmarkTrackerDoneAll(b *testing.B) {
 	const tablets, rows = 4, 4096
 	b.ReportAllocs()

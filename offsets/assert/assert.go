@@ -1,11 +1,12 @@
-// Package assert checks what only a programmer's mistake can break. Errors of disks, networks and
-// users' input are returned instead. Every package of this module may import it; it imports none.
+// Package assert checks conditions that only a programming error can violate. Disk, network and
+// input errors are returned instead. Any package of this module may import it, and it imports none
+// of them.
 package assert
 
 import "fmt"
 
-// That panics if ok is false. The message says the room, the object, got and want, as an error
-// does.
+// That panics if ok is false. Like an error, the message should name the package, the object, and
+// the actual and expected values.
 func That(ok bool, format string, args ...any) {
 	if !ok {
 		panic(fmt.Sprintf(format, args...))

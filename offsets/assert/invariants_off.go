@@ -2,7 +2,7 @@
 
 package assert
 
-// The build tag invariants, as a constant: off.
+// The value of Invariants without the invariants build tag.
 
-// Invariants is false in binaries built without the tag invariants: see invariants_on.go.
+// Invariants is false in binaries built without the invariants tag. See invariants_on.go.
 const Invariants = false

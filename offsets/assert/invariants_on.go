@@ -2,8 +2,8 @@
 
 package assert
 
-// The build tag invariants, as a constant: on.
+// The value of Invariants with the invariants build tag.
 
-// Invariants is true in binaries built with the tag invariants, as those of the tests are. They run
-// costly checks, and take rare paths often.
+// Invariants is true in binaries built with the invariants tag, such as the tests. These run
+// expensive checks and take rare code paths more often.
 const Invariants = true
