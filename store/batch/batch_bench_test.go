@@ -7,7 +7,8 @@ import (
 	"nyala/store/schema"
 )
 
-// BenchmarkAppendWrite sorts and gathers 8,192 event-like rows out of two batches; report ns per row.
+// BenchmarkAppendWrite sorts and gathers 8,192 event-like rows from two batches, and reports ns per
+// row.
 func BenchmarkAppendWrite(b *testing.B) {
 	kinds := []schema.Kind{schema.Int32, schema.Timestamp, schema.Int64, schema.String, schema.UUID, schema.String, schema.String, schema.String, schema.Int64, schema.Float64, schema.Bool}
 	s := &schema.Schema{Key: []int{0, 1, 2}, Hash: []int{2}, Buckets: 4}

@@ -56,7 +56,7 @@ func drawValue(t *rapid.T, c schema.Column) schema.Value {
 	return schema.Value{Int: rapid.Int64().Draw(t, "i64")}
 }
 
-// drawBatches makes a few builders and the same rows as plain values.
+// drawBatches generates a few batches, and the same rows as plain values.
 func drawBatches(t *rapid.T, s *schema.Schema) (views []Batch, rows [][][]schema.Value) {
 	for range rapid.IntRange(1, 3).Draw(t, "batches") {
 		b := NewBuilder(s.Columns, 4)
@@ -102,7 +102,7 @@ func TestWriteRoundTrip(t *testing.T) {
 		}
 		var sorter Sorter
 		order := sorter.Sort(keys, nil)
-		var sorted []Ref // by row of the entry
+		var sorted []Ref // indexed by row of the entry
 		for _, o := range order {
 			sorted = append(sorted, refs[o])
 			w.Segment, w.Delta = append(w.Segment, 0), append(w.Delta, o)
@@ -233,7 +233,8 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// FuzzParseWrite mends the checksums of what it is given, so that the parser's own checks are tried.
+// FuzzParseWrite recomputes the checksums of its input, so that the parser's other checks are
+// exercised.
 func FuzzParseWrite(f *testing.F) {
 	f.Add(small(f)[HeaderSize:])
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -258,7 +259,7 @@ func FuzzParseWrite(f *testing.F) {
 	})
 }
 
-// The hash and bucket of a row are frozen: records must find their tablet for ever.
+// The hash and bucket of a row are frozen, because a record must always reach the same tablet.
 func TestHashIsFrozen(t *testing.T) {
 	s := &schema.Schema{Columns: []schema.Column{{ID: 1, Name: "a", Type: schema.Type{Kind: schema.Int64}}, {ID: 2, Name: "b", Type: schema.Type{Kind: schema.String}}}, Key: []int{0, 1}, Hash: []int{0, 1}, Buckets: 4}
 	b := NewBuilder(s.Columns, 3)
@@ -279,7 +280,7 @@ func TestHashIsFrozen(t *testing.T) {
 	}
 }
 
-// TestNoKeys encodes the keys of no rows, as of a batch all of whose records were bad.
+// TestNoKeys encodes the keys of an empty batch, which results when all its records are bad.
 func TestNoKeys(t *testing.T) {
 	fixed := &schema.Schema{Columns: []schema.Column{
 		{ID: 1, Name: "tenant", Type: schema.Type{Kind: schema.Int64}}, {ID: 2, Name: "id", Type: schema.Type{Kind: schema.Int32}},

@@ -1,6 +1,6 @@
 package batch
 
-// A batch cut into small ones, each of which lies in one piece of memory.
+// Splits a batch into small blocks that are each contiguous in memory.
 
 import (
 	"slices"
@@ -8,19 +8,19 @@ import (
 	"nyala/store/schema"
 )
 
-// Blocks are batches of a few rows each, picked from one batch, one behind the other in memory. All columns of a block lie side by side: to read it is
-// to read a piece of memory from front to back, where a few rows of a large batch are a few values here and there for each column.
-// Where its parts are is reckoned without looking at it.
+// Blocks is a sequence of small batches, picked from one batch and stored contiguously. A block's
+// columns are adjacent, so reading it is sequential, whereas reading a few rows of a large batch
+// touches scattered values in every column. A block's layout is computed without reading it.
 type Blocks struct {
 	data    []byte
 	blocks  []block
-	texts   []int32  // per block and column of texts: how long they are together
-	columns []Column // as those of the batch, without buffers; Nulls is 1 and Kept not nil where there are any
+	texts   []int32  // per block and text column: the total length
+	columns []Column // the batch's columns without buffers; Nulls is 1 and Kept non-nil if any occur
 }
 
-type block struct{ at, rows, texts int } // where they begin
+type block struct{ at, rows, texts int } // start in data, number of rows, and start in texts
 
-// Reset empties b for rows of from and keeps its memory.
+// Reset empties b for rows of from, and reuses its memory.
 func (b *Blocks) Reset(from *Batch) {
 	b.blocks, b.texts, b.columns = b.blocks[:0], b.texts[:0], b.columns[:0]
 	size := 0
@@ -35,7 +35,7 @@ func (b *Blocks) Reset(from *Batch) {
 	b.data = slices.Grow(b.data[:0], size+size/4)
 }
 
-// Capacity is the memory that b holds.
+// Capacity returns the memory that b holds.
 func (b *Blocks) Capacity() int {
 	return cap(b.data) + 24*cap(b.blocks) + 4*cap(b.texts) + 128*cap(b.columns)
 }
@@ -49,7 +49,7 @@ func (b *Blocks) Add(from *Batch, rows []uint32) {
 			b.addKept(c, rows)
 		}
 		if b.columns[i].Nulls > 0 {
-			out := b.room((len(rows) + 7) / 8)
+			out := b.alloc((len(rows) + 7) / 8)
 			clear(out)
 			for k, r := range rows {
 				if !c.IsNull(int(r)) {
@@ -61,7 +61,7 @@ func (b *Blocks) Add(from *Batch, rows []uint32) {
 		case schema.Bytes:
 			b.addText(c, rows)
 		case schema.Bits:
-			out := b.room((len(rows) + 7) / 8)
+			out := b.alloc((len(rows) + 7) / 8)
 			clear(out)
 			for k, r := range rows {
 				if c.Bit(int(r)) {
@@ -82,8 +82,8 @@ func (b *Blocks) Add(from *Batch, rows []uint32) {
 	}
 }
 
-// room appends n bytes, which are anything, and begins the next on a multiple of 8.
-func (b *Blocks) room(n int) []byte {
+// alloc appends n uninitialized bytes, padded to a multiple of 8.
+func (b *Blocks) alloc(n int) []byte {
 	at, end := len(b.data), len(b.data)+(n+7)&^7
 	if end > cap(b.data) {
 		b.data = slices.Grow(b.data, end-at)
@@ -93,14 +93,14 @@ func (b *Blocks) room(n int) []byte {
 }
 
 func pick[T number](b *Blocks, c *Column, rows []uint32) {
-	in, out := View[T](c.Values, c.Rows), View[T](b.room(len(rows)*c.Type.Width()), len(rows))
+	in, out := View[T](c.Values, c.Rows), View[T](b.alloc(len(rows)*c.Type.Width()), len(rows))
 	for k, r := range rows {
 		out[k] = in[r]
 	}
 }
 
 func (b *Blocks) addText(c *Column, rows []uint32) {
-	offsets := View[int32](b.room(4*(len(rows)+1)), len(rows)+1)
+	offsets := View[int32](b.alloc(4*(len(rows)+1)), len(rows)+1)
 	n := int32(0)
 	offsets[0] = 0
 	for k, r := range rows {
@@ -108,13 +108,13 @@ func (b *Blocks) addText(c *Column, rows []uint32) {
 		offsets[k+1] = n
 	}
 	b.texts = append(b.texts, n)
-	out := b.room(int(n))
+	out := b.alloc(int(n))
 	for _, r := range rows {
 		out = out[copy(out, c.Values[c.Offsets[r]:c.Offsets[r+1]]):]
 	}
 }
 
-// Batch is block i, its columns in the memory given.
+// Batch returns block i, using columns as storage for its column headers.
 func (b *Blocks) Batch(i int, columns []Column) Batch {
 	at, rows, texts := b.blocks[i].at, b.blocks[i].rows, b.texts[b.blocks[i].texts:]
 	next := func(n int) (part []byte) {

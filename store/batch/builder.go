@@ -1,6 +1,6 @@
 package batch
 
-// Grows columns row by row.
+// Builds columns row by row.
 
 import (
 	"encoding/binary"
@@ -8,8 +8,8 @@ import (
 	"nyala/store/schema"
 )
 
-// ColumnBuilder grows one column. Exactly one Append call a row; a decoder that must take a value
-// back (a doubled key, a bad record) calls Truncate.
+// ColumnBuilder builds one column, with exactly one Append call per row. A decoder that must
+// retract a value, for a duplicate key or a bad record, calls Truncate.
 type ColumnBuilder struct {
 	ID      schema.ColumnID
 	Type    schema.Type
@@ -18,15 +18,15 @@ type ColumnBuilder struct {
 	valid   []byte // nil until the first null
 	values  []byte
 	offsets []int32
-	kept    []byte // nil until the first KeepLast; it ends with the last mark
+	kept    []byte // nil until the first KeepLast; ends at the last mark
 }
 
-// Builder grows a batch row by row.
+// Builder builds a batch row by row.
 type Builder struct {
 	Columns []ColumnBuilder
 }
 
-// NewBuilder makes a builder for the given columns with room for rows rows.
+// NewBuilder returns a builder for the given columns, with capacity for rows rows.
 func NewBuilder(columns []schema.Column, rows int) *Builder {
 	b := &Builder{Columns: make([]ColumnBuilder, len(columns))}
 	for i, c := range columns {
@@ -45,7 +45,7 @@ func NewBuilder(columns []schema.Column, rows int) *Builder {
 	return b
 }
 
-// Rows is the number of rows of the first column.
+// Rows returns the number of rows in the first column.
 func (b *Builder) Rows() int {
 	if len(b.Columns) == 0 {
 		return 0
@@ -53,7 +53,7 @@ func (b *Builder) Rows() int {
 	return b.Columns[0].rows
 }
 
-// Bytes is the memory that the rows take.
+// Bytes returns the memory that the rows use.
 func (b *Builder) Bytes() int {
 	n := 0
 	for i := range b.Columns {
@@ -63,7 +63,7 @@ func (b *Builder) Bytes() int {
 	return n
 }
 
-// Capacity is the memory that the builder holds, for rows that are there or may come.
+// Capacity returns the memory that the builder holds, including spare capacity.
 func (b *Builder) Capacity() int {
 	n := 0
 	for i := range b.Columns {
@@ -73,7 +73,7 @@ func (b *Builder) Capacity() int {
 	return n
 }
 
-// Truncate takes every column back to the first n rows.
+// Truncate truncates every column to n rows.
 func (b *Builder) Truncate(n int) {
 	for i := range b.Columns {
 		b.Columns[i].Truncate(n)
@@ -83,7 +83,7 @@ func (b *Builder) Truncate(n int) {
 // Reset empties the builder and keeps its memory.
 func (b *Builder) Reset() { b.Truncate(0) }
 
-// View is the batch built so far; it aliases the builder until the next change.
+// View returns the batch built so far. It aliases the builder until the next change.
 func (b *Builder) View() Batch {
 	out := Batch{Rows: b.Rows(), Columns: make([]Column, len(b.Columns))}
 	for i := range b.Columns {
@@ -92,25 +92,25 @@ func (b *Builder) View() Batch {
 	return out
 }
 
-// View is the column built so far; it aliases the builder until the next change.
+// View returns the column built so far. It aliases the builder until the next change.
 func (c *ColumnBuilder) View() Column {
 	return Column{ID: c.ID, Type: c.Type, Rows: c.rows, Nulls: c.nulls, Valid: c.valid, Values: c.values, Offsets: c.offsets, Kept: c.kept}
 }
 
-// LastInt64 is the last row's value in a column with values of eight bytes.
+// LastInt64 returns the last value of an 8-byte column.
 func (c *ColumnBuilder) LastInt64() int64 {
 	return int64(binary.LittleEndian.Uint64(c.values[len(c.values)-8:]))
 }
 
-// LastInt32 is that in a column with values of four bytes.
+// LastInt32 returns the last value of a 4-byte column.
 func (c *ColumnBuilder) LastInt32() int32 {
 	return int32(binary.LittleEndian.Uint32(c.values[len(c.values)-4:]))
 }
 
-// Rows is the number of rows appended.
+// Rows returns the number of rows appended.
 func (c *ColumnBuilder) Rows() int { return c.rows }
 
-// Truncate takes the column back to its first n rows; more rows than there are is no change.
+// Truncate truncates the column to n rows. It does nothing if there are no more than n.
 func (c *ColumnBuilder) Truncate(n int) {
 	if n >= c.rows {
 		return
@@ -138,7 +138,7 @@ func (c *ColumnBuilder) Truncate(n int) {
 	c.rows = n
 }
 
-// truncateBits keeps n bits; those behind the last are zero, as appends expect.
+// truncateBits keeps n bits and zeroes the rest of the last byte, as appends expect.
 func truncateBits(b []byte, n int) []byte {
 	b = b[:(n+7)/8]
 	if n&7 != 0 {
@@ -157,7 +157,7 @@ func appendBit(b []byte, row int, set bool) []byte {
 	return b
 }
 
-// next counts a row that has a value.
+// next counts a non-null row.
 func (c *ColumnBuilder) next() {
 	if c.valid != nil {
 		c.valid = appendBit(c.valid, c.rows, true)
@@ -165,7 +165,7 @@ func (c *ColumnBuilder) next() {
 	c.rows++
 }
 
-// AppendNull appends a row without a value.
+// AppendNull appends a null.
 func (c *ColumnBuilder) AppendNull() {
 	if c.valid == nil {
 		c.valid = make([]byte, (c.rows+7)/8, cap(c.values)/8+64)
@@ -211,13 +211,13 @@ func (c *ColumnBuilder) AppendInt(v int64) {
 	c.next()
 }
 
-// AppendInt64 is AppendInt for a column with values of eight bytes, which the caller knows it has.
+// AppendInt64 is AppendInt for a column that is known to have 8-byte values.
 func (c *ColumnBuilder) AppendInt64(v int64) {
 	c.values = binary.LittleEndian.AppendUint64(c.values, uint64(v))
 	c.next()
 }
 
-// AppendInt32 is AppendInt for a column with values of four bytes.
+// AppendInt32 is AppendInt for a column that is known to have 4-byte values.
 func (c *ColumnBuilder) AppendInt32(v int32) {
 	c.values = binary.LittleEndian.AppendUint32(c.values, uint32(v))
 	c.next()
@@ -246,18 +246,18 @@ func (c *ColumnBuilder) AppendBytes(v []byte) {
 	c.next()
 }
 
-// Scratch lends the value buffer's tail to a decoder that unescapes in place: append to it, then
-// hand the grown slice to AppendScratch; or drop it, and nothing has changed.
+// Scratch lends the value buffer to a decoder that unescapes in place. Append to it and pass the
+// result to AppendScratch, or discard it to leave the column unchanged.
 func (c *ColumnBuilder) Scratch() []byte { return c.values }
 
-// AppendScratch makes what was appended to Scratch the next row's value.
+// AppendScratch adds a row whose value is what was appended to Scratch.
 func (c *ColumnBuilder) AppendScratch(grown []byte) {
 	c.values = grown
 	c.offsets = append(c.offsets, int32(len(c.values)))
 	c.next()
 }
 
-// AppendValue appends a value in the general form.
+// AppendValue appends a value of any type.
 func (c *ColumnBuilder) AppendValue(v schema.Value) {
 	switch {
 	case v.Null:

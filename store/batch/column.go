@@ -9,16 +9,17 @@ import (
 	"nyala/store/schema"
 )
 
-// Column is one column of a batch. It never owns its buffers: it looks into an entry, a Builder or a page.
+// Column is one column of a batch. It never owns its buffers, but aliases an entry, a Builder or a
+// page.
 type Column struct {
 	ID      schema.ColumnID
 	Type    schema.Type
 	Rows    int
 	Nulls   int     // number of nulls
-	Valid   []byte  // a set bit is a value; nil when there are no nulls
-	Values  []byte  // fixed-width values, bits, or the bytes that Offsets cuts
-	Offsets []int32 // Rows+1 of them for variable-length types, else nil
-	Kept    []byte  // a set bit keeps what the table's row has (IsKept); may end early; nil in all but writes
+	Valid   []byte  // validity bitmap; nil if there are no nulls
+	Values  []byte  // fixed-width values, bits, or the bytes that Offsets indexes
+	Offsets []int32 // Rows+1 offsets for variable-length types, otherwise nil
+	Kept    []byte  // bitmap of cells that keep the stored value (IsKept); may be short; only in writes
 }
 
 // Batch is a set of rows, all columns of the same length.
@@ -27,7 +28,7 @@ type Batch struct {
 	Columns []Column
 }
 
-// Column finds a column by id, nil when the batch has none of that id.
+// Column returns the column with this id, or nil.
 func (b *Batch) Column(id schema.ColumnID) *Column {
 	for i := range b.Columns {
 		if b.Columns[i].ID == id {
@@ -42,7 +43,8 @@ type number interface {
 	~int8 | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~float32 | ~float64 | [16]byte
 }
 
-// View looks at b as a slice of n values. b must be aligned for T, which all buffers of a batch are.
+// View reinterprets b as a slice of n values. b must be aligned for T, as all buffers of a batch
+// are.
 func View[T number](b []byte, n int) []T {
 	if n == 0 {
 		return nil
@@ -51,7 +53,7 @@ func View[T number](b []byte, n int) []T {
 	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(b))), n)
 }
 
-// BytesOf looks at a slice of values as bytes.
+// BytesOf reinterprets a slice of values as bytes.
 func BytesOf[T number](s []T) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(s))), len(s)*int(unsafe.Sizeof(*new(T))))
 }
@@ -64,18 +66,18 @@ func (c *Column) Int64s() []int64     { return View[int64](c.Values, c.Rows) }
 func (c *Column) Float32s() []float32 { return View[float32](c.Values, c.Rows) }
 func (c *Column) Float64s() []float64 { return View[float64](c.Values, c.Rows) }
 
-// IsNull tells whether row i has no value.
+// IsNull reports whether row i is null.
 func (c *Column) IsNull(i int) bool {
 	return c.Valid != nil && c.Valid[i>>3]&(1<<(i&7)) == 0
 }
 
-// Bit is the value of row i of a bool column.
+// Bit returns row i of a bool column.
 func (c *Column) Bit(i int) bool { return c.Values[i>>3]&(1<<(i&7)) != 0 }
 
-// Bytes is the value of row i of a variable-length column; it aliases the batch.
+// Bytes returns row i of a variable-length column. The result aliases the batch.
 func (c *Column) Bytes(i int) []byte { return c.Values[c.Offsets[i]:c.Offsets[i+1]:c.Offsets[i+1]] }
 
-// Int is the value of row i of an integral column, widened.
+// Int returns row i of an integral column as an int64.
 func (c *Column) Int(i int) int64 {
 	switch c.Type.Layout() {
 	case schema.Bits:
@@ -93,7 +95,7 @@ func (c *Column) Int(i int) int64 {
 	return c.Int64s()[i]
 }
 
-// Value is row i in the slow, general form; bytes alias the batch.
+// Value returns row i of any type of column, and is slow. Bytes alias the batch.
 func (c *Column) Value(i int) schema.Value {
 	if c.IsNull(i) {
 		return schema.Null
@@ -115,10 +117,10 @@ func (c *Column) Value(i int) schema.Value {
 func float32Bits(f float64) uint32 { return math.Float32bits(float32(f)) }
 func float64Bits(f float64) uint64 { return math.Float64bits(f) }
 
-// columnBytes is about what a column takes beside its values.
+// columnBytes estimates the overhead of a column.
 const columnBytes = 192
 
-// MemoryBytes is about what the batch takes, with all of its buffers.
+// MemoryBytes estimates the memory of the batch, including its buffers.
 func (b *Batch) MemoryBytes() (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
@@ -127,7 +129,7 @@ func (b *Batch) MemoryBytes() (n int64) {
 	return n
 }
 
-// RowBytes is what a row takes in memory, without its bits.
+// RowBytes returns the in-memory size of a row, excluding bitmaps.
 func (b *Batch) RowBytes(row int) (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
@@ -140,7 +142,7 @@ func (b *Batch) RowBytes(row int) (n int64) {
 	return n
 }
 
-// Head is the batch's first n rows; it aliases the batch.
+// Head returns the first n rows. The result aliases the batch.
 func (b *Batch) Head(n int) *Batch {
 	out := &Batch{Rows: n, Columns: make([]Column, len(b.Columns))}
 	for i, c := range b.Columns {

@@ -1,6 +1,6 @@
 package batch
 
-// The header: kinds, seal, stamp, checksums.
+// The entry header: its kind, timestamp and checksums.
 
 import (
 	"encoding/binary"
@@ -9,13 +9,13 @@ import (
 	"hash/crc32"
 )
 
-// Kind says what a log entry does. The numbers are in logs: never renumber.
+// Kind is the type of a log entry. The values are stored in logs, and must never change.
 type Kind uint8
 
-// The kinds of entries. Those but Write and Rows are commands of the tablet engine.
+// The kinds of entries. All but Write and Rows are commands of the storage engine.
 const (
 	KindWrite   Kind = 1
-	KindRows    Kind = 2 // not a log entry: rows on their way to a reader
+	KindRows    Kind = 2 // not a log entry, but rows that are sent to a reader
 	KindFreeze  Kind = 3
 	KindCommit  Kind = 4
 	KindAdvance Kind = 5
@@ -34,19 +34,19 @@ const (
 	formatVersion = 1
 )
 
-// ErrCorrupt marks bytes that no entry can have: a flipped bit, a cut, or something else altogether.
+// ErrCorrupt marks bytes that are not a valid entry, such as corrupt or truncated ones.
 var ErrCorrupt = errors.New("corrupt entry")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Header is what every entry begins with.
+// Header is the start of every entry.
 type Header struct {
 	Kind          Kind
-	Timestamp     int64 // as stamped by the leader; what apply uses may be later
+	Timestamp     int64 // as stamped by the leader; the effective timestamp may be later
 	SchemaVersion uint32
 }
 
-// Begin appends room for a header; the body follows, then Seal.
+// Begin appends space for a header. The caller appends the body, and then calls Seal.
 func Begin(dst []byte) []byte {
 	var zero [HeaderSize]byte
 	return append(dst, zero[:]...)

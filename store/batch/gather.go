@@ -1,6 +1,6 @@
 package batch
 
-// Where the columns of an entry are, and how picked rows get there.
+// Lays out the columns of an entry, and gathers the selected rows into them.
 
 import (
 	"slices"
@@ -8,35 +8,36 @@ import (
 	"nyala/store/schema"
 )
 
-// gathering is the rows that a Write picks, on their way into its entry. First it is reckoned where each column's buffers are, then these are
-// filled, going through the refs and not through the rows of the entry: what is read is more than a processor's caches hold and is read from front to
-// back, and what is written here and there, of a column or of all, they do hold.
+// gathering is the state for copying a Write's selected rows into its entry. The position of each
+// column's buffers is computed first. They are then filled in the order of the refs, not of the
+// entry's rows: the input exceeds the CPU caches and so is read sequentially, while the randomly
+// written output fits in them.
 type gathering struct {
 	runs   []run
 	places []uint32
 	at     []columnPlace
 }
 
-// run is refs [from, to) of one batch.
+// run is the refs [from, to), which all refer to one batch.
 type run struct {
-	batch    uint32
-	from, to int
-	whole    bool // the rows stand side by side in the batch
+	batch      uint32
+	from, to   int
+	contiguous bool // the rows are adjacent in the batch
 }
 
-// columnPlace is where a column's buffers are in the entry.
+// columnPlace locates a column's buffers in the entry.
 type columnPlace struct {
 	nulls, values, offsets int
-	length                 int // of the values
-	null                   int // how many are
-	kept                   int // 0: no cell is
+	length                 int // size of the values
+	null                   int // number of nulls
+	kept                   int // offset of the kept bitmap, or 0 if no cell is kept
 }
 
-// A Write with shorter runs is filled batch by batch, not column by column: the rows of a short one are in a block (blocks.go), all columns of it
-// in a few lines of the caches.
+// A Write whose runs are shorter than runMin is filled batch by batch, not column by column. A
+// short run's rows are in a block (blocks.go), whose columns span only a few cache lines.
 const runMin = 128
 
-// findRuns cuts the refs into runs.
+// findRuns splits the refs into runs.
 func (w *Write) findRuns() {
 	runs := w.gathering.runs[:0]
 	var last *run
@@ -45,18 +46,18 @@ func (w *Write) findRuns() {
 			runs = append(runs, run{r.Batch, i, i, true})
 			last = &runs[len(runs)-1]
 		} else {
-			last.whole = last.whole && r.Row == w.Refs[i-1].Row+1
+			last.contiguous = last.contiguous && r.Row == w.Refs[i-1].Row+1
 		}
 		last.to++
 	}
 	w.gathering.runs = runs
 }
 
-// textLength is the length of all values of column i, which are of any length.
+// textLength returns the total length of the values in variable-length column i.
 func (w *Write) textLength(i int) (n int) {
 	for _, r := range w.gathering.runs {
 		offsets, refs := w.Batches[r.batch].Columns[i].Offsets, w.Refs[r.from:r.to]
-		if r.whole {
+		if r.contiguous {
 			n += int(offsets[refs[len(refs)-1].Row+1] - offsets[refs[0].Row])
 			continue
 		}
@@ -67,7 +68,7 @@ func (w *Write) textLength(i int) (n int) {
 	return n
 }
 
-// appendPicked appends the directory and the columns of the picked rows, up to end.
+// appendPicked appends the directory and the columns of the selected rows, up to end.
 func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 	g := &w.gathering
 	if g.places = w.Places; g.places == nil {
@@ -93,7 +94,7 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 			}
 		}
 		for i := range columns {
-			w.addUp(dst, i)
+			w.lengthsToOffsets(dst, i)
 		}
 		for _, r := range g.runs {
 			for i := range columns {
@@ -106,7 +107,7 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 		for _, r := range g.runs {
 			w.fill(dst, r, i)
 		}
-		w.addUp(dst, i)
+		w.lengthsToOffsets(dst, i)
 		for _, r := range g.runs {
 			w.fillText(dst, r, i)
 		}
@@ -114,11 +115,11 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 	return dst
 }
 
-// layOut reckons where the columns are in the entry, the first one at at, and where they end.
+// layOut computes the positions of the columns in the entry, starting at at, and returns their end.
 func (w *Write) layOut(at int, columns []Column) (end int) {
 	w.findRuns()
 	rows := len(w.Refs)
-	room := func(n int) (begin int) {
+	alloc := func(n int) (begin int) {
 		begin, at = at, at+(n+7)&^7
 		return begin
 	}
@@ -127,21 +128,21 @@ func (w *Write) layOut(at int, columns []Column) (end int) {
 		p := &w.gathering.at[i]
 		*p = columnPlace{null: w.countNulls(i)}
 		if p.null > 0 {
-			p.nulls = room((rows + 7) / 8)
+			p.nulls = alloc((rows + 7) / 8)
 		}
 		if w.keeps(i) {
-			p.kept = room((rows + 7) / 8)
+			p.kept = alloc((rows + 7) / 8)
 		}
 		switch t := columns[i].Type; t.Layout() {
 		case schema.Bytes:
-			p.offsets = room(4 * (rows + 1))
+			p.offsets = alloc(4 * (rows + 1))
 			p.length = w.textLength(i)
 		case schema.Bits:
 			p.length = (rows + 7) / 8
 		default:
 			p.length = rows * t.Width()
 		}
-		p.values = room(p.length)
+		p.values = alloc(p.length)
 	}
 	return at + columnsTail
 }
@@ -161,7 +162,7 @@ func (w *Write) countNulls(i int) (n int) {
 	return n
 }
 
-// describe writes a column's directory entry, and the zeros that its buffers have where nothing else is written.
+// describe writes a column's directory entry, and zeroes its bitmaps and padding.
 func (w *Write) describe(dst, d []byte, c *Column, p *columnPlace) {
 	clear(d)
 	c.describe(d)
@@ -185,7 +186,7 @@ func (w *Write) describe(dst, d []byte, c *Column, p *columnPlace) {
 	padded(p.values, p.length)
 }
 
-// fill puts the values of a run where they belong; of texts, their lengths.
+// fill copies the values of a run to their positions. For text, it copies only the lengths.
 func (w *Write) fill(dst []byte, r run, i int) {
 	c, p, places := &w.Batches[r.batch].Columns[i], &w.gathering.at[i], w.gathering.places[r.from:r.to]
 	refs := w.Refs[r.from:r.to]
@@ -224,7 +225,7 @@ func (w *Write) fill(dst []byte, r run, i int) {
 
 func fillFixed[T number](w *Write, dst []byte, c *Column, r run, places []uint32) {
 	out, in := View[T](dst, len(w.Refs)), View[T](c.Values, c.Rows)
-	if r.whole {
+	if r.contiguous {
 		in = in[w.Refs[r.from].Row:]
 		for k, place := range places {
 			out[place] = in[k]
@@ -236,8 +237,8 @@ func fillFixed[T number](w *Write, dst []byte, c *Column, r run, places []uint32
 	}
 }
 
-// addUp makes offsets of the lengths of texts.
-func (w *Write) addUp(dst []byte, i int) {
+// lengthsToOffsets converts the lengths of text values to offsets.
+func (w *Write) lengthsToOffsets(dst []byte, i int) {
 	p := &w.gathering.at[i]
 	if p.offsets == 0 {
 		return
@@ -251,7 +252,7 @@ func (w *Write) addUp(dst []byte, i int) {
 	}
 }
 
-// fillText copies the texts of a run.
+// fillText copies the text values of a run.
 func (w *Write) fillText(dst []byte, r run, i int) {
 	p := &w.gathering.at[i]
 	if p.offsets == 0 {

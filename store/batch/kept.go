@@ -1,17 +1,17 @@
 package batch
 
-// Cells that keep what the table's row has.
+// Kept cells, which retain the value of the stored row.
 
 import (
 	"encoding/binary"
 	"slices"
 )
 
-// IsKept tells whether row i keeps what the table's row has in this column. The cell's own value
-// counts only if there is no such row.
+// IsKept reports whether row i keeps the stored row's value in this column. The cell's own value is
+// used only if there is no stored row.
 func (c *Column) IsKept(i int) bool { return i>>3 < len(c.Kept) && c.Kept[i>>3]&(1<<(i&7)) != 0 }
 
-// Keeps tells whether some cell of the batch may be kept.
+// Keeps reports whether any cell of the batch may be kept.
 func (b *Batch) Keeps() bool {
 	for i := range b.Columns {
 		if b.Columns[i].Kept != nil {
@@ -21,7 +21,7 @@ func (b *Batch) Keeps() bool {
 	return false
 }
 
-// Keeps tells whether some cell that was appended may be kept.
+// Keeps reports whether any appended cell may be kept.
 func (b *Builder) Keeps() bool {
 	return slices.ContainsFunc(b.Columns, func(c ColumnBuilder) bool { return c.kept != nil })
 }
@@ -45,12 +45,12 @@ func (c *ColumnBuilder) truncateKept(n int) {
 	}
 }
 
-// Partial tells whether some rows of the entry take values from the rows that they replace.
+// Partial reports whether any row of the entry takes values from the row that it replaces.
 func (p *Parsed) Partial() bool {
 	return Op(p.op) == Update || slices.Contains(p.ops, Update) || p.Batch.Keeps()
 }
 
-// keeps tells whether a picked row keeps column i.
+// keeps reports whether any selected row keeps column i.
 func (w *Write) keeps(i int) bool {
 	for _, r := range w.gathering.runs {
 		c := &w.Batches[r.batch].Columns[i]
@@ -61,7 +61,8 @@ func (w *Write) keeps(i int) bool {
 	return false
 }
 
-// fillKept writes the marks of column i into the entry, and their place into its directory entry d.
+// fillKept writes the kept bitmap of column i into the entry, and its offset into the directory
+// entry d.
 func (w *Write) fillKept(dst, d []byte, i int) {
 	at := w.gathering.at[i].kept
 	putKept(d, at)
@@ -74,7 +75,7 @@ func (w *Write) fillKept(dst, d []byte, i int) {
 	}
 }
 
-// appendKept appends the marks of a column as they are.
+// appendKept appends a column's kept bitmap unchanged.
 func (c *Column) appendKept(dst, d []byte) []byte {
 	at := len(dst)
 	putKept(d, at)
@@ -85,9 +86,9 @@ func (c *Column) appendKept(dst, d []byte) []byte {
 
 func putKept(d []byte, at int) { binary.LittleEndian.PutUint32(d[28:], uint32(at-HeaderSize)) }
 
-// addKept appends the marks of some rows to the last block.
+// addKept appends the kept bitmap of the given rows to the last block.
 func (b *Blocks) addKept(c *Column, rows []uint32) {
-	out := b.room((len(rows) + 7) / 8)
+	out := b.alloc((len(rows) + 7) / 8)
 	clear(out)
 	for k, r := range rows {
 		if c.IsKept(int(r)) {

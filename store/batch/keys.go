@@ -9,25 +9,25 @@ import (
 	"nyala/store/schema"
 )
 
-// Keys holds encoded primary keys, one after the other. Where all have the same length they lie at
-// a stride of Width and Offsets is empty.
+// Keys holds concatenated encoded primary keys. Fixed-width keys have a stride of Width, and no
+// Offsets.
 type Keys struct {
-	Width   int // 0: lengths differ
+	Width   int // 0 for variable-width keys
 	Data    []byte
-	Offsets []uint32 // Len()+1 of them when Width is 0
+	Offsets []uint32 // Len()+1 offsets if Width is 0
 	types   []schema.Type
 	cols    []int
-	columns []*Column // scratch of Append
+	columns []*Column // scratch for Append
 }
 
-// NewKeys makes an empty set of keys of schema s.
+// NewKeys returns an empty list of keys for schema s.
 func NewKeys(s *schema.Schema) *Keys {
 	k := &Keys{}
 	k.Begin(s)
 	return k
 }
 
-// Begin empties k, for keys of schema s. It keeps the memory.
+// Begin empties k for keys of schema s, and reuses its memory.
 func (k *Keys) Begin(s *schema.Schema) {
 	k.Width, k.cols, k.types = s.KeyWidth(), s.Key, k.types[:0]
 	for _, c := range s.Key {
@@ -39,7 +39,7 @@ func (k *Keys) Begin(s *schema.Schema) {
 	}
 }
 
-// Len is the number of keys.
+// Len returns the number of keys.
 func (k *Keys) Len() int {
 	if k.Width > 0 {
 		return len(k.Data) / k.Width
@@ -47,7 +47,7 @@ func (k *Keys) Len() int {
 	return len(k.Offsets) - 1
 }
 
-// At is key i; it aliases k.
+// At returns key i. The result aliases k.
 func (k *Keys) At(i int) []byte {
 	if k.Width > 0 {
 		return k.Data[i*k.Width : i*k.Width+k.Width : i*k.Width+k.Width]
@@ -63,7 +63,7 @@ func (k *Keys) Reset() {
 	}
 }
 
-// Truncate leaves the first n keys.
+// Truncate keeps the first n keys.
 func (k *Keys) Truncate(n int) {
 	if k.Width > 0 {
 		k.Data = k.Data[:n*k.Width]
@@ -72,7 +72,7 @@ func (k *Keys) Truncate(n int) {
 	k.Data, k.Offsets = k.Data[:k.Offsets[n]], k.Offsets[:n+1]
 }
 
-// Pick is a new set of some of the keys, in the order given.
+// Pick returns a copy of the keys at the given positions, in that order.
 func (k *Keys) Pick(at []uint32) *Keys {
 	out := &Keys{Width: k.Width, types: slices.Clone(k.types), cols: k.cols}
 	if k.Width == 0 {
@@ -87,7 +87,7 @@ func (k *Keys) Pick(at []uint32) *Keys {
 	return out
 }
 
-// Append encodes the keys of rows [from, to) of b, whose columns stand in the schema's order.
+// Append encodes the keys of rows [from, to) of b, whose columns must be in schema order.
 func (k *Keys) Append(b *Batch, from, to int) {
 	k.columns = k.columns[:0]
 	for _, c := range k.cols {
@@ -112,7 +112,7 @@ func (k *Keys) Append(b *Batch, from, to int) {
 	}
 }
 
-// appendFixed goes column by column: the inner loops have no branches.
+// appendFixed works column by column, so that the inner loops have no branches.
 func (k *Keys) appendFixed(from, to int) {
 	n, w := to-from, k.Width
 	if n == 0 {
@@ -149,8 +149,8 @@ func (k *Keys) appendFixed(from, to int) {
 	}
 }
 
-// HashRows writes the hash of the schema's hash columns for rows [from, to) of b into out, which has
-// to-from places; schema.BucketOf maps a hash to a bucket.
+// HashRows hashes the schema's hash columns for rows [from, to) of b into out, which must have
+// length to-from. schema.BucketOf maps a hash to a bucket.
 func HashRows(s *schema.Schema, b *Batch, from, to int, out []uint64) {
 	clear(out)
 	for _, h := range s.Hash {

@@ -1,6 +1,6 @@
 package batch
 
-// Views an entry in place; refuses hostile bytes.
+// Parses an entry without copying, and rejects malformed input.
 
 import (
 	"encoding/binary"
@@ -10,21 +10,21 @@ import (
 	"nyala/store/schema"
 )
 
-// Parsed is a Write or Rows entry viewed in place: every slice aliases the entry's bytes.
+// Parsed is a zero-copy view of a Write or Rows entry. Every slice aliases the entry's bytes.
 type Parsed struct {
 	Header   Header
 	Sum      uint32 // CRC32C of the entry's body
 	Batch    Batch
-	Scope    Scope // of a truncation
+	Scope    Scope // set for a truncation
 	Segments []offsets.Segment
-	Noted    bool     // rows have no origin, and segments only say how far sources have come
+	Noted    bool     // rows have no origin, and segments only record their sources' progress
 	Segment  []uint16 // per row, nil without origins
 	Delta    []uint32 // per row, nil without origins
 	op       byte
 	ops      []Op
 }
 
-// Op is the operation of row i.
+// Op returns the operation of row i.
 func (p *Parsed) Op(i int) Op {
 	if p.ops != nil {
 		return p.ops[i]
@@ -32,14 +32,14 @@ func (p *Parsed) Op(i int) Op {
 	return Op(p.op)
 }
 
-// Truncates tells whether the entry deletes all rows of its Scope.
+// Truncates reports whether the entry deletes all rows of its Scope.
 func (p *Parsed) Truncates() bool { return Op(p.op) == Truncate }
 
-// Offset is the source offset of row i; the entry must have origins.
+// Offset returns the source offset of row i. The entry must have origins.
 func (p *Parsed) Offset(i int) int64 { return p.Segments[p.Segment[i]].First + int64(p.Delta[i]) }
 
-// ParseWrite views a Write or Rows entry. The entry must start on 8 bytes. It checks everything that
-// a later access could fall over, so that a hostile entry is an error and never a panic.
+// ParseWrite returns a view of a Write or Rows entry, which must be 8-byte aligned. It validates
+// everything that later accesses rely on, so a malformed entry causes an error and never a panic.
 func ParseWrite(entry []byte) (*Parsed, error) {
 	h, body, err := Open(entry)
 	if err != nil {
@@ -56,7 +56,7 @@ func ParseWrite(entry []byte) (*Parsed, error) {
 	return p, nil
 }
 
-// cursor reads a body front to back.
+// cursor reads a body sequentially.
 type cursor struct {
 	b  []byte
 	at int
@@ -142,7 +142,7 @@ func (c *cursor) segment() (s offsets.Segment, err error) {
 	name, err := c.take(int(binary.LittleEndian.Uint32(b[52:])))
 	s.Source.Connector = string(name)
 	if err == nil && (s.First > s.Next || s.First < 0) {
-		err = fmt.Errorf("segment [%d,%d) is no range", s.First, s.Next)
+		err = fmt.Errorf("segment [%d,%d) is not a valid range", s.First, s.Next)
 	}
 	return s, err
 }
@@ -159,7 +159,7 @@ func (c *cursor) origins(p *Parsed, rows int) error {
 	p.Segment, p.Delta = View[uint16](seg, rows), View[uint32](delta, rows)
 	for i, s := range p.Segment {
 		if int(s) >= len(p.Segments) {
-			return fmt.Errorf("row %d is of segment %d of %d", i, s, len(p.Segments))
+			return fmt.Errorf("row %d refers to segment %d of %d", i, s, len(p.Segments))
 		}
 		if r := p.Segments[s]; int64(p.Delta[i]) >= r.Next-r.First {
 			return fmt.Errorf("row %d has offset %d, outside of [%d,%d)", i, r.First+int64(p.Delta[i]), r.First, r.Next)
@@ -222,7 +222,7 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 		last := int32(0)
 		for _, o := range out.Offsets {
 			if o < last {
-				return fmt.Errorf("offsets fall from %d to %d", last, o)
+				return fmt.Errorf("offsets decrease from %d to %d", last, o)
 			}
 			last = o
 		}

@@ -15,7 +15,7 @@ type Scope struct {
 	Batch // one row; without columns, none
 }
 
-// NewScope makes the scope of some values, which are not null.
+// NewScope returns the scope for the given values, which must not be null.
 func NewScope(columns []schema.Column, values []schema.Value) Scope {
 	b := NewBuilder(columns, 1)
 	for i, v := range values {

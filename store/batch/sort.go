@@ -1,6 +1,6 @@
 package batch
 
-// Sorter: the order of keys.
+// Sorts encoded keys.
 
 import (
 	"bytes"
@@ -11,10 +11,11 @@ import (
 
 // Sorter sorts keys and keeps its scratch memory between calls.
 //
-// The bits in which the keys differ, most significant first, are squeezed into the upper part of a word, whose lower part is the
-// position of the key; these words are radix-sorted, and ties are settled by whole keys. Few bits tell most keys apart, so a
-// first attempt takes only as many as three passes do; where too many keys are tied after it, a second takes all that fit. Always taking all of them
-// takes twice as many passes.
+// The bits in which the keys differ are packed, most significant first, into the upper part of a
+// word whose lower part is the key's position. These words are radix-sorted, and ties are resolved
+// by comparing full keys. A few bits distinguish most keys, so the first attempt uses only as many
+// as three passes cover. If that leaves too many ties, a second attempt uses all that fit. Always
+// using all of them would double the passes.
 type Sorter struct{ a, b []uint64 }
 
 const (
@@ -22,7 +23,8 @@ const (
 	quickBits = 3 * radixBits
 )
 
-// Sort returns the positions of k's keys in ascending order, equal keys in their order of arrival. out's memory is used if it has room.
+// Sort returns the positions of k's keys in ascending order. The sort is stable. It reuses out if
+// that has enough capacity.
 func (s *Sorter) Sort(k *Keys, out []uint32) []uint32 {
 	n := k.Len()
 	out = slices.Grow(out[:0], n)[:n]
@@ -88,7 +90,7 @@ func (s *Sorter) attempt(k *Keys, parts *[squeezeWords]part, use, rowBits int) {
 	}
 }
 
-// ties counts the keys with the prefix of the one before.
+// ties counts the keys whose prefix equals that of the previous key.
 func (s *Sorter) ties(rowBits int) int {
 	n := 0
 	for i := 1; i < len(s.a); i++ {
@@ -102,14 +104,15 @@ func (s *Sorter) ties(rowBits int) int {
 // squeezeWords is how many leading words of a key take part in the prefix.
 const squeezeWords = 4
 
-// part is the run of bits of a word that holds all those in which any two keys differ.
+// part is the range of a word's bits that covers all bits in which any two keys differ.
 type part struct {
-	low, size int // its lowest bit, and how many there are
-	use       int // of these, the upper ones that are taken
+	low, size int // its lowest bit and its number of bits
+	use       int // number of its upper bits that are used
 }
 
-// squeeze finds the parts of all words and the number of their bits. Bits that are the same in all keys decide nothing, so prefixes of
-// the bits between order as the keys do, up to ties.
+// squeeze returns the part of each word, and their total number of bits. Bits that are equal in all
+// keys do not affect the order, so a prefix of the remaining bits sorts like the keys, apart from
+// ties.
 func squeeze(k *Keys, n int) (parts [squeezeWords]part, total int) {
 	words := squeezeWords
 	if k.Width > 0 {
@@ -139,17 +142,17 @@ func squeeze(k *Keys, n int) (parts [squeezeWords]part, total int) {
 	return parts, total
 }
 
-// words is where word w of all keys is, for loops without branches: that of key i is the big-endian number at words[i*step], shifted left. It is
-// nil where word must be asked.
+// words locates word w of all keys for branch-free loops: that of key i is the big-endian number at
+// words[i*step], shifted left. If it returns nil, use word instead.
 func (k *Keys) words(w int) (words []byte, step int, left uint) {
 	if k.Width < 8 || len(k.Data) == 0 {
 		return nil, 0, 0
 	}
-	at := min(8*w, k.Width-8) // a last word that is not whole is read with bytes before it
+	at := min(8*w, k.Width-8) // a partial last word is read together with the preceding bytes
 	return k.Data[at:], k.Width, 8 * uint(8*w-at)
 }
 
-// word is bytes [8w, 8w+8) of key i as a big-endian number, zeros behind the end.
+// word returns bytes [8w, 8w+8) of key i as a zero-padded big-endian number.
 func (k *Keys) word(i, w int) uint64 {
 	key := k.At(i)
 	if 8*w+8 <= len(key) {

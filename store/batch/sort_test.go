@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestSortPrefixes sorts keys whose differences lie in few and many bits, near and far apart, so that the first bits tell all of
-// them apart, some, or nearly none.
+// TestSortPrefixes sorts keys that differ in few or many bits, close together or far apart, so that
+// the first bits distinguish all, some or almost none of them.
 func TestSortPrefixes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	random := func(n int) func(int) []byte {
@@ -31,7 +31,7 @@ func TestSortPrefixes(t *testing.T) {
 			return b
 		},
 		"differ in the last word": func(int) []byte { return append(make([]byte, 30), byte(rng.IntN(4)), byte(rng.IntN(256))) },
-		"differ behind all words": func(int) []byte { return append(make([]byte, 33), byte(rng.IntN(256))) },
+		"differ after all words":  func(int) []byte { return append(make([]byte, 33), byte(rng.IntN(256))) },
 		"tenant, time, id": func(i int) []byte {
 			b := binary.BigEndian.AppendUint32(nil, uint32(rng.IntN(64)))
 			b = binary.BigEndian.AppendUint64(b, uint64(1_795_000_000_000_000+i*20-rng.IntN(200_000)))
@@ -67,7 +67,7 @@ func TestSortPrefixes(t *testing.T) {
 	}
 }
 
-// BenchmarkSort sorts keys of tenant, time and id: as many as an entry has, and as many as a flush has.
+// BenchmarkSort sorts keys of tenant, time and id, at the sizes of an entry and of a flush.
 func BenchmarkSort(b *testing.B) {
 	for _, n := range []int{3000, 400_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

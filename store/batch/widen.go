@@ -1,11 +1,11 @@
 package batch
 
-// Columns of 4 bytes as columns of 8, and back.
+// Converts between 4-byte and 8-byte columns.
 
 import "nyala/store/schema"
 
-// As is the column with the type that it has in another version of its table: a copy if it was
-// widened in between, else c itself. Fits says whether a narrower type keeps the values.
+// As converts the column to its type in another schema version. It returns a copy if the column was
+// widened in between, and otherwise c itself. Fits reports whether narrowing preserves the values.
 func (c *Column) As(t schema.Type) *Column {
 	if c.Type == t || c.Type.Wide() != t.Wide() {
 		return c
@@ -24,7 +24,7 @@ func (c *Column) As(t schema.Type) *Column {
 	return &out
 }
 
-// Fits tells whether As changes no value.
+// Fits reports whether As preserves every value.
 func (c *Column) Fits(t schema.Type) bool {
 	other := c.As(t)
 	if other == c {

@@ -1,6 +1,6 @@
 package batch
 
-// An entry of rows that are picked from batches, and of a batch as it is.
+// Encodes entries, from selected rows of several batches or from one entire batch.
 
 import (
 	"encoding/binary"
@@ -9,45 +9,45 @@ import (
 	"nyala/offsets"
 )
 
-// Op is what a row of a Write does to the row of its key. The numbers are in logs.
+// Op is what a row of a Write does to the stored row with its key. The values are stored in logs.
 type Op uint8
 
-// The operations; a deleted row has its key columns only, the rest is null or zero.
+// The operations. A delete has only its key columns, and the others are null or zero.
 const (
 	Upsert Op = 0 // the last one wins
 	Insert Op = 1 // the first one wins
 	Delete Op = 2
-	Update Op = 3 // an upsert if there is a row, else nothing
-	// Truncate deletes all rows. It is the operation of an entry without rows and with one segment,
-	// whose last offset is the record that says so. From catalog format 6 on it may have a Scope.
+	Update Op = 3 // like Upsert if the row exists, and otherwise ignored
+	// Truncate deletes all rows. Its entry has no rows and one segment, whose last offset is the
+	// record that requests the truncation. From data format 6, it may have a Scope.
 	Truncate Op = 4
 )
 
 const opPerRow = 255
 
-// What an entry knows of where its rows come from. The numbers are in logs.
+// What an entry records about the origin of its rows. The values are stored in logs.
 const (
 	noOrigins    = 0 // nothing
 	rowOrigins   = 1 // the segment and offset of each row
-	notedOrigins = 2 // its segments, and not which row is of which
+	notedOrigins = 2 // only the segments
 )
 
-// Ref names a row of one of several batches.
+// Ref identifies a row in one of several batches.
 type Ref struct{ Batch, Row uint32 }
 
-// Write is the content of a Write entry before it is encoded: rows picked from batches whose columns
-// stand in the schema's order, in primary-key order (equal keys: in offset order).
+// Write is a Write entry before encoding: rows selected from batches whose columns are in schema
+// order. The entry's rows are sorted by primary key, and then by offset.
 type Write struct {
 	Header   Header
 	Batches  []Batch
-	Refs     []Ref             // the rows; fastest where they stand batch by batch and in the batch's order
-	Places   []uint32          // per ref: which row of the entry it is, each once; nil: the refs are in the entry's order
-	Segments []offsets.Segment // of at most 65,536 sources; none: rows without origin
-	Noted    bool              // the rows have no origin, the segments only say how far their sources have come (dead letters)
-	Segment  []uint16          // per row: its segment; unused when there are no segments, or Noted
-	Delta    []uint32          // per row: its offset less the segment's First
-	Op       Op                // of all rows, unless
-	Ops      []Op              // ... they differ: per row
+	Refs     []Ref             // the rows; fastest if sorted by batch and row
+	Places   []uint32          // permutation that maps each ref to its row in the entry; nil means the identity
+	Segments []offsets.Segment // at most 65,536; none if the rows have no origin
+	Noted    bool              // rows have no origin, and segments only record progress (dead letters)
+	Segment  []uint16          // per row: its segment; unused without segments, or if Noted
+	Delta    []uint32          // per row: its offset minus the segment's First
+	Op       Op                // the operation of all rows, if Ops is nil
+	Ops      []Op              // per row, if the operations differ
 
 	gathering gathering // scratch
 }
@@ -91,14 +91,14 @@ func AppendWrite(dst []byte, w *Write) []byte {
 		dst = pad(append(dst, BytesOf(w.Ops)...))
 	}
 	if len(dst) != w.prefix() {
-		panic("batch: columns are not where they were reckoned to be")
+		panic("batch: the columns do not start at their computed offset")
 	}
 	dst = w.appendPicked(dst, columns, end)
 	Seal(dst, w.Header)
 	return dst
 }
 
-// AppendRows appends b as a sealed entry of kind Rows: what a scan sends to another node.
+// AppendRows appends b as a sealed entry of kind Rows, which a scan sends to another node.
 func AppendRows(dst []byte, b *Batch, h Header) []byte {
 	h.Kind = KindRows
 	dst = Begin(dst)
@@ -110,7 +110,7 @@ func AppendRows(dst []byte, b *Batch, h Header) []byte {
 	return dst
 }
 
-// prefix is how many bytes of an entry are before its columns.
+// prefix returns the number of bytes that precede an entry's columns.
 func (w *Write) prefix() int {
 	n := HeaderSize + 16
 	for _, s := range w.Segments {
@@ -144,7 +144,7 @@ func appendSegments(dst []byte, segments []offsets.Segment) []byte {
 
 const directoryEntry = 32
 
-// appendColumns appends the directory and the buffers of each column as they are.
+// appendColumns appends the directory and each column's unchanged buffers.
 func appendColumns(dst []byte, columns []Column) []byte {
 	at := len(dst)
 	dst = append(dst, make([]byte, len(columns)*directoryEntry)...)
@@ -158,10 +158,10 @@ func appendColumns(dst []byte, columns []Column) []byte {
 	return append(dst, tail[:]...)
 }
 
-// columnsTail is zeros behind the columns.
+// columnsTail is the number of zero bytes after the columns.
 const columnsTail = 64
 
-// describe writes what a directory entry says of the column itself.
+// describe writes the column's id and type to a directory entry.
 func (c *Column) describe(d []byte) {
 	binary.LittleEndian.PutUint32(d, uint32(c.ID))
 	d[4], d[5], d[6] = byte(c.Type.Kind), c.Type.Precision, c.Type.Scale
@@ -179,7 +179,7 @@ func putValues(d []byte, at, length int) {
 
 func putOffsets(d []byte, at int) { binary.LittleEndian.PutUint32(d[24:], uint32(at-HeaderSize)) }
 
-// appendTo copies a column's buffers as they are.
+// appendTo appends a column's unchanged buffers.
 func (c *Column) appendTo(dst, d []byte) []byte {
 	if c.Nulls > 0 {
 		putNulls(d, c.Nulls, len(dst))

@@ -1,6 +1,6 @@
 package parquetin
 
-// Rows of a file, and nested values from their leaves.
+// Reads the rows of a file, and assembles nested values from their leaves.
 
 import (
 	"errors"
@@ -14,19 +14,19 @@ import (
 	pqschema "github.com/apache/arrow-go/v18/parquet/schema"
 )
 
-// File reads row group after row group, with a page of each column in memory. It does not read
+// File reads one row group at a time, with one page of each column in memory. It does not read
 // columns that are never taken.
 type File struct {
-	Names []string // of its columns
+	Names []string // the column names
 
 	file   *io.SectionReader
 	in     *pqfile.Reader
 	top    []*node
 	leaves []*leaf
 	group  int   // the current row group; -1 before the first
-	row    int64 // in it, from 1
-	rows   int64 // of it
-	read   int64 // rows of the file
+	row    int64 // current row in the group, from 1
+	rows   int64 // number of rows in the group
+	read   int64 // rows read from the file
 }
 
 // node is a column or a part of one.
@@ -34,13 +34,14 @@ type node struct {
 	pqschema.Node
 	definition, repetition int16 // the levels of a value that is present
 	children               []*node
-	leaves                 []*leaf // all below it, or itself
-	taken                  int64   // of a top node: rows of the current group that were consumed
+	leaves                 []*leaf // all leaves below it, or itself
+	taken                  int64   // for a top-level node: rows of the current group that were consumed
 }
 
 func (n *node) repeated() bool { return n.RepetitionType() == parquet.Repetitions.Repeated }
 
-// Open reads the footer. A file that is intact and cannot be read is errors.ErrUnsupported.
+// Open reads the footer. If the file is intact but unsupported, the error wraps
+// errors.ErrUnsupported.
 func Open(file *io.SectionReader) (*File, error) {
 	p := parquet.NewReaderProperties(nil)
 	p.BufferedStreamEnabled, p.BufferSize = true, bufferBytes
@@ -120,8 +121,9 @@ func (f *File) nextGroup() error {
 	return io.EOF
 }
 
-// Take returns the value of a column, once for each row. It is valid until Next. Take panics with an
-// error if the column is damaged, or with errors.ErrUnsupported if its type is not read.
+// Take returns a column's value in the current row, and may be called once per row. The value is
+// valid until Next. Take panics with an error if the column is damaged, or with
+// errors.ErrUnsupported if its type is not supported.
 func (f *File) Take(column int) (value any) {
 	for n := f.top[column]; n.taken < f.row; n.taken++ {
 		value = n.field()
@@ -129,8 +131,8 @@ func (f *File) Take(column int) (value any) {
 	return value
 }
 
-// field assembles the next value of a node from its leaves, by their definition and repetition
-// levels. That of a repeated node is a list.
+// field assembles a node's next value from its leaves, using their definition and repetition
+// levels. A repeated node yields a list.
 func (n *node) field() any {
 	first := n.leaves[0]
 	if first.definition() < n.definition {
@@ -164,7 +166,7 @@ func (n *node) value() any {
 		panic(unsupportedType(n.LogicalType()))
 	case pqschema.ListLogicalType:
 		list := inner.field().([]any)
-		if len(inner.children) == 1 && inner.Name() != "array" && inner.Name() != n.Name()+"_tuple" { // else a legacy list of two levels
+		if len(inner.children) == 1 && inner.Name() != "array" && inner.Name() != n.Name()+"_tuple" { // otherwise a legacy two-level list
 			for i, item := range list {
 				list[i] = item.(map[string]any)[inner.children[0].Name()]
 			}

@@ -40,12 +40,12 @@ type chunk struct {
 	read, readDeltas func() (levels int, err error)
 
 	pages      []page // data pages that are not completely decoded
-	at, levels int    // of the batch
-	values     []any  // of the batch that are not taken yet, without nulls
+	at, levels int    // position in the batch, and its length
+	values     []any  // the batch's remaining non-null values
 }
 
 type page struct {
-	levels   int // that are not decoded yet
+	levels   int // number not yet decoded
 	encoding format.Encoding
 }
 
@@ -107,7 +107,8 @@ var (
 //
 //   - DuckDB computes the deltas of 32-bit integers in 64 bits, which the 32-bit decoder rejects. The
 //     low halves of the 64-bit sums are right for all writers.
-//   - arrow-go has no delta decoder for bytes of a fixed length. They are encoded as other bytes are.
+//   - arrow-go has no delta decoder for fixed-length bytes, which are encoded like variable-length
+//     bytes.
 func deltaType(c *pqschema.Column) (format.Encoding, *pqschema.PrimitiveNode) {
 	switch c.PhysicalType() {
 	case parquet.Types.Int32:
@@ -138,8 +139,8 @@ func (l *leaf) open() error {
 	return nil
 }
 
-// decoder reads pages as a column. It takes a page only when it is called after the end of its last
-// one, so two decoders can share the pages.
+// decoder decodes pages as the column as. It fetches a page only when it is called after finishing
+// the previous one, so two decoders can share a page reader.
 func (l *leaf) decoder(as *pqschema.Column, pages pqfile.PageReader) func() (int, error) {
 	//lint:ignore SA1019 Nothing else decodes pages as another type. It is safe with the file's own buffer pool.
 	switch r := pqfile.NewColumnReader(as, pages, memory.DefaultAllocator, l.file.in.BufferPool()).(type) {

@@ -21,7 +21,7 @@ import (
 	"nyala/store/schema"
 )
 
-// LocalTime is a time that names no zone.
+// LocalTime is a time without a time zone.
 type LocalTime time.Time
 
 // AppendText implements encoding.TextAppender.
@@ -32,18 +32,18 @@ func (t LocalTime) AppendText(b []byte) ([]byte, error) {
 // MarshalText implements encoding.TextMarshaler.
 func (t LocalTime) MarshalText() ([]byte, error) { return t.AppendText(nil) }
 
-// UUIDText writes 16 bytes as a UUID.
+// UUIDText formats 16 bytes as a UUID.
 func UUIDText(v []byte) string {
 	return string(schema.AppendText(nil, schema.Type{Kind: schema.UUID}, schema.Value{Bytes: v}))
 }
 
-// DateText writes days since 1970 as a date.
+// DateText formats days since 1970 as a date.
 func DateText(days int64) string { return time.Unix(days*24*60*60, 0).UTC().Format(time.DateOnly) }
 
-// scaleMax is above that of any decimal of 256 bits.
+// scaleMax exceeds the scale of any 256-bit decimal.
 const scaleMax = 80
 
-// DecimalText writes a decimal with all its places.
+// DecimalText formats a decimal with all its fractional digits.
 func DecimalText(unscaled *big.Int, scale int) json.Number {
 	digits, negative := strings.CutPrefix(unscaled.String(), "-")
 	if scale < 0 || scale > scaleMax {

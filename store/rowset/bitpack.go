@@ -1,15 +1,14 @@
 package rowset
 
-// Integers of the same number of bits.
+// Bit-packed integers.
 
 import (
 	"encoding/binary"
 	"math/bits"
 )
 
-// packed is a list of unsigned integers of the same number of bits, 0 to 64, one behind the other
-// from the lowest bit on. Any of them can be read without the others: 16 bytes behind the last must
-// be readable.
+// packed is a list of unsigned integers of one width, 0 to 64 bits, packed from the least
+// significant bit. It allows random access. The 16 bytes after the last value must be readable.
 type packed struct {
 	data  []byte
 	width uint
@@ -17,10 +16,10 @@ type packed struct {
 
 const packedSlack = 16
 
-// packedBytes is the length of n integers of width bits.
+// packedBytes returns the size of n integers of width bits.
 func packedBytes(n int, width uint) int { return (n*int(width) + 7) / 8 }
 
-// appendPacked appends values; those behind width bits must be zero.
+// appendPacked appends values, each of which must fit in width bits.
 func appendPacked(dst []byte, values []uint64, width uint) []byte {
 	if width == 0 {
 		return dst
@@ -32,7 +31,7 @@ func appendPacked(dst []byte, values []uint64, width uint) []byte {
 		if held += width; held >= 64 {
 			dst = binary.LittleEndian.AppendUint64(dst, acc)
 			held -= 64
-			acc = v >> (width - held) // width-held bits of v went out; a shift by 64 gives 0
+			acc = v >> (width - held) // width-held bits of v were written; a shift by 64 yields 0
 		}
 	}
 	for ; held > 0; held -= min(8, held) {
@@ -42,7 +41,7 @@ func appendPacked(dst []byte, values []uint64, width uint) []byte {
 	return dst
 }
 
-// at is value i.
+// at returns value i.
 func (p packed) at(i int) uint64 {
 	if p.width == 0 {
 		return 0
@@ -56,5 +55,5 @@ func (p packed) at(i int) uint64 {
 	return v & (^uint64(0) >> (64 - p.width))
 }
 
-// widthOf is the number of bits that v takes.
+// widthOf returns the number of bits that v needs.
 func widthOf(v uint64) uint { return uint(bits.Len64(v)) }

@@ -1,6 +1,6 @@
 package rowset
 
-// Least and greatest values, cut so that they still bound.
+// Minimum and maximum values, and their truncation.
 
 import (
 	"bytes"
@@ -11,8 +11,8 @@ import (
 	"unsafe"
 )
 
-// boundLimit is the length to which bounds of bytes are cut: enough to tell URLs of one site apart,
-// and small beside the page that they speak of.
+// boundLimit is the length to which byte bounds are truncated. It is enough to distinguish the URLs
+// of one site, and small compared with a page.
 const boundLimit = 32
 
 // total32 and total64 map the bits of a float to an integer that sorts as the float does: NaN at
@@ -25,8 +25,8 @@ var (
 	inf64 = total64(math.Float64bits(math.Inf(1)))
 )
 
-// bounds returns the least and the greatest value of a span in Parquet's plain form; ok is false
-// where there are none: no values, or a NaN among them.
+// bounds returns the minimum and maximum of a span in Parquet's plain encoding. ok is false if the
+// span has no values or contains a NaN.
 func bounds(kind physical, s *span) (lo, hi []byte, ok bool) {
 	n := s.values()
 	if n == 0 {
@@ -80,7 +80,8 @@ func oneIf(b bool) byte {
 	return 0
 }
 
-// floatBounds gives none when there is a NaN. Parquet wants a zero bound as -0 below and +0 above.
+// floatBounds returns no bounds if there is a NaN. Parquet requires a zero minimum to be -0, and a
+// zero maximum +0.
 func floatBounds(v []uint32) (lo, hi []byte, ok bool) {
 	a, b := int32(math.MaxInt32), int32(math.MinInt32)
 	for _, x := range v {
@@ -134,9 +135,9 @@ func fixed16Bounds(data []byte) (lo, hi []byte) {
 	return append([]byte{}, data[a*16:a*16+16]...), append([]byte{}, data[b*16:b*16+16]...)
 }
 
-// bytesBounds compares by one word where it can: all values so far begin with the same prefix
-// bytes, and the 8 bytes behind them decide. A value without that prefix is a new bound and
-// shortens it; a tie of words compares in full.
+// bytesBounds compares a single word where possible: all values so far share a prefix, and the next
+// 8 bytes decide. A value without that prefix is a new bound, and shortens it. Equal words fall
+// back to a full comparison.
 func bytesBounds(s *span) (lo, hi []byte) {
 	p, off := unsafe.Pointer(unsafe.SliceData(s.data)), s.off
 	at := func(i int) []byte { return unsafe.Slice((*byte)(unsafe.Add(p, off[i])), off[i+1]-off[i]) }
@@ -166,19 +167,19 @@ func bytesBounds(s *span) (lo, hi []byte) {
 		}
 		for prefix = 0; prefix < min(len(lo), len(hi)) && lo[prefix] == hi[prefix]; prefix++ {
 		}
-		loWord = wordBehind(lo, prefix)
-		hiWord = wordBehind(hi, prefix)
+		loWord = wordAfter(lo, prefix)
+		hiWord = wordAfter(hi, prefix)
 	}
 	return lo, hi
 }
 
-// wordBehind is the word of v behind its first skip bytes; v is in a span.
-func wordBehind(v []byte, skip int) uint64 {
+// wordAfter returns the word of v after its first skip bytes. v must be part of a span.
+func wordAfter(v []byte, skip int) uint64 {
 	return load8(unsafe.Add(unsafe.Pointer(unsafe.SliceData(v)), skip), min(len(v)-skip, 8))
 }
 
-// cutBelow and cutAbove shorten bounds of bytes so that they still bound. Text is cut between
-// characters: readers check that a bound of text is valid UTF-8.
+// cutBelow and cutAbove truncate byte bounds so that they remain valid bounds. Text is cut at a
+// character boundary, because readers check that text bounds are valid UTF-8.
 func cutBelow(v []byte, text bool) []byte {
 	if len(v) <= boundLimit {
 		return v
@@ -194,7 +195,8 @@ func cutPoint(v []byte, text bool) int {
 	return n
 }
 
-// cutAbove raises the last byte or character that can be raised, and gives v itself where none can.
+// cutAbove increments the last byte or character that can be incremented. If there is none, it
+// returns v.
 func cutAbove(v []byte, text bool) []byte {
 	if len(v) <= boundLimit {
 		return v
@@ -211,11 +213,11 @@ func cutAbove(v []byte, text bool) []byte {
 		}
 		r, n := utf8.DecodeLastRune(cut)
 		if r == utf8.RuneError && n == 1 {
-			return v // not text after all
+			return v // not valid UTF-8
 		}
 		cut = cut[:len(cut)-n]
 		if r == 0xd7ff {
-			r = 0xdfff // the surrogates are no characters
+			r = 0xdfff // skip the surrogates
 		}
 		if r < utf8.MaxRune {
 			return utf8.AppendRune(append([]byte{}, cut...), r+1)

@@ -1,6 +1,6 @@
 package rowset
 
-// A column chunk: encodings, page cuts, dictionary or not.
+// Writes a column chunk: its encodings, page boundaries and dictionary.
 
 import (
 	"encoding/binary"
@@ -13,35 +13,35 @@ import (
 	"nyala/store/schema"
 )
 
-// The shape of a chunk. Replicas must write the same bytes, so these, like every decision below,
-// are constants or follow from rows by integer arithmetic alone.
+// Parameters of a chunk. Replicas must write identical bytes, so every decision in this file
+// depends only on constants and on integer arithmetic over the rows.
 const (
-	pageBytes    = 128 << 10 // of values, before encoding
-	keyPageBytes = 32 << 10  // of a key column: a lookup in Parquet reads little
-	dictRows     = 32 << 10  // rows of a page of dictionary ids
-	dictStep     = 2048      // rows taken into the dictionary at once
-	dictStepMax  = 1 << 20   // bytes taken at once
-	dictSample   = 4096      // values after which a dictionary must not be nearly all distinct
-	dictMax      = 1 << 20   // bytes of a dictionary; values beyond it are written without
-	dictValueMax = 4 << 10   // bytes of a value in it: a reader makes 8,192 rows of a few ids
+	pageBytes    = 128 << 10 // size of a page's values, before encoding
+	keyPageBytes = 32 << 10  // smaller for key columns, so that a lookup in Parquet reads little
+	dictRows     = 32 << 10  // rows per page of dictionary ids
+	dictStep     = 2048      // rows added to the dictionary at a time
+	dictStepMax  = 1 << 20   // bytes added at a time
+	dictSample   = 4096      // after this many values, a dictionary is abandoned if nearly all are distinct
+	dictMax      = 1 << 20   // maximum dictionary size; later values are written without it
+	dictValueMax = 4 << 10   // maximum size of one value, because a reader expands a few ids into 8,192 rows
 	bitPageRows  = 1 << 20
 )
 
-// columnPlan says how a column is written.
+// columnPlan defines how a column is written.
 type columnPlan struct {
 	column    schema.Column
 	kind      physical
-	encoding  format.Encoding // of values that no dictionary holds
-	dict      bool            // try a dictionary; it is given up where it does not pay
+	encoding  format.Encoding // for values that are not dictionary-encoded
+	dict      bool            // try a dictionary, and abandon it if it does not pay off
 	text      bool            // bounds must be valid UTF-8
 	pageBytes int
 
-	dictAlways bool // keep the dictionary even where it does not pay
+	dictAlways bool // keep the dictionary even if it does not pay off
 }
 
-// planColumns chooses by LIMITS: integers DELTA_BINARY_PACKED, text DELTA_LENGTH_BYTE_ARRAY, the
-// rest PLAIN, and a dictionary tried on everything but bools and integers of the key, whose deltas
-// are smaller.
+// planColumns chooses the encodings: DELTA_BINARY_PACKED for integers, DELTA_LENGTH_BYTE_ARRAY for
+// text, and PLAIN otherwise. It tries a dictionary for everything except bools and integer key
+// columns, whose deltas are smaller.
 func planColumns(s *schema.Schema) []columnPlan {
 	plans := make([]columnPlan, len(s.Columns))
 	for i, c := range s.Columns {
@@ -66,7 +66,7 @@ func planColumns(s *schema.Schema) []columnPlan {
 	return plans
 }
 
-// writtenChunk is a column chunk in the making.
+// writtenChunk is a column chunk that is being written.
 type writtenChunk struct {
 	plan *columnPlan
 	meta format.ColumnMetaData
@@ -75,15 +75,15 @@ type writtenChunk struct {
 	sums []uint32 // CRC32C of each page in file order
 
 	rows    int64
-	hold    bool // pages wait until the dictionary that goes before them is complete
+	hold    bool // buffer pages until the dictionary that precedes them is complete
 	literal bool // entropy-code literals, see hexText
 	probed  bool // literal has been decided
-	noIndex bool // a page with values has no bounds: then the chunk has none, and no column index
+	noIndex bool // a non-null page has no bounds, so the chunk has no bounds or column index
 	lo, hi  []byte
 	counts  [format.ByteStreamSplit + 1]int32 // pages by encoding
 
 	ascending, descending bool
-	last                  [2][]byte // bounds of the page before
+	last                  [2][]byte // bounds of the previous page
 	hasLast               bool
 }
 
@@ -110,7 +110,7 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	return c
 }
 
-// pageRows is the most rows of a page that is not of ids.
+// pageRows returns the maximum number of rows in a page that is not dictionary-encoded.
 func (p *columnPlan) pageRows() int {
 	switch p.kind {
 	case physBool:
@@ -121,11 +121,11 @@ func (p *columnPlan) pageRows() int {
 	return p.pageBytes / p.kind.width()
 }
 
-// plainPage encodes a span without a dictionary. The Encode functions of parquet-go overwrite their
-// destination; text is written as its encoded lengths and then its bytes where they are.
+// plainPage encodes a span without a dictionary. parquet-go's Encode functions overwrite their
+// destination. For text, only the lengths are encoded, and the bytes are appended unchanged.
 func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 	n := s.values()
-	body, behind := s.data, []byte(nil)
+	body, text := s.data, []byte(nil)
 	switch e := c.plan.encoding; {
 	case e == format.DeltaBinaryPacked && c.plan.kind == physInt64:
 		w.body, _ = w.deltaInts.EncodeInt64(w.body, view[int64](s.data))
@@ -138,7 +138,7 @@ func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 			s.off = []uint32{0}
 		}
 		w.body, _ = w.deltaBytes.EncodeByteArray(w.body, nil, s.off)
-		body, behind = w.body, s.data
+		body, text = w.body, s.data
 		c.meta.SizeStatistics.UnencodedByteArrayDataBytes += int64(len(s.data))
 		if !c.probed && len(s.data) > 0 {
 			c.literal, c.probed = hexText(s.data), true
@@ -149,16 +149,17 @@ func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 	if c.plan.column.Nullable {
 		w.levels = appendLevels(w.levels, s.rows, s.nulls, s.valid)
 	}
-	if len(behind) > 0 {
-		w.body = append(body, behind...)
+	if len(text) > 0 {
+		w.body = append(body, text...)
 		body = w.body
 	}
 	w.putPage(c, c.plan.encoding, s.rows, s.nulls, body)
 	c.index(s.rows, s.nulls, lo, hi, ok)
 }
 
-// hexText tells text of hexadecimal digits, dashes and the like: zstd's fastest level finds no
-// matches there and would leave it as it is, though its literals need half the bits.
+// hexText reports whether text uses a small alphabet, such as hexadecimal digits and dashes. zstd's
+// fastest level finds no matches in such text and would leave it uncompressed, although entropy
+// coding halves it.
 func hexText(data []byte) bool {
 	const sample, few = 16 << 10, 24
 	var seen [4]uint64
@@ -172,8 +173,8 @@ func hexText(data []byte) bool {
 	return n <= few
 }
 
-// dictPages writes pages of ids, to be held, until the rows end or the dictionary is full; it
-// returns the next row, or 0 if there is to be no dictionary at all.
+// dictPages buffers pages of ids until the rows end or the dictionary is full. It returns the next
+// row, or 0 if the chunk should have no dictionary.
 func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	w.dict.reset()
 	w.held, c.hold = w.held[:0], true
@@ -205,20 +206,20 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	return n
 }
 
-// dictTally is what has gone into a chunk's dictionary so far.
+// dictTally summarizes the values that were added to a chunk's dictionary.
 type dictTally struct {
 	values int
-	plain  int  // bytes of them without a dictionary
-	full   bool // no more may go in
+	plain  int  // their size without a dictionary
+	full   bool // the dictionary accepts no more
 	futile bool // nearly all are distinct
 }
 
-// pays asks whether a dictionary of so many bytes and values saves a fifth.
+// pays reports whether a dictionary of this size and number of values saves at least a fifth.
 func (t *dictTally) pays(size, n int) bool {
 	return !t.futile && n > 0 && size+t.values*bits.Len(uint(n))/8 <= t.plain*4/5
 }
 
-// takeIDs fills w.ids and w.valid with a page of rows from at on.
+// takeIDs fills w.ids and w.valid with one page of rows, starting at row at.
 func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page uint32) (rows, nulls int) {
 	w.ids, w.valid = w.ids[:0], w.valid[:0]
 	for rows < dictRows && at+rows < n && !t.full {
@@ -242,8 +243,8 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page u
 	return rows, nulls
 }
 
-// putDictionary writes the dictionary page and then the pages held for it. A dictionary page has no
-// flag that says it is not compressed, so it always is.
+// putDictionary writes the dictionary page, followed by the buffered pages. A dictionary page is
+// always compressed, because it has no flag to say otherwise.
 func (w *parquetWriter) putDictionary(c *writtenChunk) {
 	w.body = w.dict.appendPlain(w.body[:0], c.plan.kind)
 	body := w.body
@@ -303,7 +304,7 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, rows, null
 }
 
 // index adds a page's bounds to the column index and the chunk's statistics. An empty bound must be
-// an empty slice: nil is left out.
+// an empty slice, because nil is omitted.
 func (c *writtenChunk) index(rows, nulls int, lo, hi []byte, ok bool) {
 	x := &c.cix
 	x.NullPages, x.NullCounts = append(x.NullPages, rows == nulls), append(x.NullCounts, int64(nulls))
@@ -359,7 +360,7 @@ func (c *writtenChunk) finish() {
 	}
 }
 
-// appendBits appends a span's validity behind the first rows bits of dst.
+// appendBits appends a span's validity bits after the first rows bits of dst.
 func appendBits(dst []byte, rows int, s *span) []byte {
 	dst = append(dst, make([]byte, (rows+s.rows+7)/8-len(dst))...)
 	if rows&7 == 0 && s.valid != nil {
@@ -376,8 +377,8 @@ func appendBits(dst []byte, rows int, s *span) []byte {
 	return dst
 }
 
-// appendLevels writes definition levels, one bit a row, in the RLE and bit-packing hybrid: runs of
-// 64 and more equal bits as runs, the rest packed.
+// appendLevels writes one-bit definition levels in the RLE/bit-packing hybrid. Runs of 64 or more
+// equal bits are run-length encoded, and the rest is bit-packed.
 func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 	if nulls == 0 || nulls == rows {
 		return append(binary.AppendUvarint(dst, uint64(rows)<<1), oneIf(nulls == 0))
@@ -401,6 +402,6 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 		}
 		i = max(j, i+1)
 	}
-	pack(len(v)) // bits behind the last row are zero in every bitmap of a source
+	pack(len(v)) // a source's bitmaps are zero after the last row
 	return dst
 }

@@ -9,11 +9,11 @@ import (
 	"nyala/store/schema"
 )
 
-// cursorPages is how many decoded pages the cursor of a scan keeps: it takes its chunks so that no
-// column has more in one.
+// cursorPages is the number of decoded pages that a scan's cursor caches. A scan sizes its batches
+// so that no column spans more.
 const cursorPages = 4
 
-// readAhead is how many bytes of pages that lie one behind the other are read at once.
+// readAhead is the maximum number of bytes of consecutive pages to read at once.
 const readAhead = 512 << 10
 
 // cursor reads the pages of one column.
@@ -21,39 +21,39 @@ type cursor struct {
 	file     *parquetFile
 	position int
 	tools    *pageTools
-	group    int // whose dictionary and pages these are; -1: none
+	group    int // the current row group, or -1
 	chunk    *columnChunk
-	dict     *batch.Column // nil: not read
-	slots    []cursorSlot  // for the pages decoded last
-	buf      []byte        // read ahead
+	dict     *batch.Column // nil until it is read
+	slots    []cursorSlot  // the most recently decoded pages
+	buf      []byte        // read-ahead buffer
 	bufOff   int64
 }
 
 type cursorSlot struct {
-	index   int // of the page, -1: none
+	index   int // the page's index, or -1
 	decoder *pageDecoder
 	page    page
 }
 
-// newCursor makes a cursor that keeps that many decoded pages.
+// newCursor returns a cursor that caches this many decoded pages.
 func newCursor(f *parquetFile, position int, tools *pageTools, pages int) *cursor {
 	c := &cursor{file: f, tools: tools, slots: make([]cursorSlot, pages)}
 	for i := range c.slots {
 		c.slots[i].decoder = &pageDecoder{pageTools: tools}
 	}
-	c.point(position)
+	c.retarget(position)
 	return c
 }
 
-// point makes it a cursor of another column, with the buffers that it has.
-func (c *cursor) point(position int) {
+// retarget switches the cursor to another column, reusing its buffers.
+func (c *cursor) retarget(position int) {
 	c.position, c.group = position, -1
 	for i := range c.slots {
-		c.slots[i].decoder.point(c.file.schema.Columns[position])
+		c.slots[i].decoder.retarget(c.file.schema.Columns[position])
 	}
 }
 
-// enter makes g the group that page reads from.
+// enter switches to row group g.
 func (c *cursor) enter(g int) {
 	if c.group == g {
 		return
@@ -64,7 +64,7 @@ func (c *cursor) enter(g int) {
 	}
 }
 
-// find is the page that holds row, counted from the group's first.
+// find returns the page that contains row, which is relative to the row group.
 func (c *cursor) find(row int) int {
 	lo, hi := 0, len(c.chunk.pages)-1
 	for lo < hi {
@@ -78,18 +78,18 @@ func (c *cursor) find(row int) int {
 	return lo
 }
 
-// chunkName begins an error about the present column chunk.
+// chunkName returns the prefix of errors about the current column chunk.
 func (c *cursor) chunkName() string {
 	return fmt.Sprintf("rowset: %s: row group %d: column %s", c.file.name, c.group, c.file.schema.Columns[c.position].Name)
 }
 
-// pageName begins an error about a page of it.
+// pageName returns the prefix of errors about page i.
 func (c *cursor) pageName(i int) string {
 	return fmt.Sprintf("%s: page %d at %d", c.chunkName(), i, c.chunk.pages[i].Offset)
 }
 
-// page decodes page i, or finds it decoded; pages that begin before row until may be read with it.
-// The result lives until as many others have been asked for as the cursor keeps.
+// page returns page i, decoding it unless it is cached. Pages that start before row until may be
+// read ahead. The result is valid until its cache slot is reused.
 func (c *cursor) page(i, until int) (*page, error) {
 	s := &c.slots[i%len(c.slots)]
 	if s.index == i {
@@ -140,7 +140,7 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 	return nil
 }
 
-// bytes reads page i, and with it what lies behind.
+// bytes returns the raw bytes of page i, and reads ahead.
 func (c *cursor) bytes(i, until int) ([]byte, error) {
 	l := &c.chunk.pages[i]
 	from, to := l.Offset, l.Offset+int64(l.CompressedPageSize)
@@ -173,7 +173,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 		return nil, corrupt("got none, want one for the ids in the page")
 	}
 	if size < 1 || size > pageSizeMax || off < int64(len(parquetMagic)) {
-		return nil, corrupt("got %d bytes at %d, want 1 to %d in front of the column's pages", size, off, pageSizeMax)
+		return nil, corrupt("got %d bytes at %d, want 1 to %d before the column's pages", size, off, pageSizeMax)
 	}
 	use := func(b []byte) (err error) {
 		d := newPageDecoder(c.tools, c.file.schema.Columns[c.position])
@@ -193,7 +193,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 	return c.dict, nil
 }
 
-// columnOut is a column of an answer in the making.
+// columnOut builds one column of a scan's result.
 type columnOut struct {
 	column  schema.Column
 	rows    int
@@ -220,8 +220,8 @@ func (o *columnOut) view() batch.Column {
 	return batch.Column{ID: o.column.ID, Type: o.column.Type, Rows: o.rows, Nulls: o.nulls, Valid: o.valid, Values: o.values, Offsets: o.offsets}
 }
 
-// take appends the given rows of a page, counted from its first row, ascending; total is how many
-// rows there will be.
+// take appends the given rows of a page, which are ascending and relative to the page. total is the
+// final number of rows.
 func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) {
 	if p.col.Nulls > 0 || o.nulls > 0 {
 		o.takeValid(p, rows, total)
@@ -237,7 +237,7 @@ func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) 
 			o.values[(o.rows+i)>>3] |= bit(from.Values, int(r)) << ((o.rows + i) & 7)
 		}
 	case schema.Bytes:
-		if o.rows == 0 && from.Rows > 0 { // the mean of the first page, and a quarter: values then seldom move
+		if o.rows == 0 && from.Rows > 0 { // reserve the first page's mean size plus a quarter, so values rarely move
 			o.values = make([]byte, 0, total*(len(from.Values)/from.Rows+1)*5/4+slack)
 		}
 		o.takeBytes(from, p, ids, rows)

@@ -9,7 +9,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// small is a rowset of a few KiB with nulls, dictionaries, text and two row groups.
+// small writes a rowset of a few KiB with nulls, dictionaries, text and two row groups.
 func small(t testing.TB, fsys vfs.FS, base string) {
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Columns: []schema.Column{
 		{ID: 1, Name: "key_string", Type: schema.Type{Kind: schema.String}},
@@ -35,8 +35,8 @@ func put(t testing.TB, fsys vfs.FS, name string, data []byte) {
 	}
 }
 
-// checkWrongBounds moves each bound of the first page of each column onto the other bound. Readers would
-// skip rows by such an index, and no checksum knows: Verify must.
+// checkWrongBounds replaces each bound of each column's first page with the other bound. Readers
+// would wrongly skip rows, and no checksum detects it, so Verify must.
 func checkWrongBounds(t *testing.T, fsys vfs.FS, base string) {
 	t.Helper()
 	r := open(t, fsys, base)
@@ -90,8 +90,8 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// TestCutFiles shortens and lengthens each file: Open must refuse.
-func TestCutFiles(t *testing.T) {
+// TestOpenRejectsResizedFiles truncates and extends each file. Open must reject it.
+func TestOpenRejectsResizedFiles(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	for _, suffix := range []string{ParquetSuffix, KeysSuffix} {
@@ -119,7 +119,7 @@ func TestSwappedFiles(t *testing.T) {
 	s := eventSchema()
 	rows := eventRows(t, 500, 100)
 	write(t, fsys, "1", s, rows, Options{})
-	rows.Batches[2].Columns[8].Values[16] ^= 1 // another duration
+	rows.Batches[2].Columns[8].Values[16] ^= 1 // a different duration
 	write(t, fsys, "2", s, rows, Options{})
 	keys, err := vfs.ReadFile(fsys, "2"+KeysSuffix)
 	if err != nil {
@@ -131,7 +131,7 @@ func TestSwappedFiles(t *testing.T) {
 	}
 }
 
-// TestDiskErrors returns the disk's error at every call, from writing and from reading.
+// TestDiskErrors injects a disk error at every call, while writing and while reading.
 func TestDiskErrors(t *testing.T) {
 	s, rows := eventSchema(), eventRows(t, 3000, 1000)
 	for i := range 40 {
@@ -166,8 +166,8 @@ func TestDiskErrors(t *testing.T) {
 	}
 }
 
-// failing is a file system whose calls fail by rule; vfs.Faulty has more, this counts reads and
-// writes alike.
+// failing is a file system that injects errors. Unlike vfs.Faulty, it counts reads and writes
+// together.
 type failing struct {
 	vfs.FS
 	fail func() error
@@ -215,7 +215,7 @@ func (f failingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// FuzzOpen reads hostile bytes as both files: no panic, no endless loop.
+// FuzzOpen opens arbitrary bytes as both files, which must not panic or hang.
 func FuzzOpen(f *testing.F) {
 	fsys := vfs.NewMem()
 	small(f, fsys, "1")

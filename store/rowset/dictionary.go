@@ -1,6 +1,6 @@
 package rowset
 
-// Ids for values in the order of first sight.
+// Assigns dictionary ids to values in order of first appearance.
 
 import (
 	"encoding/binary"
@@ -10,26 +10,25 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// dictionary gives values ids in the order of first sight. It is an open-addressing table whose
-// slots hold the first and the last 8 bytes of a value and its length, so that a value of up to 16
-// bytes is decided without a look at the value itself; a Go map of strings costs twice as much. Of
-// a longer value the hash takes the place of the last bytes: addresses of pages begin and end
-// alike.
+// dictionary assigns ids to values in order of first appearance. It is an open-addressing table
+// whose slots hold a value's length and its first and last 8 bytes, so values of up to 16 bytes are
+// compared without being loaded. A Go map of strings costs twice as much. For longer values, a hash
+// replaces the last bytes, because URLs often share both prefix and suffix.
 type dictionary struct {
 	slots []dictSlot
 	mask  uint64
 	n     int
 	data  []byte
 	off   []uint32
-	seen  []uint32 // by id: the last page that held it, for the page's bounds
+	seen  []uint32 // by id: the last page that contained it, for the page's bounds
 
-	pageData []byte // the values of a page, side by side
+	pageData []byte // a page's distinct values, concatenated
 	pageOff  []uint32
 }
 
 type dictSlot struct {
-	head, tail uint64 // tail: the hash of a value of more than 16 bytes
-	id         uint32 // id+1; 0: free
+	head, tail uint64 // tail is the hash if the value exceeds 16 bytes
+	id         uint32 // id+1, or 0 if the slot is empty
 	length     uint32
 }
 
@@ -50,7 +49,7 @@ func dictHash(head, tail uint64, length int) uint64 {
 
 func (d *dictionary) at(id int) []byte { return d.data[d.off[id]:d.off[id+1]] }
 
-// size is what the dictionary takes in a file, before compression.
+// size returns the dictionary's encoded size before compression.
 func (d *dictionary) size(kind physical) int {
 	if kind == physBytes {
 		return len(d.data) + 4*d.n
@@ -94,7 +93,7 @@ func (d *dictionary) double() {
 	}
 }
 
-// appendIDs appends the ids of a span's values; page marks them as seen there.
+// appendIDs appends the ids of a span's values, and marks them as seen in page.
 func (d *dictionary) appendIDs(dst []int32, kind physical, s *span, page uint32) []int32 {
 	switch kind {
 	case physInt32, physFloat:
@@ -133,7 +132,7 @@ func (d *dictionary) appendIDs(dst []int32, kind physical, s *span, page uint32)
 	return dst
 }
 
-// pageSpan is the distinct values seen in a page, as a span.
+// pageSpan returns a span of the distinct values in a page.
 func (d *dictionary) pageSpan(page uint32) span {
 	d.pageData, d.pageOff = d.pageData[:0], append(d.pageOff[:0], 0)
 	for id, p := range d.seen {

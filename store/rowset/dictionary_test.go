@@ -9,8 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// TestDictionaryPays writes values of which some are equal: there is a dictionary where that, with
-// the ids, takes at most four fifths of the values.
+// A dictionary is used if it and its ids take at most four fifths of the plain values' size.
 func TestDictionaryPays(t *testing.T) {
 	for _, c := range []struct {
 		kind           schema.Kind

@@ -5,8 +5,7 @@
 //     schema is known only at run time, the package has its own column chunk writer on top of
 //     parquet-go's exported encodings. The file is read in typed pages, never row by row.
 //   - N.keys contains what Parquet cannot: a Bloom filter, the encoded primary keys for point
-//     lookups, each row's insert time (its "birth" in the code), and the checksums of the Parquet
-//     file.
+//     lookups, each row's insert time, and the checksums of the Parquet file.
 //
 // Both files are deterministic: their bytes depend only on the rows, not on the batching or the
 // processor. Replicas with the same rows therefore write identical files, and can compare hashes.
@@ -76,6 +75,6 @@
 //	section 0, bloom: blocks of 32 bytes, split block Bloom filter of Parquet, xxHash64 of the encoded key
 //	section 1, index: the first key and the position of each key block, see keysWriter.appendIndex
 //	section 2, blocks: see keyBlock; each block carries its own CRC32C in the index
-//	section 3, births: see births, birthList
+//	section 3, insert times: see insertTimes, insertTimeList
 //	section 4, pages: 8 bytes, where the pages of the Parquet file end; CRC32C of every page in its order; CRC32C of the rest
 package rowset

@@ -1,6 +1,6 @@
 package rowset
 
-// What errors say: where it is wrong, what was got and what is wanted.
+// Tests that errors name the location, the actual value and the expected one.
 
 import (
 	"encoding/binary"
@@ -12,7 +12,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// wantError looks for a part of what an error says.
+// wantError checks that an error contains want.
 func wantError(t *testing.T, err error, want string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), want) {
@@ -20,8 +20,8 @@ func wantError(t *testing.T, err error, want string) {
 	}
 }
 
-// says checks the form of an error about a damaged part. The cause that a library gives may stand in
-// the place of what was got and wanted.
+// says checks the form of an error about a damaged part. A library's error may replace the actual
+// and expected values.
 func says(t *testing.T, err error, begin string) {
 	t.Helper()
 	text := err.Error()
@@ -40,8 +40,8 @@ func flipped(data []byte, try func()) {
 	}
 }
 
-// TestWordsOfErrors damages a rowset in ways that differ, and reads the whole error.
-func TestWordsOfErrors(t *testing.T) {
+// TestDamageErrorTexts damages a rowset in several ways, and checks the complete error text.
+func TestDamageErrorTexts(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	contents := map[string][]byte{}
@@ -76,8 +76,8 @@ func TestWordsOfErrors(t *testing.T) {
 	}
 }
 
-// TestWordsOfExports flips bits of an exported file, whose footer has no checksum.
-func TestWordsOfExports(t *testing.T) {
+// TestExportErrorTexts flips bits of an exported file, whose footer has no checksum.
+func TestExportErrorTexts(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	data, err := vfs.ReadFile(fsys, "1"+ParquetSuffix)
@@ -97,9 +97,9 @@ func TestWordsOfExports(t *testing.T) {
 	}
 }
 
-// TestWordsBehindChecksums flips bits where a checksum was made of the damaged bytes, as if they had
-// been written so.
-func TestWordsBehindChecksums(t *testing.T) {
+// TestErrorTextsWithValidChecksums flips bits and recomputes the checksums, as if the writer had
+// produced the damage.
+func TestErrorTextsWithValidChecksums(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	r, err := Open(fsys, "1")

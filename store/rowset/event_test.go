@@ -28,8 +28,8 @@ func eventSchema() *schema.Schema {
 
 var eventCountries = []string{"CN", "IN", "ID", "US", "DE", "FR", "ES", "BR", "RU", "VN", "TH", "PH", "MX", "GB", "IT", "PL", "JP", "KR", "TR", "EG"}
 
-// eventRows makes n events of one tablet out of four in key-sorted batches of size rows, and their
-// order. Every batch is born 8 ms behind the one before.
+// eventRows generates n events for one of four tablets, in key-sorted batches of size rows, and
+// their order. The batches' insert times are 8 ms apart.
 func eventRows(t testing.TB, n, size int) *Rows {
 	r := rand.New(rand.NewPCG(1, 7))
 	s := eventSchema()
@@ -73,7 +73,7 @@ func appendEvent(b *batch.Builder, r *rand.Rand, now, id int64) {
 	c[10].AppendBool(r.IntN(100) > 3)
 }
 
-// gathered is the rows of b in the given order, in a log entry's form.
+// gathered returns the rows of b in the given order, encoded as a log entry.
 func gathered(t testing.TB, s *schema.Schema, b *batch.Batch, order []uint32) *batch.Batch {
 	out := batch.NewBuilder(s.Columns, b.Rows)
 	for _, i := range order {

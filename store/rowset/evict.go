@@ -1,6 +1,6 @@
 package rowset
 
-// Gives up the memory of N.keys, and reads blocks, filter and births from the file, or all of it again.
+// Evicts N.keys from memory, reads its parts from the file on demand, and reloads it.
 
 import (
 	"encoding/binary"
@@ -13,10 +13,11 @@ import (
 	"github.com/parquet-go/parquet-go/bloom"
 )
 
-// Evict gives up the memory of keys, births and, if filter is true, the Bloom filter, and returns
-// how many bytes that was. Lookups then read a block of keys from the file for each key that passes
-// the filter, or for each if that is evicted, too; a scan of the past reads the births. Evict,
-// LoadFilter and UseKeys must not run at the same time; all else may.
+// Evict frees the keys, the insert times and, if filter is true, the Bloom filter. It returns the
+// number of bytes freed. Lookups then read a key block from the file for each key that passes the
+// filter, or for every key if the filter is evicted too. Scans of earlier times read the insert
+// times. Evict, LoadFilter and UseKeys must not run concurrently with each other, but may with all
+// other methods.
 func (r *RowSet) Evict(filter bool) (freed int64) {
 	k := r.keys.Load()
 	if k.blocks == nil && (k.filter == nil || !filter) {
@@ -24,26 +25,26 @@ func (r *RowSet) Evict(filter bool) (freed int64) {
 	}
 	e := *k
 	e.blocks, e.blocksRead = nil, new(atomic.Int64)
-	e.births = &births{table: k.births.table, rows: k.births.rows}
+	e.insertTimes = &insertTimes{table: k.insertTimes.table, rows: k.insertTimes.rows}
 	e.entries, e.firsts, e.lo, e.hi = slices.Clone(k.entries), slices.Clone(k.firsts), slices.Clone(k.lo), slices.Clone(k.hi)
 	switch {
 	case filter:
 		e.filter = nil
-	case k.blocks != nil: // it lies in memory that is to be given up
+	case k.blocks != nil: // the filter aliases the memory that is being freed
 		e.filter = slices.Clone(k.filter)
 	}
 	r.keys.Store(&e)
 	return k.memoryBytes() - e.memoryBytes()
 }
 
-// Evicted tells whether keys and births are read from the file, and whether the filter would be.
+// Evicted reports whether the keys and insert times are evicted, and whether the filter is.
 func (r *RowSet) Evicted() (keys, filter bool) {
 	k := r.keys.Load()
 	return k.blocks == nil, k.filter == nil
 }
 
-// LoadFilter has the Bloom filter in memory again, for who is about to ask for many keys, and
-// returns how many bytes that took.
+// LoadFilter reloads the Bloom filter ahead of many lookups, and returns the number of bytes
+// allocated.
 func (r *RowSet) LoadFilter() (taken int64, err error) {
 	k := r.keys.Load()
 	if k.filter != nil {
@@ -59,17 +60,17 @@ func (r *RowSet) LoadFilter() (taken int64, err error) {
 	return f.memoryBytes() - k.memoryBytes(), nil
 }
 
-// KeysMissed tells whether as many blocks were read from the file since the keys were evicted as it
-// has. By then it would have cost no more to read all of it. size is what that takes of memory.
+// KeysMissed reports whether the block reads since eviction have reached the file's number of
+// blocks, so that reloading it would have cost no more. size is the memory that a reload needs.
 func (r *RowSet) KeysMissed() (size int64, missed bool) {
 	k := r.keys.Load()
 	return k.size, k.blocks == nil && k.blocksRead.Load() >= int64(k.count)
 }
 
-// Keys is a keys file that was read again, and is not in use yet.
+// Keys is a reloaded key file that is not in use yet.
 type Keys struct{ file *keysFile }
 
-// ReadKeys reads and checks all of the keys file. That takes a while, so UseKeys is a step of its own.
+// ReadKeys reads and verifies the entire key file. It is slow, and therefore separate from UseKeys.
 func (r *RowSet) ReadKeys() (Keys, error) {
 	old := r.keys.Load()
 	k := &keysFile{sharedFile: old.sharedFile, sum: old.sum}
@@ -89,40 +90,40 @@ func (r *RowSet) ReadKeys() (Keys, error) {
 	return Keys{k}, nil
 }
 
-// UseKeys undoes Evict, and returns how many bytes that took.
+// UseKeys undoes Evict, and returns the increase in memory use.
 func (r *RowSet) UseKeys(k Keys) (taken int64) {
 	return k.file.memoryBytes() - r.keys.Swap(k.file).memoryBytes()
 }
 
-// memoryBytes is about what is held.
+// memoryBytes estimates the memory in use.
 func (k *keysFile) memoryBytes() int64 {
-	n := 8 * int64(len(k.births.table))
+	n := 8 * int64(len(k.insertTimes.table))
 	if k.blocks != nil {
 		return n + k.size
 	}
 	return n + int64(len(k.entries)+len(k.firsts)+len(k.lo)+len(k.hi)+4*len(k.sums)+len(k.filter)*bloom.BlockSize)
 }
 
-// mayContain tells whether a key of that hash can be here.
+// mayContain reports whether a key with this hash may be present.
 func (k *keysFile) mayContain(hash uint64) bool { return k.filter == nil || k.filter.Check(hash) }
 
-// allBirths are the births with the ids of rows.
-func (k *keysFile) allBirths() (*births, error) {
+// allInsertTimes returns the insert times with their per-row ids, reading them if they are evicted.
+func (k *keysFile) allInsertTimes() (*insertTimes, error) {
 	if k.blocks != nil {
-		return k.births, nil
+		return k.insertTimes, nil
 	}
-	b, err := k.section(sectionBirths)
+	b, err := k.section(sectionInsertTimes)
 	if err != nil {
 		return nil, err
 	}
-	all, err := parseBirths(b, k.rows)
+	all, err := parseInsertTimes(b, k.rows)
 	if err != nil {
-		return nil, fmt.Errorf("rowset: %s: births at %d: %w", k.name, k.sections[sectionBirths].off, err)
+		return nil, fmt.Errorf("rowset: %s: insert times at %d: %w", k.name, k.sections[sectionInsertTimes].off, err)
 	}
 	return all, nil
 }
 
-// check compares the bytes of a section, with the zeros behind it, with its sum.
+// check verifies the checksum of a section and its padding.
 func (s *section) check(padded []byte) error {
 	if got := crc32.Checksum(padded, castagnoli); got != s.crc {
 		return corrupt("%d bytes at %d: got crc %08x, want %08x", s.size, s.off, got, s.crc)
@@ -130,7 +131,7 @@ func (s *section) check(padded []byte) error {
 	return nil
 }
 
-// section reads a section from the file, with packedSlack bytes behind it.
+// section reads a section from the file, with packedSlack bytes of spare capacity.
 func (k *keysFile) section(i int) ([]byte, error) {
 	s := &k.sections[i]
 	b := make([]byte, s.size+-s.size&7, s.size+-s.size&7+packedSlack)
@@ -140,8 +141,8 @@ func (k *keysFile) section(i int) ([]byte, error) {
 	return b[:s.size], nil
 }
 
-// readChecked fills b with bytes from off on that pass check, from here or else from another copy
-// of the file.
+// readChecked fills b with bytes from off that pass check. It falls back to another copy of the
+// file.
 func (k *keysFile) readChecked(b []byte, off int64, check func([]byte) error) error {
 	err := k.read(b, off)
 	if err == nil {
@@ -156,27 +157,27 @@ func (k *keysFile) readChecked(b []byte, off int64, check func([]byte) error) er
 	})
 }
 
-// blockReader finds blocks of keys in memory or reads them, and has the last one that it read, for
-// the next key is often in the same. Of one goroutine.
+// blockReader returns key blocks from memory or from the file. It caches the last block read,
+// because the next key is often in it. It is not safe for concurrent use.
 type blockReader struct {
 	of   *keysFile
-	read int // the block that buf has, plus one
+	read int // index of the block in buf, plus one
 	buf  []byte
 
-	touched byte // keeps the compiler from dropping loads that only warm the cache
+	touched byte // keeps the compiler from eliminating loads that only prefetch
 }
 
 var blockReaders = sync.Pool{New: func() any { return new(blockReader) }}
 
 func newBlockReader() *blockReader { return blockReaders.Get().(*blockReader) }
 
-// free lets others use r.
+// free returns r to the pool.
 func (r *blockReader) free() {
 	r.of, r.read = nil, 0
 	blockReaders.Put(r)
 }
 
-// at is block i of k. It lives until the next call. Its errors do not name the block.
+// at returns block i of k, which is valid until the next call. Its errors do not name the block.
 func (r *blockReader) at(k *keysFile, i int) (keyBlock, error) {
 	if k.blocks != nil {
 		return k.block(i), nil

@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// evictions are the states that a RowSet can be brought to, each from the one before.
+// evictions are the eviction states of a RowSet. Each is reached from the previous one.
 var evictions = []struct {
 	name         string
 	to           func(r *RowSet) error
@@ -33,9 +33,8 @@ func loadKeys(r *RowSet) error {
 	return err
 }
 
-// TestEvicted: whatever of the keys file is in memory, the answers are the same, and MemoryBytes
-// says what it is.
-func TestEvicted(t *testing.T) {
+// Results are the same in every eviction state, and MemoryBytes reflects the state.
+func TestEvictionPreservesResults(t *testing.T) {
 	for i, types := range [][]schema.Kind{{schema.Int64}, {schema.Int32, schema.Int8}, {schema.String}, {schema.UUID, schema.Timestamp}} {
 		for _, n := range []int{1, 257, 5000} {
 			t.Run(fmt.Sprint(types, n), func(t *testing.T) {
@@ -44,9 +43,9 @@ func TestEvicted(t *testing.T) {
 				write(t, fsys, "1", s, rows, Options{})
 				r := open(t, fsys, "1")
 				defer r.Close()
-				whole := r.MemoryBytes()
+				full := r.MemoryBytes()
 				hashes := blockHashes(t, r)
-				past := bornUntil(t, r, int64(n/2))
+				past := insertedUntil(t, r, int64(n/2))
 				for _, e := range evictions {
 					before := r.MemoryBytes()
 					if err := e.to(r); err != nil {
@@ -55,14 +54,14 @@ func TestEvicted(t *testing.T) {
 					if keys, filter := r.Evicted(); keys != e.keys || filter != e.filter {
 						t.Fatalf("%s: evicted %v and %v, want %v and %v", e.name, keys, filter, e.keys, e.filter)
 					}
-					if now := r.MemoryBytes(); e.keys && now >= whole || e.filter != (now < before) && e.name != "keys" && e.name != "open" {
-						t.Fatalf("%s: %d bytes after %d, %d at first", e.name, now, before, whole)
+					if now := r.MemoryBytes(); e.keys && now >= full || e.filter != (now < before) && e.name != "keys" && e.name != "open" {
+						t.Fatalf("%s: %d bytes after %d, %d at first", e.name, now, before, full)
 					}
 					checkLookups(t, s, rows, r)
 					if got := blockHashes(t, r); !slices.Equal(got, hashes) {
 						t.Fatalf("%s: hashes of blocks differ", e.name)
 					}
-					if got := bornUntil(t, r, int64(n/2)); got != past {
+					if got := insertedUntil(t, r, int64(n/2)); got != past {
 						t.Fatalf("%s: %d rows of the past, want %d", e.name, got, past)
 					}
 				}
@@ -85,7 +84,7 @@ func blockHashes(t *testing.T, r *RowSet) (out []uint64) {
 	return out
 }
 
-func bornUntil(t *testing.T, r *RowSet, at int64) (rows int) {
+func insertedUntil(t *testing.T, r *RowSet, at int64) (rows int) {
 	t.Helper()
 	scan, err := r.Scan(ScanOptions{Columns: r.Schema().Columns, At: max(at, 1)})
 	if err != nil {
@@ -98,9 +97,8 @@ func bornUntil(t *testing.T, r *RowSet, at int64) (rows int) {
 	return rows
 }
 
-// TestEvictedDamaged: each byte of an evicted keys file that is read again is changed. It is found,
-// or it is not read; there is never a wrong answer. Where another copy can be asked the answer is
-// the right one.
+// TestEvictedDamaged corrupts each byte of an evicted key file. The damage is either detected or
+// never read, so a result is never wrong. With another copy available, the result is correct.
 func TestEvictedDamaged(t *testing.T) {
 	s, rows := keyedRows(t, 7, 700, 1400, 0, schema.Int64)
 	fsys := vfs.NewMem()
@@ -139,7 +137,7 @@ func TestEvictedDamaged(t *testing.T) {
 		}
 		r.SetOtherCopies(nil, func(b []byte, off int64, cause error) error {
 			if !errors.Is(cause, ErrCorrupt) {
-				t.Errorf("byte %d: asked for another copy because of %v", i, cause)
+				t.Errorf("byte %d: read another copy because of %v", i, cause)
 			}
 			asked++
 			copy(b, data[off:])
@@ -158,11 +156,12 @@ func TestEvictedDamaged(t *testing.T) {
 		r.Close()
 	}
 	if found < len(data)/10 || asked < found {
-		t.Errorf("of %d bytes %d were found damaged, another copy was asked %d times", len(data), found, asked)
+		t.Errorf("of %d bytes %d were found damaged, another copy was read %d times", len(data), found, asked)
 	}
 }
 
-// answers is what an evicted RowSet says with its filter and without, and of the past.
+// answers returns the results of an evicted RowSet with and without its filter, and for an earlier
+// time.
 func answers(s *schema.Schema, rows *Rows, r *RowSet) (string, error) {
 	keys := batch.NewKeys(s)
 	for _, ref := range rows.Refs {

@@ -20,9 +20,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestForeignReaders lets pyarrow and DuckDB read files of every type and compare each value with
-// the model. It needs python3, and the network when it runs for the first time: go test -tags
-// foreign -run ForeignReaders ./store/rowset
+// TestForeignReaders reads files of every type with pyarrow and DuckDB, and compares each value
+// with the model. It needs python3, and the network on its first run: go test -tags foreign -run
+// ForeignReaders ./store/rowset
 func TestForeignReaders(t *testing.T) {
 	dir := t.TempDir()
 	s := everyType()
@@ -45,7 +45,7 @@ func TestForeignReaders(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	other := t.TempDir() // a model that differs in one row must be told apart
+	other := t.TempDir() // a model that differs in one row must be detected
 	rows := modelRows(t, seeded(9), s, 9)
 	write(t, vfs.OS(), filepath.Join(other, "few"), s, rows, Options{})
 	rows.Refs[3] = rows.Refs[4]
@@ -59,7 +59,7 @@ func check(t *testing.T, dir string) ([]byte, error) {
 	return exec.Command(python(t), filepath.Join("testdata", "foreign", "check.py"), dir).CombinedOutput()
 }
 
-// stream writes an export, which is compressed harder.
+// stream writes an export, which uses a higher compression level.
 func stream(t *testing.T, base string, s *schema.Schema, rows *Rows) {
 	st, err := NewStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000})
 	if err != nil {
@@ -106,7 +106,7 @@ type modelColumn struct {
 	Nullable  bool            `json:"nullable"`
 }
 
-// model writes the rows as texts that lose nothing.
+// model writes the rows as lossless text.
 func model(t *testing.T, name string, s *schema.Schema, rows *Rows) {
 	var out struct {
 		Columns []modelColumn `json:"columns"`
@@ -150,7 +150,7 @@ func modelText(t schema.Type, v schema.Value) *string {
 	return &text
 }
 
-// python makes, once, an environment that has the readers, and returns its interpreter.
+// python creates an environment with the readers once, and returns its interpreter.
 func python(t *testing.T) string {
 	requirements := filepath.Join("testdata", "foreign", "requirements.txt")
 	want, err := os.ReadFile(requirements)

@@ -17,10 +17,10 @@ import (
 	"nyala/store/vfs"
 )
 
-// Hash identifies the content of a file among replicas. It is a tree of two levels: the 128-bit
-// GMAC (AES-GCM without plaintext, a fixed key, the block's number as nonce) of each block of 1
-// MiB, and the SHA-256 of those and the length. It runs at five times the speed of SHA-256 alone
-// and finds damage and difference; it is no proof against an adversary, who would know the key.
+// Hash identifies the content of a file among replicas. It is a two-level tree: the 128-bit GMAC of
+// each 1 MiB block (AES-GCM without plaintext, with a fixed key and the block number as nonce), and
+// the SHA-256 of those and the length. It is five times as fast as SHA-256 alone. It detects
+// corruption and divergence, but not tampering, because the key is public.
 type Hash [sha256.Size]byte
 
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
@@ -35,7 +35,7 @@ type Hasher struct {
 	size  int64
 }
 
-// NewHasher makes an empty Hasher.
+// NewHasher returns an empty Hasher.
 func NewHasher() *Hasher {
 	c, err := aes.NewCipher([]byte("nyala file hash1"))
 	assert.That(err == nil, "rowset: aes: %v", err)
@@ -44,14 +44,14 @@ func NewHasher() *Hasher {
 	return &Hasher{gcm: gcm}
 }
 
-// Expect makes room for the bytes of a file of that size: what grows to a block by doubling is
-// copied once more.
+// Expect preallocates the buffer for a file of this size, which saves the copying of growth by
+// doubling.
 func (h *Hasher) Expect(size int64) *Hasher {
 	h.block = slices.Grow(h.block, int(min(size, hashBlock)))
 	return h
 }
 
-// HashOf is the Hash of a file with that content.
+// HashOf returns the Hash of data.
 func HashOf(data []byte) Hash {
 	h := NewHasher()
 	for len(data) > 0 {
@@ -62,7 +62,7 @@ func HashOf(data []byte) Hash {
 	return h.Sum()
 }
 
-// Reset makes the Hasher empty again.
+// Reset empties the Hasher.
 func (h *Hasher) Reset() { h.block, h.leafs, h.size = h.block[:0], h.leafs[:0], 0 }
 
 // Write adds bytes; it never fails.
@@ -92,7 +92,7 @@ func (h *Hasher) leaf(block []byte) {
 	h.size += int64(len(block))
 }
 
-// Sum ends the hash: the Hasher must be Reset before it is used again.
+// Sum finalizes the hash. The Hasher must be Reset before it is reused.
 func (h *Hasher) Sum() Hash {
 	if len(h.block) > 0 {
 		h.leaf(h.block)
@@ -101,7 +101,7 @@ func (h *Hasher) Sum() Hash {
 	return sha256.Sum256(binary.LittleEndian.AppendUint64(h.leafs, uint64(h.size)))
 }
 
-// HashFile reads a whole file and returns its size and Hash.
+// HashFile reads a file and returns its size and Hash.
 func HashFile(f vfs.File) (size int64, sum Hash, err error) {
 	h := NewHasher()
 	buf := make([]byte, hashBlock)

@@ -1,20 +1,20 @@
 package rowset
 
-// Dictionary ids as RLE_DICTIONARY, the same bytes on every processor.
+// Encodes dictionary ids as RLE_DICTIONARY, identically on every processor.
 
 import (
 	"encoding/binary"
 	"math/bits"
 )
 
-// appendIDRuns encodes dictionary ids as RLE_DICTIONARY: the number of bits, then runs of 8 and
-// more equal ids as such, by eights, and all others bit-packed by eights, the last eight filled
-// with zeros.
+// appendIDRuns encodes dictionary ids as RLE_DICTIONARY. The bit width is followed by groups of
+// eight ids: groups of equal ids are run-length encoded, and the others are bit-packed. The last
+// group is padded with zeros.
 //
-// parquet-go's own encoder is not used: with AVX2 it takes two halves of four equal ids for eight
-// equal ones and ends the packed run there (v0.32.0, encodeInt32IndexEqual8ContiguousAVX2). Its
-// answer is valid, but another one than without AVX2, and replicas on different processors must
-// write the same bytes.
+// parquet-go's encoder is not used because its output depends on the processor. With AVX2, it
+// treats two runs of four equal ids as one of eight, and ends the packed run there (v0.32.0,
+// encodeInt32IndexEqual8ContiguousAVX2). That output is valid, but replicas must write identical
+// bytes.
 func appendIDRuns(dst []byte, ids []int32) []byte {
 	var all uint32
 	for _, id := range ids {
@@ -65,7 +65,7 @@ func appendIDRun(dst []byte, n int, id uint32, width uint) []byte {
 	return dst
 }
 
-// appendEight packs 8 ids of up to 32 bits into as many bytes as an id has bits.
+// appendEight packs 8 ids of up to 32 bits into width bytes.
 func appendEight(dst []byte, v *[8]int32, width uint) []byte {
 	if width <= 8 {
 		x := uint64(v[0]) | uint64(v[1])<<width | uint64(v[2])<<(2*width) | uint64(v[3])<<(3*width) |

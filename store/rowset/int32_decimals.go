@@ -40,7 +40,8 @@ func narrowDecimals(b *batch.Batch) *batch.Batch {
 	return out
 }
 
-// widenDecimalStats gives the statistics of small decimals the form that they have in other files.
+// widenDecimalStats converts the statistics of small decimals to the int64 form that other files
+// use.
 func widenDecimalStats(stats []ColumnStats, declared []schema.Column) {
 	for i, c := range declared {
 		if !isSmallDecimal(c.Type) {

@@ -1,6 +1,6 @@
 package rowset
 
-// 256 sorted keys, compressed and searched as they are.
+// Blocks of 256 sorted keys, which are searched in compressed form.
 
 import (
 	"bytes"
@@ -9,35 +9,34 @@ import (
 	"nyala/store/schema"
 )
 
-// keyBlockRows is how many keys a block has; the last of a file has what is left.
+// keyBlockRows is the number of keys in every block of a file but the last.
 const keyBlockRows = 256
 
-// keyRestart is how many keys of different lengths stand behind each other before one is written
-// whole.
+// keyRestart is the restart interval of variable-width keys: every keyRestart-th key is stored in
+// full.
 const keyRestart = 16
 
-// keyBlock is a part of the sorted keys, compressed so that it is searched as it is, without being
-// decoded: resident keys then cost a few bytes a row and a lookup a few hundred nanoseconds.
+// keyBlock is a run of sorted keys that can be searched without being decompressed. Resident keys
+// therefore cost a few bytes per row, and a lookup takes a few hundred nanoseconds.
 //
-// Where all key columns have a fixed width, each (a UUID is two of 8 bytes) is an unsigned integer
-// of its big-endian bytes, and value i is base + i*step + residual i. Keys of events grow about
-// evenly, so residuals are small: 17 bits for a time and for an id, none for a tenant. Prefix
-// compression, the usual way, needs 11 bytes for such a key.
+// If all key columns have a fixed width, each is treated as a big-endian unsigned integer (a UUID
+// as two of 8 bytes), and value i is base + i*step + residual i. Event keys grow almost evenly, so
+// residuals are small: 17 bits each for a time and an id, and none for a tenant. The usual prefix
+// compression needs 11 bytes for such a key.
 //
-//	per column: 8 base, 8 step, 1 width in bits, residuals of that width from the lowest bit on
+//	per column: 8 base, 8 step, 1 width in bits, residuals bit-packed at that width
 //
-// Else keys are bytes with the prefix that they share with the one before left out, every 16th
-// whole:
+// Other keys are prefix-compressed, with every 16th stored in full:
 //
 //	per key: uvarint shared, uvarint length of the rest, the rest
-//	at the end: 4 bytes for every 16th key, its place in the block
+//	at the end: 4 bytes for every 16th key, its offset in the block
 type keyBlock struct {
-	data   []byte // packedSlack bytes are readable behind it
+	data   []byte // packedSlack bytes after it are readable
 	rows   int
-	widths []int // of the key's columns in bytes; nil: lengths differ
+	widths []int // byte widths of the key's parts; nil for variable-width keys
 }
 
-// keyWidths is the width of each part of a key of s, nil where keys differ in length.
+// keyWidths returns the width of each part of a key of s, or nil for variable-width keys.
 func keyWidths(s *schema.Schema) (widths []int) {
 	if s.KeyWidth() == 0 {
 		return nil
@@ -65,8 +64,7 @@ func keyPart(b []byte, w int) uint64 {
 	return uint64(b[0])
 }
 
-// appendKeyParts appends a block of keys that lie one behind the other and have parts of the given
-// widths.
+// appendKeyParts appends a block for concatenated keys whose parts have the given widths.
 func appendKeyParts(dst, keys []byte, widths []int) []byte {
 	var values [keyBlockRows]uint64
 	stride := 0
@@ -84,8 +82,8 @@ func appendKeyParts(dst, keys []byte, widths []int) []byte {
 	return dst
 }
 
-// appendPart picks the line through the first and the last value, or a level one, whichever leaves
-// fewer bits. The sums wrap, and wrap back when read.
+// appendPart encodes v relative to the line through its first and last values, or to a constant,
+// whichever needs fewer bits. The arithmetic wraps around, and wraps back when decoded.
 func appendPart(dst []byte, v []uint64) []byte {
 	base, step := v[0], uint64(0)
 	most := v[0]
@@ -113,8 +111,8 @@ func appendPart(dst []byte, v []uint64) []byte {
 	return appendPacked(dst, v, width)
 }
 
-// appendPrefixed appends a block of keys of different lengths; at(i) is key i of n, and the keys
-// before it stay.
+// appendPrefixed appends a block of n variable-width keys. at(i) returns key i, and must not
+// invalidate earlier keys.
 func appendPrefixed(dst []byte, n int, at func(i int) []byte) []byte {
 	start := len(dst)
 	var restarts []byte
@@ -136,7 +134,7 @@ func appendPrefixed(dst []byte, n int, at func(i int) []byte) []byte {
 	return append(dst, restarts...)
 }
 
-// partReader is a column of a block of fixed widths.
+// partReader reads one column of a fixed-width block.
 type partReader struct {
 	base, step uint64
 	residuals  packed
@@ -146,10 +144,11 @@ func (p *partReader) at(i int) uint64 { return p.base + uint64(i)*p.step + p.res
 
 const partHeader = 17
 
-// keyPartsMax is the most parts that a search keeps on the stack; a primary key has few columns.
+// keyPartsMax is the maximum number of key parts, which a search keeps on the stack. Primary keys
+// have few columns.
 const keyPartsMax = 16
 
-// parts looks at the columns of a block of fixed widths.
+// parts returns readers for the columns of a fixed-width block.
 func (b *keyBlock) parts(out []partReader) ([]partReader, error) {
 	out = out[:0]
 	d := b.data
@@ -166,16 +165,17 @@ func (b *keyBlock) parts(out []partReader) ([]partReader, error) {
 		out, d = append(out, p), d[partHeader+n:]
 	}
 	if len(d) != 0 {
-		return nil, corrupt("got %d bytes behind the last key column, want none", len(d))
+		return nil, corrupt("got %d bytes after the last key column, want none", len(d))
 	}
 	return out, nil
 }
 
-// blockTouchMax is the largest block that is loaded whole. A search reads too little of a larger one.
+// blockTouchMax is the size of the largest block to prefetch. A search reads too small a share of a
+// larger one.
 const blockTouchMax = 32 * cacheLine
 
-// touch loads the block into the processor's cache. Here the cache misses overlap; search would wait
-// for one after the other, a dozen times.
+// touch prefetches the block. The cache misses overlap here, whereas search would incur a dozen in
+// sequence.
 func (b *keyBlock) touch() (sum byte) {
 	if len(b.data) > blockTouchMax {
 		return 0
@@ -186,14 +186,13 @@ func (b *keyBlock) touch() (sum byte) {
 	return sum
 }
 
-// search returns the first row whose key is at or above key, and how many rows from there have that
-// very key.
+// search returns the first row whose key is >= key, and the number of rows that equal it.
 func (b *keyBlock) search(key []byte) (row, equal int, err error) {
 	if b.widths == nil {
 		return b.searchPrefixed(key)
 	}
-	var room [keyPartsMax]partReader
-	parts, err := b.parts(room[:0])
+	var buf [keyPartsMax]partReader
+	parts, err := b.parts(buf[:0])
 	if err != nil {
 		return 0, 0, err
 	}
@@ -232,7 +231,7 @@ func compareParts(parts []partReader, wants []uint64, i int) int {
 	return 0
 }
 
-// appendKey appends key i of a block of fixed widths.
+// appendKey appends key i of a fixed-width block.
 func appendKey(dst []byte, parts []partReader, widths []int, i int) []byte {
 	for k, w := range widths {
 		var be [8]byte
@@ -242,7 +241,7 @@ func appendKey(dst []byte, parts []partReader, widths []int, i int) []byte {
 	return dst
 }
 
-// prefixed splits a block of keys of different lengths into its keys and its restarts.
+// prefixed splits a variable-width block into its keys and its restart offsets.
 func (b *keyBlock) prefixed() (keys, restarts []byte, err error) {
 	n := (b.rows + keyRestart - 1) / keyRestart * 4
 	if len(b.data) < n {
@@ -251,15 +250,15 @@ func (b *keyBlock) prefixed() (keys, restarts []byte, err error) {
 	return b.data[:len(b.data)-n], b.data[len(b.data)-n:], nil
 }
 
-// nextPrefixed reads the key behind last from d; it overwrites last's memory.
+// nextPrefixed decodes the key after last from d. It overwrites last.
 func nextPrefixed(last, d []byte) (key, rest []byte, err error) {
 	shared, n := binary.Uvarint(d)
 	if n <= 0 || shared > uint64(len(last)) {
-		return nil, nil, corrupt("got a key that is cut off, or shares %d bytes with the one before, want at most %d", shared, len(last))
+		return nil, nil, corrupt("got a key that is truncated, or shares %d bytes with the previous one, want at most %d", shared, len(last))
 	}
 	length, k := binary.Uvarint(d[n:])
 	if k <= 0 || length > uint64(len(d)-n-k) {
-		return nil, nil, corrupt("got a key that is cut off, or %d bytes longer than the one before, want at most %d", length, len(d)-n)
+		return nil, nil, corrupt("got a key that is truncated, or adds %d bytes to the previous one, want at most %d", length, len(d)-n)
 	}
 	d = d[n+k:]
 	return append(last[:shared], d[:length]...), d[length:], nil
@@ -273,11 +272,11 @@ func (b *keyBlock) searchPrefixed(key []byte) (row, equal int, err error) {
 	lo, hi := 0, len(restarts)/4 // the first restart at or above key
 	for lo < hi {
 		m := int(uint(lo+hi) >> 1)
-		whole, _, err := restartKey(keys, restarts, m)
+		full, _, err := restartKey(keys, restarts, m)
 		if err != nil {
 			return 0, 0, err
 		}
-		if bytes.Compare(whole, key) < 0 {
+		if bytes.Compare(full, key) < 0 {
 			lo = m + 1
 		} else {
 			hi = m
@@ -306,25 +305,25 @@ func (b *keyBlock) searchPrefixed(key []byte) (row, equal int, err error) {
 	return first, b.rows - first, nil
 }
 
-// restartKey is the key at restart m; it is whole and not copied.
+// restartKey returns the full key at restart m, without copying it.
 func restartKey(keys, restarts []byte, m int) (key, rest []byte, err error) {
 	at := int(binary.LittleEndian.Uint32(restarts[m*4:]))
 	if at >= len(keys) || keys[at] != 0 {
-		return nil, nil, corrupt("restart %d: got place %d, want that of a whole key below %d", m, at, len(keys))
+		return nil, nil, corrupt("restart %d: got offset %d, want that of a full key below %d", m, at, len(keys))
 	}
 	length, n := binary.Uvarint(keys[at+1:])
 	if n <= 0 || length > uint64(len(keys)-at-1-n) {
-		return nil, nil, corrupt("restart %d: got a key that is cut off, or has %d bytes, want at most %d", m, length, len(keys)-at-1)
+		return nil, nil, corrupt("restart %d: got a key that is truncated, or has %d bytes, want at most %d", m, length, len(keys)-at-1)
 	}
 	at += 1 + n
 	return keys[at : at+int(length)], keys[at+int(length):], nil
 }
 
-// each calls fn with every key in order; the key lives until fn returns.
+// each calls fn with every key in order. The key is valid until fn returns.
 func (b *keyBlock) each(fn func(i int, key []byte) error) error {
 	if b.widths != nil {
-		var room [keyPartsMax]partReader
-		parts, err := b.parts(room[:0])
+		var buf [keyPartsMax]partReader
+		parts, err := b.parts(buf[:0])
 		if err != nil {
 			return err
 		}
@@ -351,7 +350,7 @@ func (b *keyBlock) each(fn func(i int, key []byte) error) error {
 		}
 	}
 	if len(d) != 0 {
-		return corrupt("got %d bytes behind the last key, want none", len(d))
+		return corrupt("got %d bytes after the last key, want none", len(d))
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 package rowset
 
-// The hashes of its keys, and lookups of some keys, for the directory of a tablet.
+// Key hashes and selective lookups, for a tablet's key directory.
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"nyala/store/schema"
 )
 
-// AppendBlockHashes appends the hashes of the keys of one block, as AppendHashes makes them. Blocks
-// are 0 to KeyBlocks()-1.
+// AppendBlockHashes appends the hashes of one block's keys, as AppendHashes computes them. block
+// must be in [0, KeyBlocks()).
 func (r *RowSet) AppendBlockHashes(dst []uint64, block int) ([]uint64, error) {
 	k := r.keys.Load()
 	blocks := newBlockReader()
@@ -29,11 +29,11 @@ func (r *RowSet) AppendBlockHashes(dst []uint64, block int) ([]uint64, error) {
 	return dst, nil
 }
 
-// KeyBlocks is how many blocks the keys are in.
+// KeyBlocks returns the number of key blocks.
 func (r *RowSet) KeyBlocks() int { return r.keys.Load().count }
 
-// LookupSome is LookupAll for the keys at the given positions, of which it is likely that they are
-// here; they are the faster found the more of them ascend.
+// LookupSome is like LookupAll for the keys at the given positions, which are likely to be present.
+// It is fastest if they are ascending.
 func (r *RowSet) LookupSome(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit) ([]Hit, error) {
 	return r.keys.Load().lookupSome(keys, hashes, at, hits)
 }
@@ -43,7 +43,7 @@ func (k *keysFile) lookupSome(keys *batch.Keys, hashes []uint64, at []uint32, hi
 	blocks := newBlockReader()
 	defer blocks.free()
 	for _, i := range at {
-		if k.blocks == nil && !k.mayContain(hashes[i]) { // in memory the filter would cost more than it saves
+		if k.blocks == nil && !k.mayContain(hashes[i]) { // for resident keys, the filter costs more than it saves
 			continue
 		}
 		if near > 0 && bytes.Compare(k.first(near), keys.At(int(i))) >= 0 {

@@ -1,6 +1,6 @@
 package rowset
 
-// N.keys: Bloom filter, index, lookups.
+// Reads N.keys: the Bloom filter, the index, and lookups.
 
 import (
 	"bytes"
@@ -17,35 +17,35 @@ import (
 	"nyala/store/vfs"
 )
 
-// keysFile is an open keys file. At first all of it is in memory, about 6 bytes a row for events:
-// whoever applies entries looks keys up and had better not wait for a disk. Where memory is short
-// that is given up (evicted) but for the index, a fortieth of it, and read again as it is needed;
-// every byte is checked against the sums in memory then. A keysFile is immutable: evicting makes
-// another one of the same file.
+// keysFile is an open key file. Initially all of it is in memory, about 6 bytes per row for events,
+// because applying an entry looks up keys and should not wait for a disk. When memory is short,
+// everything but the index (a fortieth of the file) is evicted. It is then read on demand, and
+// verified against the checksums in memory. A keysFile is immutable: eviction creates a new one for
+// the same file.
 type keysFile struct {
 	*sharedFile
-	sum      Hash
-	rows     int
-	parquet  int64 // size of the Parquet file
-	lo, hi   []byte
-	sections [sectionCount]section
-	filter   bloom.SplitBlockFilter // nil: evicted
-	widths   []int
-	entries  []byte // of the index, indexEntry each, one more than blocks
-	firsts   []byte
-	count    int     // of blocks
-	blocks   []byte  // nil: evicted
-	births   *births // without ids where blocks are evicted
-	tail     int64
-	sums     []uint32
+	sum         Hash
+	rows        int
+	parquet     int64 // size of the Parquet file
+	lo, hi      []byte
+	sections    [sectionCount]section
+	filter      bloom.SplitBlockFilter // nil if evicted
+	widths      []int
+	entries     []byte // index entries of indexEntry bytes, one more than there are blocks
+	firsts      []byte
+	count       int          // number of blocks
+	blocks      []byte       // nil if evicted
+	insertTimes *insertTimes // without ids if blocks is evicted
+	tail        int64
+	sums        []uint32
 
-	blocksRead *atomic.Int64 // from the file, since it was evicted; nil before
+	blocksRead *atomic.Int64 // blocks read from the file since eviction; nil before
 }
 
-// section is where a part of the file is.
+// section locates a part of the file.
 type section struct {
 	off, size int64
-	crc       uint32 // CRC32C of it and the zeros behind
+	crc       uint32 // CRC32C of the section and its padding
 }
 
 const indexEntry = 16
@@ -67,7 +67,7 @@ func openKeys(fsys vfs.FS, name string) (*keysFile, error) {
 	return k, nil
 }
 
-// parse checks every byte of the file and finds its parts.
+// parse verifies every byte of the file, and locates its sections.
 func (k *keysFile) parse(d []byte) error {
 	n := len(d)
 	if n < len(keysMagic)+keysFooter+keysEnd || string(d[:len(keysMagic)]) != keysMagic || string(d[n-len(keysMagic):]) != keysMagic {
@@ -123,8 +123,8 @@ func (k *keysFile) bind(sections [sectionCount][]byte) (err error) {
 	if err := k.bindIndex(sections[sectionIndex]); err != nil {
 		return fmt.Errorf("key index at %d: %w", k.sections[sectionIndex].off, err)
 	}
-	if k.births, err = parseBirths(sections[sectionBirths], k.rows); err != nil {
-		return fmt.Errorf("births at %d: %w", k.sections[sectionBirths].off, err)
+	if k.insertTimes, err = parseInsertTimes(sections[sectionInsertTimes], k.rows); err != nil {
+		return fmt.Errorf("insert times at %d: %w", k.sections[sectionInsertTimes].off, err)
 	}
 	p := sections[sectionPages]
 	if len(p) < 8+4 || len(p)%4 != 0 {
@@ -157,7 +157,7 @@ func (k *keysFile) bindIndex(d []byte) error {
 	k.entries, k.firsts = d[head:head+entries], d[head+entries:]
 	for i := range k.count {
 		if k.place(i) > k.place(i+1) || k.firstAt(i) > k.firstAt(i+1) {
-			return corrupt("got block %d behind block %d, want them in order", i, i+1)
+			return corrupt("got block %d after block %d, want them in order", i, i+1)
 		}
 	}
 	if k.place(k.count) != uint64(len(k.blocks)) || k.firstAt(k.count) != len(k.firsts) {
@@ -171,20 +171,20 @@ func (k *keysFile) firstAt(i int) int {
 	return int(binary.LittleEndian.Uint32(k.entries[i*indexEntry+8:]))
 }
 
-// first is the first key of a block.
+// first returns the first key of block i.
 func (k *keysFile) first(i int) []byte { return k.firsts[k.firstAt(i):k.firstAt(i+1)] }
 
-// rowsOf is how many keys block i has.
+// rowsOf returns the number of keys in block i.
 func (k *keysFile) rowsOf(i int) int { return min(keyBlockRows, k.rows-i*keyBlockRows) }
 
-// block is block i, in memory.
+// block returns block i, which must be in memory.
 func (k *keysFile) block(i int) keyBlock {
 	return keyBlock{data: k.blocks[k.place(i):k.place(i+1)], rows: k.rowsOf(i), widths: k.widths}
 }
 
-// lookup returns the first row with key and how many rows have it. near is a block at or before
-// which key is not expected; the block that was found is returned for the next, higher key. With an
-// error it is the block that the error is about.
+// lookup returns the first row with key, and the number of such rows. The search starts at block
+// near. The block in which it ended is returned, as the start for the next higher key. On error, it
+// is the block that failed.
 func (k *keysFile) lookup(key []byte, near int, blocks *blockReader) (row, equal, block int, err error) {
 	block = k.find(key, near)
 	var b keyBlock
@@ -200,7 +200,7 @@ func (k *keysFile) lookup(key []byte, near int, blocks *blockReader) (row, equal
 		return 0, 0, block, err
 	}
 	row += block * keyBlockRows
-	if equal > 0 || row == (block+1)*keyBlockRows { // versions of a key may go on in the next blocks
+	if equal > 0 || row == (block+1)*keyBlockRows { // the key's versions may continue in later blocks
 		for next := block + 1; next < k.count && row+equal == next*keyBlockRows && bytes.Equal(k.first(next), key); next++ {
 			b, err := blocks.at(k, next)
 			more := 0
@@ -216,8 +216,8 @@ func (k *keysFile) lookup(key []byte, near int, blocks *blockReader) (row, equal
 	return row, equal, block, nil
 }
 
-// find is the last block whose first key is below key, or 0. It gallops from near, so that
-// ascending keys cost little.
+// find returns the last block whose first key is below key, or 0. It gallops from near, so
+// ascending keys are cheap.
 func (k *keysFile) find(key []byte, near int) int {
 	lo, step := near, 1
 	for lo+step < k.count && bytes.Compare(k.first(lo+step), key) < 0 {
@@ -236,15 +236,15 @@ func (k *keysFile) find(key []byte, near int) int {
 	return lo
 }
 
-// Hit says where a key is: rows [Row, Row+Count), by rising birth.
+// Hit locates a key: its versions are the rows [Row, Row+Count), by ascending insert time.
 type Hit struct {
-	Key   uint32 // position among the keys asked for
+	Key   uint32 // index of the key in the request
 	Row   uint32
 	Count uint32
 }
 
-// AppendHashes appends the hash of each key, as Bloom filters take it: made once, for the lookups
-// in all rowsets.
+// AppendHashes appends the Bloom filter hash of each key. Callers compute the hashes once for the
+// lookups in all rowsets.
 func AppendHashes(dst []uint64, keys *batch.Keys) []uint64 {
 	for i := range keys.Len() {
 		dst = append(dst, schema.HashBytes(keys.At(i)))
@@ -252,12 +252,11 @@ func AppendHashes(dst []uint64, keys *batch.Keys) []uint64 {
 	return dst
 }
 
-// hitGroup is how many keys go through the filter before any is searched for: its loads then
-// overlap.
+// hitGroup is the number of keys that are filtered before any is searched, so that the filter's
+// cache misses overlap.
 const hitGroup = 64
 
-// lookupAll appends a Hit for each of the ascending keys that is there, but not for those that skip
-// leaves out.
+// lookupAll appends a Hit for each of the ascending keys that is present and not marked in skip.
 func (k *keysFile) lookupAll(keys *batch.Keys, hashes []uint64, skip []bool, hits []Hit) ([]Hit, error) {
 	near := 0
 	blocks := newBlockReader()
@@ -287,8 +286,8 @@ func (k *keysFile) lookupAll(keys *batch.Keys, hashes []uint64, skip []bool, hit
 	return hits, nil
 }
 
-// appendHit appends a Hit for key i, if it is there. near is what lookup says of it, for this key
-// and for the next.
+// appendHit appends a Hit for key i if it is present. It takes and returns the starting block, as
+// lookup does.
 func (k *keysFile) appendHit(hits []Hit, keys *batch.Keys, i uint32, near int, blocks *blockReader) ([]Hit, int, error) {
 	key := keys.At(int(i))
 	if bytes.Compare(key, k.lo) < 0 || bytes.Compare(key, k.hi) > 0 {

@@ -18,43 +18,43 @@ import (
 const (
 	keysMagic   = "NYKEYS1\n"
 	keysVersion = 1
-	bloomBits   = 10 // a key; about 1.2 % of absent keys then pass
+	bloomBits   = 10 // per key, for about 1.2 % false positives
 
-	sectionBloom  = 0
-	sectionIndex  = 1
-	sectionBlocks = 2
-	sectionBirths = 3
-	sectionPages  = 4
-	sectionCount  = 5
+	sectionBloom       = 0
+	sectionIndex       = 1
+	sectionBlocks      = 2
+	sectionInsertTimes = 3
+	sectionPages       = 4
+	sectionCount       = 5
 
 	footerHead   = 48
 	sectionEntry = 24
-	keysFooter   = footerHead + sectionCount*sectionEntry // and the bounds
+	keysFooter   = footerHead + sectionCount*sectionEntry // excluding the bounds
 	keysEnd      = 16                                     // footer's length, its CRC, magic
 )
 
-// keysWriter writes keys files and keeps its buffers. Rows come one by one, between begin and
-// finish, in the order of (key, birth). What it has of them by then is about the file.
+// keysWriter writes key files, and reuses its buffers. Rows are added between begin and finish,
+// sorted by key and insert time. It buffers about as much as the file's size.
 type keysWriter struct {
 	schema  *schema.Schema
 	widths  []int
 	out     *output
-	encoded []*batch.Keys // by batch; scratch of addAll
+	encoded []*batch.Keys // by batch; scratch for addAll
 
-	rows    int
-	filter  bloom.SplitBlockFilter
-	births  birthList
-	blocks  []byte   // compressed
-	entries []byte   // of the index
-	firsts  []byte   // the first key of each block
-	block   keyList  // not yet compressed
-	before  keyList  // the block before
-	last    []byte   // the last key, in one of them
-	hashes  []uint64 // of a block
-	section []byte   // scratch
+	rows        int
+	filter      bloom.SplitBlockFilter
+	insertTimes insertTimeList
+	blocks      []byte   // compressed
+	entries     []byte   // index entries
+	firsts      []byte   // the first key of each block
+	block       keyList  // not yet compressed
+	before      keyList  // the previous block
+	last        []byte   // the last key, which aliases block or before
+	hashes      []uint64 // for one block
+	section     []byte   // scratch
 }
 
-// keyList is keys of any length, one behind the other.
+// keyList is a list of concatenated keys of any length.
 type keyList struct {
 	data []byte
 	ends []int
@@ -62,7 +62,7 @@ type keyList struct {
 
 func (l *keyList) reset() { l.data, l.ends = l.data[:0], l.ends[:0] }
 
-// add returns the key that was added; it lives until reset.
+// add appends key and returns the copy, which is valid until reset.
 func (l *keyList) add(key []byte) []byte {
 	n := len(l.data)
 	l.data = append(l.data, key...)
@@ -77,29 +77,29 @@ func (l *keyList) at(i int) []byte {
 	return l.data[l.ends[i-1]:l.ends[i]]
 }
 
-// begin begins a file of that many rows: its filter's size follows from them.
+// begin starts a file. The number of rows determines the size of its filter.
 func (w *keysWriter) begin(rows int) {
 	w.filter = grow(w.filter, max(bloom.NumSplitBlocksOf(int64(rows), bloomBits), 1))
 	w.filter.Reset()
-	w.births.reset(rows)
+	w.insertTimes.reset(rows)
 	w.block.reset()
 	w.rows, w.blocks, w.entries, w.firsts = 0, w.blocks[:0], w.entries[:0], w.firsts[:0]
 }
 
-// release gives up the memory of the rows of a file, of which a merged one has many.
+// release frees the per-row buffers, which are large after a compaction.
 func (w *keysWriter) release() {
 	*w = keysWriter{schema: w.schema, widths: w.widths, out: w.out}
 }
 
-// add adds a row. It keeps no part of key.
-func (w *keysWriter) add(key []byte, birth int64) error {
+// add adds a row. It does not retain key.
+func (w *keysWriter) add(key []byte, insertTime int64) error {
 	if w.rows > 0 {
-		if c := bytes.Compare(w.last, key); c > 0 || c == 0 && w.births.last > birth {
-			return fmt.Errorf("rowset: row %d: got a key and birth below those of the row before, want them to ascend", w.rows)
+		if c := bytes.Compare(w.last, key); c > 0 || c == 0 && w.insertTimes.last > insertTime {
+			return fmt.Errorf("rowset: row %d: got a key and insert time below those of the previous row, want ascending order", w.rows)
 		}
 	}
 	w.last = w.block.add(key)
-	w.births.add(birth)
+	w.insertTimes.add(insertTime)
 	if w.rows++; len(w.block.ends) == keyBlockRows {
 		w.endBlock()
 	}
@@ -132,7 +132,7 @@ func (w *keysWriter) appendEntry(start int, sum uint32) {
 	w.entries = binary.LittleEndian.AppendUint32(w.entries, sum)
 }
 
-// finish writes the file of the rows that were added, whose Parquet file has been written.
+// finish writes the key file for the added rows. Their Parquet file must already be written.
 func (w *keysWriter) finish(f vfs.File, parquet FileInfo, tail int64, sums []uint32) (FileInfo, error) {
 	if len(w.block.ends) > 0 {
 		w.endBlock()
@@ -154,8 +154,8 @@ func (w *keysWriter) finish(f vfs.File, parquet FileInfo, tail int64, sums []uin
 	put(sectionIndex, w.section)
 	put(sectionBlocks, w.blocks)
 	var least, greatest int64
-	w.section, least, greatest = w.births.appendTo(w.section[:0])
-	put(sectionBirths, w.section)
+	w.section, least, greatest = w.insertTimes.appendTo(w.section[:0])
+	put(sectionInsertTimes, w.section)
 	put(sectionPages, appendSums(w.section[:0], tail, sums))
 
 	lo, hi := w.firsts[:w.firstLength()], w.last
@@ -174,16 +174,17 @@ func (w *keysWriter) finish(f vfs.File, parquet FileInfo, tail int64, sums []uin
 	return w.out.finish()
 }
 
-// firstLength is the length of the first key: the second entry says where the next one begins.
+// firstLength returns the length of the first key, which is the offset of the next one in the
+// second index entry.
 func (w *keysWriter) firstLength() uint32 {
 	return binary.LittleEndian.Uint32(w.entries[indexEntry+8:])
 }
 
-// appendIndex appends the section that finds a block:
+// appendIndex appends the section that locates the blocks:
 //
 //	4 blocks, 4 rows of a block, 1 number of key parts (0: lengths differ), their widths, zeros to 8 bytes
-//	per block, and once more at the end: 8 place in the section of blocks, 4 place of the first key below, 4 CRC32C of the block
-//	first keys, one behind the other
+//	per block, and once more at the end: 8 offset in the blocks section, 4 offset of its first key, 4 CRC32C of the block
+//	first keys, concatenated
 func (w *keysWriter) appendIndex(d []byte) []byte {
 	d = binary.LittleEndian.AppendUint32(d, uint32(len(w.entries)/indexEntry-1))
 	d = binary.LittleEndian.AppendUint32(d, keyBlockRows)
@@ -195,7 +196,7 @@ func (w *keysWriter) appendIndex(d []byte) []byte {
 	return append(append(d, w.entries...), w.firsts...)
 }
 
-// addAll adds rows from memory; refs have been checked.
+// addAll adds rows from memory. The refs must have been checked.
 func (w *keysWriter) addAll(rows *Rows) error {
 	keys, err := w.encode(rows)
 	if err != nil {
@@ -203,18 +204,18 @@ func (w *keysWriter) addAll(rows *Rows) error {
 	}
 	w.begin(len(rows.Refs))
 	for _, r := range rows.Refs {
-		births, row := rows.Births[r.Batch], r.Row
-		if len(births) == 1 {
+		insertTimes, row := rows.Births[r.Batch], r.Row
+		if len(insertTimes) == 1 {
 			row = 0
 		}
-		if err := w.add(keys[r.Batch].At(int(r.Row)), births[row]); err != nil {
+		if err := w.add(keys[r.Batch].At(int(r.Row)), insertTimes[row]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// encode makes the keys of every batch, unless the caller has them.
+// encode returns the encoded keys of every batch, using the caller's if it has them.
 func (w *keysWriter) encode(rows *Rows) ([]*batch.Keys, error) {
 	if rows.Keys != nil {
 		if len(rows.Keys) != len(rows.Batches) {
@@ -245,7 +246,7 @@ func (w *keysWriter) encode(rows *Rows) ([]*batch.Keys, error) {
 	return w.encoded[:len(rows.Batches)], nil
 }
 
-// appendSums makes the section of pages: 8 bytes, where the pages end, then a CRC32C each.
+// appendSums appends the pages section: 8 bytes for the end of the pages, then one CRC32C each.
 func appendSums(dst []byte, tail int64, sums []uint32) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(tail))
 	for _, s := range sums {

@@ -13,8 +13,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// keyedRows makes n rows over a key of the given types with about distinct keys, in a few batches,
-// and some versions of one key that fill whole blocks.
+// keyedRows generates n rows in a few batches, with about distinct keys of the given types. One key
+// has enough versions to fill entire blocks.
 func keyedRows(t *testing.T, seed uint64, n, distinct, versions int, types ...schema.Kind) (*schema.Schema, *Rows) {
 	r := seeded(seed)
 	s := &schema.Schema{Version: 1, Buckets: 1}
@@ -57,7 +57,7 @@ func keyValue(k schema.Kind, x int64) schema.Value {
 	return schema.Value{Int: x - 100}
 }
 
-// TestLookup asks for every key that is there and as many that are not, alone and together.
+// TestLookup looks up every present key and as many absent ones, singly and in bulk.
 func TestLookup(t *testing.T) {
 	for i, types := range [][]schema.Kind{{schema.Int64}, {schema.UUID}, {schema.Int32, schema.Int8}, {schema.String}, {schema.Int16, schema.String, schema.Int64}, {schema.Int8, schema.Int8, schema.Timestamp, schema.Date}} {
 		for _, n := range []int{1, 255, 256, 257, 5000} {
@@ -77,7 +77,7 @@ func TestLookup(t *testing.T) {
 }
 
 func checkLookups(t *testing.T, s *schema.Schema, rows *Rows, r *RowSet) {
-	sorted := batch.NewKeys(s) // of all rows, in order
+	sorted := batch.NewKeys(s) // keys of all rows, in order
 	for _, ref := range rows.Refs {
 		sorted.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
 	}
@@ -175,18 +175,18 @@ func TestKeyParts(t *testing.T) {
 	})
 }
 
-func TestBirthsWithin(t *testing.T) {
+func TestInsertTimesWithin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		of := rapid.SliceOfN(rapid.Int64Range(-5, rapid.SampledFrom([]int64{-5, 3, 5000}).Draw(t, "most")), 1, 3000).Draw(t, "births")
-		var list birthList
+		of := rapid.SliceOfN(rapid.Int64Range(-5, rapid.SampledFrom([]int64{-5, 3, 5000}).Draw(t, "most")), 1, 3000).Draw(t, "insert times")
+		var list insertTimeList
 		for _, b := range of {
 			list.add(b)
 		}
 		d, least, greatest := list.appendTo(nil)
 		if least != slices.Min(of) || greatest != slices.Max(of) {
-			t.Fatalf("births from %d to %d, want %d to %d", least, greatest, slices.Min(of), slices.Max(of))
+			t.Fatalf("insert times from %d to %d, want %d to %d", least, greatest, slices.Min(of), slices.Max(of))
 		}
-		s, err := parseBirths(append(d, make([]byte, packedSlack)...)[:len(d)], len(of))
+		s, err := parseInsertTimes(append(d, make([]byte, packedSlack)...)[:len(d)], len(of))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,10 +199,10 @@ func TestBirthsWithin(t *testing.T) {
 		s.within(after, at, first, selection)
 		for i, b := range of {
 			if s.at(i) != b {
-				t.Fatalf("row %d: birth %d, want %d", i, s.at(i), b)
+				t.Fatalf("row %d: insert time %d, want %d", i, s.at(i), b)
 			}
 			if k := i - first; k >= 0 && selection[k>>6]>>(k&63)&1 != uint64(oneIf(b <= at && b > after)) {
-				t.Fatalf("row %d born at %d, read at %d after %d", i, b, at, after)
+				t.Fatalf("row %d inserted at %d, read at %d after %d", i, b, at, after)
 			}
 		}
 	})

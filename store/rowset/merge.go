@@ -1,6 +1,6 @@
 package rowset
 
-// DiskRowSets become one.
+// Merges several DiskRowSets into one, for a compaction.
 
 import (
 	"context"
@@ -11,35 +11,35 @@ import (
 	"nyala/store/vfs"
 )
 
-// Input is a DiskRowSet that is merged, and which of its rows are left out.
+// Input is a DiskRowSet to merge, with the rows to drop from it.
 type Input struct {
 	*RowSet
-	// LeftOut is called by the goroutine that merges, more than once for a row; the answer for a row
-	// never changes. nil: no row is left out.
+	// LeftOut reports whether a row is dropped. The merging goroutine calls it several times per
+	// row, and the result must not change. If it is nil, all rows are kept.
 	LeftOut func(row uint32) bool
 }
 
-func (i *Input) leavesOut(row int) bool { return i.LeftOut != nil && i.LeftOut(uint32(row)) }
+func (i *Input) drops(row int) bool { return i.LeftOut != nil && i.LeftOut(uint32(row)) }
 
-// left is the number of rows that are not left out.
+// left returns the number of rows that are kept.
 func (i *Input) left() int {
 	n := i.Rows()
 	for row := range i.Rows() {
-		if i.leavesOut(row) {
+		if i.drops(row) {
 			n--
 		}
 	}
 	return n
 }
 
-// Merge writes base.parquet and base.keys with the rows of the inputs, in the order of (key,
-// birth), and in the columns of the Writer's schema: rows of an older one have the default, or
-// null, in columns that came later. It returns nil and no error if no row is left.
+// Merge writes the rows of the inputs to base.parquet and base.keys, sorted by key and insert time,
+// with the Writer's schema. Columns that an older input lacks get their default or null. Merge
+// returns nil and no error if no rows remain.
 //
-// The bytes are those that Write writes of the same rows, if row groups are cut alike. A merge
-// holds no rows but those of a few pages: it goes over the keys of a row group, notes where each
-// row is, and then copies the group column by column, from a page of each input. To gather whole
-// rows would take a page of every column of every input, and a row group besides.
+// Given the same row group boundaries, the output is identical to that of Write. A merge holds only
+// a few pages of rows: it iterates over the keys of a row group, records where each row is, and
+// then copies the group column by column, with one page per input. Gathering complete rows would
+// need a page of every column of every input, plus a row group.
 func (w *Writer) Merge(ctx context.Context, fsys vfs.FS, base string, inputs []Input) (*Written, error) {
 	rows := 0
 	for i := range inputs {
@@ -55,7 +55,7 @@ func (w *Writer) Merge(ctx context.Context, fsys vfs.FS, base string, inputs []I
 	return create(fsys, base, rows, func(out *Written) error { return w.merge(ctx, out, inputs) })
 }
 
-// check makes sure that rows of schema s lose nothing in the Writer's schema.
+// check verifies that the Writer's schema can hold rows of schema s without loss.
 func (w *Writer) check(s *schema.Schema) error {
 	own := w.parquet.schema
 	for i := range s.Columns {
@@ -69,7 +69,7 @@ func (w *Writer) check(s *schema.Schema) error {
 		same = own.Columns[own.Key[i]].ID == s.Columns[s.Key[i]].ID
 	}
 	if !same {
-		return fmt.Errorf("primary key: got other columns, want those of schema version %d", own.Version)
+		return fmt.Errorf("primary key: got different columns, want those of schema version %d", own.Version)
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error 
 		group.clear()
 		for len(order.heap) > 0 && len(group.order) < most {
 			c := order.first()
-			if err := w.keys.add(c.key, c.birth); err != nil {
+			if err := w.keys.add(c.key, c.insertTime); err != nil {
 				return err
 			}
 			if group.add(c.input, c.row); len(group.order)%keyBlockRows == 0 {
@@ -109,14 +109,13 @@ func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error 
 		}
 	}
 	if w.keys.rows != out.Rows {
-		return fmt.Errorf("rowset: merge: got %d rows, want %d: others were left out than when they were counted", w.keys.rows, out.Rows)
+		return fmt.Errorf("rowset: merge: got %d rows, want %d: LeftOut changed its result after the rows were counted", w.keys.rows, out.Rows)
 	}
 	return w.finish(out)
 }
 
-// groupRowsOf is the number of rows of a row group: so many that it has about GroupBytes. It
-// follows from the rows of the inputs alone. The size of each row would be known only by reading
-// all texts twice.
+// groupRowsOf returns the number of rows that makes a row group of about GroupBytes. It uses the
+// inputs' average row size, because exact sizes would require reading all text twice.
 func groupRowsOf(inputs []Input, o *Options) int {
 	rows, bytes := int64(0), int64(0)
 	for i := range inputs {
@@ -131,7 +130,7 @@ func groupRowsOf(inputs []Input, o *Options) int {
 	return int(min(int64(o.GroupRows), max(1, o.GroupBytes/(bytes/rows+1))))
 }
 
-// blockBytes is the size of all keys of the inputs as they are compressed there.
+// blockBytes returns the compressed size of all keys of the inputs.
 func blockBytes(inputs []Input) (n int64) {
 	for i := range inputs {
 		n += inputs[i].keys.Load().sections[sectionBlocks].size
@@ -139,7 +138,8 @@ func blockBytes(inputs []Input) (n int64) {
 	return n
 }
 
-// Step is called by long work at each page and each block of keys, so that it may wait. It may be nil.
+// Step lets a caller pace long-running work. It is called for each page and each key block, and may
+// be nil.
 type Step func()
 
 func (s Step) take() {
@@ -149,16 +149,16 @@ func (s Step) take() {
 }
 
 const (
-	// mergeFixedBytes is about what a merge holds whatever is merged: encoders, a dictionary and its
-	// table, pages that wait for it, where the rows of a group are.
+	// mergeFixedBytes estimates the fixed memory of a merge: encoders, a dictionary with its table
+	// and buffered pages, and the row positions of a group.
 	mergeFixedBytes = 32 << 20
-	// mergeRowBytes is what it holds of a row beside what the inputs' keys files have: its birth, and
-	// a key that is compressed less well among others.
+	// mergeRowBytes is the memory per row beyond the size of the inputs' key files: its insert
+	// time, and a key that compresses less well once merged.
 	mergeRowBytes = 4 + 4
 )
 
-// MergeBytes is about the most memory that a merge of the inputs takes: for the keys file in the
-// making, the births of inputs that are evicted, and pages of one column.
+// MergeBytes estimates the peak memory of merging the inputs: the key file being built, the insert
+// times of evicted inputs, and the pages of one column.
 func MergeBytes(inputs []Input) int64 {
 	total := int64(mergeFixedBytes)
 	for i := range inputs {

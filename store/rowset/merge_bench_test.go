@@ -9,8 +9,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// eventInputs cuts events into files: one after the other in time, or, if random, rows here and
-// there.
+// eventInputs splits events into files, by time or at random.
 func eventInputs(t testing.TB, fsys vfs.FS, files, rows int, random bool) (inputs []Input, bytes int64) {
 	s, all := eventSchema(), eventRows(t, files*rows, 1000)
 	parts := make([]Rows, files)
@@ -34,7 +33,7 @@ func eventInputs(t testing.TB, fsys vfs.FS, files, rows int, random bool) (input
 	return inputs, bytes
 }
 
-// TestMergeBytes measures what a merge holds on its way.
+// TestMergeBytes measures the peak memory of a merge.
 func TestMergeBytes(t *testing.T) {
 	inputs, _ := eventInputs(t, vfs.NewMem(), 8, 20_000, true)
 	live := func() int64 {
@@ -63,7 +62,7 @@ func TestMergeBytes(t *testing.T) {
 	runtime.KeepAlive(inputs)
 }
 
-// benchMerges runs a benchmark for files side by side in time and for files of random rows.
+// benchMerges runs a benchmark for files that are disjoint in time, and for files of random rows.
 func benchMerges(b *testing.B, do func(inputs []Input) error) {
 	const files, rows = 8, 50_000
 	for _, random := range []bool{false, true} {

@@ -1,6 +1,6 @@
 package rowset
 
-// Columns of rows that are in many files.
+// Gathers the columns of rows that are spread over many files.
 
 import (
 	"context"
@@ -13,33 +13,34 @@ import (
 	"nyala/store/schema"
 )
 
-// mergedGroup is a row group whose rows are in files. It is read column by column, and holds one
-// page of the column for each input. Its source gathers from these pages as it does from batches.
+// mergedGroup is a row group whose rows are in several files. It is read column by column, and
+// holds one page of the current column per input. Its source gathers from these pages as it would
+// from batches.
 type mergedGroup struct {
 	ctx   context.Context
 	tools *pageTools
 	parts []mergedPart // by input
-	order []Ref        // an input and its row
+	order []Ref        // input and row of each output row
 	step  Step
 
 	column *schema.Column
 	source source // gathers from the pages
-	refs   []Ref  // rows of the pages
+	refs   []Ref  // rows within the pages
 	valid  []byte // what take has gathered; see span
 	data   []byte
 	off    []uint32
 	err    error
 }
 
-// mergedPart is what an input has of the column.
+// mergedPart is one input's position in the current column.
 type mergedPart struct {
 	file        *parquetFile
-	until       int          // behind the last row of the group
-	cursor      *cursor      // of one page; nil: no column was read yet
-	constant    batch.Column // the value in all rows, where the file lacks the column
-	first, next uint32       // rows of the page; all rows of a constant
-	step        uint32       // 1, or 0 for a constant, whose only row is every row
-	ids         []int32      // of the page's rows, where the piece is a dictionary
+	until       int          // one past the input's last row in the group
+	cursor      *cursor      // caches one page; nil until a column is read
+	constant    batch.Column // the value of all rows if the file lacks the column
+	first, next uint32       // row range of the page; all rows for a constant
+	step        uint32       // 1, or 0 for a constant, whose single row stands for all
+	ids         []int32      // ids of the page's rows, if the piece is a dictionary
 }
 
 func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGroup, error) {
@@ -56,10 +57,10 @@ func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGrou
 
 func (m *mergedGroup) close() { m.tools.close() }
 
-// clear makes it a group without rows.
+// clear empties the group.
 func (m *mergedGroup) clear() { m.order = m.order[:0] }
 
-// add adds a row of an input, behind those that the group has of it.
+// add appends a row of an input. Each input's rows must be ascending.
 func (m *mergedGroup) add(input int, row uint32) {
 	m.order = append(m.order, Ref{Batch: uint32(input), Row: row})
 	m.parts[input].until = int(row) + 1
@@ -78,7 +79,7 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 			if p.cursor == nil {
 				p.cursor = newCursor(p.file, at, m.tools, 1)
 			} else {
-				p.cursor.point(at)
+				p.cursor.retarget(at)
 			}
 			continue
 		}
@@ -94,7 +95,7 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 // finish implements columns.
 func (m *mergedGroup) finish() error { return m.err }
 
-// take implements columns. It gathers as many rows at a time as the pages have that are there.
+// take implements columns. In each pass, it gathers as many rows as the loaded pages cover.
 func (m *mergedGroup) take(at, n, limit int) span {
 	none := span{rows: n, nulls: n, off: []uint32{0}}
 	if m.err != nil {
@@ -121,7 +122,7 @@ func (m *mergedGroup) take(at, n, limit int) span {
 	return t
 }
 
-// append adds rows to what take has gathered, t.
+// append adds the rows of s to t, which take is building.
 func (m *mergedGroup) append(t, s *span) {
 	if m.column.Nullable {
 		m.valid = appendBits(m.valid, t.rows, s)
@@ -140,12 +141,12 @@ func (m *mergedGroup) append(t, s *span) {
 	t.rows, t.nulls = t.rows+s.rows, t.nulls+s.nulls
 }
 
-// locateMax is the most rows that are located at a time: where they are stays in the cache, and of
-// texts few may reach take's limit.
+// locateMax limits the rows that are located at a time, so that their positions stay in the cache.
+// Also, a few text values may already reach take's limit.
 const locateMax = 4096
 
-// locate finds the first of the given rows in the pages, at least one. A page that is not there is
-// read for the first row only, for the others are in those that are.
+// locate returns the page positions of a non-empty prefix of order. It loads a page only for the
+// first row, because the others depend on the pages that are loaded.
 func (m *mergedGroup) locate(order []Ref) ([]Ref, error) {
 	m.refs = m.refs[:0]
 	for i, r := range order[:min(len(order), locateMax)] {
@@ -154,7 +155,7 @@ func (m *mergedGroup) locate(order []Ref) ([]Ref, error) {
 			if i > 0 {
 				break
 			}
-			if err := m.turn(p, &m.source.pieces[r.Batch], int(r.Row)); err != nil {
+			if err := m.loadPage(p, &m.source.pieces[r.Batch], int(r.Row)); err != nil {
 				return nil, err
 			}
 		}
@@ -163,8 +164,8 @@ func (m *mergedGroup) locate(order []Ref) ([]Ref, error) {
 	return m.refs, nil
 }
 
-// turn reads the page of an input that has a row.
-func (m *mergedGroup) turn(p *mergedPart, piece *piece, row int) error {
+// loadPage loads the page of an input that contains row.
+func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 	m.step.take()
 	if err := m.ctx.Err(); err != nil {
 		return err
@@ -192,7 +193,7 @@ func (m *mergedGroup) turn(p *mergedPart, piece *piece, row int) error {
 	return nil
 }
 
-// gather gathers rows of the pages; see take.
+// gather gathers rows from the loaded pages. See take.
 func (m *mergedGroup) gather(refs []Ref, limit int) span {
 	s := span{rows: len(refs)}
 	if slices.ContainsFunc(m.source.pieces, func(p piece) bool { return p.valid != nil }) {

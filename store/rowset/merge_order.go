@@ -1,6 +1,6 @@
 package rowset
 
-// The keys of many DiskRowSets in one order.
+// Merges the keys of several DiskRowSets into one order.
 
 import (
 	"bytes"
@@ -8,9 +8,8 @@ import (
 	"fmt"
 )
 
-// Order goes over the rows of the inputs in the order of the file that Merge makes of them, (key,
-// birth), and calls take for each one that is not left out: the n-th call is for row n of the file.
-// It reads keys files block by block and makes no evicted key resident.
+// Order calls take for each row that Merge would keep, in output order: the n-th call is for row n
+// of the file. It reads key files block by block, and does not reload evicted keys.
 func Order(ctx context.Context, inputs []Input, take func(input int, row uint32) error) error {
 	o, err := newKeyOrder(ctx, inputs)
 	if err != nil {
@@ -33,7 +32,7 @@ func Order(ctx context.Context, inputs []Input, take func(input int, row uint32)
 type keyOrder struct {
 	ctx    context.Context
 	blocks *blockReader
-	heap   []*keyCursor // the first is the least; a cursor without rows is not in it
+	heap   []*keyCursor // min-heap of the cursors that are not exhausted
 }
 
 func newKeyOrder(ctx context.Context, inputs []Input) (*keyOrder, error) {
@@ -57,10 +56,10 @@ func newKeyOrder(ctx context.Context, inputs []Input) (*keyOrder, error) {
 
 func (o *keyOrder) close() { o.blocks.free() }
 
-// first is at the least row; there must be one.
+// first returns the cursor at the smallest row. The heap must not be empty.
 func (o *keyOrder) first() *keyCursor { return o.heap[0] }
 
-// next leaves the least row behind.
+// next advances past the smallest row.
 func (o *keyOrder) next() error {
 	more, err := o.advance(o.heap[0])
 	if err != nil {
@@ -75,7 +74,7 @@ func (o *keyOrder) next() error {
 	return nil
 }
 
-// sink moves cursor i down to where it belongs.
+// sink sifts cursor i down the heap.
 func (o *keyOrder) sink(i int) {
 	for {
 		child := 2*i + 1
@@ -93,75 +92,75 @@ func (o *keyOrder) sink(i int) {
 	}
 }
 
-// keyCursor goes over the rows of an input that are not left out.
+// keyCursor iterates over the rows of an input that are kept.
 type keyCursor struct {
-	of    *Input
-	input int
-	row   uint32
-	key   []byte
-	birth int64
+	of         *Input
+	input      int
+	row        uint32
+	key        []byte
+	insertTime int64
 
-	rows   int     // of the input
-	next   int     // the row to look at next
-	births *births // of an input whose births are evicted; nil: not read
-	from   int     // the first row of keys
-	keys   keyList // of a block
-	born   []int64
+	rows        int          // number of rows in the input
+	next        int          // the next row to examine
+	insertTimes *insertTimes // read on demand if the input is evicted
+	from        int          // row number of the first element of keys
+	keys        keyList      // for one block
+	inserted    []int64
 }
 
-// before compares by key, birth and, for equal rows, the order of the inputs.
+// before orders by key, insert time and input.
 func (c *keyCursor) before(d *keyCursor) bool {
 	if k := bytes.Compare(c.key, d.key); k != 0 {
 		return k < 0
 	}
-	if c.birth != d.birth {
-		return c.birth < d.birth
+	if c.insertTime != d.insertTime {
+		return c.insertTime < d.insertTime
 	}
 	return c.input < d.input
 }
 
-// advance goes to the next row that is not left out; false: there is none.
+// advance moves to the next row that is kept, and reports whether there is one.
 func (o *keyOrder) advance(c *keyCursor) (bool, error) {
 	for ; c.next < c.rows; c.next++ {
-		if c.of.leavesOut(c.next) {
+		if c.of.drops(c.next) {
 			continue
 		}
-		if c.next >= c.from+len(c.born) {
+		if c.next >= c.from+len(c.inserted) {
 			if err := o.load(c, c.next/keyBlockRows); err != nil {
 				return false, err
 			}
 		}
 		i := c.next - c.from
-		c.row, c.key, c.birth = uint32(c.next), c.keys.at(i), c.born[i]
+		c.row, c.key, c.insertTime = uint32(c.next), c.keys.at(i), c.inserted[i]
 		c.next++
 		return true, nil
 	}
 	return false, nil
 }
 
-// load decodes a block. The keys file may be evicted, or read again, between two calls.
+// load decodes a block. The key file may be evicted or reloaded between calls.
 func (o *keyOrder) load(c *keyCursor, block int) error {
 	if err := o.ctx.Err(); err != nil {
 		return err
 	}
 	k := c.of.keys.Load()
-	births, err := k.births, error(nil)
+	insertTimes, err := k.insertTimes, error(nil)
 	if k.blocks == nil {
-		if c.births == nil {
-			c.births, err = k.allBirths()
+		if c.insertTimes == nil {
+			c.insertTimes, err = k.allInsertTimes()
 		}
-		births = c.births
+		insertTimes = c.insertTimes
 	}
 	var b keyBlock
 	if err == nil {
 		b, err = o.blocks.at(k, block)
 	}
 	if err == nil {
-		c.from, c.born = block*keyBlockRows, c.born[:0]
+		c.from, c.inserted = block*keyBlockRows, c.inserted[:0]
 		c.keys.reset()
 		err = b.each(func(i int, key []byte) error {
 			c.keys.add(key)
-			c.born = append(c.born, births.at(c.from+i))
+			c.inserted = append(c.inserted, insertTimes.at(c.from+i))
 			return nil
 		})
 	}

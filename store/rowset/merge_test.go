@@ -17,7 +17,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// mergeCase is DiskRowSets that are merged, and what must come of it.
+// mergeCase holds the inputs of a merge and its expected output.
 type mergeCase struct {
 	schema *schema.Schema
 	inputs []Input
@@ -25,12 +25,11 @@ type mergeCase struct {
 	rows   *Rows // the same rows, in memory
 }
 
-// newMergeCase writes an input for each of the given schemas and numbers of rows, and leaves out
-// rows with the given probability of a hundred.
+// newMergeCase writes one input per schema and size, and drops leftOut percent of the rows.
 func newMergeCase(t testing.TB, r *rand.Rand, fsys vfs.FS, schemas []*schema.Schema, sizes []int, leftOut int) *mergeCase {
 	c := &mergeCase{schema: schemas[len(schemas)-1], rows: &Rows{}}
 	keys := batch.NewKeys(c.schema)
-	var births []int64
+	var insertTimes []int64
 	var memory []Ref
 	for i, s := range schemas {
 		rows := modelRows(t, r, s, sizes[i])
@@ -42,7 +41,7 @@ func newMergeCase(t testing.TB, r *rand.Rand, fsys vfs.FS, schemas []*schema.Sch
 				continue
 			}
 			keys.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
-			births = append(births, rows.birth(ref))
+			insertTimes = append(insertTimes, rows.insertTime(ref))
 			c.order = append(c.order, Ref{Batch: uint32(i), Row: uint32(row)})
 			memory = append(memory, Ref{Batch: uint32(len(c.rows.Batches)) + ref.Batch, Row: ref.Row})
 		}
@@ -61,7 +60,7 @@ func newMergeCase(t testing.TB, r *rand.Rand, fsys vfs.FS, schemas []*schema.Sch
 		if k := bytes.Compare(keys.At(a), keys.At(b)); k != 0 {
 			return k
 		}
-		return int(births[a] - births[b])
+		return int(insertTimes[a] - insertTimes[b])
 	})
 	order := slices.Clone(c.order)
 	for i, from := range sorted {
@@ -134,8 +133,8 @@ func drawVersions(t *rapid.T, r *rand.Rand) []*schema.Schema {
 	return versions
 }
 
-// TestMerge merges inputs of any schema, and compares the files with those that are written of the
-// same rows in memory.
+// TestMerge merges inputs of random schemas, and compares the output with writing the same rows
+// from memory.
 func TestMerge(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := seeded(rapid.Uint64().Draw(rt, "seed"))
@@ -176,8 +175,8 @@ func TestMergePages(t *testing.T) {
 	}
 }
 
-// TestMergeOtherSchema: rows would lose a column, or their order.
-func TestMergeOtherSchema(t *testing.T) {
+// Merge rejects a schema that would drop a column or change the key.
+func TestMergeRejectsIncompatibleSchema(t *testing.T) {
 	s := everyType()
 	fsys := vfs.NewMem()
 	c := newMergeCase(t, seeded(1), fsys, []*schema.Schema{s}, []int{10}, 0)
@@ -185,7 +184,7 @@ func TestMergeOtherSchema(t *testing.T) {
 	less, moved := *s, *s
 	less.Columns = s.Columns[:len(s.Columns)-1]
 	moved.Key = []int{s.Key[1], s.Key[0], s.Key[2], s.Key[3]}
-	for want, other := range map[string]*schema.Schema{"want one that schema version ": &less, "primary key: got other columns, want those of schema version ": &moved} {
+	for want, other := range map[string]*schema.Schema{"want one that schema version ": &less, "primary key: got different columns, want those of schema version ": &moved} {
 		w, err := NewWriter(other, Options{})
 		if err != nil {
 			t.Fatal(err)
@@ -195,8 +194,8 @@ func TestMergeOtherSchema(t *testing.T) {
 	}
 }
 
-// TestMergeOtherAnswer: rows must not get lost where LeftOut does not keep its word.
-func TestMergeOtherAnswer(t *testing.T) {
+// Rows must not be lost silently if LeftOut returns inconsistent results.
+func TestMergeDetectsInconsistentLeftOut(t *testing.T) {
 	s := eventSchema()
 	fsys := vfs.NewMem()
 	c := newMergeCase(t, seeded(1), fsys, []*schema.Schema{s}, []int{10}, 0)
@@ -211,7 +210,7 @@ func TestMergeOtherAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = w.Merge(context.Background(), fsys, "merged", c.inputs)
-	wantError(t, err, "rowset: merge: got 10 rows, want 9: others were left out than when they were counted")
+	wantError(t, err, "rowset: merge: got 10 rows, want 9: LeftOut changed its result after the rows were counted")
 }
 
 // openFiles counts the files that are open.
@@ -245,7 +244,7 @@ func (f *countedFile) Close() error {
 	return f.File.Close()
 }
 
-// TestMergeFaults lets each call to the file system fail in turn.
+// TestMergeFaults fails each file system call in turn.
 func TestMergeFaults(t *testing.T) {
 	mem := vfs.NewMem()
 	s := eventSchema()
@@ -291,7 +290,7 @@ func TestMergeFaults(t *testing.T) {
 	}
 }
 
-// TestMergeCancelled ends a merge at each page.
+// TestMergeCancelled cancels a merge at each page.
 func TestMergeCancelled(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := everyType()

@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-// edges are values at which encodings and bounds go wrong first.
+// edges returns the boundary values that are most likely to break encodings and bounds.
 func edges(t schema.Type) []schema.Value {
 	ints := func(v ...int64) (out []schema.Value) {
 		for _, x := range v {
@@ -65,7 +65,7 @@ func edges(t schema.Type) []schema.Value {
 	return texts("", "\x00", "a\x00b", "ü", strings.Repeat("\U0010ffff", 20), strings.Repeat("~", 31)+"\u07ff\u07ff", strings.Repeat("a", 31)+"\ud7ffx", strings.Repeat("long ", 100))
 }
 
-// randomValue is a value of t; few tells how many distinct ones there should be, 0 for any.
+// randomValue returns a value of t, drawn from few distinct ones, or from all if few is 0.
 func randomValue(r *rand.Rand, t schema.Type, few int) schema.Value {
 	e := edges(t)
 	if r.IntN(50) == 0 && few == 0 {
@@ -127,11 +127,11 @@ func everyType() *schema.Schema {
 	return s
 }
 
-// modelRows makes n rows of random values, with stretches of nulls, edge values first, in batches
-// of random sizes. Keys repeat: then later batches have later versions.
+// modelRows generates n random rows, with runs of nulls and the edge values first, in batches of
+// random sizes. Keys repeat, and later batches hold the later versions.
 func modelRows(t testing.TB, r *rand.Rand, s *schema.Schema, n int) *Rows {
 	rows := &Rows{}
-	birth := int64(1_700_000_000_000_000)
+	insertTime := int64(1_700_000_000_000_000)
 	for done := 0; done < n; {
 		k := min(1+r.IntN(2000), n-done)
 		b := batch.NewBuilder(s.Columns, k)
@@ -145,14 +145,14 @@ func modelRows(t testing.TB, r *rand.Rand, s *schema.Schema, n int) *Rows {
 			}
 		}
 		v := b.View()
-		birth += int64(r.IntN(3))
-		births := []int64{birth}
+		insertTime += int64(r.IntN(3))
+		insertTimes := []int64{insertTime}
 		if r.IntN(3) == 0 {
 			for range k - 1 {
-				births = append(births, birth)
+				insertTimes = append(insertTimes, insertTime)
 			}
 		}
-		rows.Batches, rows.Births = append(rows.Batches, &v), append(rows.Births, births)
+		rows.Batches, rows.Births = append(rows.Batches, &v), append(rows.Births, insertTimes)
 		done += k
 	}
 	rows.Refs = sortRefs(s, rows.Batches)
@@ -176,26 +176,26 @@ func modelValue(r *rand.Rand, c *schema.Column, row, mode int) schema.Value {
 	return randomValue(r, c.Type, few)
 }
 
-// cut is the same rows in the same order, in other batches: of size rows each, already in order.
+// cut returns the same rows in the same order, regrouped into sorted batches of size rows.
 func cut(t testing.TB, s *schema.Schema, rows *Rows, size int) *Rows {
 	out := &Rows{}
 	for at := 0; at < len(rows.Refs); at += size {
 		b := batch.NewBuilder(s.Columns, size)
-		var births []int64
+		var insertTimes []int64
 		for _, r := range rows.Refs[at:min(at+size, len(rows.Refs))] {
 			for c := range s.Columns {
 				b.Columns[c].AppendValue(rows.Batches[r.Batch].Columns[c].Value(int(r.Row)))
 			}
-			births = append(births, rows.birth(r))
-			out.Refs = append(out.Refs, Ref{Batch: uint32(len(out.Batches)), Row: uint32(len(births) - 1)})
+			insertTimes = append(insertTimes, rows.insertTime(r))
+			out.Refs = append(out.Refs, Ref{Batch: uint32(len(out.Batches)), Row: uint32(len(insertTimes) - 1)})
 		}
 		v := b.View()
-		out.Batches, out.Births = append(out.Batches, &v), append(out.Births, births)
+		out.Batches, out.Births = append(out.Batches, &v), append(out.Births, insertTimes)
 	}
 	return out
 }
 
-func (r *Rows) birth(ref Ref) int64 {
+func (r *Rows) insertTime(ref Ref) int64 {
 	b := r.Births[ref.Batch]
 	if len(b) == 1 {
 		return b[0]

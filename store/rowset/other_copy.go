@@ -1,6 +1,6 @@
 package rowset
 
-// An open file; what is damaged is read from another copy of it.
+// An open file whose damaged parts are read from another copy.
 
 import (
 	"errors"
@@ -11,40 +11,39 @@ import (
 	"nyala/store/vfs"
 )
 
-// OtherCopy reads len(b) bytes of a file at off from another copy of it. cause is why the bytes
-// here could not be used.
+// OtherCopy reads len(b) bytes at off from another copy of a file. cause is the error of the local
+// read.
 type OtherCopy func(b []byte, off int64, cause error) error
 
-// otherCopyAttempts is how often bytes are asked for elsewhere: each time may be answered by
-// another copy.
+// otherCopyAttempts is the number of attempts to read from another copy. Each may reach a different
+// one.
 const otherCopyAttempts = 3
 
-// sharedFile is an open file that other replicas have, too. It lets a scan go on over a damaged
-// page: the files are equal byte for byte, so a page of another one passes the same checksum, and
-// the scan is the same scan. To begin it anew on another replica would give rows twice, unless the
-// answer were held back until it is whole.
+// sharedFile is an open file that other replicas also have. It lets a scan continue past a damaged
+// page: the copies are identical, so another copy's page passes the same checksum. Restarting the
+// scan on another replica would return duplicate rows, unless the entire response were buffered.
 type sharedFile struct {
 	name  string
 	size  int64
-	first ReaderAt // as it was opened
+	first ReaderAt // the originally opened file
 	spare atomic.Pointer[OtherCopy]
-	fresh atomic.Pointer[vfs.File] // replaces the one that was opened first; nil: nothing does
+	fresh atomic.Pointer[vfs.File] // replaces first, if not nil
 	mu    struct {
 		sync.Mutex
-		opened []vfs.File // all that replaced another, until Close
+		opened []vfs.File // all replacements, which stay open until close
 		closed bool
 	}
 }
 
-// SetOtherCopies says where bytes of either file come from that cannot be read here. Scans and
-// lookups call them from their goroutines.
+// SetOtherCopies sets the fallback for unreadable bytes of each file. Scans and lookups call the
+// functions from their own goroutines.
 func (r *RowSet) SetOtherCopies(parquet, keys OtherCopy) {
 	r.parquet.spare.Store(&parquet)
 	r.keys.Load().spare.Store(&keys)
 }
 
-// RenewParquet reads from the Parquet file that has the name now, whose content must be the same;
-// scans go on with it.
+// RenewParquet reopens the Parquet file by name, after it was replaced with identical content. Open
+// scans continue with the new file.
 func (r *RowSet) RenewParquet(fsys vfs.FS) error { return r.parquet.renew(fsys) }
 
 // RenewKeys is RenewParquet for the keys file.
@@ -75,7 +74,7 @@ func (s *sharedFile) renew(fsys vfs.FS) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil && s.mu.closed {
-		err = errors.New("it was closed meanwhile")
+		err = errors.New("closed concurrently")
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("rowset: %s: %w", s.name, err), f.Close())
@@ -85,7 +84,7 @@ func (s *sharedFile) renew(fsys vfs.FS) error {
 	return nil
 }
 
-// read fills b from off on, or fails.
+// read fills b from off, or fails.
 func (s *sharedFile) read(b []byte, off int64) error {
 	f := s.first
 	if fresh := s.fresh.Load(); fresh != nil {
@@ -106,8 +105,8 @@ func (s *sharedFile) close() error {
 	return err
 }
 
-// elsewhere reads n bytes at off from another copy and has them used, until one serves. cause is
-// the error that is returned when none does, or when nobody can be asked.
+// readOtherCopy reads n bytes at off from other copies until use accepts them. It returns cause if
+// no attempt succeeds, or there is no other copy.
 func (s *sharedFile) readOtherCopy(off int64, n int, cause error, use func(b []byte) error) error {
 	spare := s.spare.Load()
 	if spare == nil || cause == nil {

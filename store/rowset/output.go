@@ -1,6 +1,6 @@
 package rowset
 
-// Writes a file in aligned blocks of 1 MiB and hashes them on the way.
+// Writes a file in aligned 1 MiB blocks, and hashes them.
 
 import (
 	"crypto/sha256"
@@ -12,36 +12,36 @@ import (
 	"nyala/store/vfs"
 )
 
-// FileInfo is what a manifest keeps of a written file.
+// FileInfo is what a manifest records about a file.
 type FileInfo struct {
 	Size   int64
 	Hash   Hash
-	SHA256 [sha256.Size]byte // only where Options.SHA256 asked for it
+	SHA256 [sha256.Size]byte // only if Options.SHA256 is set
 }
 
-// output gathers what is written into blocks of 1 MiB that start at multiples of 1 MiB, in memory
-// that is aligned as direct writes want it, and hashes each block while it is in the cache.
+// output buffers writes into 1 MiB blocks, aligned in the file and in memory for direct I/O. It
+// hashes each block while that is in the CPU cache.
 type output struct {
 	file   io.WriterAt
 	block  []byte // nil between finish and the next reset
-	off    int64  // of the block's first byte
+	off    int64  // file offset of the block
 	hasher *Hasher
-	sha    hash.Hash // nil: not asked for
+	sha    hash.Hash // nil unless requested
 	err    error
 }
 
-// Block is memory to write files from, aligned as direct writes want it.
+// Block is a write buffer that is aligned for direct I/O.
 type Block [hashBlock]byte
 
-// blocks are shared by all who write files: a writer is kept for each schema and worker, and writes
-// now and then.
+// blocks is shared by all writers, because there is one per schema and worker, and each writes only
+// occasionally.
 var blocks = sync.Pool{New: func() any { return (*Block)(vfs.AlignedBytes(hashBlock)) }}
 
-// TakeBlock gives a block with anything in it; ReturnBlock takes it back when nobody sees it any
-// more.
+// TakeBlock returns a block with arbitrary content. Pass it to ReturnBlock once it is no longer
+// referenced.
 func TakeBlock() *Block { return blocks.Get().(*Block) }
 
-// ReturnBlock takes a block that TakeBlock gave.
+// ReturnBlock returns a block from TakeBlock to the pool.
 func ReturnBlock(b *Block) { blocks.Put(b) }
 
 func newOutput() *output { return &output{hasher: NewHasher()} }
@@ -57,10 +57,10 @@ func (o *output) reset(f io.WriterAt, withSHA bool) {
 	}
 }
 
-// size is the number of bytes put so far.
+// size returns the number of bytes put so far.
 func (o *output) size() int64 { return o.off + int64(len(o.block)) }
 
-// put adds bytes to the file. The first error stays and is returned by finish.
+// put appends bytes to the file. The first error is sticky, and finish returns it.
 func (o *output) put(p []byte) {
 	for len(p) > 0 && o.err == nil {
 		n := min(cap(o.block)-len(o.block), len(p))
@@ -88,7 +88,7 @@ func (o *output) flush() {
 	o.block = o.block[:0]
 }
 
-// finish writes what is left; the file is neither synced nor closed.
+// finish writes the buffered bytes. It neither syncs nor closes the file.
 func (o *output) finish() (FileInfo, error) {
 	o.flush()
 	ReturnBlock((*Block)(o.block[:hashBlock]))

@@ -19,30 +19,31 @@ import (
 	"nyala/store/schema"
 )
 
-// ErrCorrupt is in every error that says that a file's bytes are not what was written.
+// ErrCorrupt is wrapped by every error that reports a corrupt file.
 var ErrCorrupt = errors.New("corrupt")
 
 func corrupt(format string, args ...any) error {
 	return fmt.Errorf(format+": %w", append(args, ErrCorrupt)...)
 }
 
-// miscounted is the error if a decoder failed, or gave another number of things than a page must have.
+// miscounted returns the error for a decoder that failed, or that produced the wrong number of
+// items for a page.
 func miscounted(what string, got, want int, err error) error {
 	if err != nil {
-		return corrupt("%s: they cannot be decoded: %v", what, err)
+		return corrupt("%s: cannot be decoded: %v", what, err)
 	}
 	return corrupt("got %d %s, want %d", got, what, want)
 }
 
-// page is a decoded data page. Its rows are aligned: a null has a place in the values. It lives
-// until the next one is decoded with the same decoder.
+// page is a decoded data page. Its values are indexed by row, so nulls take up a slot. It is valid
+// until its decoder decodes another page.
 type page struct {
-	first, rows int          // first is counted from the row group's first row
-	col         batch.Column // the values; only validity and counts where ids is set
-	ids         []int32      // of each row, into the chunk's dictionary
+	first, rows int          // first is relative to the row group
+	col         batch.Column // the values; only validity and counts if ids is set
+	ids         []int32      // each row's index into the chunk's dictionary
 }
 
-// pageTools are what decoders of one goroutine share: nothing here outlives a page.
+// pageTools are shared by the decoders of one goroutine. They keep no state between pages.
 type pageTools struct {
 	reader thrift.BytesReader
 	header *thrift.Decoder
@@ -65,7 +66,7 @@ func pageToolsWith(z *zstd.Decoder) *pageTools {
 
 func (t *pageTools) close() { t.zstd.Close() }
 
-// pageDecoder turns the bytes of pages of one column into values, with buffers that it keeps.
+// pageDecoder decodes the pages of one column, reusing its buffers.
 type pageDecoder struct {
 	*pageTools
 	column  schema.Column
@@ -81,22 +82,22 @@ type pageDecoder struct {
 	idCodes    rle.DictionaryEncoding
 }
 
-// pageSizeMax bounds what a header may ask for; a value of 1 GiB is beyond any entry.
+// pageSizeMax limits the size that a page header may claim. No entry can hold a value of 1 GiB.
 const pageSizeMax = 1 << 30
 
 func newPageDecoder(t *pageTools, c schema.Column) *pageDecoder {
 	return &pageDecoder{pageTools: t, column: c, kind: physicalOf(c.Type)}
 }
 
-// point makes it a decoder of another column, with the buffers that it has.
-func (d *pageDecoder) point(c schema.Column) { d.column, d.kind = c, physicalOf(c.Type) }
+// retarget switches the decoder to another column, reusing its buffers.
+func (d *pageDecoder) retarget(c schema.Column) { d.column, d.kind = c, physicalOf(c.Type) }
 
-// split decodes a page's header and checks what it says of the bytes behind it. sum, where known,
-// is of all bytes of the page.
+// split decodes a page's header, and verifies the body against it. sum, if known, covers the entire
+// page.
 func (t *pageTools) split(b []byte, sum *uint32) (h format.PageHeader, body []byte, err error) {
-	defer func() { // parquet-go may panic on hostile bytes
+	defer func() { // parquet-go may panic on malformed input
 		if p := recover(); p != nil {
-			err = corrupt("page header: it cannot be decoded: %v", p)
+			err = corrupt("page header: cannot be decoded: %v", p)
 		}
 	}()
 	if sum != nil {
@@ -106,7 +107,7 @@ func (t *pageTools) split(b []byte, sum *uint32) (h format.PageHeader, body []by
 	}
 	t.reader.ResetBytes(b)
 	if err := t.header.Decode(&h); err != nil {
-		return h, nil, corrupt("page header: it cannot be decoded: %v", err)
+		return h, nil, corrupt("page header: cannot be decoded: %v", err)
 	}
 	body = b[t.reader.BytesRead():]
 	if len(body) != int(h.CompressedPageSize) || h.UncompressedPageSize < 0 || h.UncompressedPageSize > pageSizeMax {
@@ -161,7 +162,7 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			err = corrupt("values in encoding %s: they cannot be decoded: %v", v.Encoding, r)
+			err = corrupt("values in encoding %s: cannot be decoded: %v", v.Encoding, r)
 		}
 	}()
 	return d.decodeValues(v.Encoding, body, p)
@@ -175,13 +176,13 @@ func (d *pageDecoder) decodeLevels(b []byte, rows, nulls int) error {
 	for len(b) > 0 && at < rows {
 		u, n := binary.Uvarint(b)
 		if n <= 0 || u>>1 > math.MaxInt32 {
-			return corrupt("definition levels: got no length of a run at row %d", at)
+			return corrupt("definition levels: got no run length at row %d", at)
 		}
 		b = b[n:]
 		if u&1 == 0 { // a run
 			run := min(int(u>>1), rows-at)
 			if len(b) < 1 || run == 0 {
-				return corrupt("definition levels: got an empty run at row %d, or none behind its length", at)
+				return corrupt("definition levels: got an empty or truncated run at row %d", at)
 			}
 			if b[0] != 0 {
 				setBits(d.valid, at, run)
@@ -262,7 +263,7 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 	return corrupt("got encoding %s, want one that nyala writes for type %s", e, d.column.Type)
 }
 
-// plain takes values that are not bytes as they are.
+// plain decodes PLAIN values of a fixed width.
 func (d *pageDecoder) plain(body []byte, n int, p *page) error {
 	w := d.kind.width()
 	want := n * w
@@ -294,8 +295,8 @@ func (d *pageDecoder) plain(body []byte, n int, p *page) error {
 	return nil
 }
 
-// spread moves n values, from the last on, to the places of the rows that have one, and clears the
-// others.
+// spread moves n dense values to the positions of the non-null rows, working backwards, and zeroes
+// the others.
 func spread[T int32 | uint32 | int64 | uint64 | [2]uint64](v []T, n int, valid []byte) {
 	if n == len(v) {
 		return
@@ -328,7 +329,7 @@ func spreadBits(v []byte, p *page) []byte {
 	return out
 }
 
-// spreadOffsets gives every row its place in the bytes; that of a null is empty.
+// spreadOffsets expands the offsets to one per row. A null gets an empty range.
 func (d *pageDecoder) spreadOffsets(p *page) []int32 {
 	n := len(d.offsets) - 1
 	if p.col.Nulls > 0 {
@@ -343,7 +344,7 @@ func (d *pageDecoder) spreadOffsets(p *page) []int32 {
 	return view[int32](raw(d.offsets[:p.rows+1]))
 }
 
-// narrow gives integers the width that the type has in memory; it works in place.
+// narrow converts integers, in place, to the type's in-memory width.
 func narrow(t schema.Type, v []int32) []byte {
 	b := raw(v)
 	switch t.Layout() {
@@ -375,8 +376,8 @@ func grow64(v []int64, n int) []int64 {
 	return v[:n]
 }
 
-// dictionary decodes a dictionary page into a column with a row for each id; the column is the
-// caller's.
+// dictionary decodes a dictionary page into a column with one row per id. The caller owns the
+// column.
 func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.CompressionCodec) (col *batch.Column, err error) {
 	h, body, err := d.split(b, sum)
 	if err != nil {
@@ -409,7 +410,7 @@ func dictionaryBytes(col *batch.Column, body []byte) error {
 	col.Values = make([]byte, 0, max(len(body)-4*col.Rows, 0)+slack)
 	for range col.Rows {
 		if len(body) < 4 || uint64(binary.LittleEndian.Uint32(body)) > uint64(len(body)-4) {
-			return corrupt("got %d whole values, want %d", len(col.Offsets)-1, col.Rows)
+			return corrupt("got %d complete values, want %d", len(col.Offsets)-1, col.Rows)
 		}
 		n := 4 + int(binary.LittleEndian.Uint32(body))
 		col.Values = append(col.Values, body[4:n]...)
@@ -417,7 +418,7 @@ func dictionaryBytes(col *batch.Column, body []byte) error {
 		body = body[n:]
 	}
 	if len(body) > 0 {
-		return corrupt("got %d bytes behind the last value, want none", len(body))
+		return corrupt("got %d bytes after the last value, want none", len(body))
 	}
 	return nil
 }

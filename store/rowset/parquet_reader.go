@@ -1,6 +1,6 @@
 package rowset
 
-// Opens a Parquet file of ours: footer and indexes.
+// Opens a Parquet file that this package wrote, and reads its footer and indexes.
 
 import (
 	"encoding/binary"
@@ -18,17 +18,17 @@ import (
 	"nyala/store/vfs"
 )
 
-// parquetFile is an open Parquet file that this package wrote. Its footer and indexes are in
-// memory; it is immutable and may be used by many goroutines.
+// parquetFile is an open Parquet file that this package wrote, with its footer and indexes in
+// memory. It is immutable and safe for concurrent use.
 type parquetFile struct {
 	*sharedFile
-	schema *schema.Schema
-	footer []Pair
-	rows   int
-	groups []rowGroup
-	tail   int64    // where the pages end; without sums, where the footer begins
-	behind []byte   // during load: all bytes from tail on
-	sums   []uint32 // CRC32C of each page in file order, and of all behind tail; nil: not known
+	schema    *schema.Schema
+	footer    []Pair
+	rows      int
+	groups    []rowGroup
+	tail      int64    // end of the pages; without sums, the start of the footer
+	tailBytes []byte   // all bytes from tail on; set only during load
+	sums      []uint32 // CRC32C of each page in file order, then of the tail; nil if unknown
 }
 
 type rowGroup struct {
@@ -39,14 +39,14 @@ type rowGroup struct {
 type columnChunk struct {
 	meta  *format.ColumnMetaData
 	pages []format.PageLocation
-	index *format.ColumnIndex // nil: none
-	sum   int                 // of the first page, dictionary or not, in sums
+	index *format.ColumnIndex // nil if there is none
+	sum   int                 // index in sums of the chunk's first page, including a dictionary page
 }
 
-// dictionaryPages is 1 where the chunk has a dictionary page, else 0.
+// dictionaryPages returns 1 if the chunk has a dictionary page, and 0 otherwise.
 func (c *columnChunk) dictionaryPages() int { return int(oneIf(c.meta.DictionaryPageOffset > 0)) }
 
-// rowsOf gives the rows of page i, of a group of n rows, as [first, next) from the group's first.
+// rowsOf returns the rows [first, next) of page i, relative to a row group of n rows.
 func (c *columnChunk) rowsOf(i, n int) (first, next int) {
 	if i+1 < len(c.pages) {
 		n = int(c.pages[i+1].FirstRowIndex)
@@ -54,7 +54,7 @@ func (c *columnChunk) rowsOf(i, n int) (first, next int) {
 	return int(c.pages[i].FirstRowIndex), n
 }
 
-// readAt fills b from off on, or fails.
+// readAt fills b from off, or fails.
 func readAt(f io.ReaderAt, b []byte, off int64) error {
 	n, err := f.ReadAt(b, off)
 	if n == len(b) {
@@ -66,8 +66,8 @@ func readAt(f io.ReaderAt, b []byte, off int64) error {
 	return fmt.Errorf("read at %d: %w", off, err)
 }
 
-// openParquet reads the footer and the indexes. sums, with tail, is what the keys file knows of
-// this file: with it, everything is checked before it is decoded.
+// openParquet reads the footer and the indexes. tail and sums come from the key file. If they are
+// given, all bytes are verified before they are decoded.
 func openParquet(fsys vfs.FS, name string, tail int64, sums []uint32) (*parquetFile, error) {
 	f, err := openShared(fsys, name)
 	if err != nil {
@@ -83,9 +83,9 @@ func openParquet(fsys vfs.FS, name string, tail int64, sums []uint32) (*parquetF
 const parquetEnd = 8 // length of the footer, magic
 
 func (p *parquetFile) load() (err error) {
-	defer func() { // parquet-go may panic on hostile bytes
+	defer func() { // parquet-go may panic on malformed input
 		if r := recover(); r != nil {
-			err = corrupt("footer: it cannot be decoded: %v", r)
+			err = corrupt("footer: cannot be decoded: %v", r)
 		}
 	}()
 	var head [len(parquetMagic)]byte
@@ -106,22 +106,22 @@ func (p *parquetFile) load() (err error) {
 		start = p.tail
 	}
 	if start < int64(len(head)) || start > p.size-parquetEnd-length {
-		return corrupt("footer: got it at %d, want it behind the pages, which end at %d", p.size-parquetEnd-length, start)
+		return corrupt("footer: got it at %d, want it after the pages, which end at %d", p.size-parquetEnd-length, start)
 	}
-	behind := make([]byte, p.size-start)
-	if err := p.read(behind, start); err != nil {
+	tailBytes := make([]byte, p.size-start)
+	if err := p.read(tailBytes, start); err != nil {
 		return err
 	}
-	p.behind, p.tail = behind, start
-	defer func() { p.behind = nil }()
+	p.tailBytes, p.tail = tailBytes, start
+	defer func() { p.tailBytes = nil }()
 	if p.sums != nil {
-		if got, want := crc32.Checksum(behind, castagnoli), p.sums[len(p.sums)-1]; got != want {
+		if got, want := crc32.Checksum(tailBytes, castagnoli), p.sums[len(p.sums)-1]; got != want {
 			return corrupt("indexes and footer at %d: got crc %08x, want %08x", start, got, want)
 		}
 	}
 	meta := new(format.FileMetaData)
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), behind[int64(len(behind))-parquetEnd-length:len(behind)-parquetEnd], meta); err != nil {
-		return corrupt("footer: it cannot be decoded: %v", err)
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), tailBytes[int64(len(tailBytes))-parquetEnd-length:len(tailBytes)-parquetEnd], meta); err != nil {
+		return corrupt("footer: cannot be decoded: %v", err)
 	}
 	return p.bind(meta)
 }
@@ -162,10 +162,10 @@ func (p *parquetFile) bind(m *format.FileMetaData) error {
 		p.rows += g.rows
 	}
 	if p.rows != int(m.NumRows) {
-		return corrupt("row groups: got %d rows, want %d by the footer", p.rows, m.NumRows)
+		return corrupt("row groups: got %d rows, want %d according to the footer", p.rows, m.NumRows)
 	}
 	if p.sums != nil && sum != len(p.sums)-1 {
-		return corrupt("row groups: got %d pages, want %d by the keys file", sum, len(p.sums)-1)
+		return corrupt("row groups: got %d pages, want %d according to the keys file", sum, len(p.sums)-1)
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) 
 
 func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int, column *schema.Column) error {
 	switch {
-	case c.meta.Codec != format.Zstd && c.meta.Codec != format.Uncompressed: // LZ4_RAW would read back wrong, silently
+	case c.meta.Codec != format.Zstd && c.meta.Codec != format.Uncompressed: // LZ4_RAW would silently decode to wrong values
 		return fmt.Errorf("got codec %s, want %s or %s", c.meta.Codec, format.Zstd, format.Uncompressed)
 	case c.meta.Type != physTypes[physicalOf(column.Type)]:
 		return corrupt("got type %s, want %s for %s", c.meta.Type, physTypes[physicalOf(column.Type)], column.Type)
@@ -222,8 +222,7 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 	return c.checkIndex(physicalOf(column.Type).width())
 }
 
-// checkIndex makes sure that every page has an entry, of the right width, in each list of the
-// index.
+// checkIndex verifies that each list of the index has an entry of the right width for every page.
 func (c *columnChunk) checkIndex(width int) error {
 	n := len(c.pages)
 	if len(c.index.MinValues) != n || len(c.index.MaxValues) != n || len(c.index.NullPages) != n || len(c.index.NullCounts) != n {
@@ -247,21 +246,21 @@ func (p *parquetFile) unmarshal(off int64, length int32, v any) error {
 	}
 	var b []byte
 	if off >= p.tail {
-		b = p.behind[off-p.tail:][:length]
-	} else { // no keys file told where the indexes begin
+		b = p.tailBytes[off-p.tail:][:length]
+	} else { // without a key file, the start of the indexes is unknown
 		b = make([]byte, length)
 		if err := p.read(b, off); err != nil {
 			return err
 		}
 	}
 	if err := thrift.Unmarshal(new(thrift.CompactProtocol), b, v); err != nil {
-		return corrupt("it cannot be decoded: %v", err)
+		return corrupt("cannot be decoded: %v", err)
 	}
 	return nil
 }
 
-// pageSum is the checksum of page i of a chunk, counting the dictionary page, or nil when none is
-// known.
+// pageSum returns the checksum of page i of a chunk, counting the dictionary page, or nil if it is
+// unknown.
 func (p *parquetFile) pageSum(c *columnChunk, i int) *uint32 {
 	if p.sums == nil {
 		return nil
@@ -269,7 +268,7 @@ func (p *parquetFile) pageSum(c *columnChunk, i int) *uint32 {
 	return &p.sums[c.sum+i]
 }
 
-// dictionaryAt says where a chunk's dictionary page is.
+// dictionaryAt returns the location of a chunk's dictionary page.
 func (c *columnChunk) dictionaryAt() (off int64, size int64) {
 	return c.meta.DictionaryPageOffset, c.pages[0].Offset - c.meta.DictionaryPageOffset
 }

@@ -1,6 +1,6 @@
 package rowset
 
-// A Parquet file, chunk by chunk: options, footer, schema elements.
+// Writes a Parquet file chunk by chunk: options, footer and schema elements.
 
 import (
 	"bytes"
@@ -21,33 +21,33 @@ import (
 	"nyala/store/schema"
 )
 
-// Level is how hard pages are compressed.
+// Level is the compression level of pages.
 type Level uint8
 
-// The levels: zstd's fastest for flushes, its default where files are written once and kept
-// (exports).
+// The levels: zstd's fastest for flushes, and its default for exports, which are written once and
+// kept.
 const (
 	Fastest Level = iota
 	Default
-	levelNone // for tests and figures only
+	levelNone // for tests and measurements only
 )
 
 // Pair is an entry of a Parquet footer.
 type Pair struct{ Key, Value string }
 
-// Options shape what is written. The zero value is right for DiskRowSets; replicas must agree on
-// all of it.
+// Options configures a writer. DiskRowSets use the zero value. All replicas must use the same
+// options.
 type Options struct {
 	Level      Level
-	GroupRows  int                 // rows of a row group at most; 0 means 500,000
-	GroupBytes int64               // bytes of rows, before encoding, of a row group of a Stream, and about those of a merge; 0 means 128 MiB
+	GroupRows  int                 // maximum rows per row group; 0 means 500,000
+	GroupBytes int64               // unencoded size of a row group of a Stream, or roughly of a merge; 0 means 128 MiB
 	SHA256     bool                // compute FileInfo.SHA256 too
 	Footer     []Pair              // keys must begin with "nyala."
-	Written    func(suffix string) // told when a Writer has handed a file's bytes to the file system; nil: nobody asks
-	Step       Step                // of Merge
+	Written    func(suffix string) // called when a Writer has written a file, before it is synced; may be nil
+	Step       Step                // paces Merge
 
-	// Int32Decimals makes a Stream write decimals of up to 9 digits as INT32. A scan of the file gets
-	// them as int32.
+	// Int32Decimals makes a Stream write decimals of up to 9 digits as INT32. A scan of the file
+	// returns them as int32.
 	Int32Decimals bool
 }
 
@@ -74,26 +74,26 @@ func (o *Options) fill() error {
 	return nil
 }
 
-// parquetWriter writes a Parquet file column chunk by column chunk. Nothing is kept but the pages
-// of one dictionary chunk; every buffer, table and zstd encoder is kept for the next file.
+// parquetWriter writes a Parquet file one column chunk at a time. It buffers only the pages of one
+// dictionary chunk. All buffers, tables and zstd encoders are reused for the next file.
 type parquetWriter struct {
 	schema  *schema.Schema
 	plans   []columnPlan
 	level   Level
 	footer  []Pair
-	version int32 // of the footer
+	version int32 // the footer's version
 	// declared has the columns as other readers see them, if Options.Int32Decimals is set.
 	declared []schema.Column
 
 	out    *output
 	groups []format.RowGroup
-	chunks []*writtenChunk // all, group by group
+	chunks []*writtenChunk // all chunks, by row group
 	sums   []uint32
 	rows   int64
 	err    error
 
-	src    source  // of rows from memory
-	column columns // what is written now, of src or of files
+	src    source  // gathers rows from memory
+	column columns // the rows being written, from src or from files
 	dict   dictionary
 	ids    []int32
 	valid  []byte
@@ -112,25 +112,25 @@ type parquetWriter struct {
 
 const (
 	parquetMagic = "PAR1"
-	// parquetCreator has the form that parquet-java parses. It names the format, not the build:
-	// equal rows, equal bytes.
+	// parquetCreator has the form that parquet-java parses. It names the format rather than the
+	// build, so that equal rows produce equal bytes.
 	parquetCreator = "nyala version 1.0.0 (build 1)"
 	formatVersion  = "1"
 )
 
-// Versions of Parquet's footer. The format's definition asks for 1, whatever a file uses: nobody
-// agrees on what 2 is. DiskRowSets have had 2 from the first release on, and replicas of different
-// releases must write the same bytes.
+// Versions of Parquet's footer. The specification recommends 1 regardless of the features used,
+// because readers disagree on what 2 means. DiskRowSets have always used 2, and replicas of
+// different releases must write identical bytes.
 const (
 	exportVersion = 1
 	rowsetVersion = 2
 )
 
-// zstdWindow is how far back zstd looks. Nearly all pages are smaller, and of the default, 4 MiB,
-// each encoder of a node holds twice as much.
+// zstdWindow is zstd's window size. Nearly all pages are smaller, and with the default of 4 MiB,
+// each encoder of a node would hold 8 MiB.
 const zstdWindow = 1 << 20
 
-// newParquetWriter makes one that needs a schema.
+// newParquetWriter returns a writer. Call setSchema before using it.
 func newParquetWriter(level Level) (*parquetWriter, error) {
 	w := &parquetWriter{level: level, version: rowsetVersion, out: newOutput()}
 	w.encoder = thrift.NewEncoder(new(thrift.CompactProtocol).NewWriter(&w.header))
@@ -149,7 +149,7 @@ func newParquetWriter(level Level) (*parquetWriter, error) {
 	return w, nil
 }
 
-// setSchema is for the files that begin after it.
+// setSchema sets the schema of subsequent files.
 func (w *parquetWriter) setSchema(s *schema.Schema, footer []Pair) error {
 	text, err := json.Marshal(s)
 	if err != nil {
@@ -173,13 +173,13 @@ func (w *parquetWriter) codec() format.CompressionCodec {
 	return format.Zstd
 }
 
-// compress returns b compressed; the result lives until the next call.
+// compress returns b compressed. The result is valid until the next call.
 func (w *parquetWriter) compress(b []byte, literal bool) []byte {
 	w.packed = w.zstd[oneIf(literal)].EncodeAll(b, w.packed[:0])
 	return w.packed
 }
 
-// marshal encodes a thrift value; the result lives until the next call.
+// marshal encodes a Thrift value. The result is valid until the next call.
 func (w *parquetWriter) marshal(v any) []byte {
 	w.header.Reset()
 	if err := w.encoder.Encode(v); err != nil && w.err == nil {
@@ -188,19 +188,19 @@ func (w *parquetWriter) marshal(v any) []byte {
 	return w.header.Bytes()
 }
 
-// columns are the rows of a row group, column by column.
+// columns supplies the rows of a row group, column by column.
 type columns interface {
 	// reset begins a column.
 	reset(c *schema.Column) error
-	// take gathers rows [at, at+n) of the column, or fewer: it ends behind the value with which the
-	// bytes of a column of bytes reach limit. That cut, like everything that shapes a file, depends on
-	// rows alone. After an error, which finish returns, there are nulls.
+	// take gathers up to n rows of the column, starting at row at. For a bytes column, it stops
+	// after the value that reaches limit bytes. Like everything that shapes a file, that boundary
+	// depends only on the rows. After an error, which finish returns, it yields nulls.
 	take(at, n, limit int) span
 	// finish ends the column.
 	finish() error
 }
 
-// writeGroup writes rows as a row group; refs have been checked.
+// writeGroup writes rows as a row group. The refs must have been checked.
 func (w *parquetWriter) writeGroup(batches []*batch.Batch, refs []Ref) error {
 	defer w.src.forget()
 	w.src.batches, w.src.refs = batches, refs
@@ -238,8 +238,8 @@ func (w *parquetWriter) writeColumns(rows columns, n int) error {
 	return w.err
 }
 
-// end writes the indexes and the footer. Afterwards w.sums has the sum of every page and of all
-// behind the last one.
+// end writes the indexes and the footer. Afterwards, w.sums holds the checksums of every page and
+// of the tail.
 func (w *parquetWriter) end() (FileInfo, error) {
 	tail := uint32(0)
 	put := func(b []byte) {
@@ -293,7 +293,7 @@ func (w *parquetWriter) metadata() *format.FileMetaData {
 var physTypes = [...]format.Type{physBool: format.Boolean, physInt32: format.Int32, physInt64: format.Int64, physFloat: format.Float,
 	physDouble: format.Double, physBytes: format.ByteArray, physFixed16: format.FixedLenByteArray}
 
-// schemaElement says what a column is, in both ways that Parquet has had.
+// schemaElement describes a column, with both its logical type and its legacy converted type.
 func schemaElement(c *schema.Column) format.SchemaElement {
 	kind := physicalOf(c.Type)
 	e := format.SchemaElement{Type: thrift.New(physTypes[kind]), Name: c.Name, FieldID: int32(c.ID), RepetitionType: thrift.New(format.Required)}

@@ -1,6 +1,6 @@
 package rowset
 
-// Files that list rows of another file.
+// Files that list row positions in another file.
 
 import (
 	"slices"
@@ -9,14 +9,15 @@ import (
 	"nyala/store/schema"
 )
 
-// Positions makes a file of the two columns of s: a string that is path in every row, and an int64.
+// Positions returns a file with the two columns of s: a string that is path in every row, and an
+// int64 position.
 func (e *Encoder) Positions(s *schema.Schema, path string, positions []uint32) ([]byte, error) {
 	w, err := e.writer(s)
 	if err != nil {
 		return nil, err
 	}
 	defer w.src.forget()
-	w.plans[0].dictAlways = true // PyIceberg reads it as a dictionary, which pyarrow cannot make of deltas
+	w.plans[0].dictAlways = true // PyIceberg reads it as a dictionary, which pyarrow cannot build from deltas
 	paths := batch.NewBuilder(s.Columns[:1], 1)
 	paths.Columns[0].AppendBytes([]byte(path))
 	var out appender
@@ -34,7 +35,7 @@ func (e *Encoder) Positions(s *schema.Schema, path string, positions []uint32) (
 	return out.bytes, err
 }
 
-// positionColumns takes each column from a batch of its own, so the path is in memory once.
+// positionColumns reads each column from its own batch, so that the path is stored only once.
 type positionColumns struct {
 	*source
 	path, numbers *batch.Batch

@@ -1,6 +1,6 @@
 package rowset
 
-// Conditions on columns, and the selection of rows that fulfil them.
+// Predicates on columns, and the selection of rows that satisfy them.
 
 import (
 	"bytes"
@@ -13,10 +13,10 @@ import (
 	"nyala/store/schema"
 )
 
-// Op is how a predicate compares.
+// Op is a predicate's operator.
 type Op string
 
-// The operators. A null fulfils IsNull and nothing else.
+// The operators. A null satisfies only IsNull.
 const (
 	Equal        Op = "="
 	NotEqual     Op = "!="
@@ -29,17 +29,16 @@ const (
 	IsNotNull    Op = "is not null"
 )
 
-// Predicate is a condition on one column. Values are of the column's type and not null: any number
-// for In, none for IsNull and IsNotNull, else one. Order and equality are those of schema.Compare:
-// NaN is above every float and equal to itself, and the two zeros are equal.
+// Predicate is a condition on one column. Values must be non-null and of the column's type. In
+// takes any number, IsNull and IsNotNull none, and the others one. Comparisons follow
+// schema.Compare: NaN is above every other float and equal to itself, and -0 equals +0.
 type Predicate struct {
 	Column schema.ColumnID
 	Op     Op
 	Values []schema.Value
 }
 
-// Filter is a list of predicates, all of which a row must fulfil, bound to columns. It is
-// immutable.
+// Filter is a conjunction of predicates that are bound to columns. It is immutable.
 type Filter struct {
 	matchers []matcher
 	columns  []schema.Column
@@ -62,8 +61,8 @@ func NewFilter(predicates []Predicate, columns []schema.Column) (*Filter, error)
 	return f, nil
 }
 
-// Apply clears the bits of selection, one a row of b, whose rows do not fulfil f. A batch without a
-// column that f names is older than the column and has its default in every row.
+// Apply clears the bits of selection, one per row of b, for the rows that do not satisfy f. If b
+// predates a column, all its rows have the column's default.
 func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 	for i := range f.matchers {
 		c := b.Column(f.columns[i].ID)
@@ -75,16 +74,16 @@ func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 	}
 }
 
-// matcher is a predicate in the form in which it is evaluated. Everything of fixed width but a UUID
-// is compared as an integer that orders as the type does, by the range [lo, hi]; bytes by bounds;
-// lists by search.
+// matcher is a compiled predicate. Fixed-width values other than UUIDs are mapped to
+// order-preserving integers, and tested against [lo, hi]. Bytes are compared directly, and lists
+// use binary search.
 type matcher struct {
 	column schema.ColumnID
 	typ    schema.Type
 	op     Op
-	negate bool    // NotEqual
-	lo, hi int64   // lo > hi: nothing
-	list   []int64 // In, ascending
+	negate bool    // for NotEqual
+	lo, hi int64   // nothing matches if lo > hi
+	list   []int64 // for In, ascending
 	values [][]byte
 }
 
@@ -98,7 +97,7 @@ func newMatcher(p *Predicate, t schema.Type) (matcher, error) {
 		want = len(p.Values)
 	case Equal, NotEqual, Less, LessEqual, Greater, GreaterEqual:
 	default:
-		return m, fmt.Errorf("got operator %q, which does not exist", p.Op)
+		return m, fmt.Errorf("unknown operator %q", p.Op)
 	}
 	if len(p.Values) != want || slices.ContainsFunc(p.Values, func(v schema.Value) bool { return v.Null }) {
 		return m, fmt.Errorf("operator %s: got %d values, want %d that are not null", p.Op, len(p.Values), want)
@@ -141,7 +140,7 @@ func (m *matcher) bound(v int64) {
 	}
 }
 
-// isBytes tells the types that are compared as bytes.
+// isBytes reports whether values of t are compared as bytes.
 func isBytes(t schema.Type) bool {
 	return t.Layout() == schema.Bytes || t.Layout() == schema.Fixed16
 }
@@ -239,7 +238,7 @@ func ordered(op Op, cmp int) bool {
 	return cmp >= 0
 }
 
-// keepInts is the loop for integers: a word of the selection at a time, without branches.
+// keepInts is the branch-free loop for integers. It handles one word of the selection at a time.
 func keepInts[T int8 | int16 | int32 | int64](m *matcher, values []T, selection []uint64, at int) {
 	if m.op == In || m.lo > m.hi {
 		keepWhere(len(values), selection, at, func(i int) bool { return m.matches(int64(values[i])) })
@@ -265,7 +264,7 @@ func keepInts[T int8 | int16 | int32 | int64](m *matcher, values []T, selection 
 	}
 }
 
-// keepWhere clears the bits [at, at+n) that are set and whose row does not fulfil keep.
+// keepWhere clears those of the bits [at, at+n) whose rows do not satisfy keep.
 func keepWhere(n int, selection []uint64, at int, keep func(i int) bool) {
 	for i := range n {
 		b := at + i
@@ -275,8 +274,8 @@ func keepWhere(n int, selection []uint64, at int, keep func(i int) bool) {
 	}
 }
 
-// mayMatch tells from a page's bounds (plain values; nil: unknown) and null count whether any of
-// its rows could match.
+// mayMatch reports whether any row of a page could match, given its plain-encoded bounds, if it has
+// any, and its null count.
 func (m *matcher) mayMatch(lo, hi []byte, bounded bool, rows, nulls int64) bool {
 	switch m.op {
 	case IsNull:
@@ -317,7 +316,7 @@ func (m *matcher) mayMatchBytes(lo, hi []byte) bool {
 	return ordered(m.op, bytes.Compare(hi, m.values[0]))
 }
 
-// plainOrdinal is the ordinal of a bound in Parquet's plain form.
+// plainOrdinal returns the ordinal of a plain-encoded bound.
 func plainOrdinal(t schema.Type, v []byte) int64 {
 	switch physicalOf(t) {
 	case physBool:

@@ -41,7 +41,8 @@ func drawSchema(t *rapid.T) *schema.Schema {
 	return s
 }
 
-// TestRandomSchemas writes rows of any schema from two cuts into batches, and reads all of it back.
+// TestRandomSchemas writes rows of random schemas with two different batchings, and reads them
+// back.
 func TestRandomSchemas(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		s := drawSchema(rt)
@@ -91,8 +92,8 @@ func checkSomeKeys(t *rapid.T, s *schema.Schema, rows *Rows, set *RowSet) {
 	}
 }
 
-// TestReadersAtOnce scans one RowSet from many goroutines; the race detector looks on.
-func TestReadersAtOnce(t *testing.T) {
+// TestConcurrentReaders scans one RowSet from many goroutines, for the race detector.
+func TestConcurrentReaders(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	set := open(t, fsys, "1")

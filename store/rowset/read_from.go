@@ -1,6 +1,6 @@
 package rowset
 
-// A File that does not lie on a disk.
+// Opens a File from something other than a file system.
 
 import (
 	"errors"
@@ -8,14 +8,14 @@ import (
 	"io"
 )
 
-// ReaderAt is all that is needed to read a file.
+// ReaderAt is the minimal interface for reading a file.
 type ReaderAt interface {
 	io.ReaderAt
 	io.Closer
 }
 
-// OpenReader is OpenFile for the size bytes of r. name is for errors. It closes r if it fails, and
-// the File does otherwise.
+// OpenReader is like OpenFile for the size bytes of r. name is used in errors. On failure it closes
+// r, and otherwise the File owns it.
 func OpenReader(name string, r ReaderAt, size int64) (*File, error) {
 	p := &parquetFile{sharedFile: &sharedFile{name: name, size: size, first: r}}
 	if err := p.load(); err != nil {

@@ -14,23 +14,21 @@ import (
 	"nyala/store/vfs"
 )
 
-// RowSet is an open DiskRowSet. It is immutable and may be used by many goroutines at once. The
-// keys file is in memory until it is evicted, and of the Parquet file its footer and indexes; see
-// MemoryBytes.
+// RowSet is an open DiskRowSet. It is immutable and safe for concurrent use. It keeps the Parquet
+// footer and indexes in memory, and the key file until that is evicted. See MemoryBytes.
 type RowSet struct {
 	base    string
 	parquet *parquetFile
 	keys    atomic.Pointer[keysFile]
 }
 
-// Open opens base.parquet and base.keys. It checks every byte of the keys file, and of the Parquet
-// file all but the pages, which are checked as they are read. An error that is ErrCorrupt means
-// damaged files.
+// Open opens base.parquet and base.keys. It verifies the entire key file, and everything in the
+// Parquet file except the pages, which are verified as they are read. Errors for damaged files wrap
+// ErrCorrupt.
 func Open(fsys vfs.FS, base string) (*RowSet, error) { return openRowSet(fsys, base, nil) }
 
-// OpenKnown is Open where size and Hash of the keys file are known. The keys file has the checksums
-// of all of the Parquet file: so no other byte needs to be read now to know of every page, when it
-// is read, whether it is right.
+// OpenKnown is like Open, but also checks the key file's size and Hash. The key file holds
+// checksums for the entire Parquet file, so each page can later be verified without being read now.
 func OpenKnown(fsys vfs.FS, base string, size int64, sum Hash) (*RowSet, error) {
 	return openRowSet(fsys, base, func(k *keysFile) error {
 		if k.size != size || k.sum != sum {
@@ -58,28 +56,28 @@ func openRowSet(fsys vfs.FS, base string, known func(*keysFile) error) (*RowSet,
 	r := &RowSet{base: base, parquet: p}
 	r.keys.Store(k)
 	if p.rows != k.rows || p.size != k.parquet {
-		return nil, errors.Join(corrupt("rowset: %s: got its end at %d with %d rows, want it at %d with %d by the keys file", p.name, p.size, p.rows, k.parquet, k.rows), r.Close())
+		return nil, errors.Join(corrupt("rowset: %s: got its end at %d with %d rows, want it at %d with %d according to the keys file", p.name, p.size, p.rows, k.parquet, k.rows), r.Close())
 	}
 	return r, nil
 }
 
-// Close closes both files; scans that are under way fail.
+// Close closes both files. Scans in progress fail.
 func (r *RowSet) Close() error { return errors.Join(r.parquet.close(), r.keys.Load().close()) }
 
-// Rows is the number of rows; their numbers are 0 to Rows()-1, in the order of (key, birth).
+// Rows returns the number of rows. They are numbered from 0, by key and insert time.
 func (r *RowSet) Rows() int { return r.keys.Load().rows }
 
-// Schema is the schema that the rows were written with.
+// Schema returns the schema that the rows were written with.
 func (r *RowSet) Schema() *schema.Schema { return r.parquet.schema }
 
-// Bounds are the least and the greatest encoded key.
+// Bounds returns the minimum and maximum encoded keys.
 func (r *RowSet) Bounds() (least, greatest []byte) {
 	k := r.keys.Load()
 	return k.lo, k.hi
 }
 
-// Range is the least and the greatest value of a column without nulls that is a whole number; all
-// there are where that is not known.
+// Range returns the minimum and maximum of a non-nullable integer column, or the full int64 range
+// if they are unknown.
 func (r *RowSet) Range(column int) (least, greatest int64) {
 	least, greatest = math.MaxInt64, math.MinInt64
 	t := r.parquet.schema.Columns[column].Type
@@ -98,30 +96,30 @@ func (r *RowSet) Range(column int) (least, greatest int64) {
 	return least, greatest
 }
 
-// Births are the least and the greatest birth of a row.
+// Births returns the minimum and maximum insert times.
 func (r *RowSet) Births() (least, greatest int64) {
-	b := r.keys.Load().births
+	b := r.keys.Load().insertTimes
 	return b.least(), b.greatest()
 }
 
-// Birth is the birth of a row of a RowSet that was never evicted.
+// Birth returns the insert time of a row. The keys must not be evicted.
 func (r *RowSet) Birth(row int) int64 {
 	k := r.keys.Load()
-	assert.That(k.blocks != nil, "rowset: %s: births are evicted", k.name)
-	return k.births.at(row)
+	assert.That(k.blocks != nil, "rowset: %s: insert times are evicted", k.name)
+	return k.insertTimes.at(row)
 }
 
-// MemoryBytes is about what an open RowSet holds.
+// MemoryBytes estimates the memory of an open RowSet.
 func (r *RowSet) MemoryBytes() int64 {
 	return r.keys.Load().memoryBytes() + 2*(r.parquet.size-r.parquet.tail)
 }
 
-// MayContain tells by Bloom filter whether a key of that hash can be here; where that is evicted,
-// it can.
+// MayContain reports whether the Bloom filter may contain a key with this hash. It returns true if
+// the filter is evicted.
 func (r *RowSet) MayContain(hash uint64) bool { return r.keys.Load().mayContain(hash) }
 
-// Lookup returns the rows [row, row+count) that have the encoded key, by rising birth; a count of 0
-// is none.
+// Lookup returns the rows [row, row+count) that have the encoded key, by ascending insert time.
+// count is 0 if there are none.
 func (r *RowSet) Lookup(key []byte) (row, count int, err error) {
 	k := r.keys.Load()
 	if !k.mayContain(schema.HashBytes(key)) {
@@ -136,15 +134,15 @@ func (r *RowSet) Lookup(key []byte) (row, count int, err error) {
 	return row, count, nil
 }
 
-// LookupAll appends a Hit for each of the keys, which must ascend, that has rows here and that skip
-// does not leave out. hashes are those of AppendHashes. It touches memory only, unless the RowSet
-// is evicted; a key that is not here costs a few nanoseconds.
+// LookupAll appends a Hit for each key that is present and not marked in skip. The keys must be
+// ascending, and hashes must come from AppendHashes. It performs no I/O unless the RowSet is
+// evicted. An absent key costs a few nanoseconds.
 func (r *RowSet) LookupAll(keys *batch.Keys, hashes []uint64, skip []bool, hits []Hit) ([]Hit, error) {
 	assert.That(len(hashes) == keys.Len() && len(skip) == keys.Len(), "rowset: %d hashes and %d marks of %d keys", len(hashes), len(skip), keys.Len())
 	return r.keys.Load().lookupAll(keys, hashes, skip, hits)
 }
 
-// Scan begins a scan; the caller closes it.
+// Scan starts a scan, which the caller must close.
 func (r *RowSet) Scan(o ScanOptions) (*Scan, error) {
 	s, err := newScan(r.parquet, o)
 	if err != nil {
@@ -161,17 +159,17 @@ func (r *RowSet) Scan(o ScanOptions) (*Scan, error) {
 	case least > at || greatest <= after:
 		s.todo = nil
 	case greatest > at || least <= after:
-		births, err := r.keys.Load().allBirths()
+		insertTimes, err := r.keys.Load().allInsertTimes()
 		if err != nil {
 			s.Close()
 			return nil, err
 		}
-		s.births = func(first int, selection []uint64) { births.within(after, at, first, selection) }
+		s.insertTimes = func(first int, selection []uint64) { insertTimes.within(after, at, first, selection) }
 	}
 	return s, nil
 }
 
-// File is a Parquet file of ours on its own: an export.
+// File is a standalone Parquet file that this package wrote, such as an export.
 type File struct{ parquet *parquetFile }
 
 // OpenFile opens a file that a Stream wrote. Its pages are checked by their own CRCs.
@@ -186,19 +184,20 @@ func OpenFile(fsys vfs.FS, name string) (*File, error) {
 // Close closes the file.
 func (f *File) Close() error { return f.parquet.close() }
 
-// Rows is the number of rows.
+// Rows returns the number of rows.
 func (f *File) Rows() int { return f.parquet.rows }
 
-// Schema is the schema that the rows were written with.
+// Schema returns the schema that the rows were written with.
 func (f *File) Schema() *schema.Schema { return f.parquet.schema }
 
-// Footer is what the footer says beside the rows.
+// Footer returns the footer's key-value metadata.
 func (f *File) Footer() []Pair { return f.parquet.footer }
 
-// Scan begins a scan; the caller closes it. A file on its own knows no births: At must be 0.
+// Scan starts a scan, which the caller must close. At and After must be 0, because a standalone
+// file has no insert times.
 func (f *File) Scan(o ScanOptions) (*Scan, error) {
 	if o.At != 0 || o.After != 0 {
-		return nil, fmt.Errorf("rowset: %s: got a scan as of a time, want one of all rows: an exported file does not say when they were written", f.parquet.name)
+		return nil, fmt.Errorf("rowset: %s: cannot scan as of a time: an exported file does not record when its rows were written", f.parquet.name)
 	}
 	return newScan(f.parquet, o)
 }

@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// sink is a file that forgets: benchmarks of encoding do not measure a disk.
+// sink discards writes, so that encoding benchmarks do not measure a disk.
 type sink struct{ vfs.FS }
 
 type sinkFile struct{ vfs.File }
@@ -57,7 +57,7 @@ func BenchmarkWrite(b *testing.B) {
 			b.ReportMetric(float64(out.Keys.Size)/benchRows, "keysB/row")
 		})
 	}
-	b.Run("small", func(b *testing.B) { // files as 256 tablets write them, and all their rows more than the caches hold
+	b.Run("small", func(b *testing.B) { // files of the size that 256 tablets write, together larger than the caches
 		const files, fileRows = 28, 14_000
 		var many [files]*Rows
 		for i := range many {
@@ -90,8 +90,8 @@ func BenchmarkWrite(b *testing.B) {
 	})
 }
 
-// per reports the time of a row, and its CPU time, which neighbours disturb less. Both count from
-// started.
+// per reports the time per row, and the CPU time, which is less sensitive to other load. Both are
+// measured from started.
 func per(b *testing.B, started time.Duration, rows int) {
 	n := float64(b.N) * float64(rows)
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/n, "ns/row")

@@ -134,7 +134,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// seeded gives a test its own random numbers, the same every time.
+// seeded returns a deterministic random source.
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
 func TestEveryType(t *testing.T) {
@@ -152,8 +152,8 @@ func TestEveryType(t *testing.T) {
 			}
 			checkScan(t, s.Columns, rows, collect(t, scan), numbers(n))
 			for i, ref := range rows.Refs {
-				if r.Birth(i) != rows.birth(ref) {
-					t.Fatalf("row %d: birth %d, want %d", i, r.Birth(i), rows.birth(ref))
+				if r.Birth(i) != rows.insertTime(ref) {
+					t.Fatalf("row %d: insert time %d, want %d", i, r.Birth(i), rows.insertTime(ref))
 				}
 			}
 			if err := Verify(fsys, "1"); err != nil {
@@ -255,9 +255,9 @@ func modelCell(c *batch.Column, i int) string {
 	return fmt.Sprintf("%x", v.Bytes)
 }
 
-// TestSameBytes checks that files depend on rows only: not on batches, not on what a Writer wrote
-// before, of the same or another schema.
-func TestSameBytes(t *testing.T) {
+// TestFilesAreDeterministic checks that files depend only on their rows, not on the batching or on what the
+// Writer wrote before.
+func TestFilesAreDeterministic(t *testing.T) {
 	s := everyType()
 	rows := modelRows(t, seeded(3), s, 12_000)
 	fsys := vfs.NewMem()
@@ -315,9 +315,9 @@ func TestSameBytes(t *testing.T) {
 	}
 }
 
-// TestGolden pins the bytes of both files: builds with other processors, tags (purego, noasm) and
-// days must agree. They hold for one version of klauspost/compress, which may compress otherwise in
-// the next: then they change alone, and pass with the version before.
+// TestGolden pins the bytes of both files, which must not depend on the processor, build tags
+// (purego, noasm) or date. They are specific to one version of klauspost/compress. If an upgrade
+// changes its output, only this test fails, and it passes with the previous version.
 func TestGolden(t *testing.T) {
 	s := everyType()
 	out := write(t, vfs.NewMem(), "a", s, modelRows(t, seeded(4), s, 6000), Options{})

@@ -1,6 +1,6 @@
 package rowset
 
-// Whether two files have the same rows, whatever their bytes.
+// Compares the rows of two DiskRowSets, regardless of their encoding.
 
 import (
 	"bytes"
@@ -12,8 +12,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// SameRows tells whether two RowSets have the same rows, births and numbers of rows. Equal rows
-// make equal files only within one release: the next one may compress better.
+// SameRows reports whether two RowSets have the same rows, insert times and row numbers. Equal rows
+// produce equal files only within a release, because compression may change.
 func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 	a, err := Open(fsys, base)
 	if err != nil {
@@ -51,7 +51,7 @@ func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 	return true, nil
 }
 
-// same compares the column of the present group with that of another file.
+// same compares the current column chunk with that of another file.
 func (c *cursor) same(o *cursor) (bool, error) {
 	rows := c.file.groups[c.group].rows
 	if rows != o.file.groups[o.group].rows {
@@ -70,7 +70,7 @@ func (c *cursor) same(o *cursor) (bool, error) {
 		first, second := row-int(c.chunk.pages[i].FirstRowIndex), row-int(o.chunk.pages[k].FirstRowIndex)
 		n := min(p.rows-first, q.rows-second)
 		if n <= 0 {
-			return false, fmt.Errorf("rowset: %s and %s: row %d: got pages without it", c.file.name, o.file.name, row)
+			return false, fmt.Errorf("rowset: %s and %s: row %d is missing from its page", c.file.name, o.file.name, row)
 		}
 		for r := range n {
 			if !sameValue(p.value(c.dict, first+r), q.value(o.dict, second+r)) {
@@ -82,7 +82,7 @@ func (c *cursor) same(o *cursor) (bool, error) {
 	return true, nil
 }
 
-// value is a row of a page in the general form.
+// value returns a row of a page as a schema.Value.
 func (p *page) value(dict *batch.Column, row int) schema.Value {
 	if p.ids == nil || p.col.IsNull(row) {
 		return p.col.Value(row)

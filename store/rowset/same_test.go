@@ -6,8 +6,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestSameRows compares files of the same rows that were compressed and cut otherwise, and of
-// others.
+// TestSameRows compares files with the same rows but different compression and layout, and files
+// with different rows.
 func TestSameRows(t *testing.T) {
 	fsys, s := vfs.NewMem(), everyType()
 	write(t, fsys, "a", s, modelRows(t, seeded(4), s, 6000), Options{})

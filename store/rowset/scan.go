@@ -1,6 +1,6 @@
 package rowset
 
-// Columns of the rows that births, mask and predicates leave.
+// Scans the columns of the rows that pass the time bounds, the mask and the predicates.
 
 import (
 	"fmt"
@@ -11,50 +11,50 @@ import (
 	"nyala/store/schema"
 )
 
-// ScanOptions say which rows and columns a scan returns.
+// ScanOptions selects the rows and columns that a scan returns.
 type ScanOptions struct {
-	Columns []schema.Column // in this order; one that the file lacks is newer and has its default in every row
-	Where   *Filter         // nil: all rows
-	First   int             // row numbers [First, Next); a Next of 0 is the end
+	Columns []schema.Column // in this order; a column that is newer than the file reads as its default
+	Where   *Filter         // nil means all rows
+	First   int             // row numbers [First, Next); a Next of 0 means the end
 	Next    int
-	At      int64 // only rows born at or before it; 0: all
-	After   int64 // only rows born after it; 0: all
-	Rows    int   // looked at for one ScanBatch at most, and pages are read for these alone; 0: as many as is fast
-	Count   bool  // a ScanBatch has neither columns nor Numbers
-	// Mask clears the bits of rows that are not wanted, before any column is read: bit i of
-	// selection is row first+i. It is how the tablet takes out rows that are dead. Some bits may be
-	// clear already.
+	At      int64 // only rows inserted at or before this time; 0 means all
+	After   int64 // only rows inserted after this time; 0 means all
+	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
+	Count   bool  // only count, so a ScanBatch has neither columns nor Numbers
+	// Mask clears the bits of unwanted rows before any column is read. Bit i of selection is row
+	// first+i, and some bits may already be clear. The tablet uses it to exclude dead rows.
 	Mask func(first int, selection []uint64)
 }
 
-// ScanBatch is a part of a scan's answer. It is the caller's for ever.
+// ScanBatch is a part of a scan's result. The caller owns it.
 type ScanBatch struct {
 	batch.Batch
 	Numbers []uint32 // the rows' numbers, ascending
 }
 
-// scanBatchRows is the most rows of a ScanBatch: columns of 8 bytes stay in the second cache.
+// scanBatchRows is the maximum number of rows in a ScanBatch, so that 8-byte columns fit in the L2
+// cache.
 const scanBatchRows = 8192
 
 // interval is rows [first, next).
 type interval struct{ first, next int }
 
-// Scan reads columns of some rows. It takes some rows at a time through births, Mask and
-// predicates first, and reads pages of other columns only where rows are left.
+// Scan reads columns of selected rows. It first filters each group of rows by insert time, Mask and
+// predicates, and reads the other columns' pages only if rows remain.
 type Scan struct {
-	file      *parquetFile
-	options   ScanOptions
-	births    func(first int, selection []uint64) // nil: all rows are old enough
-	buffers   *scanBuffers                        // nil: closed
-	cursors   map[int]*cursor                     // by position in the file
-	todo      []interval                          // each within one row group
-	at        int
-	group     int
-	ids       []predicateTable // by matcher
-	selection []uint64
+	file        *parquetFile
+	options     ScanOptions
+	insertTimes func(first int, selection []uint64) // filters by insert time; nil if all rows pass
+	buffers     *scanBuffers                        // nil once closed
+	cursors     map[int]*cursor                     // by position in the file
+	todo        []interval                          // each within one row group
+	at          int
+	group       int
+	ids         []predicateTable // by matcher
+	selection   []uint64
 }
 
-// predicateTable is a predicate worked out for each id of a dictionary.
+// predicateTable caches a predicate's result for each id of a dictionary.
 type predicateTable struct {
 	dict *batch.Column
 	hit  []byte
@@ -91,12 +91,12 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 // Close ends the scan. It may be called more than once.
 func (s *Scan) Close() {
 	if s.buffers != nil {
-		s.buffers.give(s.cursors)
+		s.buffers.release(s.cursors)
 		s.buffers, s.cursors = nil, nil
 	}
 }
 
-// prune leaves out the pages that the column indexes rule out.
+// prune skips the pages that the column indexes rule out.
 func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 	left := []interval{rows}
 	if s.options.Where == nil {
@@ -115,7 +115,7 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 		if c.index == nil {
 			continue
 		}
-		m.typ = s.file.schema.Columns[position].Type // of the bounds: the column may be wider now
+		m.typ = s.file.schema.Columns[position].Type // the type of the bounds; the column may have been widened since
 		var may []interval
 		for p := range c.pages {
 			first, next := c.rowsOf(p, g.rows)
@@ -155,7 +155,7 @@ func intersect(a, b []interval) (out []interval) {
 	return out
 }
 
-// Next returns rows that are left, at least one, or io.EOF.
+// Next returns at least one matching row, or io.EOF.
 func (s *Scan) Next() (*ScanBatch, error) {
 	for len(s.todo) > 0 {
 		r := s.todo[0]
@@ -187,7 +187,7 @@ func (s *Scan) Next() (*ScanBatch, error) {
 	return nil, io.EOF
 }
 
-// enter brings all cursors to the row group of row.
+// enter moves all cursors to the row group of row.
 func (s *Scan) enter(row int) error {
 	for g := range s.file.groups {
 		r := &s.file.groups[g]
@@ -216,10 +216,11 @@ func (s *Scan) use(id schema.ColumnID) {
 	}
 }
 
-// cursor is the one for a column, nil if the file lacks the column.
+// cursor returns the cursor of a column, or nil if the file lacks it.
 func (s *Scan) cursor(id schema.ColumnID) *cursor { return s.cursors[s.file.schema.PositionOf(id)] }
 
-// rowsAtOnce is the number of rows from s.at of which no column has more than cursorPages pages.
+// rowsAtOnce returns how many rows to read from s.at, so that no column spans more than cursorPages
+// pages.
 func (s *Scan) rowsAtOnce(next int) int {
 	g := &s.file.groups[s.group]
 	next = min(next, s.at+scanBatchRows)
@@ -235,7 +236,7 @@ func (s *Scan) rowsAtOnce(next int) int {
 	return next - s.at
 }
 
-// filter works out s.selection for rows [first, first+n) and returns how many are left.
+// filter computes s.selection for the rows [first, first+n), and returns how many are selected.
 func (s *Scan) filter(first, n, until int) (int, error) {
 	s.selection = grow(s.selection, (n+63)/64)
 	for i := range s.selection {
@@ -244,8 +245,8 @@ func (s *Scan) filter(first, n, until int) (int, error) {
 	if n&63 != 0 {
 		s.selection[n>>6] = 1<<(n&63) - 1
 	}
-	if s.births != nil {
-		s.births(first, s.selection)
+	if s.insertTimes != nil {
+		s.insertTimes(first, s.selection)
 	}
 	if s.options.Mask != nil {
 		s.options.Mask(first, s.selection)
@@ -273,12 +274,12 @@ func count(selection []uint64) (n int) {
 	return n
 }
 
-// match evaluates a predicate page by page; where a page has dictionary ids, it compares those.
+// match evaluates a predicate page by page. For dictionary-encoded pages, it tests the ids.
 func (s *Scan) match(i, first, n, until int) error {
 	m := &s.options.Where.matchers[i]
 	c := s.cursor(m.column)
 	if c == nil {
-		return nil // decided for all rows when the scan began
+		return nil // already evaluated for all rows when the scan started
 	}
 	base := s.file.groups[s.group].first
 	for at := first - base; at < first+n-base; {
@@ -332,7 +333,7 @@ func keepIDs(p *page, hit []byte, from, n int, selection []uint64, at int) {
 	}
 }
 
-// read makes a ScanBatch of the selected rows.
+// read builds a ScanBatch from the selected rows.
 func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
 	out := &ScanBatch{Batch: batch.Batch{Rows: left, Columns: make([]batch.Column, len(s.options.Columns))}, Numbers: make([]uint32, 0, left)}
 	for i, w := range s.selection {
@@ -359,7 +360,7 @@ func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
 	return out, nil
 }
 
-// readColumn takes the numbered rows from their pages; rows is scratch.
+// readColumn reads the rows with the given numbers from their pages. rows is scratch space.
 func (s *Scan) readColumn(c *cursor, col *batch.Column, numbers, rows []uint32, until int) error {
 	base := s.file.groups[s.group].first
 	o := newColumnOut(s.file.schema.Columns[c.position], len(numbers))

@@ -1,7 +1,7 @@
 package rowset
 
-// Buffers that one scan leaves to the next: a read of a single row would spend most of its time on
-// new ones.
+// Buffers that scans reuse. A single-row read would otherwise spend most of its time allocating
+// them.
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// scanBuffers are the tools of a scan, and its cursors with what they decode into.
+// scanBuffers holds a scan's decoding tools, and its cursors with their buffers.
 type scanBuffers struct {
 	*pageTools
 	spare []*cursor
@@ -18,8 +18,9 @@ type scanBuffers struct {
 
 var scanBuffersPool sync.Pool // of *scanBuffers
 
-// scanZstd is the decoder of all scans. It has a channel, and a simulation may not use one that was made
-// in another: so it is made at the start, and none is in the pool.
+// scanZstd is the decoder that all scans share. It contains a channel, and a simulation must not
+// use a channel that was created in another one. It is therefore created at startup, and not
+// pooled.
 var scanZstd, errScanZstd = zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(pageSizeMax))
 
 func takeScanBuffers() (*scanBuffers, error) {
@@ -32,7 +33,7 @@ func takeScanBuffers() (*scanBuffers, error) {
 	return &scanBuffers{pageTools: pageToolsWith(scanZstd)}, nil
 }
 
-// cursor makes a cursor of a column.
+// cursor returns a cursor for a column.
 func (b *scanBuffers) cursor(f *parquetFile, position int) *cursor {
 	last := len(b.spare) - 1
 	if last < 0 {
@@ -41,12 +42,12 @@ func (b *scanBuffers) cursor(f *parquetFile, position int) *cursor {
 	c := b.spare[last]
 	b.spare = b.spare[:last]
 	c.file = f
-	c.point(position)
+	c.retarget(position)
 	return c
 }
 
-// give takes the cursors back, and leaves all to another scan.
-func (b *scanBuffers) give(cursors map[int]*cursor) {
+// release returns the cursors and buffers to the pool.
+func (b *scanBuffers) release(cursors map[int]*cursor) {
 	for _, c := range cursors {
 		c.file, c.chunk, c.dict, c.buf = nil, nil, nil, c.buf[:0]
 		b.spare = append(b.spare, c)

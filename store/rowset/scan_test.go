@@ -14,7 +14,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// fulfils is the plain reading of a predicate.
+// fulfils is the reference implementation of a predicate.
 func fulfils(p *Predicate, t schema.Type, v schema.Value) bool {
 	switch {
 	case p.Op == IsNull || p.Op == IsNotNull:
@@ -101,7 +101,7 @@ func checkWhere(t *testing.T, name string, r *RowSet, s *schema.Schema, rows *Ro
 	}
 	var want []int
 	for n, ref := range rows.Refs {
-		keep := n >= o.First && (o.Next == 0 || n < o.Next) && (o.At == 0 || rows.birth(ref) <= o.At) && (o.Mask == nil || n%7 != 3)
+		keep := n >= o.First && (o.Next == 0 || n < o.Next) && (o.At == 0 || rows.insertTime(ref) <= o.At) && (o.Mask == nil || n%7 != 3)
 		for k := range where {
 			c := rows.Batches[ref.Batch].Column(where[k].Column)
 			keep = keep && fulfils(&where[k], c.Type, c.Value(int(ref.Row)))
@@ -148,9 +148,8 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// TestPages checks that the indexes leave pages out: a scan for one key reads a small part of the
-// file.
-func TestPages(t *testing.T) {
+// TestIndexesPrunePages checks that the indexes prune pages: a scan for one key reads a small part of the file.
+func TestIndexesPrunePages(t *testing.T) {
 	s, rows := eventSchema(), eventRows(t, 60_000, 2000)
 	fsys := vfs.NewMem()
 	out := write(t, fsys, "1", s, rows, Options{})
@@ -294,7 +293,7 @@ func span32(from, to uint32) []uint32 {
 	return out
 }
 
-// TestEmptyStream makes a file without rows, which an empty table exports as.
+// TestEmptyStream writes a file without rows, as the export of an empty table does.
 func TestEmptyStream(t *testing.T) {
 	fsys := vfs.NewMem()
 	st, err := NewStream(fsys, "x", eventSchema(), Options{})
@@ -309,7 +308,7 @@ func TestEmptyStream(t *testing.T) {
 	}
 }
 
-// TestLongValues has values of 1 MiB among short ones: pages and chunks stay small in rows.
+// TestLongValues mixes 1 MiB values with short ones. Pages and batches must then hold few rows.
 func TestLongValues(t *testing.T) {
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Columns: []schema.Column{
 		{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}},
@@ -346,21 +345,21 @@ func TestLongValues(t *testing.T) {
 	}
 }
 
-func TestMisuse(t *testing.T) {
+func TestWriterRejectsInvalidInput(t *testing.T) {
 	s, rows := eventSchema(), eventRows(t, 100, 100)
 	fsys := vfs.NewMem()
 	w, err := NewWriter(s, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wrong := map[string]func(r *Rows){ // by the error
-		"rowset: got no rows, want at least one":                                        func(r *Rows) { r.Refs = nil },
-		"rowset: got births of 0 batches, want 1":                                       func(r *Rows) { r.Births = nil },
-		"row 5: got a key and birth below those of the row before, want them to ascend": func(r *Rows) { r.Refs[4], r.Refs[5] = r.Refs[5], r.Refs[4] },
-		"ref 4: got batch 0 row 100, want one of 1 batches and a row of it":             func(r *Rows) { r.Refs[4].Row = 100 },
-		"got type timestamp, want ":                                                     func(r *Rows) { r.Batches[0].Columns[8].Type.Kind = schema.Timestamp },
-		"got 1 nulls, want none":                                                        func(r *Rows) { r.Batches[0].Columns[0].Nulls, r.Batches[0].Columns[0].Valid = 1, make([]byte, 13) },
-		"batch 0: got 2 births, want 1 or 100":                                          func(r *Rows) { r.Births[0] = []int64{1, 2} },
+	wrong := map[string]func(r *Rows){ // keyed by the expected error
+		"rowset: got no rows, want at least one":                                                 func(r *Rows) { r.Refs = nil },
+		"rowset: got insert times of 0 batches, want 1":                                          func(r *Rows) { r.Births = nil },
+		"row 5: got a key and insert time below those of the previous row, want ascending order": func(r *Rows) { r.Refs[4], r.Refs[5] = r.Refs[5], r.Refs[4] },
+		"ref 4: got batch 0 row 100, want one of 1 batches and a row of it":                      func(r *Rows) { r.Refs[4].Row = 100 },
+		"got type timestamp, want ":                                                              func(r *Rows) { r.Batches[0].Columns[8].Type.Kind = schema.Timestamp },
+		"got 1 nulls, want none":                                                                 func(r *Rows) { r.Batches[0].Columns[0].Nulls, r.Batches[0].Columns[0].Valid = 1, make([]byte, 13) },
+		"batch 0: got 2 insert times, want 1 or 100":                                             func(r *Rows) { r.Births[0] = []int64{1, 2} },
 	}
 	for want, spoil := range wrong {
 		b := *rows.Batches[0]
@@ -374,17 +373,17 @@ func TestMisuse(t *testing.T) {
 	wantError(t, err, `rowset: footer: got key "other", want one that begins with "nyala."`)
 	for want, p := range map[string]Predicate{
 		"rowset: predicate: got column id 99, want one that the table has": {99, Equal, []schema.Value{{}}},
-		`got operator "like", which does not exist`:                        {1, "like", []schema.Value{{}}},
-		"operator =: got 0 values, want 1 that are not null":               {1, Equal, nil},
-		"operator =: got 1 values, want 1 that are not null":               {1, Equal, []schema.Value{schema.Null}},
-		"operator is null: got 1 values, want 0 that are not null":         {1, IsNull, []schema.Value{{}}},
+		`unknown operator "like"`:                                  {1, "like", []schema.Value{{}}},
+		"operator =: got 0 values, want 1 that are not null":       {1, Equal, nil},
+		"operator =: got 1 values, want 1 that are not null":       {1, Equal, []schema.Value{schema.Null}},
+		"operator is null: got 1 values, want 0 that are not null": {1, IsNull, []schema.Value{{}}},
 	} {
 		_, err := NewFilter([]Predicate{p}, s.Columns)
 		wantError(t, err, want)
 	}
 }
 
-// TestCutBounds checks that shortened bounds still bound, and are text where they must be.
+// TestCutBounds checks that truncated bounds remain valid bounds, and valid text where required.
 func TestCutBounds(t *testing.T) {
 	for _, v := range edges(schema.Type{Kind: schema.String}) {
 		lo, hi := cutBelow(v.Bytes, true), cutAbove(v.Bytes, true)

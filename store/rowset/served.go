@@ -1,6 +1,6 @@
 package rowset
 
-// Parquet files for other engines: the stored pages with a tail of their own, or rows from memory.
+// Parquet files for other engines: stored pages with a rewritten tail, or rows from memory.
 
 import (
 	"bytes"
@@ -17,19 +17,20 @@ import (
 	"nyala/store/schema"
 )
 
-// Served is a Parquet file as other engines get it: the pages of a DiskRowSet, if there is one, and
-// then Tail. It differs from a stored file in two ways:
+// Served is a Parquet file as other engines receive it: the pages of a DiskRowSet, if any, followed
+// by Tail. It differs from a stored file in two ways:
 //
-//   - A json column is a string column, because Polars refuses Parquet's JSON type.
-//   - It has the columns that were added with a default. Engines would show null for them.
+//   - json columns become string columns, because Polars rejects Parquet's JSON type.
+//   - It includes the columns that were added with a default, which engines would otherwise read as
+//     null.
 //
-// Both need only another tail. So no file is written again, and replicas store what they always did.
+// Both changes need only a different tail, so the stored files are never rewritten.
 type Served struct {
 	Tail  []byte
 	Stats []ColumnStats
 }
 
-// appender collects what a parquetWriter writes, which comes in order.
+// appender collects the sequential output of a parquetWriter.
 type appender struct{ bytes []byte }
 
 // WriteAt implements io.WriterAt.
@@ -38,8 +39,8 @@ func (a *appender) WriteAt(b []byte, _ int64) (int, error) {
 	return len(b), nil
 }
 
-// Encoder makes Served files. It keeps its buffers, which cost more than a small file. The zero value
-// is ready. It belongs to one goroutine.
+// Encoder produces Served files. It reuses its buffers, which cost more to allocate than a small
+// file does to encode. The zero value is ready to use. It is not safe for concurrent use.
 type Encoder struct{ parquet *parquetWriter }
 
 func (e *Encoder) writer(s *schema.Schema) (_ *parquetWriter, err error) {
@@ -51,14 +52,14 @@ func (e *Encoder) writer(s *schema.Schema) (_ *parquetWriter, err error) {
 	return e.parquet, e.parquet.setSchema(s, nil)
 }
 
-// errWidened is the error of a caller whose schema is behind the tablet's.
+// errWidened returns the error for a caller whose schema is older than the tablet's.
 func errWidened(c schema.Column) error {
-	return fmt.Errorf("rowset: column %s is being widened from %s: read again", c.Name, c.Type)
+	return fmt.Errorf("rowset: column %s is being widened from %s: retry", c.Name, c.Type)
 }
 
 func isJSON(c schema.Column) bool { return c.Type.Kind == schema.JSON }
 
-// JSONAsString is s with string columns in the place of its json columns.
+// JSONAsString returns s with its json columns changed to string columns.
 func JSONAsString(s *schema.Schema) *schema.Schema {
 	out := *s
 	out.Columns = slices.Clone(s.Columns)
@@ -70,7 +71,7 @@ func JSONAsString(s *schema.Schema) *schema.Schema {
 	return &out
 }
 
-// Rows makes a whole file of rows that need not be in key order.
+// Rows encodes a complete file from rows in any order.
 func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Served, error) {
 	if err := checkRefs(batches, refs); err != nil {
 		return Served{}, err
@@ -102,58 +103,58 @@ func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Se
 	return Served{out.bytes, stats}, err
 }
 
-// PagesEnd is where the pages of the Parquet file end, and the tail begins.
+// PagesEnd returns the offset at which the Parquet file's pages end and its tail begins.
 func (r *RowSet) PagesEnd() int64 { return r.parquet.tail }
 
-// RowSet returns the tail of r for a table that has the schema s by now.
+// RowSet returns the tail of r for a table whose current schema is s.
 func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 	p := r.parquet
 	out := Served{Tail: make([]byte, p.size-p.tail), Stats: r.Stats()}
 	if err := p.readSummed(out.Tail, p.tail, p.sums[len(p.sums)-1]); err != nil {
 		return Served{}, err
 	}
-	whole := *p.schema
+	full := *p.schema
 	for _, c := range s.Columns {
 		at := p.schema.PositionOf(c.ID)
 		if at >= 0 && p.schema.Columns[at].Widened > s.Version {
 			return Served{}, errWidened(c)
 		}
 		if at < 0 && c.Default != nil && !c.Default.Null {
-			whole.Version, whole.Columns = s.Version, append(slices.Clip(whole.Columns), c)
+			full.Version, full.Columns = s.Version, append(slices.Clip(full.Columns), c)
 		}
 	}
-	if len(whole.Columns) == len(p.schema.Columns) && !slices.ContainsFunc(whole.Columns, isJSON) {
+	if len(full.Columns) == len(p.schema.Columns) && !slices.ContainsFunc(full.Columns, isJSON) {
 		return out, nil
 	}
-	if err := e.extendTail(p, &out, JSONAsString(&whole)); err != nil {
+	if err := e.extendTail(p, &out, JSONAsString(&full)); err != nil {
 		return Served{}, fmt.Errorf("rowset: %s: %w", p.name, err)
 	}
 	return out, nil
 }
 
-// extendTail replaces the footer by one of the schema whole. The chunks of the columns that the file
-// lacks stand before it.
-func (e *Encoder) extendTail(p *parquetFile, f *Served, whole *schema.Schema) error {
+// extendTail replaces the footer with one for the schema full, preceded by the chunks of the
+// columns that the file lacks.
+func (e *Encoder) extendTail(p *parquetFile, f *Served, full *schema.Schema) error {
 	end := len(f.Tail) - parquetEnd
 	start := end - int(binary.LittleEndian.Uint32(f.Tail[end:]))
 	var stored format.FileMetaData
 	if err := thrift.Unmarshal(new(thrift.CompactProtocol), bytes.Clone(f.Tail[start:end]), &stored); err != nil {
 		return err
 	}
-	w, err := e.writer(&schema.Schema{Columns: whole.Columns[len(p.schema.Columns):]})
+	w, err := e.writer(&schema.Schema{Columns: full.Columns[len(p.schema.Columns):]})
 	if err != nil {
 		return err
 	}
 	out := appender{f.Tail[:start]}
 	w.begin(&out, false)
-	w.out.block, w.out.off = w.out.block[:0], p.tail+int64(start) // the file has its magic
+	w.out.block, w.out.off = w.out.block[:0], p.tail+int64(start) // the file already has its magic
 	for i := range stored.RowGroups {
 		if err := w.appendDefaults(&stored.RowGroups[i]); err != nil {
 			return err
 		}
 	}
 	f.Stats = append(f.Stats, w.stats()...)
-	if err := w.setSchema(whole, nil); err != nil {
+	if err := w.setSchema(full, nil); err != nil {
 		return err
 	}
 	w.groups, w.chunks, w.rows = stored.RowGroups, nil, stored.NumRows
@@ -189,7 +190,7 @@ func (w *parquetWriter) appendDefaults(to *format.RowGroup) error {
 	return nil
 }
 
-// readSummed fills b with bytes that have the checksum, from here or else from another copy.
+// readSummed fills b with bytes that match the checksum. It falls back to another copy of the file.
 func (p *parquetFile) readSummed(b []byte, off int64, want uint32) error {
 	check := func() error {
 		if got := crc32.Checksum(b, castagnoli); got != want {
@@ -207,8 +208,8 @@ func (p *parquetFile) readSummed(b []byte, off int64, want uint32) error {
 	})
 }
 
-// ReadPages fills b from the Parquet file, below PagesEnd. It checks each page that it touches:
-// most engines do not.
+// ReadPages fills b from the Parquet file, below PagesEnd. It verifies each page that it touches,
+// because most engines do not.
 func (r *RowSet) ReadPages(b []byte, off int64) error {
 	p, end := r.parquet, off+int64(len(b))
 	if off < 0 || end > p.tail {
@@ -224,9 +225,9 @@ func (r *RowSet) ReadPages(b []byte, off int64) error {
 		case page.off >= off && page.off+page.size <= end:
 			err = p.readSummed(b[page.off-off:][:page.size], page.off, page.sum)
 		default:
-			whole := make([]byte, page.size)
-			err = p.readSummed(whole, page.off, page.sum)
-			copy(b[max(page.off-off, 0):], whole[max(off-page.off, 0):])
+			full := make([]byte, page.size)
+			err = p.readSummed(full, page.off, page.sum)
+			copy(b[max(page.off-off, 0):], full[max(off-page.off, 0):])
 		}
 		if err != nil {
 			return err
@@ -240,7 +241,7 @@ type summedPage struct {
 	sum       uint32
 }
 
-// allPages lists the pages in the order of the file. Nothing stands between them.
+// allPages iterates over the pages in file order. They are contiguous.
 func (p *parquetFile) allPages(yield func(summedPage) bool) {
 	for _, g := range p.groups {
 		for i := range g.chunks {
@@ -257,24 +258,24 @@ func (p *parquetFile) allPages(yield func(summedPage) bool) {
 	}
 }
 
-// BornIn lists the rows that were born from first to last. They ascend, or with byBirth they are in
-// the order of (birth, key).
-func (r *RowSet) BornIn(first, last int64, byBirth bool) (rows []uint32, err error) {
+// BornIn returns the rows with insert times in [first, last]. They are ascending, or sorted by
+// insert time and key if byInsertTime is true.
+func (r *RowSet) BornIn(first, last int64, byInsertTime bool) (rows []uint32, err error) {
 	if least, greatest := r.Births(); greatest < first || least > last {
 		return nil, nil
 	}
-	births, err := r.keys.Load().allBirths()
+	insertTimes, err := r.keys.Load().allInsertTimes()
 	if err != nil {
 		return nil, err
 	}
-	for row := range births.rows {
-		if at := births.at(row); at >= first && at <= last {
+	for row := range insertTimes.rows {
+		if at := insertTimes.at(row); at >= first && at <= last {
 			rows = append(rows, uint32(row))
 		}
 	}
-	if byBirth {
+	if byInsertTime {
 		slices.SortFunc(rows, func(a, b uint32) int {
-			return cmp.Or(cmp.Compare(births.at(int(a)), births.at(int(b))), cmp.Compare(a, b))
+			return cmp.Or(cmp.Compare(insertTimes.at(int(a)), insertTimes.at(int(b))), cmp.Compare(a, b))
 		})
 	}
 	return rows, nil

@@ -1,14 +1,14 @@
 package rowset
 
-// What a scan will hold, and how large rows are.
+// Estimates the memory of scans and the size of rows.
 
 import "nyala/store/schema"
 
-// decoderBytes is about what a scan takes for decompression.
+// decoderBytes estimates a scan's memory for decompression.
 const decoderBytes = 512 << 10
 
-// ScanBytes is about what a scan of these columns holds while it is open: pages as they are read
-// and decoded, dictionaries, and a chunk of rows.
+// ScanBytes estimates the memory of an open scan of these columns: raw and decoded pages,
+// dictionaries, and one batch of rows.
 func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 	total := int64(decoderBytes)
 	for i := range columns {
@@ -24,7 +24,7 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 	return total + min(scanBatchRows, int64(r.parquet.rows))*r.RowBytes(columns)
 }
 
-// cursorBytes is about what a cursor holds of a column in this group.
+// cursorBytes estimates the memory of a cursor for a column of this group.
 func (g *rowGroup) cursorBytes(position int) int64 {
 	c := &g.chunks[position]
 	pages := int64(len(c.pages))
@@ -35,7 +35,7 @@ func (g *rowGroup) cursorBytes(position int) int64 {
 	return total
 }
 
-// decodedBytes is what a column takes when it is decoded.
+// decodedBytes returns the decoded size of a column.
 func (g *rowGroup) decodedBytes(position int) int64 {
 	m := g.chunks[position].meta
 	for kind, t := range physTypes {
@@ -46,7 +46,7 @@ func (g *rowGroup) decodedBytes(position int) int64 {
 	return m.SizeStatistics.UnencodedByteArrayDataBytes + 4*int64(g.rows)
 }
 
-// RowBytes is what a row of these columns takes in memory, on average.
+// RowBytes returns the average in-memory size of a row of these columns.
 func (r *RowSet) RowBytes(columns []schema.Column) int64 {
 	total := int64(0)
 	for i := range columns {

@@ -1,6 +1,6 @@
 package rowset
 
-// Gathers one column's rows out of many batches.
+// Gathers the rows of one column from many batches.
 
 import (
 	"fmt"
@@ -12,10 +12,10 @@ import (
 	"nyala/store/schema"
 )
 
-// Ref names a row of a list of batches.
+// Ref identifies a row in a list of batches.
 type Ref = batch.Ref
 
-// physical is how a column is stored in Parquet.
+// physical is a column's physical type in Parquet.
 type physical uint8
 
 const (
@@ -48,25 +48,25 @@ func physicalOf(t schema.Type) physical {
 
 var physWidths = [...]int{physBool: 0, physInt32: 4, physInt64: 8, physFloat: 4, physDouble: 8, physBytes: 0, physFixed16: 16}
 
-// width is the number of bytes of one value, 0 for bool and bytes.
+// width returns the size of one value in bytes, or 0 for bool and bytes.
 func (p physical) width() int { return physWidths[p] }
 
-// slack is how many bytes behind a span's data may be read: loads and copies work in words and look
+// slack is the number of readable bytes after a span's data. Word-sized loads and copies may run
 // past the end.
 const slack = 64
 
-// span is a run of rows of one column, nulls squeezed out: what an encoder takes. It lives until
-// the next take.
+// span is an encoder's input: consecutive rows of one column, with the nulls removed from the
+// values. It is valid until the next take.
 type span struct {
 	rows, nulls int
-	valid       []byte   // bitmap of rows bits, zero behind them; nil: no nulls
-	data        []byte   // the values, slack bytes readable behind them
-	off         []uint32 // of physBytes: values()+1, from 0
+	valid       []byte   // one bit per row, padded with zeros; nil if there are no nulls
+	data        []byte   // the values, followed by slack readable bytes
+	off         []uint32 // for physBytes: values()+1 offsets, starting at 0
 }
 
 func (s *span) values() int { return s.rows - s.nulls }
 
-// longest is the length of the longest value of bytes.
+// longest returns the length of the longest bytes value.
 func (s *span) longest() (n uint32) {
 	for i := 1; i < len(s.off); i++ {
 		n = max(n, s.off[i]-s.off[i-1])
@@ -77,14 +77,14 @@ func (s *span) longest() (n uint32) {
 // piece is one batch's part of the column.
 type piece struct {
 	values unsafe.Pointer
-	limit  int // bytes there
+	limit  int // size of values in bytes
 	off    unsafe.Pointer
-	valid  unsafe.Pointer // nil: no nulls
+	valid  unsafe.Pointer // nil if there are no nulls
 }
 
-// source gathers one column's rows, in the order of refs, into its own memory. It reads through
-// unsafe pointers: every buffer is checked against its batch, and every ref beforehand, so that the
-// loops need not.
+// source gathers the rows of one column into its own memory, in the order of refs. It reads through
+// unsafe pointers. All buffers and refs are validated up front, so that the loops need no bounds
+// checks.
 type source struct {
 	batches []*batch.Batch
 	refs    []Ref
@@ -96,11 +96,11 @@ type source struct {
 	data    []byte
 	off     []uint32
 	valid   []byte
-	touched byte           // of no meaning
-	keep    []batch.Column // columns made for batches that lack one
+	touched byte           // keeps the compiler from eliminating the loads of touch
+	keep    []batch.Column // default columns for batches that lack the column
 }
 
-// checkRefs makes sure that every ref names a row.
+// checkRefs verifies that every ref identifies a row.
 func checkRefs(batches []*batch.Batch, refs []Ref) error {
 	for i, r := range refs {
 		if int(r.Batch) >= len(batches) || int(r.Row) >= batches[r.Batch].Rows {
@@ -110,8 +110,8 @@ func checkRefs(batches []*batch.Batch, refs []Ref) error {
 	return nil
 }
 
-// reset implements columns; refs have been checked. A batch without the column (it is older than
-// the column) has its default in every row, or null.
+// reset implements columns. The refs must have been checked. A batch that predates the column reads
+// as its default or null.
 func (s *source) reset(c *schema.Column) error {
 	s.kind, s.layout, s.nulls = physicalOf(c.Type), c.Type.Layout(), false
 	s.pieces, s.keep = s.pieces[:0], s.keep[:0]
@@ -137,7 +137,7 @@ func (s *source) reset(c *schema.Column) error {
 // finish implements columns.
 func (s *source) finish() error { return nil }
 
-// pieceOf looks at a column that has been checked.
+// pieceOf returns a view of a validated column.
 func pieceOf(c *batch.Column) piece {
 	p := piece{values: unsafe.Pointer(unsafe.SliceData(c.Values)), limit: len(c.Values), off: unsafe.Pointer(unsafe.SliceData(c.Offsets))}
 	if c.Valid != nil && c.Nulls > 0 {
@@ -148,14 +148,13 @@ func pieceOf(c *batch.Column) piece {
 
 const (
 	cacheLine = 64
-	// touchMax bounds the bytes of a batch's values that are touched. In larger ones rows side by
-	// side are so many that the processor sees them coming.
+	// touchMax is the size of the largest column to prefetch. Larger batches have enough adjacent
+	// rows for the hardware prefetcher.
 	touchMax = 64 << 10
 )
 
-// touch reads a byte of each cache line of a column of a small batch. A processor fetches a dozen
-// lines at a time where none waits for another; gathering rows, a few here, a few there, would wait
-// for nearly every one.
+// touch prefetches a column of a small batch by reading one byte per cache line. A CPU overlaps a
+// dozen such independent loads, whereas gathering scattered rows would stall on nearly every one.
 func (s *source) touch(c *batch.Column) {
 	if len(c.Values) > touchMax {
 		return
@@ -168,8 +167,8 @@ func (s *source) touch(c *batch.Column) {
 	}
 }
 
-// forget lets go of the batches: the writer waits for its next file, and would keep the rows of the
-// last one, megabytes, in memory until then.
+// forget drops the references to the batches. An idle writer would otherwise pin megabytes of its
+// last file's rows.
 func (s *source) forget() {
 	clear(s.pieces)
 	clear(s.keep)
@@ -197,8 +196,7 @@ func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
 	return nil
 }
 
-// constantColumn is what a column added later reads as in older rows: its default in every row,
-// else null.
+// constantColumn returns a column as it reads in rows that predate it: its default, or null.
 func constantColumn(c *schema.Column, rows int) batch.Column {
 	v := schema.Null
 	if c.Default != nil {
@@ -213,7 +211,7 @@ func constantColumn(c *schema.Column, rows int) batch.Column {
 	return b.Columns[0].View()
 }
 
-// widened is values in the type of column c, if they are from before it was widened.
+// widened converts values to the type of c if they predate its widening.
 func widened(values *batch.Column, c *schema.Column) *batch.Column {
 	if c.Widened == 0 {
 		return values
@@ -221,11 +219,12 @@ func widened(values *batch.Column, c *schema.Column) *batch.Column {
 	return values.As(c.Type)
 }
 
-// holds tells whether column c takes values of a type: its own, or the one that it had.
+// holds reports whether column c accepts values of type t, which must be its current or former
+// type.
 func holds(c *schema.Column, t schema.Type) bool { return t == c.Type || t == c.Narrow().Type }
 
-// Fill looks at the given columns of a batch, in that order. Those that came after it are made up:
-// the default in every row, else null. Those that were widened are converted.
+// Fill returns a view of the given columns of a batch, in that order. Columns that the batch
+// predates are filled with their default or null, and widened columns are converted.
 func Fill(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: make([]batch.Column, len(columns))}
 	for i := range columns {
@@ -370,13 +369,13 @@ func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
 		o := (*[2]int32)(unsafe.Add(p.off, uintptr(r.Row)*4))
 		from, l := uint(o[0]), int(o[1]-o[0])
 		if uint(pos+l+slack) > uint(len(d)) {
-			assert.That(l >= 0, "rowset: offsets of a batch fall")
+			assert.That(l >= 0, "rowset: a batch has decreasing offsets")
 			d = append(make([]byte, 0, 2*(pos+l+slack)+1<<16), d[:pos]...)
 			d = d[:cap(d)]
 		}
 		if uint(l) <= 16 && from+16 <= uint(p.limit) {
 			*(*[2]uint64)(unsafe.Pointer(&d[pos])) = *(*[2]uint64)(unsafe.Add(p.values, from))
-		} else if uint(l) <= slack && from+slack <= uint(p.limit) { // whole words: past the value's end, never past the buffer's
+		} else if uint(l) <= slack && from+slack <= uint(p.limit) { // copy full words, which may pass the value's end but not the buffer's
 			src := unsafe.Add(p.values, from)
 			for x := 0; x < l; x += 16 {
 				*(*[2]uint64)(unsafe.Pointer(&d[pos+x])) = *(*[2]uint64)(unsafe.Add(src, x))
@@ -392,7 +391,7 @@ func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
 	sp.data, sp.off = d[:pos], s.off[:j+1]
 }
 
-// cut ends a span at its first n rows.
+// cut truncates a span to its first n rows.
 func (s *source) cut(sp *span, n int) {
 	sp.rows = n
 	if sp.valid == nil {
@@ -411,19 +410,19 @@ func (s *source) cut(sp *span, n int) {
 	}
 }
 
-// view looks at bytes as values.
+// view reinterprets bytes as values.
 func view[T int32 | uint32 | int64 | uint64 | float32 | float64 | [2]uint64](b []byte) []T {
 	var zero T
 	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/int(unsafe.Sizeof(zero)))
 }
 
-// raw looks at values as bytes.
+// raw reinterprets values as bytes.
 func raw[T int32 | uint32 | int64 | uint64 | [2]uint64](v []T) []byte {
 	var zero T
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), len(v)*int(unsafe.Sizeof(zero)))
 }
 
-// load8 reads the first 8 of a value's l bytes as a big-endian word, zeros behind. 8 bytes must be
+// load8 reads up to 8 of a value's l bytes as a zero-padded big-endian word. 8 bytes must be
 // readable.
 func load8(p unsafe.Pointer, l int) uint64 {
 	v := bits.ReverseBytes64(*(*uint64)(p))

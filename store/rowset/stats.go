@@ -1,6 +1,6 @@
 package rowset
 
-// What the footer of a Parquet file knows of each column, over all row groups.
+// Column statistics from a Parquet footer, aggregated over all row groups.
 
 import (
 	"bytes"
@@ -10,18 +10,19 @@ import (
 	"nyala/store/schema"
 )
 
-// ColumnStats sums up one column of a file.
+// ColumnStats summarizes one column of a file.
 type ColumnStats struct {
 	ID    schema.ColumnID `json:"id"`
-	Type  schema.Type     `json:"type"` // as the file has it
+	Type  schema.Type     `json:"type"` // as stored in the file
 	Nulls int64           `json:"nulls,omitempty"`
-	// No value is below Lower or above Upper. Both are in Parquet's plain encoding, and long ones are
-	// cut. Upper is empty where no bounds are known: the column has a NaN, or no values.
+	// Lower and Upper bound all values. They use Parquet's plain encoding, and long ones are
+	// truncated. Upper is empty if the bounds are unknown, because the column has a NaN or no
+	// values.
 	Lower []byte `json:"lower,omitempty"`
 	Upper []byte `json:"upper,omitempty"`
 }
 
-// Stats sums up the columns of the Parquet file, dead rows included. It reads nothing.
+// Stats summarizes the columns of the Parquet file, including dead rows. It performs no I/O.
 func (r *RowSet) Stats() []ColumnStats {
 	p := r.parquet
 	return statsOf(p.schema, len(p.groups), func(group, column int) *format.ColumnMetaData {
@@ -29,7 +30,7 @@ func (r *RowSet) Stats() []ColumnStats {
 	})
 }
 
-// Stats sums up the columns of a file that is finished.
+// Stats summarizes the columns of the finished file.
 func (s *Stream) Stats() []ColumnStats { return s.stats }
 
 func (w *parquetWriter) stats() []ColumnStats {

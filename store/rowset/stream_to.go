@@ -1,6 +1,6 @@
 package rowset
 
-// A Stream into something that is no file: an answer, an upload, memory.
+// Streams to an io.Writer, such as a response, an upload or a buffer.
 
 import (
 	"io"
@@ -8,14 +8,14 @@ import (
 	"nyala/store/schema"
 )
 
-// streamFile is what a Stream needs of its file. It writes from front to back.
+// streamFile is the destination of a Stream, which writes sequentially.
 type streamFile interface {
 	io.WriterAt
 	io.Closer
 	Sync() error
 }
 
-// NewStreamTo begins a Parquet file in w, which gets it in pieces of 1 MiB. It never closes w.
+// NewStreamTo starts a Parquet file that is written to w in 1 MiB pieces. It never closes w.
 func NewStreamTo(w io.Writer, s *schema.Schema, o Options) (*Stream, error) {
 	return newStream(s, o, func() (streamFile, error) { return inOrder{w}, nil })
 }
@@ -26,5 +26,5 @@ func (o inOrder) WriteAt(b []byte, _ int64) (int, error) { return o.w.Write(b) }
 func (inOrder) Sync() error                              { return nil }
 func (inOrder) Close() error                             { return nil }
 
-// Size is the number of bytes of the row groups that are written.
+// Size returns the size in bytes of the row groups written so far.
 func (s *Stream) Size() int64 { return s.parquet.out.size() }

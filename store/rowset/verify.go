@@ -1,6 +1,6 @@
 package rowset
 
-// Reads everything and checks it; prints the layout.
+// Verifies files, and prints their layout.
 
 import (
 	"bytes"
@@ -15,12 +15,12 @@ import (
 	"nyala/store/vfs"
 )
 
-// Verify reads everything of both files: checksums, encodings, bounds, null counts, that no byte
-// lies between, and that keys, order, filter and births agree with the rows. Open has been passed;
-// the keys file is read again.
+// Verify opens and reads both files completely. It checks the checksums, encodings, bounds and null
+// counts, that no bytes are unaccounted for, and that the keys, their order, the filter and the
+// insert times match the rows.
 func Verify(fsys vfs.FS, base string) error { return VerifyInSteps(fsys, base, nil) }
 
-// VerifyInSteps is Verify for a caller that may want to wait in between.
+// VerifyInSteps is like Verify, but calls step for pacing.
 func VerifyInSteps(fsys vfs.FS, base string, step Step) error {
 	r, err := Open(fsys, base)
 	if err != nil {
@@ -104,13 +104,13 @@ func (c *cursor) verify(step Step) error {
 		}
 	}
 	if nulls != c.chunk.meta.Statistics.NullCount {
-		return corrupt("%s: got %d nulls, want %d by the footer", c.chunkName(), nulls, c.chunk.meta.Statistics.NullCount)
+		return corrupt("%s: got %d nulls, want %d according to the footer", c.chunkName(), nulls, c.chunk.meta.Statistics.NullCount)
 	}
 	return nil
 }
 
-// verifyCRC checks a page's own CRC, which other readers use, where ours does instead when rows are
-// read.
+// verifyCRC checks a page's Parquet CRC. Other readers use it, while scans use the key file's
+// checksum instead.
 func (c *cursor) verifyCRC(i int) error {
 	b, err := c.bytes(i, c.file.groups[c.group].rows)
 	if err == nil {
@@ -153,8 +153,8 @@ func (c *cursor) verifyBounds(i int, p *page) error {
 	return nil
 }
 
-// within returns the test whether a row of c lies between two bounds in Parquet's plain form. A merge
-// asks it for every value that it has written.
+// within returns a function that reports whether a row of c lies between two plain-encoded bounds.
+// It runs for every value that a compaction writes.
 func within(c *batch.Column, lo, hi []byte) func(row int) bool {
 	between := func(v []byte) bool { return bytes.Compare(lo, v) <= 0 && bytes.Compare(v, hi) <= 0 }
 	switch c.Type.Layout() {
@@ -217,7 +217,7 @@ func (r *RowSet) verifyKeys(step Step) error {
 				return fmt.Errorf("row %d: %w", row, err)
 			}
 			if c := bytes.Compare(last, key); !bytes.Equal(key, want) || row > 0 && (c > 0 || c == 0 && r.Birth(row-1) > r.Birth(row)) {
-				return corrupt("row %d: got key %x, want %x as in the Parquet file, and in order behind %x", row, key, want, last)
+				return corrupt("row %d: got key %x, want %x as in the Parquet file, and in order after %x", row, key, want, last)
 			}
 			if !k.mayContain(schema.HashBytes(key)) {
 				return corrupt("row %d: got a Bloom filter without its key %x", row, key)
@@ -240,12 +240,12 @@ func (r *RowSet) verifyKeys(step Step) error {
 	return fmt.Errorf("row %d: %w", row, err)
 }
 
-// Dump prints what both files are made of.
+// Dump prints the layout of both files.
 func (r *RowSet) Dump(w io.Writer) error {
 	k := r.keys.Load()
 	least, greatest := r.Births()
 	ew := &errWriter{w: w}
-	ew.printf("rowset %s: %d rows, births %d to %d (%d distinct)\n", r.base, r.Rows(), least, greatest, len(k.births.table))
+	ew.printf("rowset %s: %d rows, insert times %d to %d (%d distinct)\n", r.base, r.Rows(), least, greatest, len(k.insertTimes.table))
 	ew.printf("keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n", k.name, k.size, k.count, k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
 	if ew.err != nil {
 		return ew.err
@@ -253,10 +253,10 @@ func (r *RowSet) Dump(w io.Writer) error {
 	return r.parquet.dump(w)
 }
 
-// Dump prints what the file is made of.
+// Dump prints the layout of the file.
 func (f *File) Dump(w io.Writer) error { return f.parquet.dump(w) }
 
-// errWriter keeps the first error of many prints.
+// errWriter retains the first error of a series of prints.
 type errWriter struct {
 	w   io.Writer
 	err error

@@ -21,12 +21,12 @@ const (
 // Rows are the rows of a DiskRowSet, gathered from batches.
 type Rows struct {
 	Batches []*batch.Batch
-	Refs    []Ref         // in the order of (encoded key, birth); at least one
-	Births  [][]int64     // by batch: one for all its rows, or one a row
-	Keys    []*batch.Keys // by batch, where the caller has them; nil: encoded again
+	Refs    []Ref         // sorted by encoded key and insert time; at least one
+	Births  [][]int64     // insert times by batch: one for all its rows, or one per row
+	Keys    []*batch.Keys // by batch, if the caller has them; otherwise they are encoded again
 }
 
-// Written is a DiskRowSet whose bytes are written and not yet safe.
+// Written is a DiskRowSet whose files are written but not yet synced.
 type Written struct {
 	Parquet, Keys FileInfo
 	Rows          int
@@ -61,15 +61,16 @@ func (w *Written) Close() error {
 	return errors.Join(errs...)
 }
 
-// Writer writes DiskRowSets, one after the other, and keeps its buffers between them: some MiB.
-// Those of a row of one schema come after one SetSchema. It belongs to one goroutine.
+// Writer writes DiskRowSets one at a time, and reuses several MiB of buffers between them.
+// Consecutive files with the same schema need only one SetSchema. It is not safe for concurrent
+// use.
 type Writer struct {
 	parquet *parquetWriter
 	keys    *keysWriter
 	options Options
 }
 
-// NewWriter makes a Writer. Replicas must be given the same options.
+// NewWriter returns a Writer. All replicas must use the same options.
 func NewWriter(s *schema.Schema, o Options) (*Writer, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
@@ -85,7 +86,7 @@ func NewWriter(s *schema.Schema, o Options) (*Writer, error) {
 	return w, nil
 }
 
-// SetSchema makes the next file one of another schema; buffers, tables and encoders are kept.
+// SetSchema sets the schema of subsequent files. Buffers, tables and encoders are reused.
 func (w *Writer) SetSchema(s *schema.Schema) error {
 	if len(keyWidths(s)) > keyPartsMax {
 		return fmt.Errorf("rowset: primary key: got %d columns, want at most %d", len(keyWidths(s)), keyPartsMax)
@@ -94,9 +95,9 @@ func (w *Writer) SetSchema(s *schema.Schema) error {
 	return w.parquet.setSchema(s, w.options.Footer)
 }
 
-// Create opens a new file that will have the given final name, under a temporary one. Columns go
-// past the page cache: they are read by scans only, and memory for them is dear. Keys do not: the
-// next upserts look them up, here and there.
+// Create creates the file temp, which will later be renamed to final. Parquet files bypass the page
+// cache, because only scans read them and caching them is expensive. Key files do not, because
+// upserts will soon read them at random.
 func Create(fsys vfs.FS, temp, final string) (vfs.File, error) {
 	if strings.HasSuffix(final, ParquetSuffix) {
 		return vfs.CreateDirect(fsys, temp)
@@ -104,8 +105,8 @@ func Create(fsys vfs.FS, temp, final string) (vfs.File, error) {
 	return fsys.Create(temp)
 }
 
-// Write writes base.parquet and base.keys; files of these names are replaced. After an error both
-// may be there in part.
+// Write writes base.parquet and base.keys, replacing any existing files. After an error, partial
+// files may remain.
 func (w *Writer) Write(fsys vfs.FS, base string, rows *Rows) (*Written, error) {
 	if err := rows.check(); err != nil {
 		return nil, err
@@ -113,7 +114,7 @@ func (w *Writer) Write(fsys vfs.FS, base string, rows *Rows) (*Written, error) {
 	return create(fsys, base, len(rows.Refs), func(out *Written) error { return w.write(out, rows) })
 }
 
-// create has write fill both files of a DiskRowSet of that many rows.
+// create creates both files of a DiskRowSet with this many rows, and calls write to fill them.
 func create(fsys vfs.FS, base string, rows int, write func(*Written) error) (*Written, error) {
 	out := &Written{Rows: rows}
 	for i, name := range []string{base + ParquetSuffix, base + KeysSuffix} {
@@ -134,11 +135,11 @@ func (r *Rows) check() error {
 		return errors.New("rowset: got no rows, want at least one")
 	}
 	if len(r.Births) != len(r.Batches) {
-		return fmt.Errorf("rowset: got births of %d batches, want %d", len(r.Births), len(r.Batches))
+		return fmt.Errorf("rowset: got insert times of %d batches, want %d", len(r.Births), len(r.Batches))
 	}
 	for i, b := range r.Births {
 		if len(b) != 1 && len(b) != r.Batches[i].Rows {
-			return fmt.Errorf("rowset: batch %d: got %d births, want 1 or %d", i, len(b), r.Batches[i].Rows)
+			return fmt.Errorf("rowset: batch %d: got %d insert times, want 1 or %d", i, len(b), r.Batches[i].Rows)
 		}
 	}
 	return checkRefs(r.Batches, r.Refs)
@@ -166,7 +167,7 @@ func (w *Writer) write(out *Written, rows *Rows) error {
 	return w.finish(out)
 }
 
-// finish ends the Parquet file and writes the keys file; both have been given all rows.
+// finish completes the Parquet file and writes the key file, once both have all rows.
 func (w *Writer) finish(out *Written) (err error) {
 	tail := w.parquet.out.size()
 	if out.Parquet, err = w.parquet.end(); err != nil {
@@ -180,8 +181,8 @@ func (w *Writer) finish(out *Written) (err error) {
 	return err
 }
 
-// Stream writes one Parquet file from batches whose rows come in their order, without a keys file:
-// an export. It keeps at most a row group of rows.
+// Stream writes one Parquet file without a key file, such as an export, from rows that arrive in
+// order. It buffers at most one row group.
 type Stream struct {
 	parquet *parquetWriter
 	file    streamFile
@@ -192,7 +193,7 @@ type Stream struct {
 	bytes   int64
 }
 
-// NewStream creates the file, or empties it.
+// NewStream creates or truncates the file.
 func NewStream(fsys vfs.FS, name string, s *schema.Schema, o Options) (*Stream, error) {
 	return newStream(s, o, func() (streamFile, error) { return fsys.Create(name) })
 }
@@ -220,9 +221,9 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 	return &Stream{parquet: p, file: f, options: o}, nil
 }
 
-// Append adds rows of b: those listed, or all where rows is nil. The Stream keeps b until the row
-// group is full: b must not change. Row groups are cut by rows alone, so equal rows in other
-// batches make an equal file.
+// Append adds the listed rows of b, or all of them if rows is nil. The Stream retains b until the
+// row group is full, so b must not change. Row group boundaries depend only on the rows, so
+// different batching produces the same file.
 func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 	n := len(rows)
 	if rows == nil {
@@ -264,10 +265,10 @@ func (s *Stream) flush() error {
 	return err
 }
 
-// Rows is the number of rows appended.
+// Rows returns the number of rows appended.
 func (s *Stream) Rows() int64 { return s.parquet.rows + int64(len(s.refs)) }
 
-// Finish writes what is left and the footer, makes the file durable and closes it. The caller syncs
+// Finish writes the remaining rows and the footer, and syncs and closes the file. The caller syncs
 // the directory. A file without rows is valid.
 func (s *Stream) Finish(footer ...Pair) (FileInfo, error) {
 	s.parquet.footer = append(s.parquet.footer, footer...)
@@ -287,5 +288,5 @@ func (s *Stream) Finish(footer ...Pair) (FileInfo, error) {
 	return info, err
 }
 
-// Abort closes the file, which is left in part.
+// Abort closes the file, leaving it incomplete.
 func (s *Stream) Abort() error { return s.file.Close() }

@@ -76,7 +76,7 @@ func testReading(t *testing.T, fsys FS, name string) {
 		t.Fatalf("read over the end: %d, %v", n, err)
 	}
 	if n, err := f.ReadAt(p, 99); n != 0 || err != io.EOF {
-		t.Fatalf("read behind the end: %d, %v", n, err)
+		t.Fatalf("read past the end: %d, %v", n, err)
 	}
 	if n, err := f.ReadAt(p, 6); n != 5 || err != nil || string(p) != "World" {
 		t.Fatalf("read: %d, %v, %q", n, err, p)

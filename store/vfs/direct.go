@@ -1,6 +1,6 @@
 package vfs
 
-// Writes past the page cache, where there is a way.
+// Direct I/O, which bypasses the page cache where that is supported.
 
 import (
 	"errors"
@@ -9,23 +9,23 @@ import (
 	"nyala/offsets/assert"
 )
 
-// DirectAlignment is what offset, length and memory of each write to a file that OpenDirect opened
-// must be a multiple of.
+// DirectAlignment is the required alignment of the offset, length and memory of each write to a
+// file from OpenDirect.
 const DirectAlignment = 4096
 
-// DirectFS is an FS that can write past the page cache. That takes less of the processor for what is
-// synced at once and seldom read: nothing is copied, and the cache need not grow.
+// DirectFS is an FS that supports direct I/O. This saves CPU for data that is synced immediately
+// and rarely read, because nothing is copied and the page cache need not grow.
 type DirectFS interface {
 	FS
-	// OpenDirect opens an existing file for writing. Only WriteAt, Sync, Size and Close of it may be
-	// used, and WriteAt only as DirectAlignment says. A write is no more durable than any other
-	// before the Sync of any handle of the file, but at once seen by reads through any handle. Where
-	// the disk or its file system refuses direct writes they go through the page cache.
+	// OpenDirect opens an existing file for writing. Only WriteAt, Sync, Size and Close may be
+	// used, and writes must respect DirectAlignment. A write is immediately visible through every
+	// handle of the file, but durable only after a Sync of any of them. If the disk or file system
+	// rejects direct I/O, writes use the page cache.
 	OpenDirect(name string) (File, error)
 }
 
-// OpenDirect opens an existing file for direct writes, or for plain ones if fsys has none. Its caller
-// does in both cases as DirectFS says.
+// OpenDirect opens an existing file for direct I/O, or for buffered writes if fsys does not support
+// it. The rules of DirectFS apply in both cases.
 func OpenDirect(fsys FS, name string) (File, error) {
 	if d, ok := fsys.(DirectFS); ok {
 		return d.OpenDirect(name)
@@ -33,8 +33,9 @@ func OpenDirect(fsys FS, name string) (File, error) {
 	return fsys.OpenFile(name)
 }
 
-// CreateDirect creates a file, or empties it, for what is written once, from front to back, in large pieces: the whole pages of
-// an aligned write go past the page cache, the rest, as a rule the end of the file, does not.
+// CreateDirect creates or truncates a file that will be written once, sequentially, in large
+// pieces. The full pages of an aligned write bypass the page cache. The remainder, usually the end
+// of the file, does not.
 func CreateDirect(fsys FS, name string) (File, error) {
 	f, err := fsys.Create(name)
 	if err != nil {
@@ -47,8 +48,8 @@ func CreateDirect(fsys FS, name string) (File, error) {
 	return &pagesFile{f, direct}, nil
 }
 
-// directMin is the size from which on a write past the page cache is cheaper than one into it. Tests
-// write their small files so, too.
+// directMin returns the size from which direct I/O is cheaper than a buffered write. It is lower in
+// tests, so that their small files use direct I/O too.
 func directMin() int {
 	if assert.Invariants {
 		return DirectAlignment
@@ -56,7 +57,8 @@ func directMin() int {
 	return 128 << 10
 }
 
-// pagesFile has two handles of a file. What one of them has written, Sync of the other makes durable.
+// pagesFile holds a buffered and a direct handle of one file. A Sync of either makes the writes of
+// both durable.
 type pagesFile struct {
 	File
 	direct File
@@ -85,7 +87,7 @@ func misalignment(b []byte) int {
 	return int(uintptr(unsafe.Pointer(unsafe.SliceData(b))) & (DirectAlignment - 1))
 }
 
-// isDirect says whether a write is as DirectAlignment wants it.
+// isDirect reports whether a write respects DirectAlignment.
 func isDirect(p []byte, off int64) bool {
 	return (misalignment(p)|len(p)|int(off%DirectAlignment))&(DirectAlignment-1) == 0
 }

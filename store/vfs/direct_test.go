@@ -44,8 +44,8 @@ func TestDirect(t *testing.T) {
 	})
 }
 
-// TestCreateDirect writes a file in pieces as a flush does, aligned or not, reads it back, and cuts the power: after
-// a Sync all of it is there, whichever way it went.
+// TestCreateDirect writes a file in aligned and unaligned pieces, as a flush does, reads it back,
+// and simulates a power loss. After a Sync, both direct and buffered writes must survive.
 func TestCreateDirect(t *testing.T) {
 	page := AlignedBytes(2*directMin() + 100)
 	for i := range page {
@@ -81,7 +81,8 @@ func TestCreateDirect(t *testing.T) {
 	})
 }
 
-// TestCreateDirectFails has the direct part fail, and the rest: what was written before is told.
+// TestCreateDirectFails fails the direct part of a write, and then the rest. The bytes written
+// before the failure must be reported.
 func TestCreateDirectFails(t *testing.T) {
 	if err := errorOf(CreateDirect(NewFaulty(NewMem(), Rule{Op: OpOpenFile, Err: ErrLocked}), "/a")); !errors.Is(err, ErrLocked) {
 		t.Errorf("open: %v", err)
@@ -97,7 +98,8 @@ func TestCreateDirectFails(t *testing.T) {
 	}
 }
 
-// TestDirectUnaligned has a memory refuse what a disk may refuse, and the disk get over it.
+// Mem rejects unaligned direct writes, as a disk may. The real file system falls back to buffered
+// writes.
 func TestDirectUnaligned(t *testing.T) {
 	m := NewMem()
 	name := path.Join(t.TempDir(), "a")
@@ -125,7 +127,7 @@ func TestDirectUnaligned(t *testing.T) {
 	}
 }
 
-// TestFaultyDirect writes only whole pages before a fault.
+// A failing direct write writes only full pages.
 func TestFaultyDirect(t *testing.T) {
 	m := NewMem()
 	f, err := m.Create("/a")

@@ -1,6 +1,6 @@
 package vfs
 
-// Fails, delays or hangs calls by rule.
+// Injects errors, delays and hangs according to rules.
 
 import (
 	"io"
@@ -13,8 +13,8 @@ import (
 // Op is a kind of call.
 type Op string
 
-// The calls that Faulty can disturb and Recorder writes down. OpWrite stands for Write, WriteAt and
-// WritevAt; OpOpen for Open, OpCreate for Create, OpOpenFile for OpenFile.
+// The calls that Faulty can disturb and Recorder records. OpWrite covers Write, WriteAt and
+// WritevAt. OpOpen is Open, OpCreate is Create, and OpOpenFile is OpenFile.
 const (
 	OpOpen     Op = "open"
 	OpCreate   Op = "create"
@@ -35,22 +35,22 @@ const (
 	OpSpace    Op = "space"
 )
 
-// Rule disturbs the calls that it matches: it waits for Delay, then for Hang, then fails with Err,
-// each if set. It is not changed once it is added.
+// Rule injects a fault into matching calls: it waits for Delay, then for Hang, and then fails with
+// Err, each if set. It must not change once it is added.
 type Rule struct {
-	Op    Op     // empty: every call
-	Path  string // a path.Match pattern for the whole name, or for its last element; empty: every name
-	After int    // matching calls that pass undisturbed first
-	Count int    // how many are disturbed then; 0: all
+	Op    Op     // empty matches every call
+	Path  string // path.Match pattern for the full name or its last element; empty matches all
+	After int    // number of matching calls to let through first
+	Count int    // number of calls to disturb after that; 0 means all
 	Delay time.Duration
-	Hang  <-chan struct{} // wait until it is closed (nil: do not wait)
-	Short int             // a write that fails with Err has written this many bytes first; a direct one only whole pages of them
-	Skip  int             // then so many bytes are missing, and what is behind them is written, too; 0: all are missing
-	Err   error           // nil: the call is carried out
+	Hang  <-chan struct{} // if not nil, wait until it is closed
+	Short int             // bytes that a failing write writes first; rounded down to pages for direct I/O
+	Skip  int             // bytes that are then skipped before the rest is written; 0 skips all the rest
+	Err   error           // if nil, the call is executed
 }
 
-// Faulty disturbs another FS by rules. It has no randomness: the same calls meet the same faults.
-// It holds no lock while it waits.
+// Faulty injects faults into another FS according to rules. It is deterministic: the same calls
+// meet the same faults. It holds no lock while it waits.
 type Faulty struct {
 	fs FS
 	mu struct {
@@ -64,7 +64,7 @@ type activeRule struct {
 	seen int
 }
 
-// NewFaulty disturbs fsys by the given rules; the first that matches a call counts.
+// NewFaulty wraps fsys with the given rules. The first rule that matches a call applies.
 func NewFaulty(fsys FS, rules ...Rule) *Faulty {
 	f := &Faulty{fs: fsys}
 	for _, r := range rules {
@@ -73,8 +73,8 @@ func NewFaulty(fsys FS, rules ...Rule) *Faulty {
 	return f
 }
 
-// Add adds a rule behind the others, and returns the function that takes it away again. Calls that
-// wait go on waiting.
+// Add appends a rule, and returns a function that removes it. Calls that are already waiting keep
+// waiting.
 func (f *Faulty) Add(r Rule) (remove func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,7 +104,7 @@ func (r *Rule) matches(op Op, name string) bool {
 	return whole || last
 }
 
-// rule returns the rule that disturbs this call, nil for none.
+// rule returns the rule that applies to this call, or nil.
 func (f *Faulty) rule(op Op, name string) *Rule {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -120,7 +120,7 @@ func (f *Faulty) rule(op Op, name string) *Rule {
 	return nil
 }
 
-// disturb waits as the call's rule says and returns its error.
+// disturb waits as the call's rule specifies, and returns its error.
 func (f *Faulty) disturb(op Op, name string) error {
 	r := f.rule(op, name)
 	if r == nil {
@@ -220,8 +220,8 @@ func (f *Faulty) Lock(name string) (io.Closer, error) {
 	return f.fs.Lock(name)
 }
 
-// OpenDirect implements DirectFS, with plain writes if the other FS has no direct ones. It counts as
-// OpOpenFile.
+// OpenDirect implements DirectFS, with buffered writes if the underlying FS lacks direct I/O. It
+// counts as OpOpenFile.
 func (f *Faulty) OpenDirect(name string) (File, error) {
 	file, err := f.open(OpOpenFile, name, func(name string) (File, error) { return OpenDirect(f.fs, name) })
 	if err != nil {
@@ -231,7 +231,7 @@ func (f *Faulty) OpenDirect(name string) (File, error) {
 	return file, nil
 }
 
-// Space implements SpaceFS, if the other FS does.
+// Space implements SpaceFS if the underlying FS does.
 func (f *Faulty) Space(name string) (Space, error) {
 	if err := f.disturb(OpSpace, name); err != nil {
 		return Space{}, err
@@ -253,7 +253,7 @@ func (f *faultyFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// disturbWrite waits as the call's rule says. It returns the rule if that makes the write fail.
+// disturbWrite waits as the call's rule specifies. It returns the rule if the write must fail.
 func (f *faultyFile) disturbWrite() *Rule {
 	r := f.fs.rule(OpWrite, f.name)
 	if r == nil {
@@ -266,23 +266,23 @@ func (f *faultyFile) disturbWrite() *Rule {
 	return r
 }
 
-// torn is a failed write: the start of b, and what is behind the missing part.
+// torn performs a failed write: it writes the start of b, and the part after the skipped bytes.
 func (f *faultyFile) torn(r *Rule, b []byte, off int64) (int, error) {
-	start, behind := min(r.Short, len(b)), len(b)
+	start, resume := min(r.Short, len(b)), len(b)
 	if r.Skip > 0 {
-		behind = min(r.Short+r.Skip, len(b))
+		resume = min(r.Short+r.Skip, len(b))
 	}
 	if f.direct {
 		start -= start % DirectAlignment
-		behind = min(len(b), behind+DirectAlignment-1)
-		behind -= behind % DirectAlignment
+		resume = min(len(b), resume+DirectAlignment-1)
+		resume -= resume % DirectAlignment
 	}
 	n, err := 0, error(nil)
 	if start > 0 {
 		n, err = f.File.WriteAt(b[:start], off)
 	}
-	if err == nil && behind < len(b) && behind > start {
-		_, err = f.File.WriteAt(b[behind:], off+int64(behind))
+	if err == nil && resume < len(b) && resume > start {
+		_, err = f.File.WriteAt(b[resume:], off+int64(resume))
 	}
 	if err == nil {
 		err = pathError(string(OpWrite), f.name, r.Err)
@@ -304,7 +304,7 @@ func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-// Write has a start only when it fails: what is behind has no place of its own.
+// Write ignores Skip, because it has no offset at which to write the rest.
 func (f *faultyFile) Write(p []byte) (int, error) {
 	r := f.disturbWrite()
 	if r == nil {
@@ -338,7 +338,7 @@ func (f *faultyFile) Size() (int64, error) {
 	return f.File.Size()
 }
 
-// Close closes the file also when a rule makes it fail, as a kernel does.
+// Close closes the file even if a rule makes it fail, as a kernel does.
 func (f *faultyFile) Close() error {
 	fault := f.fs.disturb(OpClose, f.name)
 	if err := f.File.Close(); err != nil {

@@ -1,6 +1,6 @@
 package vfs
 
-// A memory file system whose power can be cut.
+// An in-memory file system that can simulate a power loss.
 
 import (
 	"errors"
@@ -15,17 +15,17 @@ import (
 	"sync"
 )
 
-// Mem is a file system in memory whose power can be cut. It allows itself what disks and file
-// systems do, so that code which works by luck fails here:
+// Mem is an in-memory file system that can simulate a power loss. It does everything that disks and
+// file systems are allowed to do, so that code which works by luck fails here:
 //
-//   - Bytes written after the last Sync of a file survive in blocks of 4 KiB, each or not, in any
-//     order; a block may be torn at 512 bytes, and an overwritten block may show an earlier write.
-//   - A size changed after the last Sync survives or not, apart from the bytes: a file may end in
-//     zeros, or lack blocks that did survive.
-//   - Entries of a directory (create, rename, remove, mkdir) changed after its last SyncDir survive
-//     each or not. Both halves of a rename are entries of their own: after a crash the file may
-//     have both names or, if no sync kept it, none. A name that was renamed over is never missing:
-//     it leads to the old file or to the new one.
+//   - Each 4 KiB block written since a file's last Sync independently survives or is lost. A block
+//     may be torn at 512-byte boundaries, and an overwritten block may show an earlier write.
+//   - A size change since the last Sync survives independently of the data, so a file may end in
+//     zeros, or exclude blocks that survived.
+//   - Each change to a directory (create, rename, remove, mkdir) since its last SyncDir
+//     independently survives or is lost. The two halves of a rename are separate changes, so after
+//     a crash the file may have both names or, if neither was synced, none. The target of a rename
+//     is never missing: it refers to the old file or the new one.
 //
 // Parent directories must exist, as on a disk. The root, "/" or ".", always exists; "/a" and "a"
 // are the same name.
@@ -35,33 +35,33 @@ type Mem struct {
 		dead  bool
 		root  *inode
 		locks map[string]bool
-		total int64 // bytes that files may have together; 0: as many as they like
+		total int64 // capacity in bytes; 0 means unlimited
 	}
 }
 
-// inode is a file or, with dir, a directory. All fields are guarded by Mem.mu.
+// inode is a file, or a directory if dir is set. All fields are guarded by Mem.mu.
 type inode struct {
 	dir    *directory
 	blocks map[int64]*block // by number; an absent block is all zero
 	dirty  []int64          // numbers of the blocks that changed after the last sync
 	size   int64
 	synced int64 // the size at the last sync
-	calls  int64 // writes and truncations so far
+	calls  int64 // number of writes and truncations so far
 }
 
 type directory struct {
-	entries map[string]*inode // as seen by the living
+	entries map[string]*inode // the current state
 	durable map[string]*inode // as of the last SyncDir
-	pending []entryChange     // since then, in order
+	pending []entryChange     // changes since then, in order
 }
 
-// entryChange is one name's change; a nil node means that the name is removed.
+// entryChange is a change to one name. A nil node removes the name.
 type entryChange struct {
 	name string
 	node *inode
 }
 
-// NewMem returns an empty memory.
+// NewMem returns an empty file system.
 func NewMem() *Mem {
 	m := &Mem{}
 	m.mu.root = newDirectory()
@@ -84,14 +84,14 @@ func (d *directory) set(name string, node *inode) {
 	d.pending = append(d.pending, entryChange{name, node})
 }
 
-// Crash cuts the power: m and its files answer ErrCrashed from now on, and the returned memory
-// holds what a disk may hold after it. Each block and each directory entry that was not synced
-// survives with the probability survive: 0 loses all of them, 1 keeps all of them. The same state
-// and the same rng give the same result.
+// Crash simulates a power loss. m and its files return ErrCrashed from then on, and the returned
+// Mem holds a state that a disk could have afterwards. Each unsynced block and directory entry
+// survives with probability survive: 0 loses all of them, and 1 keeps all. The result is
+// deterministic for a given state and rng.
 func (m *Mem) Crash(rng *rand.Rand, survive float64) *Mem { return m.CrashApart(rng, survive, survive) }
 
-// CrashApart is Crash with a probability for blocks and sizes of files, and one for entries of directories: file systems that
-// journal only one of them keep all of it and little of the other.
+// CrashApart is like Crash, with one probability for file blocks and sizes, and another for
+// directory entries. This models file systems that journal only one of the two.
 func (m *Mem) CrashApart(rng *rand.Rand, blocks, entries float64) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,10 +103,10 @@ func (m *Mem) CrashApart(rng *rand.Rand, blocks, entries float64) *Mem {
 	return after
 }
 
-// crash carries one power cut; done keeps a file that has two names one file.
+// crash is the state of one power loss. done ensures that a file with two names remains one file.
 type crash struct {
 	rng     *rand.Rand
-	survive float64 // of blocks and sizes
+	survive float64 // probability for blocks and sizes
 	entries float64
 	done    map[*inode]*inode
 }
@@ -127,8 +127,8 @@ func (c *crash) node(n *inode) *inode {
 	for name, node := range n.dir.durable {
 		after.dir.entries[name] = node
 	}
-	// A subset in order reaches every state that a reordering reaches: what counts for a name is
-	// only which of its changes is the last to arrive.
+	// Applying a subset in order reaches every state that reordering could, because only the last
+	// surviving change to each name matters.
 	for _, change := range n.dir.pending {
 		switch {
 		case c.rng.Float64() >= c.entries:
@@ -238,7 +238,7 @@ func (m *Mem) Create(name string) (File, error) { return m.open("create", name, 
 // OpenFile implements FS.
 func (m *Mem) OpenFile(name string) (File, error) { return m.open("open", name, true, false) }
 
-// OpenDirect implements DirectFS. A write that is not aligned fails, as it may on a disk.
+// OpenDirect implements DirectFS. Unaligned writes fail, as they may on a disk.
 func (m *Mem) OpenDirect(name string) (File, error) {
 	f, err := m.open("open", name, false, false)
 	if err != nil {
@@ -283,7 +283,7 @@ func (m *Mem) Rename(oldName, newName string) error {
 	return nil
 }
 
-// Remove implements FS. Open files of the name go on to work.
+// Remove implements FS. Open handles of the file remain usable.
 func (m *Mem) Remove(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,6 +1,6 @@
 package vfs
 
-// Its files, with a version of each block since the last sync.
+// The files of a Mem, which track the versions of each block since the last sync.
 
 import (
 	"bytes"
@@ -11,24 +11,24 @@ import (
 )
 
 const (
-	blockSize  = 4096 // what survives a crash by itself
-	sectorSize = 512  // what a torn block is torn at
+	blockSize  = 4096 // the unit that independently survives a crash
+	sectorSize = 512  // the granularity of a torn block
 )
 
 var zeroBlock [blockSize]byte
 
-// block is 4 KiB of a file. Each version is a whole block, or nil for zeros.
+// block is 4 KiB of a file. Each version is a full block, or nil for zeros.
 type block struct {
-	current []byte // as seen by the living
-	earlier []byte // before the last write, if that was not synced either
-	durable []byte // at the last sync; means nothing while the block is clean
+	current []byte // the current state
+	earlier []byte // the version before the last write, if that was also unsynced
+	durable []byte // the version at the last sync; unused while the block is clean
 	dirty   bool
 	older   bool  // earlier is set
 	call    int64 // the call that wrote current
 }
 
-// write returns the block's bytes to be changed in place. All writes to a block within one call
-// make one version.
+// write returns the block's bytes for modification. All writes to a block within one call form one
+// version.
 func (n *inode) write(number int64) []byte {
 	b := n.blocks[number]
 	if b == nil {
@@ -55,8 +55,7 @@ func (n *inode) writeAt(p []byte, off int64) {
 	for len(p) > 0 {
 		number, at := off/blockSize, int(off%blockSize)
 		k := min(blockSize-at, len(p))
-		// Zeros over a block that never was keep it absent: files filled with zeros ahead of
-		// their use cost nothing.
+		// Writing zeros leaves an absent block absent, so zero-filled preallocation costs nothing.
 		if n.blocks[number] != nil || !bytes.Equal(p[:k], zeroBlock[:k]) {
 			copy(n.write(number)[at:], p[:k])
 		}
@@ -107,8 +106,8 @@ func (n *inode) sync() {
 	n.synced = n.size
 }
 
-// file returns what is left of a file. Clean blocks are shared: a block is never changed in place
-// after the write that made it.
+// file returns what survives of a file. Clean blocks are shared, because a block is never modified
+// after the write that created it.
 func (c *crash) file(n *inode) *inode {
 	after := newFile()
 	after.size = c.size(n)
@@ -117,7 +116,7 @@ func (c *crash) file(n *inode) *inode {
 			after.blocks[number] = &block{current: b.current}
 		}
 	}
-	slices.Sort(n.dirty) // the order of the calls to rng must not hang on a map's order
+	slices.Sort(n.dirty) // the calls to rng must not depend on map order
 	for _, number := range n.dirty {
 		after.blocks[number] = &block{current: c.block(n.blocks[number])}
 	}
@@ -175,7 +174,7 @@ func (c *crash) torn(b *block) []byte {
 	return out
 }
 
-// memFile is an open file of a Mem. Its fields but pos never change, or are guarded by Mem.mu.
+// memFile is an open file of a Mem. Its fields, except pos, are immutable or guarded by Mem.mu.
 type memFile struct {
 	mem      *Mem
 	node     *inode
@@ -186,7 +185,7 @@ type memFile struct {
 	pos      int64
 }
 
-// do runs f under the memory's lock if the file may be used.
+// do runs g under Mem.mu if the file is usable.
 func (f *memFile) do(op string, writes bool, g func()) error {
 	f.mem.mu.Lock()
 	defer f.mem.mu.Unlock()
@@ -241,8 +240,8 @@ func (f *memFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 		end := f.mem.endLocked(f.node)
 		for _, b := range bufs {
 			at := off + int64(total)
-			if room := max(0, end-at); int64(len(b)) > room {
-				b, full = b[:room], pathError("write", f.name, syscall.ENOSPC)
+			if free := max(0, end-at); int64(len(b)) > free {
+				b, full = b[:free], pathError("write", f.name, syscall.ENOSPC)
 			}
 			f.node.writeAt(b, at)
 			total += len(b)

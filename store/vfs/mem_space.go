@@ -1,19 +1,19 @@
 package vfs
 
-// A memory that is as small as a test wants it.
+// Limits the capacity of a Mem.
 
 import "math"
 
-// SetTotal bounds the bytes that all files have together, in blocks of 4 KiB; 0 takes the bound away.
-// A write that finds no room is cut short and fails with ENOSPC. Zeros and holes need room as other
-// bytes do. A file that is open but was removed needs none.
+// SetTotal limits the total size of all files, counted in 4 KiB blocks. 0 removes the limit. A
+// write that exceeds it is cut short, and fails with ENOSPC. Zeros and holes count like other
+// bytes. A removed file does not count, even if it is still open.
 func (m *Mem) SetTotal(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.total = bytes
 }
 
-// Space implements SpaceFS. Without a bound nothing is known.
+// Space implements SpaceFS. Without a limit, it returns ErrNoSpaceKnown.
 func (m *Mem) Space(name string) (Space, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -26,7 +26,7 @@ func (m *Mem) Space(name string) (Space, error) {
 	return Space{Free: max(0, m.mu.total-m.usedLocked()), Total: m.mu.total}, nil
 }
 
-// endLocked is how far a file may be written to.
+// endLocked returns the size to which a file may grow.
 func (m *Mem) endLocked(n *inode) int64 {
 	if m.mu.total == 0 {
 		return math.MaxInt64

@@ -13,17 +13,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naive is the model of Mem: whole contents, and of each file and each directory every state since
-// its last sync. What a crash leaves must be put together from those.
+// naive is the model of Mem. It keeps every state of each file and directory since its last sync.
+// The state after a crash must be composed of those.
 type naive struct {
 	files   map[string]*naiveFile // by name in the only directory
 	durable map[string]*naiveFile
-	pending map[string][]*naiveFile // by name: what it led to after each change; nil for removed
+	pending map[string][]*naiveFile // by name: its file after each change, or nil if removed
 }
 
 type naiveFile struct {
 	data     []byte
-	versions [][]byte // since the last sync, that one first
+	versions [][]byte // contents since the last sync, starting with the synced one
 }
 
 func (f *naiveFile) change(data []byte) {
@@ -58,7 +58,7 @@ func TestMemAgainstModel(t *testing.T) {
 		for range rapid.IntRange(1, 4).Draw(t, "lives") {
 			for range rapid.IntRange(0, 25).Draw(t, "steps") {
 				step(t, m, model)
-				compareLiving(t, m, model)
+				compareCurrent(t, m, model)
 			}
 			survive := rapid.SampledFrom([]float64{0, 0.3, 0.7, 1}).Draw(t, "survive")
 			rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
@@ -67,7 +67,7 @@ func TestMemAgainstModel(t *testing.T) {
 				t.Fatalf("the old memory answers %v", err)
 			}
 			compareCrashed(t, after, model, survive)
-			m, model = after, reborn(t, after)
+			m, model = after, modelAfterCrash(t, after)
 		}
 	})
 }
@@ -152,7 +152,7 @@ func writeBoth(t *rapid.T, m *Mem, model *naive, name string) {
 	f.change(data)
 }
 
-func compareLiving(t *rapid.T, m *Mem, model *naive) {
+func compareCurrent(t *rapid.T, m *Mem, model *naive) {
 	names, err := m.List(naiveDir)
 	must(t, err)
 	if len(names) != len(model.files) {
@@ -167,9 +167,9 @@ func compareLiving(t *rapid.T, m *Mem, model *naive) {
 	}
 }
 
-// compareCrashed checks that each name leads to a state it had since the last SyncDir, and that
-// each sector of a file is one that the file had there since its last Sync, or zero where the
-// file grew; and, if all or nothing survived, that it is exactly the newest or the synced state.
+// compareCrashed checks that each name refers to a state that it had since the last SyncDir, and
+// that each sector holds data that it had since the last Sync, or zeros where the file grew. If
+// everything or nothing survived, the state must be exactly the newest or the synced one.
 func compareCrashed(t *rapid.T, after *Mem, model *naive, survive float64) {
 	for _, name := range []string{"a", "b", "c"} {
 		candidates := append([]*naiveFile{model.durable[name]}, model.pending[name]...)
@@ -218,7 +218,7 @@ func possible(got []byte, f *naiveFile, survive float64) bool {
 	return true
 }
 
-func reborn(t *rapid.T, m *Mem) *naive {
+func modelAfterCrash(t *rapid.T, m *Mem) *naive {
 	model := &naive{files: map[string]*naiveFile{}}
 	names, err := m.List(naiveDir)
 	must(t, err)
@@ -227,7 +227,8 @@ func reborn(t *rapid.T, m *Mem) *naive {
 		must(t, err)
 		model.files[name] = &naiveFile{data: data, versions: [][]byte{data}}
 	}
-	// A file that has two names after the crash is one file: part them, the model knows one each.
+	// Two names may refer to one file after the crash. Separate them, because the model has one
+	// file per name.
 	for _, name := range names {
 		must(t, ReplaceFile(m, path.Join(naiveDir, name), model.files[name].data))
 	}
@@ -235,8 +236,8 @@ func reborn(t *rapid.T, m *Mem) *naive {
 	return model
 }
 
-// TestCrashRepeats pins that a power cut is a function of the state and the seed.
-func TestCrashRepeats(t *testing.T) {
+// TestCrashIsDeterministic checks that a power loss is a function of the state and the seed.
+func TestCrashIsDeterministic(t *testing.T) {
 	state := func() string {
 		m := NewMem()
 		check(t, m.MkdirAll("/x/y"))
@@ -297,7 +298,7 @@ func TestCrashTearsBlocks(t *testing.T) {
 	}
 }
 
-// TestCrashDirectories pins what a synced file in a directory that was not synced comes to.
+// TestCrashDirectories pins the possible outcomes for a synced file in an unsynced directory.
 func TestCrashDirectories(t *testing.T) {
 	none := rand.New(rand.NewPCG(1, 1))
 	m := NewMem()

@@ -1,6 +1,6 @@
 package vfs
 
-// The machine's file system, and its lock.
+// The operating system's file system, and file locks.
 
 import (
 	"errors"
@@ -14,16 +14,17 @@ import (
 	"syscall"
 )
 
-// OS returns the file system of the machine. Relative names are relative to the working directory.
+// OS returns the operating system's file system. Relative names are relative to the working
+// directory.
 func OS() FS { return osFS{0o644} }
 
-// PrivateOS is OS for files that only their owner may read. It creates them with mode 0600, and
-// gives that mode to each file that it opens.
+// PrivateOS is like OS, for files that only their owner may read. It creates files with mode 0600,
+// and restricts each file that it opens to that mode.
 func PrivateOS() FS { return osFS{privateMode} }
 
 const privateMode = 0o600
 
-type osFS struct{ mode os.FileMode } // of new files
+type osFS struct{ mode os.FileMode } // the mode of new files
 
 func (o osFS) Open(name string) (File, error) { return o.open(name, os.O_RDONLY) }
 
@@ -60,8 +61,9 @@ func (osFS) Stat(name string) (int64, error) {
 	return info.Size(), nil
 }
 
-// SyncDir takes EINVAL for success: some network and FUSE file systems have no sync of directories, and answer so. What they keep of
-// names after a power cut is theirs to say, and the log says that, once.
+// SyncDir treats EINVAL as success, because some network and FUSE file systems cannot sync
+// directories. Whether names survive a power loss then depends on the file system, so it logs a
+// warning once.
 func (osFS) SyncDir(dir string) error {
 	d, err := os.Open(filepath.FromSlash(dir))
 	if err != nil {
@@ -70,7 +72,7 @@ func (osFS) SyncDir(dir string) error {
 	err = d.Sync()
 	if errors.Is(err, syscall.EINVAL) {
 		unsynced.Do(func() {
-			slog.Warn("the file system cannot sync directories: files that were made, renamed or deleted shortly before a power cut may be as before", "directory", dir, "error", err)
+			slog.Warn("the file system cannot sync directories: a power loss may undo recent creations, renames and deletions of files", "directory", dir, "error", err)
 		})
 		err = nil
 	}
@@ -80,7 +82,7 @@ func (osFS) SyncDir(dir string) error {
 	return err
 }
 
-// unsynced is for the one warning of a process: each tablet has a directory.
+// unsynced limits the warning to once per process, because every tablet has a directory.
 var unsynced sync.Once
 
 // Lock uses flock: the kernel releases it when the process dies, however it dies.
@@ -105,8 +107,8 @@ func (o osFS) Lock(name string) (io.Closer, error) {
 	return nil, fmt.Errorf("vfs: lock %s: %w", name, err)
 }
 
-// osFile calls the kernel through raw, which keeps the descriptor from being closed, and its
-// number from being given to another file, while a call is in flight.
+// osFile makes system calls through raw, which keeps the descriptor from being closed and reused
+// while a call is in flight.
 type osFile struct {
 	*os.File
 	raw syscall.RawConn
@@ -119,7 +121,7 @@ func (o osFS) open(name string, flag int) (File, error) {
 	}
 	if o.mode == privateMode {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&^privateMode != 0 {
-			_ = f.Chmod(info.Mode().Perm() & privateMode) // a file of another owner, or on a read-only disk, is still read
+			_ = f.Chmod(info.Mode().Perm() & privateMode) // on failure (another owner, a read-only disk), the file is still read
 		}
 	}
 	raw, err := f.SyscallConn()

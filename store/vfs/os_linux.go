@@ -1,6 +1,6 @@
 package vfs
 
-// Fdatasync and pwritev, or what there is instead.
+// The platform's implementation of Sync and WritevAt.
 
 import (
 	"errors"
@@ -10,10 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// iovMax is the most buffers that the kernel takes in one call (IOV_MAX).
+// iovMax is the maximum number of buffers per system call (IOV_MAX).
 const iovMax = 1024
 
-// Sync is fdatasync: the bytes and the size, not the times.
+// Sync calls fdatasync, which covers the data and size but not the timestamps.
 func (f *osFile) Sync() error {
 	var err error
 	cerr := f.raw.Control(func(fd uintptr) {
@@ -41,8 +41,8 @@ func (f *osFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 		if err != nil {
 			return total, &os.PathError{Op: "pwritev", Path: f.Name(), Err: err}
 		}
-		// The kernel may take less than it was given: go on after the buffers it took whole,
-		// and write the rest of the one it cut by itself.
+		// The kernel may write less than requested. Skip the complete buffers, and write the rest
+		// of the partial one separately.
 		for k > 0 && n >= len(bufs[0]) {
 			n -= len(bufs[0])
 			bufs = bufs[1:]
@@ -97,8 +97,8 @@ func (o osFS) OpenDirect(name string) (File, error) {
 	return &directFile{f.(*osFile)}, nil
 }
 
-// WriteAt goes on without O_DIRECT, for good, when the kernel refuses it only now: the disk may want
-// a larger alignment, or a write was cut short at a smaller one.
+// WriteAt permanently falls back to buffered writes if the kernel rejects a direct one. The disk
+// may need a larger alignment, or a short write may have ended unaligned.
 func (f *directFile) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.osFile.WriteAt(p, off)
 	if !errors.Is(err, unix.EINVAL) {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestUnsyncedDirectory has a file system whose directories cannot be synced. /proc is one on every Linux.
+// TestUnsyncedDirectory uses /proc, whose directories cannot be synced on any Linux.
 func TestUnsyncedDirectory(t *testing.T) {
 	d, err := os.Open("/proc")
 	if err != nil {

@@ -2,11 +2,11 @@
 
 package vfs
 
-// Fdatasync and pwritev, or what there is instead.
+// The platform's implementation of Sync and WritevAt.
 
 import "io"
 
-// Sync is os.File's: on darwin it asks the drive to empty its cache (F_FULLFSYNC).
+// Sync calls os.File.Sync, which on darwin flushes the drive's cache (F_FULLFSYNC).
 func (f *osFile) Sync() error { return f.File.Sync() }
 
 func (f *osFile) WritevAt(bufs [][]byte, off int64) (int, error) { return writeEach(f, bufs, off) }

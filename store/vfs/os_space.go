@@ -2,7 +2,7 @@
 
 package vfs
 
-// Statfs: how full a disk is.
+// Reads a disk's free space with statfs.
 
 import (
 	"os"

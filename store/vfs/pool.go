@@ -1,6 +1,6 @@
 package vfs
 
-// Pool: files that are opened as they are read.
+// A pool of file descriptors, which opens files on demand.
 
 import (
 	"container/list"
@@ -10,21 +10,23 @@ import (
 	"syscall"
 )
 
-// Pool is an FS whose files for reading do not stay open. It keeps those open that were read last, up to a number, and opens the
-// others again when they are read. So a process can have many more files in use than it may have open. Files for writing stay open.
+// Pool is an FS that limits the number of open read-only files. It keeps the most recently used
+// ones open, and reopens the others on demand, so a process can use many more files than its
+// descriptor limit. Files for writing stay open.
 //
-// A file that was replaced or removed meanwhile is read as it is now.
+// Files are reopened by name, so a replacement or removal may become visible.
 type Pool struct {
 	FS
 	limit int
 	mu    struct {
 		sync.Mutex
 		open int       // files that are open or being opened
-		idle list.List // *pooledFile that are open and that nobody reads, the last read first
+		idle list.List // open but unused *pooledFile values, most recently used first
 	}
 }
 
-// NewPool returns a Pool that keeps about limit files open, and more only while more are read at a moment.
+// NewPool returns a Pool that keeps about limit files open. It exceeds the limit only while more
+// are being read at once.
 func NewPool(fsys FS, limit int) *Pool { return &Pool{FS: fsys, limit: limit} }
 
 // Space implements SpaceFS.
@@ -42,7 +44,7 @@ func (p *Pool) Open(name string) (File, error) {
 // OpenDirect implements DirectFS.
 func (p *Pool) OpenDirect(name string) (File, error) { return OpenDirect(p.FS, name) }
 
-// closeIdle closes the files that were read longest ago until no more than limit are open, or none is idle.
+// closeIdle closes the least recently used files until at most limit are open, or none is idle.
 func (p *Pool) closeIdle(limit int) error {
 	var unused []File
 	p.mu.Lock()
@@ -60,7 +62,7 @@ func (p *Pool) closeIdle(limit int) error {
 	return err
 }
 
-// openNow opens a file. If the process has no descriptor left, those of idle files are given back first.
+// openNow opens a file. If the process is out of descriptors, it closes the idle files and retries.
 func (p *Pool) openNow(name string) (File, error) {
 	f, err := p.FS.Open(name)
 	if OutOfFiles(err) {
@@ -72,7 +74,8 @@ func (p *Pool) openNow(name string) (File, error) {
 	return f, err
 }
 
-// OutOfFiles tells whether an error says that the process or the machine has too many files open. It says nothing about the file.
+// OutOfFiles reports whether err means that the process or system has too many open files. Such an
+// error says nothing about the file itself.
 func OutOfFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
@@ -81,18 +84,18 @@ func OutOfFiles(err error) bool {
 func FileLimit() int {
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {
-		return 1024 // the usual one
+		return 1024 // the usual default
 	}
 	return int(min(l.Cur, 1<<20))
 }
 
-// pooledFile is a file of a Pool, whose lock guards all but the names.
+// pooledFile is a file of a Pool. The pool's lock guards all fields except pool and name.
 type pooledFile struct {
 	pool   *Pool
 	name   string
-	file   File          // nil: it is not open
-	users  int           // calls under way
-	idle   *list.Element // in the pool's list; nil while it is read or not open
+	file   File          // nil if it is not open
+	users  int           // number of calls in progress
+	idle   *list.Element // its element in the pool's list; nil while it is in use or not open
 	closed bool
 }
 
@@ -123,7 +126,7 @@ func (f *pooledFile) take() (File, error) {
 	}
 	p.mu.open++
 	p.mu.Unlock()
-	file, err := p.openNow(f.name) // under no lock: a disk may hang
+	file, err := p.openNow(f.name) // without the lock, because a disk may hang
 	p.mu.Lock()
 	if err == nil && f.file == nil {
 		f.file = file
@@ -131,7 +134,7 @@ func (f *pooledFile) take() (File, error) {
 		return file, nil
 	}
 	p.mu.open--
-	now := f.file // another call has opened it meanwhile
+	now := f.file // a concurrent call may have opened it
 	if now == nil {
 		f.users--
 	}
@@ -164,7 +167,7 @@ func (f *pooledFile) release() error {
 	return p.closeIdle(p.limit)
 }
 
-// Close implements File. Calls under way go on with the open file.
+// Close implements File. Calls in progress can still use the open file.
 func (f *pooledFile) Close() error {
 	p := f.pool
 	p.mu.Lock()
@@ -207,23 +210,23 @@ func (f *pooledFile) Size() (size int64, err error) {
 	return size, err
 }
 
-// The file is open for reading only: all that writes is refused.
+// readOnlyError returns the error of all methods that write.
 
-func (f *pooledFile) refuse() error {
+func (f *pooledFile) readOnlyError() error {
 	return &os.PathError{Op: "write", Path: f.name, Err: os.ErrPermission}
 }
 
 // WriteAt implements File.
-func (f *pooledFile) WriteAt([]byte, int64) (int, error) { return 0, f.refuse() }
+func (f *pooledFile) WriteAt([]byte, int64) (int, error) { return 0, f.readOnlyError() }
 
 // Write implements File.
-func (f *pooledFile) Write([]byte) (int, error) { return 0, f.refuse() }
+func (f *pooledFile) Write([]byte) (int, error) { return 0, f.readOnlyError() }
 
 // WritevAt implements File.
-func (f *pooledFile) WritevAt([][]byte, int64) (int, error) { return 0, f.refuse() }
+func (f *pooledFile) WritevAt([][]byte, int64) (int, error) { return 0, f.readOnlyError() }
 
 // Sync implements File.
-func (f *pooledFile) Sync() error { return f.refuse() }
+func (f *pooledFile) Sync() error { return f.readOnlyError() }
 
 // Truncate implements File.
-func (f *pooledFile) Truncate(int64) error { return f.refuse() }
+func (f *pooledFile) Truncate(int64) error { return f.readOnlyError() }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// countingFS counts the files that are open, and has no descriptor for more than most.
+// countingFS counts open files, and runs out of descriptors above most.
 type countingFS struct {
 	FS
 	open, opened, most atomic.Int64
@@ -109,8 +109,8 @@ func TestPoolKeepsFewFilesOpen(t *testing.T) {
 	}
 }
 
-// TestPoolReadsOpenFilesAgain: what is read again and again is opened once.
-func TestPoolReadsOpenFilesAgain(t *testing.T) {
+// A file that is read repeatedly is opened only once.
+func TestPoolReusesOpenFiles(t *testing.T) {
 	c, _, files := poolOf(t, 10, 10, 1000)
 	for range 100 {
 		for i, f := range files {
@@ -124,8 +124,8 @@ func TestPoolReadsOpenFilesAgain(t *testing.T) {
 	}
 }
 
-// TestPoolGivesWay: a process that has no descriptor left gets those of files that nobody reads.
-func TestPoolGivesWay(t *testing.T) {
+// When the process runs out of descriptors, the pool closes its idle files.
+func TestPoolClosesIdleFilesWhenOutOfDescriptors(t *testing.T) {
 	c, p, files := poolOf(t, 10, 10, 10)
 	if err := ReplaceFile(c, "more", []byte("x")); err != nil {
 		t.Fatal(err)

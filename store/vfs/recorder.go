@@ -1,6 +1,6 @@
 package vfs
 
-// Writes down the calls that change something.
+// Records the mutating calls.
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// Recorder writes down the calls that change a file system or make it durable, one line each, in
-// the order in which they returned, so that a golden test can pin it. A call that failed says so.
+// Recorder records the calls that modify or sync a file system, one line each, in the order in
+// which they returned, for golden tests. Failed calls are marked.
 //
 //	create wal/00000001
 //	write wal/00000001 4096+512
@@ -28,7 +28,7 @@ type Recorder struct {
 // NewRecorder records the calls to fsys.
 func NewRecorder(fsys FS) *Recorder { return &Recorder{fs: fsys} }
 
-// Take returns what was recorded since the last Take, each line ended by a newline.
+// Take returns the newline-terminated lines recorded since the last Take.
 func (r *Recorder) Take() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,14 +115,14 @@ func (r *Recorder) Lock(name string) (io.Closer, error) {
 	return l, err
 }
 
-// OpenDirect implements DirectFS, with plain writes if the other FS has no direct ones. It changes
-// nothing, and so is not written down.
+// OpenDirect implements DirectFS, with buffered writes if the underlying FS lacks direct I/O. It
+// modifies nothing, and so is not recorded.
 func (r *Recorder) OpenDirect(name string) (File, error) {
 	f, err := OpenDirect(r.fs, name)
 	return r.wrap(f, err, name)
 }
 
-// Space implements SpaceFS, if the other FS does.
+// Space implements SpaceFS if the underlying FS does.
 func (r *Recorder) Space(name string) (Space, error) { return SpaceOf(r.fs, name) }
 
 type recordedFile struct {

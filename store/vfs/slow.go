@@ -1,25 +1,25 @@
 package vfs
 
-// Lets so many bytes a second through.
+// Limits the write throughput of a file system.
 
 import (
 	"sync"
 	"time"
 )
 
-// Slow lets so many bytes a second be written through another FS, all files together, and makes each fsync take some time.
-// Who writes waits for its turn: as with a real disk, the bytes of a large write hold up others. It holds no lock while it waits.
+// Slow limits the total write throughput of another FS, and adds latency to each fsync. Writes
+// queue, so as on a real disk, a large write delays the others. It holds no lock while it waits.
 type Slow struct {
 	FS
 	rate int64
 	sync time.Duration
 	mu   struct {
 		sync.Mutex
-		free time.Time // when all that was written before will be through
+		free time.Time // when all earlier writes will have finished
 	}
 }
 
-// NewSlow slows fsys down to so many bytes a second; 0: as many as there are.
+// NewSlow limits fsys to rate bytes per second. A rate of 0 is unlimited.
 func NewSlow(fsys FS, rate int64, sync time.Duration) *Slow {
 	return &Slow{FS: fsys, rate: rate, sync: sync}
 }
@@ -37,7 +37,7 @@ func (d *Slow) wrap(f File, err error) (File, error) {
 	return &slowFile{File: f, disk: d}, nil
 }
 
-// write waits until n more bytes are through.
+// write waits for the time that n more bytes take.
 func (d *Slow) write(n int) {
 	if d.rate == 0 {
 		return

@@ -1,26 +1,26 @@
 package vfs
 
-// How full a disk is, where the file system says so.
+// Free disk space, where the file system reports it.
 
 import (
 	"errors"
 	"syscall"
 )
 
-// Space is what a file system has for files, in bytes. What only the administrator may use does not
-// count, as with df.
+// Space is a file system's capacity in bytes. As with df, space reserved for root is excluded.
 type Space struct{ Free, Total int64 }
 
-// ErrNoSpaceKnown says that an FS does not tell how full it is.
-var ErrNoSpaceKnown = errors.New("vfs: the file system does not say how full it is")
+// ErrNoSpaceKnown means that an FS does not report its free space.
+var ErrNoSpaceKnown = errors.New("vfs: the file system does not report its free space")
 
-// SpaceFS is an FS that tells how full the disk is on which a file or directory lies.
+// SpaceFS is an FS that reports the space on the disk that holds a file or directory.
 type SpaceFS interface {
 	FS
 	Space(name string) (Space, error)
 }
 
-// SpaceOf returns how full the disk of a file or directory is, or an error if nobody knows.
+// SpaceOf returns the space on the disk that holds a file or directory, or an error if it is
+// unknown.
 func SpaceOf(fsys FS, name string) (Space, error) {
 	if s, ok := fsys.(SpaceFS); ok {
 		return s.Space(name)
@@ -28,8 +28,8 @@ func SpaceOf(fsys FS, name string) (Space, error) {
 	return Space{}, ErrNoSpaceKnown
 }
 
-// IsFull tells whether an error says that a disk has no room left, or the process none of its quota.
-// The same call may succeed later.
+// IsFull reports whether err means that the disk is full or the quota is exhausted. The same call
+// may succeed later.
 func IsFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

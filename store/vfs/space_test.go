@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestSpace: the machine says how full its disk is, and those that wrap it repeat that.
+// The OS file system reports its free space, and wrappers pass it through.
 func TestSpace(t *testing.T) {
 	for _, fsys := range []FS{OS(), NewFaulty(NewRecorder(NewPool(OS(), 10)))} {
 		s, err := SpaceOf(fsys, t.TempDir())
@@ -21,9 +21,9 @@ func TestSpace(t *testing.T) {
 	}
 }
 
-// TestFullMemory: a write that finds no room is cut short; what is there can still be written over,
-// and room that is given back can be used.
-func TestFullMemory(t *testing.T) {
+// A write to a full Mem is cut short. Existing data can still be overwritten, and freed space can
+// be reused.
+func TestFullMemReturnsENOSPC(t *testing.T) {
 	m := NewMem()
 	if _, err := SpaceOf(m, "/"); err != ErrNoSpaceKnown {
 		t.Fatalf("without a bound: %v", err)

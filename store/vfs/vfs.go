@@ -1,6 +1,6 @@
 package vfs
 
-// The interfaces FS and File; replace a file durably.
+// The FS and File interfaces, and helpers for durable updates.
 
 import (
 	"errors"
@@ -10,34 +10,34 @@ import (
 )
 
 var (
-	// ErrLocked says that another owner, of this process or another one, holds the lock.
+	// ErrLocked means that another owner, in this or another process, holds the lock.
 	ErrLocked = errors.New("vfs: locked by another owner")
-	// ErrCrashed is the answer of a Mem, and of its files, after its power was cut.
-	ErrCrashed = errors.New("vfs: the power of this memory was cut")
+	// ErrCrashed is returned by a Mem and its files after a simulated power loss.
+	ErrCrashed = errors.New("vfs: simulated power loss")
 )
 
 // FS is a file system. All methods are safe for concurrent use.
 type FS interface {
 	// Open opens an existing file for reading.
 	Open(name string) (File, error)
-	// Create opens a file for reading and writing, and empties it if it exists.
+	// Create opens a file for reading and writing, and truncates it if it exists.
 	Create(name string) (File, error)
 	// OpenFile opens a file for reading and writing, and creates it if it is absent.
 	OpenFile(name string) (File, error)
-	// Rename moves a file or directory; a file that has the new name is replaced atomically.
+	// Rename moves a file or directory. An existing file with the new name is replaced atomically.
 	Rename(oldName, newName string) error
 	// Remove removes a file or an empty directory.
 	Remove(name string) error
-	// MkdirAll makes a directory and all above it. It is no error if they exist.
+	// MkdirAll creates a directory and any missing parents. It succeeds if they exist.
 	MkdirAll(dir string) error
 	// List returns the names in a directory, sorted, without the directory's own name.
 	List(dir string) ([]string, error)
-	// Stat returns the size of a file in bytes. For a directory the size means nothing.
+	// Stat returns the size of a file in bytes. The size of a directory is unspecified.
 	Stat(name string) (size int64, err error)
-	// SyncDir makes the entries of a directory durable, not the bytes of its files.
+	// SyncDir makes the entries of a directory durable, but not the contents of its files.
 	SyncDir(dir string) error
-	// Lock creates the file if it is absent and takes an exclusive lock on it, until the
-	// closer is closed or the process ends. It returns ErrLocked at once when it is held.
+	// Lock creates the file if necessary and locks it exclusively, until the closer is closed or
+	// the process ends. If the lock is held, it returns ErrLocked immediately.
 	Lock(name string) (io.Closer, error)
 }
 
@@ -45,13 +45,12 @@ type FS interface {
 type File interface {
 	io.ReaderAt
 	io.WriterAt
-	// Write writes at the file's own position, which begins at 0, and moves it.
+	// Write writes at the file's position, which starts at 0, and advances it.
 	io.Writer
-	// WritevAt writes the buffers one after another from off on. It returns an error when it
-	// wrote less than all of them.
+	// WritevAt writes the buffers consecutively, starting at off. A short write returns an error.
 	WritevAt(bufs [][]byte, off int64) (int, error)
-	// Sync makes the bytes and the size of the file durable. After an error nothing is known
-	// about the file, and a second Sync that succeeds proves nothing.
+	// Sync makes the contents and size of the file durable. After an error, the file's state is
+	// unknown, and a later successful Sync proves nothing.
 	Sync() error
 	// Truncate changes the size; new bytes are zero.
 	Truncate(size int64) error
@@ -60,9 +59,9 @@ type File interface {
 	Close() error
 }
 
-// MakeDir makes a directory and all above it, and makes their entries durable. It syncs every
-// directory above, also those that it found: the process that made them may have been killed
-// before it synced them. A directory above that may not be opened was not made by us.
+// MakeDir durably creates a directory and any missing parents. It also syncs the parents that
+// already exist, because the process that created them may have been killed before syncing. It
+// skips parents that it has no permission to open, which it cannot have created.
 func MakeDir(fsys FS, dir string) error {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
@@ -76,7 +75,7 @@ func MakeDir(fsys FS, dir string) error {
 	return nil
 }
 
-// ReadFile returns the whole content of a file.
+// ReadFile returns the contents of a file.
 func ReadFile(fsys FS, name string) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -94,8 +93,8 @@ func ReadFile(fsys FS, name string) ([]byte, error) {
 	return data, nil
 }
 
-// ReplaceFile writes a file so that after a crash it has either its old content or all of the
-// new one: temporary file, sync, rename, sync of the directory.
+// ReplaceFile atomically and durably replaces a file's content. It writes and syncs a temporary
+// file, renames it, and syncs the directory.
 func ReplaceFile(fsys FS, name string, data []byte) error {
 	temp := name + ".tmp"
 	f, err := fsys.Create(temp)
