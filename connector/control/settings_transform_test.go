@@ -37,6 +37,14 @@ func TestDecodingChecks(t *testing.T) {
 	}
 }
 
+func TestAConstantTakesEveryTimeThatADefaultTakes(t *testing.T) {
+	for _, at := range []string{"2026-01-31 12:00:00+01:00", "2026-01-31T12:00Z", "2026-01-31 12:00:00 UTC"} {
+		if _, err := configs.Parse("n.yaml", []byte(ordersFile+"constants: {at: '"+at+"'}"), nil, nil, DecodingChecks()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // TestEachTransformIsPartOfTheSettings: it makes a new version, which waits for all nodes to know it.
 func TestEachTransformIsPartOfTheSettings(t *testing.T) {
 	const secret = "hunter2-hunter2-hunter2!"
