@@ -1,6 +1,7 @@
 package decode
 
-// Columns from topic, partition, offset, timestamp, key, headers, and constant ones.
+// Columns that are constant, or filled from the topic, partition, offset, timestamp, key or
+// headers.
 
 import (
 	"errors"
@@ -17,7 +18,7 @@ type addedColumn struct {
 	column int
 	part   recordPart
 	header string
-	value  schema.Value // of a constant
+	value  schema.Value // set for a constant
 }
 
 type recordPart uint8
@@ -32,7 +33,8 @@ const (
 	fromSettings
 )
 
-// ConstantPrefix stands in Options.Add before a column's value, as schema.ParseValue reads it.
+// ConstantPrefix marks a constant in Options.Add. It is followed by the value, in the syntax of
+// schema.ParseValue.
 const ConstantPrefix = "="
 
 const headerPrefix = "headers."
@@ -41,7 +43,7 @@ var origins = map[string]recordPart{
 	"topic": fromTopic, "partition": fromPartition, "offset": fromOffset, "timestamp": fromTimestamp, "key": fromKey,
 }
 
-// takes says which kinds of column an origin fits. A key or header fits any, as text.
+// takes lists the column kinds that each origin fits. A key or header fits any kind, as text.
 var takes = map[recordPart][]schema.Kind{
 	fromTopic:     {schema.String},
 	fromPartition: {schema.Int32, schema.Int64},
@@ -91,8 +93,7 @@ func containsKind(kinds []schema.Kind, k schema.Kind) bool {
 	return false
 }
 
-// add fills one added column. If the key or header is absent, complete gives the column its
-// default.
+// add fills one added column. If the key or header is absent, complete fills in the default.
 func (row *Row) add(a *addedColumn, r *Record) Reason {
 	k := &row.Columns[a.column]
 	text, what := r.Key, "the record's key"
@@ -138,7 +139,7 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 func (row *Row) addKey(column int, key []byte) Reason {
 	filled := row.Filled
 	reason := row.KeyColumn(column, key)
-	row.Filled = filled // whether the format has counted it or not
+	row.Filled = filled // whether or not the format counted it
 	if reason == "" {
 		return row.Took(column, 0, "")
 	}
@@ -150,8 +151,8 @@ func (row *Row) addKey(column int, key []byte) Reason {
 	return reason
 }
 
-// BareText appends text from outside of the value: a key or a header. Binary takes the bytes as
-// they are, and json takes JSON text. Other columns take what they take of a string.
+// BareText appends text from outside the value: a key or a header. A binary column takes the bytes
+// unchanged, and a json column takes JSON text. Other columns convert it like a string.
 func (row *Row) BareText(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	switch k.Type.Kind {

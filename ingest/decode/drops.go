@@ -1,17 +1,17 @@
 package decode
 
-// Dropped fields: which ones lie within a field, and JSON without them.
+// Dropped fields: finding those within a field, and removing them from JSON.
 
 import (
 	"bytes"
 	"slices"
 )
 
-// Drops are the paths of dropped fields, from some object of a record.
+// Drops are the paths of dropped fields, relative to an object in a record.
 type Drops [][]string
 
-// Below returns the drops within a field of the object, or reports that the field is dropped itself.
-// The field answers to its name and to each alias.
+// Below returns the drops within a field of the object, or reports that the field itself is
+// dropped. The field matches by its name or any alias.
 func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool) {
 	for _, path := range d {
 		switch {
@@ -25,13 +25,14 @@ func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool)
 	return within, false
 }
 
-// Cutter cuts fields out of JSON. The zero value is ready for use.
+// Cutter removes fields from JSON. The zero value is ready to use.
 type Cutter struct{ name []byte }
 
 // cutterScratchMax bounds the memory that a Cutter keeps between calls.
 const cutterScratchMax = 64 << 10
 
-// Without appends valid JSON without the field at a path. The path goes into every element of an array.
+// Without appends value, which must be valid JSON, without the field at path. The path applies to
+// every element of an array.
 func (c *Cutter) Without(dst, value []byte, path []string) []byte {
 	if value[0] == '"' {
 		return c.withoutInText(dst, value, path)
@@ -53,10 +54,10 @@ func (c *Cutter) Without(dst, value []byte, path []string) []byte {
 		}
 		dst = append(dst, ',')
 	}
-	return append(bytes.TrimSuffix(dst, []byte(",")), value[0]+2) // in ASCII, } and ] are two behind { and [
+	return append(bytes.TrimSuffix(dst, []byte(",")), value[0]+2) // in ASCII, } is { plus 2, and ] is [ plus 2
 }
 
-// withoutInText follows a path into an object that is the text of a string, as paths of columns do.
+// withoutInText follows a path into an object that is encoded in a string, as column paths do.
 func (c *Cutter) withoutInText(dst, value []byte, path []string) []byte {
 	text := bytes.TrimSpace(c.unquote(value))
 	if end, reason := SkipValue(text, 0, 0); reason != "" || end != len(text) || text[0] != '{' {
@@ -65,7 +66,7 @@ func (c *Cutter) withoutInText(dst, value []byte, path []string) []byte {
 	return AppendQuoted(dst, c.Without(nil, bytes.Clone(text), path))
 }
 
-// unquote is the content of a valid string. It is valid until the next call.
+// unquote returns the content of a valid string. The result is valid until the next call.
 func (c *Cutter) unquote(quoted []byte) []byte {
 	name, _ := AppendUnescaped(c.name[:0], quoted[1:len(quoted)-1])
 	if cap(name) <= cutterScratchMax {
@@ -74,7 +75,8 @@ func (c *Cutter) unquote(quoted []byte) []byte {
 	return name
 }
 
-// TextWithout returns text without the dropped fields if it is a JSON object or array, else as it is.
+// TextWithout returns text without the dropped fields if it is a JSON object or array, and
+// otherwise unchanged.
 func (c *Cutter) TextWithout(text []byte, drops Drops) []byte {
 	value := bytes.TrimSpace(text)
 	if end, reason := SkipValue(value, 0, 0); reason != "" || end != len(value) || value[0] != '{' && value[0] != '[' {

@@ -1,6 +1,6 @@
 package decode
 
-// What a change event says besides its row: its source table, and the former key of an update.
+// The metadata of a change event: its source table, and the former key of an update.
 
 import (
 	"bytes"
@@ -9,22 +9,22 @@ import (
 	"nyala/store/schema"
 )
 
-// Event is that part of a Row. Only Debezium's formats use it, under ThirdRules.
+// Event is the change event metadata of a Row. Only Debezium's formats use it, under ThirdRules.
 type Event struct {
 	// Origin lists the columns that name the source table of a record. No update changes them. The
 	// format sets it once.
 	Origin []int
-	// Former makes Decode read an update as the deletion of the key that its row had before. The
-	// caller sets it, for a record that has set Moved.
+	// Former tells Decode to read an update as the delete of its row's former key. The caller sets
+	// it for a record that has set Moved.
 	Former bool
 
-	// Of the record decoded last. Decode resets them.
-	Moved     bool           // it is an update whose row may have had another primary key
-	Truncated []schema.Value // of a truncation: its values in Origin; null where it has none
+	// These describe the last decoded record. Decode resets them.
+	Moved     bool           // it is an update that may have changed the primary key
+	Truncated []schema.Value // for a truncation: its values in Origin, null where absent
 }
 
-// Last is the value that a column has taken from the record at hand, or null. It is valid until the
-// column changes.
+// Last returns a column's value from the current record, or null. It is valid until the column
+// changes.
 func (row *Row) Last(column int) schema.Value {
 	if row.Columns[column].Rows() == row.Above {
 		return schema.Null

@@ -1,6 +1,6 @@
 package decode
 
-// The fields of a record or of its schema, for tables that follow their records.
+// The fields of a record or its schema, for schema evolution.
 
 import (
 	"fmt"
@@ -12,24 +12,24 @@ import (
 // Field is a field of a record, and the column that would hold it.
 type Field struct {
 	Name     string
-	Aliases  []string    // its former names, by its schema; they count in edition 2
-	Type     schema.Type // zero: unknown, as of a null in JSON
+	Aliases  []string    // its former names according to its schema; used in edition 2
+	Type     schema.Type // zero: unknown, as for a JSON null
 	Optional bool
-	Fields   []Field // of a nested record, whose Type is json
+	Fields   []Field // set for a nested record, whose Type is json
 }
 
-// String is the field on one line, with its aliases after its name.
+// String formats the field on one line, with its aliases after its name.
 func (f Field) String() string {
 	return fmt.Sprintf("{%s %v %t %v}", strings.Join(append([]string{f.Name}, f.Aliases...), "|"), f.Type, f.Optional, f.Fields)
 }
 
-// FieldLister is a Format that can list the fields of the value that it decoded last, also of one
-// that it refused. With Options.Evolve the table is compared with them after each record.
+// FieldLister is a Format that can list the fields of the last value that it decoded or rejected.
+// With Options.Evolve, they are compared with the table after each record.
 //
-// A format with schemas returns the same slice for the same schema, so that it is compared once. A
-// format without lists only the fields that no column takes, and numbers that are too large for
-// their columns. A slice is never changed once it was returned. The list depends on the record and
-// the options alone, as all that decides about a record does.
+// A format with schemas returns the same slice for the same schema, so that it is compared only
+// once. A schemaless format lists only the fields that map to no column, and numbers that are too
+// large for their columns. A returned slice is immutable. Like everything that determines a
+// record's outcome, the list depends only on the record and the options.
 type FieldLister interface {
 	Fields() []Field
 }

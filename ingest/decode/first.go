@@ -1,6 +1,6 @@
 package decode
 
-// What the first rules make of text and numbers.
+// The conversions of text and numbers under FirstRules.
 
 import (
 	"encoding/base64"
@@ -10,11 +10,10 @@ import (
 	"nyala/store/schema"
 )
 
-// Nothing here may ever accept, refuse or read anything else than it does: records that were
-// decoded under these rules are read again after an upgrade. This file can go when no release that
-// can be upgraded from has them.
+// The behaviour of this file must never change: records that were decoded under these rules are
+// read again after an upgrade. It can be deleted once no release with an upgrade path uses them.
 
-// firstNumber appends a number. text is one by JSON's grammar.
+// firstNumber appends a number. text must be a JSON number.
 func (row *Row) firstNumber(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	switch kind := k.Type.Kind; kind {
@@ -89,7 +88,7 @@ func (row *Row) firstText(column int, text []byte) Reason {
 }
 
 func firstBase64(k *batch.ColumnBuilder, text []byte) Reason {
-	// The first rules refuse line breaks; package base64 skips them.
+	// FirstRules reject line breaks, which package base64 would skip.
 	if slices.ContainsFunc(text, func(c byte) bool { return c == '\n' || c == '\r' }) {
 		return BadType
 	}

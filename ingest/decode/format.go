@@ -1,6 +1,6 @@
 package decode
 
-// The seam between what all formats share and one format: Format, Row and Decode.
+// The interface between the shared code and each format: Format, Row and Decode.
 
 import (
 	"cmp"
@@ -12,67 +12,66 @@ import (
 	"nyala/store/schema"
 )
 
-// Format reads records of one format. A new format is a sub-package with a type that embeds a Row,
-// which has AsRow, and has the other three methods. Decode does the rest.
+// Format reads records of one format. A new format is a subpackage with a type that embeds a Row,
+// which provides AsRow, and implements the other three methods. Decode does the rest.
 type Format interface {
-	// Value fills the row from a record's value and says what the row does.
+	// Value fills the row from a record's value and returns the row's operation.
 	Value(value []byte) (batch.Op, Reason)
-	// Key fills the primary key's columns of a row to delete from the key of a record without a
-	// value.
+	// Key fills the primary key columns of a row to delete, from a tombstone's key.
 	Key(key []byte) Reason
-	// Describe names what stands at a byte of a value or key: its kind and size, never its content.
+	// Describe describes the token at an offset in a value or key: its kind and size, never its
+	// content.
 	Describe(text []byte, at int) string
 
-	// AsRow is the embedded Row.
+	// AsRow returns the embedded Row.
 	AsRow() *Row
 }
 
-// Row is the row that a record becomes. A format fills its columns, most of them with Text and
-// Number, which know what each type of column takes.
+// Row is the row that a record is decoded into. A format fills most columns with Text and Number,
+// which implement the conversions for each column type.
 type Row struct {
 	Options Options
-	// columns that do not come from the record's value or, for a deletion, its key
+	// columns that do not come from the record's value or, for a delete, its key
 	added []addedColumn
-	times []times // per column: how its times are written
+	times []times // per column: its time format
 
-	// Wants says, by reason, what the format wants where a fault does not say. The format sets it
-	// once.
+	// Wants has, by reason, what the format expects if Fault does not say. The format sets it once.
 	Wants map[Reason]string
-	// KeyColumn appends the record's key to a column of Options.Add, or nothing if the key says null.
+	// KeyColumn appends the record's key to a column of Options.Add, or nothing if the key is null.
 	// The format sets it once; nil means BareText.
 	KeyColumn func(column int, key []byte) Reason
 
 	Event Event
 
-	// Of the record at hand. Decode sets them.
-	Columns []batch.ColumnBuilder // of the table, in the schema's order; nil between records
-	Above   int                   // rows above this one: a column with more has its value
-	Filled  int                   // columns that have their value
+	// These describe the current record. Decode sets them.
+	Columns []batch.ColumnBuilder // the table's columns, in schema order; nil between records
+	Above   int                   // rows before this one; a column with more rows is filled
+	Filled  int                   // number of filled columns
 	Fault   Fault                 // why the record is bad, in more detail than its reason
 	Record  *Record               // nil between records
-	// Expanded counts the bytes of JSON that a format has made of nested values. They may be many more
-	// than the record has.
+	// Expanded counts the bytes of JSON that a format generated for nested values. They may far
+	// exceed the record's size.
 	Expanded int
 
-	nulls   []int    // columns with a default that the record at hand sets to null; Decode resets it
-	written [64]byte // room for the text of a typed value
+	nulls   []int    // columns with a default that the current record sets to null; Decode resets it
+	written [64]byte // buffer for the text of a typed value
 }
 
-// Fault says where decoding stopped, and why.
+// Fault describes where decoding stopped, and why.
 type Fault struct {
-	Column int    // position of the column; -1: none in particular
-	At     int    // byte of the value or key
-	Got    string // empty: Format.Describe names what stands at At
+	Column int    // index of the column, or -1
+	At     int    // byte offset in the value or key
+	Got    string // empty: Format.Describe describes the token at At
 	Want   string // empty: the hint, or the column's type
-	hint   string // what the column would take; Refuse sets it
-	advice string // follows what is wanted
+	hint   string // what the column would accept; set by Refuse
+	advice string // appended to the expectation
 }
 
-// AsRow implements a part of Format.
+// AsRow implements part of Format.
 func (row *Row) AsRow() *Row { return row }
 
-// Init prepares a row for records under the options. The error names everything that is wrong with
-// them.
+// Init prepares the row for decoding with the options. The error lists everything that is wrong
+// with them.
 func (row *Row) Init(o Options) error {
 	var errs []error
 	var err error
@@ -100,9 +99,9 @@ func (row *Row) Init(o Options) error {
 	return errors.Join(errs...)
 }
 
-// Decode appends r as one row to rows, whose columns are the schema's in their order. After an
-// error, which is a *BadRecord, ErrNoRow or ErrWait, rows is as it was before. So it is after
-// batch.Truncate, which has no row.
+// Decode appends r as one row to rows, which must have the schema's columns in order. rows is
+// unchanged after an error, which is a *BadRecord, ErrNoRow or ErrWait, and after batch.Truncate,
+// which has no row.
 func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row := f.AsRow()
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
@@ -132,7 +131,7 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		reason = row.complete(r, op == batch.Delete)
 	}
 	row.Record = nil
-	row.Columns = nil // a decoder that waits for its next record must not hold on to a chunk
+	row.Columns = nil // an idle decoder must not pin a chunk
 	if reason != "" {
 		rows.Truncate(row.Above)
 		return 0, row.badRecord(f, reason, text)
@@ -140,7 +139,7 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	return op, nil
 }
 
-// badRecord makes the error of the fault. text is the record's value or, for a deletion, its key.
+// badRecord builds the error from Fault. text is the record's value or, for a delete, its key.
 func (row *Row) badRecord(f Format, reason Reason, text []byte) error {
 	switch reason {
 	case NoRow:
@@ -171,23 +170,23 @@ var wants = map[Reason]string{
 	TooDeep: "at most 512 levels",
 }
 
-// Stop notes where decoding stops and what was wanted there, and returns the reason.
+// Stop records where decoding stopped and what was expected there, and returns reason.
 func (row *Row) Stop(reason Reason, column, at int, want string) Reason {
 	row.Fault.Column, row.Fault.At, row.Fault.Want = column, at, want
 	return reason
 }
 
-// Refuse notes what the column would take instead, for whoever reads the dead letter, and returns
-// the reason. It never names the value: that may be anybody's secret.
+// Refuse records what the column would accept, for the dead letter, and returns reason. want must
+// not contain the value, which may be sensitive.
 func (row *Row) Refuse(reason Reason, want string) Reason {
 	row.Fault.hint = want
 	return reason
 }
 
-// ClearFault forgets a fault, so that the record can be read in another way.
+// ClearFault resets Fault, so that the record can be read in another way.
 func (row *Row) ClearFault() { row.Fault = Fault{Column: -1} }
 
-// ClearColumns takes the values of columns back.
+// ClearColumns removes the current record's values from columns.
 func (row *Row) ClearColumns(columns []int) {
 	for _, c := range columns {
 		row.forgetNull(c)
@@ -198,7 +197,7 @@ func (row *Row) ClearColumns(columns []int) {
 	}
 }
 
-// KeyColumns are the primary key's columns that the format fills.
+// KeyColumns returns the primary key columns that the format fills.
 func (row *Row) KeyColumns() []int {
 	var out []int
 	for _, c := range row.Options.Schema.Key {
@@ -221,7 +220,7 @@ func (row *Row) KeyBy(f Format, key []byte) Reason {
 	return reason
 }
 
-// complete gives every column that has no value yet one: what is added, a default, null.
+// complete fills every remaining column with its added value, its default, or null.
 func (row *Row) complete(r *Record, deletion bool) Reason {
 	for i := range row.added {
 		if reason := row.add(&row.added[i], r); reason != "" {
@@ -241,7 +240,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		case deletion && !slices.Contains(row.Options.Schema.Key, i):
 			k.AppendValue(EmptyValue(c))
 		case deletion && row.Options.Rules != FirstRules && row.Options.Add[c.Name] == "":
-			row.Fault.Got = "no value" // its default would name another row
+			row.Fault.Got = "no value" // its default would identify another row
 			return row.Stop(BadKey, i, 0, "")
 		case c.Default != nil && !slices.Contains(row.nulls, i):
 			k.AppendValue(*c.Default)
@@ -255,7 +254,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 	return ""
 }
 
-// EmptyValue is what a deleted row has in a column that is not in its key.
+// EmptyValue returns the value of a non-key column in a deleted row.
 func EmptyValue(c *schema.Column) schema.Value {
 	if c.Nullable {
 		return schema.Null

@@ -1,7 +1,7 @@
 package decode
 
-// The grammar of JSON text. It is shared because a column of type json takes such text from every
-// format, and from keys and headers.
+// The JSON grammar. It is shared because a json column accepts JSON text from every format, and
+// from keys and headers.
 
 import (
 	"encoding/binary"
@@ -11,8 +11,8 @@ import (
 	"nyala/store/batch"
 )
 
-// DepthMax bounds how deep objects and arrays may nest, and so the stack of SkipValue, which
-// recurses. A megabyte of brackets is then a bad record and not a crash.
+// DepthMax bounds the nesting of objects and arrays, and so the recursion of SkipValue. A megabyte
+// of brackets is then a bad record instead of a crash.
 const DepthMax = 512
 
 const (
@@ -29,13 +29,13 @@ func stringEnds(v uint64) uint64 {
 	return ((q-ones)&^q | (b-ones)&^b | (c-ones)&^c) & highs
 }
 
-// firstByte is the position of the lowest mark.
+// firstByte returns the position of the lowest mark.
 func firstByte(marks uint64) uint { return uint(bits.TrailingZeros64(marks)) >> 3 }
 
-// scanString looks for the end of the plain part of a string: its closing quote, a backslash or a
-// control character. i is the first byte behind the opening quote. It reads eight bytes at a time
-// (the "has zero byte" trick of Hacker's Delight, 6-1). end is -1 if the input ends before. high
-// says that there was a byte above 0x7f, so that UTF-8 must be checked.
+// scanString finds the end of the plain part of a string: its closing quote, a backslash or a
+// control character. i is the first byte after the opening quote. It reads eight bytes at a time
+// (the "has zero byte" trick of Hacker's Delight, 6-1). end is -1 if the input ends first. high is
+// true if a byte was above 0x7f, so that UTF-8 must be validated.
 func scanString(s []byte, i int) (end int, high bool) {
 	var seen uint64
 	for i+8 <= len(s) {
@@ -67,9 +67,9 @@ func Space(s []byte, i int) int {
 	return i
 }
 
-// RawString reads the string whose opening quote is at i. raw is what stands between the quotes,
-// and escaped says that it has escapes. next is the position behind the closing quote. Control
-// characters, unknown escapes and invalid UTF-8 are faults.
+// RawString reads the string whose opening quote is at i. raw is the text between the quotes, and
+// escaped is true if it contains escapes. next is the position after the closing quote. Control
+// characters, unknown escapes and invalid UTF-8 are errors.
 func RawString(s []byte, i int) (raw []byte, escaped bool, next int, fault Reason) {
 	start := i + 1
 	end, high := scanString(s, start)
@@ -97,7 +97,7 @@ func RawString(s []byte, i int) (raw []byte, escaped bool, next int, fault Reaso
 	return s[start:end], true, end + 1, ""
 }
 
-// escapeLength is the length of the escape at i. It is 0 if JSON has no such escape.
+// escapeLength returns the length of the escape at i, or 0 if it is invalid.
 func escapeLength(s []byte, i int) int {
 	if i+1 >= len(s) {
 		return 0
@@ -143,9 +143,9 @@ var hexDigits = func() (t [256]int8) {
 
 var shortEscapes = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
 
-// AppendUnescaped resolves the escapes of raw, which RawString has checked. It refuses half a
-// surrogate pair, which has no UTF-8. encoding/json would replace it and so change a user's data
-// without a word.
+// AppendUnescaped resolves the escapes in raw, which RawString has validated. It rejects an
+// unpaired surrogate, which has no UTF-8 encoding. encoding/json would replace it, silently
+// changing the user's data.
 func AppendUnescaped(dst, raw []byte) ([]byte, bool) {
 	for i := 0; i < len(raw); {
 		if raw[i] != '\\' {
@@ -183,8 +183,8 @@ func AppendUnescaped(dst, raw []byte) ([]byte, bool) {
 	return dst, true
 }
 
-// SkipValue checks the value at i completely and returns the position behind it. depth is the
-// number of objects and arrays around it.
+// SkipValue fully validates the value at i and returns the position after it. depth is the number
+// of enclosing objects and arrays.
 func SkipValue(s []byte, i, depth int) (next int, fault Reason) {
 	if i >= len(s) {
 		return 0, BadSyntax
@@ -249,7 +249,7 @@ func skipContainer(s []byte, i, depth int) (next int, fault Reason) {
 	}
 }
 
-// LiteralLength is the length of true, false or null at i, or 0.
+// LiteralLength returns the length of true, false or null at i, or 0.
 func LiteralLength(s []byte, i int) int {
 	rest := s[i:]
 	switch {
@@ -287,21 +287,21 @@ func surrogatesPaired(raw []byte) bool {
 	return true
 }
 
-// CopyString appends the string at i if it has no escapes, and returns the position behind it, or
-// 0. It copies the text while it searches the end, eight bytes at a time, and keeps the copy if the
-// text is good.
+// CopyString appends the string at i if it has no escapes, and returns the position after it, or 0.
+// It copies eight bytes at a time while it searches for the end, and keeps the copy if the text is
+// valid.
 func CopyString(s []byte, i int, k *batch.ColumnBuilder) (next int) {
 	if i >= len(s) || s[i] != '"' {
 		return 0
 	}
 	start := i + 1
 	tail := k.Scratch()
-	room := tail[len(tail):cap(tail)]
+	buf := tail[len(tail):cap(tail)]
 	var seen uint64
 	in, n := s[start:], 0
-	for n+8 <= len(in) && n+8 <= len(room) {
+	for n+8 <= len(in) && n+8 <= len(buf) {
 		v := binary.LittleEndian.Uint64(in[n:])
-		binary.LittleEndian.PutUint64(room[n:], v)
+		binary.LittleEndian.PutUint64(buf[n:], v)
 		m := stringEnds(v)
 		if m == 0 {
 			seen |= v

@@ -1,11 +1,11 @@
 package decode
 
-// Columns that keep what the table's row has.
+// Columns that keep their existing value.
 
 import "nyala/store/schema"
 
-// Keep fills a column so that it keeps what the table's row has. If there is no such row, it gets
-// its default, or null, or the empty value of its type. The column must not be in the primary key.
+// Keep marks a column as keeping the value of the table's existing row. If there is no such row, it
+// gets its default, or null, or its type's zero value. The column must not be in the primary key.
 func (row *Row) Keep(column int) {
 	row.ClearColumns([]int{column})
 	k, c := &row.Columns[column], &row.Options.Schema.Columns[column]
@@ -13,7 +13,7 @@ func (row *Row) Keep(column int) {
 	case c.Default != nil:
 		k.AppendValue(*c.Default)
 	case c.Type.Kind == schema.JSON && !c.Nullable:
-		k.AppendBytes([]byte("null")) // an empty text is no JSON
+		k.AppendBytes([]byte("null")) // empty text is not valid JSON
 	default:
 		k.AppendValue(EmptyValue(c))
 	}

@@ -1,6 +1,6 @@
 package decode
 
-// Keys that are not written as values are: numbers in binary, and plain text.
+// Keys that are encoded differently from values: binary numbers and plain text.
 
 import (
 	"encoding/binary"
@@ -10,21 +10,21 @@ import (
 	"nyala/store/schema"
 )
 
-// KeyFormat says how the keys of records are written. Empty means that each key is recognized by
-// its bytes. The name of a format with schemas, such as avro, means that each key names its schema.
+// KeyFormat is the encoding of record keys. Empty means that it is detected from each key's bytes.
+// The name of a format with schemas, such as avro, means that each key names its schema.
 type KeyFormat string
 
 // The formats of keys that are a single value.
 const (
-	BinaryKeys KeyFormat = "binary" // as Kafka's serializers of numbers and bytes write them
+	BinaryKeys KeyFormat = "binary" // as written by Kafka's number and byte array serializers
 	TextKeys   KeyFormat = "text"   // never JSON, and never with a schema
 )
 
-// Bare reports whether a key is a single value with nothing around it.
+// Bare reports whether a key is a single value without framing.
 func (f KeyFormat) Bare() bool { return f == BinaryKeys || f == TextKeys }
 
-// LongKeyBytes is the size of a key that Kafka's LongSerializer wrote. Below 2^56 it begins with a
-// zero, as a key with a schema id does.
+// LongKeyBytes is the size of a key from Kafka's LongSerializer. Below 2^56 it starts with a zero
+// byte, like a key with a schema id.
 const LongKeyBytes = 8
 
 // BareKey appends a key in a bare KeyFormat to a column.
@@ -61,22 +61,23 @@ func (row *Row) KeyColumnBy(f Format, column int, key []byte) Reason {
 	return reason
 }
 
-// adviseKeyFormat names the setting that would read a rejected key, if the key looks like a number
-// in binary.
+// adviseKeyFormat suggests the setting that would decode a rejected key, if the key looks like a
+// binary number.
 func (row *Row) adviseKeyFormat(key []byte) {
 	number := (len(key) == 4 || len(key) == LongKeyBytes) && (key[0] < ' ' || key[0] == 0xff)
 	if number && row.Options.Corrected() && row.Options.KeyFormat == "" && row.Options.Format != "debezium-json" {
-		row.Fault.advice = "; if keys are numbers of Kafka's LongSerializer or IntegerSerializer, set key_format: binary"
+		row.Fault.advice = "; if keys are written by Kafka's LongSerializer or IntegerSerializer, set key_format: binary"
 	}
 }
 
-// mayBeLong reports whether a key with a schema id in front may as well be a number of
-// LongSerializer. Read with that schema, it would name another row.
+// mayBeLong reports whether a key that starts with a schema id could also be a LongSerializer
+// number. Decoded with that schema, it would identify another row.
 func (p *Plans[T]) mayBeLong(key []byte, f *Frame) bool {
 	return p.singleKey && len(key) == LongKeyBytes && !f.InHeader
 }
 
-// takesSingleKey reports whether one column takes a key whose format the settings leave open.
+// takesSingleKey reports whether the key fills a single column and the settings do not specify its
+// format.
 func (row *Row) takesSingleKey() bool {
 	added := 0
 	for _, source := range row.Options.Add {

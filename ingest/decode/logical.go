@@ -1,6 +1,6 @@
 package decode
 
-// Logical types: what an integer, bytes or text stand for, and Kafka Connect's names for them.
+// Logical types: how to interpret an integer, bytes or text, and Kafka Connect's names for them.
 
 import (
 	"strconv"
@@ -9,13 +9,12 @@ import (
 	"nyala/store/schema"
 )
 
-// Logical is what a schema says of a value beside its type. A kind that does not fit the value's
-// type is ignored.
+// Logical is a schema's annotation of a value's type. A kind that does not fit the type is ignored.
 type Logical struct {
 	Kind             LogicalKind
-	Unit             Unit // of times
-	Precision, Scale int  // of a decimal; a precision of 0 is unknown
-	WallClock        bool // of a timestamp: it has no zone, and is written as if it were in UTC
+	Unit             Unit // for times
+	Precision, Scale int  // for a decimal; a precision of 0 is unknown
+	WallClock        bool // for a timestamp: it has no zone, and is written as if it were in UTC
 }
 
 // LogicalKind is the kind of a Logical.
@@ -35,8 +34,9 @@ const (
 	AsZonedText                   // text: a timestamp with its zone
 )
 
-// connectNames are the names of schemas in Kafka Connect and Debezium. Debezium counts timestamps
-// without a zone as if they were in UTC. So they are instants unless the settings name a zone.
+// connectNames maps the schema names of Kafka Connect and Debezium to logical types. Debezium
+// encodes timestamps without a zone as if they were in UTC, so they are instants unless the
+// settings name a zone.
 var connectNames = map[string]Logical{
 	"org.apache.kafka.connect.data.Decimal":   {Kind: AsDecimal},
 	"org.apache.kafka.connect.data.Date":      {Kind: AsDate},
@@ -56,7 +56,7 @@ var connectNames = map[string]Logical{
 	"io.debezium.data.Json":                   {Kind: AsJSON},
 }
 
-// ConnectLogical is what a schema of Kafka Connect with that name and these parameters stands for.
+// ConnectLogical returns the logical type of a Kafka Connect schema with that name and parameters.
 func ConnectLogical(name string, parameters map[string]string) Logical {
 	l := connectNames[name]
 	if l.Kind == AsDecimal {
@@ -70,8 +70,8 @@ func ConnectLogical(name string, parameters map[string]string) Logical {
 	return l
 }
 
-// ColumnType is the type of a column that takes the values, whatever the settings are. plain is the
-// kind for values without a logical type.
+// ColumnType returns a column type that accepts the values under any settings. plain is the kind
+// for values without a logical type.
 func (l Logical) ColumnType(plain schema.Kind) schema.Type {
 	switch l.Kind {
 	case AsDecimal:
@@ -93,7 +93,7 @@ func (l Logical) ColumnType(plain schema.Kind) schema.Type {
 	return schema.Type{Kind: plain}
 }
 
-// LogicalInt appends what an integer stands for.
+// LogicalInt appends an integer, interpreted as l.
 func (row *Row) LogicalInt(column int, l Logical, v int64) Reason {
 	switch l.Kind {
 	case AsDate:
@@ -111,7 +111,7 @@ func (row *Row) LogicalInt(column int, l Logical, v int64) Reason {
 	return row.Int(column, v)
 }
 
-// LogicalBytes appends what bytes stand for.
+// LogicalBytes appends bytes, interpreted as l.
 func (row *Row) LogicalBytes(column int, l Logical, b []byte) Reason {
 	switch {
 	case l.Kind == AsDecimal:
@@ -122,8 +122,8 @@ func (row *Row) LogicalBytes(column int, l Logical, b []byte) Reason {
 	return row.Bytes(column, b)
 }
 
-// LogicalString appends what text stands for. In edition 2 it is promoted to bytes, as Avro
-// specifies, and not read as base64.
+// LogicalString appends text, interpreted as l. In edition 2 it is promoted to bytes, as Avro
+// specifies, instead of being decoded as base64.
 func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
 	if row.Columns[column].Type.Kind == schema.Binary && row.Options.Edition2() {
 		return row.Bytes(column, text)
@@ -137,7 +137,8 @@ func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
 	return row.moveToZone(column)
 }
 
-// AppendInt appends what an integer stands for as JSON. Times beyond the years 1 to 9999 stay numbers.
+// AppendInt appends an integer's logical value as JSON. Times outside the years 1 to 9999 stay
+// numbers.
 func (l Logical) AppendInt(dst []byte, v int64) []byte {
 	if text, ok := l.appendTime(append(dst, '"'), v); ok {
 		return append(text, '"')
@@ -145,7 +146,8 @@ func (l Logical) AppendInt(dst []byte, v int64) []byte {
 	return strconv.AppendInt(dst, v, 10)
 }
 
-// AppendBytes appends what bytes stand for as JSON. Decimals beyond DecimalBytesMax stay bytes.
+// AppendBytes appends the logical value of bytes as JSON. Decimals larger than DecimalBytesMax stay
+// bytes.
 func (l Logical) AppendBytes(dst, b []byte) []byte {
 	switch {
 	case l.Kind == AsDecimal && len(b) <= DecimalBytesMax:
@@ -156,7 +158,7 @@ func (l Logical) AppendBytes(dst, b []byte) []byte {
 	return AppendBase64(dst, b)
 }
 
-// appendTime appends a time as ISO 8601 writes it. ok is false if it is none of the years 1 to 9999.
+// appendTime appends a time in ISO 8601 format. ok is false if it is outside the years 1 to 9999.
 func (l Logical) appendTime(dst []byte, v int64) (text []byte, ok bool) {
 	layout := time.RFC3339Nano
 	switch l.Kind {
@@ -189,7 +191,7 @@ func appendClock(dst []byte, v int64, unit Unit) []byte {
 
 var perSecond = [...]int64{Seconds: 1, Milliseconds: 1e3, Microseconds: 1e6, Nanoseconds: 1e9}
 
-// split cuts a number of the unit into seconds and nanoseconds, which are not negative.
+// split splits a number in this unit into seconds and non-negative nanoseconds.
 func (u Unit) split(v int64) (seconds, nanos int64) {
 	n := perSecond[u]
 	seconds, rest := v/n, v%n

@@ -1,19 +1,20 @@
 package decode
 
-// The members of an object or an array of JSON.
+// Iterating over a JSON object or array.
 
-// Members goes through an object or an array that SkipValue has found valid.
+// Members iterates over an object or array that SkipValue has validated.
 type Members struct {
-	Name  []byte // of the member at hand, with its quotes and escapes; nil in an array
+	Name  []byte // the current member's name, with quotes and escapes; nil in an array
 	Value []byte
 	text  []byte
-	at    int // of the bracket or comma before the next member
+	at    int // position of the bracket or comma before the next member
 }
 
-// MembersOf begins before the first member. The text begins with its bracket.
+// MembersOf returns an iterator positioned before the first member. text must start with its
+// bracket.
 func MembersOf(text []byte) Members { return Members{text: text} }
 
-// Next goes to the next member, and tells whether there is one.
+// Next advances to the next member, and reports whether there is one.
 func (m *Members) Next() bool {
 	if m.at >= len(m.text) || m.at > 0 && m.text[m.at] != ',' {
 		return false
@@ -27,7 +28,7 @@ func (m *Members) Next() bool {
 	return m.Value != nil
 }
 
-// take reads the value behind the sign at m.at. It is nil if there is none.
+// take returns the value after the delimiter at m.at, or nil if there is none.
 func (m *Members) take() []byte {
 	from := Space(m.text, m.at+1)
 	to, reason := SkipValue(m.text, from, 0)

@@ -1,25 +1,24 @@
 package decode
 
-// Times in text in all forms but the standard one.
+// Parsing times in non-standard text formats.
 
 import "bytes"
 
-// moment is a date and a time of day, as text has them.
+// moment is a parsed date and time of day.
 type moment struct {
 	days   int64 // since 1970
-	second int64 // of the day
-	micros int64 // of the second
+	second int64 // within the day
+	micros int64 // within the second
 	offset int64 // seconds east of UTC
 	zoned  bool  // the text names an offset
 }
 
-// local is the moment in microseconds since 1970, if its zone is UTC.
+// local returns the moment in microseconds since 1970, as if its zone were UTC.
 func (m *moment) local() int64 { return (m.days*86400+m.second)*1e6 + m.micros }
 
-// parseMoment reads times in ISO 8601, also in its basic form, and those with the month's English
-// name: of mails and HTTP, of C and Twitter, and of web servers' logs. It refuses forms in which
-// day and month could be confused, and zones by their abbreviation: CST is in America, in China and
-// in Cuba.
+// parseMoment parses ISO 8601, including its basic format, and the formats with English month
+// names: those of email and HTTP, C and Twitter, and web server logs. It rejects formats in which
+// day and month are ambiguous, and zone abbreviations: CST exists in America, China and Cuba.
 func parseMoment(s []byte) (m moment, ok bool) {
 	if day := weekday(s); day > 0 {
 		s = s[day:]
@@ -63,7 +62,7 @@ func isoDay(s []byte) (days int64, rest []byte, ok bool) {
 	return 0, nil, false
 }
 
-// dayOf is the day in days since 1970. ok is false if there is no such day.
+// dayOf returns the days since 1970. ok is false if the date does not exist.
 func dayOf(year, month, day int64) (int64, bool) {
 	if year < 1 || month < 1 || month > 12 || day < 1 || day > daysIn(year, month) {
 		return 0, false
@@ -71,7 +70,7 @@ func dayOf(year, month, day int64) (int64, bool) {
 	return civilDays(year, month, day), true
 }
 
-// oneOrTwo reads a number of one digit or two, and no more.
+// oneOrTwo reads a number of exactly one or two digits.
 func oneOrTwo(s []byte) (v int64, rest []byte, ok bool) {
 	switch digits(s, 0) {
 	case 1:
@@ -89,8 +88,7 @@ func fourDigits(s []byte) int64 {
 	return a*100 + b
 }
 
-// clock reads 15:04, 15:04:05, 1504 or 150405, and a fraction of the second behind a point or a
-// comma.
+// clock reads 15:04, 15:04:05, 1504 or 150405, and fractional seconds after a point or a comma.
 func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	var hour, minute, second int64
 	seconds := false
@@ -128,7 +126,7 @@ func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	return s, true
 }
 
-// readZone reads all that follows the time of day: nothing, or a zone.
+// readZone reads everything after the time of day, which must be empty or a zone.
 func (m *moment) readZone(s []byte) (ok bool) {
 	if s = bytes.TrimLeft(s, " "); len(s) == 0 {
 		return true
@@ -202,8 +200,8 @@ func twoDigitNumber(s []byte) (v int64, rest []byte, ok bool) {
 	return v, s[2:], ok
 }
 
-// isRemark tells whether s, behind an offset, adds nothing to it: the zone's name in brackets, as
-// in Java, or its abbreviation and the reading of another clock, as in Go (CET m=+0.123).
+// isRemark reports whether s, the text after an offset, is redundant: a zone name in brackets, as
+// in Java, or a zone abbreviation and a monotonic clock reading, as in Go (CET m=+0.123).
 func isRemark(s []byte) bool {
 	if len(s) >= 2 && s[0] == '[' {
 		return bytes.IndexByte(s, ']') == len(s)-1
@@ -234,7 +232,8 @@ const (
 	months   = "JanFebMarAprMayJunJulAugSepOctNovDec"
 )
 
-// findName finds the first three letters of s among names, which have three letters each.
+// findName looks up the first three characters of s in names, a concatenation of three-character
+// names.
 func findName(s []byte, names string) (at int, ok bool) {
 	if len(s) < 3 {
 		return 0, false
@@ -247,7 +246,7 @@ func findName(s []byte, names string) (at int, ok bool) {
 	return 0, false
 }
 
-// weekday is the length of a weekday's short name with the comma or space behind it.
+// weekday returns the length of an abbreviated weekday, including the comma or space after it.
 func weekday(s []byte) int {
 	if _, ok := findName(s, weekdays); !ok {
 		return 0

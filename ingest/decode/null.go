@@ -4,8 +4,8 @@ package decode
 
 import "slices"
 
-// Null notes that the record has an explicit null for these columns. With edition 2 a nullable one
-// then stays null instead of taking its default.
+// Null records that the record has an explicit null for these columns. In edition 2, a nullable
+// column then stays null instead of taking its default.
 func (row *Row) Null(columns ...int) {
 	if !row.Options.Edition2() {
 		return
@@ -17,7 +17,7 @@ func (row *Row) Null(columns ...int) {
 	}
 }
 
-// forgetNull undoes Null, for a field that the record has a second time.
+// forgetNull undoes Null, for a field that is repeated in the record.
 func (row *Row) forgetNull(column int) {
 	if i := slices.Index(row.nulls, column); i >= 0 {
 		row.nulls = slices.Delete(row.nulls, i, i+1)

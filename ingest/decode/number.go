@@ -1,6 +1,6 @@
 package decode
 
-// Numbers: fast where they are plain, exact always.
+// Parsing numbers exactly, with fast paths for plain ones.
 
 import (
 	"encoding/binary"
@@ -10,7 +10,7 @@ import (
 	"unsafe"
 )
 
-// skipNumber checks the number at i against JSON's grammar and returns the position behind it.
+// skipNumber validates the JSON number at i and returns the position after it.
 func skipNumber(s []byte, i int) (next int, fault Reason) {
 	if i < len(s) && s[i] == '-' {
 		i++
@@ -51,20 +51,20 @@ func digits(s []byte, i int) int {
 	return i
 }
 
-// IsNumber tells whether all of s is one JSON number.
+// IsNumber reports whether all of s is one JSON number.
 func IsNumber(s []byte) bool {
 	next, fault := skipNumber(s, 0)
 	return fault == "" && next == len(s)
 }
 
-// eightDigits counts the digits at the beginning of the eight bytes w and gives their value. It
-// takes no branch for that: how many digits a number has is what a processor cannot guess.
+// eightDigits returns the value and count of the leading digits in the eight bytes of w. It avoids
+// branching on the count, which the CPU cannot predict.
 func eightDigits(w uint64) (v uint64, n int) {
 	t := w ^ ones*'0' // digits become 0 to 9
 	m := (t&^uint64(highs) + ones*(0x80-10) | t) & highs
 	z := bits.TrailingZeros64(m) // 64 when all are digits
 	n = z >> 3
-	t <<= uint(64-8*n) & 63 // what is no digit goes, and zeros come in front
+	t <<= uint(64-8*n) & 63 // shift out the non-digits, leaving leading zeros
 	if n == 0 {
 		return 0, 0
 	}
@@ -109,14 +109,14 @@ func FastInt(s []byte, i int) (v int64, next int, ok bool) {
 	return int64(u), i, true
 }
 
-// exact reads the number text, which IsNumber holds of, as text * 10^scale. The result is exact or
-// a fault: Inexact when decimal places remain, OutOfRange when it does not fit an int64.
+// exact returns text * 10^scale. text must satisfy IsNumber. The result is exact, or the reason is
+// Inexact if decimal places remain, or OutOfRange if it does not fit an int64.
 func exact(text []byte, scale int) (int64, Reason) {
 	neg := text[0] == '-'
 	if neg {
 		text = text[1:]
 	}
-	// mantissa: positions of its digits in text, the point apart; exponent: of its last digit.
+	// The mantissa is text[:end] without the point. exponent is that of its last digit.
 	end, point := len(text), -1
 	exponent := int64(scale)
 	for i, c := range text {
@@ -169,7 +169,7 @@ func exact(text []byte, scale int) (int64, Reason) {
 	return 0, OutOfRange
 }
 
-// ParseWhole reads a number that is whole, however it is written.
+// ParseWhole parses an integer in any notation.
 func ParseWhole(text []byte) (int64, bool) {
 	if !IsNumber(text) {
 		return 0, false
@@ -178,8 +178,8 @@ func ParseWhole(text []byte) (int64, bool) {
 	return v, fault == ""
 }
 
-// readExponent reads what follows the e. It saturates far beyond any number of digits that a record
-// can hold, so that sums with it neither overflow nor change their meaning.
+// readExponent parses the text after the e. It saturates far above the number of digits that a
+// record can hold, so that sums with it neither overflow nor change their meaning.
 func readExponent(s []byte) int64 {
 	neg := s[0] == '-'
 	if neg || s[0] == '+' {
@@ -206,7 +206,7 @@ func FastFloat(s []byte, i int) (v float64, next int, ok bool) {
 		i++
 	}
 	start := i
-	u, i := wholeNumber(s, i)
+	u, i := readDigits(s, i)
 	n := i - start
 	if n == 0 || n > 15 || n > 1 && s[start] == '0' {
 		return 0, 0, false
@@ -215,7 +215,7 @@ func FastFloat(s []byte, i int) (v float64, next int, ok bool) {
 	if i < len(s) && s[i] == '.' {
 		point := i + 1
 		var fraction uint64
-		fraction, i = wholeNumber(s, point)
+		fraction, i = readDigits(s, point)
 		places = i - point
 		if places == 0 || n+places > 15 {
 			return 0, 0, false
@@ -232,8 +232,8 @@ func FastFloat(s []byte, i int) (v float64, next int, ok bool) {
 	return v, i, true
 }
 
-// wholeNumber reads the digits at i; more than 19 make a value without a meaning.
-func wholeNumber(s []byte, i int) (u uint64, next int) {
+// readDigits reads the digits at i. With more than 19, the value is meaningless.
+func readDigits(s []byte, i int) (u uint64, next int) {
 	if i+8 <= len(s) {
 		var n int
 		u, n = eightDigits(binary.LittleEndian.Uint64(s[i:]))
@@ -248,8 +248,7 @@ func wholeNumber(s []byte, i int) (u uint64, next int) {
 	return u, i
 }
 
-// parseFloat reads the number text, which IsNumber holds of, rounded to the nearest float of that
-// size.
+// parseFloat parses text, which must satisfy IsNumber, rounded to the nearest float of that size.
 func parseFloat(text []byte, size int) (float64, Reason) {
 	v, err := strconv.ParseFloat(unsafe.String(unsafe.SliceData(text), len(text)), size)
 	if err != nil {
@@ -258,8 +257,7 @@ func parseFloat(text []byte, size int) (float64, Reason) {
 	return v, ""
 }
 
-// namedFloat reads the names that Java's and Python's writers give in strings to floats JSON cannot
-// write.
+// namedFloat parses the strings that Java and Python write for floats that JSON cannot represent.
 func namedFloat(text []byte) (float64, bool) {
 	switch string(text) {
 	case "NaN":

@@ -34,7 +34,7 @@ func TestEightDigits(t *testing.T) {
 	}
 }
 
-// TestHexDigits tries every byte at every place of a UUID.
+// TestHexDigits tries every byte at every position of a UUID.
 func TestHexDigits(t *testing.T) {
 	for _, text := range []string{"00112233-4455-6677-8899-aabbccddeeff", "FFeeDDccBBaa99887766554433221100"} {
 		for at := range len(text) {

@@ -1,6 +1,6 @@
 package decode
 
-// Options: how records become rows of a table.
+// The decoder's options.
 
 import (
 	"fmt"
@@ -11,47 +11,48 @@ import (
 	"nyala/store/schema"
 )
 
-// Options say how records become rows of a table.
+// Options define how records become rows of a table.
 type Options struct {
 	Schema *schema.Schema
-	// column: path in the record; a column without one takes its own name
+	// by column: its path in the record; the default is the column's name
 	Fields map[string]string
-	// column: topic, partition, offset, timestamp, key, headers.NAME, or a value behind ConstantPrefix
+	// by column: topic, partition, offset, timestamp, key, headers.NAME, or a value after
+	// ConstantPrefix
 	Add           map[string]string
 	Rules         Rules // 0 means NewestRules
-	Edition       int   // of the connector; 0 means 1. Edition 2 needs ThirdRules
+	Edition       int   // the connector's edition; 0 means 1. Edition 2 needs ThirdRules
 	TimestampUnit Unit
-	// of times that name none, such as Europe/Berlin; empty: they are bad records
+	// for times without a zone, such as Europe/Berlin; empty: they are bad records
 	TimeZone string
-	// column: where it differs from TimestampUnit and TimeZone
+	// by column: overrides of TimestampUnit and TimeZone
 	Times               map[string]TimeForm
-	EmptyAsNull         bool     // an empty string is null where the column is nullable
-	RefuseUnknownFields bool     // a field that no column takes makes a bad record
-	Op                  batch.Op // of every row: Upsert or Insert
-	// upserts, and a record without a value deletes the row that its key names
+	EmptyAsNull         bool     // an empty string is null in a nullable column
+	RefuseUnknownFields bool     // a field that maps to no column causes a bad record
+	Op                  batch.Op // for every row: Upsert or Insert
+	// rows are upserts, and a tombstone deletes the row with its key
 	Changes bool
 
 	CSV    CSV
 	Drop   []string     // paths of fields that are neither stored nor unknown
-	Unread map[int]bool // positions of columns that take nothing of the record; package transform sets it
+	Unread map[int]bool // indexes of columns that are not read from the record; set by package transform
 
-	Format    string // as the configuration names it; empty means json
+	Format    string // its name in the configuration; empty means json
 	KeyFormat KeyFormat
-	Given     Given   // schemas of records that name none
-	Schemas   Schemas // of records that name theirs; nil: they wait
-	// the table follows the records: the format ignores unknown fields, and lists them
+	Given     Given   // schemas for records without a schema id
+	Schemas   Schemas // resolves schema ids; nil: records that have one wait
+	// schema evolution: the format ignores unknown fields, and lists them
 	Evolve bool
 }
 
-// CSV says how records of CSV are written.
+// CSV describes the layout of CSV records.
 type CSV struct {
 	Separator string   `json:"separator,omitempty"` // one byte; empty means a comma
-	Header    bool     `json:"header,omitempty"`    // each record begins with a line of names
-	Names     []string `json:"names,omitempty"`     // of the values of records without one; nil: the table's
-	NullText  string   `json:"null_text,omitempty"` // stands for null, if it has no quotes
+	Header    bool     `json:"header,omitempty"`    // each record starts with a line of names
+	Names     []string `json:"names,omitempty"`     // for records without a header; nil: the table's columns
+	NullText  string   `json:"null_text,omitempty"` // means null if it is unquoted
 }
 
-// DroppedPaths are the paths of Drop, as Path gives those of columns.
+// DroppedPaths returns the paths of Drop, in the same form as Path.
 func (o *Options) DroppedPaths() (paths [][]string) {
 	for _, path := range o.Drop {
 		paths = append(paths, splitPath(path))
@@ -59,16 +60,16 @@ func (o *Options) DroppedPaths() (paths [][]string) {
 	return paths
 }
 
-// Dropped tells whether a field is dropped, or is within one that is. It is too slow to be asked for
-// each record.
+// Dropped reports whether a field, or one that contains it, is dropped. It is too slow to call per
+// record.
 func (o *Options) Dropped(path []string) bool {
 	return slices.ContainsFunc(o.DroppedPaths(), func(dropped []string) bool {
 		return len(dropped) <= len(path) && slices.Equal(dropped, path[:len(dropped)])
 	})
 }
 
-// Path is where a column's value is in the record, from the outermost name to the innermost. It is
-// nil for a column that takes something else of the record, as Options.Add says, or nothing.
+// Path returns the location of a column's value in the record, outermost name first. It is nil for
+// a column that is in Options.Add or is not read.
 func (o *Options) Path(column int) []string {
 	name := o.Schema.Columns[column].Name
 	if _, ok := o.Add[name]; ok || o.Unread[column] {
@@ -83,7 +84,7 @@ func (o *Options) Path(column int) []string {
 	return []string{name}
 }
 
-// splitPath cuts a path at its dots; a dot behind a backslash belongs to a name.
+// splitPath splits a path at its dots. A dot escaped with a backslash is part of a name.
 func splitPath(path string) []string {
 	var names []string
 	var name strings.Builder
@@ -102,7 +103,7 @@ func splitPath(path string) []string {
 	return append(names, name.String())
 }
 
-// checkPath returns what is wrong with a path.
+// checkPath validates a path.
 func checkPath(path string) error {
 	for _, name := range splitPath(path) {
 		if name == "" {

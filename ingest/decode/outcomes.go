@@ -4,14 +4,14 @@ package decode
 
 import "errors"
 
-// What a format answers in place of a reason if a record is neither a row nor bad.
+// A format returns these instead of a reason if a record is neither a row nor bad.
 const (
-	NoRow Reason = "no_row" // the record is left out on purpose
-	Wait  Reason = "wait"   // Options.Schemas does not have its schema at hand
+	NoRow Reason = "no_row" // the record is skipped deliberately
+	Wait  Reason = "wait"   // Options.Schemas has not fetched its schema yet
 )
 
 // The errors of Decode for NoRow and Wait.
 var (
-	ErrNoRow = errors.New("decode: the record is left out on purpose")
-	ErrWait  = errors.New("decode: the record's schema is not at hand")
+	ErrNoRow = errors.New("decode: the record is skipped deliberately")
+	ErrWait  = errors.New("decode: the record's schema is not fetched yet")
 )

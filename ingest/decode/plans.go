@@ -1,6 +1,6 @@
 package decode
 
-// How a record names its schema, and what a format has compiled of each schema.
+// Schema ids in records, and the cache of a format's compiled schemas.
 
 import (
 	"encoding/binary"
@@ -22,19 +22,19 @@ var parts = [...]struct{ name, header, setting string }{
 	OfKey:   {"key", "__key_schema_id", "key_schema"},
 }
 
-// Frame is what stands around the body of a value or key.
+// Frame is the framing around the body of a value or key.
 //
 //	in front of the body   0, the schema's number in 4 bytes, big-endian
 //	in a header            the same; or 1, the schema's GUID in 16 bytes
 //
-// The header counts first. If the settings give a schema, there is only the body: a body of Avro
-// may begin with a zero, too.
+// The header takes precedence. If the settings specify a schema, there is no framing: an Avro body
+// may also start with a zero.
 type Frame struct {
 	ID       SchemaID
-	At       int // where the body begins
+	At       int // where the body starts
 	InHeader bool
-	Given    bool   // the schema is that of the settings
-	Rest     []byte // of the header, behind the id
+	Given    bool   // the schema comes from the settings
+	Rest     []byte // the rest of the header, after the id
 }
 
 const (
@@ -67,16 +67,16 @@ func (f *Frame) read(header, data []byte) (ok bool) {
 	return f.ID.Number >= 0
 }
 
-// Plans keeps what a format has compiled of the schemas of values, or of keys.
+// Plans caches a format's compiled schemas for values or for keys.
 type Plans[T any] struct {
 	row        *Row
 	part       Part
 	schemaType string
 	compile    func(*WriterSchema) (T, error)
 	given      *compiled[T]    // nil: records name their schemas
-	recent     [8]*compiled[T] // in front of byID, by the low bits of the id
+	recent     [8]*compiled[T] // a cache in front of byID, indexed by the id's low bits
 	byID       map[SchemaID]*compiled[T]
-	bytes      int  // of the texts of byID
+	bytes      int  // total size of the schema texts in byID
 	singleKey  bool // these are the plans of keys, and Row.takesSingleKey holds
 }
 
@@ -84,16 +84,16 @@ type compiled[T any] struct {
 	id    SchemaID
 	plan  T
 	bytes int
-	fault string // why there is no plan
+	fault string // why compiling failed; empty if plan is valid
 }
 
-// Bounds of what Plans keeps: there is a format for each partition.
+// Bounds on the Plans cache, since each partition has its own format.
 const (
 	plansMax     = 256
 	planBytesMax = 4 << 20
 )
 
-// NewPlans makes the plans of a row that is initialized. It fails if the options give a schema that
+// NewPlans creates the plans for an initialized row. It fails if the options specify a schema that
 // does not compile.
 func NewPlans[T any](row *Row, part Part, schemaType string, compile func(*WriterSchema) (T, error)) (*Plans[T], error) {
 	p := &Plans[T]{row: row, part: part, schemaType: schemaType, compile: compile, byID: map[SchemaID]*compiled[T]{}}
@@ -111,8 +111,8 @@ func NewPlans[T any](row *Row, part Part, schemaType string, compile func(*Write
 	return p, nil
 }
 
-// Framed tells whether the value or key of the record at hand has a schema. Keys of values whose
-// schema is given name none: there may be no registry to ask.
+// Framed reports whether the current record's value or key has a schema. If the settings specify
+// the value's schema, keys have no schema id: there may be no registry to query.
 func (p *Plans[T]) Framed(data []byte) bool {
 	if p.given != nil || p.row.Options.Given.Value != "" {
 		return p.given != nil
@@ -124,7 +124,8 @@ func (p *Plans[T]) Framed(data []byte) bool {
 	return f.read(p.row.Record.Header(parts[p.part].header), data) || f.InHeader
 }
 
-// For finds the plan for the value or key of the record at hand. With a reason, it has set the fault.
+// For returns the plan for the current record's value or key. If it returns a reason, it has set
+// Fault.
 func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	if p.given != nil {
 		return p.given.plan, Frame{Given: true}, ""
@@ -135,7 +136,7 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	if p.row.Options.Corrected() && !f.ID.IsGUID() {
 		f.ID.Topic, f.ID.Part, f.ID.Doubtful = p.row.Record.Topic, p.part, p.mayBeLong(data, &f)
 	}
-	if f.ID.Doubtful && f.ID.Number == 0 { // registries count from 1
+	if f.ID.Doubtful && f.ID.Number == 0 { // registry ids start at 1
 		p.row.Fault.Got = "a key of 8 bytes that names no schema"
 		return plan, f, p.row.Stop(BadKey, -1, 0, "a key with a schema, text or JSON")
 	}
@@ -149,12 +150,12 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	}
 	if c.fault != "" {
 		p.row.Fault.Got = c.fault
-		return plan, f, p.row.Stop(BadSchema, -1, 0, "a valid schema of type "+p.schemaType+", as the connector's format says")
+		return plan, f, p.row.Stop(BadSchema, -1, 0, "a valid schema of type "+p.schemaType+", to match the connector's format")
 	}
 	return c.plan, f, ""
 }
 
-// unframed refuses data that names no schema.
+// unframed rejects data without a schema id.
 func (p *Plans[T]) unframed(data []byte, inHeader bool) Reason {
 	part, row := &parts[p.part], p.row
 	if inHeader {
@@ -166,10 +167,10 @@ func (p *Plans[T]) unframed(data []byte, inHeader bool) Reason {
 	if len(data) > 0 && data[0] == '{' {
 		advice = "this looks like JSON, which format: json reads"
 	}
-	return row.Stop(BadSyntax, -1, 0, "a schema's id in front or in the header "+part.header+": "+advice)
+	return row.Stop(BadSyntax, -1, 0, "a schema id as a prefix or in the header "+part.header+": "+advice)
 }
 
-// find compiles a schema unless that was done before.
+// find returns the cached plan for a schema, compiling it if necessary.
 func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
 	if c := p.byID[id]; c != nil {
 		return c, ""
@@ -192,7 +193,7 @@ func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
 	} else if c.plan, err = p.compile(s); err != nil {
 		c.fault = fmt.Sprintf("schema %s (%.300v)", id, err)
 	}
-	for _, old := range p.byID { // any may go: it is compiled again when it is needed
+	for _, old := range p.byID { // evict any: it is recompiled when needed
 		if len(p.byID) < plansMax && p.bytes <= planBytesMax {
 			break
 		}

@@ -1,10 +1,10 @@
 package decode
 
-// Records, and the reasons of bad records.
+// Records, and the reasons for bad records.
 
 import "fmt"
 
-// Record is one record of a Kafka partition. The decoder keeps none of its bytes.
+// Record is one record of a Kafka partition. The decoder retains none of its bytes.
 type Record struct {
 	Topic     string
 	Partition int32
@@ -15,7 +15,7 @@ type Record struct {
 	Headers   []Header
 }
 
-// Header is the value of the last header of that name, or nil.
+// Header returns the value of the last header with that name, or nil.
 func (r *Record) Header(name string) []byte {
 	for i := len(r.Headers) - 1; i >= 0; i-- {
 		if r.Headers[i].Key == name {
@@ -31,27 +31,27 @@ type Header struct {
 	Value []byte
 }
 
-// Reason is why a record is bad. It is a short word that never changes, for metrics and for
-// grouping dead letters.
+// Reason is why a record is bad. It is a short, stable label for metrics and for grouping dead
+// letters.
 type Reason string
 
 // The reasons.
 const (
-	BadSyntax    Reason = "bad_syntax"    // not written in the format
-	BadUTF8      Reason = "bad_utf8"      // invalid UTF-8 or half a surrogate pair
+	BadSyntax    Reason = "bad_syntax"    // not valid in the format
+	BadUTF8      Reason = "bad_utf8"      // invalid UTF-8 or an unpaired surrogate
 	TooDeep      Reason = "too_deep"      // objects and arrays nested deeper than 512
-	BadType      Reason = "bad_type"      // a value of a kind or form that the column does not take
-	OutOfRange   Reason = "out_of_range"  // a number beyond the column's type
-	Inexact      Reason = "inexact"       // a number with more places than the column's type keeps
-	MissingValue Reason = "missing_value" // no value for a column that must have one
-	UnknownField Reason = "unknown_field" // a field no column takes, where those are refused
-	NoValue      Reason = "no_value"      // a record without a value where it means nothing
-	BadKey       Reason = "bad_key"       // a deletion that does not name its row
-	Envelope     Reason = "envelope"      // the row is inside an envelope that is not opened
+	BadType      Reason = "bad_type"      // a value whose kind or form the column does not accept
+	OutOfRange   Reason = "out_of_range"  // a number outside the range of the column's type
+	Inexact      Reason = "inexact"       // a number with more decimal places than the column's type keeps
+	MissingValue Reason = "missing_value" // no value for a required column
+	UnknownField Reason = "unknown_field" // a field that maps to no column, if those are rejected
+	NoValue      Reason = "no_value"      // a tombstone, if the connector does not apply deletes
+	BadKey       Reason = "bad_key"       // a delete that does not identify its row
+	Envelope     Reason = "envelope"      // the row is inside an envelope that is not unwrapped
 
-	UnknownSchema Reason = "unknown_schema" // the registry has no schema of the record's id
-	BadSchema     Reason = "bad_schema"     // the record's schema is of another format, or invalid
-	TooLarge      Reason = "too_large"      // the record, or what it becomes, is beyond a bound
+	UnknownSchema Reason = "unknown_schema" // the registry has no schema with the record's id
+	BadSchema     Reason = "bad_schema"     // the record's schema is invalid or for another format
+	TooLarge      Reason = "too_large"      // the record, or its decoded form, exceeds a limit
 )
 
 // Reasons lists all reasons.
@@ -60,10 +60,10 @@ var Reasons = []Reason{
 	UnknownSchema, BadSchema, TooLarge,
 }
 
-// BadRecord says why a record cannot be a row.
+// BadRecord explains why a record cannot be converted to a row.
 type BadRecord struct {
 	Reason Reason
-	Column string // empty when it is not about one column
+	Column string // empty if the error is not about one column
 	Got    string // kind and length of what was found
 	Want   string
 	At     int // byte position in the record's value (or key)

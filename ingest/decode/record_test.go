@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Each reason has a counter from the start, so none may be missing in the list.
+// Each reason has a counter from startup, so the list must be complete.
 func TestReasonsAreComplete(t *testing.T) {
 	names, err := filepath.Glob("*.go")
 	if err != nil {
@@ -19,7 +19,7 @@ func TestReasonsAreComplete(t *testing.T) {
 	found := 0
 	for _, name := range names {
 		if name == "outcomes.go" {
-			continue // they make no dead letters
+			continue // they cause no dead letters
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {

@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// Rules is a version of what the decoder makes of records. It is part of a connector's settings,
-// because a record that is read again after an upgrade must become the same row or bad record as
-// before. A release that decodes anything differently gets a new number and keeps the old rules.
+// Rules is a version of the decoder's behaviour. It is part of a connector's settings, because a
+// record that is read again after an upgrade must become the same row or bad record as before. A
+// release that decodes anything differently adds a version and keeps the old ones.
 type Rules uint8
 
 // The rules.
 const (
-	FirstRules  Rules = 1 // of settings that name no rules
-	SecondRules Rules = 2 // times, numbers and keys in the forms that programs write
+	FirstRules  Rules = 1 // for settings that specify no rules
+	SecondRules Rules = 2 // accepts times, numbers and keys in the forms that programs write
 	// ThirdRules corrects how keys, change events, Avro and Protobuf are read, and has editions.
 	ThirdRules  Rules = 3
 	NewestRules Rules = ThirdRules
@@ -29,24 +29,24 @@ func (o *Options) Corrected() bool { return o.Rules == 0 || o.Rules >= ThirdRule
 // documented ones of edition 1.
 func (o *Options) Edition2() bool { return o.Edition >= 2 && o.Corrected() }
 
-// checkRules returns the rules to follow. 0 stands for the newest.
+// checkRules returns the rules to apply. 0 means the newest.
 func checkRules(r Rules) (Rules, error) {
 	if r == 0 {
 		return NewestRules, nil
 	}
 	if r > NewestRules {
-		return r, fmt.Errorf("decode: the settings have rules %d of a newer release, this one has up to %d: update nyala on this node", r, NewestRules)
+		return r, fmt.Errorf("decode: the settings have rules %d of a newer release, but this binary supports up to %d: upgrade nyala on this node", r, NewestRules)
 	}
 	return r, nil
 }
 
-// TimeForm says how the times of one column are written.
+// TimeForm describes how one column's times are written.
 type TimeForm struct {
-	Unit Unit   // of times that are numbers
-	Zone string // of times that name none, such as Europe/Berlin; empty: such times are bad records
+	Unit Unit   // for numeric times
+	Zone string // for times without a zone, such as Europe/Berlin; empty: such times are bad records
 }
 
-// Unit is the unit of timestamps that are numbers.
+// Unit is the unit of numeric timestamps.
 type Unit uint8
 
 // The units; milliseconds are the default.
@@ -57,10 +57,10 @@ const (
 	Nanoseconds
 )
 
-// microScale is the power of ten from a unit to microseconds.
+// microScale is the power of ten that converts each unit to microseconds.
 var microScale = [...]int{Milliseconds: 3, Seconds: 6, Microseconds: 0, Nanoseconds: -3}
 
-// ParseUnit reads a unit as the configuration writes it: s, ms, us or ns.
+// ParseUnit parses a unit from the configuration: s, ms, us or ns.
 func ParseUnit(s string) (Unit, error) {
 	if i := slices.Index([]string{"ms", "s", "us", "ns"}, s); i >= 0 {
 		return Unit(i), nil

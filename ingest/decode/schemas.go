@@ -1,29 +1,30 @@
 package decode
 
-// The schemas with which records were written.
+// Writer schemas and their ids.
 
 import (
 	"errors"
 	"strconv"
 )
 
-// SchemaID names a schema of a registry, by its number or by its GUID.
+// SchemaID identifies a schema in a registry, by number or by GUID.
 type SchemaID struct {
 	Number int32
-	GUID   [16]byte // zero: Number counts
+	GUID   [16]byte // zero: Number is used
 
-	// A number is unique only within one context of a registry, and the subject finds the context.
+	// A number is unique only within one registry context, which the subject determines.
 	Topic string // empty: the default context
 	Part  Part
-	// Doubtful says that the bytes may not be an id at all. A schema that evidently is not of this
-	// topic's keys then counts as unknown.
+	// Doubtful is set if the bytes may not be an id at all. A schema that evidently does not belong
+	// to this topic's keys then counts as unknown.
 	Doubtful bool
 }
 
-// Subject is the subject under which serializers register the schema by default. It needs Topic.
+// Subject returns the subject under which serializers register the schema by default. It requires
+// Topic.
 func (id SchemaID) Subject() string { return id.Topic + "-" + parts[id.Part].name }
 
-// IsGUID tells whether the GUID names the schema.
+// IsGUID reports whether the GUID identifies the schema.
 func (id SchemaID) IsGUID() bool { return id.GUID != [16]byte{} }
 
 func (id SchemaID) String() string {
@@ -40,17 +41,17 @@ const (
 	JSONSchema = "JSON"
 )
 
-// WriterSchema is the schema with which a record was written. It is never changed.
+// WriterSchema is the schema with which a record was written. It is immutable.
 type WriterSchema struct {
-	Name string // of a reference: what the schemas that use it call it
+	Name string // for a reference: the name that the referring schemas use
 	Type string
 	Text string
-	// References are all schemas that this one needs, also through others. Each stands behind those
-	// that it needs itself, and has no References of its own.
+	// References are this schema's transitive dependencies. Each is listed after its own
+	// dependencies, and has no References itself.
 	References []*WriterSchema
 }
 
-// Bytes is the size of all its texts.
+// Bytes returns the total size of its texts.
 func (s *WriterSchema) Bytes() int {
 	n := len(s.Text)
 	for _, r := range s.References {
@@ -59,17 +60,18 @@ func (s *WriterSchema) Bytes() int {
 	return n
 }
 
-// Schemas is where a format finds the schemas that records name.
+// Schemas resolves schema ids for a format.
 type Schemas interface {
-	// Schema never blocks. Its error is ErrUnknownSchema, or ErrWait if the answer is not at hand.
+	// Schema never blocks. Its error is ErrUnknownSchema, or ErrWait if the schema is not fetched
+	// yet.
 	Schema(SchemaID) (*WriterSchema, error)
 }
 
-// ErrUnknownSchema is a registry's own answer that it has no such schema.
+// ErrUnknownSchema means that the registry itself reported that it has no such schema.
 var ErrUnknownSchema = errors.New("the schema registry has no such schema")
 
-// Given are the schemas of records that name none.
+// Given holds the schemas for records without a schema id.
 type Given struct {
-	Value, Key string // texts; empty: the records name theirs
-	Message    string // of Protobuf: the message of Value; empty: the first
+	Value, Key string // schema texts; empty: the records carry schema ids
+	Message    string // for Protobuf: the message in Value; empty: the first
 }

@@ -4,12 +4,12 @@ package decode
 
 import "encoding/binary"
 
-// These parsers are our own because time.Parse rounds beyond nanoseconds without a word, accepts
-// what RFC 3339 does not, and takes ten times as long.
+// These parsers replace time.Parse, which silently rounds beyond nanoseconds, accepts more than RFC
+// 3339 does, and takes ten times as long.
 
-// parseTimestamp reads an RFC 3339 time as microseconds since 1970 UTC. The T may be a space or
-// lower case. It cuts digits behind the microseconds; cut says that one of them was not zero. It
-// refuses leap seconds.
+// parseTimestamp parses an RFC 3339 time as microseconds since 1970 UTC. The T may be a space or
+// lower case. It truncates to microseconds; cut is true if a dropped digit was not zero. It rejects
+// leap seconds.
 func parseTimestamp(s []byte) (v int64, cut bool, fault Reason) {
 	if len(s) < 20 || s[10]|0x20 != 't' && s[10] != ' ' || s[13] != ':' || s[16] != ':' {
 		return 0, false, BadType
@@ -35,7 +35,7 @@ func parseTimestamp(s []byte) (v int64, cut bool, fault Reason) {
 	return (days*86400+hour*3600+minute*60+second-offset)*1e6 + micros, cut, ""
 }
 
-// fraction reads the digits of a second at i as microseconds. next is 0 if there are none.
+// fraction reads the fractional seconds at i as microseconds. next is 0 if there are no digits.
 func fraction(s []byte, i int) (micros int64, next int, cut bool) {
 	if next = digits(s, i); next == i {
 		return 0, 0, false
@@ -119,7 +119,7 @@ func civilDays(year, month, day int64) int64 {
 	return era*146097 + yearOfEra*365 + yearOfEra/4 - yearOfEra/100 + dayOfYear - 719468
 }
 
-// ParseUUID reads 32 hexadecimal digits, with dashes in the usual places or without any.
+// ParseUUID parses 32 hexadecimal digits, with the standard dashes or none.
 func ParseUUID(dst *[16]byte, s []byte) bool {
 	var a, b, c, d uint64 // eight digits each
 	switch {
@@ -152,7 +152,7 @@ func isHex(w uint64) uint64 {
 	return (digit | letter) &^ w & highs
 }
 
-// fromHex is the four bytes that eight hexadecimal digits stand for.
+// fromHex decodes eight hexadecimal digits into four bytes.
 func fromHex(w uint64) uint32 {
 	v := w&(ones*0x0f) + w>>6&ones*9
 	v = (v<<4 | v>>8) & 0x00ff00ff00ff00ff

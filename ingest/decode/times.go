@@ -12,18 +12,18 @@ import (
 	"nyala/store/schema"
 )
 
-// times says how the times of one column are written.
+// times describes how one column's times are written.
 type times struct {
 	unit   Unit
-	zone   *time.Location // of times that name none; nil: they are refused
-	low    int64          // the least usual number
-	span   uint64         // the greatest usual number, less low
-	factor int64          // microseconds in the unit
+	zone   *time.Location // for times without a zone; nil: they are rejected
+	low    int64          // the smallest usual number
+	span   uint64         // the largest usual number, minus low
+	factor int64          // microseconds per unit
 }
 
 // usualNumbers are times from September 2001 to 2286. They have 10, 13 or 16 digits, unlike any
-// written date, so all rules take them at once. Other numbers are checked more closely. Nanoseconds
-// always are, because they have more digits than FastInt reads.
+// date spelled in digits, so all rules accept them without further checks. Other numbers take the
+// slow path. Nanoseconds always do, because they have more digits than FastInt reads.
 var usualNumbers = [...]times{
 	Seconds:      {low: 1e9, span: 9e9 - 1, factor: 1e6},
 	Milliseconds: {low: 1e12, span: 9e12 - 1, factor: 1e3},
@@ -36,8 +36,8 @@ func (t *times) micros(v int64) (int64, bool) {
 	return v * t.factor, uint64(v-t.low) <= t.span
 }
 
-// WholeTime converts a whole number in the column's unit to microseconds since 1970. ok is false
-// for unusual ones, which Number reads.
+// WholeTime converts an integer in the column's unit to microseconds since 1970. ok is false for
+// unusual values, which Number handles.
 func (row *Row) WholeTime(column int, v int64) (micros int64, ok bool) {
 	return row.times[column].micros(v)
 }
@@ -51,8 +51,8 @@ func (row *Row) UnixTime(column int, seconds, nanos int64) Reason {
 	return ""
 }
 
-// UnixMillis appends a date or timestamp from milliseconds since 1970, whatever the column's unit
-// is. text is a number.
+// UnixMillis appends a date or timestamp from milliseconds since 1970, regardless of the column's
+// unit. text must be a number.
 func (row *Row) UnixMillis(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	if k.Type.Kind == schema.Date {
@@ -64,7 +64,7 @@ func (row *Row) UnixMillis(column int, text []byte) Reason {
 }
 
 // Calendar appends a date or a local time from its parts: year, month, day, hour, minute, second,
-// nanosecond. exists is false if there is no such moment.
+// nanosecond. exists is false if they are not a valid time.
 func (row *Row) Calendar(column int, parts [7]int64) (reason Reason, exists bool) {
 	k := &row.Columns[column]
 	days, ok := dayOf(parts[0], parts[1], parts[2])
@@ -80,8 +80,8 @@ func (row *Row) Calendar(column int, parts [7]int64) (reason Reason, exists bool
 	return appendInt(k, v, reason), true
 }
 
-// compileTimes finds how the times of each column are written. The error names everything that is
-// wrong with the options.
+// compileTimes resolves each column's time format. The error lists everything that is wrong with
+// the options.
 func compileTimes(o Options) ([]times, error) {
 	var errs []error
 	zone, err := loadZone(o.TimeZone)
@@ -99,7 +99,7 @@ func compileTimes(o Options) ([]times, error) {
 			continue
 		}
 		if kind := o.Schema.Columns[i].Type.Kind; kind != schema.Timestamp {
-			errs = append(errs, fmt.Errorf("decode: fields: column %s of type %s takes neither unit nor zone, only a timestamp does", name, o.Schema.Columns[i].Type))
+			errs = append(errs, fmt.Errorf("decode: fields: column %s has type %s, but only a timestamp takes a unit or zone", name, o.Schema.Columns[i].Type))
 		}
 		own := zone
 		if form.Zone != "" {
@@ -124,15 +124,15 @@ const (
 	timeMax = 253402300799_999_999
 )
 
-// Hints for those who read the dead letter.
+// Hints for the dead letter's reason.
 const (
-	wantZone    = "timestamp with its zone, such as 2006-01-02T15:04:05+01:00, or the setting time_zone for times that name none"
+	wantZone    = "timestamp with its zone, such as 2006-01-02T15:04:05+01:00, or the setting time_zone for times without one"
 	WantTime    = "timestamp such as 2006-01-02T15:04:05Z, or a number"
 	wantUnit    = "timestamp in the years 1 to 9999: is the unit right (timestamp_unit, or unit in fields)?"
-	wantFine    = "timestamp without digits behind the microseconds, so near to 1970: is the unit right (timestamp_unit, or unit in fields)?"
+	wantFine    = "timestamp without sub-microsecond digits this close to 1970: is the unit right (timestamp_unit, or unit in fields)?"
 	wantYear    = "timestamp in the years 1 to 9999"
-	wantSeconds = "timestamp as whole seconds in the years 1 to 9999 and less than 10^9 nanoseconds"
-	wantForm    = "timestamp as a number or as text with its zone, such as 2006-01-02T15:04:05Z: these digits are a written date"
+	wantSeconds = "timestamp as integer seconds in the years 1 to 9999 and less than 10^9 nanoseconds"
+	wantForm    = "timestamp as a number or as text with its zone, such as 2006-01-02T15:04:05Z: these digits spell a date"
 )
 
 // timeText reads the content of a string as microseconds since 1970.
@@ -162,7 +162,8 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 	return v, ""
 }
 
-// momentMicros converts m to microseconds since 1970. A moment without a zone is in the column's.
+// momentMicros converts m to microseconds since 1970. A moment without a zone uses the column's
+// zone.
 func (row *Row) momentMicros(t *times, m *moment) (int64, Reason) {
 	switch {
 	case m.zoned:
@@ -173,8 +174,8 @@ func (row *Row) momentMicros(t *times, m *moment) (int64, Reason) {
 	return 0, row.Refuse(BadType, wantZone)
 }
 
-// timeNumber reads a number of the unit as microseconds since 1970. It rounds towards the past, as
-// with text, so that one time is one value however it is written.
+// timeNumber parses a number in the unit as microseconds since 1970. It rounds down, as for text,
+// so that a time has the same value in any notation.
 func (row *Row) timeNumber(unit Unit, text []byte) (int64, Reason) {
 	v, cut, ok := floorScaled(text, microScale[unit])
 	switch {
@@ -188,15 +189,15 @@ func (row *Row) timeNumber(unit Unit, text []byte) (int64, Reason) {
 	return v, ""
 }
 
-// nearEpoch is 10^10 milliseconds. If the present time in seconds is read as milliseconds, or
-// milliseconds as micro- or nanoseconds, the result is nearer to 1970 than that. No clock was finer
-// than microseconds then, so finer digits say that the unit is wrong.
+// nearEpoch is 10^10 milliseconds. If the current time in seconds is read as milliseconds, or
+// milliseconds as micro- or nanoseconds, the result is closer to 1970 than that. No clock was finer
+// than microseconds then, so finer digits indicate the wrong unit.
 const nearEpoch = 1e13
 
-// isWrittenDate tells whether text has the digits of a date: 20060102, 200601021504,
-// 20060102150405, or the last one with milliseconds. As numbers they would be wrong times. Times in
-// milliseconds have 12 digits from 1973 to 2001, and some of 1976 look like the second form; the
-// caller accepts those on a whole minute, such as birthdays.
+// isWrittenDate reports whether the digits of text spell a date: 20060102, 200601021504,
+// 20060102150405, or the last one with milliseconds. Read as numbers, they would be wrong times.
+// Times in milliseconds have 12 digits from 1973 to 2001, and some in 1976 look like the second
+// form; the caller accepts those that fall on an exact minute, such as birthdays.
 func isWrittenDate(text []byte) bool {
 	n := digits(text, 0)
 	if n != 8 && n != 12 && n != 14 && n != 17 || n < len(text) && text[n] != '.' {
@@ -217,8 +218,8 @@ func isWrittenDate(text []byte) bool {
 	return ok
 }
 
-// floorScaled reads text * 10^scale, rounded down. cut says that it was rounded. text is a number
-// as isWrittenNumber takes it, without a plus. ok is false if the result does not fit an int64.
+// floorScaled returns text * 10^scale, rounded down. cut is true if it was rounded. text must
+// satisfy isWrittenNumber and have no plus sign. ok is false if the result does not fit an int64.
 func floorScaled(text []byte, scale int) (v int64, cut, ok bool) {
 	negative := text[0] == '-'
 	if negative {
@@ -235,7 +236,7 @@ func floorScaled(text []byte, scale int) (v int64, cut, ok bool) {
 			break
 		}
 	}
-	whole := int64(end) + exponent // so many digits stay in front of the point
+	whole := int64(end) + exponent // digits before the point after scaling
 	if point >= 0 {
 		whole = int64(point) + exponent
 	}
@@ -268,8 +269,8 @@ func floorScaled(text []byte, scale int) (v int64, cut, ok bool) {
 	return v, cut, true
 }
 
-// dotNetDate finds the milliseconds in /Date(1136214245000)/. An offset behind them does not change
-// the time.
+// dotNetDate extracts the milliseconds from /Date(1136214245000)/. An offset after them does not
+// change the time.
 func dotNetDate(text []byte) (ms []byte, ok bool) {
 	if text, ok = bytes.CutPrefix(text, []byte("/Date(")); !ok {
 		return nil, false

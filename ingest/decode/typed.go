@@ -1,6 +1,6 @@
 package decode
 
-// What columns take of values that have a type.
+// Converting typed values to column types.
 
 import (
 	"encoding/base64"
@@ -11,22 +11,23 @@ import (
 	"nyala/store/schema"
 )
 
-// A value goes straight into a column of its own type. For any other column it is written as JSON
-// would have it, and Text or Number reads that. So the same event is the same row in all formats.
+// A value is stored directly in a column of its own type. For any other column it is formatted as
+// JSON, which Text or Number then parses. The same event therefore yields the same row in all
+// formats.
 
-// Took ends the setting of a column from the value at a byte: it counts the column as filled, or
-// notes the fault.
+// Took finishes setting a column from the value at an offset: it counts the column as filled, or
+// records the error.
 func (row *Row) Took(column, at int, reason Reason) Reason {
 	if reason != "" {
 		return row.Stop(reason, column, at, "")
 	}
-	if row.Columns[column].Rows() > row.Above { // empty text may stand for null
+	if row.Columns[column].Rows() > row.Above { // empty text may mean null
 		row.Filled++
 	}
 	return ""
 }
 
-// asNumber appends a number of JSON.
+// asNumber appends a JSON number.
 func (row *Row) asNumber(column int, text []byte) Reason {
 	if k := &row.Columns[column]; k.Type.Kind == schema.JSON {
 		k.AppendBytes(text)
@@ -35,7 +36,7 @@ func (row *Row) asNumber(column int, text []byte) Reason {
 	return row.Number(column, text)
 }
 
-// asText appends the content of a string of JSON.
+// asText appends the content of a JSON string.
 func (row *Row) asText(column int, text []byte) Reason {
 	if k := &row.Columns[column]; k.Type.Kind == schema.JSON {
 		k.AppendScratch(AppendQuoted(k.Scratch(), text))
@@ -72,7 +73,7 @@ func (row *Row) Uint(column int, v uint64) Reason {
 func (row *Row) Float(column int, v float64, bits int) Reason {
 	if k := &row.Columns[column]; k.Type.Kind == schema.Float64 && bits == 64 || k.Type.Kind == schema.Float32 && bits == 32 {
 		if math.IsNaN(v) {
-			v = math.NaN() // one of its many forms
+			v = math.NaN() // canonicalize the bit pattern
 		}
 		k.AppendFloat(v)
 		return ""
@@ -97,7 +98,7 @@ func (row *Row) Bool(column int, v bool) Reason {
 	return ""
 }
 
-// String appends text. It appends nothing where empty text stands for null.
+// String appends text. It appends nothing if the text is empty and that means null.
 func (row *Row) String(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	switch {
@@ -113,8 +114,8 @@ func (row *Row) String(column int, text []byte) Reason {
 	return row.asText(column, text)
 }
 
-// Bytes appends bytes. A uuid takes 16 of them, and text has them in base64. In edition 2 they
-// are promoted to a string, as Avro specifies; only JSON keeps base64.
+// Bytes appends bytes. A uuid column takes exactly 16, and text columns get base64. In edition 2
+// they are promoted to a string, as Avro specifies; only JSON keeps base64.
 func (row *Row) Bytes(column int, b []byte) Reason {
 	switch k := &row.Columns[column]; {
 	case len(b) == 0:
@@ -125,7 +126,7 @@ func (row *Row) Bytes(column int, b []byte) Reason {
 		k.AppendFixed16([16]byte(b))
 	case k.Type.Kind != schema.JSON && row.Options.Edition2():
 		if !utf8.Valid(b) {
-			return row.Refuse(BadUTF8, "bytes that are text in UTF-8; a column of type binary takes any bytes")
+			return row.Refuse(BadUTF8, "bytes that are valid UTF-8; a column of type binary takes any bytes")
 		}
 		return row.String(column, b)
 	case k.Type.Kind == schema.String:
@@ -184,7 +185,7 @@ func (row *Row) TimeOfDay(column int, v int64, unit Unit) Reason {
 	return row.otherTime(column, Logical{Kind: AsTimeOfDay, Unit: unit}, v)
 }
 
-// Instant appends a time since 1970 in UTC, whatever unit the settings give the column.
+// Instant appends a time since 1970 in UTC, regardless of the column's configured unit.
 func (row *Row) Instant(column int, v int64, unit Unit) Reason {
 	k := &row.Columns[column]
 	switch {
@@ -203,7 +204,7 @@ func (row *Row) Instant(column int, v int64, unit Unit) Reason {
 	return ""
 }
 
-// LocalTime appends a time since 1970 on a clock that names no zone.
+// LocalTime appends a time since 1970 that has no zone.
 func (row *Row) LocalTime(column int, v int64, unit Unit) Reason {
 	return row.otherTime(column, Logical{Kind: AsLocalTime, Unit: unit}, v)
 }

@@ -1,6 +1,6 @@
 package decode
 
-// What columns take of text and numbers.
+// Converting text and numbers to column types.
 
 import (
 	"bytes"
@@ -12,8 +12,8 @@ import (
 	"nyala/store/schema"
 )
 
-// Text appends the content of a string, a key or a header. White space around it is ignored unless
-// the column keeps text.
+// Text appends the content of a string, a key or a header. Surrounding whitespace is ignored unless
+// the column stores text.
 func (row *Row) Text(column int, text []byte) Reason {
 	if row.Options.Rules == FirstRules {
 		return row.firstText(column, text)
@@ -53,7 +53,7 @@ func (row *Row) Text(column int, text []byte) Reason {
 	}
 	if !isWrittenNumber(text) {
 		if bytes.ContainsAny(text, "0123456789") {
-			return row.Refuse(BadType, k.Type.String()+" in plain digits, with a point in front of decimals and nothing between thousands")
+			return row.Refuse(BadType, k.Type.String()+" in plain digits, with a decimal point and no thousands separators")
 		}
 		return BadType
 	}
@@ -62,7 +62,7 @@ func (row *Row) Text(column int, text []byte) Reason {
 	}
 	if isInteger(k.Type.Kind) {
 		if maybeThousands(text) {
-			return row.Refuse(BadType, k.Type.String()+" without a point: three digits behind one may be thousands")
+			return row.Refuse(BadType, k.Type.String()+" without a point: followed by three digits, it may be a thousands separator")
 		}
 		if roundedForDisplay(text) {
 			return row.Refuse(Inexact, k.Type.String()+" with all its digits: a spreadsheet has rounded this one")
@@ -71,8 +71,8 @@ func (row *Row) Text(column int, text []byte) Reason {
 	return row.Number(column, text)
 }
 
-// Number appends a number. text is one by JSON's grammar, but may have zeros in front, and a point
-// without digits on one side.
+// Number appends a number. text is a JSON number, but may have leading zeros, and a point without
+// digits on one side.
 func (row *Row) Number(column int, text []byte) Reason {
 	if row.Options.Rules == FirstRules {
 		return row.firstNumber(column, text)
@@ -120,7 +120,7 @@ func (row *Row) Number(column int, text []byte) Reason {
 	return BadType
 }
 
-// boolText takes true and false in any letter case, their first letters, 1 and 0.
+// boolText accepts true, false, t and f, case-insensitively, and 1 and 0.
 func (row *Row) boolText(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	for _, word := range [...]string{"true", "t", "false", "f"} {
@@ -135,8 +135,8 @@ func (row *Row) boolText(column int, text []byte) Reason {
 	return row.Number(column, text)
 }
 
-// The four ways to write base64. Bits behind the last byte must be zeros; otherwise the text was
-// cut, or is not base64.
+// The four variants of base64. Trailing bits must be zero; otherwise the text is truncated, or is
+// not base64.
 var (
 	base64Standard = [2]*base64.Encoding{base64.RawStdEncoding.Strict(), base64.StdEncoding.Strict()}
 	base64URL      = [2]*base64.Encoding{base64.RawURLEncoding.Strict(), base64.URLEncoding.Strict()}
@@ -167,9 +167,9 @@ func (row *Row) base64Text(k *batch.ColumnBuilder, text []byte) Reason {
 	return ""
 }
 
-// isHash tells whether text is an MD5, SHA-1 or SHA-2 in hexadecimal digits, which would be valid
-// base64 of other bytes. Base64 of that length practically never consists of hexadecimal digits
-// only.
+// isHash reports whether text is a hexadecimal MD5, SHA-1 or SHA-2 digest, which would also be
+// valid base64 of other bytes. Real base64 of that length practically never consists only of
+// hexadecimal digits.
 func isHash(text []byte) bool {
 	switch len(text) {
 	case 32, 40, 56, 64, 96, 128:
@@ -203,8 +203,8 @@ func isInteger(kind schema.Kind) bool {
 	return kind == schema.Int8 || kind == schema.Int16 || kind == schema.Int32 || kind == schema.Int64
 }
 
-// isWrittenNumber tells whether all of s is a number as people write it: JSON's, but also with a
-// plus or zeros in front, or a point without digits on one side.
+// isWrittenNumber reports whether all of s is a number as people write it: a JSON number,
+// optionally with a leading plus or zeros, or a point without digits on one side.
 func isWrittenNumber(s []byte) bool {
 	i := 0
 	if len(s) > 0 && (s[0] == '+' || s[0] == '-') {
@@ -234,9 +234,9 @@ func isWrittenNumber(s []byte) bool {
 	return end > i && end == len(s)
 }
 
-// maybeThousands tells whether the point of a number may separate thousands: it has one to three
-// digits before the point, not beginning with a zero, and three behind. Half of the world writes
-// twelve thousand as 12.000.
+// maybeThousands reports whether a number's point may be a thousands separator: there are one to
+// three digits before it, without a leading zero, and three after it. Many locales write twelve
+// thousand as 12.000.
 func maybeThousands(text []byte) bool {
 	if text[0] == '-' {
 		text = text[1:]
@@ -245,8 +245,8 @@ func maybeThousands(text []byte) bool {
 	return point >= 1 && point <= 3 && text[0] != '0' && len(text) == point+4 && digits(text, point+1) == len(text)
 }
 
-// roundedForDisplay tells whether a spreadsheet has rounded a number for display, as 1.23457E+11:
-// its exponent needs more digits than it has. Powers of ten such as 1E+03 are exact.
+// roundedForDisplay reports whether a spreadsheet has rounded a number for display, as in
+// 1.23457E+11: its exponent implies more digits than it has. Powers of ten such as 1E+03 are exact.
 func roundedForDisplay(text []byte) bool {
 	e, point := bytes.IndexAny(text, "eE"), bytes.IndexByte(text, '.')
 	if e < 0 || point < 0 || text[e+1] != '+' {
@@ -256,7 +256,7 @@ func roundedForDisplay(text []byte) bool {
 	return places > 0 && readExponent(text[e+1:]) > int64(places)
 }
 
-// writtenFloat reads NaN, inf and -Infinity in any letter case.
+// writtenFloat parses NaN, inf and -Infinity, case-insensitively.
 func writtenFloat(text []byte) (float64, bool) {
 	negative := len(text) > 0 && text[0] == '-'
 	if negative || len(text) > 0 && text[0] == '+' {
@@ -281,7 +281,7 @@ func appendInt(k *batch.ColumnBuilder, v int64, reason Reason) Reason {
 	return reason
 }
 
-// Fits tells whether v is in the range of an integer kind.
+// Fits reports whether v is in the range of an integer kind.
 func Fits(kind schema.Kind, v int64) bool {
 	switch kind {
 	case schema.Int8:

@@ -10,15 +10,15 @@ import (
 	"nyala/store/schema"
 )
 
-// TakesWallClock reports whether a column reads such times in a zone of the settings. A column of
-// the primary key needs edition 2: the rows that it has stored as UTC would get second keys.
+// TakesWallClock reports whether a column reads such times in a configured zone. A primary key
+// column needs edition 2: rows that were stored as UTC would otherwise get a second key.
 func (row *Row) TakesWallClock(column int) bool {
 	o := &row.Options
 	return row.times[column].zone != nil && o.Schema.Columns[column].Type.Kind == schema.Timestamp &&
 		o.Corrected() && (o.Edition2() || !slices.Contains(o.Schema.Key, column))
 }
 
-// WallClock appends such a time, which is a number of the unit.
+// WallClock appends such a time, as a number in the unit.
 func (row *Row) WallClock(column int, v int64, unit Unit) Reason {
 	if reason := row.Instant(column, v, unit); reason != "" {
 		return reason
@@ -29,8 +29,8 @@ func (row *Row) WallClock(column int, v int64, unit Unit) Reason {
 // isWallClock reports whether a timestamp of a type is read in the column's zone.
 //
 // With time.precision.mode=connect Debezium uses Kafka Connect's Timestamp, which is a true instant
-// elsewhere. So only a zone of the column itself applies to that type. In the other formats
-// time_zone may be meant for Avro's local times, so it needs edition 2 there.
+// elsewhere. So only the column's own zone applies to that type. In the other formats time_zone may
+// be meant for Avro's local times, so it needs edition 2 there.
 func (row *Row) isWallClock(column int, l Logical) bool {
 	if row.times[column].zone == nil {
 		return false
@@ -41,7 +41,7 @@ func (row *Row) isWallClock(column int, l Logical) bool {
 	return own && ofDebezium || l.WallClock && (own || ofDebezium || o.Edition2())
 }
 
-// moveToZone reinterprets the value that the column has just taken as a local time of its zone.
+// moveToZone reinterprets the column's last value as a local time in its zone.
 func (row *Row) moveToZone(column int) Reason {
 	k := &row.Columns[column]
 	if !row.TakesWallClock(column) || k.Rows() == row.Above {

@@ -1,6 +1,6 @@
 package decode
 
-// How values that have a type are written in JSON.
+// Formatting typed values as JSON.
 
 import (
 	"encoding/base64"
@@ -11,7 +11,7 @@ import (
 	"strconv"
 )
 
-// AppendQuoted appends text, which is valid UTF-8, as a string of JSON.
+// AppendQuoted appends text, which must be valid UTF-8, as a JSON string.
 func AppendQuoted(dst, text []byte) []byte {
 	const digits = "0123456789abcdef"
 	dst = append(dst, '"')
@@ -33,8 +33,8 @@ func AppendQuoted(dst, text []byte) []byte {
 	return append(append(dst, text[from:]...), '"')
 }
 
-// AppendFloat appends the fewest digits that give the float of 32 or 64 bits back. NaN and the
-// infinities are strings.
+// AppendFloat appends the shortest representation that round-trips a float of 32 or 64 bits. NaN
+// and the infinities are strings.
 func AppendFloat(dst []byte, v float64, bits int) []byte {
 	switch size := math.Abs(v); {
 	case math.IsNaN(v):
@@ -49,7 +49,7 @@ func AppendFloat(dst []byte, v float64, bits int) []byte {
 	return strconv.AppendFloat(dst, v, 'f', -1, bits)
 }
 
-// AppendBase64 appends bytes as a string of JSON.
+// AppendBase64 appends bytes as a JSON string in base64.
 func AppendBase64(dst, b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
 }
@@ -62,8 +62,8 @@ func appendUUID(dst []byte, u [16]byte) []byte {
 	return hex.AppendEncode(append(dst, '-'), u[10:])
 }
 
-// DecimalBytesMax bounds the unscaled value of a decimal: the time to find its digits grows faster
-// than its length.
+// DecimalBytesMax bounds the unscaled value of a decimal, because converting it to digits takes
+// superlinear time.
 const DecimalBytesMax = 1024
 
 // smallInteger reads two's complement, big-endian. ok is false if it does not fit.
@@ -80,12 +80,12 @@ func smallInteger(b []byte) (v int64, ok bool) {
 	return v, true
 }
 
-// zerosMax is how many zeros are written behind the point before an exponent is used instead.
+// zerosMax is the most zeros that are written after the point; beyond that, an exponent is used.
 const zerosMax = 40
 
-// appendDecimal appends unscaled / 10^scale as a number with all its places.
+// appendDecimal appends unscaled / 10^scale as a number with all its decimal places.
 func appendDecimal(dst, unscaled []byte, scale int) []byte {
-	first := len(dst) // digit
+	first := len(dst) // position of the first digit
 	if v, ok := smallInteger(unscaled); ok {
 		dst = strconv.AppendInt(dst, v, 10)
 	} else {

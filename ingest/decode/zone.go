@@ -1,6 +1,6 @@
 package decode
 
-// Time zones, the same on every machine: they are in zoneinfo.zip.
+// Time zones, which come from zoneinfo.zip and so are the same on every machine.
 
 import (
 	"archive/zip"
@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// zoneinfo is the IANA time zone database, release 2025c, as Go's source has it in lib/time. It is
-// part of the rules. time.LoadLocation would prefer the files of the machine, which differ between
-// nodes, and a record must become the same row on each. So a newer database needs new Rules, and
-// older rules keep this one.
+// zoneinfo is the IANA time zone database, release 2025c, from Go's lib/time. It is part of the
+// rules. time.LoadLocation would prefer the machine's files, which differ between nodes, and a
+// record must become the same row on each. So a newer database needs new Rules, and older rules
+// keep this one.
 //
 //go:embed zoneinfo.zip
 var zoneinfo string
@@ -24,8 +24,8 @@ var openZones = sync.OnceValues(func() (*zip.Reader, error) {
 	return zip.NewReader(strings.NewReader(zoneinfo), int64(len(zoneinfo)))
 })
 
-// loadZone finds a time zone by its IANA name, or makes one of an offset such as +05:30. An empty
-// name means none.
+// loadZone loads a time zone by its IANA name, or creates one from an offset such as +05:30. An
+// empty name means none.
 func loadZone(name string) (*time.Location, error) {
 	if name == "" {
 		return nil, nil
@@ -54,16 +54,16 @@ func loadZone(name string) (*time.Location, error) {
 		}
 		return time.LoadLocationFromTZData(f.Name, data)
 	}
-	return nil, fmt.Errorf("%q is no time zone, want a name such as Europe/Berlin, America/New_York or UTC, or an offset such as +05:30", name)
+	return nil, fmt.Errorf("%q is not a time zone, want a name such as Europe/Berlin, America/New_York or UTC, or an offset such as +05:30", name)
 }
 
-// inZone is the time at which clocks of the zone show local. Both are seconds since 1970.
+// inZone converts a local time in the zone to UTC. Both are seconds since 1970.
 //
-// Twice a year there is no single answer. A local time that clocks show twice is the first of the
-// two. One that they skip is read with the offset from before the change: 02:30 is then what they
-// call 03:30. java.time does the same.
+// Daylight saving changes are ambiguous. A local time that occurs twice resolves to the first. A
+// skipped one uses the offset from before the change, so 02:30 becomes 03:30. java.time does the
+// same.
 func inZone(local int64, zone *time.Location) int64 {
-	// more than any offset, so that this much earlier and later lie before and after a change
+	// day exceeds any offset, so local-day is before a change and local+day is after it.
 	const day = 26 * 3600
 	before, after := offsetAt(local-day, zone), offsetAt(local+day, zone)
 	if offsetAt(local-before, zone) != before && offsetAt(local-after, zone) == after {
@@ -72,7 +72,7 @@ func inZone(local int64, zone *time.Location) int64 {
 	return local - before
 }
 
-// offsetAt is the zone's offset from UTC at a time, in seconds.
+// offsetAt returns the zone's offset from UTC at a time, in seconds.
 func offsetAt(at int64, zone *time.Location) int64 {
 	_, offset := time.Unix(at, 0).In(zone).Zone()
 	return int64(offset)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// zoneNames are the names that the configuration takes.
+// zoneNames returns the names that the configuration accepts.
 func zoneNames(t *testing.T) []string {
 	t.Helper()
 	text, err := os.ReadFile("../../configs/zones.txt")
@@ -20,8 +20,8 @@ func zoneNames(t *testing.T) []string {
 	return strings.Fields(string(text))
 }
 
-// TestZoneinfo holds that the time zones are those that the rules were made with: others may decide
-// anew about a record that is sent again, so they need rules of their own.
+// TestZoneinfo pins the time zone database. A different one could change the outcome of a record
+// that is read again, so it needs new rules.
 func TestZoneinfo(t *testing.T) {
 	sum := sha256.Sum256([]byte(zoneinfo))
 	if got, want := hex.EncodeToString(sum[:]), "8f55634d05f8bca1f7bc7c69c5933428c69357e0bdf565e5ba224e3f88ff12e8"; got != want {
@@ -39,8 +39,8 @@ func TestZoneinfo(t *testing.T) {
 	}
 }
 
-// TestInZone reads what clocks of a zone show at random moments: that is the moment again, or the
-// first of two that look alike.
+// TestInZone converts random instants to local time and back. The result is the same instant, or
+// the first of two with the same local time.
 func TestInZone(t *testing.T) {
 	r := rand.New(rand.NewPCG(20, 25))
 	names := zoneNames(t)

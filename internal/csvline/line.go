@@ -6,33 +6,33 @@ import "bytes"
 
 // Cell is one value of a line.
 type Cell struct {
-	Text   []byte // without the quotes around it; quotes within are still doubled
+	Text   []byte // without the enclosing quotes; inner quotes are still doubled
 	At     int
 	Quoted bool
 }
 
-// Line goes through the values of one line. It keeps no list of them, which could take many times
-// the memory of the record.
+// Line iterates over the values of one line. It keeps no list of them, which could be many times
+// larger than the record.
 type Line struct {
-	Cell      // the value at hand; Next sets it
+	Cell      // the current value; set by Next
 	Data      []byte
 	Separator byte
 	// AnySpace accepts any white space after a closing quote, not only spaces.
 	AnySpace bool
 	// More, if set, is called when Data ends inside quotes. It returns the text to append, or nil.
 	More  func() []byte
-	Rest  int    // where the next value or, at the end, the next line begins
-	ended bool   // there is no more value
-	Fault string // what was found in place of a value
+	Rest  int    // where the next value or, at the end, the next line starts
+	ended bool   // there are no more values
+	Fault string // what was found instead of a value
 
-	Values int // how many were read
-	Filled int // and how many up to the last one that is not blank
+	Values int // number of values read
+	Filled int // number of values up to the last non-blank one
 }
 
 // The values of Line.Fault.
 const (
 	OpenQuote  = "a quote that is not closed"
-	AfterQuote = "text behind a closing quote"
+	AfterQuote = "text after a closing quote"
 )
 
 // Next reads the next value. It returns false at the end of the line, or after setting Fault.
@@ -59,7 +59,7 @@ func (l *Line) Next() bool {
 	return l.Fault == ""
 }
 
-// unquote reads a value from behind its first quote, and returns where it ends.
+// unquote reads a value, starting after its opening quote, and returns where it ends.
 func (l *Line) unquote(from int) int {
 	for at := from; ; {
 		n := bytes.IndexByte(l.Data[at:], '"')
@@ -101,14 +101,14 @@ func (l *Line) endsValue(at int) bool {
 	return at == len(l.Data) || l.Data[at] == l.Separator || l.Data[at] == '\n' || l.Data[at] == '\r'
 }
 
-// End is the line after all its values were read.
+// End returns the line with all its values consumed.
 func (l Line) End() Line {
 	for l.Next() {
 	}
 	return l
 }
 
-// From finds the first line from a position that has more than spaces and separators.
+// From finds the first line at or after a position that has more than spaces and separators.
 func From(data []byte, at int, separator byte) (l Line, found bool) {
 	for i := at; i < len(data); i++ {
 		switch data[i] {
@@ -122,10 +122,10 @@ func From(data []byte, at int, separator byte) (l Line, found bool) {
 	return Line{}, false
 }
 
-// Name is the value as the name of a column.
+// Name returns the value as a column name.
 func (c *Cell) Name() []byte { return bytes.TrimSpace(c.Content(new([]byte))) }
 
-// Content is the text with single quotes for doubled ones. It may be in scratch.
+// Content returns the text with doubled quotes unescaped. The result may alias scratch.
 func (c *Cell) Content(scratch *[]byte) []byte {
 	if !c.Quoted || bytes.IndexByte(c.Text, '"') < 0 {
 		return c.Text

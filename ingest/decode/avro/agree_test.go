@@ -17,8 +17,8 @@ import (
 
 var columnTypes = strings.Fields("bool int8 int16 int32 int64 float32 float64 decimal(9,2) decimal(18,0) string binary uuid date timestamp json")
 
-// TestAgreesWithJSON lets the library write random values as Avro, and encoding/json as JSON. Each
-// column must make the same value of both, or refuse both for the same reason.
+// TestAgreesWithJSON writes random values as Avro with the library, and as JSON with encoding/json.
+// Each column must decode both to the same value, or reject both for the same reason.
 func TestAgreesWithJSON(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	number := func() int64 { return int64(rng.Uint64()) >> rng.IntN(64) }
@@ -39,13 +39,13 @@ func TestAgreesWithJSON(t *testing.T) {
 		{logical("long", "timestamp-nanos"), []string{"timestamp", "date", "string", "json"}, func() any { return time.Unix(0, number()).UTC() }},
 		{array(longs), []string{"json", "string"}, func() any { return []map[string]int64{{}, {texts[rng.IntN(len(texts))]: number()}} }},
 	} {
-		text := record("R", "v", c.avro, "behind", `"double"`)
+		text := record("R", "v", c.avro, "next", `"double"`)
 		writer := library.MustParse(text)
 		for i, column := range c.columns {
 			a := newDecoder(t, "v "+column+" null", decode.Options{Given: decode.Given{Value: text}, EmptyAsNull: i%2 == 0})
 			j := must(json.New(a.Options))
 			for range 200 {
-				event := map[string]any{"v": c.value(), "behind": 0.1}
+				event := map[string]any{"v": c.value(), "next": 0.1}
 				got := decodetest.Outcome(a, decode.Record{Value: must(writer.Encode(event))})
 				if r, ok := event["v"].(*big.Rat); ok {
 					event["v"] = standard.Number(r.FloatString(2))

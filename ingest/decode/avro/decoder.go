@@ -1,6 +1,6 @@
 package avro
 
-// The decoder: from a record's value to its schema's plan.
+// The decoder, which selects a plan by the schema of a record's value.
 
 import (
 	"errors"
@@ -12,25 +12,25 @@ import (
 	"nyala/store/batch"
 )
 
-// Decoder decodes Avro records. A format that wraps rows in an envelope embeds it and has its own
-// Value, made of Bind, Read and Skip.
+// Decoder decodes Avro records. A format that wraps rows in an envelope embeds it and implements
+// its own Value with Bind, Read and Skip.
 type Decoder struct {
 	decode.Row
-	// Withheld is asked before a column takes a string, bytes, or the JSON of a nested value. If it
-	// says true, the column is left as it is. It may be nil.
+	// Withheld is called before a column takes a string, bytes, or the JSON of a nested value. If
+	// it returns true, the column is left unchanged. It may be nil.
 	Withheld func(column int, raw []byte) bool
-	// Ignored tells which fields of a row are never unknown. Bind asks it. It may be nil.
+	// Ignored reports whether a row's field never counts as unknown. Bind calls it. It may be nil.
 	Ignored func(name string) bool
 
 	values   *decode.Plans[*valuePlan]
 	keys     *decode.Plans[*keyPlan]
 	textKeys *json.Decoder  // reads keys that have no schema
 	key      []int          // the columns that a tombstone's key fills
-	fields   []decode.Field // of the value that was decoded last
+	fields   []decode.Field // the fields of the last decoded value
 	cutter   decode.Cutter
 }
 
-// valuePlan is what is compiled of a schema of values.
+// valuePlan is a compiled value schema.
 type valuePlan struct {
 	t       *Type
 	records []recordPlan // the type itself, or the records among its branches
@@ -40,8 +40,8 @@ type recordPlan struct {
 	t        *Type
 	row      *Plan
 	fields   []decode.Field
-	deletion *Plan // nil: the record cannot say that it was deleted
-	deleted  int   // with a deletion: the position of deletedField
+	deletion *Plan // nil: the record has no deletedField
+	deleted  int   // if deletion is set: the index of deletedField
 }
 
 // deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
@@ -49,7 +49,7 @@ const deletedField = "__deleted"
 
 var wants = map[decode.Reason]string{decode.NoValue: "an Avro record"}
 
-// New makes a decoder. The error names what is wrong with the options.
+// New creates a decoder, or returns what is wrong with the options.
 func New(o decode.Options) (d *Decoder, err error) {
 	d = &Decoder{}
 	if err = d.Init(o); err != nil {
@@ -114,20 +114,20 @@ func (d *Decoder) Value(s []byte) (batch.Op, decode.Reason) {
 	return 0, d.Stop(decode.BadType, -1, at, "an Avro record")
 }
 
-// readAll reads a value that nothing may follow. Avro has no other sign of a wrong schema.
+// readAll reads a value and rejects trailing bytes, which are Avro's only sign of a wrong schema.
 func (d *Decoder) readAll(p *Plan, s []byte, at int) decode.Reason {
 	next, reason := d.Read(p, s, at)
 	if reason == "" && next != len(s) {
-		reason = d.Stop(decode.BadSyntax, -1, next, "nothing behind the last field"+wasItThisSchema)
+		reason = d.Stop(decode.BadSyntax, -1, next, "nothing after the last field"+wasItThisSchema)
 	}
 	if reason == decode.BadSyntax && d.Options.Given.Value != "" && len(s) > 5 && s[0] == 0 && s[1] == 0 {
-		d.Fault.Want += " It seems to begin with a schema's id: use kafka.schema_registry in place of a given schema"
+		d.Fault.Want += " It seems to start with a schema id: use kafka.schema_registry instead of a fixed schema"
 	}
 	return reason
 }
 
-// saysDeleted tells whether the record at a byte has a true deletedField. A fault on the way is
-// found again when the record is read.
+// saysDeleted reports whether the record at an offset has a true deletedField. It ignores errors,
+// which recur when the record is read.
 func (d *Decoder) saysDeleted(r *recordPlan, s []byte, at int) bool {
 	defer d.ClearFault()
 	var reason decode.Reason
@@ -147,7 +147,7 @@ func (d *Decoder) saysDeleted(r *recordPlan, s []byte, at int) bool {
 // Fields implements decode.FieldLister.
 func (d *Decoder) Fields() []decode.Field { return d.fields }
 
-// Describe implements decode.Format. Bytes of Avro do not say what they are.
+// Describe implements decode.Format. Avro's encoding is not self-describing.
 func (d *Decoder) Describe(s []byte, at int) string {
 	if at >= len(s) {
 		return "the end"

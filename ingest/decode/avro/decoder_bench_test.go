@@ -19,7 +19,7 @@ var eventSchema = record("Event", "tenant", `"int"`, "event_time", logical("long
 	"user_id", `"string"`, "session", `"string"`, "event_name", `"string"`, "url", `"string"`, "country", `"string"`,
 	"duration_ms", `"long"`, "value", `"double"`, "ok", `"boolean"`)
 
-// events are reference events in both formats. Two ids of schemas take turns.
+// events returns reference events in both formats. Two schema ids alternate.
 func events(n int) (asAvro, asJSON [][]byte) {
 	g, writer := broker.NewGenerator(1, 1_795_000_000_000_000, 20, 0), library.MustParse(eventSchema)
 	var e broker.Event
@@ -76,8 +76,8 @@ func TestNoAllocation(t *testing.T) {
 	}
 }
 
-// BenchmarkEvent is one reference event into columns, from Avro and from JSON, and into the maps of
-// the library's generic decoding.
+// BenchmarkEvent decodes one reference event into columns, from Avro and from JSON, and into maps
+// with the library's generic decoder.
 func BenchmarkEvent(b *testing.B) {
 	a, j := eventDecoders(b)
 	asAvro, asJSON := events(16384)

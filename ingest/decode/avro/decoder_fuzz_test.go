@@ -49,7 +49,8 @@ func FuzzSchema(f *testing.F) {
 	})
 }
 
-// checkAnyRecord wants a whole row or none, valid JSON, the same outcome again, and bounded memory.
+// checkAnyRecord expects a complete row or none, valid JSON, a repeatable outcome, and bounded
+// memory.
 func checkAnyRecord(t *testing.T, d *Decoder, r decode.Record) {
 	s, size := d.Options.Schema, len(r.Key)+len(r.Value)
 	rows := batch.NewBuilder(s.Columns, 1)
@@ -59,11 +60,12 @@ func checkAnyRecord(t *testing.T, d *Decoder, r decode.Record) {
 		t.Fatalf("got invalid JSON %s", first)
 	}
 	if rows.Bytes() > textGrowth*size+textExtra+64 {
-		t.Fatalf("a record of %d bytes has made a row of %d", size, rows.Bytes())
+		t.Fatalf("a record of %d bytes produced a row of %d", size, rows.Bytes())
 	}
-	// With room for the longest text that is allowed, all else must fit into ten times the record.
+	// With the longest allowed text preallocated, all other allocations must fit into ten times the
+	// record.
 	if err != nil && s.Columns[0].Type.Kind == schema.JSON {
-		if rows = roomy; size > textExtra/20 {
+		if rows = preallocated; size > textExtra/20 {
 			return
 		}
 	}
@@ -76,8 +78,9 @@ func checkAnyRecord(t *testing.T, d *Decoder, r decode.Record) {
 	}
 }
 
-// roomy is a json column with room for the text of a small record that is refused in the end.
-var roomy = func() *batch.Builder {
+// preallocated is a json column with capacity for the text of a small record that is eventually
+// rejected.
+var preallocated = func() *batch.Builder {
 	rows := batch.NewBuilder(decodetest.Table("v json null").Columns, 1)
 	rows.Columns[0].AppendBytes(make([]byte, 2*textExtra))
 	return rows

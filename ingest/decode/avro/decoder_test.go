@@ -59,7 +59,7 @@ func TestRecords(t *testing.T) {
 		{d, r{Value: framed(6, long(5))}, "!bad_schema needs a record"},
 		{d, r{Value: framed(7)}, "!bad_schema of type PROTOBUF"},
 		{d, r{Value: framed(8)}, "!bad_schema"},
-		{d, r{Value: framed(10, long(5), long(6))}, "!bad_type on the way"},
+		{d, r{Value: framed(10, long(5), long(6))}, "!bad_type on the path"},
 		{d, r{Value: framed(99)}, "!unknown_schema schema 99"},
 		{strict, r{Value: framed(3, long(5), long(2), str("n"), long(1), str("n"), long(2), long(0))}, "id=5 n=2"},
 		{strict, r{Value: framed(3, long(5), long(1), str("x"), long(1), long(0))}, "!unknown_field"},
@@ -99,7 +99,7 @@ func TestFields(t *testing.T) {
 	}
 }
 
-// Each level holds the one below twice, so no bytes stand for 2^60 nulls.
+// Each level contains the one below twice, so zero bytes encode 2^60 nulls.
 func TestSchemaThatDoubles(t *testing.T) {
 	text := record("L0", "a", `"null"`)
 	for i := range 60 {

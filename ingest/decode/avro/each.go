@@ -1,6 +1,6 @@
 package avro
 
-// A look at the fields of a record, without any column.
+// Iterating over a record's fields without filling columns.
 
 import (
 	"fmt"
@@ -9,9 +9,9 @@ import (
 	"nyala/ingest/decode"
 )
 
-// EachField visits the fields of the record at a byte. value is the field as JSON if it is a scalar,
-// else null; the visitor may keep it. preset reports whether it may be the default that Kafka
-// Connect has noted for its type.
+// EachField visits the fields of the record at an offset. value is the field as JSON if it is a
+// scalar, and otherwise null; the visitor may retain it. preset is true if it may be the default
+// that Kafka Connect recorded for its type.
 func (d *Decoder) EachField(record *Type, s []byte, at int, visit func(name, value []byte, preset bool)) decode.Reason {
 	w := textWriter{d: d, s: s}
 	for i := range record.Fields {

@@ -1,6 +1,6 @@
 package avro
 
-// Keys: which row a tombstone names, and columns that take the key.
+// Keys: the row that a tombstone deletes, and columns that are filled from the key.
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// keyPlan is what is compiled of a schema of keys.
+// keyPlan is a compiled key schema.
 type keyPlan struct {
 	tombstone *Plan
 	added     map[int]*Plan // by column
@@ -37,8 +37,8 @@ func (d *Decoder) compileKey(s *decode.WriterSchema) (*keyPlan, error) {
 	return p, nil
 }
 
-// tombstonePath is where a key of a type has a column of the primary key. A field of another name is
-// never taken for it: a guess would delete another row.
+// tombstonePath returns the path of a primary key column in a key of type t. It never uses a field
+// with another name: a guess could delete the wrong row.
 func (d *Decoder) tombstonePath(t *Type, column int) []string {
 	path, name := d.Options.Path(column), d.Options.Schema.Columns[column].Name
 	switch {
@@ -52,7 +52,8 @@ func (d *Decoder) tombstonePath(t *Type, column int) []string {
 	return path
 }
 
-// addedPath is what a column takes of a key of a type: the field of its name, the only field, or all.
+// addedPath returns the part of a key of type t that fills a column: the field with its name, the
+// only field, or the entire key.
 func (d *Decoder) addedPath(t *Type, c *schema.Column) []string {
 	switch {
 	case t.isScalar() || c.Type.Kind == schema.JSON:
@@ -71,7 +72,7 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 		return "" // all its columns are added
 	}
 	if key == nil || !d.keys.Framed(key) || d.isBareUUID(key) {
-		return d.KeyBy(d.textKeys, key) // many topics of Avro have keys of plain text
+		return d.KeyBy(d.textKeys, key) // many Avro topics have plain text keys
 	}
 	p, frame, reason := d.keys.For(key)
 	if reason == "" && d.readAll(p.tombstone, key, frame.At) != "" {
@@ -80,13 +81,13 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 	return reason
 }
 
-// isBareUUID tells whether the key is the 16 bytes of a UUID, of which the first may be a zero. With
-// a schema's id in front it would be longer.
+// isBareUUID reports whether the key is a 16-byte UUID, whose first byte may be zero. With a schema
+// id prefix it would be longer.
 func (d *Decoder) isBareUUID(key []byte) bool {
 	return len(key) == 16 && len(d.key) == 1 && d.Columns[d.key[0]].Type.Kind == schema.UUID
 }
 
-// keyColumn is decode.Row.KeyColumn. A binary column takes the key's bytes as they are.
+// keyColumn implements decode.Row.KeyColumn. A binary column takes the key's bytes unchanged.
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	if d.Columns[column].Type.Kind == schema.Binary || !d.keys.Framed(key) {
 		return d.KeyColumnBy(d.textKeys, column, key)

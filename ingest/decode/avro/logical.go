@@ -1,6 +1,6 @@
 package avro
 
-// The logical types of Avro, and those that Kafka Connect notes in Avro's schemas.
+// Avro's logical types, and those that Kafka Connect adds to Avro schemas.
 
 import (
 	"fmt"
@@ -24,8 +24,8 @@ var logicalTypes = map[string]decode.Logical{
 	"local-timestamp-nanos":  {Kind: decode.AsLocalTime, Unit: decode.Nanoseconds},
 }
 
-// logicalOf is what a node says of its values. Avro's specification has unknown and invalid logical
-// types ignored.
+// logicalOf returns a node's logical type. Avro's specification requires ignoring unknown and
+// invalid ones.
 func logicalOf(n *library.SchemaNode) decode.Logical {
 	if l, known := logicalTypes[n.LogicalType]; known && n.OkLogicalType() {
 		l.Precision, l.Scale = n.Precision, n.Scale
@@ -43,7 +43,7 @@ func logicalOf(n *library.SchemaNode) decode.Logical {
 	return decode.ConnectLogical(name, parameters)
 }
 
-// carries tells whether values of the type can stand for a logical type.
+// carries reports whether the type can represent a logical type.
 func (t *Type) carries(l decode.Logical) bool {
 	switch l.Kind {
 	case decode.AsDecimal:

@@ -1,6 +1,6 @@
 package avro
 
-// Names that count in edition 2: the aliases of fields, and the branches of unions.
+// Names that edition 2 uses: field aliases and union branch names.
 
 import (
 	"cmp"
@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// aliasesOf are the other names to which a field answers.
+// aliasesOf returns the other names that match a field.
 func (d *Decoder) aliasesOf(f *Field) []string {
 	if !d.Options.Edition2() {
 		return nil
@@ -16,12 +16,12 @@ func (d *Decoder) aliasesOf(f *Field) []string {
 	return f.aliases
 }
 
-// hasField reports whether a field of a record answers to a name.
+// hasField reports whether a record has a field that matches name.
 func (d *Decoder) hasField(t *Type, name string) bool {
 	return slices.ContainsFunc(t.Fields, func(f Field) bool { return f.Name == name || slices.Contains(d.aliasesOf(&f), name) })
 }
 
-// union returns the paths of a value that columns know by two names. Either may be nil.
+// union merges the paths of a value that columns refer to by two names. Either may be nil.
 func (b *binder) union(p, q *paths) *paths {
 	if p == nil || q == nil {
 		return cmp.Or(p, q)
@@ -56,7 +56,7 @@ func branchLabels(branches []*Type) [][]byte {
 	return labels
 }
 
-// labelOfBranch is the name that a json column writes around a branch of a union, or nil.
+// labelOfBranch returns the label that wraps a union's branch in a json column, or nil.
 func (d *Decoder) labelOfBranch(union, branch *Type) []byte {
 	if union.labels == nil || !d.Options.Edition2() {
 		return nil

@@ -1,6 +1,6 @@
 package avro
 
-// Plans: which columns take which values of a type.
+// Plans map the values of a type to columns.
 
 import (
 	"fmt"
@@ -10,31 +10,31 @@ import (
 	"nyala/store/schema"
 )
 
-// Plan says what becomes of a value of one type at one path.
+// Plan describes how to read a value of one type at one path.
 type Plan struct {
 	step   step
-	column int // of a step that fills one
+	column int // for a step that fills a column
 	t      *Type
 	parts  []*Plan          // for the fields of a record that paths lead into, or a union's branches
 	byKey  map[string]*Plan // for the values of a map that paths lead into
-	*paths                  // nil with skipValue and refuseField
-	strict bool             // of a map: other keys than those of byKey are refused
-	name   string           // of a field that is refused
+	*paths                  // nil for skipValue and rejectField
+	strict bool             // for a map: keys that are not in byKey are rejected
+	name   string           // for rejectField: the field's name
 
 	// For json columns, in edition 2.
-	label []byte       // of the value's branch
+	label []byte       // the label of the value's branch
 	drops decode.Drops // within the value
 }
 
-// step is how a value is read. Those from longToInt64 on are shortcuts for anyValue, for a value that
-// one column of its own type takes.
+// step is how a value is read. longToInt64 and the later ones are fast paths of anyValue, for a
+// value that fills one column of its own type.
 type step uint8
 
 const (
 	anyValue step = iota
 	skipValue
 	takeNull
-	refuseField
+	rejectField
 	chooseBranch
 	longToInt64
 	intToInt32
@@ -44,11 +44,11 @@ const (
 	booleanToBool
 )
 
-// paths are the columns that take a value, or something inside it.
+// paths lists the columns that take a value, or something inside it.
 type paths struct {
 	path    []string
-	columns []int // that take the value itself
-	all     []int // these, and those of inside
+	columns []int // those that take the value itself
+	all     []int // columns, plus all columns in inside
 	inside  map[string]*paths
 }
 
@@ -68,8 +68,8 @@ func (p *paths) add(path []string, column int) {
 	p.inside[path[depth]].add(path, column)
 }
 
-// Bind makes the plan for a record that is a row, or for a union of such records. With keyOnly, it
-// fills only the columns of the primary key.
+// Bind creates the plan for a record that is a row, or for a union of such records. If keyOnly is
+// set, it fills only the primary key columns.
 func (d *Decoder) Bind(t *Type, keyOnly bool) *Plan {
 	return d.BindPaths(t, d.Options.RefuseUnknownFields && !keyOnly, func(column int) []string {
 		if keyOnly && !slices.Contains(d.Options.Schema.Key, column) {
@@ -79,8 +79,9 @@ func (d *Decoder) Bind(t *Type, keyOnly bool) *Plan {
 	})
 }
 
-// BindPaths makes a plan that fills each column from its path in a value. An empty path is the value
-// itself, and nil leaves the column out. With strict, a field that no column takes is refused.
+// BindPaths creates a plan that fills each column from its path in a value. An empty path is the
+// value itself, and nil omits the column. If strict is set, a field that maps to no column is
+// rejected.
 func (d *Decoder) BindPaths(t *Type, strict bool, pathOf func(column int) []string) *Plan {
 	var drops decode.Drops
 	if d.Options.Edition2() {
@@ -89,8 +90,8 @@ func (d *Decoder) BindPaths(t *Type, strict bool, pathOf func(column int) []stri
 	return d.bindPaths(t, strict, drops, pathOf)
 }
 
-// bindPaths is BindPaths with the dropped fields. Package transform finds those that a record and its
-// JSON have under the paths of the settings. An alias or the name of a branch would hide one from it.
+// bindPaths is BindPaths with the dropped fields. Package transform removes fields by the paths in
+// the settings, so it would miss one that is under an alias or a branch label.
 func (d *Decoder) bindPaths(t *Type, strict bool, drops decode.Drops, pathOf func(column int) []string) *Plan {
 	root := &paths{}
 	for column := range d.Options.Schema.Columns {
@@ -105,7 +106,7 @@ func (d *Decoder) bindPaths(t *Type, strict bool, drops decode.Drops, pathOf fun
 type binder struct {
 	d      *Decoder
 	strict bool
-	made   map[binding]*Plan // without it, unions of named types would multiply with each level
+	made   map[binding]*Plan // memoized, or unions of named types would multiply with each level
 	unions map[[2]*paths]*paths
 }
 
@@ -115,10 +116,10 @@ type binding struct {
 	position string
 }
 
-// position is what the way to a value means for it.
+// position is the context that a value inherits from its path.
 type position struct {
 	drops   decode.Drops
-	renamed bool // a field on the way has aliases
+	renamed bool // a field on the path has aliases
 	label   []byte
 }
 
@@ -150,7 +151,7 @@ func (b *binder) bind(t *Type, to *paths, at position) *Plan {
 		for _, f := range t.Fields {
 			part, known := b.bindMember(f.Type, to, at, f.Name, b.d.aliasesOf(&f))
 			if b.strict && !known && b.d.isUnknown(to, f.Name) {
-				part = &Plan{step: refuseField, name: f.Name}
+				part = &Plan{step: rejectField, name: f.Name}
 			}
 			p.parts = append(p.parts, part)
 		}
@@ -163,8 +164,8 @@ func (b *binder) bind(t *Type, to *paths, at position) *Plan {
 	return p
 }
 
-// bindMember binds a field of a record, or the value of a key of a map. known says that a column
-// takes it, or that it is dropped.
+// bindMember binds a record's field or a map's value. known is true if a column takes it or it is
+// dropped.
 func (b *binder) bindMember(t *Type, in *paths, at position, name string, aliases []string) (p *Plan, known bool) {
 	to := in.inside[name]
 	for _, alias := range aliases {
@@ -178,7 +179,7 @@ func (b *binder) bindMember(t *Type, in *paths, at position, name string, aliase
 	return b.bind(t, to, position{drops: within, renamed: renamed}), to != nil || dropped
 }
 
-// isUnknown tells whether the settings say nothing of a field.
+// isUnknown reports whether the settings do not mention a field.
 func (d *Decoder) isUnknown(in *paths, name string) bool {
 	if len(in.path) == 0 && (d.Options.Changes && name == deletedField || d.Ignored != nil && d.Ignored(name)) {
 		return false

@@ -1,6 +1,6 @@
 package avro
 
-// The walk through a record, by its plan.
+// Reading a record according to its plan.
 
 import (
 	"fmt"
@@ -12,8 +12,8 @@ import (
 	"nyala/store/schema"
 )
 
-// Read fills the columns of a plan from the value at a byte, and returns the position behind it.
-// They have no value yet.
+// Read fills a plan's columns, which must still be empty, from the value at an offset. It returns
+// the position after the value.
 func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reason) {
 	switch p.step {
 	case skipValue:
@@ -21,7 +21,7 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 	case takeNull:
 		d.Null(p.all...)
 		return at, ""
-	case refuseField:
+	case rejectField:
 		d.Fault.Got = fmt.Sprintf("the field %.100q", p.name)
 		return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
 	case chooseBranch:
@@ -45,12 +45,13 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		return d.readMap(p, s, at)
 	}
 	d.Fault.Got = "an Avro " + kinds[p.t.Kind].name
-	return 0, d.Stop(decode.BadType, p.all[0], at, "a record or a map on the way to it")
+	return 0, d.Stop(decode.BadType, p.all[0], at, "a record or a map on the path to it")
 }
 
 const wantKnownFields = "only fields that a column takes"
 
-// readFields reads the fields of a record. It takes usual values itself, and leaves all others to Read.
+// readFields reads a record's fields. It handles common values inline, and leaves the others to
+// Read.
 func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason decode.Reason) {
 	for _, p := range fields {
 		if p.step == chooseBranch && at < len(s) && s[at]&0x81 == 0 && int(s[at]>>1) < len(p.parts) {
@@ -100,7 +101,7 @@ func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason
 	return at, ""
 }
 
-// readMap reads a map that paths lead into. If a key comes twice, the last one counts.
+// readMap reads a map that paths lead into. If a key is repeated, the last value wins.
 func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Reason) {
 	return d.eachItem(p.t, s, at, func(key []byte, at int) (int, decode.Reason) {
 		if value := p.byKey[string(key)]; value != nil {
@@ -115,8 +116,8 @@ func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Re
 	})
 }
 
-// withholdsMap asks Withheld about a key that no path takes, for each column inside the map. A map
-// that was not sent has the placeholder as its key.
+// withholdsMap calls Withheld with an unmapped key, for each column inside the map. A map that was
+// not sent has the placeholder as its key.
 func (d *Decoder) withholdsMap(p *Plan, key []byte) (withheld bool) {
 	for _, column := range p.all {
 		if d.Withheld != nil && !slices.Contains(p.columns, column) && d.Withheld(column, key) {

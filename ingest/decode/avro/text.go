@@ -9,18 +9,19 @@ import (
 	"nyala/ingest/decode"
 )
 
-// The text of a row has at most textGrowth times the bytes of its record, and textExtra more.
+// A row's text is limited to textGrowth times the size of its record, plus textExtra.
 const (
 	textGrowth = 10
 	textExtra  = 1 << 20
 )
 
-// textWriter writes one value as JSON. A union is its value alone, unless its branch has a label.
+// textWriter writes one value as JSON. A union is written as its value, unless its branch has a
+// label.
 type textWriter struct {
 	d     *Decoder
 	s     []byte // the record
 	out   []byte
-	limit int // of len(out)
+	limit int // maximum len(out)
 }
 
 // jsonCell appends a record, an array or a map to a json column.
@@ -70,8 +71,8 @@ func (w *textWriter) value(t *Type, at, depth int, drops decode.Drops) (next int
 		next, reason = w.items(t, at, depth, drops)
 	}
 	if reason == "" && len(w.out) > w.limit {
-		w.d.Fault.Got = "a value that is much longer as JSON"
-		return 0, w.d.Stop(decode.TooLarge, -1, at, "at most ten times the record's size and 1 MiB")
+		w.d.Fault.Got = "a value that is much larger as JSON"
+		return 0, w.d.Stop(decode.TooLarge, -1, at, "at most ten times the record's size plus 1 MiB")
 	}
 	return next, reason
 }

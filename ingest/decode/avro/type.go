@@ -16,18 +16,18 @@ import (
 // Type is a type of a schema. A named type is one Type wherever it is used, so there may be cycles.
 type Type struct {
 	Kind     Kind
-	Name     string  // of a record, enum or fixed, with its namespace
-	Fields   []Field // of a record
-	Branches []*Type // of a union
+	Name     string  // for a record, enum or fixed; includes the namespace
+	Fields   []Field // for a record
+	Branches []*Type // for a union
 
-	items   *Type    // of an array or a map
-	symbols [][]byte // of an enum
-	size    int      // of a fixed, float, double or boolean, in bytes
+	items   *Type    // for an array or a map
+	symbols [][]byte // for an enum
+	size    int      // for a fixed, float, double or boolean, in bytes
 	logical decode.Logical
-	preset  any      // the default that Kafka Connect has noted; nil: none
-	empty   bool     // its values have no bytes
-	labels  [][]byte // of a union whose branches would look alike in JSON; by branch, nil for most
-	solid   []*Type  // of a record: the types of its fields that are not empty
+	preset  any      // the default that Kafka Connect recorded, or nil
+	empty   bool     // its values are encoded as zero bytes
+	labels  [][]byte // by branch, for a union whose branches would be ambiguous in JSON; usually nil
+	solid   []*Type  // for a record: the types of its non-empty fields
 }
 
 // Field is a field of a record.
@@ -36,7 +36,7 @@ type Field struct {
 	Type *Type
 
 	aliases    []string // former names that no other field of the record has
-	label      []byte   // as JSON has it in front of the value
+	label      []byte   // the JSON prefix of its value
 	hasDefault bool
 }
 
@@ -74,8 +74,8 @@ var kinds = [...]kindTraits{
 	Record: {"record", schema.JSON, 0}, Array: {"array", schema.JSON, 0}, Map: {"map", schema.JSON, 0}, Union: {"union", schema.JSON, 0},
 }
 
-// Parse reads a schema with its references. It takes any names: Kafka Connect and Debezium make
-// them of topics and tables, with their hyphens.
+// Parse parses a schema with its references. It accepts any names, because Kafka Connect and
+// Debezium derive them from topics and tables, which may contain hyphens.
 func Parse(s *decode.WriterSchema) (*Type, error) {
 	var cache library.SchemaCache
 	for _, r := range s.References {
@@ -90,13 +90,13 @@ func Parse(s *decode.WriterSchema) (*Type, error) {
 	return namedTypes{}.convert(parsed.Root(), "")
 }
 
-// symbolBytesMax bounds the text that one byte of an enum stands for.
+// symbolBytesMax bounds the text that one byte of an enum can expand to.
 const symbolBytesMax = 1024
 
-// namedTypes are those that were defined so far, by their full names.
+// namedTypes holds the types defined so far, by full name.
 type namedTypes map[string]*Type
 
-// convert makes the Type of a node that stands in a namespace.
+// convert builds the Type for a node in a namespace.
 func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Type, err error) {
 	kind := slices.IndexFunc(kinds[:], func(k kindTraits) bool { return k.name == n.Type || k.name == "record" && n.Type == "error" })
 	if kind < 0 || Kind(kind) == Array && n.Items == nil || Kind(kind) == Map && n.Values == nil {
@@ -169,7 +169,7 @@ func (named namedTypes) convertFields(record *Type, fields []library.SchemaField
 	return nil
 }
 
-// labelOf is a name as JSON has it in front of a value.
+// labelOf returns a name as a JSON key, with its colon.
 func labelOf(name string) []byte { return append(decode.AppendQuoted(nil, []byte(name)), ':') }
 
 func (named namedTypes) find(name, namespace string) (*Type, error) {
@@ -188,11 +188,11 @@ func fullName(name, namespace string) string {
 	return namespace + "." + name
 }
 
-// hiddenDefault is what the attribute "default" is called for the library.
+// hiddenDefault replaces the attribute name "default" in the text that the library parses.
 const hiddenDefault = "nyala.default"
 
-// withoutDefaults renames the defaults in a schema's text. The library refuses a default that does
-// not fit its field, but registries hold such schemas, and decoding needs no default.
+// withoutDefaults renames the defaults in a schema's text. The library rejects a default that does
+// not fit its field, but registries hold such schemas, and decoding needs no defaults.
 func withoutDefaults(text string) string {
 	s := []byte(text)
 	var out []byte
@@ -213,12 +213,12 @@ func withoutDefaults(text string) string {
 	return string(out)
 }
 
-// field is the position of a record's field, or -1.
+// field returns the index of a record's field, or -1.
 func (t *Type) field(name string) int {
 	return slices.IndexFunc(t.Fields, func(f Field) bool { return f.Name == name })
 }
 
-// withoutNull is the one type of a union that is not null. Of any other type it is the type itself.
+// withoutNull returns a union's only non-null branch. It returns any other type unchanged.
 func (t *Type) withoutNull() (other *Type, nullable bool) {
 	rest := slices.DeleteFunc(slices.Clone(t.Branches), func(b *Type) bool { return b.Kind == Null })
 	if nullable = t.Kind == Null || len(rest) < len(t.Branches); len(rest) == 1 {
@@ -227,11 +227,11 @@ func (t *Type) withoutNull() (other *Type, nullable bool) {
 	return t, nullable
 }
 
-// nestedFieldsMax bounds the fields of nested records that are listed. Named types can be used so
-// that their number doubles with each level.
+// nestedFieldsMax bounds the listed fields of nested records. With named types, their number can
+// double with each level.
 const nestedFieldsMax = 4096
 
-// Columns lists the fields of a record, which may be nullable, with the types of columns for them.
+// Columns lists the fields of a record, which may be nullable, with their column types.
 func (t *Type) Columns() []decode.Field {
 	t, _ = t.withoutNull()
 	left := nestedFieldsMax
@@ -253,7 +253,7 @@ func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
 	return list
 }
 
-// Fields lists the fields of a schema of records. A schema of other values has none.
+// Fields lists the fields of a record schema. Other schemas have none.
 func Fields(s *decode.WriterSchema) ([]decode.Field, error) {
 	t, err := Parse(s)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"nyala/ingest/decode/decodetest"
 )
 
-// The tests write Avro by hand, so that they can write it wrong.
+// The tests encode Avro themselves, so that they can write invalid data.
 func long(v int64) string { return string(binary.AppendVarint(nil, v)) }
 func str(s string) string { return long(int64(len(s))) + s }
 func double(v float64) string {
@@ -72,7 +72,7 @@ var values = []struct{ avro, data, column, want string }{
 	{`"long"`, long(1<<55 - 1), "int64", "36028797018963967"},
 	{`"long"`, strings.Repeat("\xff", 10) + "\x01", "int64", "!bad_syntax"},
 	{`"long"`, long(1e12), "timestamp", "2001-09-09T01:46:40Z"},
-	{`"long"`, long(1) + "x", "int64", "!bad_syntax nothing behind"},
+	{`"long"`, long(1) + "x", "int64", "!bad_syntax nothing after"},
 	{`"float"`, float(0.1), "float32", "0.1"},
 	{`"float"`, float(0.1), "float64", "0.1"},
 	{`"double"`, double(1e300), "float32", "!out_of_range"},

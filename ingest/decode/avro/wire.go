@@ -10,10 +10,10 @@ import (
 	"nyala/ingest/decode"
 )
 
-// readLong reads the zigzag varint at a byte. next is negative if there is none.
+// readLong reads the zigzag varint at an offset. next is negative if it is invalid.
 func readLong(s []byte, at int) (v int64, next int) {
 	if at+8 <= len(s) {
-		// No branch depends on the number's length, which a processor cannot guess.
+		// No branch depends on the number's length, which the CPU cannot predict.
 		w := binary.LittleEndian.Uint64(s[at:])
 		if ends := ^w & 0x8080808080808080; ends != 0 {
 			w &= ends ^ (ends - 1)
@@ -30,7 +30,7 @@ func readLong(s []byte, at int) (v int64, next int) {
 	return v, at + n
 }
 
-// ReadBytes reads the bytes or the string at a byte. next is negative if there is none.
+// ReadBytes reads the bytes or string at an offset. next is negative if they are invalid.
 func ReadBytes(s []byte, at int) (b []byte, next int) {
 	var n int64
 	if at < len(s) && s[at]&0x81 == 0 {
@@ -44,11 +44,11 @@ func ReadBytes(s []byte, at int) (b []byte, next int) {
 	return s[at : at+int(n)], at + int(n)
 }
 
-// isScalar tells whether a value of the type is one value of a column that is not json.
+// isScalar reports whether a value of the type fits a single non-json column.
 func (t *Type) isScalar() bool { return t.Kind < Record || t.logical.Kind == decode.AsVariableDecimal }
 
-// scalar reads a value of a scalar type. An integer is in v, any other value in b. A decimal that has
-// its own scale has that in v. next is negative if there is no such value.
+// scalar reads a value of a scalar type. It returns an integer in v, and any other value in b. For
+// a variable-scale decimal, v is the scale. next is negative if the value is invalid.
 func (t *Type) scalar(s []byte, at int) (v int64, b []byte, next int) {
 	switch t.Kind {
 	case Long:
@@ -84,7 +84,7 @@ func floatOf(b []byte) float64 {
 	return math.Float64frombits(binary.LittleEndian.Uint64(b))
 }
 
-// broken refuses a record that has no value of a type at a byte.
+// broken rejects a record that has no valid value of type t at an offset.
 func (d *Decoder) broken(t *Type, at int) decode.Reason {
 	return d.Stop(decode.BadSyntax, -1, at, "an Avro "+kinds[t.Kind].name+wasItThisSchema)
 }
@@ -103,12 +103,12 @@ func (d *Decoder) Branch(t *Type, s []byte, at int) (branch *Type, next int, rea
 	return t.Branches[i], next, ""
 }
 
-// readBlock reads how many items follow; 0 is the end. next is negative if there is no such number.
+// readBlock reads a block's item count; 0 marks the end. next is negative if the count is invalid.
 func readBlock(s []byte, at int) (items int64, next int) {
 	if items, next = readLong(s, at); items == math.MinInt64 {
 		return 0, -1
 	} else if items < 0 {
-		_, next = readLong(s, next) // their bytes; the items are checked one by one all the same
+		_, next = readLong(s, next) // the block's size, unused because each item is validated anyway
 		items = -items
 	}
 	return items, next
@@ -137,7 +137,7 @@ func (d *Decoder) eachItem(t *Type, s []byte, at int, read func(key []byte, at i
 	}
 }
 
-// Skip checks the value of a type at a byte, and returns the position behind it.
+// Skip validates the value of type t at an offset, and returns the position after it.
 func (d *Decoder) Skip(t *Type, s []byte, at int) (next int, reason decode.Reason) {
 	return d.skip(t, s, at, 0)
 }
@@ -160,7 +160,7 @@ func (d *Decoder) skip(t *Type, s []byte, at, depth int) (next int, reason decod
 		}
 		return at, reason
 	case t.Kind == Array && t.items.empty:
-		return d.eachItem(t, s, at, nil) // there is nothing to read but the blocks' counts
+		return d.eachItem(t, s, at, nil) // only the blocks' counts need reading
 	}
 	return d.eachItem(t, s, at, func(_ []byte, at int) (int, decode.Reason) { return d.skip(t.items, s, at, depth+1) })
 }

@@ -1,8 +1,8 @@
-// Package cloudevents opens records that are CloudEvents, so that any format can read their data.
+// Package cloudevents unwraps records that are CloudEvents, so that any format can read their data.
 //
 // An event in binary mode has its attributes in headers such as ce_id, and its data as the value.
-// One in structured mode is a JSON object with both. This package turns the second into the first.
-// So columns take attributes as they take any header, and a topic may have both modes.
+// An event in structured mode is a JSON object with both. This package converts structured mode to
+// binary mode, so columns read attributes like any header, and a topic may mix both modes.
 package cloudevents
 
 import (
@@ -14,14 +14,14 @@ import (
 	"nyala/ingest/decode"
 )
 
-// Opener opens events. It belongs to one goroutine.
+// Opener unwraps events. It is not safe for concurrent use.
 type Opener struct {
 	json    bool            // the data are read as JSON
-	binary  bool            // the data are read by a format that is no text
-	wanted  map[string]int  // position in headers, by the name of an attribute
-	headers []decode.Header // attributes that columns take, of the event at hand
-	record  decode.Record   // the event at hand in binary mode
-	scratch []byte          // its texts without their escapes
+	binary  bool            // the data are read by a binary format
+	wanted  map[string]int  // index in headers, by attribute name
+	headers []decode.Header // the current event's attributes that columns read
+	record  decode.Record   // the current event in binary mode
+	scratch []byte          // its unescaped strings
 }
 
 const contentType = "content-type"
@@ -29,7 +29,7 @@ const contentType = "content-type"
 // scratchMax bounds the memory that an opener keeps between records.
 const scratchMax = 64 << 10
 
-// New makes an opener for a format's options.
+// New creates an Opener for a format's options.
 func New(o *decode.Options) *Opener {
 	p := &Opener{
 		json:   o.Format == "" || strings.Contains(o.Format, "json"),
@@ -49,8 +49,8 @@ func New(o *decode.Options) *Opener {
 	return p
 }
 
-// Open returns an event in binary mode. It is valid until Release. The error is a *decode.BadRecord.
-// A record without a value is returned as it is, unless it is an event and deletes nothing.
+// Open returns the event in binary mode, valid until Release. The error is a *decode.BadRecord. A
+// record without a value is returned unchanged, unless it is an event and deletes is false.
 func (p *Opener) Open(r *decode.Record, deletes bool) (*decode.Record, error) {
 	kind := r.Header(contentType)
 	binary := r.Header("ce_specversion") != nil && !begins(kind, "application/cloudevents")
@@ -58,9 +58,9 @@ func (p *Opener) Open(r *decode.Record, deletes bool) (*decode.Record, error) {
 	case binary && len(r.Value) > 0, r.Value == nil && (deletes || !binary):
 		return r, nil
 	case begins(kind, "application/cloudevents-batch"):
-		return nil, refuse(decode.Envelope, 0, "a batch of CloudEvents", "one event in a record")
+		return nil, reject(decode.Envelope, 0, "a batch of CloudEvents", "one event per record")
 	case begins(kind, "application/cloudevents+") && !begins(kind, "application/cloudevents+json"):
-		return nil, refuse(decode.Envelope, 0, "a structured CloudEvent that is not JSON", "application/cloudevents+json, or binary mode")
+		return nil, reject(decode.Envelope, 0, "a structured CloudEvent that is not JSON", "application/cloudevents+json, or binary mode")
 	}
 	headers := append(p.record.Headers[:0], r.Headers...)
 	p.record, p.scratch = *r, p.scratch[:0]
@@ -74,14 +74,14 @@ func (p *Opener) Open(r *decode.Record, deletes bool) (*decode.Record, error) {
 	if err := p.read(r.Value); err != nil {
 		return nil, err
 	}
-	p.record.Headers = append(headers, p.headers...) // of headers with one name the last counts
+	p.record.Headers = append(headers, p.headers...) // the last header with a name wins
 	return &p.record, nil
 }
 
-// noData is the value of an event without data: it has no field, and is no tombstone.
+// noData is the value of an event without data: it has no fields, and is not a tombstone.
 var noData = []byte("{}")
 
-// Release lets go of the event at hand, which would else keep its whole fetch.
+// Release drops the current event, which would otherwise pin its entire fetch.
 func (p *Opener) Release() {
 	clear(p.record.Headers)
 	p.record = decode.Record{Headers: p.record.Headers[:0]}
@@ -102,7 +102,7 @@ func (p *Opener) read(s []byte) error {
 		reason = decode.BadSyntax
 	}
 	if reason != "" {
-		return refuse(reason, at, fmt.Sprintf("a value of %d bytes that is no valid JSON object", len(s)), want)
+		return reject(reason, at, fmt.Sprintf("a value of %d bytes that is not a valid JSON object", len(s)), want)
 	}
 	event := false
 	for m := decode.MembersOf(s[at:end]); m.Next(); {
@@ -119,12 +119,12 @@ func (p *Opener) read(s []byte) error {
 		}
 	}
 	if !event {
-		return refuse(decode.Envelope, at, "an object without specversion", want)
+		return reject(decode.Envelope, at, "an object without specversion", want)
 	}
 	return nil
 }
 
-// data makes a member the record's value, if it has the event's data.
+// data sets the record's value from a member, if that holds the event's data.
 func (p *Opener) data(name, value []byte) error {
 	switch {
 	case string(name) == "data_base64", string(name) == "data" && p.binary:
@@ -132,7 +132,7 @@ func (p *Opener) data(name, value []byte) error {
 		from := len(p.scratch)
 		grown, err := base64.RawStdEncoding.AppendDecode(p.scratch, bytes.TrimRight(text, "="))
 		if err != nil || value[0] != '"' {
-			return refuse(decode.BadSyntax, 0, fmt.Sprintf("%s of %d bytes", name, len(value)), "text in base64")
+			return reject(decode.BadSyntax, 0, fmt.Sprintf("%s of %d bytes", name, len(value)), "text in base64")
 		}
 		if p.scratch = grown; len(grown) > from {
 			p.record.Value = grown[from:]
@@ -145,7 +145,7 @@ func (p *Opener) data(name, value []byte) error {
 	return nil
 }
 
-// text is the content of a valid string of JSON, and any other value as it is written.
+// text returns the content of a valid JSON string, or any other value as written.
 func (p *Opener) text(value []byte) []byte {
 	if value[0] != '"' {
 		return value
@@ -154,7 +154,7 @@ func (p *Opener) text(value []byte) []byte {
 		return value
 	}
 	from := len(p.scratch)
-	p.scratch, _ = decode.AppendUnescaped(p.scratch, value) // SkipValue has checked it
+	p.scratch, _ = decode.AppendUnescaped(p.scratch, value) // SkipValue has validated it
 	return p.scratch[from:]
 }
 
@@ -162,6 +162,6 @@ func begins(text []byte, prefix string) bool {
 	return len(text) >= len(prefix) && bytes.EqualFold(text[:len(prefix)], []byte(prefix))
 }
 
-func refuse(reason decode.Reason, at int, got, want string) error {
+func reject(reason decode.Reason, at int, got, want string) error {
 	return &decode.BadRecord{Reason: reason, At: at, Got: got, Want: want}
 }

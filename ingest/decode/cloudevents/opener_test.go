@@ -53,7 +53,8 @@ func TestAnEventWithoutValueIsATombstoneOnlyAmongChanges(t *testing.T) {
 	}
 }
 
-// FuzzOpen: an event has the id that encoding/json finds, none of an earlier one, and is no tombstone.
+// FuzzOpen checks that an event has the id that encoding/json finds, never that of an earlier
+// event, and is not a tombstone.
 func FuzzOpen(f *testing.F) {
 	for _, c := range events {
 		f.Add([]byte(c.value))

@@ -1,6 +1,6 @@
 package csv
 
-// The decoder: from a record to its line, and from the values of that to columns.
+// The decoder, which finds a record's line and maps its values to columns.
 
 import (
 	"bytes"
@@ -18,13 +18,13 @@ import (
 type Decoder struct {
 	decode.Row
 	separator  byte
-	plain      *layout // of records without a header
-	header     *layout // of the newest header; nil before the first one
+	plain      *layout // for records without a header
+	header     *layout // for the latest header; nil before the first one
 	headerText string
-	last       *layout // of the value decoded last; nil if it had none
-	key        *layout // of a tombstone's key
+	last       *layout // for the last decoded value; nil if it had none
+	key        *layout // for a tombstone's key
 	textKeys   *json.Decoder
-	scratch    []byte // a value without its doubled quotes
+	scratch    []byte // a value with its doubled quotes unescaped
 }
 
 // scratchMax bounds the memory that a decoder keeps between records.
@@ -32,7 +32,7 @@ const scratchMax = 256 << 10
 
 const byteOrderMark = "\xef\xbb\xbf"
 
-// New makes a decoder. The error names everything that is wrong with the options.
+// New creates a decoder. The error lists everything that is wrong with the options.
 func New(o decode.Options) (d *Decoder, err error) {
 	d = &Decoder{separator: cmp.Or(o.CSV.Separator, ",")[0], key: &layout{}}
 	if err := d.Init(o); err != nil {
@@ -55,15 +55,15 @@ func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
 	case reason != "":
 		return 0, reason
 	case !l.known && len(d.plain.names) > 0:
-		return 0, d.refuse(decode.BadSyntax, 0, "names of which the table has none", "the names of columns, or those in fields"+d.otherSeparator(data))
+		return 0, d.reject(decode.BadSyntax, 0, "names that match no column", "the names of columns, or those in fields"+d.otherSeparator(data))
 	case len(l.unknown) > 0 && d.Options.RefuseUnknownFields:
-		return 0, d.refuse(decode.UnknownField, 0, fmt.Sprintf("an unknown field with a name of %d bytes", len(l.unknown[0].Name)), "only fields that a column takes")
+		return 0, d.reject(decode.UnknownField, 0, fmt.Sprintf("an unknown field with a name of %d bytes", len(l.unknown[0].Name)), "only fields that a column takes")
 	}
 	return d.Options.Op, d.fill(l, row)
 }
 
-// Key implements decode.Format. A key is what it is in JSON, or a line with the values of a primary
-// key of several columns.
+// Key implements decode.Format. A key is read as in the JSON format, or as a line with the values
+// of a composite primary key.
 func (d *Decoder) Key(key []byte) decode.Reason {
 	if d.key.least == 0 {
 		return "" // add fills the primary key
@@ -93,7 +93,7 @@ func (d *Decoder) Fields() []decode.Field {
 	return d.last.unknown
 }
 
-func (d *Decoder) refuse(reason decode.Reason, at int, got, want string) decode.Reason {
+func (d *Decoder) reject(reason decode.Reason, at int, got, want string) decode.Reason {
 	d.Fault.Got = got
 	return d.Stop(reason, -1, at, want)
 }
@@ -101,7 +101,7 @@ func (d *Decoder) refuse(reason decode.Reason, at int, got, want string) decode.
 // findRow finds the line with a record's values, and their names.
 func (d *Decoder) findRow(data []byte) (*layout, csvline.Line, decode.Reason) {
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		return nil, csvline.Line{}, d.refuse(decode.BadUTF8, 0, "text in UTF-16", "UTF-8: save or send it so")
+		return nil, csvline.Line{}, d.reject(decode.BadUTF8, 0, "text in UTF-16", "UTF-8: change the encoding")
 	}
 	first, found := csvline.From(data, len(data)-len(bytes.TrimPrefix(data, []byte(byteOrderMark))), d.separator)
 	if !found {
@@ -122,16 +122,16 @@ func (d *Decoder) findRow(data []byte) (*layout, csvline.Line, decode.Reason) {
 	case header && inOrder:
 		return nil, first, decode.NoRow
 	case header:
-		return nil, first, d.refuse(decode.BadSyntax, 0, "a header alone, in another order than records are read in",
-			"this order in csv.names: a header does not count for the records behind it")
+		return nil, first, d.reject(decode.BadSyntax, 0, "a header without a row, whose order differs from the configured one",
+			"this order in csv.names: a header does not apply to later records")
 	case len(d.Options.CSV.Names) == 0:
-		return nil, first, d.refuse(decode.BadSyntax, 0, "one line",
+		return nil, first, d.reject(decode.BadSyntax, 0, "one line",
 			"a header and a row in each record; if each line of a file is a record, list its names in csv.names")
 	}
 	return d.plain, first, ""
 }
 
-// fill gives the values of the record's last line to their columns.
+// fill assigns the values of the record's last line to their columns.
 func (d *Decoder) fill(l *layout, row csvline.Line) (reason decode.Reason) {
 	for row.Next() {
 		if reason != "" || row.Values > len(l.columns) {
@@ -146,25 +146,26 @@ func (d *Decoder) fill(l *layout, row csvline.Line) (reason decode.Reason) {
 	if cap(d.scratch) > scratchMax {
 		d.scratch = nil
 	}
-	return cmp.Or(d.checkShape(l, row), reason) // a wrong shape is the cause of wrong values
+	return cmp.Or(d.checkShape(l, row), reason) // a wrong shape explains wrong values, so it takes precedence
 }
 
-// checkShape refuses a line, read to its end, that does not fit a layout or is not the last one.
+// checkShape rejects a fully read line that does not fit the layout or is not the last one.
 func (d *Decoder) checkShape(l *layout, end csvline.Line) decode.Reason {
 	if end.Fault != "" {
-		return d.refuse(decode.BadSyntax, end.At, end.Fault, `quotes around a whole value, and "" for a quote within`+d.otherSeparator(end.Data))
+		return d.reject(decode.BadSyntax, end.At, end.Fault, `quotes around an entire value, and "" for a quote within`+d.otherSeparator(end.Data))
 	}
 	if more, found := csvline.From(end.Data, end.Rest, d.separator); found {
-		return d.refuse(decode.BadSyntax, more.Rest, "a second row", "one row in a record: send each line by itself, or set csv.header if the first has names")
+		return d.reject(decode.BadSyntax, more.Rest, "a second row", "one row per record: send each line separately, or set csv.header if the first has names")
 	}
 	if end.Values < l.least || end.Filled > len(l.columns) {
-		return d.refuse(decode.BadSyntax, 0, fmt.Sprintf("a line whose number of values is %d", end.Values),
+		return d.reject(decode.BadSyntax, 0, fmt.Sprintf("a line whose number of values is %d", end.Values),
 			fmt.Sprintf("%d%s", len(l.columns), cmp.Or(d.otherSeparator(end.Data), "; csv.names lists the values of records without a header")))
 	}
 	return ""
 }
 
-// otherSeparator gives advice if a usual separator is in the record more often than the one that is set.
+// otherSeparator suggests a common separator that occurs in the record more often than the
+// configured one.
 func (d *Decoder) otherSeparator(data []byte) string {
 	for _, other := range []string{",", ";", "\t", "|"} {
 		if bytes.Count(data, []byte(other)) > bytes.Count(data, []byte{d.separator}) {

@@ -28,7 +28,7 @@ func decoder(t testing.TB, table string, o decode.Options) *Decoder {
 
 const tea = "id=1 name=tea price=2.50"
 
-// The records of one case share a decoder, and come in any order: none may change another.
+// The records of one case share a decoder and come in any order: none may affect another.
 var cases = []struct {
 	options decode.Options
 	records map[string]string
@@ -53,7 +53,7 @@ var cases = []struct {
 		"1,tea,2,5":                     "!bad_syntax values is 4",
 		"1,tea,2\n2,milk,3":             "!bad_syntax a second row at byte 8",
 		`1,"tea,2`:                      "!bad_syntax not closed",
-		`1,"t"ea,2`:                     "!bad_syntax behind a closing quote",
+		`1,"t"ea,2`:                     "!bad_syntax after a closing quote",
 		"1,th\xe9,2":                    "!bad_utf8 column name",
 		"\xff\xfe1\x00":                 "!bad_utf8 UTF-16",
 		",tea,2":                        "!missing_value column id",
@@ -63,7 +63,7 @@ var cases = []struct {
 		"id,name,price\n1,tea,2.5":                      tea,
 		"\ufeffPRICE,x,name,id,\r\n\r\n2.5,7,tea,1\r\n": tea,
 		"id\n1":                                  "id=1",
-		"id,id\n1,2":                             "!bad_syntax twice",
+		"id,id\n1,2":                             "!bad_syntax duplicate name",
 		"id;name\n1;tea":                         "!bad_syntax csv.separator",
 		"id\n1\n2":                               "!bad_syntax second row",
 		"1,tea,2.5":                              "!bad_syntax list its names in csv.names",

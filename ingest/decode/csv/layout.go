@@ -1,6 +1,6 @@
 package csv
 
-// Which columns take which value of a line.
+// Mapping the values of a line to columns.
 
 import (
 	"bytes"
@@ -14,25 +14,25 @@ import (
 	"nyala/store/schema"
 )
 
-// namesMax bounds the names of a header.
+// namesMax bounds the number of names in a header.
 const namesMax = 4096
 
-// layout is the values of a line, by their names.
+// layout maps the values of a line to columns, by name.
 type layout struct {
 	names   []string
 	columns [][]int        // by value: the columns that take it
-	least   int            // values that a line must have
-	known   bool           // a column has one of the names
-	unknown []decode.Field // values that no column takes
+	least   int            // minimum number of values in a line
+	known   bool           // at least one name matches a column
+	unknown []decode.Field // values that map to no column
 }
 
-// nameOf is the name of a column's value. It is empty if the column takes none.
+// nameOf returns the name of a column's value, or "" if the column reads none.
 func nameOf(o decode.Options, column int) string {
-	o.Unread = nil // such a column still has its place in a line
+	o.Unread = nil // an unread column still has a position in the line
 	return strings.Join(o.Path(column), ".")
 }
 
-// newLayout finds the columns for names. Letter case counts only where names differ by nothing else.
+// newLayout maps names to columns. Case matters only between names that differ in nothing else.
 func newLayout(o *decode.Options, names []string) *layout {
 	l := &layout{names: names, columns: make([][]int, len(names)), least: len(names)}
 	for column := range o.Schema.Columns {
@@ -58,8 +58,8 @@ func newLayout(o *decode.Options, names []string) *layout {
 	return l
 }
 
-// settingsLayout is the layout of lines without a header. If it is the table's, a line may end
-// before the columns that were added later: its producer may be older than they are.
+// settingsLayout returns the layout of lines without a header. If it is derived from the table, a
+// line may omit the columns that were added later, because its producer may predate them.
 func settingsLayout(o *decode.Options) *layout {
 	if len(o.CSV.Names) > 0 {
 		return newLayout(o, o.CSV.Names)
@@ -78,8 +78,8 @@ func settingsLayout(o *decode.Options) *layout {
 	return l
 }
 
-// isHeader tells whether a line has nothing but the layout's names, and whether they are in order.
-// A single name may as well be a value.
+// isHeader reports whether a line has only the layout's names, and whether they are in order. A
+// single name could also be a value.
 func (l *layout) isHeader(first csvline.Line) (header, inOrder bool) {
 	inOrder = true
 	for first.Next() {
@@ -96,23 +96,23 @@ func (l *layout) isHeader(first csvline.Line) (header, inOrder bool) {
 	return first.Fault == "" && first.Filled >= max(2, l.least), inOrder
 }
 
-// headerLayout is the layout that a header gives. Most records have the header of the one before.
+// headerLayout returns a header's layout. Most records have the same header as the previous one.
 func (d *Decoder) headerLayout(header, end csvline.Line) (*layout, decode.Reason) {
 	text := header.Data[header.Rest:end.Rest]
 	switch {
 	case d.header != nil && string(text) == d.headerText:
 		return d.header, ""
 	case end.Filled > namesMax || len(text) > scratchMax:
-		return nil, d.refuse(decode.TooLarge, 0, fmt.Sprintf("a header of %d names in %d bytes", end.Filled, len(text)),
+		return nil, d.reject(decode.TooLarge, 0, fmt.Sprintf("a header of %d names in %d bytes", end.Filled, len(text)),
 			fmt.Sprintf("at most %d names in %d bytes", namesMax, scratchMax))
 	case !utf8.Valid(text):
-		return nil, d.refuse(decode.BadUTF8, 0, "a header in another encoding", "")
+		return nil, d.reject(decode.BadUTF8, 0, "a header in another encoding", "")
 	}
 	names, seen := make([]string, 0, end.Filled), map[string]bool{}
 	for header.Next() && header.Values <= end.Filled {
 		name := string(header.Name())
 		if name != "" && seen[name] {
-			return nil, d.refuse(decode.BadSyntax, header.At, "a header that has a name twice", "each name once")
+			return nil, d.reject(decode.BadSyntax, header.At, "a header with a duplicate name", "each name once")
 		}
 		names, seen[name] = append(names, name), true
 	}

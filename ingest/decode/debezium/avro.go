@@ -12,28 +12,28 @@ import (
 	"nyala/store/batch"
 )
 
-// Avro decodes the format debezium-avro. It passes a record twice, as JSON does.
+// Avro decodes the format debezium-avro. Like JSON, it makes two passes over a record.
 type Avro struct {
 	*decode.Row
-	plain  *avro.Decoder // has the Row, and reads all values
+	plain  *avro.Decoder // owns the Row, and reads all values
 	events events
 	plans  *decode.Plans[*avroPlan]
 	keys   *decode.Plans[*avro.Type]
 
-	// Of the record at hand. Value resets them.
+	// These describe the current record. Value resets them.
 	plan   *avroPlan
-	at     int // where its first field begins
+	at     int // where its first field starts
 	parts  [parts]avroValue
 	listed []decode.Field
 }
 
-// avroValue is where a value begins, behind the choice of a union. t is nil if there is none.
+// avroValue is where a value starts, after any union index. t is nil if the value is absent.
 type avroValue struct {
 	t  *avro.Type
 	at int
 }
 
-// avroPlan is what is compiled of one schema of values.
+// avroPlan is a compiled value schema.
 type avroPlan struct {
 	shape
 	root, record     *avro.Type // record is root, or its branch
@@ -42,15 +42,15 @@ type avroPlan struct {
 	fields           []decode.Field
 }
 
-// avroSide says how an upsert or a deletion is read.
+// avroSide describes how to read an upsert or a delete.
 type avroSide struct {
-	part     part       // of an envelope, that has the row
-	t        *avro.Type // of the row; nil: the schema has none
+	part     part       // the part of an envelope that has the row
+	t        *avro.Type // the row's type; nil: the schema has none
 	row      *avro.Plan
 	envelope *avro.Plan // nil: no column is read from it
 }
 
-// NewAvro makes a decoder. The error names what is wrong with the options.
+// NewAvro creates a decoder, or returns what is wrong with the options.
 func NewAvro(o decode.Options) (*Avro, error) {
 	plain, err := avro.New(forEvents(o))
 	if err != nil {
@@ -68,7 +68,7 @@ func NewAvro(o decode.Options) (*Avro, error) {
 	return d, nil
 }
 
-// recordOf is the type itself if it is a record, or the first record of a union, or nil.
+// recordOf returns t if it is a record, or the first record of a union, or nil.
 func recordOf(t *avro.Type) *avro.Type {
 	for _, t := range append([]*avro.Type{t}, t.Branches...) {
 		if t.Kind == avro.Record {
@@ -85,7 +85,7 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 	}
 	p := &avroPlan{root: root, record: recordOf(root)}
 	if p.record == nil {
-		return nil, errors.New("it is no record, as each event of Debezium is")
+		return nil, errors.New("it is not a record, but every Debezium event is")
 	}
 	var records [parts]*avro.Type
 	for _, f := range p.record.Fields {
@@ -103,7 +103,7 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 	return p, nil
 }
 
-// bind makes the plans for the row of type t, which an envelope has in before or after.
+// bind creates the plans for a row of type t, which an envelope has in before or after.
 func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
 	side := avroSide{part: in, t: t}
 	if t == nil && !d.Options.Corrected() {
@@ -157,7 +157,7 @@ func (d *Avro) Describe(data []byte, at int) string { return d.plain.Describe(da
 // Fields implements decode.FieldLister.
 func (d *Avro) Fields() []decode.Field { return d.listed }
 
-// outline checks a whole value, and finds its plan and its parts.
+// outline validates an entire value, and finds its plan and its parts.
 func (d *Avro) outline(value []byte) decode.Reason {
 	p, frame, reason := d.plans.For(value)
 	if reason == decode.BadSyntax && byteAt(value, 0) == '{' {
@@ -184,14 +184,14 @@ func (d *Avro) outline(value []byte) decode.Reason {
 		}
 	}
 	if at != len(value) {
-		return d.Stop(decode.BadSyntax, -1, at, "nothing behind the last field: was the record written with this schema?")
+		return d.Stop(decode.BadSyntax, -1, at, "nothing after the last field: was the record written with this schema?")
 	}
 	return ""
 }
 
 var wordTrue = []byte("true")
 
-// word is the text of a part that is a string or true, else nil.
+// word returns the text of a part that is a string or true, and otherwise nil.
 func (d *Avro) word(value []byte, p part) (text []byte) {
 	switch v := d.parts[p]; {
 	case v.t == nil:
@@ -240,7 +240,7 @@ func (d *Avro) readEnvelope(value []byte, deletion bool) (reason decode.Reason) 
 
 func (d *Avro) readKey(key []byte) decode.Reason { return d.plain.Key(key) }
 
-func (d *Avro) shapeAtHand() *shape { return &d.plan.shape }
+func (d *Avro) currentShape() *shape { return &d.plan.shape }
 
 func (d *Avro) eachOfBefore(value []byte, visit visitor) decode.Reason {
 	if row, found := d.rowAt(&d.plan.deletion); found {

@@ -10,10 +10,10 @@ import (
 	"nyala/store/schema"
 )
 
-// noteFormerKey encodes the key that an update's before has. It sets Moved if there is one, and
-// settleMoved takes that back if after has the same.
+// noteFormerKey encodes the key in an update's before. It sets Moved if there is one, and
+// settleMoved clears that if after has the same key.
 func (e *events) noteFormerKey(value []byte) {
-	if len(e.keyInRow) == 0 || e.history || !e.encoding.shapeAtHand().isEnvelope() {
+	if len(e.keyInRow) == 0 || e.history || !e.encoding.currentShape().isEnvelope() {
 		return
 	}
 	// A before that does not fit the key's columns was never a row.
@@ -25,7 +25,7 @@ func (e *events) noteFormerKey(value []byte) {
 	e.withheld = e.withheld[:0]
 }
 
-// settleMoved is called when after has been read.
+// settleMoved is called once after has been read.
 func (e *events) settleMoved(value []byte) {
 	if !e.row.Event.Moved {
 		return
@@ -33,17 +33,18 @@ func (e *events) settleMoved(value []byte) {
 	n := len(e.former)
 	e.former = e.appendKey(e.former)
 	e.row.Event.Moved = !bytes.Equal(e.former[:n], e.former[n:])
-	if cap(e.former) > roomMax {
+	if cap(e.former) > scratchMax {
 		e.former = nil
 	}
 	if e.row.Event.Moved && len(e.withheld) > 0 {
-		// A placeholder shows that the database does not send whole rows, so a blank is not a value.
+		// A placeholder shows that the database does not send complete rows, so a blank is not a
+		// value.
 		_, doubtful, _ := e.sentFields(value) // noteFormerKey has read before without an error
 		e.row.Event.Moved = len(doubtful) == 0
 	}
 }
 
-// appendKey appends the values that the record has in keyInRow.
+// appendKey appends the record's values of keyInRow.
 func (e *events) appendKey(dst []byte) []byte {
 	for _, column := range e.keyInRow {
 		if !e.lacks(column) {
@@ -53,8 +54,8 @@ func (e *events) appendKey(dst []byte) []byte {
 	return dst
 }
 
-// confirmKey replaces the columns of a delete that the database may not have sent by those of the
-// record's key. A column that the key lacks is left without a value.
+// confirmKey replaces the columns of a delete that the database may not have sent with those of the
+// record's key. A column that the key lacks is left unset.
 //
 // Without REPLICA IDENTITY FULL, PostgreSQL sends only its own primary key. Debezium fills the other
 // fields with null, a zero or the column's default. Such a value is real if the record's key has it
@@ -74,8 +75,8 @@ func (e *events) confirmKey(value, key []byte) decode.Reason {
 	return e.takeFromKey(key, doubtful)
 }
 
-// sentFields lists the fields of before that the database has surely sent, and the columns of
-// keyInRow that have none of them.
+// sentFields lists the fields of before that the database certainly sent, and the columns of
+// keyInRow that are not among them.
 func (e *events) sentFields(value []byte) (sent [][]byte, doubtful []int, reason decode.Reason) {
 	reason = e.encoding.eachOfBefore(value, func(name, value []byte, preset bool) {
 		if !preset && !isBlank(value) && !isAdded(string(name)) {
@@ -89,7 +90,7 @@ func (e *events) sentFields(value []byte) (sent [][]byte, doubtful []int, reason
 	return sent, doubtful, reason
 }
 
-// takeFromKey reads some of the key's columns from the record's key, and leaves the others.
+// takeFromKey reads the given key columns from the record's key, and leaves the others unchanged.
 func (e *events) takeFromKey(key []byte, columns []int) decode.Reason {
 	values := make([]schema.Value, len(e.key))
 	for i, column := range e.key {
@@ -109,8 +110,8 @@ func (e *events) takeFromKey(key []byte, columns []int) decode.Reason {
 	return ""
 }
 
-// isBlank reports whether a value of JSON may be what Debezium writes in place of one that it did
-// not get: null, false, or the zero of a number, text, time or interval.
+// isBlank reports whether a JSON value may be Debezium's substitute for one that it did not
+// receive: null, false, or the zero value of a number, text, time or interval.
 func isBlank(value []byte) bool {
 	if bytes.ContainsAny(value[:1], "nf{[") {
 		return true
@@ -123,7 +124,7 @@ func isBlank(value []byte) bool {
 	}
 }
 
-// positionFields are the fields of an event's source that differ from one event of a row to the next.
+// positionFields are the fields of an event's source that differ between events of the same row.
 var positionFields = []string{"ts_ms", "ts_us", "ts_ns", "lsn", "change_lsn", "commit_lsn", "scn", "pos", "gtid", "txId", "sequence"}
 
 // takesPosition reports whether a column takes the position or the time of the event itself.

@@ -74,7 +74,7 @@ func outcome(f decode.Format, r decode.Record) string {
 	return text
 }
 
-// expect compares what becomes of records. A wanted row that ends with ... is the beginning of one.
+// expect compares the outcomes of records. A wanted row that ends with ... is a prefix.
 func expect(t *testing.T, name string, f decode.Format, records []decode.Record, want ...string) {
 	t.Helper()
 	if len(records) != len(want) {
@@ -178,7 +178,7 @@ func TestKeysOfLogicalTypes(t *testing.T) {
 	}
 }
 
-func TestNoticesAreNoRows(t *testing.T) {
+func TestNoticesAreNotRows(t *testing.T) {
 	for _, form := range forms[:3] {
 		f := newFormat(t, form, "id string key", decode.Options{RefuseUnknownFields: true, Evolve: true})
 		topics := captured().Topics

@@ -1,6 +1,6 @@
 package debezium
 
-// What an event does to the table, whatever its encoding is.
+// The effect of an event on the table, independent of its encoding.
 
 import (
 	"fmt"
@@ -11,41 +11,42 @@ import (
 	"nyala/store/schema"
 )
 
-// encoding reads the parts of the record at hand into columns. For a deletion it reads those of
-// ofDeletion only: the others hold zeros and nulls that need not fit the table.
+// encoding reads the parts of the current record into columns. For a delete it reads only the
+// columns in ofDeletion: the others hold zeros and nulls that need not fit the table.
 type encoding interface {
-	// readRow reads after, or before for a deletion, or a flattened row. found is false if that is
-	// no record.
+	// readRow reads after, or before for a delete, or a flattened row. found is false if that is
+	// not a record.
 	readRow(value []byte, deletion bool) (found bool, reason decode.Reason)
-	// readEnvelope reads the columns that the envelope has, and that readRow has not found.
+	// readEnvelope reads the columns that are in the envelope and that readRow did not find.
 	readEnvelope(value []byte, deletion bool) decode.Reason
 	// readKey reads a record's key.
 	readKey(key []byte) decode.Reason
 
-	shapeAtHand() *shape
-	// eachOfBefore visits the fields of the row that a deletion reads, if there is one.
+	currentShape() *shape
+	// eachOfBefore visits the fields of the row that a delete reads, if there is one.
 	eachOfBefore(value []byte, visit visitor) decode.Reason
 	// eachOfKey visits the fields of a key, if it is a record.
 	eachOfKey(key []byte, visit visitor) decode.Reason
 }
 
-// visitor gets a field with its value as JSON, and may keep both. preset reports whether the value
-// may be the default of the field's schema.
+// visitor receives a field's name and its value as JSON, and may retain both. preset is true if the
+// value may be the default of the field's schema.
 type visitor func(name, value []byte, preset bool)
 
-// events makes rows of events.
+// events converts events to rows.
 type events struct {
 	row      *decode.Row
 	encoding encoding
 	key      []int // the primary key's columns that come from the record
-	// of key: the columns that are fields of the row, and those that name the source table
+	// subsets of key: the columns that are fields of the row, and those that name the source table
 	keyInRow, keyOrigin []int
-	// the columns that a deletion or a truncation reads: key and decode.Event.Origin, or all in a history
+	// the columns that a delete or truncation reads: key and decode.Event.Origin, or all in a
+	// history
 	ofDeletion []int
 	history    bool // each event is inserted as a row
 	byPosition bool // the primary key has the position or the time of the event
 
-	withheld []int  // columns for which the record at hand has the placeholder
+	withheld []int  // columns for which the current record has the placeholder
 	former   []byte // the encoded key of an update's before
 }
 
@@ -72,10 +73,10 @@ func newEvents(row *decode.Row, e encoding) events {
 	return out
 }
 
-// oldKeyHeader is on the insert that follows the delete when a row's key changes.
+// oldKeyHeader marks the insert that follows the delete when a row's key changes.
 const oldKeyHeader = "__debezium.oldkey"
 
-// change fills the row of an event whose op is given.
+// change fills the row of an event with the given op.
 func (e *events) change(value, op []byte) (batch.Op, decode.Reason) {
 	e.withheld = e.withheld[:0]
 	switch kind := string(op); {
@@ -103,7 +104,7 @@ func (e *events) change(value, op []byte) (batch.Op, decode.Reason) {
 
 var opDelete, opUpdate = []byte("d"), []byte("u")
 
-// flatOp is the op of a flattened row, from its fields __deleted and __op, which it may lack.
+// flatOp derives the op of a flattened row from its optional fields __deleted and __op.
 func (e *events) flatOp(deleted, op []byte) []byte {
 	if len(op) == 0 {
 		op = e.row.Record.Header("__op")
@@ -123,12 +124,12 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 		return reason
 	}
 	if !found {
-		e.row.Fault.Got = "an event whose after is no record"
+		e.row.Fault.Got = "an event whose after is not a record"
 		return e.row.Stop(decode.Envelope, -1, 0, "the row's fields in after; for MongoDB add the transform ExtractNewDocumentState")
 	}
 	e.settleMoved(value)
 	for _, column := range e.withheld {
-		// The value is in the row of the old key, which is deleted, and may be in another tablet.
+		// The value is in the old key's row, which is deleted and may be in another tablet.
 		moved := created || e.row.Event.Moved || e.row.Record.Header(oldKeyHeader) != nil
 		if moved && !e.history || slices.Contains(e.key, column) {
 			e.row.Fault.Got = unavailable + " for a key, or in a row whose key is new"
@@ -142,7 +143,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 	return e.requireDeletes()
 }
 
-// withhold tells whether a column's value is the placeholder, and notes it.
+// withhold reports whether a column's value is the placeholder, and records the column if so.
 func (e *events) withhold(column int, value []byte) bool {
 	if !isUnavailable(value) && !(e.row.Options.Corrected() && isOtherUnavailable(value)) {
 		return false
@@ -179,10 +180,10 @@ func (e *events) delete(value []byte) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	return e.wholeKey("a delete without this column", "the whole primary key: use the source's key, or set REPLICA IDENTITY FULL for the source's table")
+	return e.requireFullKey("a delete without this column", "the complete primary key: use the source's key, or set REPLICA IDENTITY FULL for the source's table")
 }
 
-// rereadKey replaces the key's columns by what the record's key has.
+// rereadKey replaces the key columns with the values in the record's key.
 func (e *events) rereadKey(key []byte) decode.Reason {
 	e.row.ClearColumns(e.key)
 	reason := e.encoding.readKey(key)
@@ -192,9 +193,9 @@ func (e *events) rereadKey(key []byte) decode.Reason {
 	return reason
 }
 
-// doubtful tells whether the database may not have sent a column of a deleted row. Debezium writes
-// 1970 for such a time if it cannot be null. Tables with ranges often have one in their key.
-// From decode.ThirdRules on, confirmKey decides.
+// doubtful reports whether the database may not have sent a column of a deleted row. Debezium
+// writes 1970 for such a time if it cannot be null, and tables with ranges often have one in their
+// key. Since decode.ThirdRules, confirmKey decides instead.
 func (e *events) doubtful(column int) bool {
 	if e.lacks(column) {
 		return true
@@ -209,7 +210,7 @@ func (e *events) doubtful(column int) bool {
 
 func (e *events) lacks(column int) bool { return e.row.Columns[column].Rows() == e.row.Above }
 
-// tombstone fills the key of the row that a record without a value deletes.
+// tombstone fills the key of the row that a tombstone deletes.
 func (e *events) tombstone(key []byte) decode.Reason {
 	if e.history {
 		return decode.NoRow
@@ -230,10 +231,10 @@ func (e *events) tombstone(key []byte) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	return e.wholeKey("a tombstone whose key lacks this column", "the whole primary key: use the source's key, or add the column to Debezium's message.key.columns")
+	return e.requireFullKey("a tombstone whose key lacks this column", "the complete primary key: use the source's key, or add the column to Debezium's message.key.columns")
 }
 
-func (e *events) wholeKey(got, want string) decode.Reason {
+func (e *events) requireFullKey(got, want string) decode.Reason {
 	if i := slices.IndexFunc(e.key, e.lacks); i >= 0 {
 		e.row.Fault.Got = got
 		return e.row.Stop(decode.BadKey, e.key[i], 0, want)

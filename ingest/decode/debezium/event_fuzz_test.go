@@ -15,18 +15,18 @@ const fuzzTable = usualTable + "; v json null; price decimal(12,2) null; at time
 
 var fuzzOptions = decode.Options{Fields: map[string]string{"x": "place.x", "kind": "op"}, TimestampUnit: decode.Microseconds}
 
-// bounded decodes a record within the bound of memory. Parsing the schema in a record counts.
+// bounded decodes a record and checks its allocations, including those for parsing its schema.
 func bounded(t *testing.T, f decode.Format, r decode.Record) {
 	t.Helper()
 	decodetest.Bounded(t, len(r.Key)+len(r.Value), 512<<10, func() {
 		if d, ok := f.(*JSON); ok {
 			d.schemas = connectSchemas{}
 		}
-		_, _ = decode.Decode(f, &r, batch.NewBuilder(f.AsRow().Options.Schema.Columns, 1)) // any outcome is right
+		_, _ = decode.Decode(f, &r, batch.NewBuilder(f.AsRow().Options.Schema.Columns, 1)) // any outcome is acceptable
 	})
 }
 
-// FuzzEvents also checks that what becomes of a record does not depend on the records before it.
+// FuzzEvents also checks that a record's outcome does not depend on earlier records.
 func FuzzEvents(f *testing.F) {
 	for _, form := range forms {
 		for _, r := range append(records(form, "kinds")[:4:4], records(form, "toast")[1]) {
@@ -54,12 +54,12 @@ func FuzzEvents(f *testing.F) {
 			t.Fatalf("got %s, and from a new decoder %s", got, want)
 		}
 		if got[0] != '!' && len(value) > 0 && !json.Valid(value[beginning(value):]) {
-			t.Fatalf("got %s of a value that is no JSON", got)
+			t.Fatalf("got %s from a value that is not JSON", got)
 		}
 	})
 }
 
-// TestMemoryOfLargeRecords has what grows most, at sizes that a fuzzer does not reach.
+// TestMemoryOfLargeRecords uses the inputs that expand most, at sizes that a fuzzer does not reach.
 func TestMemoryOfLargeRecords(t *testing.T) {
 	const n = 30_000
 	var fields strings.Builder

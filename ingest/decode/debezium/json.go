@@ -1,6 +1,6 @@
 package debezium
 
-// Events in JSON, with or without schemas: finds the parts of a record.
+// Events in JSON, with or without schemas: locating the parts of a record.
 
 import (
 	"bytes"
@@ -13,36 +13,36 @@ import (
 
 // JSON decodes the format debezium-json.
 //
-// It passes a record twice. The first pass checks the syntax and finds the parts, because op stands
-// behind the row whose meaning it decides. The second reads the columns.
+// It makes two passes over a record. The first validates the syntax and locates the parts, because
+// op comes after the row whose meaning it determines. The second reads the columns.
 type JSON struct {
 	*decode.Row
-	plain   *json.Decoder // has the Row; it reads bare keys, and lists fields that have no schema
+	plain   *json.Decoder // owns the Row; reads bare keys, and lists fields that have no schema
 	events  events
 	schemas connectSchemas
-	all     trees // of an upsert
-	keyOnly trees // of a deletion
+	all     trees // for an upsert
+	keyOnly trees // for a delete
 
 	isEventTime []bool // by column: it takes one of envelopeTimes
 
-	// Of the record at hand. Value resets them.
+	// These describe the current record. Value resets them.
 	event   document
-	inRow   []bool // by column: the row has its field, so the envelope's does not count
-	unknown bool   // the row has a field that no column takes
+	inRow   []bool // by column: the row has its field, so the envelope's is ignored
+	unknown bool   // the row has a field that maps to no column
 	listed  []decode.Field
 
-	text, binary, nested []byte // room for one value: without escapes, without base64, as JSON
+	text, binary, nested []byte // buffers for one value: unescaped, base64-decoded, and as JSON
 }
 
-// roomMax bounds each buffer that a decoder keeps between records. Each partition has a decoder.
-const roomMax = 64 << 10
+// scratchMax bounds each buffer that a decoder keeps between records. Each partition has a decoder.
+const scratchMax = 64 << 10
 
-// span is a part of a record's value or key. The zero value is an absent one.
+// span is a part of a record's value or key. The zero value means absent.
 type span struct{ at, end int }
 
 func (s span) of(text []byte) []byte { return text[s.at:s.end] }
 
-// document is a value or key, without the wrapping of schema and payload.
+// document is a value or key, without the schema and payload wrapper.
 type document struct {
 	span
 	shape
@@ -50,7 +50,7 @@ type document struct {
 	schema *connectType
 }
 
-// NewJSON makes a decoder. The error names everything that is wrong with the options.
+// NewJSON creates a decoder. The error lists everything that is wrong with the options.
 func NewJSON(o decode.Options) (*JSON, error) {
 	plain, err := json.New(forEvents(o))
 	if err != nil {
@@ -71,7 +71,7 @@ func NewJSON(o decode.Options) (*JSON, error) {
 
 // Value implements decode.Format.
 func (d *JSON) Value(value []byte) (batch.Op, decode.Reason) {
-	defer d.dropLargeRoom()
+	defer d.dropLargeScratch()
 	d.listed, d.unknown = nil, false
 	clear(d.inRow)
 	e := &d.event
@@ -93,7 +93,7 @@ func (d *JSON) Value(value []byte) (batch.Op, decode.Reason) {
 
 // Key implements decode.Format.
 func (d *JSON) Key(key []byte) decode.Reason {
-	defer d.dropLargeRoom()
+	defer d.dropLargeScratch()
 	d.listed = nil
 	return d.events.tombstone(key)
 }
@@ -104,13 +104,13 @@ func (d *JSON) Describe(text []byte, at int) string { return d.plain.Describe(te
 // Fields implements decode.FieldLister. It needs Options.Evolve.
 func (d *JSON) Fields() []decode.Field { return d.listed }
 
-func (d *JSON) dropLargeRoom() {
-	if max(cap(d.text), cap(d.binary), cap(d.nested)) > roomMax {
+func (d *JSON) dropLargeScratch() {
+	if max(cap(d.text), cap(d.binary), cap(d.nested)) > scratchMax {
 		d.text, d.binary, d.nested = nil, nil, nil
 	}
 }
 
-// beginning is the position behind a schema registry's header, a byte-order mark and white space.
+// beginning returns the position after any schema registry header, byte-order mark and whitespace.
 func beginning(text []byte) int {
 	const headerBytes, byteOrderMark = 5, "\xef\xbb\xbf"
 	if byteAt(text, headerBytes) == '{' && text[0] == 0 {
@@ -119,11 +119,11 @@ func beginning(text []byte) int {
 	return decode.Space(text, len(text)-len(bytes.TrimPrefix(text, []byte(byteOrderMark))))
 }
 
-// open checks a whole value or key, and finds its parts and its schema.
+// open validates an entire value or key, and finds its parts and its schema.
 func (d *JSON) open(text []byte, doc *document) decode.Reason {
 	at := beginning(text)
 	if len(text) > 0 && text[0] == 0 && at == 0 {
-		d.Fault.Got = fmt.Sprintf("%d bytes that begin with a zero, as Avro of a schema registry does", len(text))
+		d.Fault.Got = fmt.Sprintf("%d bytes that start with a zero, like Avro with a schema id", len(text))
 		return d.Stop(decode.BadSyntax, -1, 0, "JSON, or the format debezium-avro")
 	}
 	if byteAt(text, at) != '{' {
@@ -134,7 +134,7 @@ func (d *JSON) open(text []byte, doc *document) decode.Reason {
 		return reason
 	}
 	if end := decode.Space(text, doc.end); end < len(text) {
-		return d.Stop(decode.BadSyntax, -1, end, "nothing behind the object")
+		return d.Stop(decode.BadSyntax, -1, end, "nothing after the object")
 	}
 	schema := doc.parts[wrappedSchema]
 	if doc.fields != 2 || !doc.has[wrappedPayload] || !doc.nested[wrappedSchema] && string(schema.of(text)) != "null" {
@@ -152,7 +152,8 @@ func (d *JSON) open(text []byte, doc *document) decode.Reason {
 	return ""
 }
 
-// outline finds the parts of the object at a byte, and those of its payload unless that is nil.
+// outline locates the parts of the object at an offset, and those of its payload unless payload is
+// nil.
 func (d *JSON) outline(text []byte, at int, doc, payload *document) decode.Reason {
 	*doc = document{}
 	c := enter(text, at)
@@ -179,7 +180,7 @@ func (d *JSON) outline(text []byte, at int, doc, payload *document) decode.Reaso
 	return ""
 }
 
-// rowAt finds the row that an upsert or a deletion reads.
+// rowAt finds the row that an upsert or a delete reads.
 func (d *JSON) rowAt(deletion bool) (at int, t *connectType, found bool) {
 	if !d.event.isEnvelope() {
 		return d.event.at, d.event.schema, true
@@ -238,7 +239,7 @@ func (d *JSON) readKey(key []byte) decode.Reason {
 	return ""
 }
 
-func (d *JSON) shapeAtHand() *shape { return &d.event.shape }
+func (d *JSON) currentShape() *shape { return &d.event.shape }
 
 func (d *JSON) eachOfBefore(value []byte, visit visitor) decode.Reason {
 	at, t, found := d.rowAt(true)
@@ -254,7 +255,7 @@ func (d *JSON) eachOfKey(key []byte, visit visitor) decode.Reason {
 	return ""
 }
 
-// eachOfTextKey visits the fields of a key that is an object of JSON, with or without its schema.
+// eachOfTextKey visits the fields of a key that is a JSON object, with or without its schema.
 func eachOfTextKey(key []byte, visit visitor) {
 	at := beginning(key)
 	if _, fault := decode.SkipValue(key, at, 0); byteAt(key, at) != '{' || fault != "" {

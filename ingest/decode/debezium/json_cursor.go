@@ -1,6 +1,6 @@
 package debezium
 
-// Steps through the members of a JSON object or array.
+// A cursor over the members of a JSON object or array.
 
 import (
 	"bytes"
@@ -8,24 +8,24 @@ import (
 	"nyala/ingest/decode"
 )
 
-// cursor is at one member of an object or array. It checks all that it passes.
+// cursor points to one member of an object or array. It validates everything that it passes.
 type cursor struct {
 	text   []byte
 	closer byte
-	name   []byte // of the member, without escapes; empty in an array
-	at     int    // where the member's value begins; 0 before the first
-	// behind that value, and at last behind the closer; 0: not known yet. A caller that has read
-	// the value sets it, which spares a second pass.
+	name   []byte // the member's unescaped name; empty in an array
+	at     int    // where the member's value starts; 0 before the first
+	// the position after that value, and finally after the closer; 0: not known yet. A caller that
+	// has read the value sets it, to save a second pass.
 	end   int
-	fault decode.Reason // why next has stopped early, at at
+	fault decode.Reason // why next stopped early, at position at
 }
 
-// enter puts a cursor before the first member of the object or array at i.
+// enter returns a cursor before the first member of the object or array at i.
 func enter(text []byte, i int) cursor {
-	return cursor{text: text, closer: text[i] + 2, end: i + 1} // } and ] are two behind { and [
+	return cursor{text: text, closer: text[i] + 2, end: i + 1} // in ASCII, } is { plus 2, and ] is [ plus 2
 }
 
-// value is the text of the member's value; nil after a fault.
+// value returns the text of the member's value, or nil after an error.
 func (c *cursor) value() []byte {
 	if c.end == 0 && c.fault == "" {
 		c.end, c.fault = decode.SkipValue(c.text, c.at, 1)
@@ -36,7 +36,7 @@ func (c *cursor) value() []byte {
 	return c.text[c.at:c.end]
 }
 
-// next goes to the next member, if there is one.
+// next advances to the next member, if there is one.
 func (c *cursor) next() bool {
 	if c.value() == nil {
 		return false
@@ -53,8 +53,8 @@ func (c *cursor) next() bool {
 		i = decode.Space(c.text, i+1)
 	}
 	if c.closer == '}' {
-		var room []byte
-		name, end, fault := stringAt(c.text, i, &room)
+		var buf []byte
+		name, end, fault := stringAt(c.text, i, &buf)
 		if fault != "" {
 			return c.stop(i, fault)
 		}
@@ -72,10 +72,10 @@ func (c *cursor) stop(at int, fault decode.Reason) bool {
 	return false
 }
 
-// first is the byte with which the member's value begins.
+// first returns the first byte of the member's value.
 func (c *cursor) first() byte { return byteAt(c.text, c.at) }
 
-// byteAt is 0 behind the end.
+// byteAt returns text[i], or 0 past the end.
 func byteAt(text []byte, i int) byte {
 	if i < len(text) {
 		return text[i]
@@ -83,8 +83,8 @@ func byteAt(text []byte, i int) byte {
 	return 0
 }
 
-// stringAt is the content of the string at i. If that has escapes, it is written to room.
-func stringAt(text []byte, i int, room *[]byte) (content []byte, end int, fault decode.Reason) {
+// stringAt returns the content of the string at i. If it has escapes, it is unescaped into buf.
+func stringAt(text []byte, i int, buf *[]byte) (content []byte, end int, fault decode.Reason) {
 	if byteAt(text, i) != '"' {
 		return nil, 0, decode.BadSyntax
 	}
@@ -92,20 +92,20 @@ func stringAt(text []byte, i int, room *[]byte) (content []byte, end int, fault 
 	if fault != "" || !escaped {
 		return raw, end, fault
 	}
-	if cap(*room) < len(raw) {
-		*room = make([]byte, 0, len(raw))
+	if cap(*buf) < len(raw) {
+		*buf = make([]byte, 0, len(raw))
 	}
-	content, ok := decode.AppendUnescaped((*room)[:0], raw)
+	content, ok := decode.AppendUnescaped((*buf)[:0], raw)
 	if !ok {
 		return nil, 0, decode.BadUTF8
 	}
 	return content, end, ""
 }
 
-// word is the content of a string, or the text of another value. It is empty for null.
+// word returns the content of a string, or the text of another value. It is empty for null.
 func word(value []byte) []byte {
-	var room []byte
-	if content, _, fault := stringAt(value, 0, &room); fault == "" {
+	var buf []byte
+	if content, _, fault := stringAt(value, 0, &buf); fault == "" {
 		return content
 	}
 	return bytes.TrimPrefix(value, []byte("null"))

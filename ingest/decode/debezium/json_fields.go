@@ -1,6 +1,6 @@
 package debezium
 
-// The way from the fields of a JSON object to their columns.
+// Mapping the fields of a JSON object to columns.
 
 import (
 	"bytes"
@@ -13,8 +13,8 @@ import (
 // tree is a field that leads to columns, or the object that has such fields.
 type tree struct {
 	path     []string
-	columns  []int // that take the field's value
-	below    []int // those, and the columns of all fields within
+	columns  []int // the columns that take the field's value
+	below    []int // columns, plus those of all nested fields
 	children map[string]*tree
 }
 
@@ -44,16 +44,16 @@ func (t *tree) add(path []string, column int) {
 	t.columns, t.below = append(t.columns, column), append(t.below, column)
 }
 
-// reading is what is wanted of an object.
+// reading is the mode in which an object is read.
 type reading uint8
 
 const (
-	allOfRow   reading = iota // a field that no column takes is unknown
-	someOfRow                 // other fields do not matter
-	ofEnvelope                // the same, and columns that the row has stay as they are
+	allOfRow   reading = iota // a field that maps to no column is unknown
+	someOfRow                 // other fields are ignored
+	ofEnvelope                // the same, and columns that the row has filled are kept
 )
 
-// object reads the object at a byte, which is valid JSON, into the columns of wanted.
+// object reads the valid JSON object at an offset into the columns of wanted.
 func (d *JSON) object(text []byte, at int, t *connectType, wanted *tree, how reading) (reason decode.Reason) {
 	for c := enter(text, at); reason == "" && c.next(); {
 		if field := wanted.children[string(c.name)]; field != nil {
@@ -69,7 +69,7 @@ func (d *JSON) object(text []byte, at int, t *connectType, wanted *tree, how rea
 	return reason
 }
 
-// field reads the member at the cursor. If a field comes twice, the last one counts.
+// field reads the member at the cursor. If a field is repeated, the last value wins.
 func (d *JSON) field(c *cursor, t *connectType, wanted *tree, how reading) decode.Reason {
 	for i, column := range wanted.below {
 		if how != ofEnvelope {
@@ -98,10 +98,10 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *tree, how reading) decod
 	case wanted.children == nil:
 		return ""
 	case how == allOfRow && len(wanted.columns) > 0:
-		how = someOfRow // a column has all its fields
+		how = someOfRow // a column holds all its fields
 	}
 	if c.first() != '{' {
-		return d.Stop(decode.BadType, wanted.below[len(wanted.below)-1], c.at, "an object on the way to it; a column of type json takes the source's JSON whole")
+		return d.Stop(decode.BadType, wanted.below[len(wanted.below)-1], c.at, "an object on the path to it; a column of type json takes all of the source's JSON")
 	}
 	if isUnavailable(c.value()) {
 		for _, column := range wanted.below {

@@ -12,35 +12,35 @@ import (
 	"nyala/store/schema"
 )
 
-// connectType is a schema of Kafka Connect, or a part of one. nil is the type of a value without a
+// connectType is a Kafka Connect schema, or a part of one. nil is the type of a value without a
 // schema.
 type connectType struct {
-	field    string      // its name in the struct around it
+	field    string      // its name in the enclosing struct
 	kind     schema.Kind // JSON for a struct, an array and a map
 	optional bool
 	preset   string // its default, as JSON
 	logical  decode.Logical
-	fields   []*connectType // of a struct
+	fields   []*connectType // for a struct
 	byName   map[string]*connectType
-	items    *connectType   // of an array, or the values of a map
+	items    *connectType   // for an array, or the values of a map
 	listed   []decode.Field // rowFields sets it once
 }
 
-// connectKinds gives small integers int32, as Avro does: only that can be widened later.
+// connectKinds maps small integers to int32, as Avro does, because only that can be widened later.
 var connectKinds = map[string]schema.Kind{
 	"boolean": schema.Bool, "int8": schema.Int32, "int16": schema.Int32, "int32": schema.Int32, "int64": schema.Int64,
 	"float": schema.Float32, "double": schema.Float64, "string": schema.String, "bytes": schema.Binary,
 	"struct": schema.JSON, "array": schema.JSON, "map": schema.JSON,
 }
 
-// Bounds of schemas. PostgreSQL's widest table needs about 600 KB.
+// Bounds on schemas. PostgreSQL's widest table needs about 600 KB.
 const (
-	schemaBytesMax = 1 << 20 // of one, and of all that a decoder keeps
+	schemaBytesMax = 1 << 20 // for one schema, and for a decoder's entire cache
 	schemaDepthMax = 32
-	schemasMax     = 16 // that a decoder keeps
+	schemasMax     = 16 // in a decoder's cache
 )
 
-// member is the type of a struct's field, or of any member of an array or map.
+// member returns the type of a struct's field, or of any member of an array or map.
 func (t *connectType) member(name []byte) *connectType {
 	switch {
 	case t == nil:
@@ -73,7 +73,7 @@ func (t *connectType) list() []decode.Field {
 // parseType reads a schema that is valid JSON.
 func parseType(text []byte, depth int) (t *connectType, err error) {
 	if text[0] != '{' || depth > schemaDepthMax {
-		return nil, fmt.Errorf("a schema that is no object, or has more than %d levels", schemaDepthMax)
+		return nil, fmt.Errorf("a schema that is not an object, or has more than %d levels", schemaDepthMax)
 	}
 	t = &connectType{}
 	var name []byte
@@ -128,11 +128,11 @@ func (t *connectType) parseFields(text []byte, depth int) error {
 	return nil
 }
 
-// connectSchemas keeps the last schemas by their text. The schema is most of a record, and a
-// comparison passes it much faster than a parser.
+// connectSchemas caches recent schemas by their text. The schema is most of a record, and comparing
+// it is much faster than parsing it.
 type connectSchemas struct {
-	known []knownSchema // the oldest first
-	bytes int           // of their texts
+	known []knownSchema // oldest first
+	bytes int           // total size of their texts
 }
 
 type knownSchema struct {
@@ -140,7 +140,7 @@ type knownSchema struct {
 	root *connectType
 }
 
-// find returns the schema with which text begins, or nil.
+// find returns the cached schema that text starts with, or nil.
 func (s *connectSchemas) find(text []byte) *knownSchema {
 	for i := len(s.known) - 1; i >= 0; i-- {
 		if bytes.HasPrefix(text, s.known[i].text) {

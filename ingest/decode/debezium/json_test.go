@@ -8,7 +8,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-// one is a record. An empty text stands for none.
+// one returns a single record. An empty text means absent.
 func one(key, value string, headers ...decode.Header) []decode.Record {
 	return []decode.Record{{Key: append([]byte(nil), key...), Value: append([]byte(nil), value...), Headers: headers}}
 }

@@ -1,6 +1,6 @@
 package debezium
 
-// What columns take of the values that Kafka Connect writes in JSON.
+// Converting Kafka Connect's JSON values to column types.
 
 import (
 	"encoding/base64"
@@ -11,12 +11,11 @@ import (
 	"nyala/store/schema"
 )
 
-// What to set where a value does not say what it means without its schema.
+// Advice for values that are ambiguous without their schema.
 const (
 	wantNumber = "a number: this text may be a decimal in base64, whose scale is unknown. " +
 		"Set schemas.enable=true for Kafka Connect's converters, or their decimal.format=NUMERIC with Debezium's decimal.handling.mode=precise"
-	wantUnit = "a timestamp whose unit is known: set schemas.enable=true for Kafka Connect's converters, " +
-		"or give the column a unit in fields: ms if the source has up to 3 places, us up to 6, else ns"
+	wantUnit = "a timestamp whose unit is known: set schemas.enable=true for Kafka Connect's converters, or give the column a unit in fields: ms if the source has up to 3 fractional digits, us up to 6, else ns"
 )
 
 // cell appends a value, which is valid JSON. It appends nothing for null and for the placeholder.
@@ -53,7 +52,7 @@ func (d *JSON) textCell(column int, text []byte, t *connectType) decode.Reason {
 	return d.LogicalBytes(column, t.logical, d.binary)
 }
 
-// untypedText takes the column's type for the source's.
+// untypedText assumes that the source has the column's type.
 func (d *JSON) untypedText(column int, text []byte) decode.Reason {
 	switch d.Columns[column].Type.Kind {
 	case schema.JSON:
@@ -66,7 +65,7 @@ func (d *JSON) untypedText(column int, text []byte) decode.Reason {
 			return d.Bytes(column, d.binary)
 		}
 	case schema.Decimal, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64:
-		// Digits may be base64, too: "1234" is how -26588.24 is written.
+		// Digits may also be base64: "1234" encodes -26588.24.
 		if len(text) > 0 && string(text) != "Infinity" && d.fromBase64(text) {
 			return d.Refuse(decode.BadType, wantNumber)
 		}
@@ -105,7 +104,7 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 		if v, whole := decode.ParseWhole(number); whole {
 			return d.LogicalInt(column, logical, v)
 		}
-		return d.Refuse(decode.BadType, "a time as a whole number")
+		return d.Refuse(decode.BadType, "a time as an integer")
 	}
 	if c.Type.Kind == schema.JSON {
 		return d.BareText(column, number)
@@ -113,8 +112,8 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 	return d.Number(column, number)
 }
 
-// untypedTime appends a time that is a number without a schema. In a row it has no zone, because
-// Debezium writes times with a zone as text. The envelope's own times are instants.
+// untypedTime appends a numeric time that has no schema. In a row it has no zone, because Debezium
+// writes zoned times as text. The envelope's own times are instants.
 func (d *JSON) untypedTime(column int, v int64, unit decode.Unit) decode.Reason {
 	if d.isEventTime[column] {
 		return d.Instant(column, v, unit)
@@ -133,15 +132,16 @@ func (d *JSON) nestedCell(column int, value []byte, t *connectType) decode.Reaso
 	if t == nil || !isJSON {
 		return d.JSON(column, value)
 	}
-	d.nested = slices.Grow(d.nested[:0], (growthMax+1)*len(value)) // growing by steps would allocate five times its size
-	if !d.writeNested(value, t, growthMax*(len(d.Record.Key)+len(d.Record.Value))+roomMax-d.Expanded) {
+	d.nested = slices.Grow(d.nested[:0], (growthMax+1)*len(value)) // growing incrementally would allocate five times its size
+	if !d.writeNested(value, t, growthMax*(len(d.Record.Key)+len(d.Record.Value))+scratchMax-d.Expanded) {
 		return d.Refuse(decode.TooLarge, "a value that grows less when its decimals and times are written out")
 	}
 	d.Expanded += len(d.nested)
 	return d.JSON(column, d.nested)
 }
 
-// growthMax bounds the text of nested values, in sizes of their record. An array of dates doubles.
+// growthMax bounds the text of nested values, as a multiple of the record's size. An array of dates
+// doubles.
 const growthMax = 3
 
 // variableDecimal reads {"scale": 2, "value": "AJY="}, and leaves the unscaled value in d.binary.
@@ -161,8 +161,8 @@ func (d *JSON) variableDecimal(value []byte) (scale int, ok bool) {
 	return scale, hasScale && hasValue
 }
 
-// writeNested appends a value to d.nested with its decimals and times written out, as they are from
-// Avro. It gives up beyond limit bytes.
+// writeNested appends a value to d.nested with its decimals and times formatted as they are for
+// Avro. It fails beyond limit bytes.
 func (d *JSON) writeNested(value []byte, t *connectType, limit int) bool {
 	if t == nil || value[0] != '{' && value[0] != '[' {
 		d.nested = d.appendScalar(d.nested, value, t)
@@ -191,7 +191,7 @@ func (d *JSON) writeNested(value []byte, t *connectType, limit int) bool {
 	return true
 }
 
-// appendScalar appends what a value stands for, or the value itself.
+// appendScalar appends a value's logical form, or the value itself.
 func (d *JSON) appendScalar(dst, value []byte, t *connectType) []byte {
 	switch {
 	case t == nil:

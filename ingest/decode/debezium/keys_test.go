@@ -45,7 +45,7 @@ func TestDeleteWithoutItsWholeKeyIsRejected(t *testing.T) {
 		check(deletion(key, "v", c.real), "delete id=1 v=...")
 		check(deletion(key, "v", c.blank, "note", text("the row is complete")), deleted)
 		check(deletion(object("id", number(1), "v", c.blank), "v", c.blank), deleted)
-		check(deletion(datum{}, "v", c.blank), deleted) // a table without a key must send whole rows
+		check(deletion(datum{}, "v", c.blank), deleted) // a table without a key must send complete rows
 		deletion(key, "v", c.blank, "plan", text("free").withDefault()).check(t, table, decode.Options{}, "!bad_key column v", typed...)
 	}
 	const table = "id int64 key; v int32 key"

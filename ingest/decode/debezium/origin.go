@@ -1,6 +1,6 @@
 package debezium
 
-// Several source tables in one topic: the columns that tell them apart.
+// Several source tables in one topic: the columns that distinguish them.
 
 import (
 	"bytes"
@@ -13,12 +13,12 @@ import (
 // TableFields are the fields of an event's source that name its table, outermost first.
 var TableFields = []string{"name", "db", "keyspace", "schema", "table", "collection"}
 
-// RoutedField is the field that Debezium's topic routing adds to a key. It has the name of the topic
-// that the table would have had, which ends with the schema (if there is one) and the table.
+// RoutedField is the field that Debezium's topic routing adds to a key. It holds the table's
+// original topic name, which ends with the schema, if any, and the table.
 const RoutedField = "__dbz__physicalTableIdentifier"
 
-// tableField is the one of TableFields that a column takes, from the envelope or from a field or
-// header that ExtractNewRecordState has added. It is empty if there is none.
+// tableField returns which of TableFields a column takes, from the envelope or from a field or
+// header that ExtractNewRecordState added. It returns "" if there is none.
 func tableField(o *decode.Options, column int) string {
 	name, _ := strings.CutPrefix(o.Add[o.Schema.Columns[column].Name], "headers.")
 	if inRow, _ := paths(o, column); len(inRow) == 1 {
@@ -31,7 +31,7 @@ func tableField(o *decode.Options, column int) string {
 	return ""
 }
 
-// originColumns is decode.Event.Origin.
+// originColumns computes decode.Event.Origin.
 func originColumns(o *decode.Options) (columns []int) {
 	for i, c := range o.Schema.Columns {
 		add := o.Add[c.Name]
@@ -43,8 +43,8 @@ func originColumns(o *decode.Options) (columns []int) {
 	return columns
 }
 
-// routedOrigin is what the record's key says of each column of keyOrigin. It is nil unless the key
-// says it of all.
+// routedOrigin returns the value of each keyOrigin column according to the record's key, or nil
+// unless the key has them all.
 func (e *events) routedOrigin() (values [][]byte, reason decode.Reason) {
 	var names [][]byte
 	reason = e.encoding.eachOfKey(e.row.Record.Key, func(name, value []byte, _ bool) {
@@ -52,7 +52,7 @@ func (e *events) routedOrigin() (values [][]byte, reason decode.Reason) {
 			names = bytes.Split(word(value), []byte("."))
 		}
 	})
-	if reason != "" || len(names) < 3 { // a shorter one was made by key.field.replacement
+	if reason != "" || len(names) < 3 { // a shorter one comes from key.field.replacement
 		return nil, reason
 	}
 	for _, column := range e.keyOrigin {
@@ -68,10 +68,11 @@ func (e *events) routedOrigin() (values [][]byte, reason decode.Reason) {
 	return values, ""
 }
 
-// tombstoneOfOrigin fills the key of a tombstone where that has columns of the source table.
+// tombstoneOfOrigin fills a tombstone's key if the primary key has columns that name the source
+// table.
 //
-// Edition 2 leaves out a tombstone that does not name its table: it only repeats the delete before
-// it. requireDeletes rejects the streams in which that does not hold.
+// Edition 2 skips a tombstone that does not name its table, because it only repeats the preceding
+// delete. requireDeletes rejects the streams in which that does not hold.
 func (e *events) tombstoneOfOrigin(key []byte) decode.Reason {
 	origin, reason := e.routedOrigin()
 	switch {
@@ -100,13 +101,13 @@ func (e *events) tombstoneOfOrigin(key []byte) decode.Reason {
 	return ""
 }
 
-// requireDeletes rejects a flattened row whose only deletion would be a tombstone that is left out,
-// or that names another table.
+// requireDeletes rejects a flattened row whose only delete would be a tombstone that is skipped or
+// names another table.
 func (e *events) requireDeletes() decode.Reason {
 	if len(e.keyOrigin) == 0 || !e.row.Options.Edition2() || e.history || e.row.Record.Key == nil {
 		return ""
 	}
-	if s := e.encoding.shapeAtHand(); s.isEnvelope() || s.has[flatDeleted] {
+	if s := e.encoding.currentShape(); s.isEnvelope() || s.has[flatDeleted] {
 		return ""
 	}
 	origin, reason := e.routedOrigin()

@@ -1,6 +1,6 @@
 package debezium
 
-// Where a column's value is: in the row, or in the envelope around it.
+// The location of a column's value: in the row, or in the envelope around it.
 
 import (
 	"maps"
@@ -12,11 +12,11 @@ import (
 	"nyala/store/schema"
 )
 
-// envelopeTimes are the fields whose names say their unit.
+// envelopeTimes are the fields whose names imply their unit.
 var envelopeTimes = map[string]decode.Unit{"ts_ms": decode.Milliseconds, "ts_us": decode.Microseconds, "ts_ns": decode.Nanoseconds}
 
-// paths says where a column's value is. The envelope counts only if the row has no such field.
-// Both paths are nil for a column that is not read from the value.
+// paths returns the locations of a column's value. The envelope is used only if the row lacks the
+// field. Both paths are nil for a column that is not read from the value.
 func paths(o *decode.Options, column int) (inRow, inEnvelope []string) {
 	path := o.Path(column)
 	if len(path) == 0 {
@@ -32,7 +32,7 @@ func paths(o *decode.Options, column int) (inRow, inEnvelope []string) {
 	if field, ok := strings.CutPrefix(name, "source_"); ok && flat {
 		return path, []string{"source", field}
 	}
-	// Without a path of its own, a column op is one that the source's table had, or will have.
+	// Without an explicit path, a column named op belongs to the source table, past or future.
 	_, named := o.Fields[o.Schema.Columns[column].Name]
 	if _, isTime := envelopeTimes[name]; (isTime || name == "op") && (named || flat) {
 		return path, []string{name}
@@ -40,7 +40,7 @@ func paths(o *decode.Options, column int) (inRow, inEnvelope []string) {
 	return path, nil
 }
 
-// eventTime is the unit of a timestamp column that takes one of envelopeTimes.
+// eventTime returns the unit of a timestamp column that takes one of envelopeTimes.
 func eventTime(o *decode.Options, column int) (unit decode.Unit, ok bool) {
 	if _, path := paths(o, column); path != nil && o.Schema.Columns[column].Type.Kind == schema.Timestamp {
 		unit, ok = envelopeTimes[path[len(path)-1]]
@@ -48,7 +48,7 @@ func eventTime(o *decode.Options, column int) (unit decode.Unit, ok bool) {
 	return unit, ok
 }
 
-// forEvents returns the options with what always holds for change events.
+// forEvents returns the options with the settings that change events imply.
 func forEvents(o decode.Options) decode.Options {
 	if history := o.Op == batch.Insert && o.Edition2(); !history {
 		o.Op = batch.Upsert
@@ -65,10 +65,10 @@ func forEvents(o decode.Options) decode.Options {
 	return o
 }
 
-// isAdded tells whether ExtractNewRecordState has added a field. It is then never unknown.
+// isAdded reports whether ExtractNewRecordState added a field. Such a field is never unknown.
 func isAdded(name string) bool { return strings.HasPrefix(name, flatPrefix) }
 
-// withoutAdded is the fields that the source's table has.
+// withoutAdded returns only the source table's fields.
 func withoutAdded(fields []decode.Field) []decode.Field {
 	return slices.DeleteFunc(slices.Clone(fields), func(f decode.Field) bool { return isAdded(f.Name) })
 }

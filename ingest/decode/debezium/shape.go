@@ -1,8 +1,8 @@
 package debezium
 
-// Tells envelopes, notices and flattened rows apart by their fields.
+// Classifying records as envelopes, notices or flattened rows, by their fields.
 
-// part is a field at the top of a record that says what the record is.
+// part is a top-level field that helps to classify a record.
 type part uint8
 
 const (
@@ -14,7 +14,7 @@ const (
 	millis
 	eventCount
 	dataCollections
-	definition // of a table
+	definition // a table's definition
 	flatDeleted
 	flatOperation
 	wrappedSchema
@@ -22,7 +22,7 @@ const (
 	parts
 )
 
-// flatPrefix begins the names of the fields and headers that ExtractNewRecordState adds.
+// flatPrefix is the prefix of the fields and headers that ExtractNewRecordState adds.
 const flatPrefix = "__"
 
 var partsByName = map[string]part{
@@ -31,7 +31,7 @@ var partsByName = map[string]part{
 	"__deleted": flatDeleted, "__op": flatOperation, "schema": wrappedSchema, "payload": wrappedPayload,
 }
 
-// shape is which parts a record has.
+// shape records which parts a record has.
 type shape struct {
 	fields int
 	has    [parts]bool
@@ -43,7 +43,8 @@ func (s *shape) add(p part, nested bool) {
 	s.has[p], s.nested[p] = true, nested
 }
 
-// isEnvelope asks for a nested record, because a flattened row may have columns of all these names.
+// isEnvelope requires a nested record, because a flattened row may have columns with all these
+// names.
 func (s *shape) isEnvelope() bool {
 	return s.has[operation] && (s.nested[before] || s.nested[after] || s.nested[source])
 }

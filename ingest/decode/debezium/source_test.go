@@ -59,7 +59,7 @@ func array(items ...datum) datum {
 
 var recordTypes int // counts them, because Avro needs a name for each
 
-// object makes a record of names and values. All its fields are optional.
+// object builds a record from names and values. All its fields are optional.
 func object(fields ...any) datum {
 	var d datum
 	for i := 0; i < len(fields); i += 2 {
@@ -104,7 +104,7 @@ func (c change) in(form string, registry decodetest.Schemas) decode.Record {
 	return decode.Record{Key: encode(c.key), Value: encode(c.value)}
 }
 
-// check compares what becomes of the record in each of the forms. Without any, it tries three.
+// check compares the record's outcome in each of the forms. The default is the first three.
 func (c change) check(t *testing.T, table string, o decode.Options, want string, only ...string) {
 	t.Helper()
 	if only == nil {

@@ -13,15 +13,15 @@ import (
 	"nyala/ingest/decode"
 )
 
-// PostgreSQL does not log a large (TOAST) value that an update leaves as it is.
+// PostgreSQL does not log a large (TOAST) value that an update leaves unchanged.
 const (
 	unavailable       = "__debezium_unavailable_value"
 	unavailableBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
 	unavailableUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 )
 
-// isUnavailable tells whether text, bytes, or the JSON of an array or map is the placeholder. Each
-// of these forms is in the records of testdata.
+// isUnavailable reports whether text, bytes, or the JSON of an array or map is the placeholder. The
+// records in testdata have each of these forms.
 func isUnavailable(value []byte) bool {
 	switch string(value) {
 	case unavailable, unavailableBase64,
@@ -70,7 +70,7 @@ func isOtherUnavailable(value []byte) bool {
 	return true
 }
 
-// timesOfBytes maps the JSON of dates and times to the byte of the placeholder that they count.
+// timesOfBytes maps the JSON of dates and times to the placeholder byte that they encode.
 var timesOfBytes = sync.OnceValue(func() map[string]byte {
 	times := map[string]byte{}
 	for _, kind := range []decode.LogicalKind{decode.AsDate, decode.AsTimeOfDay, decode.AsInstant, decode.AsLocalTime} {
@@ -83,10 +83,10 @@ var timesOfBytes = sync.OnceValue(func() map[string]byte {
 	return times
 })
 
-// digitsOf is the significant digits of a number, or of a decimal in base64. They do not depend on
-// the scale, which JSON without schemas does not have.
+// digitsOf returns the significant digits of a number, or of a decimal in base64. They do not
+// depend on the scale, which schemaless JSON lacks.
 func digitsOf(element []byte) string {
-	if element[0] == '{' { // a decimal with its own scale
+	if element[0] == '{' { // a variable-scale decimal
 		for c := enter(element, 0); c.next(); {
 			if string(c.name) == "value" && c.first() == '"' {
 				return digitsOf(c.value())

@@ -1,5 +1,5 @@
-// Package decodetest has what the tests of several formats share: tables from a line of text, rows
-// as text, a registry in a map, and the bound of memory.
+// Package decodetest provides helpers for the formats' tests: tables from a line of text, rows as
+// text, an in-memory registry, and a check of allocations.
 package decodetest
 
 import (
@@ -15,7 +15,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Table makes a schema from text such as "id int64 key; name string null".
+// Table builds a schema from text such as "id int64 key; name string null".
 func Table(text string) *schema.Schema {
 	s := &schema.Schema{Version: 1, Buckets: 1}
 	for i, column := range strings.Split(text, ";") {
@@ -30,7 +30,7 @@ func Table(text string) *schema.Schema {
 	return s
 }
 
-// Outcome decodes a record and says what became of it, as Text does.
+// Outcome decodes a record and formats the result as Text does.
 func Outcome(f decode.Format, r decode.Record) string {
 	s := f.AsRow().Options.Schema
 	rows := batch.NewBuilder(s.Columns, 1)
@@ -38,8 +38,8 @@ func Outcome(f decode.Format, r decode.Record) string {
 	return Text(s, rows, op, err)
 }
 
-// Text says what became of the only record of rows: "id=1 name=x" without the nulls, "delete id=1",
-// "no row", or "!" and the message of a bad record.
+// Text formats the outcome of the only record in rows: "id=1 name=x" without the nulls, "delete
+// id=1", "no row", or "!" and the message of a bad record.
 func Text(s *schema.Schema, rows *batch.Builder, op batch.Op, err error) string {
 	var words []string
 	if op == batch.Delete {
@@ -60,7 +60,8 @@ func Text(s *schema.Schema, rows *batch.Builder, op batch.Op, err error) string 
 	return strings.Join(words, " ")
 }
 
-// Matches compares an outcome. Of a bad record, want has "!", the reason and any part of the message.
+// Matches compares outcomes. For a bad record, want is "!", the reason, and any part of the
+// message.
 func Matches(got, want string) bool {
 	reason, part, _ := strings.Cut(want, " ")
 	return got == want || strings.HasPrefix(want, "!") && strings.HasPrefix(got, reason+":") && strings.Contains(got, part)
@@ -71,14 +72,14 @@ type Schemas map[decode.SchemaID]*decode.WriterSchema
 
 // Schema implements decode.Schemas.
 func (all Schemas) Schema(id decode.SchemaID) (*decode.WriterSchema, error) {
-	if s := all[decode.SchemaID{Number: id.Number, GUID: id.GUID}]; s != nil { // of any subject
+	if s := all[decode.SchemaID{Number: id.Number, GUID: id.GUID}]; s != nil { // under any subject
 		return s, nil
 	}
 	return nil, decode.ErrUnknownSchema
 }
 
-// Bounded fails if run allocates more than ten times the size of a record, and some free bytes. It
-// tries three times, because other goroutines allocate too.
+// Bounded fails if run allocates more than ten times recordBytes plus freeBytes. It tries three
+// times, because other goroutines allocate too.
 func Bounded(t testing.TB, recordBytes, freeBytes int, run func()) {
 	t.Helper()
 	var before, after runtime.MemStats

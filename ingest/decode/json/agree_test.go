@@ -12,8 +12,8 @@ import (
 	"nyala/store/schema"
 )
 
-// TestVerdictHasNoHistory decodes one record behind others: what a decoder has learnt from them
-// must not decide about it.
+// TestVerdictHasNoHistory decodes one record after others. What the decoder has learnt from them
+// must not affect its outcome.
 func TestVerdictHasNoHistory(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{
 		{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}},
@@ -29,14 +29,14 @@ func TestVerdictHasNoHistory(t *testing.T) {
 			rows := batch.NewBuilder(s.Columns, 4)
 			_, _ = decode.Decode(d, &decode.Record{Value: []byte(before)}, rows)
 			if _, err := decode.Decode(d, &decode.Record{Value: []byte(record)}, rows); err != nil {
-				t.Errorf("%q behind %s: %v", record, before, err)
+				t.Errorf("%q after %s: %v", record, before, err)
 			}
 		}
 	}
 }
 
-// writer draws JSON as producers write it: white space, order and escapes differ, keys come twice,
-// are unknown or lead to nested objects, and now and then a byte is wrong.
+// writer generates JSON as producers write it: whitespace, order and escapes vary, keys are
+// repeated, unknown or nested, and occasionally a byte is wrong.
 type writer struct {
 	*rapid.T
 	out []byte
@@ -84,7 +84,7 @@ func (w *writer) object(names []string, depth int) {
 	w.out = append(w.out, '}')
 }
 
-// value writes one that the column of that name takes, mostly.
+// value writes a value that the named column usually accepts.
 func (w *writer) value(name string, depth int) {
 	if w.chance(8, "null") {
 		w.out = append(w.out, "null"...)
@@ -125,9 +125,9 @@ func drawRecord(t *rapid.T) []byte {
 	return w.out
 }
 
-// TestAgreement writes random records and holds readings of each against each other: by a decoder
-// that has seen nothing, by one that has seen others, by one without the fast path, and by
-// encoding/json. What is a row under the first rules is the same one under the newest.
+// TestAgreement decodes random records in four ways and compares the results: with a fresh decoder,
+// a used one, one without the fast path, and encoding/json. A row under FirstRules must be the same
+// row under the newest rules.
 func TestAgreement(t *testing.T) {
 	s := fuzzSchema()
 	decoder := func(rules decode.Rules, careful bool) *Decoder {
@@ -166,8 +166,8 @@ func TestAgreement(t *testing.T) {
 	})
 }
 
-// FuzzNewestRules holds the fast path against the careful one where encoding/json has nothing to
-// say: records and keys of any bytes.
+// FuzzNewestRules compares the fast path with the slow one where encoding/json cannot serve as an
+// oracle: on arbitrary records and keys.
 func FuzzNewestRules(f *testing.F) {
 	for _, seed := range [][2]string{
 		{`{"a":1,"z":NaN}`, ""}, {"\ufeff{\"a\":1}\x00", ""}, {`"{\"a\":1,\"n\":{\"o\":2}}"`, ""}, {`{"n":"{\"o\":5}","__deleted":"true"}`, ""}, {"\x00\x00\x00\x00\x01{}", ""},
@@ -207,7 +207,7 @@ func read(d *Decoder, record []byte) ([]schema.Value, error) {
 	return cells(rows), err
 }
 
-// cells are the values of the only row, or nil where there is none.
+// cells returns the values of the only row, or nil if there is none.
 func cells(rows *batch.Builder) (out []schema.Value) {
 	for i := range rows.Columns {
 		if c := rows.Columns[i].View(); c.Rows == 1 {

@@ -1,6 +1,6 @@
 package json
 
-// The way from one JSON value to its column.
+// Converting one JSON value to its column.
 
 import (
 	"bytes"
@@ -50,7 +50,7 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 	return d.slowCell(s, i, column, depth)
 }
 
-// slowCell appends any value that the column takes, and finds the reason if it does not take one.
+// slowCell appends any value that the column accepts, and otherwise returns the reason.
 func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
 	if d.Options.Rules == decode.FirstRules {
 		return d.firstCell(s, i, column, depth)
@@ -73,7 +73,7 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 			reason = d.Text(column, text)
 		}
 		if reason == decode.BadType && len(text) == 0 && d.table[column].Nullable {
-			d.Refuse(reason, k.Type.String()+"; empty_as_null takes empty text for null")
+			d.Refuse(reason, k.Type.String()+"; empty_as_null treats empty text as null")
 		}
 	case k.Type.Kind == schema.Float32 || k.Type.Kind == schema.Float64:
 		if n := namedLength(s, i); n > 0 {
@@ -93,12 +93,12 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 	return next, ""
 }
 
-// emptyNull tells whether the string at i is empty and stands for null.
+// emptyNull reports whether the string at i is empty and means null.
 func (d *Decoder) emptyNull(s []byte, i, column int) bool {
 	return d.Options.EmptyAsNull && i+1 < len(s) && s[i+1] == '"' && d.table[column].Nullable
 }
 
-// stringText is the content of the string at i, without escapes. It is valid until the next call.
+// stringText returns the unescaped content of the string at i. It is valid until the next call.
 func (d *Decoder) stringText(s []byte, i int) (text []byte, next int, reason decode.Reason) {
 	raw, escaped, next, reason := decode.RawString(s, i)
 	if reason != "" || !escaped {
@@ -133,8 +133,8 @@ func (d *Decoder) unquoted(column int, v []byte) decode.Reason {
 	return decode.BadType
 }
 
-// namedLength is the length of NaN, Infinity or -Infinity at i, which Python and others write
-// without quotes. It is 0 if there is none.
+// namedLength returns the length of an unquoted NaN, Infinity or -Infinity at i, as written by
+// Python and others, or 0.
 func namedLength(s []byte, i int) int {
 	for _, name := range [...]string{"NaN", "Infinity", "-Infinity"} {
 		if bytes.HasPrefix(s[i:], []byte(name)) {

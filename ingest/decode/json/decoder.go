@@ -1,6 +1,6 @@
 package json
 
-// The decoder: the walk through a record's objects.
+// The decoder, which walks a record's objects.
 
 import (
 	"fmt"
@@ -13,30 +13,31 @@ import (
 
 // Decoder decodes JSON records, one object each.
 //
-// It reads the text once, from front to back, and appends each value to its column. It builds no
-// tree: encoding/json takes ten times as long, and every parser that builds a tree at least twice.
+// It reads the text in a single pass, and appends each value to its column. It builds no tree:
+// encoding/json takes ten times as long, and every parser that builds a tree at least twice as
+// long.
 type Decoder struct {
 	decode.Row
 	table []schema.Column // the table's columns
 	root  fieldTree       // the fields of a value
 	key   fieldTree       // the fields of a tombstone's key
-	// the key's fields in a value that says it was deleted; nil without Options.Changes
+	// the key's fields in a value that is marked as deleted; nil without Options.Changes
 	deleted *fieldTree
 	wanted  int  // number of columns that root fills
-	careful bool // never uses run; only tests set it
+	careful bool // disables run; set only by tests
 
-	scratch []byte // text without escapes, of the record at hand
-	name    []byte // a field name without escapes
+	scratch []byte // unescaped text of the current record
+	name    []byte // an unescaped field name
 
-	unknown bool           // the value at hand has a field to list
-	listed  []decode.Field // of the value decoded last
+	unknown bool           // the current value has a field to list
+	listed  []decode.Field // for the last decoded value
 }
 
 // scratchMax bounds the memory that a decoder keeps between records. There is a decoder for each
 // partition.
 const scratchMax = 64 << 10
 
-// New makes a decoder. The error names everything that is wrong with the options.
+// New creates a decoder. The error lists everything that is wrong with the options.
 func New(o decode.Options) (*Decoder, error) {
 	d := &Decoder{table: o.Schema.Columns}
 	if err := d.Init(o); err != nil {
@@ -47,13 +48,13 @@ func New(o decode.Options) (*Decoder, error) {
 	return d, nil
 }
 
-// wants says what is wanted where a fault does not say so.
+// wants has the default expectation for each reason.
 var wants = map[decode.Reason]string{
 	decode.BadSyntax: "valid JSON",
 	decode.NoValue:   "a JSON object",
 }
 
-// compile makes the trees of the fields that columns take.
+// compile builds the trees of the fields that map to columns.
 func (d *Decoder) compile() {
 	if d.Options.Changes && d.Options.Rules != decode.FirstRules {
 		d.deleted = &fieldTree{}
@@ -115,7 +116,7 @@ func (d *Decoder) dropLargeScratch() {
 	}
 }
 
-// value decodes a record's whole value.
+// value decodes a record's value.
 func (d *Decoder) value(s []byte) (op batch.Op, reason decode.Reason) {
 	i := decode.Space(s, 0)
 	if i < len(s) && s[i] == '{' {
@@ -153,7 +154,7 @@ func (d *Decoder) document(s []byte, i int) (op batch.Op, reason decode.Reason) 
 		return op, reason
 	}
 	if next = decode.Space(s, next); next != len(s) && (d.Options.Rules == decode.FirstRules || !onlyEnd(s[next:])) {
-		return op, d.Stop(decode.BadSyntax, -1, next, "nothing behind the object")
+		return op, d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
 	}
 	return op, ""
 }
@@ -167,15 +168,15 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 	if i < len(s) && s[i] == '}' {
 		return i + 1, ""
 	}
-	last := len(n.fields) // position of the field before; len(n.fields) stands for none
+	last := len(n.fields) // index of the previous field; len(n.fields) means none
 	for {
 		var end runEnd
-		if i, last, end = d.run(s, i, n, last); end == behindObject {
+		if i, last, end = d.run(s, i, n, last); end == afterObject {
 			return i, ""
 		}
 		if end == atKey {
 			if i < len(s) && s[i] <= ' ' {
-				i = decode.Space(s, i) // run takes one space at most behind a comma
+				i = decode.Space(s, i) // run skips at most one space after a comma
 			}
 			if i, last, reason = d.pair(s, i, n, last, depth); reason != "" {
 				return 0, reason
@@ -199,8 +200,8 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 	}
 }
 
-// pair decodes the key at i and its value into the columns of n. last is the position of the field
-// before. The result is the position of this field, or last if no column takes it.
+// pair decodes the key at i and its value into the columns of n. last is the index of the previous
+// field. field is the index of this one, or last if it maps to no column.
 func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, field int, reason decode.Reason) {
 	f := -1
 	if len(n.fields) > 0 {
@@ -235,7 +236,7 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 		return next, last, ""
 	}
 	if leaf := n.patterns[f].leaf; leaf >= 0 && d.Columns[leaf].Rows() == d.Above && i < len(s) && s[i] != 'n' {
-		// The usual case: one column, which has no value yet, and a value that is not null.
+		// The common case: a non-null value for one column that is not filled yet.
 		next, reason = d.cell(s, i, int(leaf), depth)
 	} else {
 		next, reason = d.field(s, i, &n.fields[f], depth)
@@ -243,7 +244,7 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 	return next, f, reason
 }
 
-// fieldName reads a name and the colon behind it. f is -1 if no column takes the field.
+// fieldName reads a name and the colon after it. f is -1 if the field maps to no column.
 func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason decode.Reason) {
 	if i >= len(s) || s[i] != '"' {
 		return 0, 0, d.Stop(decode.BadSyntax, -1, i, "a field name")
@@ -259,7 +260,7 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 			return 0, 0, d.Stop(decode.BadUTF8, -1, at, "")
 		}
 		if name = d.name; !ok {
-			name = nil // half a surrogate is in no column's name
+			name = nil // no column's name has an unpaired surrogate
 			if n.notes {
 				d.listed = unnamed
 			}
@@ -268,7 +269,7 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 	f = -1
 	if x, ok := n.index[string(name)]; ok {
 		f = int(x)
-	} else if n.refuses && (d.deleted == nil || string(name) != deletedField) {
+	} else if n.rejectsUnknown && (d.deleted == nil || string(name) != deletedField) {
 		d.Fault.Got = fmt.Sprintf("an unknown field with a name of %d bytes", len(name))
 		return 0, 0, d.Stop(decode.UnknownField, -1, at, "only fields that a column takes")
 	}
@@ -276,7 +277,7 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 		i = decode.Space(s, i)
 	}
 	if i >= len(s) || s[i] != ':' {
-		return 0, 0, d.Stop(decode.BadSyntax, -1, i, ": behind a field name")
+		return 0, 0, d.Stop(decode.BadSyntax, -1, i, ": after a field name")
 	}
 	return f, i + 1, ""
 }
@@ -315,7 +316,7 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 					return next, reason
 				}
 			}
-			return 0, d.Stop(decode.BadType, firstColumn(f), i, "an object on the way to it")
+			return 0, d.Stop(decode.BadType, firstColumn(f), i, "an object on the path to it")
 		}
 		if depth >= decode.DepthMax {
 			return 0, d.Stop(decode.TooDeep, -1, i, "")
@@ -334,8 +335,8 @@ func firstColumn(f *field) int {
 	return -1
 }
 
-// clearField removes the values that f, or a field below it, gave before: if a field comes twice,
-// the last one counts, whole.
+// clearField removes the earlier values of f and of the fields below it: a repeated field replaces
+// the earlier one entirely.
 func (d *Decoder) clearField(f *field) {
 	d.ClearColumns(f.columns)
 	for _, b := range f.below {

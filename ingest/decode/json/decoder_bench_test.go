@@ -44,7 +44,7 @@ func benchmarkEvents(b *testing.B, session schema.Kind) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	// So many that a processor cannot learn them by heart, as it does a thousand.
+	// Too many for the branch predictor to memorize, which it can do for a thousand.
 	events := eventRecords(16384)
 	rows := batch.NewBuilder(s.Columns, 4096)
 	var r decode.Record
@@ -65,7 +65,7 @@ func benchmarkEvents(b *testing.B, session schema.Kind) {
 	}
 }
 
-// BenchmarkEvent is one reference event into columns, all text as strings.
+// BenchmarkEvent decodes one reference event into columns, with all text as strings.
 func BenchmarkEvent(b *testing.B) { benchmarkEvents(b, schema.String) }
 
 // BenchmarkEventUUID has the session as a UUID.

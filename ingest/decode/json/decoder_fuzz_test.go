@@ -118,11 +118,11 @@ func oracle(s *schema.Schema, record []byte) ([]schema.Value, bool) {
 			return nil, false
 		}
 	}
-	// A value that is overwritten by a later one of its key must be acceptable too: it was there.
+	// A value that a duplicate key overwrites must be valid too.
 	return out, !badDuplicate(s, record)
 }
 
-// badDuplicate tells whether some value of a doubled key is one its column would refuse.
+// badDuplicate reports whether any value of a duplicate key would be rejected by its column.
 func badDuplicate(s *schema.Schema, record []byte) bool {
 	dec := json.NewDecoder(bytes.NewReader(record))
 	if _, err := dec.Token(); err != nil {
@@ -340,7 +340,7 @@ func loneSurrogate(s []byte) bool {
 	return false
 }
 
-// depth is how deep valid JSON nests.
+// depth returns the nesting depth of valid JSON.
 func depth(s []byte) int {
 	deepest, now, quoted := 0, 0, false
 	for i := 0; i < len(s); i++ {

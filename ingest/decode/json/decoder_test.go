@@ -46,11 +46,11 @@ func oneColumn(t *testing.T, typ string, json string, change ...func(*decode.Opt
 	return string(schema.AppendText(nil, ct, c.Value(0)))
 }
 
-// first asks for the first rules.
+// first selects FirstRules.
 func first(o *decode.Options) { o.Rules = decode.FirstRules }
 
-// TestFirstTypes holds what the first release made of values: nothing here may ever change. Newer
-// rules are in written_test.go.
+// TestFirstTypes pins the conversions of FirstRules, which must never change. values_test.go covers
+// newer rules.
 func TestFirstTypes(t *testing.T) {
 	long := strings.Repeat("ü0123456789", 300)
 	for _, c := range []struct{ typ, json, want string }{
@@ -181,21 +181,21 @@ func TestShapes(t *testing.T) {
 		{`{"id":1,"user":{}}`, `0|1|none|{}|NULL|NULL|0.5`},
 		{`{}`, `decode: missing_value: column id: got no value at byte 0, want int64`},
 		{`{"id":null}`, `decode: missing_value: column id: got no value at byte 0, want int64`},
-		{`{"id":1,"user":5}`, `decode: bad_type: column user_id: got a number of 1 characters at byte 15, want an object on the way to it`},
+		{`{"id":1,"user":5}`, `decode: bad_type: column user_id: got a number of 1 characters at byte 15, want an object on the path to it`},
 		{`{"id":"secret"}`, `decode: bad_type: column id: got a string of 6 bytes at byte 6, want int64`},
 		{`{"id":1,}`, `decode: bad_syntax: got no value at byte 8, want a field name`},
 		{`{"id":1 "kind":"x"}`, `decode: bad_syntax: got a string of 4 bytes at byte 8, want , or }`},
-		{`{"id":1}x`, `decode: bad_syntax: got no value at byte 8, want nothing behind the object`},
-		{`{"id":1}{}`, `decode: bad_syntax: got an object at byte 8, want nothing behind the object`},
+		{`{"id":1}x`, `decode: bad_syntax: got no value at byte 8, want nothing after the object`},
+		{`{"id":1}{}`, `decode: bad_syntax: got an object at byte 8, want nothing after the object`},
 		{`{"id":1`, `decode: bad_syntax: got the end at byte 7, want , or }`},
-		{`{"id"`, `decode: bad_syntax: got the end at byte 5, want : behind a field name`},
+		{`{"id"`, `decode: bad_syntax: got the end at byte 5, want : after a field name`},
 		{`{"id":`, `decode: bad_syntax: column id: got the end at byte 6, want a value`},
 		{`{"id":1,"z":bad}`, `decode: bad_syntax: got no value at byte 12, want valid JSON`},
 		{`[1]`, `decode: bad_syntax: got an array at byte 0, want a JSON object`},
 		{``, `decode: bad_syntax: got the end at byte 0, want a JSON object`},
 		{`null`, `decode: bad_syntax: got null at byte 0, want a JSON object`},
 		{"\xef\xbb\xbf{\"id\":1}", `decode: bad_syntax: got no value at byte 0, want a JSON object`},
-		{"{\"id\":1,\"z\":\"\xff\"}", `decode: bad_utf8: got a broken string at byte 12, want valid UTF-8`},
+		{"{\"id\":1,\"z\":\"\xff\"}", `decode: bad_utf8: got a malformed string at byte 12, want valid UTF-8`},
 		{`{"id":1,"z":"\udc00"}`, `decode: bad_utf8: got a string of 6 bytes at byte 12, want valid UTF-8`},
 	} {
 		o := decode.Options{Schema: shape(), Fields: fields, Rules: decode.FirstRules}
@@ -275,7 +275,7 @@ func TestChanges(t *testing.T) {
 		{two, `{"id":4,"kind":"k"}`, "2|4|k|NULL|NULL|NULL|NULL"}, {two, `{"nested":{"id":4},"kind":"k"}`, "2|4|k|NULL|NULL|NULL|NULL"},
 		{two, `{"nested":{"id":4},"kind":"k","id":5,"more":1}`, "2|5|k|NULL|NULL|NULL|NULL"},
 		{two, `{"kind":"k"}`, "decode: missing_value: column id: got no value at byte 0, want int64"},
-		{two, `4`, "decode: bad_key: got a key of 1 bytes that is no object at byte 0, want an object with the primary key's columns"},
+		{two, `4`, "decode: bad_key: got a key of 1 bytes that is not an object at byte 0, want an object with the primary key's columns"},
 		{two, `{"id":"x"}`, "decode: bad_key: column id: got a string of 1 bytes at byte 6, want int64"},
 		{one, `abc`, "2|abc|00000000-0000-0000-0000-000000000000"}, {one, `"abc"`, "2|abc|00000000-0000-0000-0000-000000000000"},
 		{one, `"ab`, `2|"ab|00000000-0000-0000-0000-000000000000`}, {one, `{"name":"n"}`, "2|n|00000000-0000-0000-0000-000000000000"},

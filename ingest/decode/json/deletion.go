@@ -1,6 +1,6 @@
 package json
 
-// Deletions: which row a tombstone's key names, or a value that says it was deleted.
+// Deletes: tombstones, and values that are marked as deleted.
 
 import (
 	"bytes"
@@ -15,9 +15,9 @@ import (
 // deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
 const deletedField = "__deleted"
 
-// saysDeleted tells whether the object at i has a true deletedField.
+// saysDeleted reports whether the object at i has a true deletedField.
 func saysDeleted(s []byte, i int) (yes bool) {
-	// Every record of such a topic has the field, and it is mostly false, so this must be fast.
+	// Every record of such a topic has the field, and it is usually false, so this must be fast.
 	at := bytes.Index(s, []byte(`"`+deletedField+`"`))
 	if at < 0 || !bytes.Contains(s[at:], []byte("true")) {
 		return false
@@ -30,8 +30,8 @@ func saysDeleted(s []byte, i int) (yes bool) {
 	return yes
 }
 
-// tombstone fills the key columns of the row to delete from the record's key. It refuses what it
-// cannot read for certain, because a guess would delete another row.
+// tombstone fills the key columns of the row to delete from the record's key. It rejects an
+// ambiguous key, because a guess could delete the wrong row.
 func (d *Decoder) tombstone(key []byte) decode.Reason {
 	if d.Options.Rules == decode.FirstRules {
 		return d.plainKey(key)
@@ -49,7 +49,7 @@ func (d *Decoder) tombstone(key []byte) decode.Reason {
 	}
 	at := 0
 	if kind != schema.Binary {
-		at = behindHeader(key)
+		at = afterHeader(key)
 	}
 	reason := d.plainKey(key[at:])
 	if d.Filled == 0 {
@@ -62,8 +62,8 @@ func (d *Decoder) tombstone(key []byte) decode.Reason {
 	return reason
 }
 
-// bareUUID takes a key that is a UUID, as its 16 bytes or as text. Text of a UUID is always longer
-// than 16 bytes.
+// bareUUID reads a key that is a UUID, as 16 bytes or as text. The text form is always longer than
+// 16 bytes.
 func (d *Decoder) bareUUID(column int, key []byte) bool {
 	if len(key) == 16 {
 		d.Columns[column].AppendFixed16([16]byte(key))
@@ -75,8 +75,8 @@ func (d *Decoder) bareUUID(column int, key []byte) bool {
 	return true
 }
 
-// foreignKey names a bare key that was not written as text, and the setting to change. got is empty
-// if the key is text.
+// foreignKey describes a bare key that is not text, and the setting to change. got is empty if the
+// key is text.
 func foreignKey(key []byte, kind schema.Kind) (got, want string) {
 	const serializer = "text or JSON: set key.serializer to org.apache.kafka.common.serialization.StringSerializer"
 	if bytes.HasPrefix(key, []byte("Struct{")) {
@@ -93,10 +93,10 @@ func foreignKey(key []byte, kind schema.Kind) (got, want string) {
 	case control >= 0 && (key[control] == '\n' || key[control] == '\r'):
 		return fmt.Sprintf("a key of %d bytes with a line break", len(key)), "the key alone, or JSON"
 	}
-	return fmt.Sprintf("a key of %d bytes that are no text, as of a number in binary", len(key)), serializer
+	return fmt.Sprintf("a key of %d bytes that is not text, such as a binary number", len(key)), serializer
 }
 
-// payload is the position of the payload in a key that has Kafka Connect's envelope. from is 0 if
+// payload returns the position of the payload in a key with Kafka Connect's envelope. from is 0 if
 // there is none.
 func (d *Decoder) payload(key []byte, i int) (from, to int) {
 	if i >= len(key) || key[i] != '{' {
@@ -124,7 +124,7 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 		next, reason := d.object(key, i, &d.key, 1)
 		if reason == "" {
 			if next = decode.Space(key, next); next != len(key) {
-				reason = d.Stop(decode.BadSyntax, -1, next, "nothing behind the object")
+				reason = d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
 			}
 		}
 		if reason == decode.UnknownField || reason == "" {
@@ -148,7 +148,7 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 		}
 	}
 	if len(columns) != 1 || key == nil {
-		d.Fault.Got = fmt.Sprintf("a key of %d bytes that is no object", len(key))
+		d.Fault.Got = fmt.Sprintf("a key of %d bytes that is not an object", len(key))
 		return d.Stop(decode.BadKey, -1, i, "an object with the primary key's columns")
 	}
 	if reason := d.BareText(columns[0], key); reason != "" {
@@ -159,8 +159,8 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 	return ""
 }
 
-// keyKind is the kind of the column that the record's key fills, or JSON if there are several
-// columns, because the key is then an object.
+// keyKind returns the kind of the column that the record's key fills, or JSON if there are several,
+// because the key is then an object.
 func (d *Decoder) keyKind(columns []int) schema.Kind {
 	if len(columns) != 1 {
 		return schema.JSON

@@ -8,7 +8,7 @@ import (
 	"nyala/store/schema"
 )
 
-// keyed is a table whose key has these columns, each with a default that no deletion may take.
+// keyed is a table whose key has these columns, each with a default that a delete must not use.
 func keyed(kinds ...schema.Kind) decode.Options {
 	s := &schema.Schema{Version: 1, Buckets: 1}
 	for i, k := range kinds {
@@ -19,8 +19,8 @@ func keyed(kinds ...schema.Kind) decode.Options {
 	return decode.Options{Schema: s, Changes: true}
 }
 
-// TestDeletionsNameTheirRow has keys of tombstones as producers write them. What does not name a
-// row for certain deletes none.
+// TestDeletionsNameTheirRow uses tombstone keys as producers write them. An ambiguous key deletes
+// nothing.
 func TestDeletionsNameTheirRow(t *testing.T) {
 	number, text, uuid, binary := keyed(schema.Int64), keyed(schema.String), keyed(schema.UUID), keyed(schema.Binary)
 	two := keyed(schema.Int64, schema.String)
@@ -56,12 +56,12 @@ func TestDeletionsNameTheirRow(t *testing.T) {
 	}
 }
 
-// TestValuesThatSayDeleted has the last states of rows that Debezium's flattened records keep: only
-// their keys count.
+// TestValuesThatSayDeleted uses Debezium's flattened deletes, which carry a row's last state. Only
+// their keys are used.
 func TestValuesThatSayDeleted(t *testing.T) {
-	for _, refuse := range []bool{false, true} {
+	for _, strict := range []bool{false, true} {
 		o := keyed(schema.Int64)
-		o.RefuseUnknownFields = refuse
+		o.RefuseUnknownFields = strict
 		for _, c := range []struct{ value, want string }{
 			{`{"a":5,"v":1,"__deleted":"true"}`, "2|5|0"}, {`{"__deleted" : true,"a":5,"v":null}`, "2|5|0"},
 			{`{"a":5,"v":"__debezium_unavailable_value","__deleted":"true"}`, "2|5|0"}, {`{"a":5,"__deleted":"false","__deleted":"true"}`, "2|5|0"},

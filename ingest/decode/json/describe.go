@@ -1,6 +1,6 @@
 package json
 
-// Descriptions of values for the messages about bad records.
+// Descriptions of values, for the messages of bad records.
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 // Describe implements decode.Format.
 func (d *Decoder) Describe(s []byte, i int) string { return describe(s, i) }
 
-// describe names what stands at i: its kind and size, never its content.
+// describe describes the token at i: its kind and size, never its content.
 func describe(s []byte, i int) string {
 	if i >= len(s) {
 		return "the end"
@@ -20,13 +20,13 @@ func describe(s []byte, i int) string {
 	case c == '"':
 		raw, _, _, fault := decode.RawString(s, i)
 		if fault != "" {
-			return "a broken string"
+			return "a malformed string"
 		}
 		return fmt.Sprintf("a string of %d bytes", len(raw))
 	case c == '-' || c >= '0' && c <= '9':
 		next, fault := decode.SkipValue(s, i, 0)
 		if fault != "" {
-			return "a broken number"
+			return "a malformed number"
 		}
 		return fmt.Sprintf("a number of %d characters", next-i)
 	case c == '{':

@@ -1,6 +1,6 @@
 package json
 
-// Objects and arrays that stand for one value: MongoDB's, protobuf's, Jackson's.
+// Objects and arrays that encode a single value, as MongoDB, Protobuf and Jackson write them.
 
 import (
 	"encoding/base64"
@@ -9,7 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// member is a field of a small object: its name and value as they are written.
+// member is the raw name and value of a field in a small object.
 type member struct{ name, value []byte }
 
 // members splits the object s, which is valid JSON. ok is false if it does not have one or two
@@ -32,14 +32,14 @@ func members(s []byte) (first, second member, ok bool) {
 	return m[0], m[1], m[0].name != nil
 }
 
-// extended appends the value that the object v stands for: MongoDB's extended JSON, in both
-// versions, or a time as seconds and nanoseconds.
+// extended appends the value that the object v encodes: MongoDB's extended JSON, in both versions,
+// or a time as seconds and nanoseconds.
 func (d *Decoder) extended(column int, v []byte) decode.Reason {
 	k := &d.Columns[column]
 	kind := k.Type.Kind
 	m, second, ok := members(v)
 	if !ok {
-		return d.refuseObject(k.Type)
+		return d.rejectObject(k.Type)
 	}
 	if second.name != nil {
 		if kind == schema.Timestamp {
@@ -48,7 +48,7 @@ func (d *Decoder) extended(column int, v []byte) decode.Reason {
 		if string(m.name) == "$binary" && string(second.name) == "$type" {
 			return d.mongoBinary(column, m.value, second.value)
 		}
-		return d.refuseObject(k.Type)
+		return d.rejectObject(k.Type)
 	}
 	switch string(m.name) {
 	case "$numberInt", "$numberLong", "$numberDouble", "$numberDecimal":
@@ -78,11 +78,11 @@ func (d *Decoder) extended(column int, v []byte) decode.Reason {
 			return d.splitTime(column, m, member{value: []byte("0")})
 		}
 	}
-	return d.refuseObject(k.Type)
+	return d.rejectObject(k.Type)
 }
 
-func (d *Decoder) refuseObject(t schema.Type) decode.Reason {
-	return d.Refuse(decode.BadType, t.String()+"; objects and arrays go into a column of type json, or fields names the value in them")
+func (d *Decoder) rejectObject(t schema.Type) decode.Reason {
+	return d.Refuse(decode.BadType, t.String()+"; use a column of type json for objects and arrays, or name a value inside them in fields")
 }
 
 // scalar appends v, a string or a number.
@@ -90,10 +90,10 @@ func (d *Decoder) scalar(column int, v []byte) decode.Reason {
 	if text, ok := d.content(v); ok {
 		return d.Text(column, text)
 	}
-	return d.refuseObject(d.Columns[column].Type)
+	return d.rejectObject(d.Columns[column].Type)
 }
 
-// content is the text of v. ok is false if v is neither a string nor a number.
+// content returns the text of v. ok is false if v is neither a string nor a number.
 func (d *Decoder) content(v []byte) (text []byte, ok bool) {
 	switch c := v[0]; {
 	case c == '"':
@@ -105,20 +105,20 @@ func (d *Decoder) content(v []byte) (text []byte, ok bool) {
 	return nil, false
 }
 
-// mongoDate appends the value of $date: text, or milliseconds whatever the column's unit is.
+// mongoDate appends the value of $date: text, or milliseconds regardless of the column's unit.
 func (d *Decoder) mongoDate(column int, v []byte) decode.Reason {
 	k := &d.Columns[column]
 	if v[0] == '{' {
 		m, second, ok := members(v)
 		if !ok || second.name != nil || string(m.name) != "$numberLong" {
-			return d.refuseObject(k.Type)
+			return d.rejectObject(k.Type)
 		}
 		v = m.value
 	}
 	text, ok := d.content(v)
 	switch {
 	case !ok:
-		return d.refuseObject(k.Type)
+		return d.rejectObject(k.Type)
 	case decode.IsNumber(text):
 		return d.UnixMillis(column, text)
 	}
@@ -146,11 +146,11 @@ func (d *Decoder) mongoBinary(column int, bytes64, subtype []byte) decode.Reason
 			return ""
 		}
 	}
-	return d.refuseObject(k.Type)
+	return d.rejectObject(k.Type)
 }
 
-// splitNames are the names that libraries give to the two parts of a time: protobuf and Gson;
-// Firestore; Jackson without its module for times.
+// splitNames are the field names for the two parts of a time in: Protobuf and Gson; Firestore;
+// Jackson without its time module.
 var splitNames = [...][2]string{{"seconds", "nanos"}, {"seconds", "nanoseconds"}, {"_seconds", "_nanoseconds"}, {"epochSecond", "nano"}}
 
 // splitTime appends a timestamp that is split into seconds and nanoseconds since 1970.
@@ -162,8 +162,8 @@ func (d *Decoder) splitTime(column int, a, b member) decode.Reason {
 		if string(a.name) != names[0] || b.name != nil && string(b.name) != names[1] {
 			continue
 		}
-		seconds, ok := d.whole(a.value)
-		nanos, ok2 := d.whole(b.value)
+		seconds, ok := d.integer(a.value)
+		nanos, ok2 := d.integer(b.value)
 		if !ok || !ok2 {
 			nanos = -1 // out of range
 		}
@@ -172,8 +172,8 @@ func (d *Decoder) splitTime(column int, a, b member) decode.Reason {
 	return d.Refuse(decode.BadType, decode.WantTime)
 }
 
-// whole reads v as a whole number, which may stand in a string.
-func (d *Decoder) whole(v []byte) (int64, bool) {
+// integer parses v as an integer, which may be quoted.
+func (d *Decoder) integer(v []byte) (int64, bool) {
 	text, _ := d.content(v)
 	return decode.ParseWhole(text)
 }
@@ -188,10 +188,10 @@ func (d *Decoder) array(column int, v []byte) decode.Reason {
 			return reason
 		}
 	}
-	return d.refuseObject(k.Type)
+	return d.rejectObject(k.Type)
 }
 
-// dateParts reads an array of at most seven whole numbers. n is 0 for any other array.
+// dateParts reads an array of at most seven non-negative integers. n is 0 for any other array.
 func dateParts(v []byte) (parts [7]int64, n int) {
 	i := decode.Space(v, 1)
 	for v[i] != ']' {

@@ -1,6 +1,6 @@
 package json
 
-// The fields that columns take, as a tree, and the prediction of the next field.
+// The tree of the fields that map to columns, and prediction of the next field.
 
 import (
 	"encoding/binary"
@@ -10,29 +10,29 @@ import (
 	"nyala/store/schema"
 )
 
-// fieldTree is the fields of an object that lead to columns.
+// fieldTree holds the fields of an object that lead to columns.
 //
-// Producers write the same keys in the same order again and again. So after each field the next one
-// is predicted, and one comparison with its `"name":` replaces the search of the key's end and a
-// look-up in a map. A wrong prediction costs that comparison and corrects the next one.
+// Producers usually write the same keys in the same order. So after each field the next one is
+// predicted, and one comparison with its `"name":` replaces scanning the key and a map lookup. A
+// misprediction costs that comparison and updates the prediction.
 type fieldTree struct {
-	fields   []field
-	patterns []pattern // of fields; in a slice of their own, because most keys need nothing else
-	index    map[string]int32
-	refuses  bool // any other field makes a bad record
-	notes    bool // any other field is listed
-	// nextField[f] last followed field f; nextField[len(fields)] was the first one
+	fields         []field
+	patterns       []pattern // by field; a separate slice, because most keys need nothing else
+	index          map[string]int32
+	rejectsUnknown bool // any other field causes a bad record
+	notes          bool // any other field is listed
+	// nextField[f] is the field that last followed f; nextField[len(fields)] was the first one
 	nextField []int32
 }
 
-// pattern is a key as it is mostly written, `"name":`. Up to 16 bytes are compared as two words,
-// which may overlap.
+// pattern is a key in its usual form, `"name":`. Up to 16 bytes are compared as two words, which
+// may overlap.
 type pattern struct {
-	head, mask uint64      // the first eight bytes, or as many as there are
+	head, mask uint64      // the first eight bytes, or all if there are fewer
 	tail       uint64      // the last eight bytes
-	size       int         // 0: the name is written with escapes and has no pattern
-	leaf       int32       // the column, if there is exactly one and no deeper path; else -1
-	kind       schema.Kind // of that column
+	size       int         // 0: the name needs escapes and has no pattern
+	leaf       int32       // the column, if there is exactly one and no deeper path; otherwise -1
+	kind       schema.Kind // describes that column
 	text       string
 }
 
@@ -49,7 +49,7 @@ func newPattern(text string) pattern {
 	return p
 }
 
-// at tells whether the pattern stands at i. The record must go on behind it.
+// at reports whether the pattern matches at i, with at least one byte after it.
 func (p *pattern) at(s []byte, i int) bool {
 	if i+8 >= len(s) || p.size > 16 || p.size == 0 {
 		return p.size > 0 && len(s)-i > p.size && string(s[i:i+p.size]) == p.text
@@ -63,13 +63,13 @@ func (p *pattern) at(s []byte, i int) bool {
 // field is one key of a fieldTree.
 type field struct {
 	name    string
-	columns []int      // positions of the columns that take the value
-	child   *fieldTree // not nil: paths lead deeper
+	columns []int      // indexes of the columns that take the value
+	child   *fieldTree // set if paths lead deeper
 	below   []*field   // all fields under child, at any depth
-	dropped bool       // it is known, and no column takes it
+	dropped bool       // it is known, but maps to no column
 }
 
-// add makes column reachable under names.
+// add maps the path names to column.
 func (n *fieldTree) add(names []string, column int) {
 	if n.index == nil {
 		n.index = map[string]int32{}
@@ -91,7 +91,7 @@ func (n *fieldTree) add(names []string, column int) {
 	f.child.add(names[1:], column)
 }
 
-// drop makes a field known that no column takes, if columns lead to its object.
+// drop marks an unmapped field as known, if its object leads to columns.
 func (n *fieldTree) drop(names []string) {
 	switch at, known := n.index[names[0]]; {
 	case !known && len(names) == 1:
@@ -102,9 +102,9 @@ func (n *fieldTree) drop(names []string) {
 	}
 }
 
-// finish derives the patterns and the rest from the fields.
-func (n *fieldTree) finish(columns []schema.Column, refuses bool) {
-	n.refuses = refuses
+// finish derives the patterns, predictions and descendants from the fields.
+func (n *fieldTree) finish(columns []schema.Column, rejectsUnknown bool) {
+	n.rejectsUnknown = rejectsUnknown
 	n.nextField = make([]int32, len(n.fields)+1)
 	for i := range n.fields {
 		f := &n.fields[i]
@@ -122,7 +122,7 @@ func (n *fieldTree) finish(columns []schema.Column, refuses bool) {
 			n.nextField[i] = int32((i + 1) % len(n.fields))
 		}
 		if f.child != nil {
-			f.child.finish(columns, refuses)
+			f.child.finish(columns, rejectsUnknown)
 			for j := range f.child.fields {
 				c := &f.child.fields[j]
 				f.below = append(append(f.below, c), c.below...)
@@ -131,7 +131,7 @@ func (n *fieldTree) finish(columns []schema.Column, refuses bool) {
 	}
 }
 
-// plain tells whether JSON writes a name without escapes.
+// plain reports whether a name needs no escapes in JSON.
 func plain(name string) bool {
 	raw, escaped, _, fault := decode.RawString([]byte(`"`+name+`"`), 0)
 	return fault == "" && !escaped && len(raw) == len(name)

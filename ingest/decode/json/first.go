@@ -1,15 +1,15 @@
 package json
 
-// What the first rules make of a value in JSON, for ever. Nothing here may ever accept, refuse or
-// read anything else than it does; decode/first.go says why.
+// Decoding a JSON value under FirstRules. The behaviour of this file must never change;
+// decode/first.go explains why.
 
 import (
 	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
 
-// firstCell takes every value that a column takes under the first rules, and finds the reason for
-// those that it does not.
+// firstCell appends any value that a column accepts under FirstRules, and otherwise returns the
+// reason.
 func (d *Decoder) firstCell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
 	k := &d.Columns[column]
 	if k.Type.Kind == schema.JSON {

@@ -24,13 +24,13 @@ import (
 // as us.
 type reading struct {
 	Form string
-	Unit string // of a number; ms if empty
-	Zone string // of a text that names none
+	Unit string // for a number; ms if empty
+	Zone string // for text without a zone
 }
 
-// TestForeignClocks lets programs write the time, now and at moments that are often written
-// otherwise, and reads each as the record of a topic: all of them are rows, and the same
-// microsecond. Programs that are not installed are skipped.
+// TestForeignClocks lets other programs write the current time and times that are often formatted
+// differently, and decodes each as a record. All must become rows with the same microsecond.
+// Programs that are not installed are skipped.
 func TestForeignClocks(t *testing.T) {
 	moments := []string{
 		"0", "-1", "1700000040000000000", "1699999999123456789", "1711846800000000000", "1729992600500000000", "-310995000123456789", "4102444800000001000",
@@ -39,7 +39,7 @@ func TestForeignClocks(t *testing.T) {
 	t.Run("Go", func(t *testing.T) { checkReadings(t, goClock(t, moments)) })
 	for _, p := range []struct {
 		name, program string
-		needs         string // the program that shows that it can be had
+		needs         string // the program that must be installed
 		args          []string
 	}{
 		{"Python", "python3", "python3", []string{script("clock.py")}},
@@ -62,13 +62,13 @@ func TestForeignClocks(t *testing.T) {
 		data := filepath.Join(dir, "data")
 		asNobody(t, exec.Command("initdb", "--no-locale", "--encoding", "UTF8", "--no-sync", "--auth", "trust", "--username", "postgres", "--pgdata", data))
 		server := exec.Command("postgres", "--single", "-j", "-D", data, "postgres")
-		checkReadings(t, asked(t, server, dir, script("postgres.sql")))
+		checkReadings(t, runScript(t, server, dir, script("postgres.sql")))
 	})
 	t.Run("MariaDB", func(t *testing.T) {
 		need(t, "mariadbd")
 		dir := openDir(t)
 		server := exec.Command("mariadbd", "--no-defaults", "--bootstrap", "--skip-innodb", "--default-storage-engine=MyISAM", "--datadir="+dir)
-		checkReadings(t, asked(t, server, dir, script("mariadb.sql")))
+		checkReadings(t, runScript(t, server, dir, script("mariadb.sql")))
 	})
 }
 
@@ -86,7 +86,7 @@ func goClock(t *testing.T, moments []string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	times := []time.Time{time.Now()} // which has the reading of another clock, too
+	times := []time.Time{time.Now()} // includes a monotonic clock reading
 	for _, m := range moments {
 		ns, err := strconv.ParseInt(m, 10, 64)
 		if err != nil {
@@ -131,7 +131,7 @@ func openDir(t *testing.T) string {
 	return dir
 }
 
-// asNobody runs a database's program, which refuses to be root.
+// asNobody runs a database program as the user nobody, because it does not run as root.
 func asNobody(t *testing.T, c *exec.Cmd) {
 	t.Helper()
 	if os.Getuid() == 0 {
@@ -142,8 +142,9 @@ func asNobody(t *testing.T, c *exec.Cmd) {
 	}
 }
 
-// asked gives a database without clients its commands, and returns the file that they write.
-func asked(t *testing.T, server *exec.Cmd, dir, script string) []byte {
+// runScript passes a script to a database that runs without clients, and returns the file that it
+// writes.
+func runScript(t *testing.T, server *exec.Cmd, dir, script string) []byte {
 	t.Helper()
 	commands, err := os.ReadFile(script)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 func (d *Decoder) takesKey(column int) bool { return d.Options.Add[d.table[column].Name] == "key" }
 
-// bareKey reads a tombstone's key that the settings declare a single value.
+// bareKey reads a tombstone's key that the settings declare to be a single value.
 func (d *Decoder) bareKey(columns []int, key []byte) decode.Reason {
 	if key == nil || len(columns) != 1 {
 		d.Fault.Got = fmt.Sprintf("a key of %d bytes for %d columns", len(key), len(columns))
@@ -26,8 +26,9 @@ func (d *Decoder) bareKey(columns []int, key []byte) decode.Reason {
 	return ""
 }
 
-// keyColumn is decode.Row.KeyColumn. In edition 1 a column takes the key's text. In edition 2 it
-// takes of JSON what it takes of Avro: the field of its name, else the only field, else the key.
+// keyColumn implements decode.Row.KeyColumn. In edition 1 a column takes the key's text. In edition
+// 2 a JSON key is treated like an Avro key: the column takes the field with its name, or else the
+// only field, or else the entire key.
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	kind := d.table[column].Type.Kind
 	switch {
@@ -49,7 +50,7 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 		if member == nil && kind == schema.String {
 			return d.BareText(column, value)
 		} else if member == nil {
-			return d.Refuse(decode.BadType, "a key with a field of the column's name, or with one field")
+			return d.Refuse(decode.BadType, "a key with a field named like the column, or with only one field")
 		}
 		value = member
 	}
@@ -61,8 +62,8 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	return reason
 }
 
-// unframedKey is the JSON value of a key, without a registry's header and Kafka Connect's envelope.
-// It is nil for a key that is to be read as plain text.
+// unframedKey returns a key's JSON value, without a registry header or Kafka Connect's envelope. It
+// returns nil for a key that must be read as plain text.
 func (d *Decoder) unframedKey(key []byte) []byte {
 	text := bytes.TrimPrefix(key, []byte(byteOrderMark))
 	framed := len(key) > headerBytes && key[0] == 0 && binary.BigEndian.Uint32(key[1:]) > 0
@@ -75,7 +76,7 @@ func (d *Decoder) unframedKey(key []byte) []byte {
 		return nil
 	}
 	value := text[at:end]
-	// Digits after a header may as well be the end of a number in binary.
+	// Digits after a header could also be the end of a binary number.
 	mayBeLong := len(key) == decode.LongKeyBytes && d.Options.Format != "json-schema"
 	if value[0] != '{' && value[0] != '"' && (!framed || mayBeLong) {
 		return nil
@@ -88,7 +89,7 @@ func (d *Decoder) unframedKey(key []byte) []byte {
 	return value
 }
 
-// keyMember is the member of a valid object that has the name, or else the only one, or nil.
+// keyMember returns a valid object's member with that name, or else its only member, or nil.
 func keyMember(object []byte, name string) []byte {
 	members, value := membersOf(object, name)
 	if m := decode.MembersOf(object); members == 1 && m.Next() {
@@ -97,7 +98,7 @@ func keyMember(object []byte, name string) []byte {
 	return value
 }
 
-// membersOf counts the members of a valid value that is an object, and finds the last one of a name.
+// membersOf counts the members of a valid object, and returns the last one with that name.
 func membersOf(object []byte, name string) (members int, value []byte) {
 	if object[0] != '{' {
 		return 0, nil

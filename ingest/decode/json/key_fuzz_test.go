@@ -9,7 +9,7 @@ import (
 	"nyala/store/batch"
 )
 
-// FuzzKeyColumn reads any key into added columns. The outcome is a whole row or none, and a json
+// FuzzKeyColumn reads any key into added columns. The outcome is a complete row or none, and a json
 // column holds valid JSON.
 func FuzzKeyColumn(f *testing.F) {
 	for _, key := range []string{

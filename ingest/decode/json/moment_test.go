@@ -16,13 +16,13 @@ import (
 	"nyala/store/schema"
 )
 
-// TestSameMoment writes random moments in every form that is read, at random places: each comes
-// back as the same microsecond, or as the same second where the form has no more.
+// TestSameMoment writes random instants in every accepted format and in random zones. Each must
+// decode to the same microsecond, or to the same second if the format is coarser.
 func TestSameMoment(t *testing.T) {
 	r := rand.New(rand.NewPCG(14, 3))
 	layouts := []struct {
 		layout string
-		unit   time.Duration // what the form leaves out is smaller
+		unit   time.Duration // the format's precision
 	}{
 		{"2006-01-02T15:04:05.999999999Z07:00", 0}, {"2006-01-02 15:04:05.999999999-0700", 0}, {"2006-01-02T15:04:05,000000000-07:00", 0}, {"2006/1/2 15:04:05.000000 -07:00:00", 0},
 		{"20060102T150405.000000000Z0700", 0}, {"2006-01-02 15:04:05.999999999 -0700 MST", 0}, {"2006-01-02T15:04:05.000000-07:00[Some/Place]", 0}, {"Mon Jan _2 15:04:05.000000 -0700 2006", 0},
@@ -67,9 +67,9 @@ func checkMoment(t *testing.T, json string, unit decode.Unit, want int64) {
 	}
 }
 
-// FuzzText puts text into a column of every type, from a string and from a header. Both must agree;
-// a refusal must not show the text; and what is accepted must come back as itself when it is
-// written as the table prints it.
+// FuzzText decodes text into a column of every type, from a string and from a header. Both must
+// agree, a rejection must not reveal the text, and an accepted value must round-trip through the
+// table's text format.
 func FuzzText(f *testing.F) {
 	for _, s := range []string{
 		"2024-01-02T03:04:05.123456789+01:00[Europe/Berlin]", "20240102T030405Z", "Tue Jan  2 03:04:05 GMT+01:00 2024", "Tue, 02 Jan 2024 03:04:05 GMT", "02/Jan/2024:03:04:05 +0000",
@@ -119,8 +119,8 @@ func FuzzText(f *testing.F) {
 	})
 }
 
-// textTwice decodes text from a string and from a header, and returns the cell as it is printed.
-// Refusals agree, but for empty text: empty_as_null is about strings alone.
+// textTwice decodes text from a string and from a header, and returns the printed cell. Rejections
+// must agree, except for empty text: empty_as_null applies only to strings.
 func textTwice(t *testing.T, d *Decoder, s *schema.Schema, text string) (string, error) {
 	t.Helper()
 	quoted, err := json.Marshal(text)

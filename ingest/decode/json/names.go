@@ -1,6 +1,6 @@
 package json
 
-// The names in an object, for callers to whom null is not the same as absent.
+// The names in an object, for callers that distinguish null from absent.
 
 import (
 	"iter"
@@ -8,6 +8,5 @@ import (
 	"nyala/ingest/decode"
 )
 
-// Members lists the names of an object with the position of each one's value, as far as text is an
-// object.
+// Members yields an object's names and the positions of their values, up to the first syntax error.
 func Members(text []byte) iter.Seq2[[]byte, int] { return fieldsOf(text, decode.Space(text, 0)) }

@@ -1,6 +1,6 @@
 package json
 
-// The fast path: one loop for the pairs that most records consist of. decoder.go reads all others.
+// The fast path: a single loop for the most common pairs. decoder.go handles all others.
 
 import (
 	"encoding/binary"
@@ -14,18 +14,18 @@ import (
 type runEnd uint8
 
 const (
-	atKey        runEnd = iota // before a pair that it does not read
-	behindValue                // behind a value that is not followed by a comma or }
-	behindObject               // behind the closing brace
+	atKey       runEnd = iota // before a pair that it cannot handle
+	afterValue                // after a value that is not followed by a comma or }
+	afterObject               // after the closing brace
 )
 
-// run decodes the object's pairs from the key at i on, as long as each has the predicted key and a
-// plain value of its column's type. It never finds a fault. At anything unusual it stops before
-// that pair and leaves it to pair and cell.
+// run decodes the object's pairs, starting at the key at i, as long as each has the predicted key
+// and a plain value of its column's type. It never reports an error. It stops before any unusual
+// pair, and leaves that to pair and cell.
 //
-// This is the same decoding a second time, for speed: the position and the number of filled columns
-// stay in registers. Without it a record takes a third longer. FuzzJSON and TestRunAgrees compare
-// the two with each other and with encoding/json.
+// It duplicates their logic for speed: the position and the number of filled columns stay in
+// registers. Without it a record takes a third longer. FuzzJSON and TestRunAgrees compare the two
+// with each other and with encoding/json.
 func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int, at runEnd) {
 	columns, base, filled := d.Columns, d.Above, d.Filled
 	if len(n.fields) == 0 || d.careful {
@@ -39,7 +39,7 @@ func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int,
 		}
 		k := &columns[p.leaf]
 		if k.Rows() != base || p.size == 0 {
-			break // the field came before
+			break // a repeated field
 		}
 		j := i + p.size
 		if j < len(s) && s[j] == ' ' {
@@ -52,7 +52,7 @@ func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int,
 		last = f
 		if i = j; i >= len(s) {
 			d.Filled = filled
-			return i, last, behindValue
+			return i, last, afterValue
 		}
 		switch s[i] {
 		case ',':
@@ -61,17 +61,17 @@ func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int,
 			}
 		case '}':
 			d.Filled = filled
-			return i + 1, last, behindObject
+			return i + 1, last, afterObject
 		default:
 			d.Filled = filled
-			return i, last, behindValue
+			return i, last, afterValue
 		}
 	}
 	d.Filled = filled
 	return i, last, atKey
 }
 
-// endsAt compares the rest of a pattern whose first eight bytes stand at i.
+// endsAt compares the rest of a pattern whose first eight bytes match at i.
 func (p *pattern) endsAt(s []byte, i int) bool {
 	if i+p.size > len(s) {
 		return false
@@ -82,8 +82,8 @@ func (p *pattern) endsAt(s []byte, i int) bool {
 	return string(s[i+8:i+p.size]) == p.text[8:]
 }
 
-// plain appends the value at i to the column of p if it has the usual form, and returns the
-// position behind it. Otherwise it returns 0 and changes nothing.
+// plain appends the value at i to p's column if it has the usual form, and returns the position
+// after it. Otherwise it returns 0 and changes nothing.
 func (d *Decoder) plain(s []byte, i int, k *batch.ColumnBuilder, p *pattern) (next int) {
 	switch p.kind {
 	case schema.String:

@@ -12,8 +12,8 @@ import (
 	"nyala/store/schema"
 )
 
-// TestRunAgrees decodes reference events, with damages, spaces, other orders and other values, with
-// and without run: rows, errors and what is left of a bad record must be the same.
+// TestRunAgrees decodes reference events with and without run, varying corruption, spaces, order
+// and values. Rows, errors and the state after a bad record must be the same.
 func TestRunAgrees(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	for _, kind := range []schema.Kind{schema.String, schema.UUID} {
@@ -53,7 +53,7 @@ func TestRunAgrees(t *testing.T) {
 	}
 }
 
-// vary changes a record in one of several ways, or not.
+// vary changes a record in one of several ways, or leaves it unchanged.
 func vary(rng *rand.Rand, event []byte) []byte {
 	text := string(event)
 	switch rng.IntN(8) {
@@ -71,7 +71,7 @@ func vary(rng *rand.Rand, event []byte) []byte {
 		}
 		rng.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
 		return []byte("{" + strings.Join(pairs, ",") + "}")
-	case 4: // fields that are nothing, come again or are unknown
+	case 4: // fields that are null, repeated or unknown
 		return []byte(text[:len(text)-1] + []string{`,"ok":null}`, `,"user_id":null}`, `,"tenant":5}`, `,"x":[{"ok":1}]}`, `,"value":1e3 }`, "\n}", `,}`}[rng.IntN(7)])
 	case 5: // text that is not plain
 		return []byte(strings.Replace(text, "https://", []string{"\u00e4\u20ac\U0001F600", `\u00e4\n`, `\"`, "\xc3", `\ud800`, "\x7f", "\x01", ""}[rng.IntN(8)], 1))

@@ -1,6 +1,6 @@
 package json
 
-// Lists the fields that no column takes, for tables that follow their records.
+// Listing the fields that map to no column, for schema evolution.
 
 import (
 	"bytes"
@@ -12,18 +12,18 @@ import (
 	"nyala/store/schema"
 )
 
-// listedMax bounds the fields that are listed of one object. Half of them may be nulls. The other
-// half is more than records may add to a table, so no field is lost in silence.
+// listedMax bounds the listed fields per object. Half of them may be nulls. The other half exceeds
+// the columns that records may add to a table, so no field is silently lost.
 const listedMax = 2048
 
-// unnamed stands for a field whose name is no text.
+// unnamed represents a field whose name is not valid text.
 var unnamed = []decode.Field{{Type: schema.Type{Kind: schema.JSON}}}
 
 // Fields implements decode.FieldLister. It needs Options.Evolve.
 func (d *Decoder) Fields() []decode.Field { return d.listed }
 
-// noteUnknown makes the decoder notice fields that no column takes, in n and below it. A column
-// that takes a whole object takes all its fields.
+// noteUnknown enables detection of unmapped fields, in n and below it. A column that takes an
+// entire object covers all its fields.
 func (n *fieldTree) noteUnknown() {
 	n.notes = true
 	for _, f := range n.fields {
@@ -33,7 +33,7 @@ func (n *fieldTree) noteUnknown() {
 	}
 }
 
-// list reads the object at i a second time. Only records that change the table pay for that.
+// list reads the object at i a second time. Only records that change the table pay this cost.
 func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 	listed := map[string]int{}
 	for name, at := range fieldsOf(s, i) {
@@ -60,7 +60,8 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 	return fields
 }
 
-// listKnown looks at a field that leads to columns. It returns no type if they need no change.
+// listKnown examines a field that leads to columns. It returns the zero type if they need no
+// change.
 func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []decode.Field) {
 	if f.child == nil {
 		if slices.Contains(f.columns, d.Fault.Column) {
@@ -80,7 +81,7 @@ func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []d
 	return t, below
 }
 
-// wideFor is the wide form of t if that takes the number, else no type.
+// wideFor returns the widened form of t if the number fits it, and otherwise the zero type.
 func wideFor(t schema.Type, value []byte) schema.Type {
 	text := string(bytes.Trim(value, `" `))
 	if _, err := strconv.ParseInt(text, 10, 64); err == nil {
@@ -93,7 +94,7 @@ func wideFor(t schema.Type, value []byte) schema.Type {
 	return schema.Type{}
 }
 
-// valueAt is the text of the value at i; nil if it has no end.
+// valueAt returns the text of the value at i, or nil if it is unterminated.
 func valueAt(s []byte, i int) []byte {
 	next, fault := skipUnwanted(s, i, 1)
 	if fault != "" {
@@ -102,8 +103,8 @@ func valueAt(s []byte, i int) []byte {
 	return s[i:next]
 }
 
-// kindAt is the kind of column for the value at i; 0 if the value does not tell. Text stays text:
-// one value that looks like a time says nothing of the next.
+// kindAt infers the column kind for the value at i, or returns 0. Text stays text: one value that
+// looks like a time implies nothing about the next.
 func (d *Decoder) kindAt(s []byte, i int) schema.Kind {
 	switch v := valueAt(s, i); {
 	case v == nil, d.Options.EmptyAsNull && string(v) == `""`:

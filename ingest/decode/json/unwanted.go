@@ -1,6 +1,6 @@
 package json
 
-// Values that no column takes.
+// Skipping values that map to no column.
 
 import (
 	"unicode/utf8"
@@ -8,12 +8,12 @@ import (
 	"nyala/ingest/decode"
 )
 
-// skipUnwanted returns the position behind a value that no column takes and that decode.SkipValue
-// refuses. Programs write NaN, half a surrogate, \x22 or None, and that is no reason to refuse the
-// row. Only strings must end, brackets must pair, and all of it must be UTF-8.
+// skipUnwanted returns the position after an unmapped value that decode.SkipValue rejects. Programs
+// write NaN, unpaired surrogates, \x22 or None, which should not cost the row. It only requires
+// terminated strings, balanced brackets and valid UTF-8.
 func skipUnwanted(s []byte, i, depth int) (next int, fault decode.Reason) {
 	start := i
-	var closers [decode.DepthMax]byte // of the brackets that are open
+	var closers [decode.DepthMax]byte // for the open brackets
 	open := 0
 	for {
 		if i = decode.Space(s, i); i >= len(s) {
@@ -31,7 +31,7 @@ func skipUnwanted(s []byte, i, depth int) (next int, fault decode.Reason) {
 			if depth+open >= decode.DepthMax {
 				return 0, decode.TooDeep
 			}
-			closers[open] = c + 2 // in ASCII, } and ] are two behind { and [
+			closers[open] = c + 2 // in ASCII, } is { plus 2, and ] is [ plus 2
 			open++
 			i++
 		case '}', ']':

@@ -10,9 +10,9 @@ import (
 	"nyala/store/schema"
 )
 
-// TestWritten holds what columns take of values as programs write them: the rule, then what it
-// takes and what it does not.
-func TestWritten(t *testing.T) {
+// TestValueConversions checks how columns convert values as programs write them. Each case has a
+// rule, and values that it accepts and rejects.
+func TestValueConversions(t *testing.T) {
 	const hash = "0123456789abcdef0123456789abcdef"
 	for _, rule := range []struct {
 		name, typ string
@@ -23,7 +23,7 @@ func TestWritten(t *testing.T) {
 			`{"$numberInt":"1"}`, "true"}},
 		{"zeros in front, a plus and white space around digits say nothing", "int16", []string{
 			`"+12"`, "12", `"-0012"`, "-12", `"\t 12\r\n"`, "12", `"+ 12"`, "! bad_type", `"1 2"`, "! bad_type", `"+-1"`, "! bad_type", `"+"`, "! bad_type", `"000"`, "0"}},
-		{"three digits behind a point may be thousands", "int64", []string{
+		{"three digits after a point may be thousands", "int64", []string{
 			`"2.000"`, "! bad_type", `"-250.000"`, "! bad_type", `"2.00"`, "2", `"2.0000"`, "2", `"0.000"`, "0", `"2500.000"`, "2500", `2.000`, "2"}},
 		{"a number that was rounded for a screen is none", "int64", []string{
 			`"4.5E+10"`, "! inexact", `"4.50000E+10"`, "! inexact", `"4E+10"`, "40000000000", `"4.5E+1"`, "45", `"4.5E10"`, "45000000000", `4.5E+10`, "45000000000"}},
@@ -37,7 +37,7 @@ func TestWritten(t *testing.T) {
 		{"base64 has two alphabets, and padding or none", "binary", []string{
 			`"_-8"`, "/+8=", `"/+8"`, "/+8=", `"_-8="`, "/+8=", `"_+8="`, "! bad_type", `"/+8=="`, "! bad_type", `"/+9"`, "! bad_type", `"AAEC\r\n/w==\n"`, "AAEC/w==", `"AAEC /w=="`, "! bad_type",
 			`{"$binary":{"base64":"AAEC/w==","subType":"00"}}`, "AAEC/w==", `{"$binary":"AAEC/w==","$type":"00"}`, "AAEC/w==", `{"$binary":{"base64":5,"subType":"00"}}`, "! bad_type"}},
-		{"the digits of a hash are no base64", "binary", []string{
+		{"the digits of a hash are not base64", "binary", []string{
 			`"` + hash + `"`, "! bad_type", `"` + hash + hash + `"`, "! bad_type", `"` + strings.ToUpper(hash) + `"`, "! bad_type",
 			`"` + hash[:28] + `"`, hash[:28], `"` + strings.Repeat("A", 32) + `"`, strings.Repeat("A", 32)}},
 		{"a UUID may stand in braces or in a URN", "uuid", []string{
@@ -62,7 +62,7 @@ func TestWritten(t *testing.T) {
 	}
 }
 
-// TestTimes holds how times may be written: each is the same moment, or a bad record.
+// TestTimes checks time formats: each is the same instant, or a bad record.
 func TestTimes(t *testing.T) {
 	const want = "2019-08-07T06:05:04.321Z"
 	for _, json := range []string{
@@ -100,8 +100,8 @@ func TestTimes(t *testing.T) {
 	}
 }
 
-// TestTimeNumbers holds what numbers mean as times: whole microseconds since 1970, in years that
-// exist and in no other unit than is said.
+// TestTimeNumbers checks numeric times: they yield integer microseconds since 1970, in valid years
+// and only in the configured unit.
 func TestTimeNumbers(t *testing.T) {
 	for _, c := range []struct {
 		unit       decode.Unit
@@ -110,7 +110,7 @@ func TestTimeNumbers(t *testing.T) {
 		{decode.Seconds, `1565157904.3219999`, "2019-08-07T06:05:04.321999Z"}, {decode.Seconds, `"1565157904.3219999"`, "2019-08-07T06:05:04.321999Z"}, {decode.Seconds, `1e9`, "2001-09-09T01:46:40Z"},
 		{decode.Milliseconds, `1565157904321.9999`, "2019-08-07T06:05:04.321999Z"}, {decode.Microseconds, `1565157904321999.9`, "2019-08-07T06:05:04.321999Z"},
 		{decode.Nanoseconds, `1565157904321999999`, "2019-08-07T06:05:04.321999Z"}, {decode.Nanoseconds, `"1565157904321999999"`, "2019-08-07T06:05:04.321999Z"},
-		// Before 1970, too, the microsecond is meant that the moment lies in.
+		// Times before 1970 are also rounded down.
 		{decode.Seconds, `-1000000000.0000001`, "1938-04-24T22:13:19.999999Z"}, {decode.Nanoseconds, `-1000000000000000001`, "1938-04-24T22:13:19.999999Z"}, {decode.Seconds, `-0.0000001`, "1969-12-31T23:59:59.999999Z"},
 		// A number of another unit.
 		{decode.Seconds, `1565157904321`, "! out_of_range"}, {decode.Milliseconds, `1565157904321999`, "! out_of_range"}, {decode.Microseconds, `1565157904321999999`, "! out_of_range"},
@@ -119,7 +119,7 @@ func TestTimeNumbers(t *testing.T) {
 		{decode.Milliseconds, `253402300799999.9999`, "9999-12-31T23:59:59.999999Z"}, {decode.Milliseconds, `253402300800000`, "! out_of_range"}, {decode.Milliseconds, `-62135596800000`, "0001-01-01T00:00:00Z"},
 		{decode.Milliseconds, `-62135596800000.0001`, "! out_of_range"}, {decode.Milliseconds, `1e999999999999`, "! out_of_range"}, {decode.Seconds, `1e-999999999999`, "1970-01-01T00:00:00Z"},
 		{decode.Milliseconds, `"0001-01-01T00:00:00+00:01"`, "! out_of_range"}, {decode.Milliseconds, `"9999-12-31T23:59:59-00:01"`, "! out_of_range"},
-		// Digits of a calendar.
+		// Digits that spell a date.
 		{decode.Milliseconds, `19990203`, "! bad_type"}, {decode.Milliseconds, `199902030405`, "! bad_type"}, {decode.Milliseconds, `19990203040506`, "! bad_type"}, {decode.Microseconds, `"19990203040506789"`, "! bad_type"},
 		{decode.Milliseconds, `19991303040506`, "2603-07-02T19:44:00.506Z"}, {decode.Milliseconds, `199411200000`, "1976-04-27T00:00:00Z"},
 		// What a spreadsheet shows of a long number.
@@ -131,11 +131,11 @@ func TestTimeNumbers(t *testing.T) {
 	}
 }
 
-// TestHints holds that a refusal names what helps, and never the value.
+// TestHints checks that a rejection suggests a remedy, and never reveals the value.
 func TestHints(t *testing.T) {
 	for _, c := range []struct{ typ, json, hint string }{
 		{"timestamp", `"2019-08-07T06:05:04"`, "time_zone"}, {"timestamp", `[2019,8,7,6,5]`, "time_zone"}, {"timestamp", `1565157904321999`, "timestamp_unit"}, {"timestamp", `1565157904.3219999`, "timestamp_unit"},
-		{"timestamp", `20190807060504`, "written date"}, {"int64", `"12.345"`, "thousands"}, {"int64", `"1.23457E+11"`, "rounded"}, {"int64", `"1,234"`, "nothing between thousands"},
+		{"timestamp", `20190807060504`, "spell a date"}, {"int64", `"12.345"`, "thousands"}, {"int64", `"1.23457E+11"`, "rounded"}, {"int64", `"1,234"`, "no thousands separators"},
 		{"binary", `"0123456789abcdef0123456789abcdef"`, "hexadecimal"}, {"string", `{"a":20190807}`, "json"}, {"date", `45678`, "1900"}, {"bool", `"maybe20190807"`, "true"},
 	} {
 		ct, err := schema.ParseType(c.typ)
@@ -157,8 +157,8 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// TestAddedForms holds that headers and keys are read as strings in a record are, and that a record
-// without a time in Kafka has none.
+// TestAddedForms checks that headers and keys are converted like strings in a record, and that a
+// record without a Kafka timestamp gets none.
 func TestAddedForms(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1}
 	for i, typ := range []schema.Kind{schema.Int64, schema.Timestamp, schema.Bool, schema.Timestamp} {

@@ -1,6 +1,6 @@
 package json
 
-// What programs put around a record's JSON, envelopes, and values that are not JSON.
+// Wrappers and envelopes around a record's JSON, and values that are not JSON.
 
 import (
 	"bytes"
@@ -10,29 +10,29 @@ import (
 	"nyala/store/batch"
 )
 
-// Under the first rules a value is one object in UTF-8, and nothing here applies.
+// Under FirstRules a value is one object in UTF-8, and nothing here applies.
 
-// byteOrderMark is what some editors and .NET put in front of text.
+// byteOrderMark is prepended to text by some editors and by .NET.
 const byteOrderMark = "\xef\xbb\xbf"
 
 // headerBytes is the length of the header that schema registry serializers write: a zero and the
 // schema's id.
 const headerBytes = 5
 
-// behindHeader is the position behind a schema registry's header, or 0 if there is none. It looks
-// for a brace there, because a binary number may look like other JSON.
-func behindHeader(s []byte) int {
+// afterHeader returns the position after a schema registry header, or 0 if there is none. It
+// requires a brace there, because a binary number may look like other JSON.
+func afterHeader(s []byte) int {
 	if len(s) > headerBytes && s[0] == 0 && s[headerBytes] == '{' {
 		return headerBytes
 	}
 	return 0
 }
 
-// unwrap decodes a value that does not begin with a brace: one behind a header or a byte-order
-// mark, or JSON text in a JSON string. It removes each of these once, so that the cost stays
+// unwrap decodes a value that does not start with a brace: one after a header or a byte-order mark,
+// or JSON encoded in a JSON string. It removes each wrapper only once, so that the cost stays
 // linear.
 func (d *Decoder) unwrap(s []byte) (batch.Op, decode.Reason) {
-	i := behindHeader(s)
+	i := afterHeader(s)
 	if bytes.HasPrefix(s[i:], []byte(byteOrderMark)) {
 		i += len(byteOrderMark)
 	}
@@ -51,8 +51,8 @@ func (d *Decoder) unwrap(s []byte) (batch.Op, decode.Reason) {
 	return 0, d.Stop(decode.BadSyntax, -1, i, "a JSON object")
 }
 
-// innerText is the content of the string at i. It has its own memory, because strings may be
-// decoded from it.
+// innerText returns the content of the string at i. It does not use the scratch buffer, because
+// strings may be decoded from it.
 func innerText(s []byte, i int) (text []byte, next int, fault decode.Reason) {
 	raw, escaped, next, fault := decode.RawString(s, i)
 	if fault != "" || !escaped {
@@ -65,7 +65,8 @@ func innerText(s []byte, i int) (text []byte, next int, fault decode.Reason) {
 	return text, next, ""
 }
 
-// faultInString turns a fault in text, the content of the string at i, into a fault of the record.
+// faultInString translates an error in text, the content of the string at i, to an error in the
+// record.
 func (d *Decoder) faultInString(text []byte, i int, reason decode.Reason) decode.Reason {
 	if reason == "" {
 		return ""
@@ -78,13 +79,14 @@ func (d *Decoder) faultInString(text []byte, i int, reason decode.Reason) decode
 	return reason
 }
 
-// onlyEnd tells whether a value may end with s: white space, and the zeros with which C ends text.
+// onlyEnd reports whether s may follow a value: it has only whitespace and the zero bytes that
+// terminate C strings.
 func onlyEnd(s []byte) bool {
 	return len(bytes.Trim(s, " \t\r\n\x00")) == 0
 }
 
-// objectInString decodes a value at i where a path needs an object: an object as text in a string,
-// or an empty array, which is how PHP writes an empty object. next is 0 for anything else.
+// objectInString decodes the value at i where a path needs an object: an object encoded in a
+// string, or an empty array, which is how PHP writes an empty object. next is 0 for anything else.
 func (d *Decoder) objectInString(s []byte, i int, f *field, depth int) (next int, reason decode.Reason) {
 	if i < len(s) && s[i] == '[' {
 		if i = decode.Space(s, i+1); i < len(s) && s[i] == ']' {
@@ -102,28 +104,28 @@ func (d *Decoder) objectInString(s []byte, i int, f *field, depth int) (next int
 	}
 	end, reason := d.object(text, j, f.child, depth+1)
 	if reason == "" && decode.Space(text, end) != len(text) {
-		reason = d.Stop(decode.BadSyntax, firstColumn(f), end, "nothing behind the object")
+		reason = d.Stop(decode.BadSyntax, firstColumn(f), end, "nothing after the object")
 	}
 	return next, d.faultInString(text, i, reason)
 }
 
-// otherFormat names a value that is not JSON at all, and says what to do about it. got is empty if
-// the value is not known.
+// otherFormat describes a value that is not JSON at all, and the remedy. got is empty if the format
+// is not recognized.
 func otherFormat(s []byte) (got, want string) {
 	switch {
 	case bytes.HasPrefix(s, []byte("\xff\xfe")), bytes.HasPrefix(s, []byte("\xfe\xff")), everyOtherZero(s):
 		return "text in UTF-16", "JSON in UTF-8"
 	case bytes.HasPrefix(s, []byte("\x1f\x8b")):
-		return "data compressed by gzip", "plain JSON: let Kafka compress, by the producer's compression.type"
+		return "data compressed by gzip", "plain JSON: use the producer's compression.type instead"
 	case bytes.HasPrefix(s, []byte("\x28\xb5\x2f\xfd")):
-		return "data compressed by zstd", "plain JSON: let Kafka compress, by the producer's compression.type"
-	case len(s) > headerBytes && s[0] == 0 && behindHeader(s) == 0:
-		return "a schema registry's header with no JSON behind it, as of Avro or Protobuf", "JSON: set the connector's format to avro or protobuf"
+		return "data compressed by zstd", "plain JSON: use the producer's compression.type instead"
+	case len(s) > headerBytes && s[0] == 0 && afterHeader(s) == 0:
+		return "a schema registry's header with no JSON after it, as in Avro or Protobuf", "JSON: set the connector's format to avro or protobuf"
 	}
 	return "", ""
 }
 
-// everyOtherZero tells whether s begins with two ASCII characters in UTF-16.
+// everyOtherZero reports whether s starts with two ASCII characters in UTF-16.
 func everyOtherZero(s []byte) bool {
 	return len(s) >= 4 && (s[0] == 0 && s[1] != 0 && s[2] == 0 && s[3] != 0 || s[0] != 0 && s[1] == 0 && s[2] != 0 && s[3] == 0)
 }
@@ -157,8 +159,8 @@ func fieldsOf(s []byte, i int) iter.Seq2[[]byte, int] {
 	}
 }
 
-// envelope names the envelope that the object at i is. An object with a field of n is none. As a
-// plain record an envelope would be a row of nulls.
+// envelope describes the object at i if it is an envelope, which would otherwise become a row of
+// nulls. An object that has a field of n is not an envelope.
 func envelope(s []byte, i int, n *fieldTree) (got, want string) {
 	var schema, payload, before, after, op bool
 	for name := range fieldsOf(s, i) {

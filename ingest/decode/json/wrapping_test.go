@@ -8,9 +8,9 @@ import (
 	"nyala/store/schema"
 )
 
-// TestAround has values around which programs put something, under the second rules; the first ones
-// refuse all that has no row here as well as those in which something is around the object.
-func TestAround(t *testing.T) {
+// TestWrappedValues decodes values that programs have wrapped, under SecondRules. FirstRules reject
+// every value that is rejected here, and also every wrapped object.
+func TestWrappedValues(t *testing.T) {
 	const row = `0|1|none|NULL|NULL|NULL|0.5`
 	header := "\x00\x00\x00\x01\x07"
 	for _, c := range []struct{ value, want string }{
@@ -19,12 +19,12 @@ func TestAround(t *testing.T) {
 		{"\ufeff\ufeff{\"id\":1}", `bad_syntax: got no value at byte 3, want a JSON object`},
 		{`"\"{\\\"id\\\":1}\""`, `bad_syntax: got a string of 18 bytes at byte 0, want a JSON object`},
 		{`"{\"id\":\"secret\"}"`, `bad_type: column id: got a string of 6 bytes in the JSON of a string at byte 0, want int64`},
-		{"{\"id\":1}\x00x", `bad_syntax: got no value at byte 8, want nothing behind the object`},
+		{"{\"id\":1}\x00x", `bad_syntax: got no value at byte 8, want nothing after the object`},
 		{"\xff\xfe{\x00\"\x00i\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"{\x00\"\x00i\x00d\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"\x00{\x00\"\x00i\x00d", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
-		{"\x1f\x8b\x08\x00", `bad_syntax: got data compressed by gzip at byte 0, want plain JSON: let Kafka compress, by the producer's compression.type`},
-		{header + "\x02\x0asecret", `bad_syntax: got a schema registry's header with no JSON behind it, as of Avro or Protobuf at byte 0, want JSON: set the connector's format to avro or protobuf`},
+		{"\x1f\x8b\x08\x00", `bad_syntax: got data compressed by gzip at byte 0, want plain JSON: use the producer's compression.type instead`},
+		{header + "\x02\x0asecret", `bad_syntax: got a schema registry's header with no JSON after it, as in Avro or Protobuf at byte 0, want JSON: set the connector's format to avro or protobuf`},
 		{`[{"id":1}]`, `bad_syntax: got an array at byte 0, want a JSON object`},
 	} {
 		o := decode.Options{Schema: shape(), Fields: map[string]string{"user_id": "user.id"}}
@@ -38,9 +38,9 @@ func TestAround(t *testing.T) {
 	}
 }
 
-// TestUnwanted has fields that no column takes: nothing in them is a reason to refuse the row, if
-// only their end is certain.
-func TestUnwanted(t *testing.T) {
+// TestUnmappedFieldsAreLenient checks that an unmapped field never causes a rejection, as long as
+// its end is unambiguous.
+func TestUnmappedFieldsAreLenient(t *testing.T) {
 	deep := func(n int) string { return strings.Repeat("[", n) + "NaN" + strings.Repeat("]", n) }
 	for _, good := range []string{
 		`NaN`, `-Infinity`, `"\ud83d"`, `"a\x22b"`, "\"a\tb\nc\"", `None`, `-`, `007`, `[1,NaN,{"a":undefined,"b":"\ude00]"}]`, `"C:\Users"`, deep(511), `1e999999`,
@@ -64,7 +64,7 @@ func TestUnwanted(t *testing.T) {
 	}
 }
 
-// TestObjectsInStrings has paths through objects that were written as something else.
+// TestObjectsInStrings follows paths through objects that are encoded as something else.
 func TestObjectsInStrings(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{
 		{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}, Default: &schema.Value{Int: 7}},
@@ -78,9 +78,9 @@ func TestObjectsInStrings(t *testing.T) {
 		{`{"u":{"a":"x"},"u":[]}`, "0|7|NULL|NULL"}, {`{"u":{"a":"x"},"u":"{}"}`, "0|7|NULL|NULL"},
 		{`{"u":"{\"v\":{\"b\":\"secret\"}}"}`, "decode: bad_type: column b: got a string of 6 bytes in the JSON of a string at byte 5, want int32"},
 		{`{"u":"{\"a\":\"x\""}`, "decode: bad_syntax: got the end in the JSON of a string at byte 5, want , or }"},
-		{`{"u":"{}{}"}`, "decode: bad_syntax: column a: got an object in the JSON of a string at byte 5, want nothing behind the object"},
-		{`{"u":""}`, "decode: bad_type: column a: got a string of 0 bytes at byte 5, want an object on the way to it"},
-		{`{"u":[1]}`, "decode: bad_type: column a: got an array at byte 5, want an object on the way to it"},
+		{`{"u":"{}{}"}`, "decode: bad_syntax: column a: got an object in the JSON of a string at byte 5, want nothing after the object"},
+		{`{"u":""}`, "decode: bad_type: column a: got a string of 0 bytes at byte 5, want an object on the path to it"},
+		{`{"u":[1]}`, "decode: bad_type: column a: got an array at byte 5, want an object on the path to it"},
 	} {
 		if got := decodeAll(t, o, &decode.Record{Value: []byte(c.value)}); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", c.value, got, c.want)
@@ -88,16 +88,16 @@ func TestObjectsInStrings(t *testing.T) {
 	}
 }
 
-// TestEnvelopes has records whose row is inside an envelope: they say so, unless a column asks for
-// one of its names.
+// TestEnvelopes checks that a record whose row is inside an envelope is rejected as such, unless a
+// column maps to one of its fields.
 func TestEnvelopes(t *testing.T) {
 	connect := `{"schema":{"type":"struct"},"payload":{"id":1}}`
 	debezium := `{"before":null,"after":{"id":1},"source":{},"op":"c","ts_ms":5}`
 	all := shape()
 	all.Columns[0].Default = &schema.Value{Int: 7}
-	for _, refuse := range []bool{false, true} {
+	for _, strict := range []bool{false, true} {
 		for _, value := range []string{connect, debezium} {
-			o := decode.Options{Schema: all, RefuseUnknownFields: refuse}
+			o := decode.Options{Schema: all, RefuseUnknownFields: strict}
 			got := decodeAll(t, o, &decode.Record{Value: []byte(value)})
 			if !strings.HasPrefix(got, "decode: envelope: got an envelope of ") || !strings.Contains(got, "fields") {
 				t.Errorf("%s: %s", value, got)

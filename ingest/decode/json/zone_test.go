@@ -8,8 +8,8 @@ import (
 	"nyala/store/schema"
 )
 
-// TestTimeZone holds what times without a zone are where a setting names theirs, also those that
-// clocks show twice or never.
+// TestTimeZone checks times without a zone under a configured zone, including local times that
+// occur twice or never.
 func TestTimeZone(t *testing.T) {
 	for _, c := range []struct{ zone, json, want string }{
 		{"Europe/Berlin", `"2024-01-15 12:00:00"`, "2024-01-15T11:00:00Z"}, {"Europe/Berlin", `"2024-07-15T12:00:00,25"`, "2024-07-15T10:00:00.25Z"},
@@ -32,8 +32,8 @@ func TestTimeZone(t *testing.T) {
 	}
 }
 
-// TestTimesOfColumns holds that columns of one record may have times of different units and zones,
-// in plain records and in others.
+// TestTimesOfColumns checks that the columns of one record may have different time units and zones,
+// on both the fast and the slow path.
 func TestTimesOfColumns(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1}
 	for i, name := range []string{"a", "b", "c", "d"} {
@@ -60,8 +60,8 @@ func TestTimesOfColumns(t *testing.T) {
 	}
 }
 
-// TestEmptyAsNull holds that an empty string is null where that is asked for and the column can be
-// null.
+// TestEmptyAsNull checks that an empty string is null if that is configured and the column is
+// nullable.
 func TestEmptyAsNull(t *testing.T) {
 	empty := func(o *decode.Options) { o.EmptyAsNull = true }
 	for _, typ := range []string{"string", "int32", "float64", "timestamp", "date", "uuid", "binary", "bool", "decimal(4,2)"} {
@@ -87,8 +87,8 @@ func TestEmptyAsNull(t *testing.T) {
 	}
 }
 
-// TestEmptyAsNullIsNamed holds that a refused empty string names the setting only where it would
-// help: not for a column that cannot be null, and not where it is set.
+// TestEmptyAsNullIsNamed checks that a rejected empty string suggests the setting only where it
+// would help: not for a non-nullable column, and not if it is already set.
 func TestEmptyAsNullIsNamed(t *testing.T) {
 	o := decode.Options{Schema: shape(), Changes: true, Add: map[string]string{"user_id": "headers.user"}}
 	set := o

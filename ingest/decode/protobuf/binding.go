@@ -1,6 +1,6 @@
 package protobuf
 
-// Which columns take which fields of a message.
+// Mapping the fields of a message to columns.
 
 import (
 	"slices"
@@ -10,26 +10,26 @@ import (
 	"nyala/ingest/decode"
 )
 
-// binding is the fields of a message that lead to columns.
+// binding holds the fields of a message that lead to columns.
 type binding struct {
 	message *message
 	targets []*target
-	strict  bool     // a field that no column takes makes a bad record
-	unknown []*field // those fields, if strict
-	steps   []step   // of a value; nil: it has no fast way
+	strict  bool     // a field that maps to no column causes a bad record
+	unknown []*field // the unmapped fields, if strict
+	steps   []step   // for a value; nil: it has no fast path
 
-	// Of a value among changes, if it has a deletedField; else nil.
+	// These are set for a value in a change stream that has a deletedField.
 	deleted  *field
-	deletion *binding // reads the primary key alone
+	deletion *binding // reads only the primary key
 }
 
 // target is a field that leads to columns.
 type target struct {
 	field   *field
-	columns []int    // that take its value
-	below   *binding // of a message: paths lead to its fields
-	keys    []mapKey // of a map: paths lead to its values
-	blocked []int    // columns whose path goes on where the field has no parts
+	columns []int    // the columns that take its value
+	below   *binding // for a message whose fields paths lead to
+	keys    []mapKey // for a map whose values paths lead to
+	blocked []int    // columns whose path continues although the field has no parts
 }
 
 // mapKey is a key of a map that leads to columns.
@@ -38,11 +38,11 @@ type mapKey struct {
 	entry *binding
 }
 
-// add makes a column reachable by a path. It returns false if the message has no field with the
-// path's first name.
+// add maps a path to a column. It returns false if the message has no field with the path's first
+// name.
 func (b *binding) add(path []string, column int) bool {
 	f, rest := b.message.byName(path[0]), path[1:]
-	switch m := b.message; { // a path goes through a Struct as through the JSON that it stands for
+	switch m := b.message; { // a path traverses a Struct like the JSON that it represents
 	case m.meaning == wrapper && m.fields[0].isMap:
 		f, rest = &m.fields[0], path
 	case m.meaning == choice && m.fields[4].message.meaning == wrapper:
@@ -87,8 +87,8 @@ func (t *target) add(path []string, column int) {
 	}
 }
 
-// refuseUnknown makes the binding strict. above is the path to its message.
-func (b *binding) refuseUnknown(o *decode.Options, above []string) {
+// rejectUnknown marks the binding as strict. above is the path to its message.
+func (b *binding) rejectUnknown(o *decode.Options, above []string) {
 	if b.strict = b.message.meaning == object; !b.strict {
 		return
 	}
@@ -99,7 +99,7 @@ func (b *binding) refuseUnknown(o *decode.Options, above []string) {
 		case t == nil && f != b.deleted && !o.Dropped(path):
 			b.unknown = append(b.unknown, f)
 		case t != nil && t.below != nil && len(t.columns) == 0:
-			t.below.refuseUnknown(o, path)
+			t.below.rejectUnknown(o, path)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (d *Decoder) bindValue(m *message) *binding {
 		b.deleted, b.deletion = f, d.bindKey(m)
 	}
 	if d.Options.RefuseUnknownFields {
-		b.refuseUnknown(&d.Options, nil)
+		b.rejectUnknown(&d.Options, nil)
 	}
 	if b.unknown == nil {
 		b.steps = d.stepsOf(b)
@@ -124,8 +124,8 @@ func (d *Decoder) bindValue(m *message) *binding {
 	return b
 }
 
-// bindKey binds the message of a tombstone's key. A column of the primary key is where it is in a
-// value, or else has its own name. A wrapper is the value of the key's only column.
+// bindKey binds the message of a tombstone's key. A primary key column is found at its path in a
+// value, or else by its own name. A wrapper is the value of the key's only column.
 func (d *Decoder) bindKey(m *message) *binding {
 	b := &binding{message: m}
 	for _, column := range d.key {

@@ -1,6 +1,6 @@
 package protobuf
 
-// The way from one field to its column.
+// Converting one field to its column.
 
 import (
 	"math"
@@ -11,7 +11,7 @@ import (
 	"nyala/store/schema"
 )
 
-// cell appends a field to a column. It appends nothing if the value stands for null.
+// cell appends a field to a column. It appends nothing if the value means null.
 func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason {
 	if f.repeated {
 		d.text = d.text[:0]
@@ -27,7 +27,7 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 	switch f.kind {
 	case protoreflect.StringKind, protoreflect.BytesKind:
 		if len(v.b) == 0 && f.always && d.Columns[column].Type.Layout() != schema.Bytes {
-			return "" // proto3 has no other way to leave out a UUID or a time that is text
+			return "" // proto3 has no other way to omit a UUID or a time in text
 		}
 		if f.kind == protoreflect.BytesKind {
 			return d.Bytes(column, v.b)
@@ -55,7 +55,7 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 	return d.Int(column, f.integer(v.n))
 }
 
-// textCell appends the JSON that was written, unless there is a reason why it was not.
+// textCell appends the JSON in d.text, unless reason reports that writing it failed.
 func (d *Decoder) textCell(column int, reason decode.Reason) decode.Reason {
 	if reason == "" {
 		reason = d.spend(len(d.text))
@@ -81,7 +81,7 @@ func (d *Decoder) messageCell(column int, m *message, data []byte) decode.Reason
 	return reason
 }
 
-// knownCell appends a message that stands for one value.
+// knownCell appends a message that represents a single value.
 func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) decode.Reason {
 	switch m.meaning {
 	case wrapper, choice:
@@ -114,11 +114,11 @@ func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) d
 		unscaled, scale := decimalOf(data, slots)
 		return d.Decimal(column, unscaled, scale)
 	}
-	return d.Refuse(decode.OutOfRange, "a whole and valid "+m.name)
+	return d.Refuse(decode.OutOfRange, "a complete and valid "+m.name)
 }
 
-// keyColumn fills a column that takes the record's key. A binary column takes the bytes, a json
-// column the message, and any other column the field of its name, or else the only one.
+// keyColumn fills a column from the record's key. A binary column takes the bytes, a json column
+// the message, and any other column the field with its name, or else the only field.
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	kind := d.Columns[column].Type.Kind
 	if kind == schema.Binary || !d.hasSchema(column, key) {

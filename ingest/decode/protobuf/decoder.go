@@ -1,6 +1,6 @@
 package protobuf
 
-// The decoder: the walk through a record's messages.
+// The decoder, which walks a record's messages.
 
 import (
 	"fmt"
@@ -17,36 +17,37 @@ type Decoder struct {
 	values, keys *decode.Plans[*file]
 	textKeys     *json.Decoder // for keys without a schema
 	key          []int         // the columns that a tombstone's key fills
-	last         *root         // of the value decoded last; nil if it had none
+	last         *root         // for the last decoded value; nil if it had none
 
 	progress
-	slots   []slot  // a stack, with the fields of the messages that are open
-	entries []entry // a stack, with the entries of the maps that are open
-	text    []byte  // JSON of the value at hand
+	slots   []slot  // a stack with the fields of the open messages
+	entries []entry // a stack with the entries of the open maps
+	text    []byte  // JSON of the current value
 }
 
-// progress is how far the value or key at hand was read. open resets it.
+// progress is the decoding state of the current value or key. open resets it.
 type progress struct {
-	depth   int // messages that are open
+	depth   int // open messages
 	used    int // their slots
-	at      int // where the outermost field at hand begins in the body
-	column  int // that has refused a value; -1: none
-	allowed int // bytes that JSON, merged messages and entries of maps may still take
+	at      int // where the current outermost field starts in the body
+	column  int // the column that rejected a value, or -1
+	allowed int // remaining byte budget for JSON, merged messages and map entries
 }
 
-// What a record may cost. These are no settings: what becomes of a record must never change.
+// Limits on a record's cost. They are not configurable, because a record's outcome must never
+// change.
 const (
 	depthMax        = 100 // as in the libraries for Java and C++
-	growthMax       = 10  // two bytes may be an empty message, whose JSON has all its names
+	growthMax       = 10  // two bytes can be an empty message, whose JSON has all its field names
 	growthFreeBytes = 1 << 20
 )
 
-// scratchMax bounds the elements that a decoder keeps between records, in each of its buffers.
+// scratchMax bounds the elements that each of a decoder's buffers keeps between records.
 const scratchMax = 16 << 10
 
 const wantKnown = "only fields that a column takes"
 
-// New makes a decoder. The error says what is wrong with the options or with a schema in them.
+// New creates a decoder, or returns what is wrong with the options or a schema in them.
 func New(o decode.Options) (d *Decoder, err error) {
 	d = &Decoder{}
 	if err := d.Init(o); err != nil {
@@ -91,7 +92,7 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 	switch {
 	case len(d.key) == 0:
 		return "" // add fills the primary key
-	case key == nil || !d.hasSchema(d.key[0], key): // no key is not the empty message, which names the row of zeros
+	case key == nil || !d.hasSchema(d.key[0], key): // a missing key is not the empty message, which identifies the row of zeros
 		return d.KeyBy(d.textKeys, key)
 	}
 	r, body, reason := d.open(d.keys, key)
@@ -101,18 +102,18 @@ func (d *Decoder) Key(key []byte) decode.Reason {
 	return reason
 }
 
-// hasSchema tells whether the key for a column is a message. The 16 bytes of a UUID may begin with a
-// zero too, but a message with a UUID is longer.
+// hasSchema reports whether the key for a column is a message. A 16-byte UUID may also start with a
+// zero, but a message that holds a UUID is longer.
 func (d *Decoder) hasSchema(column int, key []byte) bool {
 	return d.keys.Framed(key) && (len(key) != 16 || d.Columns[column].Type.Kind != schema.UUID)
 }
 
-// Describe implements decode.Format. Nearly all faults say themselves what they got.
+// Describe implements decode.Format. Nearly all errors set Fault.Got themselves.
 func (d *Decoder) Describe(text []byte, _ int) string {
 	return fmt.Sprintf("a message of %d bytes", len(text))
 }
 
-// finish ends a value or key whose body begins at a byte.
+// finish completes a value or key whose body starts at bodyAt.
 func (d *Decoder) finish(reason decode.Reason, bodyAt int) decode.Reason {
 	if d.entries = d.entries[:0]; max(cap(d.text), cap(d.entries), cap(d.slots)) > scratchMax {
 		d.text, d.entries, d.slots = nil, nil, nil
@@ -123,7 +124,7 @@ func (d *Decoder) finish(reason decode.Reason, bodyAt int) decode.Reason {
 	return d.Stop(reason, d.column, bodyAt+d.at, "")
 }
 
-// spend takes bytes from what the record may cost.
+// spend charges bytes to the record's budget.
 func (d *Decoder) spend(bytes int) decode.Reason {
 	if d.allowed -= bytes; d.allowed < 0 {
 		return d.tooLarge()
@@ -165,17 +166,17 @@ func (d *Decoder) fill(t *target, data []byte, s *slot) decode.Reason {
 	}
 	for _, column := range t.columns {
 		if reason := d.cell(column, t.field, data, s); reason != "" {
-			return d.refused(reason, column, t.field)
+			return d.rejected(reason, column, t.field)
 		}
 		d.Filled += d.Columns[column].Rows() - d.Above
 	}
 	return d.descend(t, data, s)
 }
 
-// descend fills the columns whose paths go through a field.
+// descend fills the columns whose paths lead through a field.
 func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
 	if t.blocked != nil {
-		return d.refused(d.Refuse(decode.BadType, "a message, or a map with keys of text, on the way to it"), t.blocked[0], t.field)
+		return d.rejected(d.Refuse(decode.BadType, "a message, or a map with string keys, on the path to it"), t.blocked[0], t.field)
 	}
 	if t.below != nil {
 		v, reason := d.single(t.field, data, s)
@@ -192,7 +193,7 @@ func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
 	return ""
 }
 
-// lookUp fills the column that takes the value of one key in a map. The last entry counts.
+// lookUp fills the column that takes the value of one key in a map. The last entry wins.
 func (d *Decoder) lookUp(key mapKey, entries values) decode.Reason {
 	var found []byte
 	for entries.next() {
@@ -211,8 +212,8 @@ func (d *Decoder) lookUp(key mapKey, entries values) decode.Reason {
 	return d.read(key.entry, found)
 }
 
-// refused notes that a column does not take a field.
-func (d *Decoder) refused(reason decode.Reason, column int, f *field) decode.Reason {
+// rejected records that a column does not accept a field.
+func (d *Decoder) rejected(reason decode.Reason, column int, f *field) decode.Reason {
 	if d.column = column; d.Fault.Got != "" {
 		return reason
 	}

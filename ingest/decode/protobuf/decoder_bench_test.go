@@ -23,7 +23,7 @@ const (
 
 // BenchmarkEvent decodes the reference event: into columns from both forms, and by the library.
 func BenchmarkEvent(b *testing.B) {
-	const count = 16384 // so many that a processor cannot learn them by heart
+	const count = 16384 // too many for the branch predictor to memorize
 	m := dynamicpb.NewMessage(descriptorOf(eventText, ""))
 	g := broker.NewGenerator(1, 1_795_000_000_000_000, 20, 0)
 	var texts, messages [][]byte
@@ -55,7 +55,7 @@ func BenchmarkEvent(b *testing.B) {
 	})
 }
 
-// TestNoAllocation has records of two messages in turn.
+// TestNoAllocation alternates records of two messages.
 func TestNoAllocation(t *testing.T) {
 	d := registered(allText, "inner json; text string null; at timestamp null", decode.Options{})
 	plain := &decode.Record{Value: append([]byte(prefix+"\x00"), encode(descriptorOf(allText, "Plain"), "text: 'a' inner {numbers: 1 named {key: 'b'} named {key: 'a'}}")...)}

@@ -22,8 +22,9 @@ import (
 	"nyala/store/schema"
 )
 
-// wholeDecoder has a json column for each field of a message. With typed it has the listed types.
-func wholeDecoder(name string, typed bool) *Decoder {
+// allFieldsDecoder has a json column for each field of a message. If typed is set, it has the
+// listed types.
+func allFieldsDecoder(name string, typed bool) *Decoder {
 	var columns []string
 	for _, f := range must(Fields(&decode.WriterSchema{Text: allText}, name)) {
 		if !typed {
@@ -119,7 +120,7 @@ func drawMessage(t *rapid.T, d protoreflect.MessageDescriptor, most int) []byte 
 }
 
 func TestAgreesWithTheLibrary(t *testing.T) {
-	d, plain := wholeDecoder("Plain", false), descriptorOf(allText, "Plain")
+	d, plain := allFieldsDecoder("Plain", false), descriptorOf(allText, "Plain")
 	rapid.Check(t, func(t *rapid.T) {
 		data, m, rows := drawMessage(t, plain, 60), dynamicpb.NewMessage(plain), batch.NewBuilder(d.Options.Schema.Columns, 1)
 		must(decode.Decode(d, &decode.Record{Value: data}, rows))
@@ -129,9 +130,9 @@ func TestAgreesWithTheLibrary(t *testing.T) {
 	})
 }
 
-// TestTheFastWayAgrees has fields in order, also twice, and values that are cut short.
-func TestTheFastWayAgrees(t *testing.T) {
-	fast, careful, plain := wholeDecoder("Plain", true), wholeDecoder("Plain", true), descriptorOf(allText, "Plain")
+// TestFastPathAgrees uses fields in order, repeated fields, and truncated values.
+func TestFastPathAgrees(t *testing.T) {
+	fast, careful, plain := allFieldsDecoder("Plain", true), allFieldsDecoder("Plain", true), descriptorOf(allText, "Plain")
 	f, _, _ := careful.values.For(nil)
 	f.usual.steps = nil
 	rapid.Check(t, func(t *rapid.T) {
@@ -164,13 +165,13 @@ func FuzzRecords(f *testing.F) {
 		}
 	}
 	plain := descriptorOf(allText, "Plain")
-	decoders := []*Decoder{wholeDecoder("Plain", false), wholeDecoder("Plain", true), wholeDecoder("Known", false), wholeDecoder("Known", true)}
+	decoders := []*Decoder{allFieldsDecoder("Plain", false), allFieldsDecoder("Plain", true), allFieldsDecoder("Known", false), allFieldsDecoder("Known", true)}
 	var builders []*batch.Builder
 	for _, d := range decoders {
 		builders = append(builders, batch.NewBuilder(d.Options.Schema.Columns, 1))
 	}
 	f.Add(bytes.Repeat([]byte("\xb2\x01\x00"), 2000))
-	var text []byte // grown before, so that what append leaves behind does not count
+	var text []byte // preallocated, so that the garbage from append is not counted
 	f.Fuzz(func(t *testing.T, data []byte) {
 		bound := growthMax*len(data) + growthFreeBytes
 		text = slices.Grow(text, bound)
@@ -197,7 +198,7 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// FuzzSchemas: no schema and no message path makes the decoder panic.
+// FuzzSchemas checks that no schema or message path causes a panic.
 func FuzzSchemas(f *testing.F) {
 	for _, c := range schemaCases {
 		f.Add(c[0], c[1])

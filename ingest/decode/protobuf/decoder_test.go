@@ -33,8 +33,8 @@ func descriptorOf(text, name string) protoreflect.MessageDescriptor {
 	return must(named(must(Descriptor(&decode.WriterSchema{Text: text})), name))
 }
 
-// encode lets the library write messages, which " + " separates, one behind the other. Behind a # is
-// the wire format itself.
+// encode encodes messages, separated by " + ", with the library and concatenates them. Text after a
+// # is raw wire format.
 func encode(d protoreflect.MessageDescriptor, text string) []byte {
 	if raw, ok := strings.CutPrefix(text, "#"); ok {
 		return []byte(raw)
@@ -91,7 +91,7 @@ var valueCases = map[string][][4]string{
 		{"#\xa2\x01\x01\x80", "numbers", "json", "!bad_syntax packed"},
 		{"numbers: 1", "numbers", "int32", "!bad_type repeated sint32"},
 		{"items {}", "items", "json", `v=[{"sku":"","count":0}]`},
-		{"items {}", "items.sku", "string", "!bad_type on the way"},
+		{"items {}", "items.sku", "string", "!bad_type on the path"},
 		{"numbered {key: 2} + numbered {key: -1} + numbered {key: 2 value: RED}", "numbered", "json", `v={"-1":"NONE","2":"RED"}`},
 		{"named {key: 'a' value {count: 1}} + named {key: 'a' value {count: 2}} + named {key: 'b'}", "named.a.count", "int32", "v=2"},
 		{"named {key: 'b'}", "named.a.count", "int32", ""},
@@ -99,7 +99,7 @@ var valueCases = map[string][][4]string{
 		{"#\x10\x01\x0a\x00", "i32", "int32", "!bad_syntax wire type 2 for field i32 at byte 2"},
 		{"#\x72\x05a", "i32", "int32", "!bad_syntax"},
 		{`#{"i32":1}`, "i32", "int32", "!bad_syntax"},
-		{"#\x00\x00\x00\x00\x01\x00", "i32", "int32", "!bad_syntax leave the connector's schema out"},
+		{"#\x00\x00\x00\x00\x01\x00", "i32", "int32", "!bad_syntax remove the connector's schema"},
 		{strings.Repeat("inner {", depthMax) + strings.Repeat("}", depthMax), "inner", "json", "!too_deep"},
 	},
 	"Known": {
@@ -152,7 +152,7 @@ const (
 	nested = proto3 + `message A { int32 a = 1; } message B { int32 b = 1; map<int32,int32> m = 2; message C { int32 c = 1; } }`
 )
 
-// registered makes a decoder whose registry has a schema under prefix and under guid.
+// registered creates a decoder whose registry has a schema under prefix and under guid.
 func registered(text, table string, o decode.Options) *Decoder {
 	s := &decode.WriterSchema{Type: decode.Protobuf, Text: text, References: []*decode.WriterSchema{
 		{Name: "x/leaf.proto", Text: proto3 + "package x; message Leaf { int32 n = 1; }"},

@@ -1,14 +1,14 @@
 package protobuf
 
-// Values that say that their row was deleted.
+// Values that mark their row as deleted.
 
 import "google.golang.org/protobuf/reflect/protoreflect"
 
 // deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
 const deletedField = "__deleted"
 
-// isTrue tells whether a field of a message is true, as a bool or as text, also within a wrapper. A
-// message that is damaged says nothing: reading it finds the fault again.
+// isTrue reports whether a message's field is true, as a bool or as text, possibly inside a
+// wrapper. It returns false for a malformed message, whose error recurs when it is read.
 func (d *Decoder) isTrue(m *message, f *field, data []byte) bool {
 	defer func(before progress) { d.progress = before }(d.progress)
 	slots, reason := d.scan(m, data, false)

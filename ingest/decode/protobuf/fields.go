@@ -1,6 +1,6 @@
 package protobuf
 
-// The fields of a message, with the types of columns that take them.
+// The fields of a message, with their column types.
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 	"nyala/store/schema"
 )
 
-// nestedFieldsMax bounds a list of fields. Messages that use each other have more paths than lines.
-// Beyond it a message is listed without its fields.
+// nestedFieldsMax bounds a list of fields, because messages that refer to each other have far more
+// paths than lines. Beyond it, a message is listed without its fields.
 const nestedFieldsMax = 4096
 
 // Fields lists the fields of a schema's message. An empty name is the first message.
@@ -42,7 +42,8 @@ func (r *root) list() []decode.Field {
 	return r.fields
 }
 
-// list lists the fields of a message within others. left counts down the fields that may still come.
+// list lists the fields of a message that is nested in others. left is the remaining budget of
+// fields.
 func (m *message) list(within []*message, left *int) []decode.Field {
 	out := make([]decode.Field, len(m.fields))
 	within = append(within, m)
@@ -57,7 +58,7 @@ func (m *message) list(within []*message, left *int) []decode.Field {
 	return out
 }
 
-// columnKind is the kind of column for the field.
+// columnKind returns the column kind for the field.
 func (f *field) columnKind() schema.Kind {
 	switch {
 	case f.repeated:
@@ -70,7 +71,8 @@ func (f *field) columnKind() schema.Kind {
 	return messageKinds[f.message.meaning]
 }
 
-// scalarKinds gives int64 to 64 unsigned bits: most are counts and ids, which people compute with.
+// scalarKinds maps unsigned 64-bit integers to int64: most are counts and ids, which users compute
+// with.
 var scalarKinds = map[protoreflect.Kind]schema.Kind{
 	protoreflect.Int32Kind: schema.Int32, protoreflect.Sint32Kind: schema.Int32, protoreflect.Sfixed32Kind: schema.Int32,
 	protoreflect.Int64Kind: schema.Int64, protoreflect.Sint64Kind: schema.Int64, protoreflect.Sfixed64Kind: schema.Int64,
@@ -80,7 +82,7 @@ var scalarKinds = map[protoreflect.Kind]schema.Kind{
 	protoreflect.StringKind: schema.String, protoreflect.EnumKind: schema.String, protoreflect.BytesKind: schema.Binary,
 }
 
-// messageKinds gives text to decimals: each value has a scale of its own.
+// messageKinds maps decimals to text, because each value has its own scale.
 var messageKinds = [...]schema.Kind{
 	object: schema.JSON, choice: schema.JSON, instant: schema.Timestamp, duration: schema.Float64,
 	date: schema.Date, timeOfDay: schema.String, decimal: schema.String,

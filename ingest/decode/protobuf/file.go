@@ -1,6 +1,6 @@
 package protobuf
 
-// A compiled schema, and which of its messages a record is.
+// A compiled schema, and selecting a record's message in it.
 
 import (
 	"encoding/binary"
@@ -11,7 +11,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-// file is a schema as one decoder has it.
+// file is one decoder's compiled form of a schema.
 type file struct {
 	descriptor protoreflect.FileDescriptor
 	unwritten  implied
@@ -20,10 +20,10 @@ type file struct {
 	usual      *root                           // the first message, or the one that the settings name
 }
 
-// root is a message that is a whole value or key.
+// root is a message that is an entire value or key.
 type root struct {
 	*binding
-	fields []decode.Field // nil until someone asks
+	fields []decode.Field // computed on first use
 	err    error          // why it cannot be read
 }
 
@@ -53,9 +53,9 @@ func (f *file) root(d protoreflect.MessageDescriptor) *root {
 	return r
 }
 
-// follow reads a message path: a count and as many positions, all as varints in zigzag. The count
-// 0 stands for the first message. The root is nil if the path leads to none. Without
-// byText, as before decode.ThirdRules, positions count the messages of the descriptor.
+// follow reads a message path: a count and that many indexes, all as zigzag varints. A count of 0
+// means the first message. The root is nil if the path is invalid. Without byText, as before
+// decode.ThirdRules, indexes count the descriptor's messages.
 func (f *file) follow(path []byte, byText bool) (r *root, size int) {
 	count, size := binary.Varint(path)
 	if size <= 0 || count < 0 {
@@ -96,13 +96,13 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	switch {
 	case r == nil:
 		d.Fault.Got = "a message path that leads to no message of the schema"
-		return nil, nil, d.Stop(decode.BadSyntax, -1, frame.At, "the path that Confluent's serializers write behind the schema's id")
+		return nil, nil, d.Stop(decode.BadSyntax, -1, frame.At, "the path that Confluent's serializers write after the schema id")
 	case r.err != nil:
 		d.Fault.Got = fmt.Sprintf("a message that cannot be read (%v)", r.err)
 		return nil, nil, d.Stop(decode.BadSchema, -1, 0, "a valid schema")
 	case frame.Given && len(data) > 0 && data[0] == 0:
-		d.Fault.Got = "a zero, as in front of a schema's id"
-		return nil, nil, d.Stop(decode.BadSyntax, -1, 0, "a bare message: for records with an id, leave the connector's schema out")
+		d.Fault.Got = "a zero byte, as before a schema id"
+		return nil, nil, d.Stop(decode.BadSyntax, -1, 0, "a bare message: for records with an id, remove the connector's schema")
 	}
 	d.progress = progress{column: -1, allowed: growthMax*len(data) + growthFreeBytes}
 	return r, data[frame.At+size:], ""

@@ -2,8 +2,8 @@ package protobuf
 
 // Messages, repeated fields and maps as JSON.
 //
-// It is the JSON that the same event has in other formats, and not that of protojson: fields keep
-// their names, zeros are written, and integers of 64 bits are numbers.
+// The JSON matches that of the same event in other formats, and differs from protojson: fields keep
+// their names, zeros are written, and 64-bit integers are numbers.
 
 import (
 	"bytes"
@@ -40,13 +40,13 @@ func (d *Decoder) writeField(f *field, data []byte, s *slot) decode.Reason {
 		}
 	}
 	if all.damaged {
-		return d.Refuse(decode.BadSyntax, "whole numbers in the packed field "+f.name)
+		return d.Refuse(decode.BadSyntax, "complete numbers in the packed field "+f.name)
 	}
 	d.text = append(d.text, ']')
 	return ""
 }
 
-// comma separates an element from the one before it, if there is one.
+// comma appends a separator unless this is the first element.
 func (d *Decoder) comma() {
 	if last := d.text[len(d.text)-1]; last != '[' && last != '{' {
 		d.text = append(d.text, ',')
@@ -116,8 +116,8 @@ func (d *Decoder) writeObject(m *message, data []byte, slots []slot) decode.Reas
 	return ""
 }
 
-// writeKnown appends a message that stands for one value. If it is no valid one, such as a date
-// without a year, its fields are written: JSON can hold them.
+// writeKnown appends a message that represents a single value. If the value is invalid, such as a
+// date without a year, it writes the fields instead, which JSON can hold.
 func (d *Decoder) writeKnown(m *message, data []byte, slots []slot) decode.Reason {
 	text, ok := d.text, true
 	var n int64
@@ -150,17 +150,17 @@ func (d *Decoder) writeKnown(m *message, data []byte, slots []slot) decode.Reaso
 	return ""
 }
 
-// entry is an entry of a map. Its positions are in the message that has the map.
+// entry is a map entry. Its positions are relative to the message that contains the map.
 type entry struct {
-	number   int64 // the key, if it is no text
+	number   int64 // the key, if it is not text
 	from, to int32 // the key, if it is text
 	tagAt    int32
 }
 
 const entryBytes = 24
 
-// writeMap appends a map in the order of its keys, because writers have no fixed order. Of entries
-// with the same key the last one counts.
+// writeMap appends a map sorted by key, because writers have no fixed order. For duplicate keys,
+// the last entry wins.
 func (d *Decoder) writeMap(f *field, data []byte, s *slot) decode.Reason {
 	if reason := d.spend(int(s.count) * entryBytes); reason != "" {
 		return reason

@@ -1,6 +1,6 @@
 package protobuf
 
-// Messages and fields, in the form in which records are read.
+// Compiled messages and fields.
 
 import (
 	"fmt"
@@ -12,13 +12,13 @@ import (
 	"nyala/ingest/decode"
 )
 
-// message is a type of message. It does not change after it was compiled.
+// message is a message type. It is immutable once compiled.
 type message struct {
 	name    string
 	meaning meaning
-	fields  []field           // in the order of the schema
+	fields  []field           // in schema order
 	near    []*field          // by number, for numbers below nearMax; nil: no such field
-	far     map[uint64]*field // the other ones
+	far     map[uint64]*field // all other fields
 	slots   int               // one for each field, then one for each oneof
 }
 
@@ -32,18 +32,18 @@ type field struct {
 	number   protowire.Number
 	kind     protoreflect.Kind
 	wire     protowire.Type
-	slot     int // its position in the message
-	oneof    int // the slot of its oneof; 0: it is in none
+	slot     int // its index in the message
+	oneof    int // the slot of its oneof, or 0
 	repeated bool
 	isMap    bool
-	always   bool             // it has a value also if it is not written
+	always   bool             // it has a value even if it is not written
 	fallback value            // that value
-	message  *message         // of a message, a group or a map
-	names    map[int32][]byte // of an enum
+	message  *message         // for a message, a group or a map
+	names    map[int32][]byte // for an enum
 	isNull   bool             // the enum google.protobuf.NullValue
 }
 
-// value is one value as it is on the wire: a number, or the bytes behind a length.
+// value is one value in wire format: a number, or length-delimited bytes.
 type value struct {
 	n uint64
 	b []byte
@@ -66,7 +66,7 @@ func (all messages) compile(d protoreflect.MessageDescriptor) (*message, error) 
 			return nil, err
 		}
 		if !f.number.IsValid() || m.byNumber(uint64(f.number)) != nil {
-			return nil, fmt.Errorf("field %s.%s has the number %d, want a valid one of its own", m.name, f.name, f.number)
+			return nil, fmt.Errorf("field %s.%s has the number %d, want a valid and unique one", m.name, f.name, f.number)
 		}
 		if f.number >= nearMax {
 			m.far[uint64(f.number)] = f
@@ -94,7 +94,7 @@ func (all messages) compileField(f *field, d protoreflect.FieldDescriptor, count
 	}
 	if e := d.Enum(); e != nil {
 		f.names, f.isNull = map[int32][]byte{}, e.FullName() == "google.protobuf.NullValue"
-		for i := e.Values().Len() - 1; i >= 0; i-- { // of aliases the first one counts
+		for i := e.Values().Len() - 1; i >= 0; i-- { // among aliases, the first wins
 			f.names[int32(e.Values().Get(i).Number())] = []byte(e.Values().Get(i).Name())
 		}
 	}
@@ -104,7 +104,7 @@ func (all messages) compileField(f *field, d protoreflect.FieldDescriptor, count
 	return err
 }
 
-// isEntry tells whether a message has the key and the value of a map, in this order.
+// isEntry reports whether a message has a map's key and value, in this order.
 func isEntry(d protoreflect.MessageDescriptor) bool {
 	f := d.Fields()
 	if f.Len() != 2 || f.Get(0).Number() != 1 || f.Get(0).IsList() || f.Get(1).Cardinality() == protoreflect.Repeated {
@@ -117,7 +117,7 @@ func isEntry(d protoreflect.MessageDescriptor) bool {
 	return true
 }
 
-// wireTypes has the kinds that are no varints.
+// wireTypes has the kinds that are not varints.
 var wireTypes = map[protoreflect.Kind]protowire.Type{
 	protoreflect.Fixed32Kind: protowire.Fixed32Type, protoreflect.Sfixed32Kind: protowire.Fixed32Type, protoreflect.FloatKind: protowire.Fixed32Type,
 	protoreflect.Fixed64Kind: protowire.Fixed64Type, protoreflect.Sfixed64Kind: protowire.Fixed64Type, protoreflect.DoubleKind: protowire.Fixed64Type,
@@ -125,7 +125,7 @@ var wireTypes = map[protoreflect.Kind]protowire.Type{
 	protoreflect.GroupKind: protowire.StartGroupType,
 }
 
-// wireValue is a declared default as it would be on the wire.
+// wireValue returns a declared default in wire format.
 func wireValue(kind protoreflect.Kind, v protoreflect.Value) value {
 	switch x := v.Interface().(type) {
 	case bool:
@@ -151,7 +151,7 @@ func wireValue(kind protoreflect.Kind, v protoreflect.Value) value {
 	return value{}
 }
 
-// byNumber is the field with a number, or nil.
+// byNumber returns the field with a number, or nil.
 func (m *message) byNumber(number uint64) *field {
 	if number < uint64(len(m.near)) {
 		return m.near[number]
@@ -159,7 +159,7 @@ func (m *message) byNumber(number uint64) *field {
 	return m.far[number]
 }
 
-// byName is the field with a name, or nil.
+// byName returns the field with a name, or nil.
 func (m *message) byName(name string) *field {
 	for i := range m.fields {
 		if m.fields[i].name == name {
@@ -169,7 +169,8 @@ func (m *message) byName(name string) *field {
 	return nil
 }
 
-// integer is the value of a field of any integral kind. One of 64 unsigned bits may wrap around.
+// integer returns the value of a field of any integral kind. An unsigned 64-bit value may wrap
+// around.
 func (f *field) integer(n uint64) int64 {
 	switch f.kind {
 	case protoreflect.Int32Kind, protoreflect.Sfixed32Kind, protoreflect.EnumKind:
@@ -186,7 +187,7 @@ func (f *field) integer(n uint64) int64 {
 	return int64(n)
 }
 
-// takes tells whether the field may have a wire type. Repeated numbers may stand behind one length.
+// takes reports whether the field accepts a wire type. Repeated numbers may be packed.
 func (f *field) takes(wire protowire.Type) bool {
 	return wire == f.wire || wire == protowire.BytesType && f.repeated && f.wire != protowire.StartGroupType
 }

@@ -1,9 +1,10 @@
 package protobuf
 
-// The fast way through a value whose fields are in the order of their numbers.
+// The fast path, for a value whose fields are in field number order.
 //
-// Serializers write them so. No field can then replace an earlier one, and each goes to its column at
-// once. Any other value, and any bad one, is read again in two steps.
+// Serializers write them in that order. No field can then replace an earlier one, so each is
+// appended to its column immediately. Any other value, and any invalid one, is read again in two
+// passes.
 
 import (
 	"cmp"
@@ -20,15 +21,16 @@ import (
 // step is one field of a value.
 type step struct {
 	field  *field
-	target *target // nil: no column takes it
+	target *target // nil: it maps to no column
 
-	// Of a field that goes straight into one column, and has a tag of one byte. Otherwise kind is 0.
+	// These are set for a field that has a one-byte tag and is copied directly into one column.
+	// Otherwise kind is 0.
 	kind   schema.Kind
 	tag    byte
 	column int
 }
 
-// straight has the kinds of columns that take a kind of field with little or no conversion.
+// straight lists the column kinds that take a field kind with little or no conversion.
 var straight = map[protoreflect.Kind][]schema.Kind{
 	protoreflect.Int32Kind: {schema.Int32}, protoreflect.Int64Kind: {schema.Int64, schema.Timestamp},
 	protoreflect.BoolKind: {schema.Bool}, protoreflect.DoubleKind: {schema.Float64}, protoreflect.StringKind: {schema.String},
@@ -76,8 +78,8 @@ func (d *Decoder) run(steps []step, data []byte) bool {
 	return false
 }
 
-// straightCell appends the value that data begins with, and returns its size. It returns 0 for an
-// unusual value, and has appended nothing then.
+// straightCell appends the value at the start of data, and returns its size. For an unusual value
+// it appends nothing and returns 0.
 func (d *Decoder) straightCell(s *step, data []byte) int {
 	k := &d.Columns[s.column]
 	if s.kind == schema.Float64 {
@@ -117,8 +119,8 @@ func (d *Decoder) straightCell(s *step, data []byte) int {
 	return size
 }
 
-// anyStep reads the values that a field has at a position, if any. It returns the position behind
-// them, or -1 to give up. oneofs has a bit for each oneof that is set; several may share one.
+// anyStep reads a field's values at a position, if any. It returns the position after them, or -1
+// to abandon the fast path. oneofs has a bit for each oneof that is set; several may share a bit.
 func (d *Decoder) anyStep(s *step, data []byte, at int, oneofs *uint64) int {
 	f, first := s.field, int32(at)
 	var found slot

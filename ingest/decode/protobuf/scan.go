@@ -1,6 +1,6 @@
 package protobuf
 
-// The wire format: where the fields of a message stand.
+// The wire format: locating the fields of a message.
 
 import (
 	"fmt"
@@ -10,23 +10,23 @@ import (
 	"nyala/ingest/decode"
 )
 
-// slot says where a field stands in the bytes of its message. It is zero for a field that is not
-// written. The slot of a oneof has in n the slot of the field that is set, plus one.
+// slot is the location of a field in its message's bytes. It is zero for an absent field. In a
+// oneof's slot, n is the slot of the field that is set, plus one.
 type slot struct {
 	n        uint64 // the last value, if that is a number
 	from, to int32  // the bytes of the last value, without its length
 	first    int32  // the tag of the first value
-	count    int32  // how often the field is written
+	count    int32  // number of occurrences
 }
 
-// scan finds the fields of a message. The caller gives the slots back with release, last ones
-// first. strict refuses fields that the schema does not have.
+// scan locates the fields of a message. The caller frees the slots with release, in LIFO order.
+// strict rejects fields that the schema does not have.
 func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Reason) {
 	if d.depth++; d.depth > depthMax {
 		return nil, d.Refuse(decode.TooDeep, fmt.Sprintf("at most %d levels of messages", depthMax))
 	}
 	if d.used+m.slots > len(d.slots) {
-		d.slots = make([]slot, 2*(d.used+m.slots)) // the messages above keep their old ones
+		d.slots = make([]slot, 2*(d.used+m.slots)) // the enclosing messages keep their old slots
 	}
 	slots := d.slots[d.used : d.used+m.slots]
 	d.used += m.slots
@@ -34,7 +34,7 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 	for at := 0; at < len(data); {
 		tag, n, from, to, next := consume(data, at)
 		if next < 0 {
-			return nil, d.broken(decode.BadSyntax, at, "bytes that are no whole field", "a message "+m.name)
+			return nil, d.broken(decode.BadSyntax, at, "bytes that are not a complete field", "a message "+m.name)
 		}
 		f := m.byNumber(tag >> 3)
 		switch wire := protowire.Type(tag & 7); {
@@ -45,7 +45,7 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 			continue
 		case !f.takes(wire):
 			return nil, d.broken(decode.BadSyntax, at, fmt.Sprintf("wire type %d for field %s", wire, f.name),
-				fmt.Sprintf("its kind %s: the record is no message %s", f.kind, m.name))
+				fmt.Sprintf("its kind %s: the record is not a message %s", f.kind, m.name))
 		}
 		if f.oneof != 0 {
 			if other := int(slots[f.oneof].n) - 1; other >= 0 && other != f.slot {
@@ -63,13 +63,13 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 	return slots, ""
 }
 
-// release ends the message that was scanned last. After a fault nothing needs to be released.
+// release frees the slots of the last scanned message. It is not needed after an error.
 func (d *Decoder) release(slots []slot) {
 	d.depth--
 	d.used -= len(slots)
 }
 
-// broken notes a fault at a byte of the message that was scanned last.
+// broken records an error at an offset in the last scanned message.
 func (d *Decoder) broken(reason decode.Reason, at int, got, want string) decode.Reason {
 	if d.depth == 1 {
 		d.at = at
@@ -79,7 +79,7 @@ func (d *Decoder) broken(reason decode.Reason, at int, got, want string) decode.
 }
 
 // consume reads the field at a position. Its value is n, or data[from:to]. next is the position
-// behind the field, and negative if there is no whole field.
+// after the field, or negative if the field is incomplete.
 func consume(data []byte, at int) (tag, n uint64, from, to, next int) {
 	tag, size := uint64(data[at]), 1
 	if tag >= 0x80 {
@@ -123,15 +123,15 @@ func consumeNumber(wire protowire.Type, data []byte) (n uint64, size int) {
 	return 0, -1
 }
 
-// values goes through all values of one field in a message that was scanned.
+// values iterates over all values of one field in a scanned message.
 type values struct {
-	value        // the one at hand; next sets it
+	value        // the current value; set by next
 	tagAt   int  // where its tag is
-	damaged bool // packed numbers ended within one
+	damaged bool // the last packed number is truncated
 	field   *field
 	data    []byte
 	at, end int
-	packed  []byte // numbers that are still to come
+	packed  []byte // the remaining packed numbers
 }
 
 func valuesOf(f *field, data []byte, s *slot) values {
@@ -162,8 +162,8 @@ func (v *values) next() bool {
 	return true
 }
 
-// single is the value of a field that is not repeated. Of several values the last one counts, but
-// several messages are merged.
+// single returns the value of a non-repeated field. If it occurs several times, the last scalar
+// wins, and messages are merged.
 func (d *Decoder) single(f *field, data []byte, s *slot) (value, decode.Reason) {
 	switch {
 	case s.count == 0:
@@ -171,10 +171,10 @@ func (d *Decoder) single(f *field, data []byte, s *slot) (value, decode.Reason) 
 	case s.count == 1 || f.message == nil:
 		return value{s.n, data[s.from:s.to]}, ""
 	}
-	// Protobuf defines the merge of messages as their bytes, one behind the other.
+	// Protobuf defines merging messages as concatenating their bytes.
 	size := 0
 	for parts := valuesOf(f, data, s); parts.next(); size += len(parts.b) {
-		slots, reason := d.scan(f.message, parts.b, false) // each part must be whole by itself
+		slots, reason := d.scan(f.message, parts.b, false) // each part must be complete on its own
 		if reason != "" {
 			return value{}, reason
 		}

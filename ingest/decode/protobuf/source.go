@@ -1,6 +1,6 @@
 package protobuf
 
-// From the text of a schema and its references to a descriptor.
+// Compiling the text of a schema and its references to a descriptor.
 
 import (
 	"context"
@@ -23,14 +23,14 @@ import (
 	"nyala/offsets/assert"
 )
 
-// rootName is the file name of the schema itself. No import has it.
+// rootName is the file name of the schema itself. No import has this name.
 const rootName = "the schema"
 
 //go:embed builtin.binpb
 var builtinSet []byte
 
 // builtins are the files below confluent/ and google/type/. Serializers register no references for
-// them. builtin.py says where they come from.
+// them. builtin.py documents their origin.
 var builtins = sync.OnceValue(func() []*descriptorpb.FileDescriptorProto {
 	var set descriptorpb.FileDescriptorSet
 	err := proto.Unmarshal(builtinSet, &set)
@@ -45,11 +45,11 @@ func Descriptor(s *decode.WriterSchema) (protoreflect.FileDescriptor, error) {
 	return descriptor, err
 }
 
-// implied are the messages of a file that its text does not declare as such: the entries of its map
-// fields, and its groups.
+// implied holds the messages that a file's text does not declare as messages: the entries of its
+// map fields, and its groups.
 type implied map[protoreflect.FullName]bool
 
-// note adds those among some messages, at any depth. scope is the name of what contains them.
+// note adds the implied messages among messages, at any depth. scope is the name of their parent.
 func (all implied) note(source parser.Result, scope protoreflect.FullName, messages []*descriptorpb.DescriptorProto) {
 	for _, m := range messages {
 		name := scope.Append(protoreflect.Name(m.GetName()))
@@ -88,9 +88,9 @@ func compile(s *decode.WriterSchema) (protoreflect.FileDescriptor, implied, erro
 	return files[0], unwritten, nil
 }
 
-// parse reads one file. Its text is the language of .proto files, or a descriptor in base64: some
-// serializers register that, and some registries return what they got. The implied messages of
-// the schema itself are added to unwritten.
+// parse parses one file. Its text is .proto source, or a descriptor in base64: some serializers
+// register that, and some registries return it unchanged. The implied messages of the schema itself
+// are added to unwritten.
 func parse(name, text string, unwritten implied) (*descriptorpb.FileDescriptorProto, error) {
 	if raw, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil {
 		var f descriptorpb.FileDescriptorProto
@@ -105,7 +105,7 @@ func parse(name, text string, unwritten implied) (*descriptorpb.FileDescriptorPr
 	if err != nil {
 		return nil, err
 	}
-	// A registry prints what protoc would not take, so the parser must not validate.
+	// Registries print schemas that protoc would reject, so the parser must not validate.
 	result, err := parser.ResultFromAST(tree, false, faults)
 	if err != nil {
 		return nil, err
@@ -118,12 +118,12 @@ func parse(name, text string, unwritten implied) (*descriptorpb.FileDescriptorPr
 	return f, nil
 }
 
-// plainOptions leaves only those options in a part of a descriptor that change how records are
-// read. Registries take custom options whose files they do not have. They also print a map as a
-// message with the option map_entry, which a compiler takes from descriptors only.
+// plainOptions removes from a descriptor all options that do not affect decoding. Registries accept
+// custom options whose files they do not have. They also print a map as a message with the option
+// map_entry, which a compiler accepts only from descriptors.
 func plainOptions(m protoreflect.Message) {
 	if f, ok := m.Interface().(*descriptorpb.FieldDescriptorProto); ok && f.JsonName == nil {
-		f.JsonName = f.Name // generated code leaves it out, and the compiler needs it
+		f.JsonName = f.Name // generated code omits it, and the compiler needs it
 	}
 	if o, ok := m.Interface().(interface {
 		GetUninterpretedOption() []*descriptorpb.UninterpretedOption
@@ -182,8 +182,8 @@ func named(file protoreflect.FileDescriptor, name string) (protoreflect.MessageD
 	return nil, fmt.Errorf("%s has no message %q, want one of %s", rootName, name, strings.Join(names, ", "))
 }
 
-// declared finds a message by its position among those that the registry's text declares, which is
-// how Confluent's wire format counts. It returns nil if there is none, or if that is a map's entry.
+// declared finds a message by its index among those that the registry's text declares, which is how
+// Confluent's wire format counts. It returns nil if there is none, or if it is a map entry.
 func declared(siblings protoreflect.MessageDescriptors, position int64, unwritten implied) protoreflect.MessageDescriptor {
 	for i := range siblings.Len() {
 		if m := siblings.Get(i); !unwritten[m.FullName()] {
@@ -195,9 +195,9 @@ func declared(siblings protoreflect.MessageDescriptors, position int64, unwritte
 	return nil
 }
 
-// numbered finds a message by its position among its siblings, or returns nil. Serializers that
-// work from a descriptor count the entries of maps too, and those that work from text do not. No
-// record is the entry of a map, so a position that names one was counted without them.
+// numbered finds a message by its index among its siblings, or returns nil. Serializers that work
+// from a descriptor count map entries too, and those that work from text do not. A record is never
+// a map entry, so an index that selects one was counted without them.
 func numbered(siblings protoreflect.MessageDescriptors, position int64) protoreflect.MessageDescriptor {
 	if position < 0 || position >= int64(siblings.Len()) {
 		return nil

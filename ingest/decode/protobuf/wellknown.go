@@ -1,6 +1,6 @@
 package protobuf
 
-// Messages that stand for one value: times, decimals, wrappers, JSON.
+// Messages that represent a single value: times, decimals, wrappers and JSON.
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// meaning is what a message stands for.
+// meaning is what a message represents.
 type meaning uint8
 
 const (
@@ -26,8 +26,8 @@ const (
 	decimal                  // unscaled bytes, precision, scale
 )
 
-// wellKnown has the messages with a meaning, and the kinds of their fields. A schema may declare
-// one of these names itself. With other fields it is an object like any other.
+// wellKnown lists the messages with a special meaning, and the kinds of their fields. A schema may
+// declare one of these names itself; if its fields differ, it is an ordinary object.
 var wellKnown = map[protoreflect.FullName]struct {
 	meaning meaning
 	kinds   string
@@ -68,7 +68,7 @@ func meaningOf(d protoreflect.MessageDescriptor) meaning {
 	return object
 }
 
-// inner is the field that a wrapper or a choice stands for. It is nil for null.
+// inner returns the field that a wrapper or a choice represents, or nil for null.
 func (m *message) inner(slots []slot) *field {
 	for i := range m.fields {
 		if m.meaning == wrapper || slots[i].count > 0 && !m.fields[i].isNull {
@@ -78,14 +78,14 @@ func (m *message) inner(slots []slot) *field {
 	return nil
 }
 
-// The ranges that Protobuf gives to its times.
+// The ranges of Protobuf's time types.
 const (
 	secondsMin  = -62135596800 // the year 1
 	secondsMax  = 253402300799 // the year 9999
 	durationMax = 315576000000
 )
 
-// small is the value of a field of kind int32.
+// small returns the value of an int32 field.
 func (s *slot) small() int64 { return int64(int32(s.n)) }
 
 func instantOf(s []slot) (t time.Time, ok bool) {
@@ -93,7 +93,7 @@ func instantOf(s []slot) (t time.Time, ok bool) {
 	return time.Unix(seconds, nanos).UTC(), seconds >= secondsMin && seconds <= secondsMax && nanos >= 0 && nanos < 1e9
 }
 
-// daysOf is a date as days since 1970. A date without a year, month or day is none.
+// daysOf returns a date as days since 1970. A date without a year, month or day is invalid.
 func daysOf(s []slot) (days int64, ok bool) {
 	year, month, day := int(s[0].small()), time.Month(s[1].small()), int(s[2].small())
 	t := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
@@ -101,7 +101,7 @@ func daysOf(s []slot) (days int64, ok bool) {
 	return t.Unix() / 86400, y == year && m == month && d == day && year >= 1 && year <= 9999
 }
 
-// microsOf is a time of day as microseconds since midnight.
+// microsOf returns a time of day as microseconds since midnight.
 func microsOf(s []slot) (micros int64, ok bool) {
 	hours, minutes, seconds, nanos := s[0].small(), s[1].small(), s[2].small(), s[3].small()
 	micros = ((hours*60+minutes)*60+seconds)*1e6 + nanos/1e3
@@ -122,14 +122,14 @@ func appendSeconds(dst []byte, s []slot) (text []byte, ok bool) {
 		return dst, true
 	}
 	point := len(dst)
-	dst = strconv.AppendInt(dst, 1e9+nanos, 10) // the 1 keeps the zeros behind it
+	dst = strconv.AppendInt(dst, 1e9+nanos, 10) // the leading 1 preserves the zeros after it
 	dst[point] = '.'
 	return bytes.TrimRight(dst, "0"), true
 }
 
 var zero = []byte{0}
 
-// decimalOf is the unscaled value and the scale of a decimal.
+// decimalOf returns the unscaled value and the scale of a decimal.
 func decimalOf(data []byte, s []slot) (unscaled []byte, scale int) {
 	if unscaled = data[s[0].from:s[0].to]; len(unscaled) == 0 {
 		unscaled = zero

@@ -1,5 +1,5 @@
-// Package raw puts the whole value of a record into one column. A binary column takes any bytes, a
-// json column any JSON, and other columns what they take of text.
+// Package raw stores a record's entire value in one column. A binary column accepts any bytes, a
+// json column any JSON, and other columns convert it like text.
 package raw
 
 import (
@@ -16,11 +16,11 @@ import (
 // Decoder decodes raw records.
 type Decoder struct {
 	decode.Row
-	columns  []int // that take the value
+	columns  []int // the columns that take the value
 	textKeys *json.Decoder
 }
 
-// New makes a decoder. The value goes to the columns whose name or path is "value", or else to the
+// New creates a decoder. The value fills the columns whose name or path is "value", or else the
 // only column that nothing else fills.
 func New(o decode.Options) (d *Decoder, err error) {
 	d = &Decoder{}
@@ -67,7 +67,7 @@ func (d *Decoder) Value(value []byte) (batch.Op, decode.Reason) {
 	return d.Options.Op, ""
 }
 
-// Key implements decode.Format. A key is what it is in JSON.
+// Key implements decode.Format. A key is read as in the JSON format.
 func (d *Decoder) Key(key []byte) decode.Reason {
 	if len(d.KeyColumns()) == 0 {
 		return "" // add fills the primary key, so the key may be any bytes

@@ -26,7 +26,7 @@ for ns in [time.time_ns()] + [int(a) for a in sys.argv[1:]]:
     line("email.utils.format_datetime", email.utils.format_datetime(there), us // 1000000 * 1000000)
     line("time.asctime", time.asctime(utc.timetuple()), us // 1000000 * 1000000, zone="UTC")
     if abs(ns) < 1e12:
-        continue  # so near to 1970 digits behind the microseconds are taken for a wrong unit
+        continue  # this close to 1970, sub-microsecond digits are treated as a wrong unit
     line("time.time_ns", ns, us, unit="ns")
     seconds = ns / 1e9
     us = math.floor(Decimal(repr(seconds)) * 1000000)
