@@ -1,6 +1,6 @@
 package evolve
 
-// Names of columns and paths, from the names of fields.
+// Deriving column names and paths from field names.
 
 import (
 	"fmt"
@@ -11,18 +11,17 @@ import (
 )
 
 const (
-	nameMax = 120 // a configuration takes 128 characters, and a number may follow
+	nameMax = 120 // a configuration allows 128 characters, and a number may be appended
 	pathMax = 512 // bytes; every file of the table holds the path
 )
 
-// Names are the names that a table's columns have, in lower case: SQL engines do not tell cases
-// apart.
+// Names holds a table's column names in lower case, because SQL engines are case-insensitive.
 type Names map[string]bool
 
 var notOfNames = regexp.MustCompile(`[^A-Za-z0-9_]+`)
 
-// For gives out a name for the column of a field, one that a configuration takes. Other characters
-// than letters, digits and _ become _. A name that is taken gets _2, _3 and so on.
+// For allocates a valid column name for a field. Characters other than letters, digits and _ become
+// _. A name that is taken gets the suffix _2, _3 and so on.
 func (n Names) For(path ...string) string {
 	base := notOfNames.ReplaceAllString(strings.Join(path, "_"), "_")
 	if base == "" || base[0] <= '9' {
@@ -39,7 +38,7 @@ func (n Names) For(path ...string) string {
 
 var pathEscapes = strings.NewReplacer(`\`, `\\`, ".", `\.`)
 
-// Path is the path of a field as a connector's fields have it, or why there is none.
+// Path returns a field's path in the syntax of a connector's fields, or an error if it has none.
 func Path(names ...string) (string, error) {
 	escaped := make([]string, len(names))
 	for i, name := range names {
@@ -47,7 +46,7 @@ func Path(names ...string) (string, error) {
 	}
 	path := strings.Join(escaped, ".")
 	if slices.Contains(names, "") || len(path) > pathMax || !utf8.ValidString(path) {
-		return "", fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to make a column of it", len(names[len(names)-1]), pathMax)
+		return "", fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to create a column for it", len(names[len(names)-1]), pathMax)
 	}
 	return path, nil
 }

@@ -1,6 +1,6 @@
 package evolve
 
-// Compares the fields of a record with the columns of a table.
+// Comparing the fields of a record with the columns of a table.
 
 import (
 	"fmt"
@@ -11,24 +11,24 @@ import (
 	"nyala/store/schema"
 )
 
-// ColumnsMax is how many columns records may add to a table. A producer that writes ids as names of
-// fields would add them without end.
+// ColumnsMax is how many columns records may add to a table. A producer that uses ids as field
+// names would otherwise add them without limit.
 const ColumnsMax = 256
 
-// fittingMax bounds the lists of fields that a Table remembers.
+// fittingMax bounds the field lists that a Table caches.
 const fittingMax = 128
 
-// Table is a table as one settings version reads records into it. Not safe for concurrent use.
+// Table is a table as seen by one settings version. It is not safe for concurrent use.
 type Table struct {
 	options *decode.Options
-	root    place
-	fitting map[*decode.Field]bool // lists that need no change, by their first field
+	root    pathNode
+	fitting map[*decode.Field]bool // lists that need no change, keyed by their first field
 }
 
-// place is a field that the path of a column ends at, or leads through.
-type place struct {
+// pathNode is a field that a column's path ends at or leads through.
+type pathNode struct {
 	columns []int
-	below   map[string]*place
+	below   map[string]*pathNode
 }
 
 // New prepares the comparison with o.Schema.
@@ -42,28 +42,28 @@ func New(o *decode.Options) *Table {
 	return t
 }
 
-func (p *place) add(path []string, column int) {
+func (p *pathNode) add(path []string, column int) {
 	if len(path) == 0 {
 		p.columns = append(p.columns, column)
 		return
 	}
 	if p.below == nil {
-		p.below = map[string]*place{}
+		p.below = map[string]*pathNode{}
 	}
 	if p.below[path[0]] == nil {
-		p.below[path[0]] = &place{}
+		p.below[path[0]] = &pathNode{}
 	}
 	p.below[path[0]].add(path[1:], column)
 }
 
-// Next is the version of the schema that takes the fields; nil if the present one does. The error
-// says why there is none. It names no field: a name may be anybody's data.
+// Next returns the schema version that holds the fields, or nil if the current one does. It fails
+// if there can be none. The error names no field, because a name may be sensitive.
 func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 	if len(fields) == 0 || t.fitting[&fields[0]] {
 		return nil, nil
 	}
 	c := change{old: t.options.Schema, aliases: t.options.Edition2()}
-	if err := c.compare(fields, []*place{&t.root}, nil, t.options.DroppedPaths(), false); err != nil {
+	if err := c.compare(fields, []*pathNode{&t.root}, nil, t.options.DroppedPaths(), false); err != nil {
 		return nil, err
 	}
 	if c.next == nil {
@@ -75,19 +75,19 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 	return c.next, nil
 }
 
-// change is the next version of a schema in the making.
+// change is the next schema version under construction.
 type change struct {
 	old     *schema.Schema
 	next    *schema.Schema // nil until something changes
-	aliases bool           // a field answers to its aliases, too
+	aliases bool           // a field also matches by its aliases
 	names   Names
 	last    schema.ColumnID
-	added   int // columns that records have brought, in any version
+	added   int // columns that records have added, in any version
 }
 
-// compare goes through the fields of one object. It is at several places if columns know it by
-// several names. held says that a column takes the whole object.
-func (c *change) compare(fields []decode.Field, in []*place, path []string, drops decode.Drops, held bool) error {
+// compare checks the fields of one object. The object has several nodes if columns refer to it by
+// several names. held is true if a column takes the entire object.
+func (c *change) compare(fields []decode.Field, in []*pathNode, path []string, drops decode.Drops, held bool) error {
 	for _, f := range fields {
 		if !c.aliases {
 			f.Aliases = nil
@@ -96,15 +96,15 @@ func (c *change) compare(fields []decode.Field, in []*place, path []string, drop
 		if dropped {
 			continue
 		}
-		places := placesOf(&f, in)
+		nodes := nodesOf(&f, in)
 		whole, entered := held, false
-		for _, p := range places {
+		for _, p := range nodes {
 			c.widen(p.columns, f.Type)
 			whole, entered = whole || len(p.columns) > 0, entered || p.below != nil
 		}
 		var err error
 		if entered {
-			err = c.compare(f.Fields, places, append(path, f.Name), within, whole)
+			err = c.compare(f.Fields, nodes, append(path, f.Name), within, whole)
 		} else if !whole && f.Type.Valid() {
 			err = c.add(append(path, f.Name), f.Type)
 		}
@@ -115,16 +115,16 @@ func (c *change) compare(fields []decode.Field, in []*place, path []string, drop
 	return nil
 }
 
-// placesOf finds a field within the places of its object.
-func placesOf(f *decode.Field, in []*place) (places []*place) {
+// nodesOf finds a field's nodes below those of its object.
+func nodesOf(f *decode.Field, in []*pathNode) (nodes []*pathNode) {
 	for _, object := range in {
 		for _, name := range append([]string{f.Name}, f.Aliases...) {
 			if p := object.below[name]; p != nil {
-				places = append(places, p)
+				nodes = append(nodes, p)
 			}
 		}
 	}
-	return places
+	return nodes
 }
 
 func (c *change) begin() {

@@ -22,7 +22,7 @@ func testOptions() decode.Options {
 		Fields: map[string]string{"user_id": "user.id", "doc_a": "doc.a"}, Add: map[string]string{"offset": "offset"}}
 }
 
-// follow changes the table until it needs no more change for a record, and tells the story.
+// follow evolves the table until a record needs no more changes, and describes the steps.
 func follow(t *testing.T, value string) string {
 	o := testOptions()
 	var story []string
@@ -99,7 +99,7 @@ func TestColumnsAreBounded(t *testing.T) {
 	}
 }
 
-// FuzzFollow: every record comes to rest after a few valid changes.
+// FuzzFollow checks that every record converges after a few valid changes.
 func FuzzFollow(f *testing.F) {
 	for fields := range stories {
 		f.Add(`{"id":1,` + fields + `}`)

@@ -19,20 +19,20 @@ import (
 	"nyala/ingest/decode"
 )
 
-// Options say how to reach a registry.
+// Options configures the connection to a registry.
 type Options struct {
-	URL                string // without user and password: errors show it
-	Username, Password string // no Username: no login
+	URL                string // without user and password, because errors show it
+	Username, Password string // an empty Username disables authentication
 	TLS                *tls.Config
 	// nil means a net.Dialer
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Client reads one registry. Any number of goroutines may use it.
+// Client reads from one registry. It is safe for concurrent use.
 type Client struct {
 	url string
 	api *sr.Client
-	// turn is held while a schema is fetched, so that partitions which meet it at once ask once.
+	// turn is held during a fetch, so that partitions that need the same schema send one request.
 	turn chan struct{}
 	mu   struct {
 		sync.Mutex
@@ -42,14 +42,14 @@ type Client struct {
 }
 
 const (
-	answerLimit    = 10 * time.Second // of one request
-	schemaBytesMax = 8 << 20          // of an answer, and of a schema with its references
+	requestTimeout = 10 * time.Second // per request
+	schemaBytesMax = 8 << 20          // for a response, and for a schema with its references
 	referencesMax  = 1000
 	cachedMax      = 4096
 	cachedBytesMax = 16 << 20
 )
 
-// New makes a client. It sends nothing.
+// New creates a client. It sends no request.
 func New(o Options) (*Client, error) {
 	options := []sr.ClientOpt{sr.URLs(o.URL), sr.UserAgent("nyala"), sr.HTTPClient(newHTTPClient(o))}
 	if o.Username != "" {
@@ -64,10 +64,10 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// URL is the registry's address.
+// URL returns the registry's address.
 func (c *Client) URL() string { return c.url }
 
-// Cached is a schema that was fetched before, or nil.
+// Cached returns a previously fetched schema, or nil.
 func (c *Client) Cached(id decode.SchemaID) *decode.WriterSchema {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,8 +88,8 @@ func (c *Client) keep(id decode.SchemaID, s *decode.WriterSchema) {
 	c.mu.cache[id] = s
 }
 
-// Fetch tries once to get a schema. The error is decode.ErrUnknownSchema if the registry has none
-// of that id. This answer is not cached: the schema may be registered at any time.
+// Fetch tries once to get a schema. It returns decode.ErrUnknownSchema if the registry has none
+// with that id. That result is not cached, because the schema may be registered at any time.
 func (c *Client) Fetch(ctx context.Context, id decode.SchemaID) (*decode.WriterSchema, error) {
 	select {
 	case c.turn <- struct{}{}:
@@ -110,7 +110,7 @@ func (c *Client) Fetch(ctx context.Context, id decode.SchemaID) (*decode.WriterS
 // Newest tries once to get the newest schema of a subject. The error is decode.ErrUnknownSchema if
 // the registry has no such subject.
 func (c *Client) Newest(ctx context.Context, subject string) (*decode.WriterSchema, error) {
-	return c.whole(ctx, versionPath(subject, -1), sr.ErrSubjectNotFound, "")
+	return c.getWithReferences(ctx, versionPath(subject, -1), sr.ErrSubjectNotFound, "")
 }
 
 func versionPath(subject string, version int) string {
@@ -120,34 +120,34 @@ func versionPath(subject string, version int) string {
 	return fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(subject), version)
 }
 
-// answer is a schema as the registry sends it. sr.Schema refuses types that it does not know, and a
-// record that names such a schema would be waited for without end.
-type answer struct {
-	Subject    string               `json:"subject"` // older registries leave it out
+// response is a schema as the registry sends it. sr.Schema rejects unknown types, so a record with
+// such a schema would wait indefinitely.
+type response struct {
+	Subject    string               `json:"subject"` // older registries omit it
 	Text       string               `json:"schema"`
 	Type       string               `json:"schemaType"`
 	References []sr.SchemaReference `json:"references"`
 }
 
-func (c *Client) get(ctx context.Context, path string) (a answer, err error) {
+func (c *Client) get(ctx context.Context, path string) (a response, err error) {
 	if err = c.api.Do(ctx, http.MethodGet, path, nil, &a); err == nil && a.Text == "" {
-		err = errors.New("its answer has no schema: is the url that of its Confluent-compatible API?")
+		err = errors.New("its response has no schema: is the url that of its Confluent-compatible API?")
 	}
 	a.Type = cmp.Or(a.Type, decode.Avro)
 	return a, err
 }
 
-// says reports whether a request failed with the registry's own code for something that it lacks.
-func says(err error, absent *sr.Error) bool {
+// isAbsent reports whether a request failed with the registry's own not-found code absent.
+func isAbsent(err error, absent *sr.Error) bool {
 	e, ok := errors.AsType[*sr.ResponseError](err)
 	return ok && e.StatusCode == http.StatusNotFound && e.ErrorCode == absent.Code
 }
 
-// whole gets a schema with its references. absent is how the registry says that there is none.
-// A subject, unless it is empty, selects the context of the schema, and may be absent too.
-func (c *Client) whole(ctx context.Context, path string, absent *sr.Error, subject string) (*decode.WriterSchema, error) {
+// getWithReferences fetches a schema with its references. absent is the registry's code for a
+// missing one. A non-empty subject selects the schema's context, and may be missing too.
+func (c *Client) getWithReferences(ctx context.Context, path string, absent *sr.Error, subject string) (*decode.WriterSchema, error) {
 	a, err := c.get(sr.WithParams(ctx, sr.Subject(subject)), path)
-	if says(err, absent) || subject != "" && says(err, sr.ErrSubjectNotFound) {
+	if isAbsent(err, absent) || subject != "" && isAbsent(err, sr.ErrSubjectNotFound) {
 		return nil, decode.ErrUnknownSchema
 	} else if err != nil {
 		return nil, c.explain(err)
@@ -164,8 +164,8 @@ func (c *Client) whole(ctx context.Context, path string, absent *sr.Error, subje
 	return s, nil
 }
 
-// addReferences appends to those of s the schemas of a list, each behind those that it needs. The
-// first schema of a name counts. A subject that names no context is of the context within.
+// addReferences appends the schemas in list to the references of s, each after its dependencies.
+// The first schema with a name wins. A subject without a context belongs to the context within.
 func (c *Client) addReferences(
 	ctx context.Context, s *decode.WriterSchema, list []sr.SchemaReference, within string, seen map[string]bool,
 ) error {
@@ -180,7 +180,7 @@ func (c *Client) addReferences(
 		if err != nil {
 			return fmt.Errorf("reference to version %d of subject %q: %w", r.Version, r.Subject, c.explain(err))
 		}
-		// It is counted before the schemas that it needs are fetched, and then moved behind them.
+		// It is counted before its dependencies are fetched, and then moved after them.
 		own, at := &decode.WriterSchema{Name: r.Name, Type: a.Type, Text: a.Text}, len(s.References)
 		s.References = append(s.References, own)
 		if len(s.References) > referencesMax || s.Bytes() > schemaBytesMax {

@@ -29,10 +29,10 @@ func serve(t *testing.T, h http.HandlerFunc) *Client {
 	return clientOf(t, Options{URL: s.URL + "/api"})
 }
 
-func TestOnlyTheRegistrysOwnNoCounts(t *testing.T) {
+func TestOnlyRegistryErrorCodeMeansUnknownSchema(t *testing.T) {
 	for _, c := range []struct {
 		status     int
-		body, want string // no want: the schema is unknown
+		body, want string // an empty want means that the schema is unknown
 	}{
 		{404, `{"error_code":40403}`, ""},
 		{404, `{"error_code":404}`, "check that kafka.schema_registry.url"},
@@ -42,7 +42,7 @@ func TestOnlyTheRegistrysOwnNoCounts(t *testing.T) {
 		{302, ``, "answers 302"},
 		{200, `{}`, "has no schema"},
 		{200, `<html>`, "invalid character"},
-		{200, strings.Repeat(" ", schemaBytesMax+1), "more than 8 MiB"},
+		{200, strings.Repeat(" ", schemaBytesMax+1), "exceeds 8 MiB"},
 	} {
 		client := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Location", "/login")

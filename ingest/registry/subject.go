@@ -1,6 +1,6 @@
 package registry
 
-// Lookups by id within a subject: contexts, and keys that only seem to name a schema.
+// Lookups by id within a subject: contexts, and keys that only appear to have a schema id.
 
 import (
 	"context"
@@ -15,21 +15,21 @@ import (
 	"nyala/ingest/decode"
 )
 
-// byID names the subject, as Confluent's consumers do: each context of a registry has its own ids.
-// Schemas of mirrored topics and of the strategies by record name are under other subjects, so it
-// then tries without one.
+// byID passes the subject, as Confluent's consumers do, because each registry context has its own
+// ids. It then retries without one: schemas of mirrored topics and of the record name strategies
+// are under other subjects.
 func (c *Client) byID(ctx context.Context, id decode.SchemaID) (s *decode.WriterSchema, err error) {
 	if id.IsGUID() {
-		return c.whole(ctx, "/schemas/guids/"+id.String(), sr.ErrSchemaNotFound, "")
+		return c.getWithReferences(ctx, "/schemas/guids/"+id.String(), sr.ErrSchemaNotFound, "")
 	}
 	path := "/schemas/ids/" + id.String()
 	if id.Topic == "" {
-		return c.whole(ctx, path, sr.ErrSchemaNotFound, "")
+		return c.getWithReferences(ctx, path, sr.ErrSchemaNotFound, "")
 	}
 	subject := id.Subject()
-	if s, err = c.whole(ctx, path, sr.ErrSchemaNotFound, subject); errors.Is(err, decode.ErrUnknownSchema) {
+	if s, err = c.getWithReferences(ctx, path, sr.ErrSchemaNotFound, subject); errors.Is(err, decode.ErrUnknownSchema) {
 		subject = ""
-		s, err = c.whole(ctx, path, sr.ErrSchemaNotFound, "")
+		s, err = c.getWithReferences(ctx, path, sr.ErrSchemaNotFound, "")
 	}
 	if err != nil || !id.Doubtful {
 		return s, err
@@ -42,9 +42,9 @@ func (c *Client) byID(ctx context.Context, id decode.SchemaID) (s *decode.Writer
 	return s, nil
 }
 
-// isForeign reports whether the registry has evidence that a schema is not of a topic's keys. The
-// lookup by subject does not settle that: some registries ignore the subject. subject is the one with
-// which the schema was found, or empty.
+// isForeign reports whether the registry has evidence that a schema does not belong to a topic's
+// keys. The lookup by subject does not settle that, because some registries ignore the subject.
+// subject is the one with which the schema was found, or empty.
 func (c *Client) isForeign(ctx context.Context, id decode.SchemaID, path, subject string) (bool, error) {
 	ctx = sr.WithParams(ctx, sr.ShowDeleted)
 	var subjects []string
@@ -58,7 +58,7 @@ func (c *Client) isForeign(ctx context.Context, id decode.SchemaID, path, subjec
 	// keys, too.
 	if _, err := c.get(ctx, versionPath(id.Subject(), -1)); isFailure(err) {
 		return false, err
-	} else if !says(err, sr.ErrSubjectNotFound) {
+	} else if !isAbsent(err, sr.ErrSubjectNotFound) {
 		return false, nil
 	}
 	id.Part = decode.OfValue
@@ -69,8 +69,7 @@ func (c *Client) isForeign(ctx context.Context, id decode.SchemaID, path, subjec
 	return err == nil || subject == "", nil
 }
 
-// isFailure reports whether a request may succeed when it is repeated. A registry that lacks the
-// route, or does not allow it, has answered.
+// isFailure reports whether a retry may succeed. A missing or forbidden route is a final answer.
 func isFailure(err error) bool {
 	if e, ok := errors.AsType[*sr.ResponseError](err); ok {
 		answers := []int{http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}
@@ -80,8 +79,8 @@ func isFailure(err error) bool {
 	return err != nil && !otherAnswer
 }
 
-// mayBeOfKeys reports whether a subject is that of a topic's keys, of the topic that it mirrors
-// under a prefix or suffix, or is named after a record.
+// mayBeOfKeys reports whether a subject is the key subject of a topic, or of a topic that it
+// mirrors under a prefix or suffix, or is named after a record.
 func mayBeOfKeys(subject, topic string) bool {
 	_, subject = splitContext(subject)
 	if of, ok := strings.CutSuffix(subject, "-key"); ok {
@@ -90,7 +89,7 @@ func mayBeOfKeys(subject, topic string) bool {
 	return !strings.HasSuffix(subject, "-value")
 }
 
-// splitContext cuts ":.eu:orders-value" after its context. Most subjects have none.
+// splitContext splits ":.eu:orders-value" after its context. Most subjects have none.
 func splitContext(subject string) (within, name string) {
 	if strings.HasPrefix(subject, ":.") {
 		if end := strings.IndexByte(subject[1:], ':'); end >= 0 {

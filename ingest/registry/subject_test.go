@@ -49,18 +49,19 @@ func (g subjectRegistry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s := g.schemas[at]
-	var answer any = []string{s.context + s.subject}
+	var response any = []string{s.context + s.subject}
 	if !listing {
 		references := []any{}
 		if s.reference != "" {
 			references = append(references, map[string]any{"name": s.reference, "subject": s.reference, "version": 1})
 		}
-		answer = map[string]any{"subject": s.context + s.subject, "schema": s.text, "references": references}
+		response = map[string]any{"subject": s.context + s.subject, "schema": s.text, "references": references}
 	}
-	_ = json.NewEncoder(w).Encode(answer) // the client reports a failure
+	_ = json.NewEncoder(w).Encode(response) // the client reports a failure
 }
 
-// outcome converts a record of the topic dc1.app as an owner does. Of a tombstone it has the key.
+// outcome converts a record of the topic dc1.app as an owner does. For a tombstone it returns the
+// key.
 func (g subjectRegistry) outcome(t *testing.T, table string, o decode.Options, r decode.Record) string {
 	t.Helper()
 	server := httptest.NewServer(g)

@@ -1,6 +1,6 @@
 package registry
 
-// Requests to the registry, and words for their failures.
+// HTTP requests to the registry, and their error messages.
 
 import (
 	"crypto/x509"
@@ -12,31 +12,32 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// newHTTPClient makes a client that speaks to the configured address alone: it follows no redirect.
+// newHTTPClient creates a client that connects only to the configured address: it does not follow
+// redirects.
 func newHTTPClient(o Options) *http.Client {
 	return &http.Client{
-		Timeout: answerLimit,
+		Timeout: requestTimeout,
 		Transport: boundedTransport{&http.Transport{
-			DialContext: o.Dial, TLSClientConfig: o.TLS, TLSHandshakeTimeout: answerLimit, DisableKeepAlives: true,
+			DialContext: o.Dial, TLSClientConfig: o.TLS, TLSHandshakeTimeout: requestTimeout, DisableKeepAlives: true,
 		}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// boundedTransport bounds answers, which package sr reads whole.
+// boundedTransport limits the size of responses, which package sr reads into memory.
 type boundedTransport struct{ *http.Transport }
 
 // RoundTrip implements http.RoundTripper.
 func (t boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := t.Transport.RoundTrip(r)
+	response, err := t.Transport.RoundTrip(r)
 	if err == nil {
-		answer.Body = http.MaxBytesReader(nil, answer.Body, schemaBytesMax)
+		response.Body = http.MaxBytesReader(nil, response.Body, schemaBytesMax)
 	}
-	return answer, err
+	return response, err
 }
 
-// explain names the registry, what went wrong and what to check. It leaves the answer's body out,
-// which may be a page of HTML, or repeat the request with its password.
+// explain names the registry, the failure and what to check. It omits the response body, which may
+// be an HTML page, or echo the request with its password.
 func (c *Client) explain(err error) error {
 	if e, ok := errors.AsType[*sr.ResponseError](err); ok {
 		return fmt.Errorf("schema registry %s answers %d %s%s", c.url, e.StatusCode, http.StatusText(e.StatusCode), advice(e))
@@ -45,10 +46,10 @@ func (c *Client) explain(err error) error {
 		return fmt.Errorf("schema registry %s: %w: check kafka.schema_registry.ca_file", c.url, e)
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return fmt.Errorf("schema registry %s: its answer has more than %d MiB", c.url, schemaBytesMax>>20)
+		return fmt.Errorf("schema registry %s: its response exceeds %d MiB", c.url, schemaBytesMax>>20)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return fmt.Errorf("schema registry %s does not answer: %w", c.url, e.Err)
+		return fmt.Errorf("schema registry %s is unreachable: %w", c.url, e.Err)
 	}
 	return fmt.Errorf("schema registry %s: %w", c.url, err)
 }
@@ -60,7 +61,7 @@ func advice(e *sr.ResponseError) string {
 	case e.ErrorCode >= 10000: // the registry's own codes have five digits
 		return fmt.Sprintf(" (error %d)", e.ErrorCode)
 	case e.StatusCode <= http.StatusNotFound:
-		return ": check that kafka.schema_registry.url leads to its Confluent-compatible API"
+		return ": check that kafka.schema_registry.url points to its Confluent-compatible API"
 	}
 	return ""
 }

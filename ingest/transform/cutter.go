@@ -1,6 +1,6 @@
 package transform
 
-// Dropped fields: the columns that would take them, and json columns that hold them.
+// Dropped fields: the columns that would take them, and json columns that contain them.
 
 import (
 	"slices"
@@ -10,18 +10,18 @@ import (
 	"nyala/store/schema"
 )
 
-// droppedColumns are the columns whose fields are dropped, by position.
+// droppedColumns returns the indexes of the columns whose fields are dropped.
 func droppedColumns(o *decode.Options) map[int]bool {
 	columns := map[int]bool{}
 	for i := range o.Schema.Columns {
-		if o.Format != "raw" && o.Dropped(o.Path(i)) { // a raw value is no field
+		if o.Format != "raw" && o.Dropped(o.Path(i)) { // a raw value is not a field
 			columns[i] = true
 		}
 	}
 	return columns
 }
 
-// cutter cuts dropped fields out of json columns.
+// cutter removes dropped fields from json columns.
 type cutter struct {
 	cuts []cut
 	text []byte // scratch
@@ -31,7 +31,7 @@ type cutter struct {
 // cut is one dropped field within a column.
 type cut struct {
 	column int
-	path   []string // from the column's value
+	path   []string // relative to the column's value
 }
 
 // scratchMax bounds the memory that a cutter keeps between records.
@@ -46,7 +46,7 @@ func newCutter(o *decode.Options) *cutter {
 			continue
 		}
 		if o.Format == "raw" {
-			above = nil // the column has the whole value
+			above = nil // the column has the entire value
 		}
 		for _, path := range o.DroppedPaths() {
 			if len(path) > len(above) && slices.Equal(path[:len(above)], above) {
@@ -60,7 +60,7 @@ func newCutter(o *decode.Options) *cutter {
 	return &cutter{cuts: cuts}
 }
 
-// apply cuts the fields out of the last row.
+// apply removes the fields from the last row.
 func (c *cutter) apply(rows *batch.Builder) {
 	for _, cut := range c.cuts {
 		k := &rows.Columns[cut.column]

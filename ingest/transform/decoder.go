@@ -1,6 +1,6 @@
 package transform
 
-// The settings, and the steps in their order.
+// The transform settings, and the sequence of steps.
 
 import (
 	"fmt"
@@ -15,12 +15,12 @@ import (
 // formats must know them.
 type Options struct {
 	CloudEvents bool
-	Where       string   // a condition of package where; empty: all rows fit
+	Where       string   // a condition in the syntax of package where; empty matches all rows
 	Hash        []string // columns
-	Secret      Secret   // the key of the hashes
+	Secret      Secret   // the HMAC key
 }
 
-// Secret is a text that is never printed.
+// Secret is a string that is never printed.
 type Secret string
 
 // Format prints *** for every verb.
@@ -29,14 +29,14 @@ func (Secret) Format(f fmt.State, _ rune) { fmt.Fprint(f, "***") }
 // Decoder decodes records and transforms their rows.
 type Decoder struct {
 	Format decode.Format
-	events *cloudevents.Opener // nil: records are no CloudEvents
+	events *cloudevents.Opener // nil: records are not CloudEvents
 	cutter *cutter             // nil: no json column holds a dropped field
-	gate   *gate               // nil: the condition leaves out no source table
-	filter *filter             // nil: all rows fit
+	gate   *gate               // nil: the condition excludes no source table
+	filter *filter             // nil: all rows match
 	hasher *hasher             // nil: no column is hashed
 }
 
-// New makes a decoder. newFormat makes the format that options name.
+// New creates a decoder. newFormat creates the format that the options select.
 func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
 	d = &Decoder{}
 	o.Unread = droppedColumns(&o)
@@ -63,7 +63,7 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 	return d, nil
 }
 
-// Plain tells whether Decode does no more than decode.Decode with the Format.
+// Plain reports whether Decode is equivalent to decode.Decode with the Format.
 func (d *Decoder) Plain() bool { return *d == Decoder{Format: d.Format} }
 
 // Decode is decode.Decode with the transforms.
@@ -88,7 +88,7 @@ func (d *Decoder) Decode(r *decode.Record, rows *batch.Builder) (op batch.Op, er
 	case err == nil:
 		op, err = d.filter.apply(op, rows)
 	case bad:
-		op, err = d.excuse(r, rows, err)
+		op, err = d.filterBadRecord(r, rows, err)
 	}
 	if err == nil && d.hasher != nil {
 		d.hasher.apply(op, rows)
@@ -104,8 +104,9 @@ func (d *Decoder) decode(f decode.Format, r *decode.Record, rows *batch.Builder)
 	return op, err
 }
 
-// excuse reads a bad record again for the condition. It stays bad unless it is certain not to fit.
-func (d *Decoder) excuse(r *decode.Record, rows *batch.Builder, bad error) (batch.Op, error) {
+// filterBadRecord decodes a bad record again, for the condition only. It stays bad unless it
+// certainly does not match.
+func (d *Decoder) filterBadRecord(r *decode.Record, rows *batch.Builder, bad error) (batch.Op, error) {
 	above := rows.Rows()
 	op, err := d.decode(d.filter.probe, r, rows)
 	if err == decode.ErrWait {
@@ -120,14 +121,14 @@ func (d *Decoder) excuse(r *decode.Record, rows *batch.Builder, bad error) (batc
 	return 0, bad
 }
 
-// last is a column's value in its last row. kept says that the record has none: the column keeps
-// what the table has.
+// last returns a column's value in its last row. kept is true if the record has none, so that the
+// column keeps the table's value.
 func last(k *batch.ColumnBuilder) (v schema.Value, kept bool) {
 	c := k.View()
 	return c.Value(c.Rows - 1), c.IsKept(c.Rows - 1)
 }
 
-// replace gives another value to a column in its last row.
+// replace overwrites a column's value in its last row.
 func replace(k *batch.ColumnBuilder, v schema.Value) {
 	k.Truncate(k.Rows() - 1)
 	k.AppendValue(v)

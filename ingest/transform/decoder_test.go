@@ -25,7 +25,7 @@ func newFormat(o decode.Options) (decode.Format, error) {
 	return json.New(o)
 }
 
-// outcome decodes a value, or the tombstone of the key behind "-".
+// outcome decodes a value, or a tombstone with the key after "-".
 func outcome(d *Decoder, text string) string {
 	r := decode.Record{Value: []byte(text)}
 	if key, ok := strings.CutPrefix(text, "-"); ok {

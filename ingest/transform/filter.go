@@ -1,6 +1,6 @@
 package transform
 
-// What becomes of rows that do not fit the condition.
+// Filtering: rows that do not match the condition.
 
 import (
 	"fmt"
@@ -13,15 +13,15 @@ import (
 	"nyala/store/where"
 )
 
-// filter tests rows. The package's comment has the rules.
+// filter evaluates the condition on rows. The package comment has the rules.
 type filter struct {
 	condition *where.Condition
 	table     *schema.Schema
-	columns   []int          // that the condition needs
-	values    []schema.Value // by position in the table: theirs in the row at hand
+	columns   []int          // the columns that the condition uses
+	values    []schema.Value // their values in the current row, by index in the table
 	byKey     bool           // all of them are in the primary key
-	deletes   bool           // a row that does not fit becomes a deletion
-	probe     decode.Format  // reads these columns and, for a deletion, the primary key
+	deletes   bool           // a row that does not match becomes a delete
+	probe     decode.Format  // reads these columns and, for a delete, the primary key
 }
 
 func newFilter(text string, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (*filter, error) {
@@ -54,19 +54,19 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 	return f, f.probe.AsRow().Init(o)
 }
 
-// blind is the probe of a condition on headers or the topic. The value may then be of any format.
+// blind is the probe for a condition on headers or the topic. The value may then be in any format.
 type blind struct{ decode.Row }
 
 func (b *blind) Value([]byte) (batch.Op, decode.Reason) { return b.Options.Op, "" }
 func (b *blind) Key([]byte) decode.Reason               { return decode.BadKey }
 func (b *blind) Describe([]byte, int) string            { return "" }
 
-// apply tests the last row. After an error the row is gone.
+// apply evaluates the condition on the last row. On error the row is removed.
 func (f *filter) apply(op batch.Op, rows *batch.Builder) (batch.Op, error) {
 	if op == batch.Delete && !f.byKey {
 		return op, nil
 	}
-	defer clear(f.values) // they would keep the chunk
+	defer clear(f.values) // they would pin the chunk
 	for _, column := range f.columns {
 		var kept bool
 		if f.values[column], kept = last(&rows.Columns[column]); kept {

@@ -1,6 +1,6 @@
 package transform
 
-// Columns that hold a hash in place of their value.
+// Columns that store a hash instead of their value.
 
 import (
 	"crypto/hmac"
@@ -14,8 +14,8 @@ import (
 	"nyala/store/schema"
 )
 
-// hasher replaces values by their HMAC-SHA256. A hash without a secret would hide nothing: anybody
-// can try all telephone numbers.
+// hasher replaces values with their HMAC-SHA256. A hash without a secret would hide nothing: an
+// attacker can try all telephone numbers.
 type hasher struct {
 	columns []int
 	key     []int // the table's primary key
@@ -41,7 +41,7 @@ func (h *hasher) apply(op batch.Op, rows *batch.Builder) {
 	for _, column := range h.columns {
 		k := &rows.Columns[column]
 		v, kept := last(k)
-		// A deletion has empty values outside its key, but for added columns.
+		// A delete has empty values outside its key, except in added columns.
 		if v.Null || kept || op == batch.Delete && len(v.Bytes) == 0 && !slices.Contains(h.key, column) {
 			continue
 		}
@@ -49,7 +49,8 @@ func (h *hasher) apply(op batch.Op, rows *batch.Builder) {
 	}
 }
 
-// hash is what a column of a kind stores for a value. It is valid until the next call.
+// hash returns what a column of that kind stores for a value. The result is valid until the next
+// call.
 func (h *hasher) hash(kind schema.Kind, value []byte) []byte {
 	h.mac.Reset()
 	h.mac.Write(value)

@@ -1,7 +1,7 @@
 package transform
 
-// Change events of several source tables in one topic: those that the condition leaves out, and
-// the rows that the truncation of one table deletes.
+// Change events of several source tables in one topic: those that the condition excludes, and the
+// rows that truncating one table deletes.
 
 import (
 	"slices"
@@ -12,21 +12,21 @@ import (
 	"nyala/store/where"
 )
 
-// gate leaves out the records of source tables that can never fit the condition. Otherwise they
-// would delete the rows of other tables that have the same key.
+// gate skips the records of source tables that can never match the condition. Otherwise they would
+// delete other tables' rows that have the same key.
 //
-// It reads only the columns that name the source table, because the other table's rows and keys
-// need not fit this one. They are the primary key of its probe, so a deletion must have them.
+// It reads only the columns that name the source table, because another table's rows and keys need
+// not fit this one. They are its probe's primary key, so a delete must have them.
 type gate struct {
 	condition *where.Condition
 	table     *schema.Schema
-	columns   []int          // of the table, in the probe's order
-	values    []schema.Value // by position in the table
+	columns   []int          // indexes in the table, in the probe's order
+	values    []schema.Value // by index in the table
 	probe     decode.Format
-	rows      *batch.Builder // of the probe
+	rows      *batch.Builder // the probe's output
 }
 
-// newGate returns nil if the condition names none of the columns of origin.
+// newGate returns nil if the condition uses none of the columns in origin.
 func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (g *gate, err error) {
 	g = &gate{condition: f.condition, table: o.Schema, values: make([]schema.Value, len(o.Schema.Columns))}
 	narrow, fields, add := &schema.Schema{}, map[string]string{}, map[string]string{}
@@ -52,8 +52,8 @@ func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Op
 	return g, err
 }
 
-// check returns decode.ErrNoRow for a record of another source table, or the error that keeps it
-// from telling.
+// check returns decode.ErrNoRow for a record of another source table, or the error that prevents
+// deciding.
 func (g *gate) check(r *decode.Record) error {
 	g.rows.Reset()
 	op, err := decode.Decode(g.probe, r, g.rows)
@@ -65,7 +65,7 @@ func (g *gate) check(r *decode.Record) error {
 			g.values[column] = g.probe.AsRow().Event.Truncated[i]
 		} else if g.values[column], _ = last(&g.rows.Columns[i]); op == batch.Delete && g.values[column].Null {
 			return &decode.BadRecord{
-				Reason: decode.BadKey, Column: g.table.Columns[column].Name, Got: "a deletion that does not name its source table",
+				Reason: decode.BadKey, Column: g.table.Columns[column].Name, Got: "a delete that does not name its source table",
 				Want: "the value, because where tests it",
 			}
 		}
@@ -79,10 +79,10 @@ func (g *gate) check(r *decode.Record) error {
 	return nil
 }
 
-// Scope is the rows that the truncation deletes which was decoded last.
+// Scope returns the rows that the last decoded truncation deletes.
 //
-// The topic counts only in the primary key. Elsewhere it is a note, and the rows of an earlier topic
-// of the same source must be deleted too.
+// The topic limits the scope only if it is in the primary key. Elsewhere it is informational, and
+// the rows from an earlier topic of the same source must be deleted too.
 func (d *Decoder) Scope() batch.Scope {
 	row := d.Format.AsRow()
 	var columns []schema.Column

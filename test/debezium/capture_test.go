@@ -73,7 +73,7 @@ type capturedRecord struct {
 
 func TestCapture(t *testing.T) {
 	if *captureTo == "" {
-		t.Skip("it only writes test data: give -capture ../../ingest/decode/debezium/testdata")
+		t.Skip("it only writes test data: pass -capture ../../ingest/decode/debezium/testdata")
 	}
 	registry, broker, db := startRegistry(t), startKafka(t), startPostgres(t)
 	db.run(t, captureTables)
@@ -117,7 +117,7 @@ func allRecords(t *testing.T, broker string) map[string][]capturedRecord {
 	return topics
 }
 
-// answers are what the registry says about all its schemas and their references, by path.
+// answers returns the registry's responses for all its schemas and their references, by path.
 func (r *registry) answers(t *testing.T) map[string]json.RawMessage {
 	answers := map[string]json.RawMessage{}
 	var ask func(path string)

@@ -35,8 +35,7 @@ func fetch(t *testing.T, name string) string {
 	return dir
 }
 
-// startKafka returns the address of a broker that makes topics of one partition when they are
-// written.
+// startKafka returns the address of a broker that auto-creates topics with one partition.
 func startKafka(t *testing.T) string {
 	t.Helper()
 	t.Setenv("JDK_JAVA_OPTIONS", quickJava)
@@ -54,7 +53,8 @@ type registry struct {
 	own, confluent string // the URLs of its two APIs
 }
 
-// startRegistry does not wait until it answers, so that others can start meanwhile.
+// startRegistry does not wait until the registry is ready, so that other servers can start
+// meanwhile.
 func startRegistry(t *testing.T) *registry {
 	t.Helper()
 	dir, port := t.TempDir(), strconv.Itoa(freePort(t))
@@ -82,7 +82,7 @@ func (r *registry) awaitAnswer(t *testing.T) {
 	})
 }
 
-// only is the one file of a folder that matches a pattern.
+// only returns the only file in a directory that matches a pattern.
 func only(t *testing.T, dir, pattern string) string {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, pattern))
@@ -92,7 +92,8 @@ func only(t *testing.T, dir, pattern string) string {
 	return files[0]
 }
 
-// converters are the same settings for keys and values. Each line begins behind "key.converter".
+// converters returns the same settings for keys and values. Each line is the text after
+// "key.converter".
 func converters(lines ...string) string {
 	return "key.converter" + strings.Join(lines, "\nkey.converter") + "\nvalue.converter" + strings.Join(lines, "\nvalue.converter") + "\n"
 }
@@ -101,14 +102,14 @@ func asJSON(schemas bool) string {
 	return converters("=org.apache.kafka.connect.json.JsonConverter", ".schemas.enable="+strconv.FormatBool(schemas))
 }
 
-// asAvro has Apicurio's converter write what Confluent's does: a zero and an id of four bytes.
+// asAvro configures Apicurio's converter to write Confluent's framing: a zero and a four-byte id.
 func (r *registry) asAvro() string {
 	const p = ".apicurio.registry."
 	return "schema.name.adjustment.mode=avro\n" + converters("=io.apicurio.registry.utils.converter.AvroConverter",
 		p+"url="+r.own, p+"auto-register=true", p+"as-confluent=true", p+"use-id=contentId", p+"headers.enabled=false")
 }
 
-// notices makes a connector write heartbeats and the borders of transactions.
+// notices configures a connector to write heartbeats and transaction boundaries.
 const notices = "heartbeat.interval.ms=60000\nprovide.transaction.metadata=true\n"
 
 const connectLogging = `appender.out.type=Console
@@ -180,8 +181,8 @@ func (c *connect) crash(t *testing.T, db *postgres) {
 	c.awaitStreams(t, db)
 }
 
-// saveOffsets restarts the tasks, which saves their offsets. Nothing else does, so that a test knows
-// from where changes come again after a crash.
+// saveOffsets restarts the tasks, which saves their offsets. Nothing else does, so a test knows
+// which changes are redelivered after a crash.
 func (c *connect) saveOffsets(t *testing.T, db *postgres) {
 	t.Helper()
 	for name := range c.sources {

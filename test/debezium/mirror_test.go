@@ -21,7 +21,8 @@ var (
 	seed    = flag.Uint64("seed", 0, "of the changes; 0 means that one is chosen")
 )
 
-// forms are the ways from PostgreSQL to Nyala. Each has its Debezium connector, topics and tables.
+// forms are the paths from PostgreSQL to Nyala. Each has its own Debezium connector, topics and
+// tables.
 var forms = []struct{ name, format string }{
 	{"avro", "debezium-avro"},
 	{"json", "debezium-json"},
@@ -76,7 +77,7 @@ transforms.route.topic.regex=(.*)_[12]
 transforms.route.topic.replacement=$1
 `
 
-// mirror is all programs from the database to Nyala.
+// mirror holds all programs in the pipeline from the database to Nyala.
 type mirror struct {
 	db      *postgres
 	connect *connect
@@ -154,8 +155,8 @@ func startMirror(t *testing.T, broker string, registry *registry) *mirror {
 
 func (m *mirror) setSeed() string { return fmt.Sprintf("select setseed(%f);\n", m.random.Float64()) }
 
-// change makes a share of the changes, and changes the small tables. It returns when a part of them is in
-// Kafka, so that a kill finds the rest on its way.
+// change applies a share of the changes, and updates the small tables. It returns once some of them
+// are in Kafka, so that a kill finds the rest in flight.
 func (m *mirror) change(t *testing.T, percent int) {
 	t.Helper()
 	n, before := *changes*percent/100, recordCounts(t, m.nyala.broker)
@@ -210,7 +211,7 @@ select side, length(r), left(r, 600) from (
 	select 'only in Nyala' as side, r from (table ours except all table theirs) a union all
 	select 'only in PostgreSQL', r from (table theirs except all table ours) b) c order by r limit 6`
 
-// differences are the first rows that only one of the tables has.
+// differences returns the first rows that only one of the tables has.
 func (m *mirror) differences(t *testing.T, theirs, ours string) string {
 	rows, err := m.nyala.Run(t.Context(), m.nyala.Any(), "scan", ours, "--format", "ndjson")
 	check(t, err)

@@ -71,7 +71,7 @@ func (c *cluster) crash(t *testing.T, nodes ...*acceptance.Process) {
 	}
 }
 
-// hasRead tells whether the checkpoints of topics are at their ends, and the cluster is healthy.
+// hasRead fails unless the topics' checkpoints are at their ends and the cluster is healthy.
 func (c *cluster) hasRead(t *testing.T, topics ...string) error {
 	offsets, err := c.Offsets(t.Context(), c.Any())
 	if err != nil {

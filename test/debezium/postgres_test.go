@@ -60,8 +60,8 @@ func postgresPrograms(t *testing.T) string {
 	return filepath.Dir(initdb)
 }
 
-// giveAway gives a folder of root to the user nobody, because PostgreSQL does not run as root. It
-// returns that user, or nil if the test does not run as root.
+// giveAway changes a directory's owner from root to the user nobody, because PostgreSQL does not
+// run as root. It returns that user, or nil if the test does not run as root.
 func giveAway(t *testing.T, dir string) *syscall.Credential {
 	if os.Geteuid() != 0 {
 		return nil
@@ -95,7 +95,7 @@ func (p *postgres) try(sql string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// hasStreams tells whether so many clients read the log.
+// hasStreams fails unless the wanted number of clients are reading the log.
 func (p *postgres) hasStreams(t *testing.T, want int) error {
 	if got := p.run(t, "select count(*) from pg_stat_replication where state in ('catchup', 'streaming')"); got != strconv.Itoa(want) {
 		return fmt.Errorf("%s clients read PostgreSQL's log, want %d", got, want)

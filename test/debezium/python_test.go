@@ -52,7 +52,8 @@ func testPython(t *testing.T, broker string, registry *registry) {
 	}
 }
 
-// testUnknownSchema checks that the registry's no is understood. Any other error is waited out.
+// testUnknownSchema checks that the registry's not-found response is recognized. Any other error is
+// retried.
 func testUnknownSchema(t *testing.T, registry *registry) {
 	client, err := schemas.New(schemas.Options{URL: registry.confluent})
 	check(t, err)

@@ -17,10 +17,10 @@ import (
 
 const (
 	askAgain = 300 * time.Millisecond
-	waitMax  = 10 * time.Minute // for one thing to come true on a busy machine
+	waitMax  = 10 * time.Minute // for one condition on a busy machine
 )
 
-// server is one life of a program. It is killed when the test ends.
+// server is one run of a program. It is killed when the test ends.
 type server struct {
 	*child.Process
 	name string
@@ -44,7 +44,7 @@ func startServer(t *testing.T, name string, cmd *exec.Cmd) *server {
 	return &server{p, name}
 }
 
-// await asks until the answer is no error. The server must not end meanwhile.
+// await polls until ask succeeds. The server must not exit meanwhile.
 func (s *server) await(t *testing.T, ask func() error) {
 	t.Helper()
 	deadline := time.After(waitMax)

@@ -45,7 +45,7 @@ func decoder(format string, o decode.Options) decode.Format {
 
 var registry = decodetest.Schemas{{Number: 1}: avroSchema(), {Number: 2}: protobufSchema()}
 
-// framed puts the id of the registry above in front of a value.
+// framed prefixes a value with the schema id of the registry above.
 func framed(format string, value []byte) decode.Record {
 	prefix := map[string]string{"avro": "\x00\x00\x00\x00\x01", "protobuf": "\x00\x00\x00\x00\x02\x02\x02"}[format]
 	return decode.Record{Value: append([]byte(prefix), value...)}
@@ -64,7 +64,8 @@ func checkRow(t rapid.TB, writer string, f decode.Format, r decode.Record, want 
 	}
 }
 
-// cellText tells all values apart, also the two zeros, but not the ways to write the same JSON.
+// cellText distinguishes all values, including the two zeros, but not different spellings of the
+// same JSON.
 func cellText(t schema.Type, v schema.Value) string {
 	if v.Null {
 		return "no value"
@@ -98,7 +99,7 @@ var alike = map[string]*rapid.Generator[any]{
 	"counts": rapid.MapOf(rapid.String(), rapid.Int32()).AsAny(),
 }
 
-// draw makes a value of a field: for encoding/json, for the library of Avro, and for protojson.
+// draw generates a field's value for encoding/json, for the Avro library, and for protojson.
 func draw(t *rapid.T, name string) (inJSON, inAvro, inProtobuf any) {
 	for names, values := range alike {
 		if strings.Contains(" "+names+" ", " "+name+" ") {

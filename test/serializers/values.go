@@ -22,8 +22,8 @@ func logical(base, name string) string {
 	return fmt.Sprintf(`{"type":%q,"logicalType":%q}`, base, name)
 }
 
-// fields have their types as a column, in Avro and in Protobuf, and their values in JSON. A value is
-// written as its column must have it.
+// fields lists each field's column, Avro and Protobuf type, and its values in JSON. Each value is
+// written as its column must store it.
 var fields = []struct{ name, column, avro, protobuf, values string }{
 	{"id", "int64 key", `"long"`, "int64", `0, 1, 2, 3, 4, 5, 6, 7`},
 	{"flag", "bool", `"boolean"`, "bool", `false, true`},
@@ -61,7 +61,7 @@ var fields = []struct{ name, column, avro, protobuf, values string }{
 	{"counts", "json", `{"type":"map","values":"int"}`, "map<string, int32>", `{}, {"":0}, {"a":1,"b":2,"c":3}`},
 }
 
-// Table is the table that takes the events.
+// Table returns the table for the events.
 func Table() *schema.Schema {
 	var columns []string
 	for _, f := range fields {
@@ -95,10 +95,10 @@ func protobufSchema() *decode.WriterSchema {
 	}}
 }
 
-// event is the values of an event in JSON, by field.
+// event holds an event's values in JSON, by field.
 type event map[string]json.RawMessage
 
-// events has one event for each id. Each value of each field is in one of them.
+// events returns one event per id. Together they cover every value of every field.
 func events() (all []event, err error) {
 	for i, f := range fields {
 		var values []json.RawMessage
@@ -115,7 +115,7 @@ func events() (all []event, err error) {
 	return all, nil
 }
 
-// row is the row that the event must become. No decoder has a part in it.
+// row returns the expected row for the event, without using any decoder.
 func (e event) row(table *schema.Schema) (row []schema.Value, err error) {
 	for _, c := range table.Columns {
 		v, text := schema.Null, string(e[c.Name])

@@ -1,6 +1,6 @@
 package serializers
 
-// Runs the writers of Python and Java.
+// Running the Python and Java writers.
 
 import (
 	"bytes"
@@ -28,30 +28,30 @@ var programs embed.FS
 //go:embed pom.xml
 var pom []byte
 
-// Case is the events as one serializer has written them.
+// Case holds the events as written by one serializer.
 type Case struct {
 	Topic   string
-	Format  string           // as a connector names it
+	Format  string           // its name in a connector's configuration
 	Records []decode.Record  // with key, value and headers
-	Rows    [][]schema.Value // by record: what Table must have
-	Schemas []Registered     // that the records name, as the registry returns them
+	Rows    [][]schema.Value // by record: the expected row of Table
+	Schemas []Registered     // the records' schemas, as the registry returns them
 }
 
-// Registered is a schema of a registry.
+// Registered is a schema in a registry.
 type Registered struct {
 	ID     decode.SchemaID
 	Schema *decode.WriterSchema
 }
 
-// job is what a writer gets.
+// job is a writer's input.
 type job struct {
 	Avro   string
-	Files  [][]byte // descriptors of Protobuf, the event's last
+	Files  [][]byte // Protobuf descriptors; the event's is last
 	Events []event
 }
 
-// Python lets Confluent's serializers write the events, with the registry at a URL. "mock://" is
-// their own one, in memory. If the registry gives GUIDs, there are also cases with ids in headers.
+// Python writes the events with Confluent's serializers, using the registry at a URL. "mock://" is
+// their in-memory registry. If the registry issues GUIDs, there are also cases with ids in headers.
 func Python(ctx context.Context, registryURL string) ([]Case, error) {
 	return write(func(dir string) (*exec.Cmd, error) {
 		interpreter, err := foreign.Python(filepath.Join(dir, "requirements.txt"))
@@ -59,7 +59,8 @@ func Python(ctx context.Context, registryURL string) ([]Case, error) {
 	})
 }
 
-// Java lets Apache's Avro and Google's Protobuf write the events: values without an id, and no keys.
+// Java writes the events with Apache Avro and Google Protobuf: values without a schema id, and no
+// keys.
 func Java(ctx context.Context) ([]Case, error) {
 	return write(func(string) (*exec.Cmd, error) {
 		jars, err := kafka.FetchProject(ctx, "", "avro-1.12.0-protobuf-3.25.5", pom)
@@ -67,7 +68,8 @@ func Java(ctx context.Context) ([]Case, error) {
 	})
 }
 
-// write runs a writer in a folder with the programs. It reads a job and prints cases, both in JSON.
+// write runs a writer in a directory with the programs. The writer reads a job and prints cases,
+// both in JSON.
 func write(command func(dir string) (*exec.Cmd, error)) (cases []Case, err error) {
 	input, rows, err := prepare()
 	if err != nil {
@@ -100,7 +102,7 @@ func write(command func(dir string) (*exec.Cmd, error)) (cases []Case, err error
 	return cases, nil
 }
 
-// prepare makes the job, and the rows of its events.
+// prepare builds the job, and the expected rows of its events.
 func prepare() (input []byte, rows [][]schema.Value, err error) {
 	j := job{Avro: avroSchema().Text}
 	if j.Events, err = events(); err != nil {
