@@ -499,7 +499,7 @@ func TestExport(t *testing.T) {
 		t.Fatalf("got %+v, %v", m, err)
 	}
 	nyala(nil, "dump", "rowset", filepath.Join(dir, "events", m.Files[0].Path)).want(t, exitDone, "3 rows, 1 row groups", "")
-	c.run("export", "events", "--to", dir).want(t, exitFailed, "", "holds an export already")
+	c.run("export", "events", "--to", dir).want(t, exitFailed, "", "already contains an export")
 	c.fail = errors.New("gone")
 	c.run("export", "events", "--to", filepath.Join(dir, "other")).want(t, exitFailed, "", "gone")
 	c.run("export", "nosuch", "--to", dir).want(t, exitFailed, "", "no table")

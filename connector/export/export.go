@@ -1,6 +1,6 @@
 package export
 
-// Run writes a snapshot as Parquet files, and the manifest last.
+// Run, which writes a snapshot as Parquet files and then the manifest.
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// FileBytes is the size at which a file ends and the next one begins, unless Options say otherwise.
+// FileBytes is the default size at which a new file is started.
 const FileBytes = 256 << 20
 
 const manifestName = "_manifest.json"
@@ -33,10 +33,10 @@ const manifestName = "_manifest.json"
 type Snapshot struct {
 	Cluster   string             `json:"cluster"`
 	Table     string             `json:"table"`
-	TableID   string             `json:"table_id,omitempty"` // as api.ExportManifest has it
+	TableID   string             `json:"table_id,omitempty"` // see api.ExportManifest
 	Schema    *schema.Schema     `json:"schema"`
 	Timestamp int64              `json:"timestamp"`
-	KeptFrom  string             `json:"kept_from,omitempty"` // as api.ExportManifest has it
+	KeptFrom  string             `json:"kept_from,omitempty"` // see api.ExportManifest
 	Tablets   []Tablet           `json:"tablets"`
 	Sources   []api.ExportSource `json:"sources"`
 }
@@ -45,33 +45,33 @@ type Snapshot struct {
 type Tablet struct {
 	ID   uint64 `json:"id"`
 	Low  int64  `json:"low"`
-	Last int64  `json:"last,omitempty"` // of one that sleeps: no row is younger
+	Last int64  `json:"last,omitempty"` // for a sleeping tablet: no row is newer than this
 }
 
-// Options of an export.
+// Options configure an export.
 type Options struct {
 	FS        vfs.FS
 	Dir       string
 	FileBytes int64 // 0 means FileBytes
-	// Manifest is the file that the manifest becomes, outside of Dir/TABLE. "" means _manifest.json in
-	// that directory, which some readers take for a part of the table.
+	// Manifest is the manifest's path, which must be outside Dir/TABLE. "" means _manifest.json in
+	// that directory, which some readers mistake for part of the table.
 	Manifest string
-	// TextUUID writes UUIDs as text. Spark refuses tables that have Parquet's type for them.
+	// TextUUID writes UUIDs as text, because Spark rejects tables that use Parquet's UUID type.
 	TextUUID bool
 	// Open reads a tablet as of the snapshot, ordered by primary key.
 	Open func(ctx context.Context, tablet uint64) (query.Stream, error)
-	// Since is the export that this one builds on; nil: none. Open then reads only the rows written
-	// after Since.Since, and OpenKeys reads all keys of a tablet, in their order.
+	// Since is the export that this one builds on, or nil. If it is set, Open reads only the rows
+	// written after Since.Since, and OpenKeys reads all keys of a tablet in order.
 	Since    Chain
 	OpenKeys func(ctx context.Context, tablet uint64) (query.Stream, error)
-	// Remote takes the place of Dir, which then holds only the file that is being written; nil: none.
+	// Remote, if not nil, is the destination. Dir then holds only the file that is being written.
 	Remote place.Place
-	// Progress is told how many rows are written so far. nil: nobody asks.
+	// Progress, if not nil, is called with the number of rows written so far.
 	Progress func(rows int64)
 }
 
-// Run writes the snapshot to Dir/TABLE, which must not exist or be empty. So an export is never
-// mixed with another one, nor with the rest of one that was interrupted.
+// Run writes the snapshot to Dir/TABLE, which must be absent or empty. An export is therefore never
+// mixed with another one, or with the remains of an interrupted one.
 func Run(ctx context.Context, s *Snapshot, o Options) (*api.ExportManifest, error) {
 	if o.FileBytes == 0 {
 		o.FileBytes = FileBytes
@@ -80,14 +80,14 @@ func Run(ctx context.Context, s *Snapshot, o Options) (*api.ExportManifest, erro
 		o.Progress = func(int64) {}
 	}
 	r := &run{s: s, o: o, schema: s.Schema, root: path.Join(o.Dir, s.Table), directories: map[string]bool{}}
-	if err := r.placeManifest(); err != nil {
+	if err := r.locateManifest(); err != nil {
 		return nil, err
 	}
 	if o.TextUUID {
 		r.schema = textSchema(s.Schema)
 	}
 	if _, err := o.FS.Stat(path.Join(r.root, manifestName)); err == nil {
-		return nil, fmt.Errorf("export: %s holds an export already: give another directory, or remove this one", r.root)
+		return nil, fmt.Errorf("export: %s already contains an export: use another directory, or remove this one", r.root)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("export: %s: %w", r.root, err)
 	}
@@ -120,7 +120,7 @@ func (r *run) checkEmpty(ctx context.Context, dir string) error {
 }
 
 func notEmpty(dir string) error {
-	return fmt.Errorf("export: %s is not empty: readers would take what another export left there for a part of this one: give another directory, or remove this one", dir)
+	return fmt.Errorf("export: %s is not empty, and readers would treat its files as part of this export: use another directory, or remove this one", dir)
 }
 
 func (r *run) writeFiles(ctx context.Context) error {
@@ -132,13 +132,13 @@ func (r *run) writeFiles(ctx context.Context) error {
 			return fmt.Errorf("export: table %s: tablet %d: %w", r.s.Table, t.ID, err)
 		}
 	}
-	if len(r.files) == 0 { // readers of the directory still find the columns
+	if len(r.files) == 0 { // an empty file lets readers find the columns
 		empty, err := r.create("")
 		if err == nil {
 			err = r.finish(ctx, empty, 0)
 		}
 		if err != nil {
-			return fmt.Errorf("export: table %s: a file without rows: %w", r.s.Table, err)
+			return fmt.Errorf("export: table %s: empty file: %w", r.s.Table, err)
 		}
 	}
 	return nil
@@ -149,27 +149,27 @@ type run struct {
 	o           Options
 	schema      *schema.Schema // of the files
 	root        string
-	manifest    string // the file that the manifest becomes
-	fromIt      string // the way from the manifest's directory to root
+	manifest    string // the manifest's path
+	pathPrefix  string // relative path from the manifest's directory to root
 	directories map[string]bool
 	files       []api.ExportFile
 	rows        int64
 	number      int
-	since       *api.ExportSince // nil: the export is whole
+	since       *api.ExportSince // nil for a full export
 }
 
-// placeManifest finds out where the manifest goes and how its paths begin.
-func (r *run) placeManifest() error {
+// locateManifest determines the manifest's path and the prefix of the paths in it.
+func (r *run) locateManifest() error {
 	if r.o.Manifest == "" {
 		r.manifest = path.Join(r.root, manifestName)
 		return nil
 	}
 	r.manifest = path.Clean(r.o.Manifest)
 	if strings.HasPrefix(r.manifest, r.root+"/") {
-		return fmt.Errorf("export: the manifest %s lies in %s, where readers take it for a part of the table: give a file outside of it", r.manifest, r.root)
+		return fmt.Errorf("export: the manifest %s is inside %s, where readers would treat it as part of the table: choose a path outside it", r.manifest, r.root)
 	}
 	if _, err := r.o.FS.Stat(r.manifest); err == nil {
-		return fmt.Errorf("export: the manifest %s exists already, perhaps as that of another export: give another name", r.manifest)
+		return fmt.Errorf("export: the manifest %s already exists, possibly from another export: choose another name", r.manifest)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("export: the manifest %s: %w", r.manifest, err)
 	}
@@ -177,7 +177,7 @@ func (r *run) placeManifest() error {
 	if err != nil {
 		return fmt.Errorf("export: the manifest %s: %w", r.manifest, err)
 	}
-	r.fromIt = filepath.ToSlash(from)
+	r.pathPrefix = filepath.ToSlash(from)
 	return r.directory(path.Dir(r.manifest))
 }
 
@@ -192,7 +192,7 @@ func (r *run) directory(dir string) error {
 	return nil
 }
 
-// tablet writes the rows of a tablet, in one or more files.
+// tablet writes the rows of a tablet to one or more files.
 func (r *run) tablet(ctx context.Context, t Tablet) error {
 	in, err := r.o.Open(ctx, t.ID)
 	if err != nil {
@@ -237,16 +237,16 @@ func (r *run) tablet(ctx context.Context, t Tablet) error {
 	return r.finish(ctx, out, t.ID)
 }
 
-// writer writes one file. The file has a temporary name until its hash is known, which is a part of
-// its name.
+// writer writes one file. The final name includes the file's hash, so the file has a temporary name
+// until it is complete.
 type writer struct {
 	stream   *rowset.Stream
-	folder   string // under the table's, "" without ranges
+	folder   string // relative to the table's directory; "" without ranges
 	temp     string
 	keys     *batch.Keys
 	min, max []byte
 	rows     int64
-	bytes    int64 // of its rows, before they are encoded
+	bytes    int64 // size of the rows before encoding
 }
 
 func (r *run) create(folder string) (*writer, error) {
@@ -309,7 +309,7 @@ func (r *run) finish(ctx context.Context, w *writer, tablet uint64) error {
 		return err
 	}
 	r.files = append(r.files, api.ExportFile{
-		Path: path.Join(r.fromIt, w.folder, name), Rows: w.rows, Bytes: info.Size, SHA256: sum,
+		Path: path.Join(r.pathPrefix, w.folder, name), Rows: w.rows, Bytes: info.Size, SHA256: sum,
 		MinKey: hex.EncodeToString(w.min), MaxKey: hex.EncodeToString(w.max), Tablet: tablet,
 	})
 	return r.move(ctx, path.Join(dir, name), info.Size)
@@ -337,7 +337,7 @@ func (r *run) writeManifest(ctx context.Context) (*api.ExportManifest, error) {
 	return m, nil
 }
 
-// Schema writes a schema as manifests and the HTTP routes have it.
+// Schema converts a schema to the form used in manifests and HTTP responses.
 func Schema(s *schema.Schema) api.ExportSchema {
 	out := api.ExportSchema{Version: s.Version}
 	for _, c := range s.Columns {

@@ -37,7 +37,7 @@ func eventSchema(every int64) *schema.Schema {
 	}
 }
 
-// canned is a tablet's rows, in batches; failure ends it instead of io.EOF.
+// canned is a stream of a tablet's batches. If failure is set, it is returned instead of io.EOF.
 type canned struct {
 	batches []*batch.Batch
 	failure error
@@ -58,7 +58,7 @@ func (c *canned) Next() (*batch.Batch, error) {
 
 func (c *canned) Close() error { *c.closed++; return nil }
 
-// tabletRows makes batches of n rows each, from a range's lower bound on.
+// tabletRows creates batches of n rows each, starting at a range's lower bound.
 func tabletRows(s *schema.Schema, low int64, batches, n int) (out []*batch.Batch) {
 	id := int64(0)
 	for range batches {
@@ -153,7 +153,7 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// checkFile compares a file with what the manifest says of it, and its rows with what was put in.
+// checkFile compares a file with its manifest entry, and its rows with the input.
 func checkFile(t *testing.T, fsys vfs.FS, m *api.ExportManifest, f api.ExportFile) {
 	t.Helper()
 	name := path.Join("out/events", f.Path)
@@ -218,8 +218,8 @@ func checkFile(t *testing.T, fsys vfs.FS, m *api.ExportManifest, f api.ExportFil
 	}
 }
 
-// An export that exists is whole, at whatever moment the power goes: each file is synced before it
-// gets its name, and all names are synced before the manifest gets its own.
+// An export that exists is complete, whenever the power fails: each file is synced before it is
+// renamed, and all renames are synced before the manifest is renamed.
 func TestManifestComesLast(t *testing.T) {
 	recorder := vfs.NewRecorder(vfs.NewMem())
 	w := newWorld(recorder)
@@ -272,7 +272,7 @@ func TestExportIsNeverMixed(t *testing.T) {
 	if _, err := Run(context.Background(), w.snapshot, w.options); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Run(context.Background(), w.snapshot, w.options); err == nil || !strings.Contains(err.Error(), "holds an export already") {
+	if _, err := Run(context.Background(), w.snapshot, w.options); err == nil || !strings.Contains(err.Error(), "already contains an export") {
 		t.Fatalf("over an export: got %v", err)
 	}
 	if w.opened != w.closed {
@@ -280,8 +280,8 @@ func TestExportIsNeverMixed(t *testing.T) {
 	}
 }
 
-// A manifest outside of the table's folder leads to the files from where it is.
-func TestManifestElsewhere(t *testing.T) {
+// The paths in a manifest outside the table's directory are relative to the manifest.
+func TestManifestOutsideTheTableDirectory(t *testing.T) {
 	for manifest, way := range map[string]string{"out/events.json": "events/", "out/all/of/it.json": "../../events/", "./events.json": "out/events/"} {
 		fsys := vfs.NewMem()
 		w := newWorld(fsys)
@@ -310,14 +310,14 @@ func TestManifestElsewhere(t *testing.T) {
 	}
 }
 
-// An export takes neither the manifest of another one nor a place among the table's files.
-func TestManifestInTheWay(t *testing.T) {
+// An export neither overwrites another export's manifest nor puts its own among the table's files.
+func TestConflictingManifestPathIsRejected(t *testing.T) {
 	w := newWorld(vfs.NewMem())
 	for _, try := range []struct{ dir, manifest, want string }{
-		{"out", "out/events/sub/manifest.json", "give a file outside of it"},
+		{"out", "out/events/sub/manifest.json", "choose a path outside it"},
 		{"out", "out/events.json", ""},
 		{"out", "out/second.json", "out/events is not empty"},
-		{"other", "out/events.json", "exists already"},
+		{"other", "out/events.json", "already exists"},
 		{"other", "other/events.json", ""},
 	} {
 		w.options.Dir, w.options.Manifest = try.dir, try.manifest
@@ -328,7 +328,7 @@ func TestManifestInTheWay(t *testing.T) {
 	}
 }
 
-// The same snapshot gives the same bytes, so two exports of it can be compared by their hashes.
+// The same snapshot produces the same bytes, so two exports of it can be compared by their hashes.
 func TestExportIsDeterministic(t *testing.T) {
 	var texts []string
 	for range 2 {
@@ -348,7 +348,7 @@ func TestExportIsDeterministic(t *testing.T) {
 	}
 }
 
-// An export of no rows has a file all the same: who opens the folder finds the columns.
+// An empty export still has a file, so that readers of the directory find the columns.
 func TestExportOfNoRows(t *testing.T) {
 	fsys := vfs.NewMem()
 	w := newWorld(fsys)

@@ -1,6 +1,6 @@
 package export
 
-// The names of the folders for ranges.
+// The names of the partition directories.
 
 import (
 	"strconv"
@@ -10,24 +10,25 @@ import (
 	"nyala/store/schema"
 )
 
-// The folder of a range is called KEY=VALUE, as in Hive. Engines then read only the folders that a
-// query needs. The names must avoid these traps:
+// A range's directory is named KEY=VALUE, as in Hive, so that engines read only the directories
+// that a query needs. The names must avoid these pitfalls:
 //
-//   - Engines make a column of KEY. If the table has a column of that name, the folder's value wins
-//     over the one in the files, or the engine refuses the export. So KEY is never a column.
-//   - Spark and DuckDB ignore letter case in names.
+//   - Engines turn KEY into a column. If the table has a column with that name, the directory's
+//     value overrides the one in the files, or the engine rejects the export. So KEY is never a
+//     column name.
+//   - Spark and DuckDB compare names case-insensitively.
 //   - pyarrow and Spark skip names that begin with _ or a dot.
-//   - File systems and engines escape some characters in VALUE. It has none of them.
+//   - File systems and engines escape some characters in VALUE, so it contains none of them.
 
-// Widths of ranges of timestamps.
+// Widths of timestamp ranges.
 const (
 	day    = int64(24 * time.Hour / time.Microsecond)
 	hour   = int64(time.Hour / time.Microsecond)
 	minute = int64(time.Minute / time.Microsecond)
 )
 
-// folderKey returns the KEY of the folders of a table with ranges: the range column and the width
-// of a range. If the width is no unit of the calendar, KEY ends with "from".
+// folderKey returns the KEY for a range-partitioned table: the range column followed by the range
+// width. If the width is not a calendar unit, KEY ends with "from".
 func folderKey(s *schema.Schema) string {
 	c, unit := s.Columns[s.Range.Column], "from"
 	switch {
@@ -54,7 +55,7 @@ func taken(s *schema.Schema, name string) bool {
 	return false
 }
 
-// folder returns the name of the folder for the range that begins at low, "" for a table without
+// folder returns the directory name for the range that starts at low, or "" for a table without
 // ranges.
 func folder(s *schema.Schema, low int64) string {
 	if s.Range == nil {

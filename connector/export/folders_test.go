@@ -11,8 +11,8 @@ func TestFolderNames(t *testing.T) {
 		kind   schema.Kind
 		every  int64
 		low    int64
-		column string // the range's
-		other  string // column of the table
+		column string // the range column
+		other  string // another column of the table
 		want   string
 	}{
 		{schema.Timestamp, day, november20, "event_time", "url", "event_time_day=2026-11-20"},
@@ -24,8 +24,8 @@ func TestFolderNames(t *testing.T) {
 		{schema.Date, 1, 20777, "on", "url", "on_day=2026-11-20"},
 		{schema.Date, 30, 20777, "on", "url", "on_from=2026-11-20"},
 		{schema.Int64, 1000, -1000, "id", "url", "id_from=-1000"},
-		// The key is no column of the table, in whatever case, and does not begin with what engines
-		// skip.
+		// The key differs from every column name, ignoring case, and does not start with a
+		// character that engines skip.
 		{schema.Timestamp, day, november20, "event_time", "Event_Time_Day", "event_time_day_folder=2026-11-20"},
 		{schema.Timestamp, day, november20, "__ts", "ts_day", "ts_day_folder=2026-11-20"},
 		{schema.Timestamp, day, november20, "_", "url", "day=2026-11-20"},

@@ -1,6 +1,6 @@
 package export
 
-// Keys: the primary keys of a read, or of exported files, one after the other.
+// Iteration over the primary keys of a read or of exported files.
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 	"nyala/store/schema"
 )
 
-// Keys walks over the encoded keys of a stream. An error ends the walk as the last key does, so what
-// a caller concludes holds only if Close returns nil.
+// Keys iterates over the encoded keys of a stream. An error ends the iteration just like the last
+// key, so the caller's result is valid only if Close returns nil.
 type Keys struct {
-	Key    []byte // the current one, until Next; nil at the end
-	Number int64  // of the current key, from 0
+	Key    []byte // the current key, valid until Next; nil at the end
+	Number int64  // 0-based index of the current key
 
 	in    query.Stream
 	batch *batch.Batch
@@ -28,7 +28,7 @@ type Keys struct {
 	err   error
 }
 
-// KeySchema returns a schema of the columns of s's primary key alone.
+// KeySchema returns a schema with only the primary key columns of s.
 func KeySchema(s *schema.Schema) *schema.Schema {
 	out := &schema.Schema{Version: 1, Buckets: 1}
 	for i, k := range s.Key {
@@ -37,14 +37,15 @@ func KeySchema(s *schema.Schema) *schema.Schema {
 	return out
 }
 
-// NewKeys goes to the first key of a stream that has the columns of a KeySchema.
+// NewKeys returns an iterator positioned at the first key of a stream, which must have the columns
+// of a KeySchema.
 func NewKeys(key *schema.Schema, in query.Stream) *Keys {
 	k := &Keys{Number: -1, in: in, keys: batch.NewKeys(key)}
 	k.Next()
 	return k
 }
 
-// Next goes to the next key. There must be a current one.
+// Next advances to the next key. It must not be called at the end.
 func (k *Keys) Next() {
 	k.Number++
 	for k.row++; k.row >= k.keys.Len(); k.row = 0 {
@@ -58,7 +59,7 @@ func (k *Keys) Next() {
 	k.Key = k.keys.At(k.row)
 }
 
-// Close closes the stream, and returns the error that ended the walk.
+// Close closes the stream, and returns the error that ended the iteration, if any.
 func (k *Keys) Close() error {
 	if k.err == io.EOF {
 		return k.in.Close()
@@ -66,7 +67,7 @@ func (k *Keys) Close() error {
 	return errors.Join(k.err, k.in.Close())
 }
 
-// ReadFiles reads columns of exported files, one file after the other.
+// ReadFiles reads the given columns from exported files, in sequence.
 func ReadFiles(ctx context.Context, from place.Place, names []string, columns []schema.Column) query.Stream {
 	return &fileRows{ctx: ctx, from: from, left: names, columns: columns}
 }
@@ -149,7 +150,8 @@ func (f *fileRows) Close() error {
 	return f.file.Close()
 }
 
-// Request returns the read of a tablet's columns in key order, of the rows written after since.
+// Request returns a request for the given columns of a tablet's rows that were written after since,
+// in key order.
 func (s *Snapshot) Request(tablet uint64, columns []schema.Column, since int64) query.Request {
 	r := query.Request{Tablet: tablet, Order: query.OrderKey, At: s.Timestamp, Since: since}
 	for _, c := range columns {
@@ -158,8 +160,8 @@ func (s *Snapshot) Request(tablet uint64, columns []schema.Column, since int64) 
 	return r
 }
 
-// DefaultsSince tells whether a column with a default was added after a version of the schema. That
-// changed all rows without writing them.
+// DefaultsSince reports whether a column with a default was added after a schema version. Adding
+// one changes all rows without rewriting them.
 func (s *Snapshot) DefaultsSince(version uint32) bool {
 	for _, c := range s.Schema.Columns {
 		if c.Since > version && c.Default != nil && !c.Default.Null {

@@ -1,6 +1,7 @@
 package export
 
-// Exports by hand into a bucket. A file's name has its hash, so each is written to a disk first.
+// Manual exports to a bucket. A file's name includes its hash, so each file is first written to a
+// local disk.
 
 import (
 	"context"
@@ -12,10 +13,10 @@ import (
 	"nyala/connector/export/place"
 )
 
-// remoteName is the name in Options.Remote of a file in Options.Dir.
+// remoteName maps a file in Options.Dir to its name in Options.Remote.
 func (r *run) remoteName(local string) string { return strings.TrimPrefix(local, r.o.Dir+"/") }
 
-// checkRemote refuses a directory of the bucket that is not empty.
+// checkRemote rejects a bucket directory that is not empty.
 func (r *run) checkRemote(ctx context.Context, dir string) error {
 	names, err := r.o.Remote.List(ctx, r.remoteName(dir))
 	if err != nil {

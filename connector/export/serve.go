@@ -1,7 +1,7 @@
 package export
 
-// The route that an export asks first: a settled timestamp, and which records the table holds as of
-// it.
+// The route that an export requests first. It returns a settled timestamp and the records that the
+// table contains as of then.
 
 import (
 	"cmp"
@@ -19,13 +19,13 @@ import (
 	"nyala/offsets"
 )
 
-// Server makes snapshots on a node.
+// Server creates snapshots on a node.
 type Server struct {
 	Reader *read.Reader
-	Tables map[string]string // the table that each connector writes, by the connector's name
+	Tables map[string]string // each connector's table, by connector name
 }
 
-// ServeSnapshot answers with a Snapshot of a table.
+// ServeSnapshot responds with a Snapshot of a table.
 func (s *Server) ServeSnapshot(w http.ResponseWriter, req *http.Request) error {
 	values, err := web.Parameters(req, "at")
 	if err != nil {
@@ -42,7 +42,7 @@ func (s *Server) ServeSnapshot(w http.ResponseWriter, req *http.Request) error {
 	return web.WriteJSON(w, snapshot)
 }
 
-// Snapshot settles a table at a timestamp, in microseconds since 1970; 0: now.
+// Snapshot settles a table at a timestamp in microseconds since 1970. 0 means now.
 func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapshot, error) {
 	t, err := s.Reader.SettleTable(ctx, table, at)
 	if err != nil {
@@ -66,9 +66,10 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 // confirmLimit is how long a snapshot waits for the catalog.
 const confirmLimit = 5 * time.Second
 
-// confirm gives a snapshot the newest columns, and the TableID by which later exports build on it.
-// This node's catalog may lack a column in which rows have values already, and an export of changes
-// would never write these rows again. Without the catalog, a snapshot still serves a whole export.
+// confirm sets a snapshot's latest columns and the TableID that later exports need to build on it.
+// This node's catalog may lack a column that rows already have values for, and an incremental
+// export would never rewrite those rows. If the catalog is unavailable, the snapshot is still
+// usable for a full export.
 func (s *Server) confirm(ctx context.Context, out *Snapshot, table catalog.TableID) {
 	ctx, cancel := context.WithTimeout(ctx, confirmLimit)
 	defer cancel()
@@ -79,7 +80,7 @@ func (s *Server) confirm(ctx context.Context, out *Snapshot, table catalog.Table
 	}
 }
 
-// Rows begins a read of a snapshot. The caller closes the stream.
+// Rows starts a read of a snapshot. The caller closes the stream.
 func (s *Server) Rows(ctx context.Context, table string, q query.Request) (query.Stream, error) {
 	rows, err := s.Reader.Rows(ctx, table, q)
 	if err != nil {
@@ -88,8 +89,8 @@ func (s *Server) Rows(ctx context.Context, table string, q query.Request) (query
 	return rows.Stream, nil
 }
 
-// sources says which records of each source the table holds. Of a time in the past no checkpoint is
-// known, so it does not claim that any record is in.
+// sources reports which records of each source the table contains. No checkpoint is known for a
+// past timestamp, so in that case it does not claim that any record is included.
 func (s *Server) sources(ctx context.Context, t *read.SettledTable, past bool) []api.ExportSource {
 	complete := map[offsets.Source]int64{}
 	all := map[offsets.Source]bool{}
@@ -99,7 +100,7 @@ func (s *Server) sources(ctx context.Context, t *read.SettledTable, past bool) [
 		}
 	}
 	for source := range t.Nothing {
-		if source.OfKafka() { // a replay or a writer is no partition that one could read on from
+		if source.OfKafka() { // replays and direct writers are not partitions that a consumer could resume from
 			all[source] = true
 		}
 	}

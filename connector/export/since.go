@@ -1,6 +1,6 @@
 package export
 
-// Exports of what changed since an earlier one.
+// Incremental exports, which contain the changes since an earlier export.
 
 import (
 	"bytes"
@@ -23,13 +23,13 @@ import (
 )
 
 const (
-	chainMax      = 100        // exports that build on each other; files of all of them are open at once
-	deletedSuffix = ".deleted" // behind the table's name: the directory of deleted keys
-	deletedRows   = 4096       // of a batch of deleted keys
+	chainMax      = 100        // limits a chain of exports, whose files are all open at once
+	deletedSuffix = ".deleted" // appended to the table's name for the directory of deleted keys
+	deletedRows   = 4096       // deleted keys per batch
 )
 
-// Chain is an earlier export and all that it builds on, the newest first. A table forgets deleted
-// rows after its history, so their keys come from these files.
+// Chain is an earlier export and all exports that it builds on, newest first. A table drops deleted
+// rows that are older than its history, so their keys must come from these files.
 type Chain []link
 
 type link struct {
@@ -38,8 +38,8 @@ type link struct {
 	name string      // of the manifest
 }
 
-// OpenChain reads a manifest, and those before it. The directory that holds a _manifest.json stands
-// for it. The caller closes the chain, also after an error.
+// OpenChain reads a manifest and its predecessors. A directory that contains a _manifest.json is
+// also accepted. The caller must close the chain, even after an error.
 func OpenChain(ctx context.Context, manifest string, o place.Options) (c Chain, _ error) {
 	for len(c) < chainMax {
 		l, err := openLink(ctx, strings.TrimRight(manifest, "/")+"/"+manifestName, o)
@@ -47,16 +47,16 @@ func OpenChain(ctx context.Context, manifest string, o place.Options) (c Chain, 
 			l, err = openLink(ctx, manifest, o)
 		}
 		if err != nil && len(c) > 0 {
-			return c, fmt.Errorf("export: %s builds on an export that cannot be read: put that back, or make a whole export without --since: %w", c[len(c)-1].uri(), err)
+			return c, fmt.Errorf("export: %s builds on an export that cannot be read: restore it, or run a full export without --since: %w", c[len(c)-1].uri(), err)
 		} else if err != nil {
-			return c, fmt.Errorf("export: --since wants the manifest of an earlier export, as DIR/TABLE/%s: %w", manifestName, err)
+			return c, fmt.Errorf("export: --since needs the manifest of an earlier export, such as DIR/TABLE/%s: %w", manifestName, err)
 		}
 		if c = append(c, l); l.Since == nil {
 			return c, nil
 		}
 		manifest = l.Since.Manifest
 	}
-	return c, fmt.Errorf("export: more than %d exports build on each other: make a whole export without --since, and go on from that", chainMax)
+	return c, fmt.Errorf("export: more than %d exports build on each other: run a full export without --since, and continue from that", chainMax)
 }
 
 func openLink(ctx context.Context, manifest string, o place.Options) (l link, err error) {
@@ -69,7 +69,7 @@ func openLink(ctx context.Context, manifest string, o place.Options) (l link, er
 	switch {
 	case err != nil:
 	case json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &l.ExportManifest) != nil || l.Format == 0:
-		err = fmt.Errorf("%s is no such manifest", manifest)
+		err = fmt.Errorf("%s is not an export manifest", manifest)
 	case l.Format > api.ExportChangesFormat:
 		err = fmt.Errorf("%s has format %d: a newer nyala wrote it", manifest, l.Format)
 	}
@@ -81,40 +81,40 @@ func openLink(ctx context.Context, manifest string, o place.Options) (l link, er
 
 func (l *link) uri() string { return l.dir.URI(l.name) }
 
-// Close ends the chain's connections.
+// Close closes the chain's connections.
 func (c Chain) Close() {
 	for _, l := range c {
 		l.dir.Close()
 	}
 }
 
-// check says why an export of s with the columns of written cannot build on the chain.
+// check returns an error if an export of s with the schema written cannot build on the chain.
 func (c Chain) check(s *Snapshot, written *schema.Schema) error {
 	for i, l := range c {
 		switch {
 		case l.Table != s.Table || l.Cluster != s.Cluster:
-			return fmt.Errorf("export: %s is of table %s of cluster %s, want table %s of cluster %s", l.uri(), l.Table, l.Cluster, s.Table, s.Cluster)
+			return fmt.Errorf("export: %s belongs to table %s of cluster %s, want table %s of cluster %s", l.uri(), l.Table, l.Cluster, s.Table, s.Cluster)
 		case s.TableID == "":
-			return errors.New("export: the node cannot reach the catalog, or its nyala is too old for --since: see nyala status")
+			return errors.New("export: the node cannot reach the catalog, or is too old for --since: see nyala status")
 		case l.TableID == "":
-			return fmt.Errorf("export: %s was written by an older nyala, or while the catalog was away: make a whole export without --since, and go on from that", l.uri())
+			return fmt.Errorf("export: %s was written by an older nyala, or while the catalog was unavailable: run a full export without --since, and continue from that", l.uri())
 		case l.TableID != s.TableID:
-			return fmt.Errorf("export: table %s was made anew after %s: make a whole export without --since", s.Table, l.uri())
+			return fmt.Errorf("export: table %s was recreated after %s: run a full export without --since", s.Table, l.uri())
 		case i > 0 && l.Timestamp != c[i-1].Since.Timestamp:
-			return fmt.Errorf("export: %s was replaced after %s built on it: make a whole export without --since", l.uri(), c[i-1].uri())
+			return fmt.Errorf("export: %s was replaced after %s built on it: run a full export without --since", l.uri(), c[i-1].uri())
 		case l.Timestamp > s.Timestamp:
 			return fmt.Errorf("export: %s is as of %s: --at must be later", l.uri(), time.UnixMicro(l.Timestamp).UTC().Format(time.RFC3339Nano))
 		}
 		for _, old := range l.Schema.Columns {
 			if at := written.PositionOf(schema.ColumnID(old.ID)); at >= 0 && (old.Type == "uuid") != (written.Columns[at].Type.Kind == schema.UUID) {
-				return fmt.Errorf("export: %s has column %s as %s: give the same --uuid as then", l.uri(), old.Name, old.Type)
+				return fmt.Errorf("export: %s has column %s as %s: pass the same --uuid as for that export", l.uri(), old.Name, old.Type)
 			}
 		}
 	}
 	return nil
 }
 
-// Since returns the time after which rows of s must be written again; 0 means all rows.
+// Since returns the timestamp after which rows of s must be exported again. 0 means all rows.
 func (c Chain) Since(s *Snapshot) int64 {
 	if len(c) == 0 || s.DefaultsSince(c[0].Schema.Version) {
 		return 0
@@ -122,7 +122,7 @@ func (c Chain) Since(s *Snapshot) int64 {
 	return c[0].Timestamp
 }
 
-// tablets lists the tablets of which the chain has rows.
+// tablets lists the tablets that have rows in the chain.
 func (c Chain) tablets() []uint64 {
 	ids := map[uint64]bool{}
 	for _, l := range c {
@@ -135,7 +135,7 @@ func (c Chain) tablets() []uint64 {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// writeDeleted writes the keys that the chain has and the snapshot lacks, as a table of their own.
+// writeDeleted writes the keys that are in the chain but not in the snapshot, as a separate table.
 func (r *run) writeDeleted(ctx context.Context) (*api.ExportSince, error) {
 	chain, s := r.o.Since, *r.s
 	s.Schema, s.Tablets = KeySchema(r.schema), nil
@@ -143,7 +143,7 @@ func (r *run) writeDeleted(ctx context.Context) (*api.ExportSince, error) {
 		s.Tablets = append(s.Tablets, Tablet{ID: id})
 	}
 	keys := &run{s: &s, o: r.o, schema: s.Schema, root: r.root + deletedSuffix, directories: r.directories,
-		fromIt: path.Join(r.fromIt, "..", s.Table+deletedSuffix)}
+		pathPrefix: path.Join(r.pathPrefix, "..", s.Table+deletedSuffix)}
 	keys.o.Progress, keys.o.Open = func(int64) {}, r.openDeleted
 	if err := keys.writeFiles(ctx); err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (r *run) writeDeleted(ctx context.Context) (*api.ExportSince, error) {
 
 func (r *run) openDeleted(ctx context.Context, tablet uint64) (query.Stream, error) {
 	d := &deletedKeys{key: KeySchema(r.schema)}
-	now := ReadFiles(ctx, nil, nil, nil) // a range that was dropped has no keys
+	now := ReadFiles(ctx, nil, nil, nil) // a dropped range has no keys
 	if slices.ContainsFunc(r.s.Tablets, func(t Tablet) bool { return t.ID == tablet }) {
 		var err error
 		if now, err = r.o.OpenKeys(ctx, tablet); err != nil {
@@ -194,8 +194,8 @@ func (t textStream) Next() (*batch.Batch, error) {
 	return textBatch(b), nil
 }
 
-// deletedKeys merges the keys of a tablet with those of earlier exports, the newest first. The first
-// layer that has a key decides: the key was deleted if that layer is exported rows.
+// deletedKeys merges a tablet's current keys with those of earlier exports, newest first. The first
+// layer that contains a key decides: the key was deleted if that layer holds exported rows.
 type deletedKeys struct {
 	key    *schema.Schema
 	layers []layer

@@ -54,7 +54,7 @@ func byKey(t *testing.T, o export.Options, files []api.ExportFile, columns []sch
 	return out
 }
 
-func TestChangesAddUpToTheTable(t *testing.T) {
+func TestIncrementalExportsReproduceTheTable(t *testing.T) {
 	for _, text := range []bool{false, true} {
 		m, rng, copied, since := exported.NewModel(), rand.New(rand.NewPCG(1, 1)), map[string]string{}, ""
 		o := export.Options{FS: vfs.NewMem(), TextUUID: text, FileBytes: 20_000}
@@ -93,7 +93,7 @@ func TestChangesAddUpToTheTable(t *testing.T) {
 			}
 			since = o.Dir + []string{"/events/_manifest.json", "/events/"}[day%2]
 		}
-		refused := func(words string) {
+		rejected := func(words string) {
 			t.Helper()
 			o.Dir += "x"
 			if _, err := exportSince(t.Context(), m, o, since); err == nil || !strings.Contains(err.Error(), words) {
@@ -101,12 +101,12 @@ func TestChangesAddUpToTheTable(t *testing.T) {
 			}
 		}
 		o.TextUUID = !text
-		refused("the same --uuid")
+		rejected("the same --uuid")
 		m.ID = "c/2"
-		refused("was made anew")
+		rejected("was recreated")
 		if err := o.FS.Remove("/2/events/_manifest.json"); err != nil {
 			t.Fatal(err)
 		}
-		refused("/3/events/_manifest.json builds on an export that cannot be read")
+		rejected("/3/events/_manifest.json builds on an export that cannot be read")
 	}
 }

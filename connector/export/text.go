@@ -1,17 +1,17 @@
 package export
 
-// UUIDs as text, for engines that refuse Parquet's type.
+// UUIDs as text, for engines that reject Parquet's UUID type.
 
 import (
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
-// uuidLength is that of a UUID as text: 32 hexadecimal digits and four dashes. Texts are ordered as
-// the UUIDs are.
+// uuidLength is the length of a UUID as text: 32 hexadecimal digits and four dashes. The text sorts
+// in the same order as the UUID.
 const uuidLength = 36
 
-// textSchema is s with text in place of UUIDs.
+// textSchema returns s with its UUID columns converted to strings.
 func textSchema(s *schema.Schema) *schema.Schema {
 	out := *s
 	out.Columns = append([]schema.Column{}, s.Columns...)
@@ -28,7 +28,7 @@ func textSchema(s *schema.Schema) *schema.Schema {
 	return &out
 }
 
-// textBatch is b with text in place of UUIDs.
+// textBatch returns b with its UUID columns converted to strings.
 func textBatch(b *batch.Batch) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: append([]batch.Column{}, b.Columns...)}
 	for i := range out.Columns {
@@ -48,7 +48,7 @@ func textBatch(b *batch.Batch) *batch.Batch {
 	return out
 }
 
-// slackBytes is room behind a column's values: its readers may go over the end in words.
+// slackBytes is padding after a column's values, because word-sized reads may pass the end.
 const slackBytes = 64
 
 func appendUUID(dst, v []byte) []byte {

@@ -1,6 +1,6 @@
 package iceberg
 
-// The bounds by which engines skip files.
+// Column bounds, which engines use to skip files.
 
 import (
 	"encoding/binary"
@@ -11,8 +11,8 @@ import (
 	"nyala/store/schema"
 )
 
-// Bounds is what a manifest says of one column of a file. Lower and Upper are in Iceberg's binary
-// form of single values. An empty Upper means that there are no bounds.
+// Bounds is a manifest's statistics for one column of a file. Lower and Upper use Iceberg's
+// single-value binary encoding. An empty Upper means that there are no bounds.
 type Bounds struct {
 	ID           schema.ColumnID
 	Nulls        int64
@@ -21,8 +21,8 @@ type Bounds struct {
 
 // BoundsOf returns the bounds of a file in the types of s, which may be wider than the file's.
 //
-// UUIDs get none. Parquet orders them as bytes and Java as signed numbers, so an engine could skip a
-// file that has the row.
+// UUIDs get no bounds. Parquet orders them as bytes and Java as signed numbers, so an engine could
+// skip a file that contains a matching row.
 func BoundsOf(s *schema.Schema, stats []rowset.ColumnStats) []Bounds {
 	out := make([]Bounds, 0, len(stats))
 	for _, c := range stats {
@@ -47,7 +47,7 @@ func singleValue(to schema.Kind, plain []byte) []byte {
 		return le.AppendUint64(nil, uint64(int32(le.Uint32(plain))))
 	case to == schema.Float64 && len(plain) == 4:
 		return le.AppendUint64(nil, math.Float64bits(float64(math.Float32frombits(le.Uint32(plain)))))
-	case to == schema.Decimal: // big endian, in the fewest bytes that keep the sign
+	case to == schema.Decimal: // big-endian, in the fewest bytes that preserve the sign
 		v := int64(le.Uint64(plain))
 		size := bits.Len64(uint64(v^v>>63))/8 + 1
 		return binary.BigEndian.AppendUint64(nil, uint64(v))[8-size:]

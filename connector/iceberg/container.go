@@ -1,6 +1,6 @@
 package iceberg
 
-// Avro container files whose bytes depend on their content alone.
+// Deterministic Avro container files.
 
 import (
 	"bytes"
@@ -23,16 +23,17 @@ var (
 	listSchema  = sync.OnceValue(func() *avro.Schema { return avro.MustParse(listText) })
 )
 
-// syncMarker stands between blocks. It is random in other writers' files.
+// syncMarker separates blocks. Other writers choose it at random.
 var syncMarker = [16]byte([]byte("\x9d\x03nyala\xf1\x00iceberg"))
 
-// nullCodec is a block of the header's map. Package ocf leaves it out, and PyIceberg then expects gzip.
+// nullCodec is a block of the header's metadata map. Package ocf omits it, and PyIceberg then
+// assumes gzip.
 const nullCodec = "\x02\x14avro.codec\x08null"
 
-// container returns a file of n records. header has keys and values in turn.
+// container returns a file with n records. header alternates keys and values.
 func container(s *avro.Schema, header []string, n int, record func(i int) any) ([]byte, error) {
 	options := []ocf.WriterOpt{ocf.WithSyncMarker(syncMarker)}
-	for i := 0; i < len(header); i += 2 { // one at a time, since a map has no order
+	for i := 0; i < len(header); i += 2 { // one at a time, because a map is unordered
 		options = append(options, ocf.WithMetadata(map[string][]byte{header[i]: []byte(header[i+1])}))
 	}
 	var out bytes.Buffer

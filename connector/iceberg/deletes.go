@@ -1,6 +1,6 @@
 package iceberg
 
-// Position delete files: which rows of a data file are dead.
+// Position delete files, which list the deleted rows of a data file.
 
 import (
 	"nyala/store/rowset"
@@ -18,16 +18,16 @@ var deleteSchema = &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 1}, Colu
 	{ID: positionField, Name: "pos", Type: schema.Type{Kind: schema.Int64}},
 }}
 
-// PositionColumn is the column of a delete file that has the rows' numbers.
+// PositionColumn returns the column of a delete file that holds the row positions.
 func PositionColumn() schema.Column { return deleteSchema.Columns[1] }
 
-// PositionDeletes returns a Parquet file that deletes rows of the data file at dataPath. The rows
-// count from 0 and must ascend.
+// PositionDeletes returns a Parquet file that deletes rows of the data file at dataPath. The
+// positions are 0-based and must be ascending.
 func PositionDeletes(dataPath string, rows []uint32) ([]byte, error) {
 	return PositionDeletesBy(&rowset.Encoder{}, dataPath, rows)
 }
 
-// PositionDeletesBy is PositionDeletes for a caller that makes many, and keeps an encoder.
+// PositionDeletesBy is like PositionDeletes, but reuses the caller's encoder.
 func PositionDeletesBy(e *rowset.Encoder, dataPath string, rows []uint32) ([]byte, error) {
 	return e.Positions(deleteSchema, dataPath, rows)
 }

@@ -63,7 +63,7 @@ func TestManifestsAreAlwaysTheSameBytes(t *testing.T) {
 	m := must(Manifest("m", s, files))
 	for range 10 {
 		if !bytes.Equal(must(Manifest("m", s, files)).Body, m.Body) {
-			t.Fatal("equal files made another manifest")
+			t.Fatal("equal files produced a different manifest")
 		}
 	}
 	r := must(ocf.NewReader(bytes.NewReader(m.Body)))

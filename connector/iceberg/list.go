@@ -1,6 +1,6 @@
 package iceberg
 
-// Manifest lists: the manifests of a snapshot.
+// Manifest lists, which list the manifests of a snapshot.
 
 import "strconv"
 
@@ -40,7 +40,7 @@ func (e *listEntry) count(f *File) {
 	e.ExistingRows += f.Rows
 }
 
-// ManifestList returns the manifest list of a snapshot. It leaves out manifests without files.
+// ManifestList returns the manifest list of a snapshot. It omits empty manifests.
 func ManifestList(s Snapshot, manifests ...ManifestFile) ([]byte, error) {
 	var list []listEntry
 	for _, m := range manifests {

@@ -1,6 +1,6 @@
 package iceberg
 
-// Manifests: the files of a table.
+// Manifests, which list the files of a table.
 
 import (
 	"encoding/json"
@@ -10,25 +10,26 @@ import (
 
 // File is a data file or a position delete file.
 type File struct {
-	Path       string   // a whole URI
-	Size, Rows int64    // exact: readers find the footer by Size
+	Path       string   // an absolute URI
+	Size, Rows int64    // must be exact: readers locate the footer by Size
 	Columns    []Bounds // of a data file
 	Of         string   // of a delete file: the Path of its data file
-	// Snapshot and Sequence are those of an earlier snapshot that added the file. 0 means the snapshot
-	// whose list names the manifest.
+	// Snapshot and Sequence identify the earlier snapshot that added the file. 0 means the snapshot
+	// whose list refers to the manifest.
 	Snapshot, Sequence int64
-	// Removed says that Snapshot took the file out of the table. Engines that follow changes read that.
+	// Removed means that Snapshot removed the file from the table. Engines that read changes use
+	// this.
 	Removed bool
 }
 
-// ManifestFile is a manifest, and what a manifest list says of it.
+// ManifestFile is a manifest and its entry in a manifest list.
 type ManifestFile struct {
 	Path   string
 	Body   []byte
-	listed listEntry // without what depends on the snapshot
+	listed listEntry // without the fields that depend on the snapshot
 }
 
-// Values of the fields status and content.
+// Values of the status and content fields.
 const (
 	statusExisting = 0
 	statusAdded    = 1
@@ -66,8 +67,8 @@ type byField[T any] struct {
 	Value T     `avro:"value"`
 }
 
-// Manifest makes the manifest that will lie at path. The files are all data files, or all delete
-// files.
+// Manifest builds the manifest that will be stored at path. The files must be all data files or all
+// delete files.
 func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
 	m, content := ManifestFile{Path: path}, "data"
 	if len(files) > 0 && files[0].Of != "" {
@@ -91,7 +92,7 @@ func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
 	return m, err
 }
 
-// entries makes one entry after the other in the same memory.
+// entries builds successive entries in reused memory.
 type entries struct {
 	entry                entry
 	sizes, values, nulls []byField[int64]

@@ -8,7 +8,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Schema is one version of a table's columns, as JSON of the metadata has it.
+// Schema is one version of a table's columns, in the JSON form of the table metadata.
 type Schema struct {
 	Type   string            `json:"type"` // always "struct"
 	ID     int               `json:"schema-id"`
@@ -24,8 +24,8 @@ type Field struct {
 	Type     string          `json:"type"`
 }
 
-// SchemaOf returns s under the id of its version. A column that was added is never required: format
-// 2 has no defaults, so engines show null where a file lacks the column.
+// SchemaOf converts s, using its version as the schema id. An added column is never required:
+// format 2 has no defaults, so engines return null for files that lack the column.
 func SchemaOf(s *schema.Schema) Schema {
 	out := Schema{Type: "struct", ID: int(s.Version)}
 	for _, c := range s.Columns {

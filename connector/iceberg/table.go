@@ -1,6 +1,6 @@
 package iceberg
 
-// Table metadata: the JSON that a reader begins with.
+// Table metadata, the JSON file that a reader starts from.
 
 import (
 	"crypto/sha256"
@@ -11,17 +11,17 @@ import (
 	"nyala/store/schema"
 )
 
-// OffsetsKey is the key of a snapshot's summary that says which Kafka records the snapshot holds.
+// OffsetsKey is the snapshot summary key that records which Kafka records the snapshot contains.
 // Its value is a JSON list of api.ExportSource.
 const OffsetsKey = "nyala.offsets"
 
-// Table is what the metadata say. Its JSON names are those of the metadata, so it can be read from
-// them.
+// Table is the content of the table metadata. It has the same JSON field names, so it can be
+// decoded from a metadata file.
 type Table struct {
 	UUID       string            `json:"table-uuid"`
 	Location   string            `json:"location"`
 	Schemas    []Schema          `json:"schemas"`   // at least one; the last is the current one
-	Snapshots  []Snapshot        `json:"snapshots"` // at least one, by rising Sequence and time; the last is the current one
+	Snapshots  []Snapshot        `json:"snapshots"` // at least one, in ascending Sequence and time; the last is the current one
 	Properties map[string]string `json:"properties"`
 }
 
@@ -30,11 +30,12 @@ type Snapshot struct {
 	ID       int64 `json:"snapshot-id"`
 	Parent   int64 `json:"parent-snapshot-id,omitempty"`
 	Sequence int64 `json:"sequence-number"`
-	// TimeMillis counts from 1970. DuckDB does not see a snapshot that is younger than its transaction.
+	// TimeMillis is in milliseconds since 1970. DuckDB ignores a snapshot that is newer than its
+	// transaction.
 	TimeMillis int64             `json:"timestamp-ms"`
 	SchemaID   int               `json:"schema-id"`
-	List       string            `json:"manifest-list"` // a whole URI
-	Summary    map[string]string `json:"summary"`       // "operation" is "overwrite" unless it is given
+	List       string            `json:"manifest-list"` // an absolute URI
+	Summary    map[string]string `json:"summary"`       // "operation" defaults to "overwrite"
 }
 
 type metadata struct {
@@ -60,7 +61,7 @@ type logEntry struct {
 	TimeMillis int64 `json:"timestamp-ms"`
 }
 
-// Metadata returns the content of a file NAME.metadata.json.
+// Metadata returns the content of a NAME.metadata.json file.
 func (t Table) Metadata() ([]byte, error) {
 	if len(t.Schemas) == 0 || len(t.Snapshots) == 0 {
 		return nil, fmt.Errorf("iceberg: table %s: got %d schemas and %d snapshots, want one or more of each", t.Location, len(t.Schemas), len(t.Snapshots))
@@ -71,7 +72,7 @@ func (t Table) Metadata() ([]byte, error) {
 		Refs:          fmt.Appendf(nil, `{"main":{"type":"branch","snapshot-id":%d}}`, now.ID),
 		Specs:         []byte(`[{"spec-id":0,"fields":[]}]`),
 		Orders:        []byte(`[{"order-id":0,"fields":[]}]`),
-		LastPartition: 999, // ids of partition fields begin at 1000
+		LastPartition: 999, // partition field ids start at 1000
 	}
 	if m.Properties == nil {
 		m.Properties = map[string]string{}
@@ -91,7 +92,7 @@ func (t Table) Metadata() ([]byte, error) {
 	return json.Marshal(m)
 }
 
-// UUID returns a UUID of version 8 that follows from the parts, as a table's UUID.
+// UUID derives a version 8 UUID from the parts, for use as a table's UUID.
 func UUID(parts ...string) string {
 	u := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
 	u[6], u[8] = u[6]&0x0f|0x80, u[8]&0x3f|0x80

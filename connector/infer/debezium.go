@@ -1,6 +1,7 @@
 package infer
 
-// What Debezium's events need besides their rows: the source table, and a history without a key.
+// Inference for Debezium events: columns for the source table, and a history table for events
+// without a key.
 
 import (
 	"bytes"
@@ -13,7 +14,8 @@ import (
 	"nyala/store/schema"
 )
 
-// hasEvents reports whether the records are Debezium's, and not other JSON of Kafka Connect.
+// hasEvents reports whether the records are Debezium events, as opposed to other Kafka Connect
+// JSON.
 func (in *inference) hasEvents(d *draft) bool {
 	return d.format == configs.FormatDebeziumAvro || d.format == configs.FormatDebeziumJSON && slices.ContainsFunc(in.Records, isChangeEvent)
 }
@@ -24,8 +26,9 @@ func isRouted(keys []decode.Record, s *shape) bool {
 		slices.ContainsFunc(keys, func(r decode.Record) bool { return bytes.Contains(r.Value, []byte(`"`+debezium.RoutedField+`"`)) })
 }
 
-// addOrigin adds the columns that name the source table, if the topic may have several, and returns
-// them. It takes all that the events have: the next shard may differ in any of them.
+// addOrigin adds and returns the columns that identify the source table, if the topic may carry
+// several tables. It uses all such fields that the events have, because a future shard may differ
+// in any of them.
 func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (origin []*column, err error) {
 	probe := newDraft(in.Topic, &shape{format: d.format})
 	probe.changes, probe.history = false, true
@@ -53,19 +56,20 @@ func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (orig
 		return nil, nil
 	}
 	for _, c := range origin {
-		c.name, c.why = d.names.For("source", fields[c]), "the topic is for several source tables"
+		c.name, c.why = d.names.For("source", fields[c]), "the topic carries several source tables"
 	}
 	d.columns = append(d.columns, origin...)
 	return origin, nil
 }
 
-// keepHistory makes each event a row. Without a key, an update or a delete cannot name its row.
+// keepHistory stores each event as a row. Without a key, an update or a delete cannot identify its
+// row.
 func (in *inference) keepHistory(ctx context.Context, d *draft) error {
 	d.changes, d.history = false, true
 	d.columns = append(d.columns, &column{name: d.names.For("op"), kind: schema.Type{Kind: schema.String}, path: "__op",
 		why: "c insert, r snapshot, u update, d delete, t truncation"})
 	t, err := in.try(ctx, d, in.Records, nil)
-	if op := len(d.columns) - 1; err == nil && t.Rows.Columns[op].Nulls > 0 { // a flattened row has it only with add.fields
+	if op := len(d.columns) - 1; err == nil && t.Rows.Columns[op].Nulls > 0 { // a flattened row has op only with add.fields
 		d.columns[op] = &column{name: d.names.For("deleted"), kind: schema.Type{Kind: schema.Bool}, path: deletedField}
 		t, err = in.try(ctx, d, in.Records, nil)
 	}
@@ -73,8 +77,8 @@ func (in *inference) keepHistory(ctx context.Context, d *draft) error {
 		return err
 	}
 	in.guessRanges(d, t)
-	d.keyWhy = "The records have no key, so this is a history: each change is a row, and so is each delete.\n" +
-		"For a copy of the source's table, make columns that identify a row there the primary key and the hash,\n" +
-		"not nullable, leave out the range, and set write: changes."
+	d.keyWhy = "The records have no key, so this is a history table: each change is a row, including each delete.\n" +
+		"To mirror the source table instead, use the columns that identify its rows as the primary key and the hash,\n" +
+		"make them not nullable, remove the range, and set write: changes."
 	return nil
 }

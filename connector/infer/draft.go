@@ -1,6 +1,6 @@
 package infer
 
-// A table and its connector in the making, and their text.
+// The draft of a table and its connector, and its rendering as YAML.
 
 import (
 	"fmt"
@@ -13,26 +13,26 @@ import (
 	"nyala/store/schema"
 )
 
-// nameMax leaves room for the prefix of the consumer group.
+// nameMax leaves space for the consumer group's prefix.
 const nameMax = 120
 
 // column is a column of a draft.
 type column struct {
 	name  string
 	kind  schema.Type
-	field string // name of its field, if add and path are empty
+	field string // the field's name, if add and path are empty
 	path  string // in Debezium's envelope
 	add   configs.AddFrom
-	unit  configs.TimestampUnit // of a time that is a number
+	unit  configs.TimestampUnit // for a numeric timestamp
 	why   string
 }
 
-// draft is a table and its connector. Each field that ends in Why is a comment.
+// draft is a table and its connector. Each field whose name ends in Why is printed as a comment.
 type draft struct {
 	head, topic     string
 	format          configs.Format
 	formatWhy       string
-	columns         []*column // of fields; the table has those of the key that are added behind them
+	columns         []*column // the columns for fields; in the table, the added key columns follow them
 	leftOut         []string
 	names           evolve.Names
 	place           []*column // partition and offset
@@ -42,17 +42,17 @@ type draft struct {
 	history         bool // each of Debezium's events is a row
 	buckets         int
 	bucketsWhy      string
-	every, everyWhy string // of ranges by the key's first column; "": none
+	every, everyWhy string // range width for the first key column; "" means no ranges
 }
 
-// newDraft has a column for each field, and keeps every record.
+// newDraft returns a draft that has a column for each field and stores every record as a row.
 func newDraft(topic string, s *shape) *draft {
 	d := &draft{topic: topic, format: s.format, formatWhy: s.why, names: evolve.Names{}, buckets: 1, changes: isDebezium(s.format)}
 	for _, f := range s.fields {
 		if path, err := evolve.Path(f.Name); err != nil {
-			d.leftOut = append(d.leftOut, "Records are dead letters unless on_unknown_field is ignore: "+err.Error())
+			d.leftOut = append(d.leftOut, "Records become dead letters unless on_unknown_field is ignore: "+err.Error())
 		} else if !f.Type.Valid() || !configs.IsPath(path) {
-			d.leftOut = append(d.leftOut, fmt.Sprintf("Field %q gets its column with its first value.", f.Name))
+			d.leftOut = append(d.leftOut, fmt.Sprintf("Field %q will get a column when it first has a value.", f.Name))
 		} else {
 			d.columns = append(d.columns, &column{name: d.names.For(f.Name), kind: f.Type, field: f.Name, why: s.mixed[f.Name]})
 		}
@@ -62,12 +62,12 @@ func newDraft(topic string, s *shape) *draft {
 	return d
 }
 
-// added makes a column for a part of the record. It is in the table while it is in the key.
+// added creates a column for record metadata. It is part of the table only while it is in the key.
 func (d *draft) added(from configs.AddFrom, kind schema.Kind) *column {
 	return &column{name: d.names.For("kafka", string(from)), kind: schema.Type{Kind: kind}, add: from}
 }
 
-// all are the columns of the table.
+// all returns the table's columns.
 func (d *draft) all() []*column {
 	return slices.Concat(d.columns, slices.DeleteFunc(slices.Clone(d.key), func(c *column) bool { return c.add == "" }))
 }
@@ -80,7 +80,7 @@ func listOf(columns []*column) string {
 	return "[" + strings.Join(names, ", ") + "]"
 }
 
-// page is YAML with comments.
+// page builds YAML with comments.
 type page struct{ strings.Builder }
 
 func (p *page) line(text, why string) {
@@ -96,7 +96,7 @@ func (p *page) comment(indent, text string) {
 	}
 }
 
-// printable keeps text from ending its comment.
+// printable replaces unprintable characters, so that text cannot end its comment.
 func printable(text string) string {
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 }
@@ -143,7 +143,7 @@ func (d *draft) connector(p *page, name string) {
 		p.line("    write: insert", "each event is a row")
 	}
 	if d.format != configs.FormatRaw {
-		p.line("    on_unknown_field: evolve", "fields that come later become columns")
+		p.line("    on_unknown_field: evolve", "new fields become columns")
 	}
 	var fields, add []string
 	for _, c := range d.all() {

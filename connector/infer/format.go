@@ -1,6 +1,6 @@
 package infer
 
-// Recognizes the format of records.
+// Detection of the record format.
 
 import (
 	"bytes"
@@ -15,27 +15,28 @@ import (
 	"nyala/ingest/decode/avro"
 )
 
-// signs say how each format is recognized.
+// signs describe the evidence for each format.
 var signs = map[configs.Format]string{
 	configs.FormatJSON:         "are JSON objects",
-	configs.FormatJSONSchema:   "are JSON objects that name a schema",
-	configs.FormatAvro:         "name a schema of Avro",
-	configs.FormatProtobuf:     "name a schema of Protobuf",
-	configs.FormatDebeziumJSON: "are JSON as Debezium or Kafka Connect writes it",
-	configs.FormatDebeziumAvro: "are Avro as Debezium writes it",
-	configs.FormatRaw:          "are no JSON objects, and name no schema that is known",
+	configs.FormatJSONSchema:   "are JSON objects with a schema id",
+	configs.FormatAvro:         "have the id of an Avro schema",
+	configs.FormatProtobuf:     "have the id of a Protobuf schema",
+	configs.FormatDebeziumJSON: "are Debezium or Kafka Connect JSON",
+	configs.FormatDebeziumAvro: "are Debezium Avro",
+	configs.FormatRaw:          "are not JSON objects and have no known schema id",
 }
 
 func isDebezium(f configs.Format) bool {
 	return f == configs.FormatDebeziumJSON || f == configs.FormatDebeziumAvro
 }
 
-// unasked stands for the format of a record whose schema no registry was asked for.
-const unasked configs.Format = "?"
+// needsRegistry is the format of a record that has a schema id when no registry is configured.
+const needsRegistry configs.Format = "?"
 
-var errNoRegistry = errors.New("its records name schemas of a registry: give --schema-registry URL, or a --config with kafka.schema_registry")
+var errNoRegistry = errors.New("its records have schema registry ids: pass --schema-registry URL, or a --config with kafka.schema_registry")
 
-// formatOf is the format of most values, and how many have it. It is empty if there are no values.
+// formatOf returns the most common format of the values, and how many have it. The format is empty
+// if there are no values.
 func (in *inference) formatOf(ctx context.Context, records []decode.Record) (most configs.Format, n int, err error) {
 	votes, byID := map[configs.Format]int{}, map[decode.SchemaID]configs.Format{}
 	for i := range records {
@@ -59,7 +60,7 @@ func (in *inference) formatOf(ctx context.Context, records []decode.Record) (mos
 			most, n = format, votes[format]
 		}
 	}
-	if most == unasked {
+	if most == needsRegistry {
 		return "", 0, errNoRegistry
 	}
 	return most, n, nil
@@ -67,7 +68,7 @@ func (in *inference) formatOf(ctx context.Context, records []decode.Record) (mos
 
 func (in *inference) formatOfID(ctx context.Context, id decode.SchemaID) (configs.Format, error) {
 	if in.registry == nil {
-		return unasked, nil
+		return needsRegistry, nil
 	}
 	s, err := in.registry.Fetch(ctx, id)
 	if errors.Is(err, decode.ErrUnknownSchema) {
@@ -85,14 +86,14 @@ func formatOfSchema(s *decode.WriterSchema) configs.Format {
 	case decode.JSONSchema:
 		return configs.FormatJSONSchema
 	}
-	fields, _ := avro.Fields(s) // the trial says what is wrong with it
+	fields, _ := avro.Fields(s) // the trial reports any error
 	if names := namesOf(fields); isEnvelope(names) || slices.Contains(names, deletedField) {
 		return configs.FormatDebeziumAvro
 	}
 	return configs.FormatAvro
 }
 
-// deletedField is in Debezium's flattened events.
+// deletedField is a field of Debezium's flattened events.
 const deletedField = "__deleted"
 
 func isEnvelope(names []string) bool {
@@ -110,7 +111,8 @@ func formatOfText(value []byte) configs.Format {
 	value = bytes.TrimSpace(bytes.TrimPrefix(value, []byte("\xef\xbb\xbf")))
 	var object map[string]json.RawMessage
 	if err := json.Unmarshal(value, &object); err != nil || object == nil {
-		// The decoder takes more than the standard: NaN, a zero at the end, an object in a string.
+		// The decoder accepts more than standard JSON: NaN, a trailing zero byte, and an object
+		// inside a string.
 		if bytes.HasPrefix(value, []byte(`{"`)) || bytes.HasPrefix(value, []byte(`"{\"`)) {
 			return configs.FormatJSON
 		}
@@ -127,7 +129,7 @@ func hasChange(object map[string]json.RawMessage) bool {
 	return object[deletedField] != nil || isEnvelope(slices.Collect(maps.Keys(object)))
 }
 
-// isChangeEvent tells Debezium's JSON from other JSON that Kafka Connect wraps.
+// isChangeEvent distinguishes Debezium's JSON from other JSON in a Kafka Connect envelope.
 func isChangeEvent(r decode.Record) bool {
 	var object, payload map[string]json.RawMessage
 	frame, _ := decode.FrameOf(&r)

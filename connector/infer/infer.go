@@ -1,6 +1,6 @@
 package infer
 
-// The steps from a sample to a draft, and the trial of a draft.
+// The steps from a sample to a draft, and the trial run of a draft.
 
 import (
 	"context"
@@ -14,17 +14,17 @@ import (
 	"nyala/ingest/registry"
 )
 
-// Records is how many records a sample should have.
+// Records is the desired number of records in a sample.
 const Records = 1000
 
-// inference is one look at a topic.
+// inference holds the state for inferring one topic.
 type inference struct {
 	*ingest.Sample
-	registry *registry.Client // nil: none was named
-	taken    []int            // positions of the records that are rows if all are kept; guessKey sets it
+	registry *registry.Client // nil if none is configured
+	taken    []int            // indexes of the records that become rows if all are kept; set by guessKey
 }
 
-// Sections returns the sections tables and connectors for a topic. schemas may be nil.
+// Sections returns the tables and connectors sections for a topic. schemas may be nil.
 func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (string, error) {
 	d, err := (&inference{Sample: s, registry: schemas}).draft(ctx)
 	if err != nil {
@@ -40,7 +40,7 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	}
 	d := newDraft(in.Topic, values)
 	if len(d.columns) == 0 {
-		return nil, fmt.Errorf("its %d last records, read as %s, have no field with a value: try again when there are more", len(in.Records), d.format)
+		return nil, fmt.Errorf("its last %d records, read as %s, have no field with a value: retry when there are more records", len(in.Records), d.format)
 	}
 	if err := in.guessTypes(ctx, d, values.typed); err != nil {
 		return nil, err
@@ -49,30 +49,31 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 		return nil, err
 	}
 	d.buckets = max(1, min(in.Partitions, bucketsMax))
-	d.bucketsWhy = fmt.Sprintf("as many as the topic has partitions (%d), at most %d", in.Partitions, bucketsMax)
+	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
 	t, err := in.try(ctx, d, in.Records, nil)
 	if err != nil {
 		return nil, err
 	}
-	d.head = fmt.Sprintf("For topic %s. This takes %d of its last %d records.", in.Topic, len(in.Records)-len(t.Refused), len(in.Records))
+	d.head = fmt.Sprintf("Inferred for topic %s. It accepts %d of the last %d records.", in.Topic, len(in.Records)-len(t.Refused), len(in.Records))
 	if len(in.Records) == 0 {
-		d.head = fmt.Sprintf("For topic %s, from its schema. It has no records to try this with.", in.Topic)
+		d.head = fmt.Sprintf("Inferred for topic %s from its schema. The topic has no records to test it with.", in.Topic)
 	} else if len(t.Refused) > 0 {
-		d.head += "\nThe others would be dead letters, such as: " + t.Refused[0]
+		d.head += "\nThe others would become dead letters, such as: " + t.Refused[0]
 	}
 	return d, nil
 }
 
-// bucketsMax is enough to keep a cluster of three busy. Each bucket is a tablet in each range.
+// bucketsMax is enough to keep a three-node cluster busy. Each bucket adds one tablet to each
+// range.
 const bucketsMax = 4
 
-// restOfFile makes a whole configuration of a draft. Nothing connects to its addresses.
+// restOfFile completes a draft to a valid configuration. Its addresses are never dialed.
 const restOfFile = `
 cluster: {name: c, nodes: [{id: n1, peer: "node.invalid:1", http: "node.invalid:2", data: d}]}
 kafka: {brokers: ["kafka.invalid:1"], schema_registry: {url: "http://registry.invalid"}}
 `
 
-// try gives records to the connector that the draft describes.
+// try runs records through the connector that the draft describes.
 func (in *inference) try(ctx context.Context, d *draft, records []decode.Record, listed func([]decode.Field)) (*ingest.Trial, error) {
 	c, err := configs.Parse("the draft", []byte(d.text()+restOfFile), nil, nil)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 const noon = 1_790_000_000_000 // 2026-09-21, in milliseconds
 
-// sampleOf makes records of "value" or "key => value"; without a value they are tombstones.
+// sampleOf builds records from "value" or "key => value". Records without a value are tombstones.
 func sampleOf(records ...string) *ingest.Sample {
 	s := &ingest.Sample{Topic: "shop.orders", Partitions: 2}
 	for i, text := range records {
@@ -39,7 +39,7 @@ func compacted(records ...string) *ingest.Sample {
 	return s
 }
 
-// registryOf serves answers by their paths.
+// registryOf serves canned responses by path.
 func registryOf(t *testing.T, answers map[string]json.RawMessage) *registry.Client {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, ok := answers[r.URL.Path]; ok {
@@ -62,7 +62,7 @@ func answer(kind, text string) json.RawMessage {
 	return fmt.Appendf(nil, `{"schemaType":%q,"schema":%q}`, kind, text)
 }
 
-// wantWords wants the sections or the error to have all the words.
+// wantWords checks that the sections or the error contain all the words.
 func wantWords(t *testing.T, s *ingest.Sample, schemas *registry.Client, words ...string) {
 	t.Helper()
 	got, err := Sections(t.Context(), s, schemas)
@@ -78,31 +78,31 @@ func TestTypesFromValues(t *testing.T) {
 	wantWords(t, sampleOf(
 		`{"id":"6f1c2d3e-0000-4000-8000-0123456789ab","price":1,"born":"1980-01-01T00:00:00Z","createdAt":1790000001,"phone":1790000001,"on":"2026-01-31","local":"2026-01-31 10:00:00","x":1,"never":null}`,
 		`{"id":"6f1c2d3e-0000-4000-8000-0123456789ac","price":1.5,"born":"1981-01-01T00:00:00Z","createdAt":1790000002.5,"x":"a","tags":[]}`, `broken`), nil,
-		"takes 2 of its last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64", `"on", type: date`,
+		"accepts 2 of the last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64", `"on", type: date`,
 		"local, type: string", "time_zone", "x, type: string", "tags, type: json", `Field "never"`, "createdAt: {path: createdAt, unit: s}",
 		"primary_key: [createdAt, kafka_partition, kafka_offset]", "All 2 records differ in id")
-	wantWords(t, sampleOf("a,b", "c,d"), nil, "takes 2 of", "format: raw", "value, type: string")
-	wantWords(t, sampleOf("\xff\x01"), nil, "takes 1 of", "value, type: binary")
+	wantWords(t, sampleOf("a,b", "c,d"), nil, "accepts 2 of", "format: raw", "value, type: string")
+	wantWords(t, sampleOf("\xff\x01"), nil, "accepts 1 of", "value, type: binary")
 	wantWords(t, sampleOf(), nil, "has no records")
 	wantWords(t, sampleOf("{}"), nil, "have no field")
 }
 
 func TestOddNames(t *testing.T) {
 	wantWords(t, sampleOf(`{"a.b":1,"A_B":2,"${HOME}":3,"x\n# y: ":4,"/p":5,"null":6,"kafka_offset":"x","password":"p","\u2028":null}`), nil,
-		"takes 1 of", `a_b: "a\\.b"`, "A_B_2: A_B", `"$${HOME}"`, `Field "/p"`, "kafka_offset_2: offset")
+		"accepts 1 of", `a_b: "a\\.b"`, "A_B_2: A_B", `"$${HOME}"`, `Field "/p"`, "kafka_offset_2: offset")
 }
 
 func TestKeysMergeOnlyWhatTheTopicMerges(t *testing.T) {
 	const all, kafkas = "kafka_partition, kafka_offset]\n", "primary_key: [kafka_key]"
 	wantWords(t, sampleOf(`1 => {"id":1}`, `2 => {"id":2}`), nil, all, "The records' key is [id]")
 	wantWords(t, sampleOf(`1 => {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`), nil, all, "id, type: int32")
-	wantWords(t, sampleOf(`1 => {"n":1,"id":1}`, `2 => {"n":1,"id":2}`, `1 => `), nil, "takes 3 of", "primary_key: [id]", "write: changes")
+	wantWords(t, sampleOf(`1 => {"n":1,"id":1}`, `2 => {"n":1,"id":2}`, `1 => `), nil, "accepts 3 of", "primary_key: [id]", "write: changes")
 	wantWords(t, sampleOf(`1 => {"id":1}`, `{"id":1}`, `1 => `), nil, all)
 	wantWords(t, compacted(`{"b":1,"a":"x"} => {"a":"x","b":1}`), nil, "primary_key: [b, a]")
-	wantWords(t, compacted(`{"tenant":1,"id":1} => {"id":1}`, `{"tenant":1,"id":1} => `), nil, kafkas, "takes 2 of")
+	wantWords(t, compacted(`{"tenant":1,"id":1} => {"id":1}`, `{"tenant":1,"id":1} => `), nil, kafkas, "accepts 2 of")
 	wantWords(t, compacted(`{"id":1} => {"id":2}`), nil, kafkas)
 	wantWords(t, compacted(`7 => {"id":7}`, `007 => {"id":7}`), nil, kafkas)
-	wantWords(t, compacted("\x00\x00\x00\x00\x00\x00\x00\x07 => {\"id\":7}"), nil, "kafka_key, type: binary", "takes 1 of")
+	wantWords(t, compacted("\x00\x00\x00\x00\x00\x00\x00\x07 => {\"id\":7}"), nil, "kafka_key, type: binary", "accepts 1 of")
 }
 
 func TestFromSchemas(t *testing.T) {
@@ -122,13 +122,13 @@ func TestFromSchemas(t *testing.T) {
 		})
 		words := []string{"format: " + c.format + " ", "more, type: " + c.column, "primary_key: [id]"}
 		wantWords(t, compacted(), schemas, words...)
-		wantWords(t, compacted(c.record), schemas, append(words, "takes 1 of")...)
+		wantWords(t, compacted(c.record), schemas, append(words, "accepts 1 of")...)
 	}
-	wantWords(t, sampleOf(second+"\x02"), nil, "give --schema-registry")
+	wantWords(t, sampleOf(second+"\x02"), nil, "pass --schema-registry")
 	wantWords(t, sampleOf(), registryOf(t, nil), "no subject shop.orders-value")
 }
 
-// TestDebezium has what Debezium wrote of PostgreSQL, in each of its forms.
+// TestDebezium uses events that Debezium captured from PostgreSQL, in each of its formats.
 func TestDebezium(t *testing.T) {
 	file, err := os.Open("../../ingest/decode/debezium/testdata/captured.json.gz")
 	if err != nil {
@@ -158,7 +158,7 @@ func TestDebezium(t *testing.T) {
 			case table == "kinds" && !strings.HasSuffix(form, "bare"): // a time is infinity
 				taken, why = taken-1, "out_of_range: column at"
 			}
-			wantWords(t, s, schemas, fmt.Sprintf("takes %d of", taken), why, "format: debezium-", "write: changes", "These columns are the records' key")
+			wantWords(t, s, schemas, fmt.Sprintf("accepts %d of", taken), why, "format: debezium-", "write: changes", "These columns are the records' key")
 		}
 	}
 }
@@ -173,19 +173,19 @@ func TestSourceTablesStayApart(t *testing.T) {
 	const key = "primary_key: [id, source_db, source_table]"
 	a, b := " => "+eventOf("c", "after", "a", `{"id":1}`), " => "+eventOf("c", "after", "b", `{"id":1}`)
 	wantWords(t, sampleOf(routed+a), nil, key, "source_table: source.table", "edition: 2")
-	wantWords(t, sampleOf(wrapped+a, wrapped+" => "), nil, key, "takes 2 of")
-	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+b, `{"id":1} => `), nil, key, "takes 3 of")
+	wantWords(t, sampleOf(wrapped+a, wrapped+" => "), nil, key, "accepts 2 of")
+	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+b, `{"id":1} => `), nil, key, "accepts 3 of")
 	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+a), nil, "primary_key: [id]")
 	const flat = `{"id":1} => {"id":1,"__deleted":"false","__table":`
 	wantWords(t, sampleOf(flat+`"a"}`, flat+`"b"}`), nil, "primary_key: [id, source_table]", "source_table: __table")
-	wantWords(t, sampleOf(wrapped+` => {"id":1,"__deleted":"false"}`), nil, "primary_key: [kafka_key]", "takes 1 of")
+	wantWords(t, sampleOf(wrapped+` => {"id":1,"__deleted":"false"}`), nil, "primary_key: [kafka_key]", "accepts 1 of")
 }
 
 func TestEventsWithoutKeysAreAHistory(t *testing.T) {
 	wantWords(t, sampleOf(eventOf("c", "after", "a", `{"n":1}`), eventOf("d", "before", "a", `{"n":1}`)), nil,
-		"takes 2 of", "write: insert", "op: __op", "kafka_offset]")
+		"accepts 2 of", "write: insert", "op: __op", "kafka_offset]")
 	wantWords(t, sampleOf(`{"n":1,"__deleted":"false"}`, `{"n":1,"__deleted":"true"}`), nil,
-		"takes 2 of", "write: insert", "deleted: __deleted")
+		"accepts 2 of", "write: insert", "deleted: __deleted")
 }
 
 func TestOnlyNumbersNamedLikeTimesBecomeTimes(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-// property is what a JSON Schema says of a value, as far as a column's type depends on it.
+// property is the part of a JSON Schema that determines a column's type.
 type property struct {
 	Type         any // a name, or a list of them
 	Format       string
@@ -26,8 +26,8 @@ var (
 	kindsOfFormats = map[string]schema.Kind{"date-time": schema.Timestamp, "date": schema.Date, "uuid": schema.UUID}
 )
 
-// jsonSchemaFields lists the properties by name. One whose type is told in another way, as by a
-// reference, has none: its values decide.
+// jsonSchemaFields lists the properties in name order. A property whose type is declared in another
+// way, such as by a reference, gets no type, so its values decide.
 func jsonSchemaFields(s *decode.WriterSchema) (fields []decode.Field) {
 	var object struct{ Properties map[string]json.RawMessage }
 	if json.Unmarshal([]byte(s.Text), &object) != nil {
@@ -45,7 +45,7 @@ func jsonSchemaFields(s *decode.WriterSchema) (fields []decode.Field) {
 	return fields
 }
 
-// kinds has an element for each alternative but null; 0 for one that is unknown.
+// kinds returns one kind for each alternative except null, and 0 for an unknown one.
 func (p property) kinds() (kinds []schema.Kind) {
 	alternatives := slices.Concat(p.OneOf, p.AnyOf)
 	switch t := p.Type.(type) {

@@ -1,7 +1,7 @@
 package infer
 
-// Guesses the primary key. Records replace each other only where the topic says that they do: that
-// a field differs in a thousand records says nothing of the next.
+// Inference of the primary key. Records replace each other only if the topic shows that they
+// should. A field that is unique in a thousand records may not be unique in the next.
 
 import (
 	"context"
@@ -37,7 +37,7 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 	}
 	in.taken = plain.Records
 	var fields []*column
-	if origin != nil { // these columns stand for the field that routing has added
+	if origin != nil { // these columns replace the field that routing added
 		keyShape.fields = slices.DeleteFunc(keyShape.fields, func(f decode.Field) bool { return f.Name == debezium.RoutedField })
 	}
 	if origin != nil || !routed {
@@ -55,19 +55,20 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 		return nil
 	}
 	d.key, d.changes = fields, true
-	d.keyWhy = why + ", so a record replaces the row of its key.\nThese columns are the records' key."
+	d.keyWhy = why + ", so a record replaces the row with its key.\nThese columns are the records' key."
 	if fields == nil {
 		d.key = []*column{d.added(configs.AddKey, textOrBinary(keys))}
-		d.keyWhy = why + ", so a record replaces the row of its key.\nNo fields of the values are known to equal that key."
+		d.keyWhy = why + ", so a record replaces the row with its key.\nNo fields of the values are known to equal that key."
 	}
 	if origin != nil {
 		d.key = slices.Concat(d.key, origin)
-		d.keyWhy += "\nThe source table is part of the key, so that the rows of different tables stay apart."
+		d.keyWhy += "\nThe source table is part of the key, so that rows from different tables do not collide."
 	}
 	return nil
 }
 
-// whyChanges says how the topic shows that the last record of a key counts; "" if it does not.
+// whyChanges returns the evidence that the last record for a key should win, or "" if there is
+// none.
 func (in *inference) whyChanges(d *draft) string {
 	switch {
 	case in.Compacted:
@@ -75,12 +76,12 @@ func (in *inference) whyChanges(d *draft) string {
 	case slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Value == nil && r.Key != nil }):
 		return "The topic has tombstones"
 	case in.hasEvents(d):
-		return "These are Debezium's changes"
+		return "These are Debezium change events"
 	}
 	return ""
 }
 
-// keysOf makes records whose values are the keys.
+// keysOf returns records whose values are the keys of the given records.
 func keysOf(records []decode.Record) (keys []decode.Record) {
 	for _, r := range records {
 		if r.Key == nil {
@@ -95,19 +96,19 @@ func keysOf(records []decode.Record) (keys []decode.Record) {
 	return keys
 }
 
-// keyShape is the shape of the keys. It is empty if that is unknown.
+// keyShape returns the shape of the keys, which is empty if it is unknown.
 func (in *inference) keyShape(ctx context.Context, d *draft, keys []decode.Record) (*shape, error) {
 	if len(keys) == 0 && len(in.Records) > 0 || d.format == configs.FormatRaw {
 		return &shape{}, nil
 	}
 	s, err := in.shapeOf(ctx, keys, "-key")
 	if errors.Is(err, errNothing) || errors.Is(err, errNoRegistry) || errors.Is(err, errUnreadable) {
-		return &shape{}, nil // a number in binary begins as the id of a schema does
+		return &shape{}, nil // a binary number can look like a schema id
 	}
 	return s, err
 }
 
-// keyFields finds the columns that have the whole key in every record; nil if none do.
+// keyFields finds the columns that contain the complete key in every record, or returns nil.
 func (in *inference) keyFields(ctx context.Context, d draft, keys []decode.Record, s *shape) ([]*column, error) {
 	if d.format == configs.FormatRaw {
 		return nil, nil
@@ -124,7 +125,7 @@ func (in *inference) keyFields(ctx context.Context, d draft, keys []decode.Recor
 	}
 	d.changes = true
 	for _, d.key = range candidates {
-		if d.key == nil || slices.ContainsFunc(d.key, func(c *column) bool { return !c.keepsApart() }) {
+		if d.key == nil || slices.ContainsFunc(d.key, func(c *column) bool { return !c.keepsDistinct() }) {
 			continue
 		}
 		if same, err := in.isKey(ctx, &d); err != nil || same {
@@ -134,10 +135,10 @@ func (in *inference) keyFields(ctx context.Context, d draft, keys []decode.Recor
 	return nil, nil
 }
 
-// keepsApart tells whether a column can be in a key, and gives different values different keys.
-func (c *column) keepsApart() bool { return c.kind.Keyable() && c.unit != configs.Nanoseconds }
+// keepsDistinct reports whether a column can be in a key and keeps distinct values distinct.
+func (c *column) keepsDistinct() bool { return c.kind.Keyable() && c.unit != configs.Nanoseconds }
 
-// columnsOf are the columns of these fields; nil if one has none.
+// columnsOf returns the columns for the fields, or nil if a field has none.
 func (d *draft) columnsOf(fields []decode.Field) (columns []*column) {
 	for _, f := range fields {
 		i := slices.IndexFunc(d.columns, func(c *column) bool { return c.field == f.Name })
@@ -149,7 +150,7 @@ func (d *draft) columnsOf(fields []decode.Field) (columns []*column) {
 	return columns
 }
 
-// isKey tells whether the tombstone of each record would delete that record's row, and no other.
+// isKey reports whether each record's tombstone would delete that record's row and no other.
 func (in *inference) isKey(ctx context.Context, d *draft) (bool, error) {
 	var pairs []decode.Record
 	for _, i := range in.taken {
@@ -161,11 +162,11 @@ func (in *inference) isKey(ctx context.Context, d *draft) (bool, error) {
 	if err != nil || t.Rows.Rows != len(pairs) {
 		return false, err
 	}
-	written := map[string]string{} // the record's key, by the row's
+	written := map[string]string{} // record key by row key
 	for row := 0; row < len(pairs); row += 2 {
 		key, own := d.keyAt(&t.Rows, row, d.key), string(pairs[row].Key)
 		other, seen := written[key]
-		// Debezium writes one key in several ways: its schema is a part of it.
+		// Debezium can encode one key in several ways, because the key includes its schema.
 		if key != d.keyAt(&t.Rows, row+1, d.key) || seen && other != own && !isDebezium(d.format) {
 			return false, nil
 		}
@@ -174,7 +175,7 @@ func (in *inference) isKey(ctx context.Context, d *draft) (bool, error) {
 	return true, nil
 }
 
-// keyAt is a row's values in some columns, as an encoded key.
+// keyAt encodes a row's values in the given columns as a key.
 func (d *draft) keyAt(rows *batch.Batch, row int, columns []*column) string {
 	var key []byte
 	for _, c := range columns {
@@ -185,17 +186,18 @@ func (d *draft) keyAt(rows *batch.Batch, row int, columns []*column) string {
 
 var idName = regexp.MustCompile(`(?i:(^|_)(id|uuid|key))$|[a-z](Id|ID)$`)
 
-// keepAll makes each record a row, and names a key by which they might replace each other.
+// keepAll stores each record as a row, and suggests a key by which records could replace each
+// other.
 func (in *inference) keepAll(d *draft, plain *ingest.Trial, keyFields []*column) {
 	in.guessRanges(d, plain)
-	d.keyWhy = "Partition and offset make each record a row: nothing shows by which key records replace each other."
-	const advice = "\nTo keep one row for each, make that the primary key and the hash, not nullable, and leave out the range."
+	d.keyWhy = "Partition and offset make each record a row, because the topic shows no key by which records replace each other."
+	const advice = "\nTo keep one row per value, use that as the primary key and the hash, make it not nullable, and remove the range."
 	if keyFields != nil {
 		d.keyWhy += fmt.Sprintf("\nThe records' key is %s.", listOf(keyFields)) + advice
 		return
 	}
 	for i, c := range d.columns {
-		if !idName.MatchString(c.name) || !c.keepsApart() || plain.Rows.Columns[i].Nulls > 0 {
+		if !idName.MatchString(c.name) || !c.keepsDistinct() || plain.Rows.Columns[i].Nulls > 0 {
 			continue
 		}
 		values := map[string]bool{}

@@ -1,6 +1,6 @@
 package infer
 
-// Guesses the time by which a table of events is cut into ranges.
+// Inference of the time column by which an event table is range-partitioned.
 
 import (
 	"fmt"
@@ -15,9 +15,10 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// eventLag is how far the time of an event is from its record's at most. A birthday is further.
+	// eventLag is the maximum distance between an event's time and its record's timestamp. It
+	// excludes columns such as a birthday.
 	eventLag = 7 * day
-	// dailyRecords are enough for a range of their own.
+	// dailyRecords is the number of records per day that justifies daily ranges.
 	dailyRecords = 1_000_000
 )
 
@@ -26,20 +27,21 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 		return // the producers set no usable timestamp
 	}
 	by := in.eventTime(d, plain)
-	d.everyWhy = "the time that is nearest to Kafka's in every record"
+	d.everyWhy = "the time closest to the records' Kafka timestamps"
 	if by == nil {
-		by, d.everyWhy = d.added(configs.AddTimestamp, schema.Timestamp), "no field is known to have the time of every record"
+		by, d.everyWhy = d.added(configs.AddTimestamp, schema.Timestamp), "no field is known to hold the time of every record"
 	}
 	d.key, d.every = append([]*column{by}, d.place...), "30d"
 	if rate := in.recordsADay(); rate >= dailyRecords {
 		d.every = "1d"
-		d.everyWhy += fmt.Sprintf("; they came at a rate of %.0f million a day", rate/1e6)
+		d.everyWhy += fmt.Sprintf("; records arrived at a rate of %.0f million a day", rate/1e6)
 	} else {
-		d.everyWhy += "; use 1d from a million records a day"
+		d.everyWhy += "; use 1d for a million or more records a day"
 	}
 }
 
-// eventTime is the column of times that is nearest to the records' timestamps; nil if none is near.
+// eventTime returns the timestamp column that is closest to the records' timestamps, or nil if none
+// is close.
 func (in *inference) eventTime(d *draft, t *ingest.Trial) (best *column) {
 	least := eventLag
 	for i, c := range d.columns {
@@ -58,7 +60,7 @@ func (in *inference) eventTime(d *draft, t *ingest.Trial) (best *column) {
 	return best
 }
 
-// recordsADay is the rate at which the sample came; 0 if it is too small to tell.
+// recordsADay returns the sample's arrival rate, or 0 if the sample is too small.
 func (in *inference) recordsADay() float64 {
 	if len(in.Records) < Records/4 {
 		return 0

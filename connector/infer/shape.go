@@ -1,6 +1,6 @@
 package infer
 
-// The fields of a topic's values, or of its keys.
+// Discovery of the fields in a topic's values or keys.
 
 import (
 	"context"
@@ -17,22 +17,23 @@ import (
 	"nyala/store/schema"
 )
 
-// fieldsMax bounds the fields of a shape. With more, their names are most likely data.
+// fieldsMax limits the fields of a shape. Beyond it, the field names are most likely data.
 const fieldsMax = 1000
 
-// shape is what values have in common.
+// shape is the common structure of a set of values.
 type shape struct {
 	format configs.Format
 	why    string
-	typed  bool // the types are those of schemas
+	typed  bool // the types come from schemas
 	fields []decode.Field
-	at     map[string]int    // position in fields, by name
-	mixed  map[string]string // by name: why a field has another type than some of its values
+	at     map[string]int    // index in fields, by name
+	mixed  map[string]string // by name: why a field's type differs from that of some of its values
 }
 
 var errNothing = errors.New("it has no records with a value")
 
-// shapeOf looks at the values of records. Without any it asks for the topic's subject with a suffix.
+// shapeOf infers the shape of the records' values. If there are none, it queries the registry for
+// the topic's subject with the given suffix.
 func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffix string) (*shape, error) {
 	format, n, err := in.formatOf(ctx, records)
 	if err != nil {
@@ -52,12 +53,13 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	}
 	s.typed = format != configs.FormatJSON && format != configs.FormatDebeziumJSON
 	if len(s.fields) > fieldsMax {
-		return nil, fmt.Errorf("its records have more than %d different fields: use format: raw, and one column of type json", fieldsMax)
+		return nil, fmt.Errorf("its records have more than %d distinct fields: use format: raw with one column of type json", fieldsMax)
 	}
 	return s, err
 }
 
-// listFields has the decoder list the fields. It lists all, because the table has no column for any.
+// listFields collects the fields from the decoder. The decoder reports all of them as unknown,
+// because the table has no columns for them.
 func (in *inference) listFields(ctx context.Context, s *shape, records []decode.Record) error {
 	declared := slices.Clone(s.fields)
 	t, err := in.try(ctx, newDraft(in.Topic, &shape{format: s.format}), records, s.merge)
@@ -75,7 +77,8 @@ func (in *inference) listFields(ctx context.Context, s *shape, records []decode.
 
 var errUnreadable = errors.New("its records cannot be read")
 
-// declaredByRecords adds the fields of the JSON Schemas that records name. The decoder reads none.
+// declaredByRecords adds the fields of the JSON Schemas that the records refer to. The decoder does
+// not read those schemas.
 func (in *inference) declaredByRecords(ctx context.Context, s *shape, records []decode.Record) error {
 	seen := map[decode.SchemaID]bool{}
 	for i := range records {
@@ -95,7 +98,7 @@ func (in *inference) declaredByRecords(ctx context.Context, s *shape, records []
 
 func (in *inference) shapeOfSubject(ctx context.Context, s *shape, subject string) error {
 	if in.registry == nil {
-		return fmt.Errorf("%w: produce some, or give --schema-registry URL", errNothing)
+		return fmt.Errorf("%w: produce some, or pass --schema-registry URL", errNothing)
 	}
 	found, err := in.registry.Newest(ctx, subject)
 	if errors.Is(err, decode.ErrUnknownSchema) {
@@ -133,13 +136,13 @@ func (s *shape) merge(fields []decode.Field) {
 		case !s.fields[i].Type.Valid():
 			s.fields[i] = f
 		default:
-			s.mixed[f.Name] = "its values are of several types"
+			s.mixed[f.Name] = "its values have mixed types"
 			s.fields[i].Type = commonType(s.fields[i].Type, f.Type)
 		}
 	}
 }
 
-// commonType takes the values of two different types.
+// commonType returns a type that accepts the values of two different types.
 func commonType(a, b schema.Type) schema.Type {
 	low, high := min(a.Kind, b.Kind), max(a.Kind, b.Kind)
 	switch {

@@ -1,6 +1,6 @@
 package infer
 
-// Guesses times, dates and UUIDs from values.
+// Inference of timestamps, dates and UUIDs from values.
 
 import (
 	"context"
@@ -16,16 +16,18 @@ var (
 	dateText = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
 	timeText = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d`)
 	uuidText = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-	// A name's last word says what it is, apart from a unit: created_by and time_zone_id are not times.
+	// The last word of a name, ignoring a unit, determines its meaning: created_by and time_zone_id
+	// are not times.
 	timeName = regexp.MustCompile(`((?i:time|timestamp|epoch|(^|_)(ts|at|date|(created|updated|modified)(_?on)?))|[a-z](At|Ts|Date))` +
 		`(?i:_s|_?(ms|us|ns|secs?|seconds|millis|micros|nanos|utc|unix|epoch))*$`)
 )
 
-// The seconds since 1970 between which a number looks like a time: the years 2000 to 2099.
+// The range of seconds since 1970 in which a number looks like a time: the years 2000 to 2099.
 const secondsFirst, secondsNext = 946_684_800, 4_102_444_800
 
-// guessTypes gives columns the types that their values look like, where the decoder agrees. typed
-// says that a schema calls them what they are. Only times are guessed then: many schemas do not mark them.
+// guessTypes refines the column types from their values, where the decoder accepts the result.
+// typed means that the types come from a schema. In that case only times are inferred, because many
+// schemas do not mark them.
 func (in *inference) guessTypes(ctx context.Context, d *draft, typed bool) error {
 	plain, err := in.try(ctx, d, in.Records, nil)
 	if err != nil {
@@ -42,7 +44,7 @@ func (in *inference) guessTypes(ctx context.Context, d *draft, typed bool) error
 		}
 		if len(t.Refused) > len(plain.Refused) {
 			if c.kind.Kind == schema.Timestamp && c.unit == "" {
-				before.why = "looks like a time; if it names no zone, type timestamp needs the connector's time_zone"
+				before.why = "looks like a time; without a zone in the values, type timestamp needs the connector's time_zone"
 			}
 			*c = before
 		}
@@ -77,7 +79,7 @@ func (c *column) guess(values *batch.Column, typed bool) {
 				return seconds >= secondsFirst && seconds < secondsNext
 			}) {
 				c.kind.Kind, c.unit = schema.Timestamp, unit
-				c.why = fmt.Sprintf("named like a time, and as %s since 1970 all its values are in this century", unit)
+				c.why = fmt.Sprintf("named like a time, and all its values are in this century as %s since 1970", unit)
 			}
 			scale *= 1000
 		}

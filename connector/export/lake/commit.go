@@ -1,6 +1,6 @@
 package lake
 
-// How an export becomes visible, and what is removed after it.
+// Committing an export, and garbage collection afterwards.
 
 import (
 	"bytes"
@@ -13,26 +13,27 @@ import (
 	"nyala/connector/export/place"
 )
 
-// Each version lists all snapshots with their offsets, so all versions together grow with the square
-// of the snapshots. The newest versionsMin stay, and older ones as far as they fit in versionBytes.
+// Each version lists all snapshots with their offsets, so the total size of the versions is
+// quadratic in the number of snapshots. The newest versionsMin are always kept, and older ones as
+// long as they fit in versionBytes.
 const (
 	versionsMin  = 3
 	versionBytes = 2 << 20
 )
 
-// version is the content of a file vN.metadata.json.
+// version is the content of a vN.metadata.json file.
 type version struct {
 	number   int64
 	metadata []byte
 }
 
-// commit creates the pending versions. After an error they may exist all the same, so their files
-// must stay.
+// commit creates the pending versions. They may exist even after an error, so their files must be
+// kept.
 func (a *attempt) commit(ctx context.Context) error {
 	for _, v := range a.pending {
 		name := versionName(v.number)
 		err := a.Place.PutNew(ctx, name, v.metadata)
-		if errors.Is(err, fs.ErrExist) { // by another node, or by a request whose answer was lost
+		if errors.Is(err, fs.ErrExist) { // created by another node, or by a request whose response was lost
 			var got []byte
 			if got, err = place.Read(ctx, a.Place, name); err == nil && !bytes.Equal(got, v.metadata) {
 				return errOvertaken
@@ -49,8 +50,8 @@ func (a *attempt) commit(ctx context.Context) error {
 	return err
 }
 
-// writeHint makes the hint name the newest version, and returns that. It looks again after a write:
-// a writer that hung may just have put an old number there.
+// writeHint points the version hint at the newest version, and returns that version. It checks
+// again after writing, because a stalled writer may have just stored an old number.
 func writeHint(ctx context.Context, p place.Place) (int64, error) {
 	for written := int64(0); ; {
 		n, err := newest(ctx, p)
@@ -64,7 +65,8 @@ func writeHint(ctx context.Context, p place.Place) (int64, error) {
 	}
 }
 
-// removeGarbage removes what only forgotten snapshots need, and what failed attempts left.
+// removeGarbage removes the files that only expired snapshots need, and those left by failed
+// attempts.
 func (a *attempt) removeGarbage(ctx context.Context) error {
 	current, newest := a.next.files(), a.pending[len(a.pending)-1]
 	oldest := max(a.table.Snapshots[0].Sequence, newest.number+1-int64(max(versionsMin, versionBytes/len(newest.metadata))))
@@ -74,7 +76,7 @@ func (a *attempt) removeGarbage(ctx context.Context) error {
 		}
 		_, used := current[dir+name]
 		n := numberIn(ownPattern, name)
-		if strings.HasSuffix(name, stateSuffix) { // only its own version reads a state
+		if strings.HasSuffix(name, stateSuffix) { // a state file is read only by its own version
 			return n > 0 && n < oldest
 		}
 		return n > 0 && n <= a.next.Number && !used && a.next.Retired[dir+name] == 0

@@ -17,7 +17,7 @@
 // A row keeps its insert time even beyond the table's history, so a read with since= returns the
 // new rows. The rows of one tablet that one export wrote form a generation. Counts with since=
 // reveal how many rows of each generation are still live. Only for generations with deleted rows
-// are the keys read back to find the positions (deaths.go).
+// are the keys read back to find the positions (deletes.go).
 //
 // An export that only inserts rows, but also rewrites or drops files, consists of two snapshots,
 // each with its own number (steps.go). The files of both are written before the first is committed.

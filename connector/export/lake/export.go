@@ -1,6 +1,6 @@
 package lake
 
-// Export: one step from the last export to the table as it is now.
+// Export, which brings the last export up to the table's current state.
 
 import (
 	"context"
@@ -19,44 +19,44 @@ import (
 	"nyala/connector/read/query"
 )
 
-// Source has the tables: a node, or a test's model of one.
+// Source provides the tables. It is a node, or a model of one in tests.
 type Source interface {
 	Snapshot(ctx context.Context, table string, at int64) (*export.Snapshot, error)
 	Rows(ctx context.Context, table string, q query.Request) (query.Stream, error)
 }
 
-// Options of an export. All are needed.
+// Options configure an export. All fields are required.
 type Options struct {
 	Source    Source
 	Table     string
 	Place     place.Place
 	FileBytes int64         // a file ends with the row group that reaches this size
-	Keep      time.Duration // how long a snapshot stays after the next one came
+	Keep      time.Duration // how long a snapshot is kept after it is superseded
 }
 
-// stallLimit is how long an export may make no progress. A node or a server that it asks may hang.
+// stallLimit is how long an export may run without progress, since a node or a server may hang.
 const stallLimit = 15 * time.Minute
 
-var errOvertaken = errors.New("another node has written this export meanwhile")
+var errOvertaken = errors.New("another node wrote this export concurrently")
 
-// attempt is one try to write the next export.
+// attempt is one attempt to write the next export.
 type attempt struct {
 	Options
 	snapshot   *export.Snapshot
 	table      iceberg.Table
 	last, next state
-	tag        string // in the names of all its files
+	tag        string // part of the names of all its files
 	id         int64  // of the snapshot that is being written
-	prefix     string // of the names of that snapshot's files
-	files      int    // that it has named
+	prefix     string // prefix of that snapshot's file names
+	files      int    // number of file names used
 	counts     map[countKey]int64
-	pending    []version // written, and not committed yet
+	pending    []version // written but not yet committed
 	watchdog   *time.Timer
-	done       api.ExportRun // counts what it writes
+	done       api.ExportRun // statistics of what it has written
 }
 
-// Export writes what changed since the last export in the place. It returns a result and an error if
-// the export exists, and the work after it failed.
+// Export writes the changes since the last export at the destination. It returns both a result and
+// an error if the export was committed but the cleanup failed.
 func Export(ctx context.Context, o Options) (*api.ExportRun, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -73,7 +73,7 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	if err := a.begin(ctx); err != nil {
 		return nil, err
 	}
-	if err := a.write(ctx); err != nil { // else each failure would leave its files until an export succeeds
+	if err := a.write(ctx); err != nil { // clean up now, or each failure would leave files until an export succeeds
 		return nil, errors.Join(err, a.sweep(ctx, func(_, name string) bool { return strings.Contains(name, a.tag) }))
 	}
 	if err := a.commit(ctx); err != nil {
@@ -82,7 +82,7 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	done := describe(a.Place, &a.next)
 	done.WrittenRows, done.WrittenBytes, done.RepairedTablets = a.done.WrittenRows, a.done.WrittenBytes, a.done.RepairedTablets
 	if err := a.removeGarbage(ctx); err != nil {
-		return done, fmt.Errorf("the export is whole, but old files are not removed: %w", err)
+		return done, fmt.Errorf("the export is complete, but old files were not removed: %w", err)
 	}
 	return done, nil
 }
@@ -94,7 +94,8 @@ func describe(p place.Place, s *state) *api.ExportRun {
 
 func (a *attempt) progress() { a.watchdog.Reset(stallLimit) }
 
-// begin reads the last export first, and takes the snapshot then: so that is the later of the two.
+// begin reads the last export before it takes the snapshot, so that the snapshot is the later of
+// the two.
 func (a *attempt) begin(ctx context.Context) (err error) {
 	if a.table, a.last, err = load(ctx, a.Place); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	}
 	s := a.snapshot
 	if s.TableID == "" {
-		return errors.New("the catalog does not answer, so the table's columns are not certain")
+		return errors.New("the catalog is unavailable, so the table's columns cannot be confirmed")
 	}
 	if err := a.claim(ctx); err != nil {
 		return err
@@ -115,23 +116,24 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	var random [8]byte
 	rand.Read(random[:])
 	a.tag, a.counts = fmt.Sprintf("-nyala-%x-", random), map[countKey]int64{}
-	if a.last.Number == 0 { // engines cache by the UUID, so a table that starts again needs a new one
+	if a.last.Number == 0 { // engines cache by UUID, so a table that starts over needs a new one
 		a.table.UUID, a.table.Location = iceberg.UUID(a.tag), locationOf(a.Place)
 	}
 	return nil
 }
 
 func (a *attempt) notPast() error {
-	return fmt.Errorf("this node's clock or catalog is not past the last export, which is as of %s",
+	return fmt.Errorf("this node's clock or catalog has not advanced past the last export, which is as of %s",
 		time.UnixMicro(a.last.Timestamp).UTC().Format(time.RFC3339Nano))
 }
 
-// uri returns the name by which the table's metadata refer to a file.
+// uri returns the URI by which the table's metadata refers to a file.
 func (a *attempt) uri(name string) string {
 	return strings.TrimSuffix(a.table.Location, a.Place.URI("")) + a.Place.URI(name)
 }
 
-// claim makes sure that the place belongs to this table, and that it refuses to create a name twice.
+// claim verifies that the destination belongs to this table, and that it rejects the creation of a
+// file that already exists.
 func (a *attempt) claim(ctx context.Context) error {
 	s, uri := a.snapshot, a.Place.URI("")
 	want := fmt.Sprintf("table %s of cluster %s (%s)", s.Table, s.Cluster, s.TableID)
@@ -143,7 +145,7 @@ func (a *attempt) claim(ctx context.Context) error {
 		}
 		hasTable := slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, ".metadata.json") })
 		if hasTable && !isExportOf(&a.table, s.TableID) {
-			return fmt.Errorf("%s holds another Iceberg table: export to an empty place", uri)
+			return fmt.Errorf("%s contains another Iceberg table: export to an empty destination", uri)
 		}
 		if err = a.Place.PutNew(ctx, claimName, []byte(want)); err == nil || errors.Is(err, fs.ErrExist) {
 			got, err = place.Read(ctx, a.Place, claimName)
@@ -153,7 +155,7 @@ func (a *attempt) claim(ctx context.Context) error {
 		return err
 	}
 	if string(got) != want {
-		return fmt.Errorf("%s holds %.200s, and this is %s: export to another place, or remove that one", uri, got, want)
+		return fmt.Errorf("%s contains %.200s, but this is %s: export to another destination, or remove that one", uri, got, want)
 	}
 	if err = a.Place.PutNew(ctx, claimName, got); err == nil {
 		return fmt.Errorf("the server of %s ignores If-None-Match, so two nodes could overwrite each other: use a server with conditional writes", uri)

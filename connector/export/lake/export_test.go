@@ -27,7 +27,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// world is a table, a disk with its exports, and what the table had at each of them.
+// world is a table, a disk with its exports, and the table's content at each export.
 type world struct {
 	*exported.Model
 	t         *testing.T
@@ -52,7 +52,7 @@ func (w *world) try(p place.Place) (*api.ExportRun, error) {
 	return Export(w.t.Context(), Options{Source: w.Model, Table: "events", Place: p, FileBytes: w.fileBytes, Keep: time.Hour})
 }
 
-// export exports, and wants the table there and no data file that no snapshot has.
+// export runs an export, and checks that it matches the table and leaves no unreferenced data file.
 func (w *world) export() *api.ExportRun {
 	w.t.Helper()
 	done := must(w.try(on(w.disk)))
@@ -68,7 +68,7 @@ func (w *world) export() *api.ExportRun {
 	return done
 }
 
-// check compares each snapshot that readers see with the table as it was then.
+// check compares each visible snapshot with the table's content at that time.
 func (w *world) check() (newest int64, used []string) {
 	w.t.Helper()
 	ctx, p := w.t.Context(), on(w.disk)
@@ -105,7 +105,7 @@ func TestOnlyChangesAreWritten(t *testing.T) {
 		{"a column", func() { w.AddColumn(nil); w.Write(700, 701) }, 1},
 		{"a wider column", func() { w.Widen(); w.Write(701, 702) }, 1},
 		{"a dropped range", func() { w.Delete(0, 1000) }, 0},
-		{"a whole file dies", func() { w.Delete(1000, 1450) }, 0},
+		{"all rows of a file are deleted", func() { w.Delete(1000, 1450) }, 0},
 		{"most rows die", func() { w.Delete(1000, 1900) }, 100},
 		{"a column with a default", func() { w.AddColumn(&schema.Value{Int: 7}) }, 100},
 		{"all die", func() { w.Delete(0, 2000) }, 0},
@@ -117,12 +117,12 @@ func TestOnlyChangesAreWritten(t *testing.T) {
 	}
 }
 
-func TestSmallFilesBecomeOne(t *testing.T) {
+func TestSmallFilesAreCombined(t *testing.T) {
 	w := newWorld(t)
 	w.Write(500, 800)
 	w.export()
 	for i := range int64(generationsMax + 1) {
-		if w.Write(4*i, 4*i+4); i == searchesMax+2 { // deaths in more generations than are read at once
+		if w.Write(4*i, 4*i+4); i == searchesMax+2 { // deletes in more generations than are read concurrently
 			for key := int64(0); key < 4*i; key += 4 {
 				w.Delete(key, key+1)
 			}
@@ -136,7 +136,7 @@ func TestSmallFilesBecomeOne(t *testing.T) {
 	}
 }
 
-func TestADayWithPowerCuts(t *testing.T) {
+func TestExportsSurvivePowerFailures(t *testing.T) {
 	for seed := range *days {
 		w, rng := newWorld(t), rand.New(rand.NewPCG(seed, 1))
 		w.fileBytes = 4000
@@ -159,7 +159,7 @@ func TestADayWithPowerCuts(t *testing.T) {
 	}
 }
 
-// hanging lets others work before one of its calls.
+// hanging stalls before one of its calls, while other writers run.
 type hanging struct {
 	place.Place
 	calls     int
@@ -189,9 +189,9 @@ func (h *hanging) Sweep(ctx context.Context, dir string, garbage func(string) bo
 	return h.call().Sweep(ctx, dir, garbage)
 }
 
-// A writer hangs before each of its steps in turn: for one export of another node, or until its own
-// version has come and gone.
-func TestAWriterThatHungHarmsNothing(t *testing.T) {
+// A writer stalls before each of its steps in turn, either for one export by another node or until
+// its own version has been created and deleted.
+func TestStalledWriterCausesNoDamage(t *testing.T) {
 	for _, others := range []int64{1, 4} {
 		for step, hung := 1, true; hung; step++ {
 			w := newWorld(t)
@@ -219,8 +219,8 @@ func (u unconditional) PutNew(ctx context.Context, name string, b []byte) error 
 	return u.Put(ctx, name, b)
 }
 
-func TestWhatIsNotOursIsLeftAlone(t *testing.T) {
-	refused := func(w *world, p place.Place, words string) {
+func TestForeignFilesAreNotModified(t *testing.T) {
+	rejected := func(w *world, p place.Place, words string) {
 		t.Helper()
 		if _, err := w.try(p); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("got %v, want %q", err, words)
@@ -229,7 +229,7 @@ func TestWhatIsNotOursIsLeftAlone(t *testing.T) {
 	for name, words := range map[string]string{"00001-a.metadata.json": "another Iceberg table", "v1.metadata.json": "another program"} {
 		w := newWorld(t)
 		must(0, on(w.disk).Put(t.Context(), metadataDir+name, []byte("{}")))
-		refused(w, on(w.disk), words)
+		rejected(w, on(w.disk), words)
 	}
 	w := newWorld(t)
 	theirs := []string{"notes", "data/00000001-a.parquet", "data/x.tmp", "data/v1.metadata.json", "metadata/snap-1.avro"}
@@ -245,14 +245,14 @@ func TestWhatIsNotOursIsLeftAlone(t *testing.T) {
 	if _, err := place.Read(t.Context(), on(w.disk), versionName(2)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a version stays beyond its time: %v", err)
 	}
-	refused(w, unconditional{on(w.disk)}, "ignores If-None-Match")
+	rejected(w, unconditional{on(w.disk)}, "ignores If-None-Match")
 	w.ID = ""
-	refused(w, on(w.disk), "the catalog does not answer")
+	rejected(w, on(w.disk), "the catalog is unavailable")
 	w.ID = "c/2"
-	refused(w, on(w.disk), "holds table events of cluster c (c/1)")
+	rejected(w, on(w.disk), "contains table events of cluster c (c/1)")
 }
 
-func TestALostFileIsWrittenAnewWhenItIsNeeded(t *testing.T) {
+func TestLostFileIsRewrittenWhenNeeded(t *testing.T) {
 	w := newWorld(t)
 	w.Write(0, 20)
 	w.export()

@@ -1,6 +1,6 @@
 package lake
 
-// Data files.
+// Writing of data files.
 
 import (
 	"bytes"
@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	groupBytes  = 32 << 20 // of the rows of a row group, which are in memory
-	fileRowsMax = 1 << 24  // bounds the memory for the dead positions of a file
+	groupBytes  = 32 << 20 // size of a row group's rows, which are buffered in memory
+	fileRowsMax = 1 << 24  // bounds the memory for a file's deleted positions
 )
 
-// newFile names the next file of the attempt.
+// newFile returns the attempt's next file name.
 func (a *attempt) newFile(suffix string) file {
 	a.files++
 	return file{Name: fmt.Sprintf("%s%s%d%s.parquet", dataDir, a.prefix, a.files, suffix), Number: a.next.Number, Timestamp: a.id}
@@ -59,15 +59,15 @@ func (a *attempt) writeRows(ctx context.Context, tablet uint64, since int64) (fi
 	return files, err
 }
 
-// fill writes b and further batches into a file until it is full. It returns the first batch that is
-// left, nil if none is.
+// fill writes b and further batches to a file until it is full. It returns the first unwritten
+// batch, or nil if there is none.
 func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*batch.Batch, error) {
 	s := a.snapshot.Schema
 	o := rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2), Int32Decimals: true}
 	out, err := rowset.NewStreamTo(w, rowset.JSONAsString(s), o)
 	for err == nil && b != nil && out.Size() < a.FileBytes && out.Rows() < fileRowsMax {
 		if !slices.EqualFunc(b.Columns, s.Columns, func(got batch.Column, want schema.Column) bool { return got.Type == want.Type }) {
-			return nil, errors.New("a column was widened meanwhile")
+			return nil, errors.New("a column was widened during the export")
 		}
 		if err = out.Append(query.JSONAsStrings(b), nil); err == nil {
 			b, err = nextRows(in)
@@ -81,7 +81,7 @@ func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*
 	return b, err
 }
 
-// nextRows returns a batch that has rows, nil at the end.
+// nextRows returns the next non-empty batch, or nil at the end.
 func nextRows(in query.Stream) (*batch.Batch, error) {
 	for {
 		if b, err := in.Next(); err == io.EOF {

@@ -1,6 +1,6 @@
 package lake
 
-// Scheduler: when exports run, and what the status says of them.
+// The Scheduler, which decides when exports run and reports their status.
 
 import (
 	"context"
@@ -18,24 +18,25 @@ import (
 )
 
 const (
-	lookEvery  = time.Second
-	retryFirst = 2 * time.Second // after a failure; the pause doubles
-	retryMax   = 5 * time.Minute
-	runningMax = 2 // exports at once on a node: each holds a row group and a part in memory
+	pollInterval = time.Second
+	retryFirst   = 2 * time.Second // initial backoff after a failure; it doubles
+	retryMax     = 5 * time.Minute
+	runningMax   = 2 // concurrent exports per node; each buffers a row group and an upload part
 )
 
-// SchedulerOptions are what a Scheduler is made from.
+// SchedulerOptions configure a Scheduler.
 type SchedulerOptions struct {
 	Exports []configs.Export
 	Node    string
 	Source  Source
 	Places  place.Options
-	Mine    func(configs.Export) bool // tells whether this node is to write an export now
+	Mine    func(configs.Export) bool // reports whether this node currently owns an export
 	Now     func() time.Time
 	Logger  *slog.Logger
 }
 
-// Scheduler runs an export whenever a multiple of its interval has passed since the last one.
+// Scheduler runs an export whenever the time has crossed a multiple of its interval since the last
+// run.
 type Scheduler struct {
 	SchedulerOptions
 	jobs    []*job
@@ -44,33 +45,33 @@ type Scheduler struct {
 
 type job struct {
 	configs.Export
-	turn chan struct{} // is held while the place is used
+	turn chan struct{} // a lock, held while the destination is in use
 	mu   struct {
 		sync.Mutex
-		standing
+		jobState
 	}
 }
 
-// standing is what a node knows of an export. It is reset while the export is another node's.
-type standing struct {
-	since   time.Time      // when it became this node's
-	known   bool           // the place was read
-	last    *api.ExportRun // nil: there is none
+// jobState is a node's view of an export. It is reset while another node owns the export.
+type jobState struct {
+	since   time.Time      // when this node became the owner
+	known   bool           // the destination has been read
+	last    *api.ExportRun // nil if there is none
 	running bool
 	err     error // of the last attempt
 	pause   time.Duration
-	retry   time.Time // no attempt is made before
+	retry   time.Time // earliest time of the next attempt
 }
 
-// update changes the standing under its lock, and returns it.
-func (j *job) update(change func(*standing)) standing {
+// update modifies the job's state under its lock, and returns the result.
+func (j *job) update(change func(*jobState)) jobState {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	change(&j.mu.standing)
-	return j.mu.standing
+	change(&j.mu.jobState)
+	return j.mu.jobState
 }
 
-// NewScheduler makes a Scheduler.
+// NewScheduler creates a Scheduler.
 func NewScheduler(o SchedulerOptions) *Scheduler {
 	s := &Scheduler{SchedulerOptions: o, running: make(chan struct{}, runningMax)}
 	for _, e := range o.Exports {
@@ -79,22 +80,22 @@ func NewScheduler(o SchedulerOptions) *Scheduler {
 	return s
 }
 
-// Run returns when ctx is done.
+// Run runs the exports until ctx is done.
 func (s *Scheduler) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	for _, j := range s.jobs {
 		work.Go(func() {
-			for ; ctx.Err() == nil; wait.Sleep(ctx, lookEvery) {
-				s.look(ctx, j)
+			for ; ctx.Err() == nil; wait.Sleep(ctx, pollInterval) {
+				s.poll(ctx, j)
 			}
 		})
 	}
 	work.Wait()
 }
 
-// look takes the next step of a job. A failure is in the status and the log.
-func (s *Scheduler) look(ctx context.Context, j *job) {
-	switch now, mine := s.standingOf(j); {
+// poll runs a job's next step, if one is due. Failures are reported in the status and the log.
+func (s *Scheduler) poll(ctx context.Context, j *job) {
+	switch now, mine := s.stateOf(j); {
 	case !mine || now.running || time.Now().Before(now.retry):
 	case !now.known:
 		_ = s.step(ctx, j, s.resume)
@@ -103,11 +104,11 @@ func (s *Scheduler) look(ctx context.Context, j *job) {
 	}
 }
 
-func (s *Scheduler) standingOf(j *job) (_ standing, mine bool) {
+func (s *Scheduler) stateOf(j *job) (_ jobState, mine bool) {
 	mine, now := s.Mine(j.Export), s.Now()
-	return j.update(func(st *standing) {
+	return j.update(func(st *jobState) {
 		if !mine {
-			*st = standing{}
+			*st = jobState{}
 		} else if st.since.IsZero() {
 			st.since = now
 		}
@@ -116,7 +117,7 @@ func (s *Scheduler) standingOf(j *job) (_ standing, mine bool) {
 
 type step func(context.Context, *job, place.Place) (*api.ExportRun, error)
 
-// step does something with a job's place, and notes how it ended.
+// step runs do on a job's destination, and records the outcome.
 func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 	for _, turn := range []chan struct{}{j.turn, s.running} {
 		select {
@@ -126,14 +127,14 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 			return context.Cause(ctx)
 		}
 	}
-	j.update(func(st *standing) { st.running = true })
-	done, err := s.inPlace(ctx, j, do)
-	now := j.update(func(st *standing) {
+	j.update(func(st *jobState) { st.running = true })
+	done, err := s.withDestination(ctx, j, do)
+	now := j.update(func(st *jobState) {
 		st.running = false
 		switch {
 		case done != nil || err == nil:
-			*st = standing{since: st.since, known: true, last: done, err: err}
-		case ctx.Err() != nil: // the node stops, or the user who asked has gone
+			*st = jobState{since: st.since, known: true, last: done, err: err}
+		case ctx.Err() != nil: // the node is stopping, or the requesting client has disconnected
 		case errors.Is(err, errOvertaken):
 			st.known = false
 		default:
@@ -147,7 +148,7 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 	return err
 }
 
-func (s *Scheduler) inPlace(ctx context.Context, j *job, do step) (*api.ExportRun, error) {
+func (s *Scheduler) withDestination(ctx context.Context, j *job, do step) (*api.ExportRun, error) {
 	o := s.Places
 	to, s3, err := j.OnThisMachine(o.Env)
 	if err != nil {
@@ -162,7 +163,7 @@ func (s *Scheduler) inPlace(ctx context.Context, j *job, do step) (*api.ExportRu
 	return do(ctx, j, p)
 }
 
-// resume finds the last export. Its writer may have died before it wrote the hint.
+// resume finds the last export. Its writer may have crashed before writing the version hint.
 func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
@@ -171,7 +172,7 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 		return nil, err
 	}
 	now, err := s.Source.Snapshot(ctx, j.Table, 0)
-	if err != nil || !isExportOf(&t, now.TableID) { // the first attempt says whose it is
+	if err != nil || !isExportOf(&t, now.TableID) { // the first attempt reports which table it belongs to
 		return nil, err
 	}
 	if _, err := writeHint(ctx, p); err != nil {
@@ -190,39 +191,39 @@ func (s *Scheduler) export(ctx context.Context, j *job, p place.Place) (*api.Exp
 		return nil, err
 	}
 	if done.RepairedTablets > 0 {
-		s.Logger.Warn("exported files were missing, damaged or unlike the table, and were written anew", "table", j.Table, "tablets", done.RepairedTablets)
+		s.Logger.Warn("exported files were missing, damaged or inconsistent with the table, and were rewritten", "table", j.Table, "tablets", done.RepairedTablets)
 	}
 	s.Logger.Info("export done", "table", j.Table, "metadata", done.Metadata, "rows", done.Rows,
 		"written_rows", done.WrittenRows, "written_bytes", done.WrittenBytes, "took", time.Since(began))
 	return done, err
 }
 
-// ExportNow writes the export with that location, after one that is running.
+// ExportNow runs the export with the given location, after waiting for any run in progress.
 func (s *Scheduler) ExportNow(ctx context.Context, location string) (api.Export, error) {
 	for _, j := range s.jobs {
-		if now, mine := s.standingOf(j); mine && j.Location() == location {
+		if now, mine := s.stateOf(j); mine && j.Location() == location {
 			err := s.step(ctx, j, func(ctx context.Context, j *job, p place.Place) (done *api.ExportRun, err error) {
 				done, err = s.export(ctx, j, p)
-				now = standing{since: now.since, known: true, last: done}
+				now = jobState{since: now.since, known: true, last: done}
 				return done, err
 			})
 			return s.status(j, now), err
 		}
 	}
-	return api.Export{}, fmt.Errorf("node %s does not write it just now: ask again", s.Node)
+	return api.Export{}, fmt.Errorf("node %s does not currently own the export: retry", s.Node)
 }
 
-// Status lists the exports that this node writes.
+// Status lists the exports that this node owns.
 func (s *Scheduler) Status() (out []api.Export) {
 	for _, j := range s.jobs {
-		if now, mine := s.standingOf(j); mine {
+		if now, mine := s.stateOf(j); mine {
 			out = append(out, s.status(j, now))
 		}
 	}
 	return out
 }
 
-func (s *Scheduler) status(j *job, now standing) api.Export {
+func (s *Scheduler) status(j *job, now jobState) api.Export {
 	e := api.Export{Table: j.Table, To: j.Location(), EverySeconds: j.Every.Seconds(), Node: s.Node, State: api.ExportWaiting, Last: now.last}
 	if now.last != nil {
 		now.since = time.UnixMicro(now.last.Timestamp)
@@ -230,7 +231,7 @@ func (s *Scheduler) status(j *job, now standing) api.Export {
 	e.LagSeconds = max(0, s.Now().Sub(now.since).Seconds())
 	if now.err != nil {
 		e.State = api.ExportFailed
-		e.Reason, _, _ = strings.Cut(now.err.Error(), "\n") // the log has what followed from it
+		e.Reason, _, _ = strings.Cut(now.err.Error(), "\n") // follow-on errors are in the log
 	} else if now.running || !now.known {
 		e.State = api.ExportRunning
 	}

@@ -1,6 +1,6 @@
 package lake
 
-// The Iceberg snapshot of an export, and which older ones stay.
+// The Iceberg snapshot of an export, and the expiry of older snapshots.
 
 import (
 	"context"
@@ -13,17 +13,18 @@ import (
 	"nyala/store/rowset"
 )
 
-// snapshotsMax bounds the metadata: each version lists all snapshots with their offsets.
+// snapshotsMax bounds the size of the metadata, because each version lists all snapshots with their
+// offsets.
 const snapshotsMax = 200
 
-// writeSnapshot writes the manifests and the state of a.next, which follows before, and adds their
-// version to a.pending. sameRows says that only the files differ.
+// writeSnapshot writes the manifests and the state of a.next, the successor of before, and adds
+// their version to a.pending. sameRows means that only the files differ.
 func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows bool) error {
 	columns, base := iceberg.SchemaOf(a.snapshot.Schema), metadataDir+a.prefix
 	data, deletes := a.entries(before)
 	s := iceberg.Snapshot{ID: a.id, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000,
 		SchemaID: columns.ID, List: a.uri(base + "list.avro"), Summary: summary(data, deletes)}
-	if a.id != a.next.Timestamp { // a query by time must find the second snapshot of the export
+	if a.id != a.next.Timestamp { // a time travel query must find the export's second snapshot
 		s.TimeMillis--
 	}
 	if n := len(a.table.Snapshots); n > 0 {
@@ -70,7 +71,8 @@ func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows boo
 	return err
 }
 
-// entries lists the files of the export, and those of the last one that it lacks. It retires these.
+// entries lists the export's files, and the previous export's files that it no longer uses. It
+// retires the latter.
 func (a *attempt) entries(before *state) (data, deletes []iceberg.File) {
 	all, now := before.files(), a.next.files()
 	maps.Copy(all, now)
@@ -93,9 +95,9 @@ func (a *attempt) entries(before *state) (data, deletes []iceberg.File) {
 	return data, deletes
 }
 
-// bounds returns what a manifest says of a file's columns. One that was widened since the file was
-// written has no bounds. ClickHouse reads them in the old type while the file's snapshot is listed,
-// and in the new type afterwards, so either form would make it skip rows.
+// bounds returns the column bounds for a file's manifest entry. A column that was widened after the
+// file was written gets none. ClickHouse reads bounds in the old type while the file's snapshot is
+// listed, and in the new type afterwards, so either encoding would cause it to skip rows.
 func (a *attempt) bounds(stats []rowset.ColumnStats) []iceberg.Bounds {
 	s := a.snapshot.Schema
 	stats = slices.Clone(stats)
@@ -107,7 +109,8 @@ func (a *attempt) bounds(stats []rowset.ColumnStats) []iceberg.Bounds {
 	return iceberg.BoundsOf(s, stats)
 }
 
-// summary has the operation, what it changed, and the totals by which engines plan.
+// summary returns a snapshot's summary: the operation, its changes, and the totals that engines use
+// for planning.
 func summary(data, deletes []iceberg.File) map[string]string {
 	counts := map[string]int64{"total-data-files": 0, "total-records": 0, "total-delete-files": 0, "total-position-deletes": 0,
 		"total-equality-deletes": 0, "total-files-size": 0}
@@ -137,11 +140,11 @@ func summary(data, deletes []iceberg.File) map[string]string {
 	return out
 }
 
-// addSnapshot makes s the current snapshot. It forgets those whose time is over, and the files that
-// only they need.
+// addSnapshot sets s as the current snapshot. It expires old snapshots, and the files that only
+// they need.
 func (a *attempt) addSnapshot(s iceberg.Snapshot, columns iceberg.Schema, before *state) {
 	t := &a.table
-	// gc.enabled makes engines that register the table leave its files alone.
+	// gc.enabled=false stops engines that register the table from deleting its files.
 	t.Properties = map[string]string{"gc.enabled": "false", tableKey: a.snapshot.TableID}
 	if lastSchema(t) != columns.ID {
 		t.Schemas = append(t.Schemas, columns)

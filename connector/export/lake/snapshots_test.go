@@ -175,7 +175,7 @@ func TestATableThatStartsAgainHasANewUUID(t *testing.T) {
 		t.Errorf("got %s at %s, and then %s", first.UUID, first.Location, w.table().UUID)
 	}
 	must(0, w.disk.Remove("/lake/events/"+claimName))
-	w.export() // the table is recognized without the claim
+	w.export() // the table is recognized without the claim file
 	w.disk = vfs.NewMem()
 	if w.export(); w.table().UUID == first.UUID {
 		t.Error("the new table has the old UUID")

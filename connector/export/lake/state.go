@@ -1,6 +1,6 @@
 package lake
 
-// What one export leaves for the next, and the names of files.
+// The state that one export leaves for the next, and the file names.
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 
 const (
 	stateFormat = 1
-	stateKey    = "nyala.state"    // of a snapshot's summary: the name of its state
-	tableKey    = "nyala.table-id" // of the table's properties: which table it is a copy of
+	stateKey    = "nyala.state"    // snapshot summary key: the name of its state file
+	tableKey    = "nyala.table-id" // table property: the id of the source table
 	fileScheme  = "file://"
 	stateSuffix = "state.json"
 
@@ -35,9 +35,9 @@ var (
 
 func versionName(n int64) string { return fmt.Sprintf("%sv%d.metadata.json", metadataDir, n) }
 
-// locationOf returns the location of a new table. Iceberg requires a scheme, but engines disagree on
-// what %, # and ? mean after one. A table keeps its location for life, with or without a scheme:
-// delete files name their data files by it.
+// locationOf returns the location of a new table. Iceberg requires a scheme, but engines disagree
+// on what %, # and ? mean after one. A table's location never changes, with or without a scheme,
+// because delete files refer to their data files by it.
 func locationOf(p place.Place) string {
 	if root := p.URI(""); place.IsS3(root) || strings.ContainsAny(root, "%#?") {
 		return root
@@ -45,13 +45,13 @@ func locationOf(p place.Place) string {
 	return fileScheme + p.URI("")
 }
 
-// isExportOf reports whether t is a copy of the table with that id. A table that an older release
-// wrote last has the id in its UUID.
+// isExportOf reports whether t is a copy of the table with that id. If an older release last wrote
+// t, its UUID is derived from the id.
 func isExportOf(t *iceberg.Table, tableID string) bool {
 	return tableID != "" && t.Properties[tableKey] == tableID || t.UUID == iceberg.UUID(tableID, t.Location)
 }
 
-// lastSchema returns the version of a table's current columns, 0 if it has none.
+// lastSchema returns the version of a table's current schema, or 0 if it has none.
 func lastSchema(t *iceberg.Table) int {
 	if len(t.Schemas) == 0 {
 		return 0
@@ -59,7 +59,7 @@ func lastSchema(t *iceberg.Table) int {
 	return t.Schemas[len(t.Schemas)-1].ID
 }
 
-// numberIn returns the number of the export in a name, 0 if the name does not match.
+// numberIn returns the export number in a file name, or 0 if the name does not match.
 func numberIn(pattern *regexp.Regexp, name string) int64 {
 	if m := pattern.FindStringSubmatch(name); m != nil {
 		if n, err := strconv.ParseInt(m[1], 10, 64); err == nil {
@@ -69,20 +69,20 @@ func numberIn(pattern *regexp.Regexp, name string) int64 {
 	return 0
 }
 
-// state is a table as one export has it.
+// state describes a table as of one export.
 type state struct {
 	Format    int                     `json:"format"`
 	Number    int64                   `json:"number"`    // of the export, from 1; Iceberg's sequence number
-	Timestamp int64                   `json:"timestamp"` // in microseconds since 1970: all rows written until then are in
-	Schema    uint32                  `json:"schema"`    // its version
-	Tablets   map[uint64][]generation `json:"tablets"`   // the oldest first
-	// Retired has the files, other than states, that later exports do not use, with the number of the
-	// last one that does.
+	Timestamp int64                   `json:"timestamp"` // microseconds since 1970; all rows written up to then are included
+	Schema    uint32                  `json:"schema"`    // schema version
+	Tablets   map[uint64][]generation `json:"tablets"`   // oldest first
+	// Retired maps each file that later exports do not use to the number of the last export that
+	// does. State files are not listed.
 	Retired map[string]int64 `json:"retired"`
 }
 
-// generation is the rows of a tablet that were written after a time, until the next generation. Its
-// files follow each other in key order.
+// generation holds a tablet's rows that were written after a timestamp and before the next
+// generation. Its files are in key order.
 type generation struct {
 	After int64  `json:"after"`
 	Files []file `json:"files"`
@@ -106,7 +106,7 @@ func (f *file) dead() int64 {
 	return f.Deletes.Rows
 }
 
-// totals sums up data files.
+// totals holds sums over data files.
 type totals struct{ files, bytes, rows, dead int64 }
 
 func (t totals) alive() int64 { return t.rows - t.dead }
@@ -129,7 +129,8 @@ func (s *state) totals() (t totals) {
 	return t
 }
 
-// listed is a file as manifests need it. of is the data file of a delete file.
+// listed is a file with the information that manifests need. For a delete file, of is its data
+// file.
 type listed struct {
 	file
 	of string
@@ -150,7 +151,7 @@ func (s *state) files() map[string]listed {
 	return all
 }
 
-// newest returns the number of the last export in a place; 0: there is none.
+// newest returns the number of the last export at a destination, or 0 if there is none.
 func newest(ctx context.Context, p place.Place) (n int64, _ error) {
 	names, err := p.List(ctx, metadataDir)
 	for _, name := range names {
@@ -159,7 +160,7 @@ func newest(ctx context.Context, p place.Place) (n int64, _ error) {
 	return n, err
 }
 
-// load reads the last export of a place. Both results are empty if there is none.
+// load reads the last export at a destination. Both results are empty if there is none.
 func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error) {
 	n, err := newest(ctx, p)
 	if err != nil || n == 0 {
@@ -171,13 +172,13 @@ func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error
 	last := len(t.Snapshots) - 1
 	switch {
 	case last < 0 || t.Snapshots[last].Sequence != n || t.Snapshots[last].Summary[stateKey] == "":
-		return t, s, fmt.Errorf("another program wrote %s: export to a place that only nyala writes", p.URI(versionName(n)))
+		return t, s, fmt.Errorf("another program wrote %s: export to a destination that only nyala writes to", p.URI(versionName(n)))
 	case strings.TrimPrefix(t.Location, fileScheme) != p.URI(""):
-		return t, s, fmt.Errorf("%s was written as %s, and Iceberg names files by their whole path: use that path, or an empty place", p.URI(""), t.Location)
+		return t, s, fmt.Errorf("%s was written as %s, and Iceberg refers to files by absolute path: use that path, or an empty destination", p.URI(""), t.Location)
 	}
 	err = readJSON(ctx, p, t.Snapshots[last].Summary[stateKey], &s)
 	if err == nil && s.Format != stateFormat {
-		err = fmt.Errorf("%s has format %d, want %d: did a newer nyala write it?", p.URI(""), s.Format, stateFormat)
+		err = fmt.Errorf("%s has format %d, want %d: a newer nyala may have written it", p.URI(""), s.Format, stateFormat)
 	}
 	return t, s, err
 }
@@ -188,7 +189,7 @@ func readJSON(ctx context.Context, p place.Place, name string, out any) error {
 		return err
 	}
 	if err := json.Unmarshal(text, out); err != nil {
-		return fmt.Errorf("%s is damaged: restore it, or export to an empty place: %w", p.URI(name), err)
+		return fmt.Errorf("%s is damaged: restore it, or export to an empty destination: %w", p.URI(name), err)
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 package lake
 
-// Whether an export is one snapshot or two.
+// Splitting an export into one or two snapshots.
 
 import (
 	"context"
@@ -9,11 +9,12 @@ import (
 	"slices"
 )
 
-// write writes all files of the export but its versions, which it leaves in a.pending.
+// write writes all files of the export except its versions, which it leaves in a.pending.
 //
-// Incremental readers read only snapshots whose operation is append. So if no row was updated or
-// deleted, the new rows get such a snapshot, one microsecond before the export's. That one then
-// drops ranges and rewrites files. The new rows of a rewritten tablet are written twice.
+// Incremental readers read only append snapshots. If no row was updated or deleted, the new rows
+// therefore get their own append snapshot, one microsecond before the export's. The export's
+// snapshot then drops ranges and rewrites files. The new rows of a rewritten tablet are written
+// twice.
 func (a *attempt) write(ctx context.Context) error {
 	rewritten, split, err := a.plan(ctx)
 	if err != nil {
@@ -27,7 +28,7 @@ func (a *attempt) write(ctx context.Context) error {
 		before = a.next
 	}
 	a.startStep(before.Number+1, a.snapshot.Timestamp)
-	for _, t := range a.snapshot.Tablets { // dropped ranges are not among them
+	for _, t := range a.snapshot.Tablets { // excludes dropped ranges
 		generations := before.Tablets[t.ID]
 		if !split || rewritten[t.ID] {
 			if generations, err = a.tablet(ctx, t); err != nil {
@@ -72,7 +73,7 @@ func (a *attempt) plan(ctx context.Context) (rewritten map[uint64]bool, split bo
 	return rewritten, added && (dropped > 0 || len(rewritten) > 0), nil
 }
 
-// writeAppend writes a snapshot that has all files of the last export, and the new rows.
+// writeAppend writes a snapshot with all files of the last export plus the new rows.
 func (a *attempt) writeAppend(ctx context.Context) error {
 	if a.snapshot.Timestamp-1 <= a.last.Timestamp {
 		return a.notPast()
@@ -102,7 +103,7 @@ func (a *attempt) writeAppend(ctx context.Context) error {
 	return a.writeSnapshot(ctx, &a.last, false)
 }
 
-// startStep begins the snapshot with this sequence number and id.
+// startStep starts the snapshot with the given sequence number and id.
 func (a *attempt) startStep(number, id int64) {
 	a.next = state{Format: stateFormat, Number: number, Timestamp: a.snapshot.Timestamp, Schema: a.snapshot.Schema.Version,
 		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}}

@@ -1,6 +1,6 @@
 package lake
 
-// What an export keeps of a tablet, and what it writes.
+// The choice of which of a tablet's exported files to keep and which rows to write.
 
 import (
 	"context"
@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	generationsMax = 32 // small generations of a tablet that become one
-	smallShare     = 8  // one is small below this share of a file's size, and of the rows that it joins
+	generationsMax = 32 // this many small generations of a tablet are combined into one
+	smallShare     = 8  // a generation is small below 1/8 of the file size and of the rows that it joins
 )
 
-// errDiffers says that exported files are not the tablet's past, as after a majority was lost.
-var errDiffers = errors.New("the exported rows do not add up to those of the tablet")
+// errDiffers means that the exported files do not match the tablet's history, for example after
+// quorum loss.
+var errDiffers = errors.New("the exported rows are inconsistent with the tablet's")
 
-// counted is a generation, and how many of its rows the snapshot has.
+// counted is a generation and the number of its rows that are live in the snapshot.
 type counted struct {
 	generation
 	alive int64
@@ -52,11 +53,11 @@ func (a *attempt) tablet(ctx context.Context, t export.Tablet) ([]generation, er
 	return kept, err
 }
 
-// keep returns the generations that stay, with their new deaths, and the time after which rows must
-// be written.
+// keep returns the generations to keep, with updated delete files, and the timestamp after which
+// rows must be written.
 func (a *attempt) keep(ctx context.Context, t export.Tablet, rows int64) (kept []generation, since int64, _ error) {
 	old, since := a.last.Tablets[t.ID], a.last.Timestamp
-	if len(old) == 0 || a.snapshot.DefaultsSince(a.last.Schema) { // Iceberg's format 2 has no defaults
+	if len(old) == 0 || a.snapshot.DefaultsSince(a.last.Schema) { // Iceberg format 2 has no defaults
 		return nil, 0, nil
 	}
 	fresh, err := a.count(ctx, t, since)
@@ -70,7 +71,7 @@ func (a *attempt) keep(ctx context.Context, t export.Tablet, rows int64) (kept [
 	if i := rewriteFrom(all, a.FileBytes); i < len(all) {
 		all, since = all[:i], all[i].After
 	}
-	if err := a.writeDeaths(ctx, t.ID, all); err != nil {
+	if err := a.updateDeletes(ctx, t.ID, all); err != nil {
 		return nil, 0, err
 	}
 	for _, g := range all {
@@ -79,32 +80,33 @@ func (a *attempt) keep(ctx context.Context, t export.Tablet, rows int64) (kept [
 	return kept, since, nil
 }
 
-// survivors returns copies of the generations that still have rows. It counts from the newest one
-// back, until all deaths are found.
+// survivors returns copies of the generations that still have live rows. It counts backward from
+// the newest until all dead rows are accounted for.
 func (a *attempt) survivors(ctx context.Context, t export.Tablet, old []generation, rows, fresh int64) ([]counted, error) {
 	out := make([]counted, len(old))
-	deaths, younger := sum(old...).alive()+fresh-rows, fresh
+	newlyDead, younger := sum(old...).alive()+fresh-rows, fresh
 	for i, g := range slices.Backward(old) {
 		out[i] = counted{generation{g.After, slices.Clone(g.Files)}, sum(g).alive()}
-		if deaths == 0 {
+		if newlyDead == 0 {
 			continue
 		}
 		n, err := a.count(ctx, t, g.After)
 		if err != nil {
 			return nil, err
 		}
-		deaths -= out[i].alive - (n - younger)
+		newlyDead -= out[i].alive - (n - younger)
 		out[i].alive, younger = n-younger, n
 	}
-	if deaths != 0 {
+	if newlyDead != 0 {
 		return nil, errDiffers
 	}
 	return slices.DeleteFunc(out, func(g counted) bool { return g.alive == 0 }), nil
 }
 
-// rewriteFrom returns the first of the newest generations that are written again as one; len(all)
-// means none. They are if most of their rows are dead, or if they are many and small. So no more rows
-// are written again than have died, or each a few times as its generation grows.
+// rewriteFrom returns the index from which the newest generations are rewritten as one, or len(all)
+// for none. They are rewritten if most of their rows are dead, or if there are many small ones.
+// This bounds write amplification: either fewer rows are rewritten than are dead, or each row is
+// rewritten a few times as its generation grows.
 func rewriteFrom(all []counted, fileBytes int64) int {
 	from, small := len(all), true
 	var rows, alive int64
@@ -125,7 +127,7 @@ type countKey struct {
 
 // count returns how many rows of a tablet were written after since.
 func (a *attempt) count(ctx context.Context, t export.Tablet, since int64) (n int64, _ error) {
-	if t.Last != 0 && t.Last <= since { // its files stay closed
+	if t.Last != 0 && t.Last <= since { // avoid opening a sleeping tablet's files
 		return 0, nil
 	}
 	key := countKey{t.ID, since}
@@ -148,7 +150,7 @@ func (a *attempt) read(ctx context.Context, q query.Request) (query.Stream, erro
 	return watched{in, a}, err
 }
 
-// watched is a stream whose batches are progress.
+// watched is a stream that resets the watchdog on each batch.
 type watched struct {
 	query.Stream
 	a *attempt

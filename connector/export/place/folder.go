@@ -1,6 +1,6 @@
 package place
 
-// A folder as a Place.
+// A Place backed by a local directory.
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	tempSuffix = ".tmp"        // as vfs.ReplaceFile has it
-	lockName   = ".nyala.lock" // is held while a name is written that others may write, too
+	tempSuffix = ".tmp"        // same as in vfs.ReplaceFile
+	lockName   = ".nyala.lock" // held while writing a file that others may also write
 )
 
 type folder struct {
@@ -73,7 +73,8 @@ func (f *folder) PutNew(_ context.Context, name string, data []byte) error {
 	})
 }
 
-// replace removes the temporary name first: after a power cut it may be a second name of the file.
+// replace removes the temporary name first, because after a power failure it may be a second link
+// to the file.
 func (f *folder) replace(name string, data []byte) error {
 	if err := f.remove(name + tempSuffix); err != nil {
 		return err

@@ -1,7 +1,9 @@
-// Package place keeps the files of exports: in a folder, or under a prefix of an S3 bucket.
+// Package place stores the files of exports, either in a directory or under a prefix of an S3
+// bucket.
 //
-// A file is whole and durable once it has its name. Names are slash paths below the place. The error
-// for a missing file is fs.ErrNotExist. The package has no goroutines, and a Place may be used by many.
+// A file is complete and durable once it has its name. Names are slash-separated paths relative to
+// the destination. The error for a missing file is fs.ErrNotExist. The package has no goroutines,
+// and a Place is safe for concurrent use.
 package place
 
 import (
@@ -16,45 +18,46 @@ import (
 	"nyala/store/vfs"
 )
 
-// Place is a folder, or a prefix in a bucket.
+// Place is an export's destination: a directory, or a prefix in a bucket.
 type Place interface {
-	// URI returns what engines call a file, or the place itself if name is "".
+	// URI returns the name by which engines refer to a file, or to the destination if name is "".
 	URI(name string) string
-	// Create begins a file whose name nobody else writes.
+	// Create starts writing a file. No other writer may use the same name.
 	Create(ctx context.Context, name string) (Upload, error)
-	// Put writes a small file, or replaces it.
+	// Put creates or replaces a small file.
 	Put(ctx context.Context, name string, data []byte) error
-	// PutNew writes a small file, or returns fs.ErrExist. Of several callers one wins. The winner may
-	// get an error, too, if the answer was lost.
+	// PutNew creates a small file, or returns fs.ErrExist. Only one of several concurrent callers
+	// succeeds. Even that caller may get an error if the response is lost.
 	PutNew(ctx context.Context, name string, data []byte) error
-	// Open opens a file for reads until ctx ends.
+	// Open opens a file for reading until ctx is done.
 	Open(ctx context.Context, name string) (r rowset.ReaderAt, size int64, err error)
-	// List returns the names in a directory, without the directory. A missing one is empty.
+	// List returns the base names of the files in a directory. A missing directory is empty.
 	List(ctx context.Context, dir string) ([]string, error)
-	// Sweep removes the files of a directory that garbage chooses, also those that were only begun.
+	// Sweep removes the files in a directory that garbage selects, including incomplete uploads.
 	Sweep(ctx context.Context, dir string, garbage func(name string) bool) error
-	// Close ends idle connections.
+	// Close closes idle connections.
 	Close()
 }
 
-// Upload is a file that is being written. The caller ends it by Commit or by Abort.
+// Upload is a file that is being written. The caller must call Commit or Abort.
 type Upload interface {
 	io.Writer
 	Commit() error
 	Abort() error
 }
 
-// Options say how places are reached.
+// Options describe how to access destinations.
 type Options struct {
-	FS  vfs.FS                      // has the folders
-	S3  configs.S3                  // what is not given here comes from Env
-	Env func(string) (string, bool) // as os.LookupEnv
+	FS  vfs.FS                      // for local directories
+	S3  configs.S3                  // unset fields are taken from Env
+	Env func(string) (string, bool) // like os.LookupEnv
 }
 
-// IsS3 tells whether a destination names a bucket.
+// IsS3 reports whether a destination is a bucket.
 func IsS3(to string) bool { return strings.HasPrefix(to, "s3://") }
 
-// Open returns the place that to names: s3://BUCKET/PREFIX, or a folder. It asks nobody yet.
+// Open returns the destination that to names: s3://BUCKET/PREFIX, or a directory. It sends no
+// requests.
 func Open(to string, o Options) (Place, error) {
 	if IsS3(to) {
 		return openS3(to, o)
@@ -74,7 +77,7 @@ func Read(ctx context.Context, p Place, name string) ([]byte, error) {
 	return data, errors.Join(err, r.Close())
 }
 
-// Write makes a file of all that from gives. Nobody else may write its name.
+// Write creates a file with the content of from. No other writer may use the same name.
 func Write(ctx context.Context, p Place, name string, from io.Reader) error {
 	u, err := p.Create(ctx, name)
 	if err != nil {

@@ -1,6 +1,6 @@
 package place
 
-// A prefix of an S3 bucket as a Place.
+// A Place backed by a prefix of an S3 bucket.
 
 import (
 	"bytes"
@@ -22,7 +22,8 @@ import (
 	"nyala/configs"
 )
 
-// attempts is how often a request is sent. minio-go pauses for up to a second between two.
+// attempts is the maximum number of times that a request is sent. minio-go waits up to a second
+// between attempts.
 const attempts = 10
 
 type s3 struct {
@@ -31,7 +32,7 @@ type s3 struct {
 	bucket, prefix string
 }
 
-// env returns the first of some variables that is set.
+// env returns the value of the first of the variables that is set.
 func (o Options) env(names ...string) string {
 	for _, name := range names {
 		if value, _ := o.Env(name); strings.TrimSpace(value) != "" {
@@ -68,21 +69,21 @@ func (s *s3) Close() { s.transport.CloseIdleConnections() }
 
 func (s *s3) key(name string) string { return path.Join(s.prefix, name) }
 
-// below returns how the keys in a directory begin.
+// below returns the key prefix of a directory.
 func (s *s3) below(dir string) string { return strings.TrimPrefix(s.key(dir)+"/", "/") }
 
-// advice says what to do about an error, by its code.
+// advice maps S3 error codes to remedies.
 var advice = map[string]string{
-	"NoSuchBucket":                 "make the bucket, or check its name and the endpoint",
-	"AccessDenied":                 "the keys need the rights to list, read, write and delete there",
+	"NoSuchBucket":                 "create the bucket, or check its name and the endpoint",
+	"AccessDenied":                 "the credentials need permission to list, read, write and delete there",
 	"InvalidAccessKeyId":           "check the access key and the endpoint",
 	"SignatureDoesNotMatch":        "check the secret key",
-	"ExpiredToken":                 "renew the keys",
+	"ExpiredToken":                 "renew the credentials",
 	"AuthorizationHeaderMalformed": "check the region",
-	"RequestTimeTooSkewed":         "set this machine's clock",
+	"RequestTimeTooSkewed":         "correct this machine's clock",
 }
 
-// failed describes the error of a request; nil stays nil.
+// failed adds context to a request's error. It returns nil for nil.
 func (s *s3) failed(doing, name string, err error) error {
 	switch code := minio.ToErrorResponse(err).Code; {
 	case err == nil:
@@ -110,15 +111,15 @@ func (s *s3) PutNew(ctx context.Context, name string, data []byte) error {
 }
 
 func (s *s3) put(ctx context.Context, name string, data []byte, o minio.PutObjectOptions) error {
-	o.DisableContentSha256 = true // no signature in chunks, which some servers store as content
+	o.DisableContentSha256 = true // avoid chunked signatures, which some servers store as content
 	md5, sha := checksums(data)
 	_, err := s.core.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)), md5, sha, o)
 	return s.failed("write", name, err)
 }
 
-// again repeats a request where minio-go does not: if the body of the answer breaks off, and if a
-// HEAD is refused, which cannot say that the keys have expired.
-func again(request func() error) error {
+// retry retries a request in the cases that minio-go does not: a truncated response body, and a
+// rejected HEAD, whose response cannot report that the credentials have expired.
+func retry(request func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := request()
 		broke := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
@@ -130,7 +131,7 @@ func again(request func() error) error {
 }
 
 func (s *s3) List(ctx context.Context, dir string) (names []string, _ error) {
-	err := again(func() (err error) { names, err = s.list(ctx, dir); return err })
+	err := retry(func() (err error) { names, err = s.list(ctx, dir); return err })
 	return names, s.failed("list", dir, err)
 }
 
@@ -139,11 +140,11 @@ func (s *s3) list(ctx context.Context, dir string) (names []string, _ error) {
 		if o.Err != nil {
 			return nil, o.Err
 		}
-		if name := strings.TrimPrefix(o.Key, s.below(dir)); name != "" { // consoles make an object for a folder
+		if name := strings.TrimPrefix(o.Key, s.below(dir)); name != "" { // S3 consoles create an object for each folder
 			names = append(names, name)
 		}
 	}
-	return names, ctx.Err() // the list ends without an error when ctx does
+	return names, ctx.Err() // the iterator ends without an error when ctx is done
 }
 
 func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
@@ -156,9 +157,9 @@ func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) e
 	if err != nil {
 		return err
 	}
-	// One page is enough: a crash leaves one upload, and the next sweep goes on.
+	// One page is enough: a crash leaves one upload, and the next sweep removes any others.
 	var begun minio.ListMultipartUploadsResult
-	err = again(func() (err error) {
+	err = retry(func() (err error) {
 		begun, err = s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000)
 		return err
 	})

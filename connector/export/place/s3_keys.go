@@ -1,6 +1,6 @@
 package place
 
-// Where the keys for S3 come from.
+// The lookup of S3 credentials.
 
 import (
 	"cmp"
@@ -16,16 +16,18 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// roleLimit is how long one request for a role's keys may take. Outside of a cloud nobody answers.
+// roleLimit is the timeout for one request for a role's credentials. Outside a cloud, nothing
+// responds.
 const roleLimit = 5 * time.Second
 
-const noKeys = "there are no keys for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a credentials file"
+const noKeys = "no S3 credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or specify a credentials file"
 
-// keyFinder takes keys from the first source that is there. minio-go's own chain would go on without
-// keys after an error, and would ask the instance although that is switched off.
+// keyFinder uses the credentials from the first source that exists. minio-go's own chain would
+// continue anonymously after an error, and would query the instance metadata service even if it is
+// disabled.
 type keyFinder struct {
 	options Options
-	source  credentials.Provider // of the keys in use; nil before the first request
+	source  credentials.Provider // of the current credentials; nil before the first request
 }
 
 // IsExpired implements credentials.Provider.
@@ -43,8 +45,8 @@ func (k *keyFinder) RetrieveWithCredContext(cc *credentials.CredContext) (creden
 	}
 	keys, err := source.RetrieveWithCredContext(cc)
 	if file, ok := source.(*credentials.FileAWSCredentials); ok && err != nil && !errors.As(err, new(*os.PathError)) {
-		// The parser's own error quotes lines of the file, which are secret.
-		err = fmt.Errorf("want a section [%s] with the lines aws_access_key_id = ... and aws_secret_access_key = ... in it", file.Profile)
+		// The parser's own error quotes lines of the file, which may contain secrets.
+		err = fmt.Errorf("want a section [%s] with the lines aws_access_key_id = ... and aws_secret_access_key = ...", file.Profile)
 	}
 	if err == nil && (keys.AccessKeyID == "" || keys.SecretAccessKey == "") {
 		err = errors.New("the access key or the secret key is missing")
@@ -56,11 +58,11 @@ func (k *keyFinder) RetrieveWithCredContext(cc *credentials.CredContext) (creden
 	return keys, nil
 }
 
-// choose returns a source, and what errors say of it; nil if there is none.
+// choose returns a credentials source and its description for errors, or nil if there is none.
 func (k *keyFinder) choose() (credentials.Provider, string) {
 	o := k.options
 	fromFile := func(name string) (credentials.Provider, string) {
-		return &credentials.FileAWSCredentials{Filename: name, Profile: cmp.Or(o.env("AWS_PROFILE"), "default")}, "keys from " + name
+		return &credentials.FileAWSCredentials{Filename: name, Profile: cmp.Or(o.env("AWS_PROFILE"), "default")}, "credentials from " + name
 	}
 	home := filepath.Join(o.env("HOME"), ".aws", "credentials")
 	role := func(endpoint string, proxy func(*http.Request) (*url.URL, error)) credentials.Provider {
@@ -73,19 +75,19 @@ func (k *keyFinder) choose() (credentials.Provider, string) {
 		return &credentials.Static{Value: credentials.Value{
 			AccessKeyID: o.env("AWS_ACCESS_KEY_ID"), SecretAccessKey: o.env("AWS_SECRET_ACCESS_KEY"), SessionToken: o.env("AWS_SESSION_TOKEN"),
 			SignerType: credentials.SignatureV4,
-		}}, "keys from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+		}}, "credentials from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 	case o.env("AWS_SHARED_CREDENTIALS_FILE") != "":
 		return fromFile(o.env("AWS_SHARED_CREDENTIALS_FILE"))
 	case o.env("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		return role(o.env("AWS_ENDPOINT_URL_STS"), http.ProxyFromEnvironment), "keys for the token in AWS_WEB_IDENTITY_TOKEN_FILE"
+		return role(o.env("AWS_ENDPOINT_URL_STS"), http.ProxyFromEnvironment), "credentials for the token in AWS_WEB_IDENTITY_TOKEN_FILE"
 	case o.env("HOME") != "" && exists(home):
 		return fromFile(home)
 	case o.env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-		return role("", nil), "keys of the container's role"
+		return role("", nil), "credentials of the container's role"
 	case strings.EqualFold(o.env("AWS_EC2_METADATA_DISABLED"), "true"):
 		return nil, ""
 	}
-	return role(strings.TrimRight(o.env("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/"), nil), noKeys + "; the instance gives none"
+	return role(strings.TrimRight(o.env("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/"), nil), noKeys + "; the instance metadata service provided none"
 }
 
 func exists(name string) bool {
@@ -93,7 +95,7 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// renewing forgets keys that a server refuses, so that the next attempt asks their source again.
+// renewing expires credentials that a server rejects, so that the next attempt fetches them again.
 type renewing struct {
 	http.RoundTripper
 	keys *credentials.Credentials
@@ -102,7 +104,7 @@ type renewing struct {
 // RoundTrip implements http.RoundTripper.
 func (r renewing) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := r.RoundTripper.RoundTrip(req)
-	signed := req.Header.Get("X-Amz-Date") != "" // a request for keys is not, and its sender holds their lock
+	signed := req.Header.Get("X-Amz-Date") != "" // requests for credentials are unsigned, and their sender holds the credentials' lock
 	if err == nil && signed && (res.StatusCode == http.StatusBadRequest || res.StatusCode == http.StatusForbidden) {
 		r.keys.Expire()
 	}

@@ -12,11 +12,12 @@ import (
 	"testing"
 )
 
-// Each case has a bucket and an instance on loopback, and sees no variable of the process.
-func TestWhereKeysComeFrom(t *testing.T) {
+// Each case has a bucket and a metadata service on loopback, and is isolated from the process's
+// environment.
+func TestCredentialSourcePrecedence(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	for _, name := range []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"} {
-		t.Setenv(name, "") // minio-go reads these by itself
+		t.Setenv(name, "") // minio-go reads these directly
 	}
 	var asked atomic.Int32
 	instance := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -42,17 +43,17 @@ func TestWhereKeysComeFrom(t *testing.T) {
 		env        env
 		file, want string
 	}{
-		{nil, "", "there are no keys for S3"},
+		{nil, "", "no S3 credentials found"},
 		{both, "", "Credential=variable/"},
 		{env{"AWS_ACCESS_KEY_ID": "variable"}, "", "secret key is missing"},
 		{both, "\ufeff[default]\r\naws_access_key_id = file\r\naws_secret_access_key = hush\r\n", "Credential=file/"},
 		{env{"AWS_PROFILE": "p"}, "[p]\naws_access_key_id=p\naws_secret_access_key=hush", "Credential=p/"},
 		{both, "Access key ID,Secret access key\nid,hush\n", "want a section [default]"},
 		{both, "hush\n", "want a section [default]"},
-		{env{"AWS_EC2_METADATA_DISABLED": "false"}, "", "Credential=instance2/"}, // the first keys have expired
+		{env{"AWS_EC2_METADATA_DISABLED": "false"}, "", "Credential=instance2/"}, // the first credentials have expired
 	} {
 		if asked.Load() > 0 {
-			t.Fatal("the instance was asked although that is switched off")
+			t.Fatal("the metadata service was queried although it is disabled")
 		}
 		all := env{"AWS_EC2_METADATA_DISABLED": "true", "AWS_EC2_METADATA_SERVICE_ENDPOINT": instance.URL, "AWS_ENDPOINT_URL": bucket.URL, "AWS_REGION": "r"}
 		maps.Copy(all, c.env)

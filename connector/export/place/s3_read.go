@@ -1,6 +1,6 @@
 package place
 
-// Reads of parts of an S3 object.
+// Range reads of an S3 object.
 
 import (
 	"context"
@@ -11,20 +11,20 @@ import (
 	"nyala/store/rowset"
 )
 
-// Readers of Parquet ask for one small page after the other, in a few columns at once. So an object
-// reads ahead, and keeps a window for each of these columns.
+// Parquet readers request small pages sequentially, from a few columns at a time. An object
+// therefore reads ahead, and keeps one window for each of those columns.
 const (
 	windowBytes = 256 << 10
 	windowsMax  = 6
 )
 
-// object belongs to one goroutine.
+// object is an open S3 object. It is not safe for concurrent use.
 type object struct {
 	s       *s3
 	ctx     context.Context
 	name    string
 	size    int64
-	windows []window // the newest last
+	windows []window // newest last
 }
 
 type window struct {
@@ -41,7 +41,7 @@ func (s *s3) Open(ctx context.Context, name string) (rowset.ReaderAt, int64, err
 }
 
 func (s *s3) stat(ctx context.Context, name string) (info minio.ObjectInfo, _ error) {
-	err := again(func() (err error) {
+	err := retry(func() (err error) {
 		info, err = s.core.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
 		return err
 	})
@@ -60,9 +60,9 @@ func (o *object) ReadAt(b []byte, at int64) (int, error) {
 			return copy(b, w.data[at-w.at:]), nil
 		}
 	}
-	from := max(0, min(at, o.size-windowBytes)) // a footer is read from its end
+	from := max(0, min(at, o.size-windowBytes)) // a footer is read backward from the end
 	w := window{from, make([]byte, min(o.size, max(end, from+windowBytes))-from)}
-	if err := again(func() error { return o.fill(w) }); err != nil {
+	if err := retry(func() error { return o.fill(w) }); err != nil {
 		return 0, o.s.failed("read", o.name, err)
 	}
 	o.windows = append(o.windows[max(0, len(o.windows)+1-windowsMax):], w)
@@ -79,7 +79,7 @@ func (o *object) fill(w window) error {
 		return err
 	}
 	defer body.Close()
-	if _, err = io.ReadFull(body, w.data); err == io.EOF { // a reader would take that for the end of the file
+	if _, err = io.ReadFull(body, w.data); err == io.EOF { // a reader would mistake io.EOF for the end of the file
 		return io.ErrUnexpectedEOF
 	}
 	return err

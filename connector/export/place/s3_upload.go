@@ -1,6 +1,6 @@
 package place
 
-// Uploads to S3 in parts.
+// Multipart uploads to S3.
 
 import (
 	"bytes"
@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	partBytes  = 8 << 20         // S3 takes 10,000 parts of at least 5 MiB
-	abortLimit = 3 * time.Second // for giving up an upload; a node that stops waits so long
+	partBytes  = 8 << 20         // S3 allows 10,000 parts of at least 5 MiB
+	abortLimit = 3 * time.Second // timeout for aborting an upload, which delays a node's shutdown
 )
 
-// upload holds one part in memory, so that it can send the part again. A file of one part is written
-// by one request.
+// upload buffers one part in memory, so that the part can be retried. A single-part file is written
+// with one request.
 type upload struct {
 	s     *s3
 	ctx   context.Context
@@ -61,7 +61,7 @@ func (u *upload) send() (err error) {
 	sent, err := s.core.PutObjectPart(u.ctx, s.bucket, key, u.id, number, bytes.NewReader(u.part), int64(len(u.part)), o)
 	if err == nil {
 		u.parts = append(u.parts, minio.CompletePart{PartNumber: number, ETag: sent.ETag})
-		u.part = make([]byte, 0, partBytes) // an attempt that failed may still read the old one
+		u.part = make([]byte, 0, partBytes) // a failed attempt may still be reading the old buffer
 	}
 	return err
 }
@@ -75,7 +75,7 @@ func (u *upload) Commit() error {
 	if err == nil {
 		_, err = s.core.CompleteMultipartUpload(u.ctx, s.bucket, key, u.id, u.parts, minio.PutObjectOptions{})
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchUpload { // the first answer may have been lost
+	if minio.ToErrorResponse(err).Code == minio.NoSuchUpload { // the first response may have been lost
 		_, err = s.stat(u.ctx, u.name)
 	}
 	if err != nil {
@@ -98,10 +98,10 @@ func (s *s3) abort(ctx context.Context, name, id string) error {
 	if minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
 		return nil
 	}
-	return s.failed("give up the upload of", name, err)
+	return s.failed("abort the upload of", name, err)
 }
 
-// checksums returns the sums by which a server refuses a damaged body.
+// checksums returns the checksums with which a server detects a corrupted body.
 func checksums(data []byte) (md5Base64, sha256Hex string) {
 	m, s := md5.Sum(data), sha256.Sum256(data)
 	return base64.StdEncoding.EncodeToString(m[:]), hex.EncodeToString(s[:])

@@ -1,6 +1,6 @@
 package lake
 
-// Which exported rows have died: those whose key was written again, or is gone.
+// Detection of exported rows that are now dead, because their key was rewritten or deleted.
 
 import (
 	"bytes"
@@ -15,15 +15,16 @@ import (
 	"nyala/store/schema"
 )
 
-// searchesMax is how many generations are read at once. Each holds a few pages in memory.
+// searchesMax is the number of generations that are read concurrently. Each holds a few pages in
+// memory.
 const searchesMax = 16
 
-// search looks for the dead rows of one generation.
+// search finds the dead rows of one generation.
 type search struct {
 	*counted
 	rows    int64
-	dead    []uint64 // a bit for each row of all its files
-	missing int64    // dead rows that are not found yet
+	dead    []uint64 // bitmap over the rows of all its files
+	missing int64    // number of dead rows not yet found
 }
 
 func (s *search) isDead(row int64) bool { return s.dead[row/64]&(1<<(row%64)) != 0 }
@@ -35,8 +36,8 @@ func (s *search) mark(row int64) {
 	}
 }
 
-// writeDeaths gives each file in which rows have died a new delete file.
-func (a *attempt) writeDeaths(ctx context.Context, tablet uint64, all []counted) error {
+// updateDeletes writes a new delete file for each data file that has newly dead rows.
+func (a *attempt) updateDeletes(ctx context.Context, tablet uint64, all []counted) error {
 	var searches []*search
 	for i := range all {
 		if t := sum(all[i].generation); t.alive() != all[i].alive {
@@ -44,7 +45,7 @@ func (a *attempt) writeDeaths(ctx context.Context, tablet uint64, all []counted)
 		}
 	}
 	for some := range slices.Chunk(searches, searchesMax) {
-		if err := a.findDeaths(ctx, tablet, some); err != nil {
+		if err := a.findDeadRows(ctx, tablet, some); err != nil {
 			return err
 		}
 		for _, s := range some {
@@ -57,9 +58,9 @@ func (a *attempt) writeDeaths(ctx context.Context, tablet uint64, all []counted)
 	return nil
 }
 
-// findDeaths looks for updates first, which takes only the tablet's new keys. It reads the older
-// ones if that does not explain all deaths.
-func (a *attempt) findDeaths(ctx context.Context, tablet uint64, searches []*search) error {
+// findDeadRows looks for updates first, which needs only the tablet's new keys. It reads the older
+// keys only if updates do not account for all dead rows.
+func (a *attempt) findDeadRows(ctx context.Context, tablet uint64, searches []*search) error {
 	for _, s := range searches {
 		if err := a.readDeletes(ctx, s); err != nil {
 			return err
@@ -79,8 +80,8 @@ func (a *attempt) findDeaths(ctx context.Context, tablet uint64, searches []*sea
 	return err
 }
 
-// compare merges exported keys with the tablet's keys that were written after since. It marks the
-// rows that are among these if markFound is true, and else those that are not.
+// compare merges the exported keys with the tablet's keys that were written after since. If
+// markFound is true, it marks the rows whose keys are among those. Otherwise it marks the others.
 func (a *attempt) compare(ctx context.Context, tablet uint64, since int64, searches []*search, markFound bool) error {
 	key := export.KeySchema(a.snapshot.Schema)
 	in, err := a.read(ctx, a.snapshot.Request(tablet, key.Columns, since))
@@ -115,7 +116,7 @@ func (a *attempt) compare(ctx context.Context, tablet uint64, since int64, searc
 	return err
 }
 
-// readDeletes marks the rows that were dead at the last export.
+// readDeletes marks the rows that were already dead at the last export.
 func (a *attempt) readDeletes(ctx context.Context, s *search) error {
 	s.dead = make([]uint64, s.rows/64+1)
 	first := int64(0)
@@ -137,7 +138,8 @@ func (a *attempt) readDeletes(ctx context.Context, s *search) error {
 	return nil
 }
 
-// writeDeletes writes the delete files that have changed, and leaves out files without a living row.
+// writeDeletes writes the delete files that have changed, and drops data files that have no live
+// rows.
 func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
 	var kept []file
 	first := int64(0)
