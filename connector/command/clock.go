@@ -1,6 +1,6 @@
 package command
 
-// Nyala clock confirm, and the cluster's timestamp of a time of day.
+// The nyala clock confirm command, and the conversion of a wall-clock time to a cluster timestamp.
 
 import (
 	"bufio"
@@ -20,29 +20,31 @@ import (
 )
 
 func (p *program) clockCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "clock", Short: "Confirm the time after a long outage or a jump of the clocks"}, p.clockConfirmCommand())
+	return onlyCommands(&cobra.Command{Use: "clock", Short: "Confirm the time after a long outage or a clock jump"}, p.clockConfirmCommand())
 }
 
 func (p *program) clockConfirmCommand() *cobra.Command {
 	var yes, dryRun, asJSON bool
 	c := &cobra.Command{
 		Use:   "confirm",
-		Short: "Confirm that the cluster's clocks are right, so that retention catches up",
-		Long: `Retention counts only the time for which the cluster has run, because a wrong clock must not delete rows. After a long outage
-or a large correction of the clocks it is behind, and nyala status says so.
+		Short: "Confirm that the cluster's clocks are correct, so that retention catches up",
+		Long: `Retention counts only the time during which the cluster was running, so that a wrong clock cannot
+delete rows. After a long outage or a large clock correction, retention falls behind, and nyala
+status reports this.
 
-This command shows the cluster's time and the ranges that are due by it, and asks. Then these ranges are dropped permanently.
-It confirms nothing if the clock of this machine differs from the cluster's by more than an hour.`,
+This command shows the cluster's time and the ranges that have expired by that time, and prompts for
+confirmation. Those ranges are then dropped permanently. The command fails if this machine's clock
+differs from the cluster's by more than an hour.`,
 		Example: "  nyala clock confirm --dry-run\n  nyala clock confirm",
 		Args:    arguments(),
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only show the time and what would be dropped")
-	c.Flags().BoolVar(&asJSON, "json", false, "print the time and what is dropped as JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print the time and the due ranges as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if !yes && !dryRun && !isTerminal(p.stdin) {
-			return wrongUse("pass --yes to skip confirmation, or --dry-run to see what would be dropped")
+			return usageError("pass --yes to skip confirmation, or --dry-run to see what would be dropped")
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -62,7 +64,7 @@ It confirms nothing if the clock of this machine differs from the cluster's by m
 			return err
 		}
 		if !yes {
-			fmt.Fprint(p.stderr, "Is that the right time? Type yes to confirm it: ")
+			fmt.Fprint(p.stderr, "Is that the correct time? Type yes to confirm: ")
 			if answer, _ := bufio.NewReader(p.stdin).ReadString('\n'); strings.TrimSpace(answer) != "yes" {
 				return fmt.Errorf("nothing was confirmed: got %q, want yes", strings.TrimSpace(answer))
 			}
@@ -78,8 +80,8 @@ It confirms nothing if the clock of this machine differs from the cluster's by m
 	return c
 }
 
-// timestampOf asks the cluster for the timestamp of the flag --at, which parseAt has read as parsed.
-// The two differ while the cluster's timestamps are ahead of its clocks.
+// timestampOf requests the cluster timestamp for the --at flag, which parseAt has converted to
+// parsed. The two differ while the cluster's timestamps are ahead of its clocks.
 func timestampOf(ctx context.Context, client *api.Client, text string, parsed int64) (int64, error) {
 	if !query.IsTimeOfDay(text) {
 		return parsed, nil
@@ -98,7 +100,7 @@ func writeClock(w io.Writer, c *api.Clock) error {
 		c.Time.Format(time.RFC3339), c.Timestamp.Format(time.RFC3339), c.Retention.Format(time.RFC3339))
 	for _, t := range c.Tables {
 		if t.FloorAhead {
-			fmt.Fprintf(&b, "Table %s will accept rows of the present again.\n", t.Name)
+			fmt.Fprintf(&b, "Table %s will accept rows with the current time again.\n", t.Name)
 		} else {
 			fmt.Fprintf(&b, "Table %s will drop %d of its %s.\n", t.Name, t.DueRanges, plural(t.Ranges, "range"))
 		}

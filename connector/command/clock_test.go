@@ -33,7 +33,7 @@ func TestClockConfirm(t *testing.T) {
 		}
 		c.json(w, clock)
 	})
-	c.run("clock", "confirm").want(t, exitWrongUse, "", "pass --yes")
+	c.run("clock", "confirm").want(t, exitUsage, "", "pass --yes")
 	c.run("clock", "confirm", "--dry-run", "--yes").want(t, exitDone, "Table events will drop 3 of its 34 ranges.", "")
 	c.run("clock", "confirm", "--dry-run", "--json").want(t, exitDone, `"due_ranges": 3`, "")
 	if confirmed > 0 {

@@ -1,6 +1,6 @@
 package command
 
-// Which node a command asks.
+// Selection of the node that a command queries.
 
 import (
 	"bytes"
@@ -21,27 +21,27 @@ import (
 
 const (
 	defaultServer = "127.0.0.1:7481"
-	dialLimit     = 3 * time.Second // for a node to accept a connection
-	healthLimit   = 2 * time.Second // for a node of --config to answer, before the next one is asked
+	dialLimit     = 3 * time.Second // timeout for a node to accept a connection
+	healthLimit   = 2 * time.Second // timeout for a node in --config to respond before the next is tried
 )
 
-// target says which cluster a command asks: --server, else --config, else NYALA_SERVER, else
-// NYALA_CONFIG, else the default address.
+// target selects the cluster that a command queries. The precedence is --server, --config,
+// NYALA_SERVER, NYALA_CONFIG, and then the default address.
 type target struct {
 	p              *program
 	server, config string
 }
 
-// target gives a command the flags that say which cluster it asks.
+// target adds the flags that select a cluster to a command.
 func (p *program) target(c *cobra.Command) *target {
 	t := &target{p: p}
-	c.Flags().StringVar(&t.server, "server", "", "the http address of the node to ask, as `host:port`; also NYALA_SERVER (default "+defaultServer+")")
-	c.Flags().StringVar(&t.config, "config", "", "the cluster's configuration `file`, to ask the first node that answers; also NYALA_CONFIG")
+	c.Flags().StringVar(&t.server, "server", "", "HTTP address of a node, as `host:port`; also NYALA_SERVER (default "+defaultServer+")")
+	c.Flags().StringVar(&t.config, "config", "", "cluster configuration `file`; the first node that responds is used; also NYALA_CONFIG")
 	c.MarkFlagsMutuallyExclusive("server", "config")
 	return t
 }
 
-// client finds a node to ask.
+// client returns a client for the selected node.
 func (t *target) client(ctx context.Context) (*api.Client, error) {
 	h := &http.Client{Transport: &http.Transport{
 		DialContext:        (&net.Dialer{Timeout: dialLimit}).DialContext,
@@ -57,7 +57,7 @@ func (t *target) client(ctx context.Context) (*api.Client, error) {
 	switch {
 	case server != "":
 		if _, _, err := net.SplitHostPort(server); err != nil {
-			return nil, wrongUse("got the server %q, want host:port, such as %s", server, defaultServer)
+			return nil, usageError("invalid server %q: want host:port, such as %s", server, defaultServer)
 		}
 		return &api.Client{Server: server, HTTP: h}, nil
 	case config == "":
@@ -71,7 +71,7 @@ func (t *target) client(ctx context.Context) (*api.Client, error) {
 }
 
 func firstAlive(ctx context.Context, c *configs.Config, h *http.Client) (*api.Client, error) {
-	errs := []error{fmt.Errorf("no node of cluster %s answers", c.Cluster.Name)}
+	errs := []error{fmt.Errorf("no node of cluster %s responds", c.Cluster.Name)}
 	for _, n := range c.Cluster.Nodes {
 		client := &api.Client{Server: reachable(n), HTTP: h}
 		ctx, cancel := context.WithTimeout(ctx, healthLimit)
@@ -88,8 +88,8 @@ func firstAlive(ctx context.Context, c *configs.Config, h *http.Client) (*api.Cl
 	return nil, errors.Join(errs...)
 }
 
-// reachable is a node's http address as others call it. A node that listens on all of its addresses
-// gives no host there: then the host is that of its peer address.
+// reachable returns the HTTP address at which clients reach a node. If the node listens on a
+// wildcard address, it uses the host of the peer address.
 func reachable(n configs.ClusterNode) string {
 	host, port, err := net.SplitHostPort(n.HTTP)
 	if ip := net.ParseIP(host); err != nil || host != "" && (ip == nil || !ip.IsUnspecified()) {
@@ -101,8 +101,8 @@ func reachable(n configs.ClusterNode) string {
 	return net.JoinHostPort(host, port)
 }
 
-// get reads a JSON answer into out. It also returns the answer as it came, with fields of a newer
-// node that this binary does not know.
+// get decodes a JSON response into out. It also returns the raw response, which may have fields
+// from a newer node that this binary does not know.
 func get(ctx context.Context, client *api.Client, path string, out any) ([]byte, error) {
 	res, err := client.Do(ctx, http.MethodGet, path, nil, nil)
 	if err != nil {
@@ -114,12 +114,12 @@ func get(ctx context.Context, client *api.Client, path string, out any) ([]byte,
 		err = json.Unmarshal(text, out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the answer of %s to %s: %w", client.Server, path, err)
+		return nil, fmt.Errorf("cannot read the response from %s for %s: %w", client.Server, path, err)
 	}
 	return text, nil
 }
 
-// printJSON prints an answer, indented.
+// printJSON prints a JSON response with indentation.
 func (p *program) printJSON(text []byte) error {
 	var out bytes.Buffer
 	if err := json.Indent(&out, bytes.TrimSpace(text), "", "  "); err != nil {

@@ -28,7 +28,7 @@ import (
 	"nyala/tools/perf"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // golden compares text with a file of testdata.
 func golden(t *testing.T, name, got string) {
@@ -48,14 +48,14 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// result is what a user sees of a command.
+// result is a command's user-visible outcome.
 type result struct {
 	status         int
 	stdout, stderr string
 }
 
-// nyala runs a command as a shell does. Of the environment it sees only env, pairs of name and
-// value.
+// nyala runs a command as a shell would. Its environment is only env, which alternates names and
+// values.
 func nyala(env []string, args ...string) result {
 	var stdout, stderr bytes.Buffer
 	lookup := func(name string) (string, bool) {
@@ -70,7 +70,8 @@ func nyala(env []string, args ...string) result {
 	return result{status, stdout.String(), stderr.String()}
 }
 
-// want checks a status, that stdout has a text, and that stderr has another; "" is nothing at all.
+// want checks the exit status and that stdout and stderr contain the given texts. "" means that the
+// stream must be empty.
 func (r result) want(t *testing.T, status int, stdout, stderr string) {
 	t.Helper()
 	has := func(got, want string) bool {
@@ -81,7 +82,7 @@ func (r result) want(t *testing.T, status int, stdout, stderr string) {
 	}
 }
 
-// tools are those of the binary: their help and their flags are checked as all others.
+// tools are the binary's tools, so that their help and flags are checked like all others.
 var tools = Tools{Demo: demo.Command, Perf: perf.Command}
 
 func TestHelp(t *testing.T) {
@@ -110,7 +111,7 @@ func TestVersion(t *testing.T) {
 	nyala(nil, "--version").want(t, exitDone, "nyala "+Version(), "")
 }
 
-func TestWrongUse(t *testing.T) {
+func TestUsageErrors(t *testing.T) {
 	for _, c := range []struct {
 		args, stderr string
 	}{
@@ -119,7 +120,7 @@ func TestWrongUse(t *testing.T) {
 		{"config check", "needs FILE"},
 		{"version x", "takes no arguments"},
 		{"scan", "nyala scan needs TABLE"},
-		{"scan a b", `takes TABLE only, got ["b"]`},
+		{"scan a b", `takes only TABLE, but also got ["b"]`},
 		{"scan a --bogus", "unknown flag: --bogus\nsee: nyala scan --help"},
 		{"scan a --limit x", "--limit"},
 		{"scan a --limit -1", "want a number of rows"},
@@ -127,30 +128,30 @@ func TestWrongUse(t *testing.T) {
 		{"scan a --format xml", "want one of table, csv, csv-safe, ndjson, parquet"},
 		{"scan a --at yesterday", `--at "yesterday": want a time, as '2026-11-20 10:00'`},
 		{"scan a --where tenant=", "want a value behind ="},
-		{"scan a --limit 0x3", "want a whole number"},
+		{"scan a --limit 0x3", "want an integer"},
 		{"scan a --at 2026", "for the year write 1767225600000000"},
 		{"scan a --count --limit 3", "count"},
 		{"scan a --server nohost", "want host:port"},
 		{"scan a --server h:1 --config f", "server"},
-		{"export a", "give --to DIR"},
+		{"export a", "pass --to DIR"},
 		{"verify", "nyala verify needs TABLE"},
 		{"verify a --limit 1001", "want a number from 0 to 1000"},
-		{"run", "give --config FILE, or set NYALA_CONFIG"},
-		{"run --config f", "give --node ID, or set NYALA_NODE"},
+		{"run", "pass --config FILE, or set NYALA_CONFIG"},
+		{"run --config f", "pass --node ID, or set NYALA_NODE"},
 		{"run --config f --node n --log-level loud", "--log-level"},
 		{"run --config f --node n --log-format xml", "--log-format"},
 		{"dump wal", "needs a path"},
 		{"check", "needs DATA_DIR"},
 	} {
 		r := nyala(nil, strings.Fields(c.args)...)
-		r.want(t, exitWrongUse, "", c.stderr)
+		r.want(t, exitUsage, "", c.stderr)
 		if !strings.HasPrefix(r.stderr, "nyala: ") || strings.Count(r.stderr, "\n") != 2 || !strings.Contains(r.stderr, "\nsee: nyala ") {
 			t.Errorf("%s: got %q, want a line and where to look", c.args, r.stderr)
 		}
 	}
 }
 
-// A command of another package may end with a status of its own, and say all by itself.
+// A command from another package can set its own exit status and print its own errors.
 func TestExitCodeOfAnError(t *testing.T) {
 	p := &program{began: true}
 	for err, want := range map[error]int{
@@ -206,39 +207,40 @@ func TestConfig(t *testing.T) {
 	if err := os.WriteFile(good, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	nyala(nil, "config", "check", good).want(t, exitDone, "", "is right: cluster tracking of 3 nodes, 0 tables, 0 connectors")
+	nyala(nil, "config", "check", good).want(t, exitDone, "", "is valid: cluster tracking with 3 nodes, 0 tables, 0 connectors")
 	nyala(nil, "config", "print", good).want(t, exitDone, "durability: fsync", "")
 	bad := writeConfig(t, "cluster:\n  nmae: x\n")
 	r := nyala(nil, "config", "check", bad)
-	r.want(t, exitWrongUse, "", bad+":2:3: ")
+	r.want(t, exitUsage, "", bad+":2:3: ")
 	if !strings.Contains(r.stderr, `"name"`) || strings.Contains(r.stderr, "see:") {
 		t.Errorf("got %q", r.stderr)
 	}
-	nyala(nil, "config", "print", bad).want(t, exitWrongUse, "", bad+":2:3: ")
-	nyala(nil, "run", "--config", bad, "--node", "n1").want(t, exitWrongUse, "", bad+":2:3: ")
-	nyala(nil, "status", "--config", bad).want(t, exitWrongUse, "", bad+":2:3: ")
-	nyala([]string{"NYALA_CONFIG", good, "NYALA_NODE", "n9"}, "run").want(t, exitWrongUse, "", `node "n9" is not in `+good+", want one of n1, n2, n3")
-	nyala([]string{"NYALA_CONFIG", good}, "run", "--node", "n1", "--memory", "4").want(t, exitWrongUse, "", "--memory: ")
-	nyala([]string{"NYALA_CONFIG", good}, "status").want(t, exitFailed, "", "no node of cluster tracking answers ; n1: ")
+	nyala(nil, "config", "print", bad).want(t, exitUsage, "", bad+":2:3: ")
+	nyala(nil, "run", "--config", bad, "--node", "n1").want(t, exitUsage, "", bad+":2:3: ")
+	nyala(nil, "status", "--config", bad).want(t, exitUsage, "", bad+":2:3: ")
+	nyala([]string{"NYALA_CONFIG", good, "NYALA_NODE", "n9"}, "run").want(t, exitUsage, "", `node "n9" is not in `+good+", want one of n1, n2, n3")
+	nyala([]string{"NYALA_CONFIG", good}, "run", "--node", "n1", "--memory", "4").want(t, exitUsage, "", "--memory: ")
+	nyala([]string{"NYALA_CONFIG", good}, "status").want(t, exitFailed, "", "no node of cluster tracking responds ; n1: ")
 }
 
-// cluster is a node's HTTP interface with canned answers. It refuses what it does not expect.
+// cluster is a fake of a node's HTTP interface with canned responses. It rejects unexpected
+// requests.
 type cluster struct {
 	*httptest.Server
 	mux      *http.ServeMux
 	t        *testing.T
 	schema   *schema.Schema
-	rows     map[string][]*batch.Batch // by tablet; "" is the whole table
-	fail     error                     // ends the rows
+	rows     map[string][]*batch.Batch // by tablet; "" is the entire table
+	fail     error                     // returned after the rows
 	requests []string
 	status   api.Status
 	system   map[string]*systemRows
-	replays  []api.Replay // what a replay answers
+	replays  []api.Replay // the response to a replay
 	verify   []api.VerifyEvent
 	broken   string // the trailer of a verification
 }
 
-// systemRows is what a system table has.
+// systemRows is the content of a system table.
 type systemRows struct {
 	schema *schema.Schema
 	rows   []*batch.Batch
@@ -302,7 +304,7 @@ func (c *cluster) json(w io.Writer, v any) {
 	}
 }
 
-// getRows gives the columns asked for, by the names in the request.
+// getRows returns the columns named in the request.
 func (c *cluster) getRows(w http.ResponseWriter, r *http.Request) {
 	c.requests = append(c.requests, r.URL.RawQuery)
 	q := r.URL.Query()
@@ -381,7 +383,7 @@ func TestScan(t *testing.T) {
 	if want := "at=1795168800000000&columns=tenant%2Cevent_id&format=batches&limit=10"; len(c.requests) != 1 || c.requests[0] != want {
 		t.Errorf("got %q, want %q", c.requests, want)
 	}
-	// A configuration leads to the first node that answers.
+	// With a configuration file, the first node that responds is used.
 	config := writeConfig(t, strings.NewReplacer(
 		"peer: 127.0.0.1:1, http: 127.0.0.1:1, data: data/n1", "peer: 127.0.0.1:2, http: 127.0.0.1:3, data: data/n1",
 		"peer: 127.0.0.1:1, http: 127.0.0.1:1, data: data/n3", "peer: 127.0.0.1:4, http: 127.0.0.1:5, data: data/n3",
@@ -413,7 +415,7 @@ func TestScanParquet(t *testing.T) {
 		}
 		f.Close()
 	}
-	// Without the order, nothing may claim that the rows are sorted.
+	// Without --order, the file must not be marked as sorted.
 	if r := c.run("scan", "events", "--format", "parquet"); !strings.HasPrefix(r.stdout, "PAR1") || !strings.Contains(r.stdout, `"key":null`) {
 		t.Errorf("got %d, %q", r.status, r.stderr)
 	}
@@ -422,17 +424,17 @@ func TestScanParquet(t *testing.T) {
 func TestScanFails(t *testing.T) {
 	c := newCluster(t)
 	c.run("scan", "nosuch").want(t, exitFailed, "", "nyala: there is no table; `nyala status` lists them\n")
-	c.run("scan", "events", "--columns", "tenant,ulr").want(t, exitWrongUse, "", `table events has no column "ulr", want one of tenant, event_id, url`)
-	c.run("scan", "events", "--where", "tenant = seven").want(t, exitWrongUse, "", "tenant")
-	c.run("scan", "events", "--where", "tenant = 400").want(t, exitWrongUse, "", "the node does not like this")
-	c.run("scan", "events", "--where", "nope = 1", "--count").want(t, exitWrongUse, "", "nope")
+	c.run("scan", "events", "--columns", "tenant,ulr").want(t, exitUsage, "", `table events has no column "ulr", want one of tenant, event_id, url`)
+	c.run("scan", "events", "--where", "tenant = seven").want(t, exitUsage, "", "tenant")
+	c.run("scan", "events", "--where", "tenant = 400").want(t, exitUsage, "", "the node does not like this")
+	c.run("scan", "events", "--where", "nope = 1", "--count").want(t, exitUsage, "", "nope")
 	c.fail = errors.New("tablet 8 went away")
 	for _, format := range scanFormats {
 		r := c.run("scan", "events", "--format", format)
-		if r.status != exitFailed || !strings.Contains(r.stderr, "tablet 8 went away (after 5 rows, which are not all)") {
+		if r.status != exitFailed || !strings.Contains(r.stderr, "tablet 8 went away (the output is incomplete after 5 rows)") {
 			t.Errorf("%s: got %+v", format, r)
 		}
-		if format == "table" || format == formatParquet { // they cannot be taken for the whole in part
+		if format == "table" || format == formatParquet { // partial output must not look complete
 			if r.stdout != "" {
 				t.Errorf("%s: got %q on stdout", format, r.stdout)
 			}
@@ -440,15 +442,15 @@ func TestScanFails(t *testing.T) {
 	}
 	c.fail = nil
 	for _, b := range c.rows[""] {
-		b.Columns[1].ID = 9 // the table was made anew meanwhile
+		b.Columns[1].ID = 9 // the table was recreated during the read
 	}
-	c.run("scan", "events").want(t, exitFailed, "", "was the table changed meanwhile?")
+	c.run("scan", "events").want(t, exitFailed, "", "the table may have changed during the read")
 	c.Close()
 	c.run("scan", "events").want(t, exitFailed, "", "nyala: no nyala node answers at 127.0.0.1:")
 }
 
-// A manifest that is written through a symbolic link leads to the files: its ".." begin where the
-// link ends.
+// A manifest written through a symbolic link must resolve to the files: ".." in its paths is
+// relative to the link's target.
 func TestExportManifest(t *testing.T) {
 	c := newCluster(t)
 	dir := t.TempDir()
@@ -469,7 +471,7 @@ func TestExportManifest(t *testing.T) {
 		t.Fatalf("got %+v, %v", m, err)
 	}
 	for _, f := range m.Files {
-		if _, err := os.Stat("link/" + f.Path); err != nil { // not filepath.Join, which would take link/.. for nothing
+		if _, err := os.Stat("link/" + f.Path); err != nil { // filepath.Join would cancel link/.. lexically
 			t.Error(err)
 		}
 	}

@@ -1,6 +1,6 @@
 package command
 
-// Nyala config check and print.
+// The nyala config check and nyala config print commands.
 
 import (
 	"fmt"
@@ -15,9 +15,10 @@ import (
 func (p *program) configCommand() *cobra.Command {
 	check := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Find every mistake in a configuration",
-		Long: `Names every mistake in a configuration with its file, line and column, and the nearest right name. Also names settings
-that have no effect, or may not be what you meant. Starts nothing. The exit status is 0 without a mistake, and 2 with one.`,
+		Short: "Report all errors in a configuration file",
+		Long: `Reports every error in a configuration file with its line and column, and suggests the closest valid
+name. Also warns about settings that have no effect or may be unintended. Starts nothing. The exit
+status is 0 if the file is valid, and 2 if it is not.`,
 		Args: arguments("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := configs.Load(args[0], control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { fmt.Fprintf(p.stderr, "%v\n\n", f) }))
@@ -25,14 +26,14 @@ that have no effect, or may not be what you meant. Starts nothing. The exit stat
 				return err
 			}
 			p.recommendEdition(c)
-			fmt.Fprintf(p.stderr, "%s is right: cluster %s of %s, %s, %s\n", args[0], c.Cluster.Name,
+			fmt.Fprintf(p.stderr, "%s is valid: cluster %s with %s, %s, %s\n", args[0], c.Cluster.Name,
 				plural(len(c.Cluster.Nodes), "node"), plural(len(c.Tables), "table"), plural(len(c.Connectors), "connector"))
 			return nil
 		},
 	}
 	printing := &cobra.Command{
 		Use:   "print FILE",
-		Short: "Print all settings with their defaults; secrets are hidden",
+		Short: "Print the effective settings, with defaults filled in and secrets hidden",
 		Args:  arguments("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := configs.Load(args[0], control.DecodingChecks())
@@ -45,7 +46,7 @@ that have no effect, or may not be what you meant. Starts nothing. The exit stat
 	return onlyCommands(&cobra.Command{Use: "config", Short: "Check or print a configuration, or infer one from a topic"}, check, printing, p.inferCommand())
 }
 
-// recommendEdition names the connectors that have not chosen an edition.
+// recommendEdition lists the connectors that do not set an edition.
 func (p *program) recommendEdition(c *configs.Config) {
 	var names []string
 	for _, k := range c.Connectors {
@@ -56,7 +57,7 @@ func (p *program) recommendEdition(c *configs.Config) {
 	if len(names) > 0 {
 		fmt.Fprintf(p.stderr, "note: edition: %d is recommended for %s (%s). "+
 			"It keeps nulls, text in bytes, renamed fields and the fields of keys.\n"+
-			"Read \"Editions\" in docs/configuration.md before you change a connector that has rows; edition: 1 keeps it as it is.\n\n",
+			"Read \"Editions\" in docs/configuration.md before you change a connector that has written rows; edition: 1 keeps its behavior.\n\n",
 			configs.NewestEdition, plural(len(names), "connector"), strings.Join(names, ", "))
 	}
 }

@@ -17,9 +17,9 @@ connectors: [{name: orders, topics: [t], table: t, %s}]
 	}
 	check("1h", "").want(t, exitDone, "", "edition: 2 is recommended for 1 connector (orders)")
 	check("5s", "").want(t, exitDone, "", "warning: table t: history: has no effect")
-	check("5s", "edition: 2").want(t, exitWrongUse, "", "table t: history: has no effect")
+	check("5s", "edition: 2").want(t, exitUsage, "", "table t: history: has no effect")
 	for _, edition := range []string{"edition: 1", "edition: 2"} {
-		if r := check("1h", edition); strings.Contains(r.stderr, "recommended") || !strings.Contains(r.stderr, "is right") {
+		if r := check("1h", edition); strings.Contains(r.stderr, "recommended") || !strings.Contains(r.stderr, "is valid") {
 			t.Errorf("%s: got %q", edition, r.stderr)
 		}
 	}

@@ -1,6 +1,6 @@
 package command
 
-// Nyala config infer.
+// The nyala config infer command.
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 	"nyala/ingest"
 )
 
-// samplePatience is how long Kafka may take for a sample.
-const samplePatience = 30 * time.Second
+// sampleTimeout limits the time to read a sample from Kafka.
+const sampleTimeout = 30 * time.Second
 
 type inferOptions struct {
 	topic, config, registry string
@@ -29,24 +29,24 @@ func (p *program) inferCommand() *cobra.Command {
 	var o inferOptions
 	c := &cobra.Command{
 		Use:   "infer --topic TOPIC",
-		Short: "Print a table and a connector for a topic",
-		Long: `Reads the last 1,000 records of a topic and their schemas, and prints the sections tables and connectors for it.
-Each guess has a comment that says why. Needs no running node, and changes nothing in Kafka.`,
+		Short: "Infer a table and a connector from a topic",
+		Long: `Reads the last 1,000 records of a topic and their schemas, and prints the tables and connectors
+sections for it. A comment explains each guess. Needs no running node, and changes nothing in Kafka.`,
 		Example: `  nyala config infer --topic shop.orders --brokers kafka:9092 --schema-registry http://registry:8081
   nyala config infer --topic shop.orders --config cluster.yaml`,
 		Args: arguments(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.infer(c.Context(), o) },
 	}
-	c.Flags().StringVar(&o.topic, "topic", "", "the `name` of the topic")
-	c.Flags().StringVar(&o.config, "config", "", "a configuration `file`, of which only the section kafka is read; also NYALA_CONFIG")
-	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka's `host:port`, instead of --config")
-	c.Flags().StringVar(&o.registry, "schema-registry", "", "the `URL` of the schema registry, with --brokers")
+	c.Flags().StringVar(&o.topic, "topic", "", "`name` of the topic")
+	c.Flags().StringVar(&o.config, "config", "", "configuration `file`; only its kafka section is read; also NYALA_CONFIG")
+	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config")
+	c.Flags().StringVar(&o.registry, "schema-registry", "", "`URL` of the schema registry, used with --brokers")
 	return c
 }
 
 func (p *program) infer(ctx context.Context, o inferOptions) error {
 	if o.topic = strings.TrimSpace(o.topic); o.topic == "" {
-		return wrongUse("the topic is missing: give --topic TOPIC")
+		return usageError("the topic is missing: pass --topic TOPIC")
 	}
 	config, err := p.kafkaSection(o)
 	if err != nil {
@@ -56,7 +56,7 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	if err != nil {
 		return err
 	}
-	reading, cancel := context.WithTimeout(ctx, samplePatience)
+	reading, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	sample, err := ingest.TakeSample(reading, kafka, o.topic, infer.Records)
 	if err != nil {
@@ -69,27 +69,28 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	return err
 }
 
-// kafkaSection is a configuration of only the section kafka: the file's, or one made of the flags.
+// kafkaSection returns a configuration that has only the kafka section, from the file or from the
+// flags.
 func (p *program) kafkaSection(o inferOptions) (*configs.Config, error) {
 	if o.config == "" && len(o.brokers) == 0 {
 		o.config, _ = p.env("NYALA_CONFIG")
 	}
 	switch {
 	case o.config == "" && len(o.brokers) == 0:
-		return nil, wrongUse("Kafka's address is missing: give --brokers HOST:PORT, or --config FILE")
+		return nil, usageError("Kafka's address is missing: pass --brokers HOST:PORT or --config FILE")
 	case o.config == "":
 		return kafkaOfFlags(o)
 	case len(o.brokers) > 0 || o.registry != "":
-		return nil, wrongUse("got addresses both in flags and in %s: give --brokers and --schema-registry, or the file alone", o.config)
+		return nil, usageError("got addresses both in flags and in %s: pass either --brokers and --schema-registry, or the file", o.config)
 	}
 	config, err := configs.Load(o.config, configs.OnlyKafka())
 	if err == nil && config.Kafka == nil {
-		err = wrongUse("%s has no section kafka: add kafka: {brokers: [host:9092]}", o.config)
+		err = usageError("%s has no kafka section: add kafka: {brokers: [host:9092]}", o.config)
 	}
 	return config, err
 }
 
-// kafkaOfFlags judges the flags as the values of a file are judged.
+// kafkaOfFlags validates the flags in the same way as the values in a file.
 func kafkaOfFlags(o inferOptions) (*configs.Config, error) {
 	text := "kafka:\n  brokers:\n"
 	for _, b := range o.brokers {
@@ -100,7 +101,7 @@ func kafkaOfFlags(o inferOptions) (*configs.Config, error) {
 	}
 	config, err := configs.Parse("", []byte(text), nil, nil, configs.OnlyKafka())
 	if faults := (configs.Faults{}); errors.As(err, &faults) {
-		return nil, wrongUse("%s", strings.TrimSuffix(faults[0].Message+"; "+faults[0].Hint, "; "))
+		return nil, usageError("%s", strings.TrimSuffix(faults[0].Message+"; "+faults[0].Hint, "; "))
 	}
 	return config, err
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestConfigInfer: the last thousand records count, however partitions share them, and what is
-// printed completes a file that has no tables.
+// TestConfigInfer checks that the last thousand records are sampled, however they are spread over
+// partitions, and that the output completes a file without tables.
 func TestConfigInfer(t *testing.T) {
 	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(3, "shop.orders", "empty"))
 	if err != nil {
@@ -40,5 +40,5 @@ func TestConfigInfer(t *testing.T) {
 	nyala(nil, "config", "infer", "--topic", "shop.order", "--brokers", address).want(t, 1, "", `has no topic "shop.order"`)
 	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address).want(t, 1, "", "has no records")
 	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address, "--schema-registry", address).want(t, 2, "", "want http://")
-	nyala(nil, "config", "infer", "--topic", "empty").want(t, 2, "", "give --brokers")
+	nyala(nil, "config", "infer", "--topic", "empty").want(t, 2, "", "pass --brokers")
 }

@@ -1,6 +1,6 @@
 package command
 
-// Nyala dead-letters list; how rows of a system table are printed.
+// The nyala dead-letters list command, and the printing of system tables.
 
 import (
 	"context"
@@ -28,7 +28,7 @@ const (
 	letterStage, letterReason, letterKey, letterValue, letterState          = 5, 6, 7, 8, 11
 )
 
-// At most this many characters of a key or value are printed, and of a reason.
+// The maximum number of characters printed for a key or value, and for a reason.
 const (
 	screenText = 60
 	reasonText = 4000
@@ -39,37 +39,38 @@ func (p *program) deadLettersCommand() *cobra.Command {
 	var state string
 	list := &cobra.Command{
 		Use:   "list",
-		Short: "Print records that did not fit their table, and why",
-		Long: `Prints the records that could not become rows: where each came from, why it was refused, and its state:
+		Short: "List the records that could not be stored as rows, with the reasons",
+		Long: `Lists the records that could not be stored as rows, with their source, the reason they were
+rejected, and their state:
 
-  new        it was not replayed yet
-  replayed   it is a row now
-  replaying  a replay was interrupted; the next one finishes it
-  dropped    it was replayed into a range that the table no longer keeps
+  new        not replayed yet
+  replayed   now stored as a row
+  replaying  a replay was interrupted; the next one will finish it
+  dropped    replayed into a range that the table no longer retains
 
-To select by other conditions, use nyala scan nyala.dead_letters.`,
+To filter by other conditions, use nyala scan nyala.dead_letters.`,
 		Args: arguments(),
 	}
 	t := p.target(list)
 	list.Flags().Int64Var(&o.Limit, "limit", 100, "print at most this many `rows`; 0 means all")
-	list.Flags().StringVar(&state, "state", "", "only letters of this `state`: "+strings.Join(letterStates, ", "))
+	list.Flags().StringVar(&state, "state", "", "list only dead letters in this `state`: "+strings.Join(letterStates, ", "))
 	list.Flags().StringVar(&o.format, "format", "table", strings.Join(scanFormats, ", "))
 	list.RunE = func(c *cobra.Command, _ []string) error {
 		if state != "" && !slices.Contains(letterStates, state) {
-			return wrongUse("--state %q: want one of %s", state, strings.Join(letterStates, ", "))
+			return usageError("--state %q: want one of %s", state, strings.Join(letterStates, ", "))
 		}
 		if err := o.check(); err != nil {
 			return err
 		}
 		if o.format == formatParquet && isTerminal(p.stdout) {
-			return wrongUse("--format parquet prints binary data: redirect it into a file")
+			return usageError("--format parquet prints binary data: redirect it to a file")
 		}
 		return p.listLetters(c.Context(), t, state, o)
 	}
-	return onlyCommands(&cobra.Command{Use: "dead-letters", Short: "Records that did not fit their table"}, list, p.replayCommand())
+	return onlyCommands(&cobra.Command{Use: "dead-letters", Short: "List and replay records that could not be stored as rows"}, list, p.replayCommand())
 }
 
-// listLetters prints letters. For a person, keys and values are text if they can be.
+// listLetters prints dead letters. The table format shows keys and values as text where possible.
 func (p *program) listLetters(ctx context.Context, t *target, state string, o scanOptions) error {
 	client, err := t.client(ctx)
 	if err != nil {
@@ -80,7 +81,7 @@ func (p *program) listLetters(ctx context.Context, t *target, state string, o sc
 	}
 	limit := o.Limit
 	if o.format == "table" {
-		limit = l.most() + 1 // one more tells whether there are more
+		limit = l.most() + 1 // the extra row shows whether there are more
 	}
 	in, at, err := openLetters(ctx, client, state, limit)
 	if err != nil {
@@ -93,15 +94,15 @@ func (p *program) listLetters(ctx context.Context, t *target, state string, o sc
 	return errors.Join(p.printRows(table, in, in.columns, at, o), in.Close())
 }
 
-// systemList says how rows of a system table are printed for a person.
+// systemList describes how the rows of a system table are printed in the table format.
 type systemList struct {
 	table   string
-	columns []string // to read
-	heads   []string // the heading, as newGrid takes it; nil if block prints the rows
+	columns []string // the columns to read
+	heads   []string // column headings for newGrid; nil if block prints the rows
 	limit   int64    // 0 means query.TableRows
-	none    string   // the message if there is no row
+	none    string   // the message for an empty table
 	cells   func(b *batch.Batch, row int) []any
-	block   func(b *batch.Batch, row int) string // prints a row as several lines, if it is too wide for a table; nil: cells prints it
+	block   func(b *batch.Batch, row int) string // formats a wide row as several lines; if nil, cells is used
 }
 
 func (l *systemList) most() int64 {
@@ -111,7 +112,7 @@ func (l *systemList) most() int64 {
 	return l.limit
 }
 
-// listSystem prints rows of a system table in the order of its key.
+// listSystem prints the rows of a system table in key order.
 func (p *program) listSystem(ctx context.Context, t *target, l systemList) error {
 	client, err := t.client(ctx)
 	if err != nil {
@@ -121,18 +122,18 @@ func (p *program) listSystem(ctx context.Context, t *target, l systemList) error
 	if err != nil {
 		return err
 	}
-	in, err := table.read(ctx, query.Request{Columns: l.columns, Order: query.OrderKey, Limit: l.most() + 1}) // one more tells whether there are more
+	in, err := table.read(ctx, query.Request{Columns: l.columns, Order: query.OrderKey, Limit: l.most() + 1}) // the extra row shows whether there are more
 	if err != nil {
 		return err
 	}
 	return p.printSystem(in, l)
 }
 
-// printSystem prints a stream and closes it. The caller asks for one row more than it prints, to
-// know whether there are more.
+// printSystem prints a stream and closes it. The caller requests one more row than is printed, to
+// detect whether more rows exist.
 func (p *program) printSystem(in query.Stream, l systemList) error {
 	g, blocks, shown := newGrid(l.heads...), strings.Builder{}, int64(0)
-	rows, err := pour(in, func(b *batch.Batch) error {
+	rows, err := copyBatches(in, func(b *batch.Batch) error {
 		for r := 0; r < b.Rows && shown < l.most(); r, shown = r+1, shown+1 {
 			if l.block != nil {
 				blocks.WriteString(l.block(b, r))
@@ -163,8 +164,7 @@ func (p *program) printSystem(in query.Stream, l systemList) error {
 	return nil
 }
 
-// letterBlock prints a letter as several lines: where it came from, why it is no row, and its
-// content.
+// letterBlock formats a dead letter as several lines: its source, the reason and its content.
 func letterBlock(b *batch.Batch, row int) string {
 	cell := func(column int) any { return systemCell(&b.Columns[column], row) }
 	reason := cutText(b.Columns[letterReason].Value(row).Bytes, reasonText)
@@ -172,7 +172,7 @@ func letterBlock(b *batch.Batch, row int) string {
 		cell(letterConnector), cell(letterTopic), cell(letterPartition), cell(letterOffset), cell(letterStage), reason, cell(letterKey), cell(letterValue))
 }
 
-// systemCell prints a value of a system table for a person.
+// systemCell formats a value of a system table for display.
 func systemCell(c *batch.Column, row int) any {
 	switch v := c.Value(row); {
 	case v.Null:
@@ -184,11 +184,11 @@ func systemCell(c *batch.Column, row int) any {
 	}
 }
 
-// shortText cuts a text to the width of a cell.
+// shortText truncates text to the width of a cell.
 func shortText(b []byte) string { return cutText(b, screenText) }
 
-// cutText shows bytes on one line, cut to a number of characters. Text stays as it is, but control
-// characters are escaped, since they could drive the terminal. Other bytes are shown in hex.
+// cutText formats bytes as one line, truncated to a number of characters. Control characters in
+// text are escaped, because a terminal could interpret them. Invalid UTF-8 is shown in hex.
 func cutText(b []byte, most int) string {
 	if !utf8.Valid(b) {
 		if len(b) > most/2 {

@@ -1,6 +1,6 @@
 package command
 
-// Nyala dump wal, manifest, rowset, entry.
+// The nyala dump commands: wal, manifest, rowset and entry.
 
 import (
 	"bytes"
@@ -22,21 +22,24 @@ import (
 
 func (p *program) dumpCommand() *cobra.Command {
 	files := vfs.OS()
-	return onlyCommands(&cobra.Command{Use: "dump", Short: "Print a file's content for a person"},
-		p.dumpOne("wal DIR...", "the log of a node, record by record",
-			`Prints the log in a node's data directory, or in its directory wal: segments, drains, and every record with its place.`,
+	return onlyCommands(&cobra.Command{Use: "dump", Short: "Print the content of a data file in readable form"},
+		p.dumpOne("wal DIR...", "a node's write-ahead log, record by record",
+			`Prints the write-ahead log in a node's data directory, or in its wal subdirectory: segments, drains,
+and every record with its position.`,
 			func(name string, w io.Writer) error { return connector.DumpLog(files, name, w) }),
-		p.dumpOne("manifest PATH...", "what a tablet, or the catalog, consists of",
-			`Prints a tablet's manifest (its directory or the file in it): durable index, ledger, rowsets with their sizes, hashes and
-numbers of dead rows. Of a directory catalog: nodes, tables, tablets and checkpoints. Of a node's data directory: all of these.`,
+		p.dumpOne("manifest PATH...", "the manifest of a tablet or of the catalog",
+			`For a tablet's directory or manifest file, prints the durable index, the ledger, and the rowsets
+with their sizes, hashes and dead row counts. For the catalog directory, prints the nodes, tables,
+tablets and checkpoints. For a node's data directory, prints all of these.`,
 			func(name string, w io.Writer) error { return connector.DumpManifest(files, name, w) }),
-		p.dumpOne("rowset FILE...", "what a DiskRowSet, or an exported file, is made of",
-			`Prints the layout of a DiskRowSet, given its .parquet or its .keys file, or of one exported Parquet file: row groups, columns with
-encodings, sizes and bounds, and the footer.`,
+		p.dumpOne("rowset FILE...", "the layout of a DiskRowSet or an exported file",
+			`Prints the layout of a DiskRowSet (pass its .parquet or .keys file) or of an exported Parquet file:
+the row groups, the columns with their encodings, sizes and bounds, and the footer.`,
 			func(name string, w io.Writer) error { return dumpRowSet(files, name, w) }),
-		p.dumpOne("entry FILE...", "one entry of a log",
-			`Prints what a log entry is: a batch of rows with the offsets that it holds, or a command of the tablet engine or of the catalog.
-Each file holds one entry as it was proposed; - is standard input.`,
+		p.dumpOne("entry FILE...", "a single log entry",
+			`Decodes a log entry, which is either a batch of rows with the offsets that it covers, or a command
+for a tablet or the catalog. Each FILE contains one entry as it was proposed. Pass - for standard
+input.`,
 			p.dumpEntry),
 	)
 }
@@ -47,7 +50,7 @@ func (p *program) dumpOne(use, short, long string, dump func(name string, w io.W
 		Use: use, Short: "Print " + short, Long: long,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return wrongUse("nyala dump %s needs a path", kind)
+				return usageError("nyala dump %s needs a path", kind)
 			}
 			return nil
 		},
@@ -65,7 +68,7 @@ func (p *program) dumpOne(use, short, long string, dump func(name string, w io.W
 	}
 }
 
-// dumpRowSet prints a DiskRowSet if both of its files are there, else a Parquet file alone.
+// dumpRowSet prints a DiskRowSet if both of its files exist, and otherwise only the Parquet file.
 func dumpRowSet(files vfs.FS, name string, w io.Writer) error {
 	base := strings.TrimSuffix(strings.TrimSuffix(name, rowset.ParquetSuffix), rowset.KeysSuffix)
 	_, err := files.Stat(base + rowset.KeysSuffix)
@@ -86,7 +89,7 @@ func dumpRowSet(files vfs.FS, name string, w io.Writer) error {
 	return errors.Join(f.Dump(w), f.Close())
 }
 
-// dumpEntry prints an entry of a tablet's log, or of the system group's.
+// dumpEntry prints a log entry of a tablet or of the system group.
 func (p *program) dumpEntry(name string, w io.Writer) (err error) {
 	var entry []byte
 	if name == "-" {
@@ -107,5 +110,5 @@ func (p *program) dumpEntry(name string, w io.Writer) (err error) {
 		_, err = w.Write(text.Bytes())
 		return err
 	}
-	return fmt.Errorf("%s: neither an entry of a tablet nor one of the catalog: %w", name, err)
+	return fmt.Errorf("%s: neither a tablet entry nor a catalog entry: %w", name, err)
 }

@@ -1,6 +1,6 @@
 package command
 
-// Nyala export.
+// The nyala export command.
 
 import (
 	"context"
@@ -34,13 +34,17 @@ func (p *program) exportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export TABLE --to DIR",
 		Short: "Write a consistent snapshot of a table as Parquet files",
-		Long: `Writes a table as of one instant into DIR/TABLE, as Parquet files for any reader. Rows are sorted by primary key,
-and each range has a directory. _manifest.json names the instant, each file, and the Kafka offsets that the export holds. It is
-written last: a directory without it holds no complete export. Polars refuses a folder that has it among the Parquet files:
-put the manifest outside of DIR/TABLE for it, with --manifest.
+		Long: `Writes a snapshot of a table to DIR/TABLE as standard Parquet files. Rows are sorted by primary key,
+and each range has its own directory. _manifest.json records the snapshot's timestamp, its files,
+and the Kafka offsets that it covers. The manifest is written last, so an export without one is
+incomplete. Polars rejects a directory that has the manifest among the Parquet files. For Polars,
+use --manifest to put it outside DIR/TABLE.
 
-With --since only the rows are written that are new or changed, and into DIR/TABLE.deleted the keys that are gone.
-For s3:// set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; for other servers than Amazon's, AWS_ENDPOINT_URL.`,
+With --since, only new and changed rows are written, and the deleted keys are written to
+DIR/TABLE.deleted.
+
+For s3://, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE. For a server other than
+Amazon S3, also set AWS_ENDPOINT_URL.`,
 		Example: `  nyala export events --to exports/2026-11-20
   nyala export events --to exports --manifest exports/events.json
   nyala export events --to s3://lake/tuesday --since s3://lake/monday/events/_manifest.json
@@ -49,17 +53,17 @@ For s3:// set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; for o
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
-	c.Flags().StringVar(&o.to, "to", "", "write into this `directory` on this machine, or to s3://BUCKET/PREFIX")
-	c.Flags().StringVar(&o.since, "since", "", "write only what changed since the export with this `manifest`")
+	c.Flags().StringVar(&o.to, "to", "", "write to this local `directory`, or to s3://BUCKET/PREFIX")
+	c.Flags().StringVar(&o.since, "since", "", "write only the changes since the export that has this `manifest`")
 	c.Flags().StringVar(&o.manifest, "manifest", "", "write the manifest to this `file`, outside of DIR/TABLE (default: DIR/TABLE/_manifest.json)")
 	c.Flags().StringVar(&at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
-	c.Flags().StringVar(&uuid, "uuid", "binary", "write UUIDs as `binary`, which is Parquet's type for them, or as text, which Spark needs")
+	c.Flags().StringVar(&uuid, "uuid", "binary", "write UUIDs as `binary` (Parquet's UUID type) or as text (required by Spark)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(c.Flags().Changed("since")); err != nil {
 			return err
 		}
 		if uuid != "binary" && uuid != "text" {
-			return wrongUse("--uuid %q: want binary or text", uuid)
+			return usageError("--uuid %q: want binary or text", uuid)
 		}
 		micros, err := parseAt(at)
 		if err != nil {
@@ -78,22 +82,22 @@ For s3:// set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; for o
 	return c
 }
 
-// check brings places into one spelling.
+// check validates the flags and normalizes the destinations.
 func (o *exportOptions) check(since bool) (err error) {
 	if o.to == "" {
-		return wrongUse("the directory for the export is missing: give --to DIR")
+		return usageError("the export directory is missing: pass --to DIR")
 	}
 	if since && o.since == "" {
-		return wrongUse("--since is empty: give the manifest of an earlier export, or leave it out for a whole one")
+		return usageError("--since is empty: pass the manifest of an earlier export, or omit it for a full export")
 	}
 	if o.to, err = configs.ParseDestination(o.to); err != nil {
-		return wrongUse("--to: %v", err)
+		return usageError("--to: %v", err)
 	}
 	if o.since, err = configs.ParseDestination(o.since); err != nil {
-		return wrongUse("--since: %v", err)
+		return usageError("--since: %v", err)
 	}
 	if o.manifest != "" && (place.IsS3(o.to) || place.IsS3(o.manifest)) {
-		return wrongUse("--manifest is for folders: in a bucket the manifest is PREFIX/TABLE/_manifest.json")
+		return usageError("--manifest applies only to local directories: in a bucket, the manifest is PREFIX/TABLE/_manifest.json")
 	}
 	return nil
 }
@@ -144,14 +148,14 @@ func (p *program) export(ctx context.Context, client *api.Client, table string, 
 	return p.printExport(m, where, time.Since(began))
 }
 
-// snapshotFor asks for a snapshot of a table, and tells an export how to read it.
+// snapshotFor requests a snapshot of a table and sets the functions in run that read it.
 func snapshotFor(ctx context.Context, client *api.Client, table string, at int64, run *export.Options) (*export.Snapshot, error) {
 	var s export.Snapshot
 	if err := client.Get(ctx, "/api/v1/tables/"+table+"/snapshot", query.Request{At: at}.Values(), &s); err != nil {
 		return nil, err
 	}
 	if s.Schema == nil {
-		return nil, fmt.Errorf("the answer of %s has no schema: is that node older than this nyala?", client.Server)
+		return nil, fmt.Errorf("the response from %s has no schema: the node may be older than this binary", client.Server)
 	}
 	reader := func(columns []schema.Column, since int64) func(context.Context, uint64) (query.Stream, error) {
 		return func(ctx context.Context, tablet uint64) (query.Stream, error) {
@@ -162,8 +166,8 @@ func snapshotFor(ctx context.Context, client *api.Client, table string, at int64
 	return &s, nil
 }
 
-// realDirectory makes a directory and returns its absolute path without symbolic links. A path from
-// one directory to another one holds only between such.
+// realDirectory creates a directory and returns its absolute path with symbolic links resolved. A
+// relative path between two directories is valid only if both are resolved.
 func realDirectory(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err == nil {
@@ -178,8 +182,8 @@ func realDirectory(dir string) (string, error) {
 	return filepath.ToSlash(dir), nil
 }
 
-// progress shows a bar on a terminal. The number of all rows is that of the table's status, if it
-// is known.
+// progress shows a progress bar on a terminal. The total is the row count in the table's status, if
+// available.
 func (p *program) progress(ctx context.Context, client *api.Client, table string) (add func(int64), finish func()) {
 	if !isTerminal(p.stderr) {
 		return nil, func() {}
@@ -198,7 +202,7 @@ func (p *program) progress(ctx context.Context, client *api.Client, table string
 		progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	return func(rows int64) {
 		if total >= 0 && rows > total {
-			bar.ChangeMax64(rows) // rows came in since the status was made
+			bar.ChangeMax64(rows) // rows were added after the status was read
 		}
 		bar.Set64(rows)
 	}, func() { bar.Finish() }
@@ -219,7 +223,7 @@ func (p *program) printExport(m *api.ExportManifest, where string, took time.Dur
 	if len(m.Sources) == 0 {
 		return nil
 	}
-	fmt.Fprintln(p.stdout, "\nThe export has every record below COMPLETE BELOW, and none from NOTHING FROM on")
+	fmt.Fprintln(p.stdout, "\nThe export contains every record before COMPLETE BELOW, and no record at or after NOTHING FROM")
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">COMPLETE BELOW", ">NOTHING FROM")
 	for _, s := range m.Sources {
 		topic := s.Topic

@@ -1,6 +1,6 @@
 package command
 
-// Nyala scan --follow: rows as they are written.
+// The --follow flag of nyala scan, which prints rows as they are written.
 
 import (
 	"context"
@@ -14,16 +14,16 @@ import (
 	"nyala/connector/read/query"
 )
 
-// Each read adds an entry to the log of every tablet of the table. So --follow waits longer between
-// reads when answers are slow.
+// Each read adds an entry to the log of every tablet of the table, so --follow waits longer between
+// reads when responses are slow.
 const (
 	followPause = 500 * time.Millisecond
-	followShare = 10 // pauses are this many times as long as answers
+	followShare = 10 // ratio of the pause to the response time
 	followMost  = 10 * time.Second
 )
 
-// follow prints rows as they are written, until it is interrupted. A row that is updated is printed
-// again; several updates between two reads are printed once.
+// follow prints rows as they are written, until it is interrupted. An updated row is printed again,
+// but only once for several updates between two reads.
 func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions) error {
 	plan, err := table.bind(o.Request)
 	if err != nil {
@@ -38,10 +38,10 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 		var in *rowList
 		if in, err = openNewest(ctx, table, o.Request, o.newest); err == nil {
 			since = in.timestamp
-			_, err = pour(in, out.Write)
+			_, err = copyBatches(in, out.Write)
 		}
 	} else {
-		_, since, err = table.countAt(ctx, query.Request{Since: time.Now().UnixMicro()}) // the cluster's now
+		_, since, err = table.countAt(ctx, query.Request{Since: time.Now().UnixMicro()}) // the cluster's current time
 	}
 	if err = errors.Join(err, out.Close()); err != nil {
 		return unlessStopped(ctx, err)
@@ -50,7 +50,7 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 	for pause := followPause; ; {
 		select {
 		case <-ctx.Done():
-			return nil // that is how it ends
+			return nil // the normal way to stop
 		case <-time.After(pause):
 		}
 		began := time.Now()
@@ -65,13 +65,13 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 				return err
 			}
 			if !down {
-				fmt.Fprintf(p.stderr, "%s; trying again\n", oneLine(err.Error()))
+				fmt.Fprintf(p.stderr, "%s; retrying\n", oneLine(err.Error()))
 			}
 			down = true
 			continue
 		}
 		down = false
-		_, err = pour(in, out.Write)
+		_, err = copyBatches(in, out.Write)
 		if err = errors.Join(err, in.Close(), out.Close()); err != nil {
 			return unlessStopped(ctx, fmt.Errorf("table %s: %w", table.name, err))
 		}
@@ -80,8 +80,8 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 	}
 }
 
-// unlessStopped returns err, but nil after Ctrl-C, or if the program that reads the output has
-// ended.
+// unlessStopped returns err, or nil after Ctrl-C or if the process that reads the output has
+// exited.
 func unlessStopped(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, syscall.EPIPE) {
 		return nil
@@ -89,8 +89,8 @@ func unlessStopped(ctx context.Context, err error) error {
 	return err
 }
 
-// isTemporary reports whether an error goes away by itself: a node restarts, or a tablet elects a
-// leader. No row was printed then, so the next read misses none.
+// isTemporary reports whether an error is transient, as during a node restart or a leader election.
+// The failed read printed no rows, so the retry misses none.
 func isTemporary(err error) bool {
 	var remote *api.RemoteError
 	return errors.As(err, new(*api.UnreachableError)) || errors.As(err, &remote) && remote.Status == http.StatusServiceUnavailable

@@ -1,6 +1,6 @@
 package command
 
-// Nyala gaps.
+// The nyala gaps command.
 
 import (
 	"strings"
@@ -20,18 +20,18 @@ func (p *program) gapsCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "gaps",
-		Short: "Offsets that were lost before they were read, and why",
-		Long: `Prints the offsets that Kafka deleted before they were read: from FIRST on, up to but not including NEXT. LOST counts
-offsets, some of which may have had no record.
+		Short: "List the offsets that Kafka deleted before they were read",
+		Long: `Lists the offsets that Kafka deleted before they were read, from FIRST up to but not including NEXT.
+LOST counts offsets, some of which may not have had a record.
 
-There are gaps only with on_offset_out_of_range: skip. With fail, the default, the partition stops instead, and nyala
-status says so. To select by conditions, use nyala scan nyala.gaps.`,
+Gaps occur only with on_offset_out_of_range: skip. With the default, fail, the partition stops
+instead, and nyala status reports it. To filter by conditions, use nyala scan nyala.gaps.`,
 		Args: arguments(),
 	}
 	t := p.target(c)
 	c.Flags().Int64Var(&o.Limit, "limit", 100, "print at most this many `rows`; 0 means all")
 	c.Flags().StringVar(&o.format, "format", "table", strings.Join(scanFormats, ", "))
-	c.Flags().BoolVar(&asJSON, "json", false, "the same as --format ndjson")
+	c.Flags().BoolVar(&asJSON, "json", false, "same as --format ndjson")
 	c.MarkFlagsMutuallyExclusive("format", "json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if asJSON {

@@ -1,6 +1,6 @@
 package command
 
-// Nyala load.
+// The nyala load command.
 
 import (
 	"context"
@@ -24,13 +24,13 @@ func (p *program) loadCommand() *cobra.Command {
 	var o load.Options
 	c := &cobra.Command{
 		Use:   "load TABLE FILE...",
-		Short: "Write files into a table: Parquet, CSV, NDJSON, Arrow",
-		Long: `Writes the rows of files into a table. A file's content tells its format; text may be compressed with gzip, zstd or bzip2.
-FILE may also be the folder of an export, or - for the standard input. A folder such as region=eu in a file's path fills
-the column region, if the file lacks it.
+		Short: "Load Parquet, CSV, NDJSON or Arrow files into a table",
+		Long: `Writes the rows of files to a table. The format is detected from a file's content. Text files may be
+compressed with gzip, zstd or bzip2. FILE may also be the directory of an export, or - for standard
+input. A directory such as region=eu in a file's path fills the column region if the file lacks it.
 
-Each file is checked before any of its rows is written. After an interruption, run the same command again: it goes on
-where it stood. A file that was loaded before is left out.`,
+Each file is validated before any of its rows is written. After an interruption, run the same
+command again to resume. A file that was already loaded is skipped.`,
 		Example: "  nyala load events 2025/*.parquet\n  nyala load events fixes.csv --op update",
 		Args: func(c *cobra.Command, args []string) error {
 			return arguments("TABLE", "FILE")(c, args[:min(len(args), 2)])
@@ -38,27 +38,27 @@ where it stood. A file that was loaded before is left out.`,
 	}
 	o.Connect = p.target(c).client
 	f := c.Flags()
-	f.StringVar(&o.Op, "op", "upsert", "what a row does: upsert, insert (if its key is new), update (the file's columns only) or delete")
-	f.BoolVar(&o.Dry, "dry-run", false, "check the files, and write nothing")
-	f.BoolVar(&o.Again, "again", false, "also load files that were loaded before")
-	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "leave out columns that the table does not have")
-	f.StringVar(&o.File.TimeZone, "time-zone", "", "the `zone` of times that name none, such as UTC or Europe/Berlin")
-	f.StringVar(&o.TimestampUnit, "timestamp-unit", "ms", "the `unit` of times that are numbers: s, ms, us or ns")
-	f.StringVar(&o.File.Encoding, "encoding", "", "the `name` of the encoding of text that is not UTF-8, such as windows-1252")
-	f.StringVar(&o.File.Null, "null", "", "the `word` that stands for null in CSV, besides an empty field")
-	f.BoolVar(&o.File.DecimalComma, "decimal-comma", false, "numbers in CSV are written as 1.234,5")
-	decimalPoint := f.Bool("decimal-point", false, "a number such as 1.234 has three decimals, also in CSV with semicolons")
+	f.StringVar(&o.Op, "op", "upsert", "operation for each row: upsert, insert (new keys only), update (the file's columns only) or delete")
+	f.BoolVar(&o.Dry, "dry-run", false, "validate the files without writing")
+	f.BoolVar(&o.Again, "again", false, "also load files that were already loaded")
+	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "ignore columns that the table does not have")
+	f.StringVar(&o.File.TimeZone, "time-zone", "", "time `zone` for times without one, such as UTC or Europe/Berlin")
+	f.StringVar(&o.TimestampUnit, "timestamp-unit", "ms", "`unit` of numeric timestamps: s, ms, us or ns")
+	f.StringVar(&o.File.Encoding, "encoding", "", "`name` of the text encoding if it is not UTF-8, such as windows-1252")
+	f.StringVar(&o.File.Null, "null", "", "`word` that represents null in CSV, in addition to an empty field")
+	f.BoolVar(&o.File.DecimalComma, "decimal-comma", false, "numbers in CSV have a decimal comma, as in 1.234,5")
+	decimalPoint := f.Bool("decimal-point", false, "read the dot in 1.234 as a decimal point, even in CSV with semicolons")
 	c.MarkFlagsMutuallyExclusive("decimal-comma", "decimal-point")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.Op = strings.ToLower(o.Op); !slices.Contains([]string{"upsert", "insert", "update", "delete"}, o.Op) {
-			return wrongUse("got --op %q, want upsert, insert, update or delete", o.Op)
+			return usageError("got --op %q, want upsert, insert, update or delete", o.Op)
 		}
 		if _, err := decode.ParseUnit(o.TimestampUnit); err != nil {
-			return wrongUse("got --timestamp-unit %q, want s, ms, us or ns", o.TimestampUnit)
+			return usageError("got --timestamp-unit %q, want s, ms, us or ns", o.TimestampUnit)
 		}
 		files, err := filesToLoad(args[1:])
 		if err != nil {
-			return wrongUse("%v", err)
+			return usageError("%v", err)
 		}
 		o.Table, o.Progress, o.File.RejectThousands = args[0], p.showLoad, !*decimalPoint
 		l, err := load.New(c.Context(), o)
@@ -70,7 +70,7 @@ where it stood. A file that was loaded before is left out.`,
 	return c
 }
 
-// filesToLoad checks that the files are there, and puts those of an export in place of its folder.
+// filesToLoad checks that the files exist, and expands an export's directory to its files.
 func filesToLoad(names []string) (files []string, err error) {
 	for _, name := range names {
 		info, err := os.Stat(name)
@@ -84,15 +84,14 @@ func filesToLoad(names []string) (files []string, err error) {
 		var m api.ExportManifest
 		text, err := os.ReadFile(filepath.Join(name, "_manifest.json"))
 		if err != nil || json.Unmarshal(text, &m) != nil {
-			return nil, fmt.Errorf("%s is a folder without the manifest of an export: "+
-				"name the table's folder of an export, or files, such as %s", name, parquetPattern(name))
+			return nil, fmt.Errorf("%s is a directory without an export manifest: pass the table directory of an export, or files such as %s", name, parquetPattern(name))
 		}
 		if m.Format != api.ExportFormat {
-			return nil, fmt.Errorf("%s is no export of a whole table: of an export of changes, load the files of deleted keys with --op delete, and then the others", name)
+			return nil, fmt.Errorf("%s is not a full export: for an incremental export, load the files of deleted keys with --op delete, and then the other files", name)
 		}
 		for _, f := range m.Files {
 			if !filepath.IsLocal(f.Path) {
-				return nil, fmt.Errorf("the manifest in %s names %q, which is outside of the folder", name, f.Path)
+				return nil, fmt.Errorf("the manifest in %s refers to %q, which is outside the directory", name, f.Path)
 			}
 			files = append(files, filepath.Join(name, f.Path))
 		}
@@ -110,7 +109,7 @@ func parquetPattern(folder string) string {
 	}
 }
 
-// asFlags writes the parameters that a node's advice names as this command has them.
+// asFlags rewrites the parameter names in a node's error message as this command's flags.
 var asFlags = strings.NewReplacer("ignore_unknown", "--ignore-unknown", "timestamp_unit", "--timestamp-unit", "time_zone", "--time-zone")
 
 func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) error {
@@ -127,12 +126,12 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
 	p.showProgress("")
 	if name == "-" {
-		name = "the standard input"
+		name = "standard input"
 	}
 	text := plural(int(r.Rows), "row")
 	switch {
 	case err != nil && r.Begun:
-		fmt.Fprintf(p.stderr, "%s may be loaded in part. Run the same command again to go on.\n", name)
+		fmt.Fprintf(p.stderr, "%s may be partially loaded. Run the same command again to resume.\n", name)
 		return fmt.Errorf("%s: %w", name, err)
 	case err != nil && ctx.Err() != nil:
 		return err
@@ -141,7 +140,7 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	case r.Rows == 0:
 		text = "no rows"
 	case r.Before == r.Rows:
-		text = fmt.Sprintf("loaded before (%s, %s), so nothing was written; --again loads it once more", text, instant(r.Timestamp))
+		text = fmt.Sprintf("already loaded (%s, %s), so nothing was written; pass --again to reload it", text, instant(r.Timestamp))
 	case l.Dry:
 		text += " checked, nothing written"
 	case r.Before > 0:
@@ -153,15 +152,16 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		text += "; " + r.FromPath + " from the path"
 	}
 	if r.Ignored > 0 && l.Op == "insert" {
-		text += fmt.Sprintf("; %s changed nothing: the table had the key", count(r.Ignored))
+		text += fmt.Sprintf("; %s had no effect: the key already exists", count(r.Ignored))
 	} else if r.Ignored > 0 {
-		text += fmt.Sprintf("; %s changed nothing: the table has no such key", count(r.Ignored))
+		text += fmt.Sprintf("; %s had no effect: the key does not exist", count(r.Ignored))
 	}
 	_, err = fmt.Fprintf(p.stdout, "%s: %s\n", name, text)
 	return err
 }
 
-// openToLoad opens a file. A load reads it three times, so a pipe is copied to a temporary one.
+// openToLoad opens a file. A load reads the file three times, so a pipe is copied to a temporary
+// file.
 func (p *program) openToLoad(name string) (*os.File, int64, error) {
 	in := p.stdin
 	if name != "-" {
@@ -180,7 +180,7 @@ func (p *program) openToLoad(name string) (*os.File, int64, error) {
 		return nil, 0, err
 	}
 	size := int64(0)
-	if err = os.Remove(f.Name()); err == nil { // it goes when it is closed, also by a kill
+	if err = os.Remove(f.Name()); err == nil { // the data is freed on close, even if the process is killed
 		size, err = io.Copy(f, in)
 	}
 	if err != nil {
@@ -189,7 +189,7 @@ func (p *program) openToLoad(name string) (*os.File, int64, error) {
 	return f, size, nil
 }
 
-// showLoad shows on a terminal how far a file is.
+// showLoad shows the progress of a file on a terminal.
 func (p *program) showLoad(rows, of int64) {
 	if of == 0 {
 		p.showProgress("%s rows checked", count(rows))

@@ -1,6 +1,6 @@
 package command
 
-// The logger of a node: text or JSON, each key of a line once.
+// A node's logger, which writes text or JSON without duplicate keys.
 
 import (
 	"context"
@@ -10,37 +10,37 @@ import (
 	"strconv"
 )
 
-// newLogger makes the logger of a node.
+// newLogger creates a node's logger.
 func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	var o slog.HandlerOptions
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, wrongUse("--log-level %q: want debug, info, warn or error", level)
+		return nil, usageError("--log-level %q: want debug, info, warn or error", level)
 	}
 	o.Level = l
 	switch format {
 	case "text":
-		return slog.New(&onceEach{Handler: slog.NewTextHandler(w, &o)}), nil
+		return slog.New(&uniqueKeys{Handler: slog.NewTextHandler(w, &o)}), nil
 	case "json":
-		return slog.New(&onceEach{Handler: slog.NewJSONHandler(w, &o)}), nil
+		return slog.New(&uniqueKeys{Handler: slog.NewJSONHandler(w, &o)}), nil
 	}
-	return nil, wrongUse("--log-format %q: want text or json", format)
+	return nil, usageError("--log-format %q: want text or json", format)
 }
 
-// onceEach gives each key of a line once, since many readers of JSON refuse a second one or drop
-// the first. It leaves out a key that comes again with the same value, and numbers one with another
-// value. The writers of a line cannot do that: they do not know which keys their logger has, and
-// the Kafka and Raft libraries bring their own.
-type onceEach struct {
+// uniqueKeys is a slog.Handler that keeps the keys of a line unique, because many JSON parsers
+// reject a duplicate key or drop its first value. It omits a duplicate with the same value, and
+// adds a number to the key of one with a different value. Callers cannot do this themselves: they
+// do not know their logger's keys, and the Kafka and Raft libraries add their own.
+type uniqueKeys struct {
 	slog.Handler
-	have []slog.Attr // of the logger
+	have []slog.Attr // the logger's attributes
 }
 
-// lineKeys are what the handlers themselves write.
+// lineKeys are the keys that the standard handlers add to every line.
 var lineKeys = []string{slog.TimeKey, slog.LevelKey, slog.MessageKey}
 
 // WithAttrs implements slog.Handler.
-func (h *onceEach) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (h *uniqueKeys) WithAttrs(attrs []slog.Attr) slog.Handler {
 	have := slices.Clip(h.have)
 	var fresh []slog.Attr
 	for _, a := range attrs {
@@ -48,16 +48,16 @@ func (h *onceEach) WithAttrs(attrs []slog.Attr) slog.Handler {
 			have, fresh = append(have, a), append(fresh, a)
 		}
 	}
-	return &onceEach{h.Handler.WithAttrs(fresh), have}
+	return &uniqueKeys{h.Handler.WithAttrs(fresh), have}
 }
 
-// WithGroup implements slog.Handler. Keys of a group are an object of their own.
-func (h *onceEach) WithGroup(name string) slog.Handler {
-	return &onceEach{Handler: h.Handler.WithGroup(name)}
+// WithGroup implements slog.Handler. A group's keys form a separate object.
+func (h *uniqueKeys) WithGroup(name string) slog.Handler {
+	return &uniqueKeys{Handler: h.Handler.WithGroup(name)}
 }
 
 // Handle implements slog.Handler.
-func (h *onceEach) Handle(ctx context.Context, r slog.Record) error {
+func (h *uniqueKeys) Handle(ctx context.Context, r slog.Record) error {
 	out := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
 	have := slices.Clip(h.have)
 	r.Attrs(func(a slog.Attr) bool {
@@ -70,8 +70,8 @@ func (h *onceEach) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, out)
 }
 
-// uniqueKey gives a a key that no attribute in have has. fresh is false if one of them says the
-// same.
+// uniqueKey returns a with a key that no attribute in have uses. fresh is false if have already
+// contains the same key and value.
 func uniqueKey(a slog.Attr, have []slog.Attr) (_ slog.Attr, fresh bool) {
 	key := a.Key
 	for n := 2; ; n++ {

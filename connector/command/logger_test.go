@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A line in JSON must be an object that every reader takes as it is.
+// Every JSON line must be an object that any parser accepts unchanged.
 func TestLogLinesHaveEachKeyOnce(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		var out strings.Builder

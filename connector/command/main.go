@@ -1,6 +1,6 @@
 package command
 
-// Main: one command, its error, its exit status.
+// Main, which runs one command and maps its error to an exit status.
 
 import (
 	"context"
@@ -22,16 +22,16 @@ import (
 const (
 	exitDone       = 0
 	exitFailed     = 1
-	exitWrongUse   = 2
+	exitUsage      = 2
 	exitNotHealthy = 3
 )
 
-// program is what every command needs of its process.
+// program holds the process resources that every command uses.
 type program struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	env            func(string) (string, bool)
-	began          bool // set when a command's own code begins: an error before that is wrong use
+	began          bool // set when a command's RunE starts; any earlier error is a usage error
 }
 
 // Main runs one command and returns the process's exit status. env looks up an environment
@@ -48,14 +48,14 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer, env func(str
 	if text := p.message(err); text != "" {
 		fmt.Fprintln(p.stderr, text)
 	}
-	if status == exitWrongUse && !errors.As(err, new(configs.Faults)) {
+	if status == exitUsage && !errors.As(err, new(configs.Faults)) {
 		fmt.Fprintf(stderr, "see: %s --help\n", c.CommandPath())
 	}
 	return status
 }
 
-// exitError is an error with an exit status. If err is nil, nothing is printed: the command has
-// printed everything already.
+// exitError is an error with an exit status. If err is nil, nothing is printed, because the command
+// has already reported the failure.
 type exitError struct {
 	code int
 	err  error
@@ -70,12 +70,12 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// ExitCode is the exit status that the error asks for.
+// ExitCode returns the exit status for the error.
 func (e *exitError) ExitCode() int { return e.code }
 
-// wrongUse returns an error that the user can correct on the command line.
-func wrongUse(format string, args ...any) error {
-	return &exitError{exitWrongUse, fmt.Errorf(format, args...)}
+// usageError returns an error that the user can correct on the command line.
+func usageError(format string, args ...any) error {
+	return &exitError{exitUsage, fmt.Errorf(format, args...)}
 }
 
 func (p *program) status(err error) int {
@@ -85,15 +85,15 @@ func (p *program) status(err error) int {
 	case errors.As(err, &own):
 		return own.ExitCode()
 	case !p.began, errors.As(err, new(configs.Faults)):
-		return exitWrongUse
+		return exitUsage
 	case errors.As(err, &remote) && remote.Status == 400:
-		return exitWrongUse
+		return exitUsage
 	}
 	return exitFailed
 }
 
-// message is the text of an error for a person. Faults of a configuration are a paragraph each, and
-// any other error is one line.
+// message formats an error for the user. Each configuration error is a paragraph, and any other
+// error is one line.
 func (p *program) message(err error) string {
 	var faults configs.Faults
 	switch text := err.Error(); {
@@ -101,10 +101,10 @@ func (p *program) message(err error) string {
 		return faults.Error()
 	case text == "":
 		return ""
-	case errors.Is(err, context.Canceled): // nothing else cancels
+	case errors.Is(err, context.Canceled): // only a signal cancels the context
 		return "nyala: interrupted"
 	case errors.As(err, new(*api.UnreachableError)):
-		return "nyala: " + oneLine(text) + ": start it, or name another node by --server host:port, --config FILE or NYALA_SERVER"
+		return "nyala: " + oneLine(text) + ": start it, or select another node with --server host:port, --config FILE or NYALA_SERVER"
 	default:
 		return "nyala: " + oneLine(text)
 	}
@@ -114,9 +114,9 @@ func oneLine(text string) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(text, "\n", " ; ")), " ")
 }
 
-// markBegin sets p.began when the code of c, or of a command below it, begins.
+// markBegin wraps c and its subcommands so that they set p.began when they start.
 func (p *program) markBegin(c *cobra.Command) {
-	c.DisableFlagsInUseLine = !c.HasFlags() // it has --help only
+	c.DisableFlagsInUseLine = !c.HasFlags() // the only flag is --help
 	if run := c.RunE; run != nil {
 		c.RunE = func(c *cobra.Command, args []string) error {
 			p.began = true
@@ -128,8 +128,8 @@ func (p *program) markBegin(c *cobra.Command) {
 	}
 }
 
-// untilSignal ends the context of c, and of all commands below it, at the first SIGINT or SIGTERM.
-// A second signal kills the process.
+// untilSignal cancels the context of c and its subcommands on the first SIGINT or SIGTERM. A second
+// signal kills the process.
 func untilSignal(c *cobra.Command) {
 	if run := c.RunE; run != nil {
 		c.RunE = func(c *cobra.Command, args []string) error {

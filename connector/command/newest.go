@@ -1,6 +1,6 @@
 package command
 
-// Nyala scan --newest: the rows with the latest times, without reading the rest.
+// The --newest flag of nyala scan, which finds the latest rows without a full scan.
 
 import (
 	"cmp"
@@ -18,14 +18,14 @@ import (
 	"nyala/store/where"
 )
 
-// newestSlack is how many rows more than asked for may be read to find the newest. With less, it
-// would take more requests.
+// newestSlack is the number of extra rows that may be read to find the newest ones. A smaller value
+// would need more requests.
 const newestSlack = 4096
 
 // newestRead finds the rows with the latest values of the range column.
 type newestRead struct {
 	table *remoteTable
-	r     query.Request // as the user asked; At is the time of the first answer
+	r     query.Request // the user's request; At is the timestamp of the first response
 	by    schema.Column
 	n     int64
 }
@@ -34,7 +34,7 @@ type newestRead struct {
 func openNewest(ctx context.Context, table *remoteTable, r query.Request, n int64) (*rowList, error) {
 	i := table.schema.Position(table.detail.RangeColumn)
 	if i < 0 {
-		return nil, wrongUse("--newest needs a range column, and table %s has none: use --follow to see rows as they are written", table.name)
+		return nil, usageError("--newest needs a range column, and table %s has none: use --follow to see rows as they are written", table.name)
 	}
 	s := &newestRead{table: table, r: r, by: table.schema.Columns[i], n: n}
 	plan, err := table.bind(r)
@@ -51,9 +51,9 @@ func openNewest(ctx context.Context, table *remoteTable, r query.Request, n int6
 	return s.read(ctx, plan.Columns, from)
 }
 
-// from finds a value of the range column from which on there are at least n rows, and not many more
-// if possible. It looks back from the end in growing steps, then halves the last step. Each request
-// reads only the pages from there on.
+// from finds a lower bound on the range column that selects at least n rows, and if possible not
+// many more. It searches backward from the end in growing steps, and then bisects the last step.
+// Each request reads only the pages at or above its bound.
 func (s *newestRead) from(ctx context.Context) (int64, error) {
 	partitions := s.table.detail.Partitions
 	if len(partitions) == 0 {
@@ -92,7 +92,7 @@ func (s *newestRead) from(ctx context.Context) (int64, error) {
 	}
 }
 
-// since returns the request for rows from a value of the range column on.
+// since returns the request for the rows whose range column is at least from.
 func (s *newestRead) since(from int64) query.Request {
 	r := s.r
 	value := schema.Value{Int: from}
@@ -105,7 +105,7 @@ func (s *newestRead) count(ctx context.Context, from int64) (int64, error) {
 	return rows, err
 }
 
-// read returns the newest n of the rows from a value of the range column on.
+// read returns the newest n of the rows whose range column is at least from.
 func (s *newestRead) read(ctx context.Context, columns []schema.Column, from int64) (*rowList, error) {
 	r := s.since(from)
 	r.Columns = nil
@@ -118,7 +118,7 @@ func (s *newestRead) read(ctx context.Context, columns []schema.Column, from int
 		return nil, err
 	}
 	all := batch.NewBuilder(in.columns, 0)
-	_, err = pour(in, func(b *batch.Batch) error {
+	_, err = copyBatches(in, func(b *batch.Batch) error {
 		for i := range b.Columns {
 			for row := range b.Rows {
 				all.Columns[i].AppendValue(b.Columns[i].Value(row))
@@ -137,7 +137,7 @@ func (s *newestRead) read(ctx context.Context, columns []schema.Column, from int
 	return &rowList{&view, columns, in.timestamp}, nil
 }
 
-// last returns the newest n rows of all, the latest last.
+// last returns the newest n rows of all, in ascending order.
 func (s *newestRead) last(all *batch.Builder, columns []schema.Column) *batch.Builder {
 	view := all.View()
 	by := &view.Columns[len(columns)-1]
@@ -156,7 +156,7 @@ func (s *newestRead) last(all *batch.Builder, columns []schema.Column) *batch.Bu
 	return out
 }
 
-// rowList is a stream of rows that are in memory.
+// rowList is a stream of in-memory rows.
 type rowList struct {
 	rows      *batch.Batch
 	columns   []schema.Column
@@ -175,7 +175,7 @@ func (l *rowList) Next() (*batch.Batch, error) {
 // Close implements query.Stream.
 func (l *rowList) Close() error { return nil }
 
-// countAt returns the number of rows, and the time as of which it holds.
+// countAt returns the number of rows and the timestamp of the read.
 func (t *remoteTable) countAt(ctx context.Context, r query.Request) (rows, at int64, err error) {
 	text, at, err := t.count(ctx, r)
 	if err == nil {

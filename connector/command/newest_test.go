@@ -21,15 +21,16 @@ import (
 	"nyala/store/schema"
 )
 
-// written is a table of numbers by time that a node serves: it heeds conditions, since= and count=.
+// written is a fake node that serves a table of numbers by time. It supports conditions, since= and
+// count=.
 type written struct {
-	t      *testing.T
-	schema *schema.Schema
-	mu     sync.Mutex
-	times  []int64 // of rows 0, 1, ...
-	births []int64 // when they were written
-	now    int64
-	asked  func() // before each read of rows
+	t           *testing.T
+	schema      *schema.Schema
+	mu          sync.Mutex
+	times       []int64 // of rows 0, 1, ...
+	insertTimes []int64 // insert times
+	now         int64
+	asked       func() // called before each read of rows
 }
 
 func newWritten(t *testing.T) (*written, *remoteTable) {
@@ -49,7 +50,7 @@ func (w *written) write(time int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.now++
-	w.times, w.births = append(w.times, time), append(w.births, w.now)
+	w.times, w.insertTimes = append(w.times, time), append(w.insertTimes, w.now)
 }
 
 func (w *written) ServeHTTP(out http.ResponseWriter, r *http.Request) {
@@ -86,7 +87,7 @@ func (w *written) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		one.Columns[0].AppendInt(time)
 		one.Columns[1].AppendInt(int64(id))
 		row, selected := one.View(), []uint64{1}
-		if filter.Apply(&row, selected); selected[0] == 0 || w.births[id] <= req.Since {
+		if filter.Apply(&row, selected); selected[0] == 0 || w.insertTimes[id] <= req.Since {
 			continue
 		}
 		rows++
@@ -113,7 +114,7 @@ func (w *written) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// However times lie, the newest rows are those at the end of all sorted by time.
+// For any distribution of times, the newest rows are the last ones in time order.
 func TestNewest(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -145,8 +146,7 @@ func TestNewest(t *testing.T) {
 	}
 }
 
-// Rows that come are printed once each, behind the newest of those that were there, until it is
-// interrupted.
+// After the newest existing rows, each new row is printed once, until the command is interrupted.
 func TestFollow(t *testing.T) {
 	w, table := newWritten(t)
 	for i := range int64(5) {
@@ -155,11 +155,11 @@ func TestFollow(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	reads := 0
-	w.asked = func() { // the first is of the newest
+	w.asked = func() { // the first read is for --newest
 		if reads++; reads == 5 {
 			cancel()
 		} else if reads > 1 {
-			w.write(at - 100) // old by its time, and new
+			w.write(at - 100) // an old time, but newly written
 		}
 	}
 	var out, words bytes.Buffer

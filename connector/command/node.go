@@ -1,6 +1,6 @@
 package command
 
-// Nyala node list, nyala node drain, nyala node undrain.
+// The nyala node list, drain and undrain commands.
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 )
 
 func (p *program) nodeCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "node", Short: "Nodes: what they carry; drain, replace and remove them"},
+	return onlyCommands(&cobra.Command{Use: "node", Short: "List, drain, replace and remove nodes"},
 		p.nodeListCommand(), p.nodeDrainCommand(), p.nodeUndrainCommand(), p.nodeRemoveCommand(), p.nodeReplaceCommand())
 }
 
@@ -28,14 +28,15 @@ func (p *program) nodeListCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "Nodes with what they carry, and what is under way",
-		Long: `Lists all nodes. REPLICAS are those of tablets, also of those that sleep; SIZE is what they take, and FREE what the disk has
-left. CATALOG says which nodes vote on the catalog: a majority of them must be up. The others have a copy of it.`,
+		Short: "List the nodes with their replicas and pending moves",
+		Long: `Lists all nodes. REPLICAS counts tablet replicas, including sleeping ones. SIZE is their disk usage,
+and FREE is the free disk space. CATALOG shows which nodes are voters for the catalog. A quorum of
+them must be up. The other nodes keep a copy of the catalog.`,
 		Example: "  nyala node list",
 		Args:    arguments(),
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print all that is known of them as JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print all details as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -55,7 +56,7 @@ left. CATALOG says which nodes vote on the catalog: a majority of them must be u
 }
 
 func writeNodes(w io.Writer, nodes []api.Node) error {
-	g := newGrid("NODE", "STATE", "SINCE", "RACK", ">REPLICAS", ">LEADERS", ">SIZE", ">FREE", "CATALOG", "UNDER WAY")
+	g := newGrid("NODE", "STATE", "SINCE", "RACK", ">REPLICAS", ">LEADERS", ">SIZE", ">FREE", "CATALOG", "IN PROGRESS")
 	for _, n := range nodes {
 		since, leaders, used, free := "-", count(int64(n.Leaders)), size(n.Bytes), size(n.DiskFree)
 		if !n.Since.IsZero() {
@@ -64,12 +65,12 @@ func writeNodes(w io.Writer, nodes []api.Node) error {
 		if n.State == api.StateDown {
 			leaders, used, free = "-", "-", "-"
 		}
-		g.add(n.ID, nodeState(&n), since, dash(n.Rack), count(int64(n.Placed)), leaders, used, free, dash(n.Catalog), dash(underWay(&n)))
+		g.add(n.ID, nodeState(&n), since, dash(n.Rack), count(int64(n.Placed)), leaders, used, free, dash(n.Catalog), dash(pendingMoves(&n)))
 	}
 	return g.write(w)
 }
 
-// nodeState is a node's state in a word or two.
+// nodeState returns a short description of a node's state.
 func nodeState(n *api.Node) string {
 	switch {
 	case !n.Draining:
@@ -80,14 +81,14 @@ func nodeState(n *api.Node) string {
 	return n.State + ", draining"
 }
 
-// underWay says which replicas come and go.
-func underWay(n *api.Node) string {
+// pendingMoves describes the replicas that are moving to or from a node.
+func pendingMoves(n *api.Node) string {
 	var list []string
 	if n.Joining > 0 {
-		list = append(list, plural(n.Joining, "replica")+" coming")
+		list = append(list, plural(n.Joining, "replica")+" joining")
 	}
-	if going := max(n.Leaving, n.ToMove); going > 0 {
-		text := plural(going, "replica") + " going"
+	if leaving := max(n.Leaving, n.ToMove); leaving > 0 {
+		text := plural(leaving, "replica") + " leaving"
 		if n.Successor != "" {
 			text += " to " + n.Successor
 		}
@@ -100,36 +101,37 @@ func (p *program) nodeDrainCommand() *cobra.Command {
 	var waits bool
 	c := &cobra.Command{
 		Use:   "drain NODE",
-		Short: "Take a node out of service: others take what it has",
-		Long: `Has other nodes lead in place of this one, and take its replicas. What no other node can take stays. It gets nothing new until
-` + "`nyala node undrain`" + ` takes it back; a restart does not. Do this before the machine is away for longer than a moment. It is refused if
-the other nodes could not go on without it.`,
+		Short: "Move leadership and replicas off a node",
+		Long: `Moves a node's leadership and replicas to other nodes. Replicas that no other node can take stay
+where they are. The node gets nothing new until nyala node undrain returns it to service, even after
+a restart. Drain a node before its machine is down for more than a moment. The request is rejected
+if the other nodes could not continue without it.`,
 		Example: "  nyala node drain n2 --wait",
 		Args:    arguments("NODE"),
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&waits, "wait", false, "wait until others have taken what they can")
+	c.Flags().BoolVar(&waits, "wait", false, "wait until everything that can move has moved")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		client, err := t.client(c.Context())
 		if err != nil {
 			return err
 		}
-		n, err := askNode(c.Context(), client, http.MethodPost, args[0]+"/drain", nil)
+		n, err := changeNode(c.Context(), client, http.MethodPost, args[0]+"/drain", nil)
 		if err != nil {
 			return err
 		}
-		text := fmt.Sprintf("Node %s is being drained. nyala node list shows how far it is", n.ID)
+		text := fmt.Sprintf("Node %s is being drained. nyala node list shows the progress", n.ID)
 		if waits {
 			done := func(n *api.Node) bool { return n.Leaders == 0 && n.Catalog != api.CatalogLeads && n.ToMove == 0 }
 			if n, err = p.awaitDrained(c.Context(), client, n, done); err != nil {
 				return err
 			}
-			text = fmt.Sprintf("Node %s has nothing any more", n.ID)
+			text = fmt.Sprintf("Node %s is fully drained", n.ID)
 			if n.Placed > 0 {
-				text = fmt.Sprintf("Node %s leads nothing any more. It keeps %s that no other node can take: the others go on without it", n.ID, plural(n.Placed, "replica"))
+				text = fmt.Sprintf("Node %s no longer leads anything. It keeps %s that no other node can take, but the cluster can run without it", n.ID, plural(n.Placed, "replica"))
 			}
 		}
-		_, err = fmt.Fprintf(p.stdout, "%s. nyala node undrain %s takes it back.\n", text, n.ID)
+		_, err = fmt.Fprintf(p.stdout, "%s. nyala node undrain %s returns it to service.\n", text, n.ID)
 		return err
 	}
 	return c
@@ -138,8 +140,8 @@ the other nodes could not go on without it.`,
 func (p *program) nodeUndrainCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "undrain NODE",
-		Short:   "Take a node back that was drained",
-		Long:    "Takes a node back that was drained: it leads again, and gets replicas.",
+		Short:   "Return a drained node to service",
+		Long:    "Returns a drained node to service, so that it receives leadership and replicas again.",
 		Example: "  nyala node undrain n2",
 		Args:    arguments("NODE"),
 	}
@@ -149,7 +151,7 @@ func (p *program) nodeUndrainCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		n, err := askNode(c.Context(), client, http.MethodPost, args[0]+"/undrain", nil)
+		n, err := changeNode(c.Context(), client, http.MethodPost, args[0]+"/undrain", nil)
 		if err != nil {
 			return err
 		}
@@ -159,8 +161,8 @@ func (p *program) nodeUndrainCommand() *cobra.Command {
 	return c
 }
 
-// askNode asks for a change of a node. It returns the node as it is then.
-func askNode(ctx context.Context, client *api.Client, method, path string, query url.Values) (*api.Node, error) {
+// changeNode requests a change to a node and returns the node's new state.
+func changeNode(ctx context.Context, client *api.Client, method, path string, query url.Values) (*api.Node, error) {
 	res, err := client.Do(ctx, method, "/api/v1/nodes/"+path, query, nil)
 	if err != nil {
 		return nil, err
@@ -168,20 +170,20 @@ func askNode(ctx context.Context, client *api.Client, method, path string, query
 	defer res.Body.Close()
 	n := &api.Node{}
 	if err := json.NewDecoder(res.Body).Decode(n); err != nil {
-		return nil, fmt.Errorf("cannot read the answer of %s: %w", client.Server, err)
+		return nil, fmt.Errorf("cannot read the response from %s: %w", client.Server, err)
 	}
 	return n, nil
 }
 
-// drainLook is how often a command that waits looks how far a node is.
-const drainLook = time.Second
+// drainPoll is the interval at which a waiting command checks the progress of a drain.
+const drainPoll = time.Second
 
-// awaitDrained waits until a node that is drained is done, and returns it as it is then. It says what
-// the cluster waits for.
+// awaitDrained waits until done reports true for a draining node, and returns the node's final
+// state. It prints what the cluster is waiting for.
 func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.Node, done func(*api.Node) bool) (*api.Node, error) {
 	said := map[string]bool{}
-	for pause := time.Duration(0); !done(n); pause = drainLook {
-		p.showProgress("%s and %s to go ", plural(n.Leaders, "leader"), plural(max(n.Placed, n.ToMove), "replica"))
+	for pause := time.Duration(0); !done(n); pause = drainPoll {
+		p.showProgress("%s and %s left ", plural(n.Leaders, "leader"), plural(max(n.Placed, n.ToMove), "replica"))
 		wait.Sleep(ctx, pause)
 		var s api.Status
 		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
@@ -196,7 +198,7 @@ func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.N
 		}
 		i := slices.IndexFunc(s.Nodes, func(now api.Node) bool { return now.ID == n.ID })
 		if i < 0 || !s.Nodes[i].Draining {
-			return nil, fmt.Errorf("node %s is no longer being drained: somebody has taken it back", n.ID)
+			return nil, fmt.Errorf("node %s is no longer being drained: the drain was cancelled", n.ID)
 		}
 		n = &s.Nodes[i]
 	}

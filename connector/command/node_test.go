@@ -9,7 +9,7 @@ import (
 	"nyala/connector/api"
 )
 
-// nodesOfCluster has nodes in every state.
+// nodesOfCluster returns nodes in every state.
 func nodesOfCluster() []api.Node {
 	since := time.Date(2026, 11, 20, 10, 0, 0, 123, time.UTC)
 	return []api.Node{
@@ -27,7 +27,7 @@ func TestNodeList(t *testing.T) {
 	c.run("node", "list", "--json").want(t, exitDone, `"placed_replicas": 1200`, "")
 }
 
-// draining is a cluster that empties a node as soon as it is asked how it is.
+// draining is a fake cluster that empties a node as soon as its status is requested.
 type draining struct {
 	*cluster
 	asked []string
@@ -60,17 +60,17 @@ func newDraining(t *testing.T) *draining {
 }
 
 func TestNodeDrain(t *testing.T) {
-	newDraining(t).run("node", "drain", "n2").want(t, exitDone, "Node n2 is being drained. nyala node list shows how far it is.", "")
-	newDraining(t).run("node", "drain", "n2", "--wait").want(t, exitDone, "Node n2 has nothing any more.", "one of its files is slow\n")
+	newDraining(t).run("node", "drain", "n2").want(t, exitDone, "Node n2 is being drained. nyala node list shows the progress.", "")
+	newDraining(t).run("node", "drain", "n2", "--wait").want(t, exitDone, "Node n2 is fully drained.", "one of its files is slow\n")
 	d := newDraining(t)
 	d.keeps = 17
 	d.run("node", "drain", "n2", "--wait").want(t, exitDone, "It keeps 17 replicas that no other node can take", "one of its files is slow")
 	d.run("node", "undrain", "n2").want(t, exitDone, "Node n2 is in service.", "")
 	d.run("node", "drain", "n1").want(t, exitFailed, "", "cannot be spared")
-	d.run("node", "drain").want(t, exitWrongUse, "", "needs NODE")
+	d.run("node", "drain").want(t, exitUsage, "", "needs NODE")
 	d = newDraining(t)
 	d.back = true
-	d.run("node", "drain", "n2", "--wait").want(t, exitFailed, "", "somebody has taken it back")
+	d.run("node", "drain", "n2", "--wait").want(t, exitFailed, "", "the drain was cancelled")
 }
 
 func TestNodeRemove(t *testing.T) {
@@ -82,28 +82,28 @@ func TestNodeRemove(t *testing.T) {
 		{[]string{"node", "replace", "n2", "n4"}, "DELETE n2, POST n2/replace?by=n4, DELETE n2"},
 	} {
 		d := newDraining(t)
-		d.run(c.command...).want(t, exitWrongUse, "", "add --yes")
+		d.run(c.command...).want(t, exitUsage, "", "pass --yes")
 		if len(d.asked) > 0 {
-			t.Errorf("%v without a yes: asked %q", c.command, d.asked)
+			t.Errorf("%v without --yes: requested %q", c.command, d.asked)
 		}
-		d.run(append(c.command, "--yes")...).want(t, exitDone, "Node n2 has left the cluster. Now take it out of the configuration file", "one of its files is slow")
+		d.run(append(c.command, "--yes")...).want(t, exitDone, "Node n2 has left the cluster. Now remove it from the configuration file", "one of its files is slow")
 		if got := strings.Join(d.asked, ", "); got != c.asked {
-			t.Errorf("%v: asked %q, want %q", c.command, got, c.asked)
+			t.Errorf("%v: requested %q, want %q", c.command, got, c.asked)
 		}
 	}
 	d := newDraining(t)
 	d.run("node", "remove", "n1", "--yes").want(t, exitFailed, "", "cannot be spared")
 	if len(d.asked) != 1 {
-		t.Errorf("a node that is needed: asked %q", d.asked)
+		t.Errorf("a node that is needed: requested %q", d.asked)
 	}
 	for answer, want := range map[string]string{"n2\n": "", " n2 \n": "", "n3\n": `got "n3"`, "yes\n": "was not removed", "": "was not removed"} {
 		var asked strings.Builder
-		err := (&program{stdin: strings.NewReader(answer), stderr: &asked}).askName("n2", "It goes.")
+		err := (&program{stdin: strings.NewReader(answer), stderr: &asked}).promptName("n2", "It will be removed.")
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", answer, err, want)
 		}
-		if asked.String() != "It goes. Type n2 to go on: " {
-			t.Errorf("asked %q", asked.String())
+		if asked.String() != "It will be removed. Type n2 to continue: " {
+			t.Errorf("prompt %q", asked.String())
 		}
 	}
 }

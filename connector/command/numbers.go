@@ -1,6 +1,6 @@
 package command
 
-// Number flags read as people write them.
+// Decimal parsing of integer flags.
 
 import (
 	"fmt"
@@ -11,22 +11,22 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// decimal is the value of a number flag that reads decimal digits only. pflag alone would read 0010
-// as eight, and 0x10 as sixteen.
+// decimal wraps an integer flag so that it accepts only decimal digits. pflag itself would read
+// 0010 as eight and 0x10 as sixteen.
 type decimal struct{ pflag.Value }
 
-var wholeNumber = regexp.MustCompile(`^([+-]?)0*([0-9]+)$`)
+var integerPattern = regexp.MustCompile(`^([+-]?)0*([0-9]+)$`)
 
 // Set implements pflag.Value.
 func (d decimal) Set(text string) error {
-	m := wholeNumber.FindStringSubmatch(strings.TrimSpace(text))
+	m := integerPattern.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
-		return fmt.Errorf("want a whole number, as 10")
+		return fmt.Errorf("want an integer, such as 10")
 	}
 	return d.Value.Set(m[1] + m[2])
 }
 
-// decimalNumbers makes every number flag of c, and of all below it, a decimal one.
+// decimalNumbers wraps every integer flag of c and its subcommands in a decimal.
 func decimalNumbers(c *cobra.Command) {
 	for _, flags := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} {
 		flags.VisitAll(func(f *pflag.Flag) {

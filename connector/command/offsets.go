@@ -1,6 +1,6 @@
 package command
 
-// Nyala offsets.
+// The nyala offsets command.
 
 import (
 	"fmt"
@@ -14,14 +14,15 @@ func (p *program) offsetsCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "offsets",
-		Short: "Where every Kafka partition stands",
-		Long: `Shows how far each Kafka partition was read:
+		Short: "Show the progress of each Kafka partition",
+		Long: `Shows the progress of each Kafka partition:
 
-  CHECKPOINT  every record below it is in its table, in nyala.dead_letters or in nyala.gaps; a restart begins here
-  WATERMARK   the same, but not saved yet
+  CHECKPOINT  every record before it is in its table, nyala.dead_letters or nyala.gaps;
+              a restart resumes here
+  WATERMARK   like the checkpoint, but not saved yet
   POSITION    the next offset to read from Kafka
   END         the next offset that will be produced
-  LAG         from the watermark to the end`,
+  LAG         the distance from the watermark to the end`,
 		Args: arguments(),
 	}
 	t := p.target(c)
@@ -55,7 +56,7 @@ func (p *program) printOffsets(offsets []api.Offset) error {
 		if topic == "" {
 			topic = o.TopicID
 		}
-		if o.Node == "" { // nobody reads it: what is not known is not a zero
+		if o.Node == "" { // unassigned: do not print unknown values as zero
 			position, end, lag = "-", "-", "-"
 		}
 		g.add(o.Connector, topic, o.Partition, o.Checkpoint, o.Watermark, position, end, lag, dash(o.Node), dash(o.State), o.Reason)

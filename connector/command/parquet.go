@@ -1,6 +1,6 @@
 package command
 
-// Rows as one Parquet file on stdout.
+// Output of rows as a single Parquet file on stdout.
 
 import (
 	"errors"
@@ -24,8 +24,8 @@ type parquetWriter struct {
 	out       io.Writer
 }
 
-// newParquetWriter makes a writer for some columns of a table. The file says that its rows are
-// sorted only if they come in the order of the primary key and have all of it.
+// newParquetWriter creates a writer for some columns of a table. The file is marked as sorted only
+// if the rows arrive in primary key order and include all key columns.
 func newParquetWriter(s *schema.Schema, columns []schema.Column, sorted bool, out io.Writer) (*parquetWriter, error) {
 	dir, err := os.MkdirTemp("", "nyala-scan-")
 	if err != nil {

@@ -1,6 +1,6 @@
 package command
 
-// Keeps an answer moving while the command is busy with something else.
+// Read-ahead that keeps a response from stalling while the command is busy.
 
 import (
 	"bytes"
@@ -15,15 +15,15 @@ const (
 	readAheadMax   = 256 << 20 // lasts for about 20 minutes
 )
 
-// readAhead reads a little of an answer into memory at intervals. A node closes a connection that moves
-// no byte for 30 s, and a command may pause for longer: while it uploads a file of an export, or while
-// a pager shows its output.
+// readAhead periodically buffers part of a response in memory. A node closes a connection that is
+// stalled for 30 s, and a command may pause for longer, for example while it uploads an export file
+// or while a pager shows its output.
 type readAhead struct {
 	body  io.ReadCloser
 	timer *time.Timer
-	turn  chan struct{} // holds an element while body is read; guards ahead and err
+	turn  chan struct{} // a lock, held while body is read; guards ahead and err
 	ahead bytes.Buffer
-	err   error // follows ahead
+	err   error // returned once ahead is empty
 
 	mu struct {
 		sync.Mutex
@@ -39,7 +39,7 @@ func newReadAhead(body io.ReadCloser) *readAhead {
 	return r
 }
 
-// fill runs in the timer's goroutine. Close ends its read.
+// fill runs in the timer's goroutine. Close interrupts its read.
 func (r *readAhead) fill() {
 	select {
 	case r.turn <- struct{}{}:

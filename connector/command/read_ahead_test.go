@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestAnswerMovesWhileTheCommandPauses(t *testing.T) {
+func TestReadAheadKeepsAPausedResponseAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to := io.Pipe()
 		cut, want := errors.New("cut"), []byte{}

@@ -1,6 +1,6 @@
 package command
 
-// Nyala unsafe recover.
+// The nyala unsafe recover command.
 
 import (
 	"bufio"
@@ -19,30 +19,31 @@ import (
 )
 
 func (p *program) unsafeCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "For the day on which most replicas are lost for good"}, p.recoverCommand())
+	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "Recover from permanent quorum loss"}, p.recoverCommand())
 }
 
 func (p *program) recoverCommand() *cobra.Command {
 	var yes, asJSON bool
 	c := &cobra.Command{
 		Use:   "recover [NODE...]",
-		Short: "Go on from what is left, without nodes that are lost for good",
-		Long: `Goes on after nodes were lost for good with a majority of the replicas of some tablets. Name these nodes. All others must run,
-for one of them may have what the lost ones took with them.
+		Short: "Recover from the remaining replicas after nodes are permanently lost",
+		Long: `Recovers tablets that have lost their quorum because nodes are permanently lost. Pass the lost
+nodes. All other nodes must be running, because any of them may have the newest data.
 
-First it says which records may be missing, offset by offset, and asks. Then the replica with the newest log of each tablet goes on
-alone, and the connectors read these records again. What Kafka has deleted meanwhile is lost. Without a NODE it only says what
-would be missing without the nodes that do not answer now.
+The command first lists the offsets of the records that may be missing, and prompts for
+confirmation. Each tablet then continues from its replica with the newest log, and the connectors
+reread those records. Records that Kafka has deleted in the meantime are lost. Without a NODE, the
+command only shows what would be missing without the nodes that are currently unreachable.
 
-Never start a lost node again with its old data directory. With an empty one it joins anew.`,
+Never start a lost node again with its old data directory. With an empty one, it can rejoin.`,
 		Example: "  nyala unsafe recover\n  nyala unsafe recover n2 n3",
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	c.Flags().BoolVar(&asJSON, "json", false, "print what may be missing as JSON")
+	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
+	c.Flags().BoolVar(&asJSON, "json", false, "print the possible losses as JSON")
 	c.RunE = func(c *cobra.Command, lost []string) error {
 		if len(lost) > 0 && !yes && !isTerminal(p.stdin) {
-			return wrongUse("to go on without %s and without a question, add --yes", strings.Join(lost, ", "))
+			return usageError("recovering without %s needs confirmation: pass --yes to skip it", strings.Join(lost, ", "))
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -68,13 +69,13 @@ Never start a lost node again with its old data directory. With an empty one it 
 		if _, _, err := recovery(c.Context(), client, http.MethodPost, lost); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(p.stderr, "The cluster goes on without %s. nyala status shows how far it is.\n", strings.Join(r.Lost, ", "))
+		_, err = fmt.Fprintf(p.stderr, "The cluster is recovering without %s. nyala status shows the progress.\n", strings.Join(r.Lost, ", "))
 		return err
 	}
 	return c
 }
 
-// recovery asks what was lost with some nodes, or goes on without them.
+// recovery reports what was lost with the given nodes (GET), or recovers without them (POST).
 func recovery(ctx context.Context, client *api.Client, method string, lost []string) (r *api.Recovery, text []byte, err error) {
 	q := url.Values{}
 	if len(lost) > 0 {
@@ -89,7 +90,7 @@ func recovery(ctx context.Context, client *api.Client, method string, lost []str
 		err = json.Unmarshal(text, &r)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read the answer of %s: %w", client.Server, err)
+		return nil, nil, fmt.Errorf("cannot read the response from %s: %w", client.Server, err)
 	}
 	return r, text, nil
 }
@@ -98,22 +99,22 @@ func needsRecovery(r *api.Recovery) bool { return r.Catalog != "" || len(r.Table
 
 func writeRecovery(w io.Writer, r *api.Recovery) error {
 	if len(r.Lost) == 0 {
-		_, err := fmt.Fprintln(w, "All nodes answer, and have their data: nothing is lost.")
+		_, err := fmt.Fprintln(w, "All nodes respond and have their data: nothing is lost.")
 		return err
 	}
 	if !needsRecovery(r) {
-		_, err := fmt.Fprintf(w, "Without %s a majority of each tablet is left: nothing is lost, and nothing is to be done here.\n", strings.Join(r.Lost, ", "))
+		_, err := fmt.Fprintf(w, "Without %s, each tablet still has a quorum: nothing is lost, and no recovery is needed.\n", strings.Join(r.Lost, ", "))
 		return err
 	}
-	fmt.Fprintf(w, "Without %s, %s less than a majority of replicas left:\n\n", strings.Join(r.Lost, ", "), has(len(r.Tablets), "tablet"))
+	fmt.Fprintf(w, "Without %s, %s no quorum:\n\n", strings.Join(r.Lost, ", "), has(len(r.Tablets), "tablet"))
 	if err := writeLostTablets(w, r.Tablets); err != nil {
 		return err
 	}
 	if len(r.Records) == 0 {
-		_, err := fmt.Fprint(w, "\nNo record is missing in them.\n")
+		_, err := fmt.Fprint(w, "\nNo records are missing from them.\n")
 		return err
 	}
-	fmt.Fprint(w, "\nSome of these records may be missing, from FIRST on, up to but not including NEXT. They are read again. GONE counts those that\nKafka has deleted:\n\n")
+	fmt.Fprint(w, "\nSome of these records may be missing, from FIRST up to but not including NEXT. They will be read again. GONE counts those\nthat Kafka has deleted:\n\n")
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">FIRST", ">NEXT", ">GONE")
 	gone, unknown := int64(0), ""
 	for _, m := range r.Records {
@@ -132,16 +133,16 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 		return err
 	}
 	if unknown != "" {
-		fmt.Fprintf(w, "\nKafka did not say what it has deleted: %s\n", unknown)
+		fmt.Fprintf(w, "\nCannot determine what Kafka has deleted: %s\n", unknown)
 	}
 	if gone == 0 {
 		return nil
 	}
-	_, err := fmt.Fprint(w, "\nPartitions with GONE records stop there, unless the connector has on_offset_out_of_range: skip. Then nyala gaps lists them.\n")
+	_, err := fmt.Fprint(w, "\nPartitions with GONE records will stop, unless the connector has on_offset_out_of_range: skip. In that case, nyala gaps lists them.\n")
 	return err
 }
 
-// has says how many things have something.
+// has returns a count and a noun followed by "has" or "have".
 func has(n int, noun string) string {
 	if n == 1 {
 		return plural(n, noun) + " has"
@@ -149,7 +150,7 @@ func has(n int, noun string) string {
 	return plural(n, noun) + " have"
 }
 
-// writeLostTablets lists them by table: there may be thousands.
+// writeLostTablets summarizes the lost tablets by table, because there may be thousands.
 func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {
 	type sums struct{ all, whole, none int }
 	tables, by := []string{}, map[string]*sums{}
@@ -168,7 +169,7 @@ func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {
 		}
 	}
 	slices.Sort(tables)
-	g := newGrid("TABLE", ">TABLETS", ">WHOLE", ">NO REPLICA LEFT")
+	g := newGrid("TABLE", ">TABLETS", ">COMPLETE", ">NO REPLICA LEFT")
 	for _, name := range tables {
 		s := by[name]
 		g.add(name, s.all, s.whole, s.none)
@@ -176,10 +177,10 @@ func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {
 	return g.write(w)
 }
 
-// confirmLost asks for the names of the lost nodes once more.
+// confirmLost prompts the user to retype the names of the lost nodes.
 func (p *program) confirmLost(r *api.Recovery) error {
 	want := strings.Join(r.Lost, " ")
-	fmt.Fprintf(p.stderr, "\nThis cannot be undone. %s must never be started again with the old data directory.\nType %q to go on: ", strings.Join(r.Lost, ", "), want)
+	fmt.Fprintf(p.stderr, "\nThis cannot be undone. %s must never be started again with the old data directory.\nType %q to continue: ", strings.Join(r.Lost, ", "), want)
 	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
 	if answer = strings.TrimSpace(answer); answer != want {
 		return fmt.Errorf("nothing was changed: got %q, want %q", answer, want)

@@ -25,16 +25,16 @@ func TestRecover(t *testing.T) {
 	c.mux.HandleFunc("GET /api/v1/recovery", func(w http.ResponseWriter, q *http.Request) { c.json(w, r) })
 	c.mux.HandleFunc("POST /api/v1/recovery", func(w http.ResponseWriter, q *http.Request) {
 		if done++; q.URL.Query().Get("lost") != "n2,n3" {
-			t.Errorf("asked %s", q.URL)
+			t.Errorf("requested %s", q.URL)
 		}
 		c.json(w, r)
 	})
 	golden(t, "recover", c.run("unsafe", "recover").stdout)
-	c.run("unsafe", "recover", "n2", "n3").want(t, exitWrongUse, "", "add --yes")
+	c.run("unsafe", "recover", "n2", "n3").want(t, exitUsage, "", "pass --yes")
 	if done > 0 {
 		t.Fatal("recovered without a yes")
 	}
-	c.run("unsafe", "recover", "n2", "n3", "--yes").want(t, exitDone, "GONE", "The cluster goes on without n2, n3.")
+	c.run("unsafe", "recover", "n2", "n3", "--yes").want(t, exitDone, "GONE", "The cluster is recovering without n2, n3.")
 	c.run("unsafe", "recover", "--json").want(t, exitDone, `"kept": 3500`, "")
 
 	for answer, want := range map[string]string{"n2 n3\n": "", "n2\n": `got "n2"`, "yes\n": "nothing was changed", "": "nothing was changed"} {
@@ -48,7 +48,7 @@ func TestRecover(t *testing.T) {
 	r.Tablets, r.Records = nil, nil
 	c.run("unsafe", "recover", "n2", "n3", "--yes").want(t, exitDone, "nothing is lost", "")
 	r.Lost = nil
-	c.run("unsafe", "recover").want(t, exitDone, "All nodes answer", "")
+	c.run("unsafe", "recover").want(t, exitDone, "All nodes respond", "")
 	if done != 1 {
 		t.Errorf("%d recoveries, want 1", done)
 	}

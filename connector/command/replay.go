@@ -1,6 +1,6 @@
 package command
 
-// Nyala dead-letters replay.
+// The nyala dead-letters replay command.
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"nyala/connector/api"
 )
 
-// replayFlags select letters.
+// replayFlags select the dead letters to replay.
 type replayFlags struct {
 	connector, topic string
 	partition        int32
@@ -30,14 +30,16 @@ func (p *program) replayCommand() *cobra.Command {
 	var f replayFlags
 	c := &cobra.Command{
 		Use:   "replay",
-		Short: "Read dead letters again, after the cause was corrected",
-		Long: `Reads dead letters again, by the settings that their connector has now. Those that fit are written to the table and
-marked as replayed. The others stay as they are, and are counted by reason. Try --dry-run first.
+		Short: "Replay dead letters after their cause is fixed",
+		Long: `Decodes dead letters again with their connector's current settings. Those that now fit are written
+to the table and marked as replayed. The others are left unchanged and counted by reason. Try
+--dry-run first.
 
-Each letter is replayed only once, even if the command is interrupted or repeated: the next replay finishes what was begun.
+Each dead letter is replayed only once, even if the command is interrupted or repeated. The next
+replay finishes an interrupted one.
 
-A replayed record is the newest version of its key. With write: upsert it replaces rows that came since. With write: insert
-a row that is there stays.`,
+A replayed record counts as the newest version of its key. With write: upsert, it replaces any row
+that was written since. With write: insert, an existing row is kept.`,
 		Example: `  nyala dead-letters replay --dry-run
   nyala dead-letters replay --connector app-events --topic app-events
   nyala dead-letters replay --topic app-events --partition 3 --from 1000 --to 2000`,
@@ -45,14 +47,14 @@ a row that is there stays.`,
 	}
 	t := p.target(c)
 	s := c.Flags()
-	s.StringVar(&f.connector, "connector", "", "only letters of this `connector`")
-	s.StringVar(&f.topic, "topic", "", "only letters of this `topic`")
-	s.Int32Var(&f.partition, "partition", 0, "only letters of this `partition` of --topic")
-	s.Int64Var(&f.offset, "offset", 0, "only the letter of this `offset` of --partition")
-	s.Int64Var(&f.from, "from", 0, "only letters from this `offset` of --partition on")
-	s.Int64Var(&f.to, "to", 0, "only letters below this `offset` of --partition")
-	s.Int64Var(&f.limit, "limit", 0, "read at most this many `letters`; 0 means all")
-	s.BoolVar(&f.dry, "dry-run", false, "write nothing: print what would become of each letter")
+	s.StringVar(&f.connector, "connector", "", "replay only dead letters from this `connector`")
+	s.StringVar(&f.topic, "topic", "", "replay only dead letters from this `topic`")
+	s.Int32Var(&f.partition, "partition", 0, "replay only dead letters from this `partition` of --topic")
+	s.Int64Var(&f.offset, "offset", 0, "replay only the dead letter at this `offset` of --partition")
+	s.Int64Var(&f.from, "from", 0, "replay only dead letters at or after this `offset` of --partition")
+	s.Int64Var(&f.to, "to", 0, "replay only dead letters before this `offset` of --partition")
+	s.Int64Var(&f.limit, "limit", 0, "read at most this `number` of dead letters; 0 means all")
+	s.BoolVar(&f.dry, "dry-run", false, "print the outcome for each dead letter without writing")
 	s.BoolVar(&f.asJSON, "json", false, "print the result as JSON")
 	c.MarkFlagsMutuallyExclusive("offset", "from")
 	c.MarkFlagsMutuallyExclusive("offset", "to")
@@ -70,15 +72,15 @@ a row that is there stays.`,
 	return c
 }
 
-// query is the selection as the node wants it.
+// query converts the flags to the request's query parameters.
 func (f *replayFlags) query(given func(string) bool) (url.Values, error) {
 	for _, name := range []string{"offset", "from", "to"} {
 		if given(name) && !given("partition") {
-			return nil, wrongUse("--%s needs a partition: give --topic and --partition, too", name)
+			return nil, usageError("--%s needs a partition: also pass --topic and --partition", name)
 		}
 	}
 	if given("partition") && f.topic == "" {
-		return nil, wrongUse("--partition needs a topic: give --topic, too")
+		return nil, usageError("--partition needs a topic: also pass --topic")
 	}
 	q := url.Values{}
 	set := func(name, key string, v int64) error {
@@ -86,7 +88,7 @@ func (f *replayFlags) query(given func(string) bool) (url.Values, error) {
 			return nil
 		}
 		if v < 0 {
-			return wrongUse("--%s %d: want 0 or more", name, v)
+			return usageError("--%s %d: want 0 or more", name, v)
 		}
 		q.Set(key, strconv.FormatInt(v, 10))
 		return nil
@@ -114,7 +116,7 @@ func (p *program) replay(ctx context.Context, client *api.Client, q url.Values, 
 	}
 	last, err := p.followReplay(res.Body)
 	if err = errors.Join(err, res.Body.Close()); err != nil {
-		return fmt.Errorf("replay on %s: %w: repeat the command to go on from here", client.Server, err)
+		return fmt.Errorf("replay on %s: %w: run the command again to resume", client.Server, err)
 	}
 	if f.asJSON {
 		text, err := json.Marshal(last)
@@ -126,12 +128,12 @@ func (p *program) replay(ctx context.Context, client *api.Client, q url.Values, 
 	return p.printReplay(last)
 }
 
-// followReplay reads the answer until the replay is done. On a terminal it shows how far it is.
+// followReplay reads the response until the replay is done. It shows the progress on a terminal.
 func (p *program) followReplay(in io.Reader) (last api.Replay, err error) {
 	for lines := json.NewDecoder(in); !last.Done; {
 		last = api.Replay{}
 		if err := lines.Decode(&last); err == io.EOF {
-			return last, errors.New("the answer was cut")
+			return last, errors.New("the response was truncated")
 		} else if err != nil {
 			return last, err
 		}
@@ -153,29 +155,28 @@ func (p *program) printReplay(r api.Replay) error {
 		if err := p.printSample(r); err != nil {
 			return err
 		}
-		fmt.Fprintf(p.stdout, "Of %s that were not replayed yet, %s would be rows, and %s would not.\n", letterCount(r.Letters), count(r.Replayed), count(refused))
+		fmt.Fprintf(p.stdout, "Of %s not yet replayed, %s would become rows and %s would not.\n", letterCount(r.Letters), count(r.Replayed), count(refused))
 	} else {
 		fmt.Fprintf(p.stdout, "Replayed %s.\n", letterCount(r.Replayed))
 	}
 	if r.Finished > 0 {
-		fmt.Fprintf(p.stdout, "Finished %s of earlier replays that were interrupted.\n", letterCount(r.Finished))
+		fmt.Fprintf(p.stdout, "Finished %s from interrupted replays.\n", letterCount(r.Finished))
 	}
 	if r.Elsewhere > 0 {
-		fmt.Fprintf(p.stdout, "Another replay wrote %s at the same time.\n", letterCount(r.Elsewhere))
+		fmt.Fprintf(p.stdout, "A concurrent replay wrote %s.\n", letterCount(r.Elsewhere))
 	}
 	if refused == 0 {
 		return nil
 	}
-	fmt.Fprintf(p.stdout, "\nStill no rows: %s\n", letterCount(refused))
-	g := newGrid(">LETTERS", "CONNECTOR", "STAGE", "REASON OF ONE OF THEM")
+	fmt.Fprintf(p.stdout, "\nStill rejected: %s\n", letterCount(refused))
+	g := newGrid(">DEAD LETTERS", "CONNECTOR", "STAGE", "SAMPLE REASON")
 	for _, f := range r.Refused {
 		g.add(count(f.Letters), f.Connector, f.Stage, f.Reason)
 	}
 	return g.write(p.stdout)
 }
 
-// sampleRows is how many letters a dry run prints. With more, the summary below them would scroll
-// away.
+// sampleRows is the number of dead letters that a dry run prints. More would crowd out the summary.
 const sampleRows = 10
 
 func letterCount(n int64) string { return plural(int(n), "dead letter") }
@@ -184,11 +185,11 @@ func (p *program) printSample(r api.Replay) error {
 	if len(r.Sample) == 0 {
 		return nil
 	}
-	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">OFFSET", "WOULD BE")
+	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">OFFSET", "OUTCOME")
 	for _, l := range r.Sample[:min(len(r.Sample), sampleRows)] {
-		fate := l.Operation + " of a row of " + l.Table
+		fate := l.Operation + " of a row in " + l.Table
 		if l.Reason != "" {
-			fate = "still no row: " + l.Reason
+			fate = "still rejected: " + l.Reason
 		}
 		g.add(l.Connector, l.Topic, l.Partition, l.Offset, fate)
 	}

@@ -1,6 +1,6 @@
 package command
 
-// The tree of commands and its help pages.
+// The command tree and its help pages.
 
 import (
 	"fmt"
@@ -9,14 +9,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The groups of commands in the first help page.
+// The command groups on the top-level help page.
 const (
 	groupNode    = "node"
 	groupRead    = "read"
 	groupOffline = "offline"
 )
 
-// usageTemplate is cobra's without the line of a command that only has commands.
+// usageTemplate is cobra's template, without the usage line for a command that only has
+// subcommands.
 const usageTemplate = `Usage:{{if .HasAvailableSubCommands}}
   {{.CommandPath}} COMMAND{{else}}
   {{.UseLine}}{{end}}{{if .HasExample}}
@@ -34,19 +35,19 @@ Flags:
 {{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}
 `
 
-// Tools are the commands that are no part of a node. They use nodes and the commands of this
-// package, so Main is given them. One that is nil is left out.
+// Tools are the commands that are not part of a node. They depend on nodes and on this package's
+// commands, so they are passed to Main. A nil tool is omitted.
 type Tools struct {
 	Demo, Perf func() *cobra.Command
 }
 
-// newRoot makes the tree of all commands.
+// newRoot builds the command tree.
 func newRoot(p *program, tools Tools) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "nyala",
 		Short: "Kafka topics as replicated, updatable, columnar tables",
-		Long: `Nyala reads Kafka topics into replicated, updatable, columnar tables, and stores them as Parquet. Each record is in
-its table exactly once, and readable within milliseconds.`,
+		Long: `Nyala ingests Kafka topics into replicated, updatable, columnar tables that are stored as Parquet.
+Each record reaches its table exactly once, and is readable within milliseconds.`,
 		Version:           Version(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
@@ -60,8 +61,8 @@ its table exactly once, and readable within milliseconds.`,
 	root.SetVersionTemplate("nyala {{.Version}}\n")
 	root.AddGroup(
 		&cobra.Group{ID: groupNode, Title: "Run:"},
-		&cobra.Group{ID: groupRead, Title: "Ask a cluster:"},
-		&cobra.Group{ID: groupOffline, Title: "Look at a node's files:"},
+		&cobra.Group{ID: groupRead, Title: "Query and manage a cluster:"},
+		&cobra.Group{ID: groupOffline, Title: "Inspect a node's files:"},
 	)
 	add := func(group string, commands ...*cobra.Command) {
 		for _, c := range commands {
@@ -88,8 +89,8 @@ its table exactly once, and readable within milliseconds.`,
 	return root
 }
 
-// onlyCommands makes c a command that only has other commands. By itself cobra would answer a
-// mistyped name with a help page and exit status 0.
+// onlyCommands configures c as a pure group of subcommands. By default, cobra responds to a
+// mistyped subcommand with a help page and exit status 0.
 func onlyCommands(c *cobra.Command, subs ...*cobra.Command) *cobra.Command {
 	c.AddCommand(subs...)
 	c.Args = cobra.ArbitraryArgs
@@ -102,23 +103,23 @@ func onlyCommands(c *cobra.Command, subs ...*cobra.Command) *cobra.Command {
 		if near := c.SuggestionsFor(args[0]); len(near) > 0 {
 			hint = fmt.Sprintf(", did you mean %s?", strings.Join(near, " or "))
 		}
-		return wrongUse("%s has no command %q%s", c.CommandPath(), args[0], hint)
+		return usageError("%s has no command %q%s", c.CommandPath(), args[0], hint)
 	}
 	return c
 }
 
-// arguments checks the number of a command's arguments and calls them by their names.
+// arguments checks the number of a command's arguments, and refers to them by name in errors.
 func arguments(names ...string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) == len(names) {
 			return nil
 		}
 		if len(names) == 0 {
-			return wrongUse("%s takes no arguments, got %q", c.CommandPath(), args)
+			return usageError("%s takes no arguments, got %q", c.CommandPath(), args)
 		}
 		if len(args) < len(names) {
-			return wrongUse("%s needs %s", c.CommandPath(), strings.Join(names[len(args):], " and "))
+			return usageError("%s needs %s", c.CommandPath(), strings.Join(names[len(args):], " and "))
 		}
-		return wrongUse("%s takes %s only, got %q as well", c.CommandPath(), strings.Join(names, " and "), args[len(names):])
+		return usageError("%s takes only %s, but also got %q", c.CommandPath(), strings.Join(names, " and "), args[len(names):])
 	}
 }

@@ -1,6 +1,6 @@
 package command
 
-// Rows of a table over HTTP.
+// Reads of a table's rows over HTTP.
 
 import (
 	"bufio"
@@ -37,31 +37,31 @@ func openTable(ctx context.Context, client *api.Client, name string) (*remoteTab
 	for _, c := range d.Schema.Columns {
 		kind, err := schema.ParseType(c.Type)
 		if err != nil {
-			return nil, fmt.Errorf("table %s: column %s: %w: is the cluster's nyala newer than this one?", name, c.Name, err)
+			return nil, fmt.Errorf("table %s: column %s: %w: the cluster may be newer than this binary", name, c.Name, err)
 		}
 		t.schema.Columns = append(t.schema.Columns, schema.Column{ID: schema.ColumnID(c.ID), Name: c.Name, Type: kind, Nullable: c.Nullable})
 	}
 	for _, k := range d.Schema.PrimaryKey {
 		i := t.schema.Position(k)
 		if i < 0 {
-			return nil, fmt.Errorf("table %s: no column %q of the primary key", name, k)
+			return nil, fmt.Errorf("table %s: primary key column %q does not exist", name, k)
 		}
 		t.schema.Key = append(t.schema.Key, i)
 	}
 	return t, nil
 }
 
-// answer is the rows of a read. Its columns are those asked for, in that order.
-type answer struct {
+// rowsResponse is the result of a read. It has the requested columns, in the requested order.
+type rowsResponse struct {
 	*query.StreamReader
 	io.Closer
 	columns   []schema.Column
 	timestamp int64
 }
 
-// read asks for rows. It checks names and conditions before it sends anything. It always names the
-// columns, so that the answer has those that the writer expects.
-func (t *remoteTable) read(ctx context.Context, r query.Request) (*answer, error) {
+// read requests rows. It validates column names and conditions before it sends the request. It
+// always lists the columns, so that the response has those that the writer expects.
+func (t *remoteTable) read(ctx context.Context, r query.Request) (*rowsResponse, error) {
 	plan, err := t.bind(r)
 	if err != nil {
 		return nil, err
@@ -76,46 +76,46 @@ func (t *remoteTable) read(ctx context.Context, r query.Request) (*answer, error
 func (t *remoteTable) bind(r query.Request) (*query.Plan, error) {
 	plan, err := query.Bind(t.name, t.schema, r)
 	if err != nil {
-		return nil, &exitError{exitWrongUse, errors.New(strings.TrimPrefix(err.Error(), "query: "))}
+		return nil, &exitError{exitUsage, errors.New(strings.TrimPrefix(err.Error(), "query: "))}
 	}
 	return plan, nil
 }
 
-func openRows(ctx context.Context, client *api.Client, table string, r query.Request, columns []schema.Column) (*answer, error) {
+func openRows(ctx context.Context, client *api.Client, table string, r query.Request, columns []schema.Column) (*rowsResponse, error) {
 	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/rows", rowsQuery(r, "batches"), nil)
 	if err != nil {
 		return nil, err
 	}
 	at, err := strconv.ParseInt(res.Header.Get(api.TimestampHeader), 10, 64)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("answer of %s: header %s: %w", client.Server, api.TimestampHeader, err), res.Body.Close())
+		return nil, errors.Join(fmt.Errorf("response from %s: header %s: %w", client.Server, api.TimestampHeader, err), res.Body.Close())
 	}
 	res.Body = newReadAhead(res.Body)
 	in := query.NewStreamReader(bufio.NewReaderSize(res.Body, 256<<10))
 	if r.Since > 0 && res.Header.Get(api.SinceHeader) == "" {
-		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or ask another node by --server", client.Server), res.Body.Close())
+		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or select another node with --server", client.Server), res.Body.Close())
 	}
-	return &answer{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at}, nil
+	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at}, nil
 }
 
-// rowsQuery is a read as a URL's query.
+// rowsQuery encodes a read as URL query parameters.
 func rowsQuery(r query.Request, format string) url.Values {
 	v := r.Values()
 	v.Set("format", format)
 	return v
 }
 
-// Next implements query.Stream. Rows of other columns than those asked for would be printed under
-// wrong names: they are refused.
-func (a *answer) Next() (*batch.Batch, error) {
+// Next implements query.Stream. It rejects a batch whose columns differ from the requested ones,
+// because its values would be printed under the wrong names.
+func (a *rowsResponse) Next() (*batch.Batch, error) {
 	b, err := a.StreamReader.Next()
 	if err != nil {
 		return nil, err
 	}
-	for i := range min(len(b.Columns), len(a.columns)) { // a column may have been widened since the command began
+	for i := range min(len(b.Columns), len(a.columns)) { // a column may have been widened since the command started
 		c, want := &b.Columns[i], &a.columns[i]
 		if !c.Fits(want.Type) {
-			return nil, fmt.Errorf("column %s became %s meanwhile: run the command again", want.Name, c.Type)
+			return nil, fmt.Errorf("column %s changed to %s during the read: run the command again", want.Name, c.Type)
 		}
 		*c = *c.As(want.Type)
 	}
@@ -123,12 +123,12 @@ func (a *answer) Next() (*batch.Batch, error) {
 		return got.ID == want.ID && got.Type == want.Type
 	})
 	if !same {
-		return nil, fmt.Errorf("the %d columns that came are not the %d asked for: was the table changed meanwhile?", len(b.Columns), len(a.columns))
+		return nil, fmt.Errorf("the %d columns received differ from the %d requested: the table may have changed during the read", len(b.Columns), len(a.columns))
 	}
 	return b, nil
 }
 
-// count asks for a number of rows only, and returns the time that it is of as well.
+// count requests only the number of rows. It also returns the timestamp of the read.
 func (t *remoteTable) count(ctx context.Context, r query.Request) (number string, at int64, err error) {
 	if _, err := t.bind(r); err != nil {
 		return "", 0, err
@@ -141,21 +141,21 @@ func (t *remoteTable) count(ctx context.Context, r query.Request) (number string
 	defer res.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(res.Body, 64))
 	if err != nil {
-		return "", 0, fmt.Errorf("answer of %s: %w", t.client.Server, err)
+		return "", 0, fmt.Errorf("response from %s: %w", t.client.Server, err)
 	}
 	number = strings.TrimSpace(string(text))
 	if _, err := strconv.ParseInt(number, 10, 64); err != nil {
-		return "", 0, fmt.Errorf("answer of %s: %q, want a number", t.client.Server, number)
+		return "", 0, fmt.Errorf("response from %s: got %q, want a number", t.client.Server, number)
 	}
 	at, err = strconv.ParseInt(res.Header.Get(api.TimestampHeader), 10, 64)
 	if err != nil {
-		return "", 0, fmt.Errorf("answer of %s: header %s: %w", t.client.Server, api.TimestampHeader, err)
+		return "", 0, fmt.Errorf("response from %s: header %s: %w", t.client.Server, api.TimestampHeader, err)
 	}
 	return number, at, nil
 }
 
-// pour passes each batch of a stream to write, and returns the number of rows.
-func pour(s query.Stream, write func(*batch.Batch) error) (rows int64, err error) {
+// copyBatches passes each batch of a stream to write, and returns the number of rows.
+func copyBatches(s query.Stream, write func(*batch.Batch) error) (rows int64, err error) {
 	for {
 		b, err := s.Next()
 		if err == io.EOF {

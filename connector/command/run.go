@@ -1,6 +1,6 @@
 package command
 
-// Nyala run: runtime settings, signals.
+// The nyala run command, with its runtime settings and signal handling.
 
 import (
 	"cmp"
@@ -28,14 +28,14 @@ import (
 )
 
 const (
-	stopLimit = 30 * time.Second       // for a node to drain and close
-	readyPoll = 200 * time.Millisecond // between two checks whether the node is ready
+	stopLimit = 30 * time.Second       // timeout for a node to drain and close
+	readyPoll = 200 * time.Millisecond // interval between readiness checks
 )
 
 type runOptions struct {
 	config, node        string
 	logLevel, logFormat string
-	flags               map[string]*string // of the section node, by name
+	flags               map[string]*string // overrides for the node section, by name
 }
 
 func (p *program) runCommand() *cobra.Command {
@@ -43,22 +43,22 @@ func (p *program) runCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run --config FILE --node ID",
 		Short: "Run a node until SIGTERM",
-		Long: `Runs one node of a cluster. The configuration is the same on every node.
+		Long: `Runs one node of a cluster. All nodes use the same configuration file.
 
-On SIGTERM or SIGINT the node saves its checkpoints, hands over what it leads, and ends within 30 seconds. A second
-signal ends it at once. No acknowledged row is lost either way.`,
+On SIGTERM or SIGINT, the node saves its checkpoints, transfers its leadership, and exits within 30
+seconds. A second signal kills it immediately. No acknowledged row is lost either way.`,
 		Example: `  nyala run --config cluster.yaml --node n1
   NYALA_CONFIG=cluster.yaml NYALA_NODE=n1 nyala run --log-format json`,
 		Args: arguments(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.run(c, o) },
 	}
-	c.Flags().StringVar(&o.config, "config", "", "the cluster's configuration `file`; also NYALA_CONFIG")
-	c.Flags().StringVar(&o.node, "node", "", "the `id` of this node in the configuration; also NYALA_NODE")
+	c.Flags().StringVar(&o.config, "config", "", "cluster configuration `file`; also NYALA_CONFIG")
+	c.Flags().StringVar(&o.node, "node", "", "`id` of this node in the configuration; also NYALA_NODE")
 	for _, f := range configs.NodeFlags() {
-		o.flags[f.Name] = c.Flags().String(f.Name, "", fmt.Sprintf("%s (default: from the configuration, else %s)", f.Usage, f.Default))
+		o.flags[f.Name] = c.Flags().String(f.Name, "", fmt.Sprintf("%s (default: the configured value, or %s)", f.Usage, f.Default))
 	}
-	c.Flags().StringVar(&o.logLevel, "log-level", "info", "log from this level on: debug, info, warn or error")
-	c.Flags().StringVar(&o.logFormat, "log-format", "text", "print each line of the log as text or json")
+	c.Flags().StringVar(&o.logLevel, "log-level", "info", "minimum log level: debug, info, warn or error")
+	c.Flags().StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 	return c
 }
 
@@ -73,7 +73,7 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		return err
 	}
 	tuneRuntime(config.Node.MemoryBytes, p.env)
-	logger.Info("node starts", "node", self.ID, "version", Version(), "durability", config.Node.Durability,
+	logger.Info("node starting", "node", self.ID, "version", Version(), "durability", config.Node.Durability,
 		"memory", config.Node.MemoryBytes, "memory_limit", debug.SetMemoryLimit(-1), "gomaxprocs", runtime.GOMAXPROCS(0))
 	ctx, began := c.Context(), time.Now()
 	node, err := connector.Start(connector.Options{
@@ -99,19 +99,19 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 				logger.Info("node ready", "node", self.ID, "http", self.HTTP, "peer", self.Peer, "data", self.Data, "took", time.Since(began).Round(time.Millisecond))
 			}
 		case <-node.Done():
-			if errors.Is(node.Err(), connector.ErrRemoved) { // as a user asked: no failure
-				logger.Warn("node was removed from the cluster", "node", self.ID, "next", "take it out of the configuration file")
+			if errors.Is(node.Err(), connector.ErrRemoved) { // requested by a user, so not a failure
+				logger.Warn("node was removed from the cluster", "node", self.ID, "next", "remove it from the configuration file")
 				return node.Close()
 			}
-			return fmt.Errorf("node %s cannot go on: %w", self.ID, cmp.Or(node.Close(), node.Err()))
+			return fmt.Errorf("node %s failed: %w", self.ID, cmp.Or(node.Close(), node.Err()))
 		case <-ctx.Done():
-			logger.Info("node stops", "node", self.ID, "within", stopLimit)
+			logger.Info("node stopping", "node", self.ID, "within", stopLimit)
 			return stop(node, self.ID, logger)
 		}
 	}
 }
 
-// loadForRun reads the configuration with the flags on top, and finds the node in it.
+// loadForRun loads the configuration, applies the flags as overrides, and looks up this node.
 func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger) (*configs.Config, configs.ClusterNode, error) {
 	var none configs.ClusterNode
 	if o.config == "" {
@@ -122,12 +122,12 @@ func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger
 	}
 	switch {
 	case o.config == "":
-		return nil, none, wrongUse("the configuration is missing: give --config FILE, or set NYALA_CONFIG")
+		return nil, none, usageError("the configuration is missing: pass --config FILE, or set NYALA_CONFIG")
 	case o.node == "":
-		return nil, none, wrongUse("the id of this node is missing: give --node ID, or set NYALA_NODE")
+		return nil, none, usageError("the node id is missing: pass --node ID, or set NYALA_NODE")
 	}
 	overrides := []configs.Option{configs.Doubts(func(f configs.Fault) {
-		logger.Warn("configuration may not say what was meant", "line", f.Line, "what", f.Message, "hint", f.Hint)
+		logger.Warn("configuration may not mean what was intended", "line", f.Line, "what", f.Message, "hint", f.Hint)
 	})}
 	for _, f := range configs.NodeFlags() {
 		if c.Flags().Changed(f.Name) {
@@ -144,7 +144,7 @@ func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger
 		for _, n := range config.Cluster.Nodes {
 			ids = append(ids, n.ID)
 		}
-		return nil, none, wrongUse("node %q is not in %s, want one of %s", o.node, o.config, strings.Join(ids, ", "))
+		return nil, none, usageError("node %q is not in %s, want one of %s", o.node, o.config, strings.Join(ids, ", "))
 	}
 	self := config.Cluster.Nodes[i]
 	if self.Data, err = self.DataFolder(p.env); err != nil {
@@ -156,7 +156,7 @@ func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger
 	return &here, self, nil
 }
 
-// isReady asks the node as a user would.
+// isReady queries the node's /ready route, as a client would.
 func isReady(ctx context.Context, web *api.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -168,8 +168,8 @@ func isReady(ctx context.Context, web *api.Client) bool {
 	return true
 }
 
-// stop drains and closes the node. If a part hangs, as on a dead disk, the process ends after
-// stopLimit: what was acknowledged is safe anyway.
+// stop drains and closes the node. If a component hangs, for example on a failed disk, the process
+// exits after stopLimit. Acknowledged rows are already durable.
 func stop(node *connector.Node, id string, logger *slog.Logger) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
@@ -184,27 +184,27 @@ func stop(node *connector.Node, id string, logger *slog.Logger) error {
 		logger.Info("node stopped", "node", id, "took", time.Since(began).Round(time.Millisecond))
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("node %s did not stop within %s, so it was ended: no acknowledged row is lost", id, stopLimit)
+		return fmt.Errorf("node %s did not stop within %s and was terminated: no acknowledged row is lost", id, stopLimit)
 	}
 }
 
-// A machine with up to smallCores cores runs Go code on twice as many threads, and on at least
+// On a machine with at most smallCores cores, GOMAXPROCS is twice the number of cores, and at least
 // procsMin.
 const (
 	procsMin   = 4
 	smallCores = 8
 )
 
-// tuneRuntime fits Go's scheduler and collector to a node, unless the environment says how.
+// tuneRuntime configures Go's scheduler and garbage collector for a node, unless environment
+// variables already do.
 //
-// A goroutine in fdatasync keeps its processor (a P, of which there are GOMAXPROCS) until the
-// runtime takes it back, 20 us to 10 ms later. With two of them on two cores, group commit fell to
-// one request a sync. With twice as many, its throughput doubled. A large machine has enough of
-// them.
+// A goroutine in fdatasync keeps its P (there are GOMAXPROCS of them) until the runtime retakes it,
+// 20 us to 10 ms later. With two Ps on two cores, group commit degraded to one request per sync.
+// Twice as many Ps doubled its throughput. A large machine already has enough.
 //
-// The memory limit makes the collector run earlier than the default does, which waits until the
-// heap is twice what is in use. node.memory bounds what is in use (connector/memory.go) and leaves
-// room for garbage. Beyond the limit the collector works harder, for at most half of the time.
+// The memory limit starts the collector earlier than the default, which waits until the heap is
+// twice the live data. node.memory bounds the live data (connector/memory.go) and leaves headroom
+// for garbage. Above the limit, the collector runs more often, using at most half of the CPU time.
 func tuneRuntime(memoryBytes int64, env func(string) (string, bool)) {
 	tuneScheduler(env)
 	if _, given := env("GOMEMLIMIT"); !given {

@@ -17,7 +17,7 @@ import (
 	"nyala/connector"
 )
 
-// freeAddresses are ports that nobody listens on.
+// freeAddresses returns addresses with unused ports.
 func freeAddresses(t *testing.T, n int) (out []string) {
 	t.Helper()
 	for range n {
@@ -31,8 +31,8 @@ func freeAddresses(t *testing.T, n int) (out []string) {
 	return out
 }
 
-// A node from its start over SIGTERM to the check of what it left, by the commands that a user
-// types.
+// The test starts a node, stops it with SIGTERM and checks its data directory, using the commands
+// that a user would.
 func TestRunUntilSIGTERM(t *testing.T) {
 	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
@@ -85,7 +85,7 @@ tables:
 	nyala(nil, "offsets", "--server", addresses[1]).want(t, exitDone, "", "no source has a checkpoint yet")
 	nyala(nil, "check", data).want(t, exitFailed, "", "in use by a running node")
 	nyala(nil, "run", "--config", config, "--node", "n1").want(t, exitFailed, "", "in use by another process")
-	if got := debug.SetMemoryLimit(-1); got != connector.MemoryLimit(256<<20) && got != connector.MemoryLimit(1<<30) { // of the second run
+	if got := debug.SetMemoryLimit(-1); got != connector.MemoryLimit(256<<20) && got != connector.MemoryLimit(1<<30) { // set by the second run
 		t.Errorf("memory limit %d", got)
 	}
 
@@ -96,13 +96,13 @@ tables:
 	if status := <-done; status != exitDone || !strings.Contains(text, `msg="node stopped"`) {
 		t.Fatalf("status %d, log\n%s", status, text)
 	}
-	nyala(nil, "check", data).want(t, exitDone, "is whole: node n1 of cluster tracking", "")
+	nyala(nil, "check", data).want(t, exitDone, "is intact: node n1 of cluster tracking", "")
 	nyala(nil, "dump", "wal", data).want(t, exitDone, "segment 1", "")
 	nyala(nil, "dump", "manifest", data).want(t, exitDone, "tablet 2 schema 1", "")
 	damage(t, data)
 }
 
-// damage does to a log what a disk may do.
+// damage corrupts a log as a failing disk might.
 func damage(t *testing.T, data string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(data, "wal", "*"))
@@ -119,18 +119,18 @@ func damage(t *testing.T, data string) {
 			if err := os.WriteFile(name, b, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			nyala(nil, "check", data).want(t, exitFailed, filepath.Base(name)+" at ", "is damaged, 1 problem")
+			nyala(nil, "check", data).want(t, exitFailed, filepath.Base(name)+" at ", "is damaged (1 problem)")
 			if err := os.RemoveAll(filepath.Join(data, "wal")); err != nil {
 				t.Fatal(err)
 			}
-			nyala(nil, "check", data).want(t, exitFailed, "the log is gone", "is damaged, 1 problem")
+			nyala(nil, "check", data).want(t, exitFailed, "the log is gone", "is damaged (1 problem)")
 			return
 		}
 	}
 	t.Fatal("no vote in the log")
 }
 
-func TestCheckRefusesOtherDirectories(t *testing.T) {
+func TestCheckRejectsOtherDirectories(t *testing.T) {
 	dir := t.TempDir()
 	nyala(nil, "check", dir).want(t, exitFailed, "", "is not a node's data directory: it has no node.json")
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
@@ -145,7 +145,7 @@ func TestDumpFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	nyala(nil, "dump", "rowset", name).want(t, exitFailed, "", "nyala: ")
-	nyala(nil, "dump", "entry", name).want(t, exitFailed, "", "neither an entry of a tablet nor one of the catalog")
+	nyala(nil, "dump", "entry", name).want(t, exitFailed, "", "neither a tablet entry nor a catalog entry")
 	nyala(nil, "dump", "manifest", name).want(t, exitFailed, "", "nyala: ")
 }
 

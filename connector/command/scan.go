@@ -1,6 +1,6 @@
 package command
 
-// Nyala scan.
+// The nyala scan command.
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 
 const formatParquet = "parquet"
 
-// scanFormats are the formats of scan: those of package query, and Parquet.
+// scanFormats are the output formats of scan: those of package query, plus Parquet.
 var scanFormats = append(slices.Clone(query.Formats), formatParquet)
 
 type scanOptions struct {
@@ -33,17 +33,22 @@ func (p *program) scanCommand() *cobra.Command {
 	var o scanOptions
 	c := &cobra.Command{
 		Use:   "scan TABLE",
-		Short: "Print rows of a table",
-		Long: `Prints the rows of a table as of one instant: now, or --at, as far back as the table's history goes.
+		Short: "Print the rows of a table",
+		Long: `Prints the rows of a table as of one instant: now, or the --at time, which must be within the
+table's history.
 
---where takes a condition as in SQL: = != < <= > >= in (..) between .. and .. like, ilike, is null, with and, or, not and
-parentheses. If it is given several times, all conditions must hold. Quote texts that have spaces, quotes or commas. Times
-are UTC: '2026-11-20 10:00', 2026-11-20, '5m ago', '2026-11-20T11:00+01:00', or microseconds since 1970.
+--where takes a SQL condition with =, !=, <, <=, >, >=, in (...), between ... and ..., like, ilike
+and is null, combined with and, or, not and parentheses. If it is passed several times, all
+conditions must hold. Quote text that contains spaces, quotes or commas. Times are in UTC unless
+they have an offset: '2026-11-20 10:00', 2026-11-20, '5m ago', '2026-11-20T11:00+01:00', or
+microseconds since 1970.
 
---newest prints the rows with the latest times in the table's range column, the latest last. --follow goes on until Ctrl-C:
-it prints rows as they are written, and again when they are updated, as lines of JSON or with --format csv.
+--newest prints the rows with the latest times in the table's range column, in ascending order.
+--follow runs until Ctrl-C, and prints rows as they are written and again when they are updated. Its
+output is JSON lines, or CSV with --format csv.
 
-Use --format csv-safe for a file that a spreadsheet will open: text that it would run as a formula gets an apostrophe.`,
+Use --format csv-safe for a file that will be opened in a spreadsheet. It puts an apostrophe before
+text that would be run as a formula.`,
 		Example: `  nyala scan events --where 'tenant = 7' --where "url in ('/', '/a')" --limit 20
   nyala scan events --where "tenant = 7 and not (url like '/static/%' or event_time < '1h ago')"
   nyala scan events --columns tenant,event_id --order key --format csv > events.csv
@@ -53,14 +58,14 @@ Use --format csv-safe for a file that a spreadsheet will open: text that it woul
 	}
 	t := p.target(c)
 	f := c.Flags()
-	f.StringSliceVar(&o.Columns, "columns", nil, "print these columns: `names` separated by commas (default: all)")
-	f.StringArrayVar(&o.Where, "where", nil, "print only rows that meet this `condition`")
+	f.StringSliceVar(&o.Columns, "columns", nil, "print only these columns, as comma-separated `names` (default: all)")
+	f.StringArrayVar(&o.Where, "where", nil, "print only rows that match this `condition`")
 	f.StringVar(&o.at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	f.Int64Var(&o.Limit, "limit", 0, "print at most this many `rows`; 0 means all")
-	f.StringVar(&o.Order, "order", "", "`key`: print rows in the order of the primary key")
+	f.StringVar(&o.Order, "order", "", "`key`: print rows in primary key order")
 	f.StringVar(&o.format, "format", "table", strings.Join(scanFormats, ", "))
-	f.Int64Var(&o.newest, "newest", 0, "print this many `rows`: those with the latest times")
-	f.BoolVar(&o.follow, "follow", false, "go on, and print rows as they are written")
+	f.Int64Var(&o.newest, "newest", 0, "print this many `rows` with the latest times")
+	f.BoolVar(&o.follow, "follow", false, "keep running, and print rows as they are written")
 	f.BoolVar(&o.Count, "count", false, "print only the number of rows")
 	for _, other := range []string{"columns", "limit", "order", "format", "newest", "follow"} {
 		c.MarkFlagsMutuallyExclusive("count", other)
@@ -73,7 +78,7 @@ Use --format csv-safe for a file that a spreadsheet will open: text that it woul
 	c.RunE = func(c *cobra.Command, args []string) error {
 		switch {
 		case f.Changed("newest") && (o.newest < 1 || o.newest > query.TableRows):
-			return wrongUse("--newest %d: want a number of rows from 1 to %d", o.newest, query.TableRows)
+			return usageError("--newest %d: want a number of rows from 1 to %d", o.newest, query.TableRows)
 		case o.follow && !f.Changed("format"):
 			o.format = "ndjson"
 		}
@@ -82,7 +87,7 @@ Use --format csv-safe for a file that a spreadsheet will open: text that it woul
 	return c
 }
 
-// check finds mistakes in the flags before a node is asked.
+// check validates the flags before any request is sent.
 func (o *scanOptions) check() (err error) {
 	if o.At, err = parseAt(o.at); err != nil {
 		return err
@@ -97,27 +102,27 @@ func (o *scanOptions) check() (err error) {
 	}
 	switch {
 	case !slices.Contains(scanFormats, o.format):
-		return wrongUse("--format %q: want one of %s", o.format, strings.Join(scanFormats, ", "))
+		return usageError("--format %q: want one of %s", o.format, strings.Join(scanFormats, ", "))
 	case o.follow && o.format != "ndjson" && o.format != "csv" && o.format != query.SafeCSV:
-		return wrongUse("--follow cannot print --format %s: want ndjson, csv or csv-safe", o.format)
+		return usageError("--follow cannot print --format %s: want ndjson, csv or csv-safe", o.format)
 	case o.Limit < 0:
-		return wrongUse("--limit %d: want a number of rows, 0 or more", o.Limit)
+		return usageError("--limit %d: want a number of rows, 0 or more", o.Limit)
 	case o.Order != "" && o.Order != query.OrderKey:
-		return wrongUse("--order %q: want %s", o.Order, query.OrderKey)
+		return usageError("--order %q: want %s", o.Order, query.OrderKey)
 	}
 	for _, w := range o.Where {
 		if _, err := where.Parse(w); err != nil {
-			return &exitError{exitWrongUse, err}
+			return &exitError{exitUsage, err}
 		}
 	}
 	return nil
 }
 
-// parseAt reads the flag --at.
+// parseAt parses the --at flag.
 func parseAt(text string) (int64, error) {
 	at, err := query.ParseTime(text)
 	if err != nil {
-		return 0, wrongUse("--at %s", strings.TrimPrefix(err.Error(), "query: time "))
+		return 0, usageError("--at %s", strings.TrimPrefix(err.Error(), "query: time "))
 	}
 	return at, nil
 }
@@ -127,7 +132,7 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 		return err
 	}
 	if o.format == formatParquet && isTerminal(p.stdout) {
-		return wrongUse("--format parquet prints binary data: redirect it into a file, as in: nyala scan %s --format parquet > %s.parquet", name, name)
+		return usageError("--format parquet prints binary data: redirect it to a file, as in: nyala scan %s --format parquet > %s.parquet", name, name)
 	}
 	client, err := t.client(ctx)
 	if err != nil {
@@ -158,7 +163,7 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 		return p.printRows(table, in, in.columns, in.timestamp, o)
 	}
 	if o.format == "table" && (o.Limit == 0 || o.Limit > query.TableRows) {
-		o.Limit = query.TableRows // a table prints no more
+		o.Limit = query.TableRows // the limit of the table format
 	}
 	in, err := table.read(ctx, o.Request)
 	if err != nil {
@@ -167,7 +172,7 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 	return errors.Join(p.printRows(table, in, in.columns, in.timestamp, o), in.Close())
 }
 
-// printRows prints a stream of rows of a table that was read at a timestamp.
+// printRows prints a stream of rows that were read at the given timestamp.
 func (p *program) printRows(table *remoteTable, in query.Stream, columns []schema.Column, timestamp int64, o scanOptions) error {
 	var out query.RowWriter
 	var err error
@@ -179,12 +184,12 @@ func (p *program) printRows(table *remoteTable, in query.Stream, columns []schem
 	if err != nil {
 		return err
 	}
-	rows, err := pour(in, out.Write)
+	rows, err := copyBatches(in, out.Write)
 	if err != nil {
 		if a, ok := out.(interface{ Abort() error }); ok {
 			err = errors.Join(err, a.Abort())
 		}
-		return fmt.Errorf("table %s: %w (after %s, which are not all)", table.name, err, plural(int(rows), "row"))
+		return fmt.Errorf("table %s: %w (the output is incomplete after %s)", table.name, err, plural(int(rows), "row"))
 	}
 	if err := out.Close(); err != nil {
 		return err

@@ -1,6 +1,6 @@
 package command
 
-// Nyala sql.
+// The nyala sql command.
 
 import (
 	"bytes"
@@ -33,17 +33,17 @@ func (p *program) sqlCommand() *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "sql [QUERY]",
-		Short: "SQL over the live tables, by DuckDB",
-		Long: `Starts the duckdb that is on the PATH, with all tables of the cluster attached as they are now. It runs QUERY and ends.
-Without QUERY it reads statements from its input, or gives you its prompt.
+		Short: "Run SQL on the live tables with DuckDB",
+		Long: `Runs the duckdb on the PATH with the cluster's live tables attached. With a QUERY, DuckDB runs it
+and exits. Otherwise it reads statements from standard input, or shows its prompt.
 
-The tables are read-only. Dead letters and gaps are nyala.system.dead_letters and nyala.system.gaps. At its first start
-DuckDB downloads its extensions iceberg, avro and httpfs.`,
+The tables are read-only. Dead letters and gaps are in nyala.system.dead_letters and
+nyala.system.gaps. On its first run, DuckDB downloads its iceberg, avro and httpfs extensions.`,
 		Example: `  nyala sql "select tenant, count(*) from events group by 1"
   nyala sql --format csv < report.sql`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return wrongUse(`%s takes one QUERY, got %d words: put it in quotes, as "select * from events"`, c.CommandPath(), len(args))
+				return usageError(`%s takes one QUERY, got %d words: put it in quotes, as "select * from events"`, c.CommandPath(), len(args))
 			}
 			return nil
 		},
@@ -52,11 +52,11 @@ DuckDB downloads its extensions iceberg, avro and httpfs.`,
 	c.Flags().StringVar(&format, "format", "table", "table, csv, csv-safe, ndjson")
 	c.RunE = func(c *cobra.Command, statements []string) error {
 		if format = strings.ToLower(format); format != "table" && sqlFormats[format] == nil {
-			return wrongUse("got the format %q, want table, csv, csv-safe or ndjson", format)
+			return usageError("invalid format %q: want table, csv, csv-safe or ndjson", format)
 		}
 		duckdb, err := exec.LookPath("duckdb")
 		if err != nil {
-			return errors.New("there is no duckdb on the PATH: install it by `pip install duckdb-cli` or `brew install duckdb`, or from https://duckdb.org/install")
+			return errors.New("duckdb is not on the PATH: install it with `pip install duckdb-cli` or `brew install duckdb`, or from https://duckdb.org/install")
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -71,12 +71,12 @@ DuckDB downloads its extensions iceberg, avro and httpfs.`,
 		}
 		cmd := exec.Command(duckdb, append([]string{"-cmd", attachStatement(client.Server)}, sqlFormats[format]...)...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = p.stdin, p.stdout, p.stderr
-		if len(statements) == 0 && isTerminal(p.stdin) { // its prompt needs the terminal itself
+		if len(statements) == 0 && isTerminal(p.stdin) { // DuckDB's prompt needs the real terminal
 			if format == query.SafeCSV {
-				return wrongUse("--format %s needs a QUERY, or statements from a file or a pipe", format)
+				return usageError("--format %s needs a QUERY, or statements from a file or a pipe", format)
 			}
 			cmd.Stdout, cmd.Stderr = unescaped(p.stdout), unescaped(p.stderr)
-			return handOver(cmd)
+			return runAttached(cmd)
 		}
 		return runBatch(cmd, format, statements)
 	}
@@ -100,7 +100,7 @@ func keepSQLComment(args []string) []string {
 // dotCommand matches a command of DuckDB's shell, such as .mode or .output.
 var dotCommand = regexp.MustCompile(`(?m)^\s*\.[a-z]`)
 
-// runBatch has DuckDB run one query, or else its input.
+// runBatch runs DuckDB on one query, or on standard input if there is none.
 func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 	if width := widthOf(cmd.Stdout); width > 0 { // DuckDB sees a pipe
 		cmd.Args = append(cmd.Args, "-cmd", fmt.Sprint(".maxwidth ", width))
@@ -116,7 +116,7 @@ func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 			cmd.Stdin = bytes.NewReader(script)
 		}
 		csv = &sqlCSV{out: cmd.Stdout, safe: format == query.SafeCSV}
-		if cmd.Stdout = csv; !dotCommand.Match(script) { // else the marker could end up in a file
+		if cmd.Stdout = csv; !dotCommand.Match(script) { // a dot command could write the marker to a file
 			csv.null = rand.Text()
 			cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
 		}
@@ -124,22 +124,24 @@ func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 	if len(statements) > 0 {
 		cmd.Args = append(cmd.Args, "-bail", "-c", statements[0])
 	}
-	err := handOver(cmd)
+	err := runAttached(cmd)
 	if csv != nil && err == nil {
 		err = csv.flush()
 	}
 	return err
 }
 
-// attachStatement names the default schema, because DuckDB finds no namespace main otherwise.
+// attachStatement sets the default schema explicitly, because DuckDB would not find the main
+// namespace otherwise.
 func attachStatement(server string) string {
 	endpoint := url.URL{Scheme: "http", Host: server, Path: live.CatalogPath}
 	return fmt.Sprintf("ATTACH '' AS nyala (TYPE iceberg, ENDPOINT '%s', AUTHORIZATION_TYPE 'none', DEFAULT_SCHEMA 'main'); USE nyala.main;",
 		strings.ReplaceAll(endpoint.String(), "'", "''"))
 }
 
-// handOver runs a program on this one's terminal. Ctrl-C reaches it from there, and ends only its query.
-func handOver(cmd *exec.Cmd) error {
+// runAttached runs a program on this process's terminal. The terminal delivers Ctrl-C to the
+// program, which cancels only its current query.
+func runAttached(cmd *exec.Cmd) error {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(signals)
@@ -152,14 +154,14 @@ func handOver(cmd *exec.Cmd) error {
 		select {
 		case s := <-signals:
 			if s == syscall.SIGTERM {
-				_ = cmd.Process.Signal(s) // an error means that it has ended
+				_ = cmd.Process.Signal(s) // fails only if the process has exited
 			}
 		case err := <-done:
 			if err == nil {
 				return nil
 			}
 			if cmd.ProcessState.ExitCode() > 0 {
-				return &exitError{code: exitFailed} // it has said why
+				return &exitError{code: exitFailed} // the program has printed the reason
 			}
 			return fmt.Errorf("%s: %v", cmd.Path, err)
 		}

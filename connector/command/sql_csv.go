@@ -1,6 +1,6 @@
 package command
 
-// DuckDB's CSV in the form that nyala scan prints.
+// Conversion of DuckDB's CSV to the form that nyala scan prints.
 
 import (
 	"bytes"
@@ -10,14 +10,15 @@ import (
 	"nyala/connector/internal/inert"
 )
 
-// sqlCSV is a writer that rewrites DuckDB's CSV field by field. DuckDB prints an empty string as
-// nothing, so it is told to print a marker for null, and the two are then written as "" and nothing.
+// sqlCSV is a writer that rewrites DuckDB's CSV field by field. DuckDB prints an empty string as an
+// empty field, so it is configured to print a marker for null. sqlCSV then writes an empty string
+// as "" and null as an empty field.
 type sqlCSV struct {
 	out  io.Writer
 	null string // the marker; empty if DuckDB has none
 	safe bool   // mark formulas as text
 
-	field    []byte // the incomplete one, with its quotes
+	field    []byte // the current, incomplete field, with its quotes
 	inQuotes bool
 }
 
@@ -48,7 +49,8 @@ func (w *sqlCSV) flush() error {
 	return err
 }
 
-// plainNumber matches the numbers that DuckDB prints. Its CSV does not say which columns are text.
+// plainNumber matches the numbers that DuckDB prints. Its CSV does not indicate which columns are
+// text.
 var plainNumber = regexp.MustCompile(`^-?\d+(\.\d+)?(e[+-]?\d+)?$`)
 
 func (w *sqlCSV) appendField(out, field []byte) []byte {

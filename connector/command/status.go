@@ -1,6 +1,6 @@
 package command
 
-// Nyala status.
+// The nyala status command.
 
 import (
 	"bytes"
@@ -16,20 +16,21 @@ import (
 	"nyala/connector/internal/inert"
 )
 
-// linesMax is how many lines of a kind the status page has; --json has all.
+// linesMax limits the lines in each section of the status page. --json has no limit.
 const linesMax = 20
 
 func (p *program) statusCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Health of nodes, tables, tablets and connectors",
-		Long: `Shows the health of the cluster: its nodes, how far the connectors are behind, the tables, and a sentence for each
-thing that is wrong. The exit status is 0 if the cluster is healthy, 3 if it is not, and 1 if no node answers.`,
+		Short: "Show the health of nodes, tables, tablets and connectors",
+		Long: `Shows the health of the cluster: its nodes, the connectors' lag, its tables, and one sentence for
+each problem. The exit status is 0 if the cluster is healthy, 3 if it is not, and 1 if no node
+responds.`,
 		Args: arguments(),
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print all of it as JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print the full status as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -53,8 +54,9 @@ thing that is wrong. The exit status is 0 if the cluster is healthy, 3 if it is 
 	return c
 }
 
-// showStatus prints the page, in color on a terminal. The page is escaped instead if its text has
-// control characters: they could not be told apart from the colors.
+// showStatus prints the status page, in color on a terminal. If the text contains control
+// characters, the page is escaped and printed without color, because they could not be
+// distinguished from the color codes.
 func (p *program) showStatus(s *api.Status) error {
 	var plain bytes.Buffer
 	if err := writeStatus(&plain, s, false, 0); err != nil {
@@ -67,11 +69,11 @@ func (p *program) showStatus(s *api.Status) error {
 	return err
 }
 
-// page is the status page for a person.
+// page renders the human-readable status page.
 type page struct {
 	out    strings.Builder
 	colour bool
-	width  int // lines are wrapped at this column; 0: never, for a program that searches in them
+	width  int // column at which lines wrap; 0 disables wrapping, so that programs can search the output
 }
 
 func writeStatus(w io.Writer, s *api.Status, colour bool, width int) error {
@@ -106,7 +108,7 @@ func (p *page) verdict(s *api.Status) {
 	p.sentences("", s.Reasons)
 }
 
-// warnings prints notes. The cluster is healthy all the same.
+// warnings prints notes, which do not affect the cluster's health.
 func (p *page) warnings(list []string) { p.sentences("note: ", list) }
 
 // sentences prints the first linesMax sentences of a list.
@@ -120,7 +122,7 @@ func (p *page) sentences(before string, list []string) {
 	}
 }
 
-// sentence breaks a long line between words; what follows is indented.
+// sentence wraps a long line at word boundaries, and indents the continuation lines.
 func (p *page) sentence(line string) {
 	const indent = 4
 	if p.width > 2*indent && len(line) > p.width {
@@ -162,11 +164,11 @@ func (p *page) connectors(connectors []api.Connector) {
 			lag, behind = "not known yet", "-"
 		}
 		g.add(c.Name, c.Table, p.paint(good, c.State), lag, behind, len(c.Partitions))
-		if good && c.Reason != "" { // else it is one of those above
+		if good && c.Reason != "" { // an unhealthy connector's reason is printed at the top
 			reasons = append(reasons, c.Name+": "+c.Reason)
 		}
 		if c.Late > 0 {
-			reasons = append(reasons, fmt.Sprintf("%s: %s records were left out, because %s no longer keeps rows of their time", c.Name, count(c.Late), c.Table))
+			reasons = append(reasons, fmt.Sprintf("%s: %s records were skipped because they are older than the retention of %s", c.Name, count(c.Late), c.Table))
 		}
 	}
 	p.section("Connectors", g)
@@ -176,21 +178,21 @@ func (p *page) connectors(connectors []api.Connector) {
 	p.stuck(connectors)
 }
 
-// stuck lists partitions that do not run, without those that nobody reads: the sentences above name
-// them.
+// stuck lists the partitions that are not running. It omits unassigned ones, which the reasons at
+// the top already list.
 func (p *page) stuck(connectors []api.Connector) {
 	var list []string
 	for _, c := range connectors {
 		for _, k := range c.Partitions {
 			paused := strings.HasPrefix(k.Reason, api.PausedMemory) || strings.HasPrefix(k.Reason, api.PausedDisk)
-			if k.Reason == "" || k.State == api.ConnectorUnassigned || paused { // the connector's line says that
+			if k.Reason == "" || k.State == api.ConnectorUnassigned || paused { // already shown on the connector's line
 				continue
 			}
 			list = append(list, fmt.Sprintf("%s/%d on %s, at offset %d: %s: %s", k.Topic, k.Partition, dash(k.Node), k.Position, p.paint(false, k.State), k.Reason))
 		}
 	}
 	if len(list) > 0 {
-		p.out.WriteString("\nPartitions that need a look" + firstOf(len(list)) + "\n")
+		p.out.WriteString("\nPartitions that need attention" + firstOf(len(list)) + "\n")
 		for _, what := range list[:min(len(list), linesMax)] {
 			p.sentence("  " + what)
 		}
@@ -205,7 +207,7 @@ func (p *page) tables(tables []api.Table) {
 	p.section("Tables", g)
 }
 
-// tablets lists those that lack a leader or a replica.
+// tablets lists the tablets that lack a leader or a replica.
 func (p *page) tablets(tablets []api.Tablet) {
 	g := newGrid("TABLET", "TABLE", ">BUCKET", "RANGE", "LEADER", "NOT RUNNING")
 	lines := 0
@@ -216,7 +218,7 @@ func (p *page) tablets(tablets []api.Tablet) {
 				continue
 			}
 			state := r.State
-			if state == api.ReplicaDamaged { // "rebuilding from n2" of "rebuilding from n2: file ..."
+			if state == api.ReplicaDamaged { // keep "rebuilding from n2" of "rebuilding from n2: file ..."
 				what, _, _ := strings.Cut(r.Reason, ": ")
 				state += ": " + what
 			}

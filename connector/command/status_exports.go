@@ -1,6 +1,6 @@
 package command
 
-// The exports on the status page.
+// The exports section of the status page.
 
 import (
 	"time"

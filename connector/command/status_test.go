@@ -38,7 +38,7 @@ func healthyStatus() api.Status {
 	}
 }
 
-func illStatus() api.Status {
+func unhealthyStatus() api.Status {
 	s := healthyStatus()
 	s.Healthy, s.UnderReplicated = false, 2
 	s.Reasons = []string{"node n3 is down: dial tcp 10.0.0.3:7481: connection refused", "tablet 4 of events has 2 of 3 replicas",
@@ -63,23 +63,23 @@ func pageOf(t *testing.T, s api.Status, colour bool) string {
 
 func TestStatusPage(t *testing.T) {
 	golden(t, "status_healthy", pageOf(t, healthyStatus(), false))
-	golden(t, "status_ill", pageOf(t, illStatus(), false))
-	golden(t, "status_empty", pageOf(t, api.Status{Cluster: "tracking", Durability: "fsync", Version: "v1.2.3", Reasons: []string{"the cluster is not made yet"}, Warnings: []string{"connector app: its settings are about to change"}}, false))
+	golden(t, "status_ill", pageOf(t, unhealthyStatus(), false))
+	golden(t, "status_empty", pageOf(t, api.Status{Cluster: "tracking", Durability: "fsync", Version: "v1.2.3", Reasons: []string{"the cluster has not been created yet"}, Warnings: []string{"connector app: its settings are about to change"}}, false))
 
-	// Colour changes nothing but the colour, so that columns stay where they are.
-	coloured := pageOf(t, illStatus(), true)
+	// Color must not change the text, so that columns stay aligned.
+	coloured := pageOf(t, unhealthyStatus(), true)
 	plain := coloured
 	for _, code := range []string{"\x1b[31m", "\x1b[32m", "\x1b[0m"} {
 		plain = strings.ReplaceAll(plain, code, "")
 	}
-	if coloured == plain || plain != pageOf(t, illStatus(), false) {
+	if coloured == plain || plain != pageOf(t, unhealthyStatus(), false) {
 		t.Errorf("got\n%s", plain)
 	}
 }
 
-// On a terminal of 80 columns nothing is broken by the terminal, and nothing is cut off.
+// On an 80-column terminal, no line overflows and no text is lost.
 func TestStatusPageFitsATerminal(t *testing.T) {
-	s := illStatus()
+	s := unhealthyStatus()
 	long := "connector app-events: partitions 0, 1, 2 of app-events are read by another consumer of its group nyala-app-events, client console-consumer at 10.0.0.9: stop that one"
 	s.Reasons, s.Warnings = append(s.Reasons, long), []string{long}
 	s.Connectors[0].Partitions[1].Reason = long
@@ -102,7 +102,7 @@ func TestStatusPageFitsATerminal(t *testing.T) {
 }
 
 func TestStatusPageIsShort(t *testing.T) {
-	s := illStatus()
+	s := unhealthyStatus()
 	for i := range 500 {
 		s.Reasons = append(s.Reasons, fmt.Sprintf("tablet %d of events has no leader", i))
 		s.Tablets = append(s.Tablets, api.Tablet{ID: fmt.Sprint(100 + i), Table: "events"})
@@ -122,7 +122,7 @@ func TestStatusCommand(t *testing.T) {
 	c := newCluster(t)
 	c.status = healthyStatus()
 	c.run("status").want(t, exitDone, "Cluster tracking is healthy.", "")
-	c.status = illStatus()
+	c.status = unhealthyStatus()
 	c.run("status").want(t, exitNotHealthy, "Cluster tracking is not healthy.", "")
 	r := c.run("status", "--json")
 	r.want(t, exitNotHealthy, `"under_replicated_tablets": 2`, "")
@@ -171,7 +171,7 @@ func TestDeadLetters(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", state, got, offsets)
 		}
 	}
-	c.run("dead-letters", "list", "--state", "old").want(t, exitWrongUse, "", "want one of new, replaying, replayed, dropped")
+	c.run("dead-letters", "list", "--state", "old").want(t, exitUsage, "", "want one of new, replaying, replayed, dropped")
 	c.system[schema.DeadLettersTable].rows = []*batch.Batch{letters(300), letters(700)}
 	if r := c.run("dead-letters", "list", "--format", "ndjson", "--limit", "400"); strings.Count(r.stdout, "\n") != 400 {
 		t.Errorf("got %d lines, want 400", strings.Count(r.stdout, "\n"))
@@ -205,15 +205,15 @@ func TestReplay(t *testing.T) {
 		t.Errorf("got %q, want %q", c.requests, want)
 	}
 	c.replays = []api.Replay{{Letters: 5}}
-	c.run("dead-letters", "replay").want(t, exitFailed, "", "the answer was cut: repeat the command")
+	c.run("dead-letters", "replay").want(t, exitFailed, "", "the response was truncated: run the command again")
 	c.replays = []api.Replay{{Letters: 5, Error: "tablet 7 is away"}}
-	c.run("dead-letters", "replay").want(t, exitFailed, "", "tablet 7 is away: repeat the command")
-	c.run("dead-letters", "replay", "--offset", "4").want(t, exitWrongUse, "", "give --topic and --partition, too")
-	c.run("dead-letters", "replay", "--partition", "4").want(t, exitWrongUse, "", "give --topic, too")
-	c.run("dead-letters", "replay", "--limit", "-4").want(t, exitWrongUse, "", "--limit -4: want 0 or more")
+	c.run("dead-letters", "replay").want(t, exitFailed, "", "tablet 7 is away: run the command again")
+	c.run("dead-letters", "replay", "--offset", "4").want(t, exitUsage, "", "also pass --topic and --partition")
+	c.run("dead-letters", "replay", "--partition", "4").want(t, exitUsage, "", "also pass --topic")
+	c.run("dead-letters", "replay", "--limit", "-4").want(t, exitUsage, "", "--limit -4: want 0 or more")
 }
 
-// replays are marks of letters, by offset: when they were replayed, or null.
+// replays returns the replay marks of dead letters by offset: the time of the replay, or null.
 func replays(at map[int]schema.Value) *batch.Batch {
 	s := schema.Replays()
 	b := batch.NewBuilder(s.Columns, len(at))
@@ -257,11 +257,12 @@ func TestGaps(t *testing.T) {
 	golden(t, "gaps", r.stdout)
 	c.run("gaps", "--limit", "1").want(t, exitDone, "app-events", "there are more than 1: use --limit, or nyala scan nyala.gaps")
 	c.run("gaps", "--json").want(t, exitDone, `"partition":1,"first":4,"next":1234567,"reason":"out_of_range"`, "")
-	c.run("gaps", "--format", "xml").want(t, exitWrongUse, "", "--format")
-	c.run("gaps", "--format", "csv", "--json").want(t, exitWrongUse, "", "json")
+	c.run("gaps", "--format", "xml").want(t, exitUsage, "", "--format")
+	c.run("gaps", "--format", "csv", "--json").want(t, exitUsage, "", "json")
 }
 
-// letters are records: text, binary, long text, text that would drive a terminal, and so on.
+// letters returns dead letters with text, binary data, long text, terminal control characters and
+// so on.
 func letters(n int) *batch.Batch {
 	s := schema.DeadLetters()
 	b := batch.NewBuilder(s.Columns, n)
@@ -309,7 +310,7 @@ func TestNumbers(t *testing.T) {
 	}
 }
 
-// query.Formats and what scan offers must not drift apart.
+// The formats that scan offers must stay in sync with query.Formats.
 func TestFormats(t *testing.T) {
 	if len(scanFormats) != len(query.Formats)+1 {
 		t.Errorf("got %v", scanFormats)

@@ -1,6 +1,6 @@
 package command
 
-// Nyala table list, nyala table describe.
+// The nyala table list and nyala table describe commands.
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 )
 
 func (p *program) tableCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "table", Short: "Tables: what they hold and how they are made"},
+	return onlyCommands(&cobra.Command{Use: "table", Short: "List, describe and drop tables"},
 		p.tableListCommand(), p.tableDescribeCommand(), p.tableDropCommand())
 }
 
@@ -23,8 +23,8 @@ func (p *program) tableListCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "list",
-		Short:   "Tables with their rows and size",
-		Long:    "Lists all tables. The size is that of one replica of each tablet.",
+		Short:   "List the tables with their row counts and sizes",
+		Long:    "Lists all tables. SIZE counts one replica of each tablet.",
 		Example: "  nyala table list",
 		Args:    arguments(),
 	}
@@ -56,8 +56,8 @@ func (p *program) tableDescribeCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "describe TABLE",
-		Short:   "Columns, key and partitions of a table, and who writes it",
-		Long:    "Shows how a table is made: columns, primary key, partitions and replicas, and which connectors write it.",
+		Short:   "Show a table's columns, key, partitions and connectors",
+		Long:    "Shows a table's columns, primary key, partitions and replicas, and the connectors that write to it.",
 		Example: "  nyala table describe events",
 		Args:    arguments("TABLE"),
 	}
@@ -85,7 +85,7 @@ func (p *program) tableDescribeCommand() *cobra.Command {
 	return c
 }
 
-// describe prints a table for people.
+// describe prints a human-readable description of a table.
 func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	var out strings.Builder
 	line := func(name, format string, args ...any) {
@@ -98,14 +98,14 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	line("Primary key", "%s", strings.Join(d.Schema.PrimaryKey, ", "))
 	line("Buckets", "%d, by the hash of %s", d.Buckets, strings.Join(d.Hash, ", "))
 	if n := len(d.Partitions); d.RangeColumn != "" && n > 0 {
-		line("Ranges", "%d, of %s: the first is %s, the last %s", n, d.RangeColumn, shortRange(d.Partitions[0].Range), shortRange(d.Partitions[n-1].Range))
+		line("Ranges", "%d, by %s: the first is %s, the last %s", n, d.RangeColumn, shortRange(d.Partitions[0].Range), shortRange(d.Partitions[n-1].Range))
 	} else if d.RangeColumn != "" {
-		line("Ranges", "none yet, of %s", d.RangeColumn)
+		line("Ranges", "none yet, by %s", d.RangeColumn)
 	}
 	if d.Retain != "" || d.KeptFrom != "" {
-		kept := cmp.Or(d.Retain, "for ever")
+		kept := cmp.Or(d.Retain, "forever")
 		if d.KeptFrom != "" {
-			kept += ", at present from " + shortRange(d.KeptFrom) + " on"
+			kept += ", currently from " + shortRange(d.KeptFrom)
 		}
 		line("Kept", "%s", kept)
 	}
@@ -135,10 +135,10 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	return err
 }
 
-// shortRange leaves out the time of day where it is midnight.
+// shortRange omits the time of day if it is midnight.
 func shortRange(r string) string { return strings.ReplaceAll(r, "T00:00:00Z", "") }
 
-// shortDuration leaves out minutes and seconds that are zero.
+// shortDuration omits minutes and seconds that are zero.
 func shortDuration(d time.Duration) string {
 	text := d.String()
 	if whole, ok := strings.CutSuffix(text, "m0s"); ok {

@@ -1,6 +1,6 @@
 package command
 
-// Nyala table drop.
+// The nyala table drop command.
 
 import (
 	"bufio"
@@ -19,22 +19,23 @@ func (p *program) tableDropCommand() *cobra.Command {
 	var yes, asJSON bool
 	c := &cobra.Command{
 		Use:   "drop TABLE",
-		Short: "Delete a table that left the configuration file",
-		Long: `Deletes a table with all of its rows, the connectors that wrote it, their checkpoints and their dead letters. First take the
-table and these connectors out of the configuration file of every node, and restart the nodes one after the other.
+		Short: "Delete a table that was removed from the configuration file",
+		Long: `Deletes a table with all of its rows, and the connectors that wrote to it with their checkpoints and
+dead letters. First remove the table and those connectors from the configuration file on every node,
+and restart the nodes one at a time.
 
-Tables and connectors of the same names begin anew afterwards: they read from start_from on, whatever their consumer group
-has committed.`,
+Tables and connectors that are later created with the same names start from scratch. They read from
+start_from, regardless of what their consumer group has committed.`,
 		Example: "  nyala table drop events\n  nyala table drop events --yes",
 		Args:    arguments("TABLE"),
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
 	c.Flags().BoolVar(&asJSON, "json", false, "print what was dropped as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		name := args[0]
 		if !yes && !isTerminal(p.stdin) {
-			return wrongUse("to drop table %s without a question, add --yes", name)
+			return usageError("to drop table %s without confirmation, pass --yes", name)
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -56,7 +57,7 @@ has committed.`,
 		defer res.Body.Close()
 		var out api.DroppedTable
 		if err := json.NewDecoder(res.Body).Decode(&out); err != nil {
-			return fmt.Errorf("cannot read the answer of %s: %w", client.Server, err)
+			return fmt.Errorf("cannot read the response from %s: %w", client.Server, err)
 		}
 		if asJSON {
 			text, err := json.Marshal(out)
@@ -67,11 +68,11 @@ has committed.`,
 		}
 		text := fmt.Sprintf("Dropped table %s with %s", name, plural(out.Tablets, "tablet"))
 		if len(out.Connectors) > 0 {
-			text += ", and " + strings.Join(out.Connectors, ", ") + ", which wrote it"
+			text += ", and " + strings.Join(out.Connectors, ", ") + ", which wrote to it"
 		}
 		text += ".\n"
 		if out.Clearing {
-			text += "Dead letters are still being deleted. The names can be used again after that.\n"
+			text += "Dead letters are still being deleted. The names can be reused after that.\n"
 		}
 		_, err = p.stdout.Write([]byte(text))
 		return err
@@ -79,13 +80,14 @@ has committed.`,
 	return c
 }
 
-// confirmDrop asks for the table's name once more. The error says that it was another one.
+// confirmDrop prompts the user to retype the table's name, and returns an error if the reply
+// differs.
 func (p *program) confirmDrop(s *api.Status, name string) error {
 	i := slices.IndexFunc(s.Tables, func(t api.Table) bool { return t.Name == name })
 	if i < 0 {
-		return wrongUse("there is no table %s: nyala table list shows them", name)
+		return usageError("table %s does not exist: nyala table list shows all tables", name)
 	}
-	fmt.Fprintf(p.stderr, "This deletes table %s with %s and %s, for good. Type its name to go on: ", name, plural(int(s.Tables[i].Rows), "row"), size(s.Tables[i].Bytes))
+	fmt.Fprintf(p.stderr, "This permanently deletes table %s with %s and %s. Type its name to continue: ", name, plural(int(s.Tables[i].Rows), "row"), size(s.Tables[i].Bytes))
 	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
 	if answer = strings.TrimSpace(answer); answer != name {
 		return fmt.Errorf("table %s was not dropped: got %q, want its name", name, answer)

@@ -44,11 +44,11 @@ func TestTableDrop(t *testing.T) {
 		dropped++
 		c.json(w, api.DroppedTable{Table: r.PathValue("table"), Tablets: 2, Connectors: []string{"app-events"}, Clearing: dropped > 1})
 	})
-	c.run("table", "drop", "events").want(t, exitWrongUse, "", "add --yes")
+	c.run("table", "drop", "events").want(t, exitUsage, "", "pass --yes")
 	if dropped > 0 {
 		t.Fatal("dropped without a yes")
 	}
-	c.run("table", "drop", "events", "--yes").want(t, exitDone, "Dropped table events with 2 tablets, and app-events, which wrote it.\n", "")
+	c.run("table", "drop", "events", "--yes").want(t, exitDone, "Dropped table events with 2 tablets, and app-events, which wrote to it.\n", "")
 	c.run("table", "drop", "events", "--yes").want(t, exitDone, "still being deleted", "")
 	c.run("table", "drop", "events", "--yes", "--json").want(t, exitDone, `"clearing": true`, "")
 
@@ -60,10 +60,10 @@ func TestTableDrop(t *testing.T) {
 			t.Errorf("%q: got %v, want %q", answer, err, want)
 		}
 		if !strings.Contains(asked.String(), "1,234,567,890 rows and 41.0 GiB") {
-			t.Errorf("asked %q", asked.String())
+			t.Errorf("prompt %q", asked.String())
 		}
 	}
 	if err := (&program{}).confirmDrop(&c.status, "none"); err == nil {
-		t.Error("asked for a table that does not exist")
+		t.Error("prompted for a table that does not exist")
 	}
 }

@@ -1,6 +1,6 @@
 package command
 
-// Nyala tablet list.
+// The nyala tablet list command.
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 )
 
 func (p *program) tabletCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "tablet", Short: "The parts of tables: where they are, and their files"},
+	return onlyCommands(&cobra.Command{Use: "tablet", Short: "List, flush and compact tablets, the partitions of a table"},
 		p.tabletListCommand(), p.tabletFlushCommand(), p.tabletCompactCommand())
 }
 
@@ -21,15 +21,18 @@ func (p *program) tabletListCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "list [TABLE]",
-		Short: "Tablets with their rows and files",
-		Long: `Lists the tablets of a table, or all. FILES are Parquet files, which are merged in the background. HEIGHT is how many of
-them a lookup of one key may have to ask. DEAD are rows in them that were replaced or deleted: their space comes back when files are merged.
-A tablet that nobody writes sleeps: it needs no leader and no memory, is read all the same, and wakes when rows come.`,
+		Short: "List the tablets with their rows and files",
+		Long: `Lists the tablets of one table or of all tables. FILES counts Parquet files, which are compacted in
+the background. HEIGHT is the number of files that a lookup of one key may have to check. DEAD
+counts the replaced or deleted rows in the files. Compaction reclaims their space.
+
+A tablet that receives no writes sleeps. It needs no leader and no memory, can still be read, and
+wakes when rows arrive.`,
 		Example: "  nyala tablet list events",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print all that is known of them as JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print all details as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -42,7 +45,7 @@ A tablet that nobody writes sleeps: it needs no leader and no memory, is read al
 		tablets := s.Tablets
 		if len(args) == 1 {
 			if !slices.ContainsFunc(s.Tables, func(t api.Table) bool { return t.Name == args[0] }) {
-				return wrongUse("there is no table %s: nyala status lists them", args[0])
+				return usageError("table %s does not exist: nyala status lists all tables", args[0])
 			}
 			tablets = slices.DeleteFunc(tablets, func(t api.Tablet) bool { return t.Table != args[0] })
 		}
@@ -70,7 +73,7 @@ A tablet that nobody writes sleeps: it needs no leader and no memory, is read al
 	return c
 }
 
-// leaderOf is the replica that leads a tablet, or any other one if none does.
+// leaderOf returns the replica that leads a tablet, or any replica if there is no leader.
 func leaderOf(t api.Tablet) (r api.Replica) {
 	for _, r = range t.Replicas {
 		if r.Leader {

@@ -12,5 +12,5 @@ func TestTabletList(t *testing.T) {
 	if r := c.run("tablet", "list", "nyala.dead_letters"); r.status != 0 {
 		t.Errorf("a table without tablets: %+v", r)
 	}
-	c.run("tablet", "list", "evnts").want(t, 2, "", "there is no table evnts")
+	c.run("tablet", "list", "evnts").want(t, 2, "", "table evnts does not exist")
 }

@@ -1,6 +1,6 @@
 package command
 
-// Nyala tablet flush, nyala tablet compact.
+// The nyala tablet flush and nyala tablet compact commands.
 
 import (
 	"context"
@@ -16,16 +16,16 @@ import (
 	"nyala/connector/api"
 )
 
-// worksAtOnce is how many tablets are asked at once. A node merges the files of one at a time, but
-// different nodes lead them.
-const worksAtOnce = 8
+// workConcurrency is the number of concurrent tablet requests. A node compacts one tablet at a
+// time, but the tablets have leaders on different nodes.
+const workConcurrency = 8
 
 func (p *program) tabletFlushCommand() *cobra.Command {
 	return p.tabletWorkCommand(&cobra.Command{
 		Use:   "flush TABLET|TABLE",
-		Short: "Write the rows in memory into files now",
-		Long: `Writes the rows that a tablet, or all tablets of a table, have in memory into files, and waits until that is done. They do
-so by themselves after two minutes at most.`,
+		Short: "Flush the rows in memory to files now",
+		Long: `Flushes the in-memory rows of a tablet, or of all tablets of a table, to files, and waits for that
+to finish. Tablets flush automatically within two minutes.`,
 		Example: "  nyala tablet flush events",
 	}, "flush", "There are no rows in memory: nothing to do for %s.\n")
 }
@@ -33,20 +33,21 @@ so by themselves after two minutes at most.`,
 func (p *program) tabletCompactCommand() *cobra.Command {
 	return p.tabletWorkCommand(&cobra.Command{
 		Use:   "compact TABLET|TABLE",
-		Short: "Merge files now, and give back the space of dead rows",
-		Long: `Merges all small files of a tablet, or of each tablet of a table, into one, and waits until that is done. Larger files are
-written again if they have rows that were replaced or deleted. Tablets merge their files by themselves when it pays: this does
-more, and writes more. A row that was replaced goes when it is older than the table's history.`,
+		Short: "Compact files now, and reclaim the space of dead rows",
+		Long: `Compacts all small files of a tablet, or of each tablet of a table, into one, and waits for that to
+finish. Larger files are rewritten if they contain replaced or deleted rows. Tablets compact
+automatically when it is worthwhile. This command is more thorough, and writes more. A replaced row
+is removed only once it is older than the table's history.`,
 		Example: "  nyala tablet compact events\n  nyala tablet compact 16",
-	}, "compact", "There are no small files to merge and no dead rows to leave out: nothing to do for %s.\n")
+	}, "compact", "There are no small files to compact and no dead rows to remove: nothing to do for %s.\n")
 }
 
-// tabletWorkCommand has the leaders of tablets do what their route says.
+// tabletWorkCommand completes a command that posts to route for each selected tablet.
 func (p *program) tabletWorkCommand(c *cobra.Command, route, nothing string) *cobra.Command {
 	var asJSON bool
 	c.Args = arguments("TABLET|TABLE")
 	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print what was done as JSON")
+	c.Flags().BoolVar(&asJSON, "json", false, "print the results as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -77,23 +78,24 @@ func (p *program) tabletWorkCommand(c *cobra.Command, route, nothing string) *co
 	return c
 }
 
-// tabletsNamed are the tablets of the table of that name, or the one with that id.
+// tabletsNamed returns the tablets of the table with that name, or the tablet with that id.
 func tabletsNamed(s *api.Status, name string) ([]api.Tablet, error) {
 	table := slices.ContainsFunc(s.Tables, func(t api.Table) bool { return t.Name == name })
 	tablets := slices.DeleteFunc(s.Tablets, func(t api.Tablet) bool { return table && t.Table != name || !table && t.ID != name })
 	if !table && len(tablets) == 0 {
-		return nil, wrongUse("there is no table and no tablet %s: nyala tablet list shows them", name)
+		return nil, usageError("no table or tablet is named %s: nyala tablet list shows them", name)
 	}
 	return tablets, nil
 }
 
-// workOn asks for work on each tablet. It goes on when one fails, and tells the first error.
+// workOn sends the request for each tablet. It continues after a failure, and returns the first
+// error.
 func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.Tablet, route string) ([]api.TabletWork, error) {
 	done, failed := make([]api.TabletWork, len(tablets)), make([]error, len(tablets))
 	var mu sync.Mutex
 	ready := 0
 	var g errgroup.Group
-	g.SetLimit(worksAtOnce)
+	g.SetLimit(workConcurrency)
 	for i, t := range tablets {
 		g.Go(func() error {
 			failed[i] = p.workOnOne(ctx, client, t.ID, route, &done[i])
@@ -114,7 +116,7 @@ func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.
 	case 1:
 		return done, failed[0]
 	}
-	return done, fmt.Errorf("%w (and so for %s more)", failed[0], plural(len(failed)-1, "tablet"))
+	return done, fmt.Errorf("%w (%s more also failed)", failed[0], plural(len(failed)-1, "tablet"))
 }
 
 func (p *program) workOnOne(ctx context.Context, client *api.Client, tablet, route string, out *api.TabletWork) error {
@@ -124,7 +126,7 @@ func (p *program) workOnOne(ctx context.Context, client *api.Client, tablet, rou
 	}
 	defer res.Body.Close()
 	if err := json.NewDecoder(res.Body).Decode(out); err != nil {
-		return fmt.Errorf("tablet %s: cannot read the answer of %s: %w", tablet, client.Server, err)
+		return fmt.Errorf("tablet %s: cannot read the response from %s: %w", tablet, client.Server, err)
 	}
 	return nil
 }
@@ -151,12 +153,12 @@ func (p *program) printWork(done []api.TabletWork, route, nothing string) error 
 		fmt.Fprintf(p.stdout, nothing, plural(idle, "tablet"))
 	}
 	if dead > 0 && route == "compact" {
-		fmt.Fprintf(p.stdout, "%s stay: reads of the past may still ask for them, as far back as the table's `history`.\n", plural(int(dead), "dead row"))
+		fmt.Fprintf(p.stdout, "%s kept: reads at earlier timestamps may still need them, as far back as the table's `history`.\n", plural(int(dead), "dead row"))
 	}
 	return nil
 }
 
-// change prints a value of before and of after.
+// change formats a value before and after an operation.
 func change(before, after string) string {
 	if before == after {
 		return after

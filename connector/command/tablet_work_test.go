@@ -30,7 +30,7 @@ func TestTabletWork(t *testing.T) {
 	}
 	golden(t, "tablet_compact", c.run("tablet", "compact", "events").stdout)
 	if len(asked) != events || events < 2 {
-		t.Errorf("%d tablets were asked, want %d", len(asked), events)
+		t.Errorf("%d tablets were requested, want %d", len(asked), events)
 	}
 	for len(asked) > 0 {
 		<-asked
@@ -38,11 +38,11 @@ func TestTabletWork(t *testing.T) {
 	id := c.status.Tablets[1].ID
 	c.run("tablet", "flush", id).want(t, exitDone, "There are no rows in memory: nothing to do for 1 tablet.\n", "")
 	if got := <-asked; got != "flush "+id {
-		t.Errorf("asked: %s", got)
+		t.Errorf("requested: %s", got)
 	}
 	c.run("tablet", "compact", id, "--json").want(t, exitDone, `"disk_rowsets": 1`, "")
-	c.run("tablet", "compact", "evnts").want(t, exitWrongUse, "", "there is no table and no tablet evnts")
-	c.run("tablet", "flush").want(t, exitWrongUse, "", "needs TABLET|TABLE")
+	c.run("tablet", "compact", "evnts").want(t, exitUsage, "", "no table or tablet is named evnts")
+	c.run("tablet", "flush").want(t, exitUsage, "", "needs TABLET|TABLE")
 }
 
 func TestTabletWorkFails(t *testing.T) {
@@ -52,13 +52,13 @@ func TestTabletWorkFails(t *testing.T) {
 	c.mux.HandleFunc("POST /api/v1/tablets/{tablet}/compact", func(w http.ResponseWriter, r *http.Request) {
 		if r.PathValue("tablet") == bad {
 			w.WriteHeader(http.StatusServiceUnavailable)
-			c.json(w, api.Error{Error: api.ErrorBody{Code: "no_room", Message: "no room"}})
+			c.json(w, api.Error{Error: api.ErrorBody{Code: "no_room", Message: "out of space"}})
 			return
 		}
 		c.json(w, api.TabletWork{Tablet: r.PathValue("tablet")})
 	})
 	r := c.run("tablet", "compact", "events")
-	if r.status != exitFailed || !strings.Contains(r.stderr, "tablet "+bad+": no room") || !strings.Contains(r.stdout, "nothing to do") {
+	if r.status != exitFailed || !strings.Contains(r.stderr, "tablet "+bad+": out of space") || !strings.Contains(r.stdout, "nothing to do") {
 		t.Errorf("got %+v", r)
 	}
 }

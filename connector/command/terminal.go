@@ -1,7 +1,8 @@
 package command
 
-// Output to terminals. Everything that a command prints there is escaped, because rows, names and
-// errors contain users' text. The program's own escape sequences take the way of unescaped.
+// Output to terminals. Everything that a command prints to a terminal is escaped, because rows,
+// names and errors contain user-supplied text. The program writes its own escape sequences through
+// unescaped.
 
 import (
 	"fmt"
@@ -18,7 +19,7 @@ func escaping(w io.Writer) io.Writer {
 	return w
 }
 
-// unescaped undoes escaping. What is written there must not contain users' text.
+// unescaped returns the writer underneath escaping. User-supplied text must not be written to it.
 func unescaped(w io.Writer) io.Writer {
 	if t, ok := w.(*inert.Terminal); ok {
 		return t.Raw

@@ -17,7 +17,8 @@ import (
 	"nyala/store/batch"
 )
 
-// onTerminal runs a command with a pseudoterminal as its output, and returns what that received.
+// onTerminal runs a command with a pseudoterminal as its output, and returns what the terminal
+// received.
 func onTerminal(t *testing.T, server string, args ...string) string {
 	t.Helper()
 	ours, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)

@@ -1,6 +1,6 @@
 package command
 
-// Numbers, sizes, times and grids for people.
+// Human-readable formatting of numbers, sizes, times and tables.
 
 import (
 	"io"
@@ -26,7 +26,7 @@ func isTerminal(w any) bool {
 	return ok && (isatty.IsTerminal(f.Fd()) || isatty.IsCygwinTerminal(f.Fd()))
 }
 
-// widthOf is the width of the terminal w; 0 if w is none.
+// widthOf returns the width of the terminal w, or 0 if w is not a terminal.
 func widthOf(w io.Writer) int {
 	if f, ok := unescaped(w).(*os.File); ok && isTerminal(w) {
 		if width, _, err := term.GetSize(int(f.Fd())); err == nil {
@@ -59,7 +59,7 @@ func size(n int64) string {
 	return strconv.FormatFloat(v, 'f', decimals, 64) + " " + units[u]
 }
 
-// instant prints microseconds since 1970 in a form that --at takes.
+// instant formats microseconds since 1970 in a form that --at accepts.
 func instant(micros int64) string {
 	return time.UnixMicro(micros).UTC().Format("2006-01-02T15:04:05.000000Z")
 }
@@ -72,8 +72,8 @@ func plural(n int, noun string) string {
 	return count(int64(n)) + " " + noun + "s"
 }
 
-// grid is a table of text: names on top, columns two blanks apart, indented by two. Columns whose
-// name begins with > are aligned to the right.
+// grid is a text table with a header row, indented by two spaces and with two spaces between
+// columns. A column whose name starts with > is right-aligned.
 type grid struct{ table.Writer }
 
 func newGrid(names ...string) grid {
@@ -99,7 +99,7 @@ func newGrid(names ...string) grid {
 
 func (g grid) add(cells ...any) { g.AppendRow(append(table.Row{""}, cells...)) }
 
-// write prints the table without blanks at the ends of its lines.
+// write prints the table without trailing spaces.
 func (g grid) write(w io.Writer) error {
 	var out strings.Builder
 	for line := range strings.Lines(g.Render() + "\n") {

@@ -1,6 +1,6 @@
 package command
 
-// Nyala verify: its bar, its result.
+// The nyala verify command, with its progress bar and report.
 
 import (
 	"context"
@@ -32,24 +32,25 @@ func (p *program) verifyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify TABLE",
 		Short: "Compare a table with its topics, record by record",
-		Long: `Reads the topics of a table again, and compares each record with the table as of one instant. Each must be a row, or
-replaced by a later record, or a dead letter; and each row must have a record. Differences are named with partition, offset, key
-and columns. Rows whose records Kafka has deleted are counted as not checkable.
+		Long: `Rereads a table's topics, and compares each record with a snapshot of the table. Each record must be
+a row, be replaced by a later record, or be a dead letter, and each row must have a record.
+Differences are listed with their partition, offset, key and columns. Rows whose records Kafka has
+deleted are counted as not checkable.
 
-The node that is asked does the work. Rows may come in meanwhile. The exit status is 0 if the table is exact, 3 if it differs, 1 if
-it could not be verified, and 2 after wrong use.`,
+The queried node does the work, and ingestion can continue meanwhile. The exit status is 0 if the
+table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usage error.`,
 		Example: `  nyala verify events
   nyala verify events --limit 100 --values
   nyala verify events --json`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
-	c.Flags().IntVar(&o.limit, "limit", 20, "list at most this many `differences`, up to 1000; all are counted")
+	c.Flags().IntVar(&o.limit, "limit", 20, "list at most this many `differences`, up to 1000; all are still counted")
 	c.Flags().BoolVar(&o.values, "values", false, "also print both sides of each difference")
 	c.Flags().BoolVar(&o.json, "json", false, "print the result as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.limit < 0 || o.limit > 1000 {
-			return wrongUse("--limit %d: want a number from 0 to 1000", o.limit)
+			return usageError("--limit %d: want a number from 0 to 1000", o.limit)
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -60,7 +61,7 @@ it could not be verified, and 2 after wrong use.`,
 	return c
 }
 
-// verified is the JSON that --json prints: the result with the differences that are listed.
+// verified is the output of --json: the result and the listed differences.
 type verified struct {
 	*api.Verification
 	Listed []api.Difference `json:"listed"`
@@ -94,9 +95,9 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 	case cause != "":
 		return fmt.Errorf("table %s could not be verified: %s", table, cause)
 	case !errors.Is(err, io.EOF):
-		return fmt.Errorf("answer of %s: %w", client.Server, err)
+		return fmt.Errorf("response from %s: %w", client.Server, err)
 	case v.Verification == nil:
-		return fmt.Errorf("answer of %s was cut: is the node still running?", client.Server)
+		return fmt.Errorf("the response from %s was truncated: check that the node is still running", client.Server)
 	}
 	if o.json {
 		err = p.printVerifiedJSON(v)
@@ -109,7 +110,8 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 	return err
 }
 
-// verifyScreen shows how far a verification is: a bar on a terminal, else a line for each step.
+// verifyScreen shows the progress of a verification: a bar on a terminal, and otherwise one line
+// per step.
 type verifyScreen struct {
 	p     *program
 	table string
@@ -123,9 +125,9 @@ func (p *program) newVerifyScreen(table string) *verifyScreen {
 
 var verifySteps = map[string]struct{ words, unit string }{
 	api.VerifyTable:   {"reading table %s", "rows"},
-	api.VerifyTopics:  {"reading the topics of %s again", "offsets"},
+	api.VerifyTopics:  {"rereading the topics of %s", "offsets"},
 	api.VerifyCompare: {"comparing %s", "parts"},
-	api.VerifyLocate:  {"looking up what differs in %s", "differences"},
+	api.VerifyLocate:  {"locating the differences in %s", "differences"},
 }
 
 func (s *verifyScreen) at(e *api.VerifyProgress) {
@@ -133,7 +135,7 @@ func (s *verifyScreen) at(e *api.VerifyProgress) {
 		s.begin(e)
 	}
 	if s.bar != nil {
-		_ = s.bar.Set64(e.Done) // a bar that cannot be drawn is no reason to stop
+		_ = s.bar.Set64(e.Done) // a failure to draw the bar is harmless
 	}
 }
 
@@ -142,7 +144,7 @@ func (s *verifyScreen) begin(e *api.VerifyProgress) {
 	s.step = e.Step
 	step, known := verifySteps[e.Step]
 	if !known {
-		return // of a newer node
+		return // a step added by a newer node
 	}
 	words := fmt.Sprintf(step.words, s.table)
 	if !isTerminal(s.p.stderr) {
@@ -184,15 +186,15 @@ func (p *program) printVerified(v verified) error {
 	if v.Seconds > 0 {
 		rate = fmt.Sprintf(", %s a second", count(int64(float64(v.Records)/v.Seconds)))
 	}
-	fmt.Fprintf(out, "  records  %s, read again in %s%s\n", count(v.Records), took, rate)
+	fmt.Fprintf(out, "  records  %s, reread in %s%s\n", count(v.Records), took, rate)
 	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), plural(int(v.DeadLetters), "dead letter"))
 	for _, line := range []struct {
 		n    int64
 		what string
 	}{
-		{v.Open, "records were just coming in, and were not compared"},
-		{v.Dropped, "records are of ranges that the table no longer keeps"},
-		{v.ByHand, "rows are not as the topics say; at least as many were written or deleted by hand"},
+		{v.Open, "records were still in flight and were not compared"},
+		{v.Dropped, "records belong to ranges that the table no longer retains"},
+		{v.ByHand, "rows differ from the topics; at least as many were written or deleted by direct writes"},
 		{v.NotCheckable, "rows or dead letters could not be checked: Kafka has deleted their records"},
 	} {
 		if line.n > 0 {
@@ -202,7 +204,7 @@ func (p *program) printVerified(v verified) error {
 	return errors.Join(p.printVerifiedSources(v), p.printDifferences(v))
 }
 
-// words is the verdict.
+// words returns the verdict.
 func (v verified) words() string {
 	switch {
 	case v.Differences == 1:
@@ -210,9 +212,9 @@ func (v verified) words() string {
 	case v.Differences > 1:
 		return count(v.Differences) + " differences"
 	case v.ByHand > 0:
-		return "exact, but for what was written by hand"
+		return "exact, except for direct writes"
 	case !v.Complete:
-		return "exact, as far as Kafka still has the records"
+		return "exact for the records that Kafka still has"
 	}
 	return "exact"
 }
@@ -273,12 +275,12 @@ func (p *program) printDifferences(v verified) error {
 		return err
 	}
 	if int64(len(v.Listed)) < v.Differences {
-		fmt.Fprintf(p.stderr, "%s of %s differences are listed: more with --limit\n", count(int64(len(v.Listed))), count(v.Differences))
+		fmt.Fprintf(p.stderr, "%s of %s differences are listed: use --limit for more\n", count(int64(len(v.Listed))), count(v.Differences))
 	}
 	return p.printDifferentValues(v.Listed)
 }
 
-// printDifferentValues shows both sides of each row that differs, where values were asked for.
+// printDifferentValues prints both sides of each differing row, if --values was passed.
 func (p *program) printDifferentValues(list []api.Difference) error {
 	for _, d := range list {
 		if d.Record == nil && d.Row == nil {

@@ -9,7 +9,7 @@ import (
 	"nyala/connector/api"
 )
 
-// getVerification answers with canned events.
+// getVerification responds with canned events.
 func (c *cluster) getVerification(w http.ResponseWriter, r *http.Request) {
 	c.requests = append(c.requests, r.URL.RawQuery)
 	w.Header().Set("Trailer", api.ErrorTrailer)
@@ -48,7 +48,7 @@ func verifyEvents(r *api.Verification, differences ...api.Difference) []api.Veri
 	return events
 }
 
-// unequal is a result with one of most kinds of differences.
+// unequal returns a result with one difference of most kinds.
 func unequal() (*api.Verification, []api.Difference) {
 	r := verifyResult()
 	r.Exact, r.Complete, r.Differences, r.NotCheckable, r.Open, r.Dropped = false, false, 24, 12, 3, 7
@@ -75,21 +75,21 @@ func TestVerify(t *testing.T) {
 	c := newCluster(t)
 	c.verify = verifyEvents(verifyResult())
 	r := c.run("verify", "events")
-	r.want(t, exitDone, "exact", "reading the topics of events again: 2,000,000 offsets\ncomparing events\n")
+	r.want(t, exitDone, "exact", "rereading the topics of events: 2,000,000 offsets\ncomparing events\n")
 	page := r.stdout
 	gone := verifyResult()
 	gone.Complete, gone.NotCheckable = false, 12
 	c.verify = verifyEvents(gone)
 	r = c.run("verify", "events")
-	r.want(t, exitDone, "exact, as far as Kafka still has the records", "comparing")
+	r.want(t, exitDone, "exact for the records that Kafka still has", "comparing")
 	page += "\n" + r.stdout
 	result, differences := unequal()
 	c.verify = verifyEvents(result, differences...)
 	r = c.run("verify", "events", "--values", "--limit", "5")
-	r.want(t, exitNotHealthy, "24 differences", "5 of 24 differences are listed: more with --limit")
+	r.want(t, exitNotHealthy, "24 differences", "5 of 24 differences are listed: use --limit for more")
 	golden(t, "verify", page+"\n"+r.stdout)
 	if last := c.requests[len(c.requests)-1]; last != "limit=5&values=true" {
-		t.Errorf("asked with %q", last)
+		t.Errorf("requested with %q", last)
 	}
 	r = c.run("verify", "events", "--json")
 	r.want(t, exitNotHealthy, `"differences": 24`, "reading table events")
@@ -99,13 +99,13 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// TestVerifyThatFails never takes an answer without a result for one.
+// TestVerifyThatFails checks that a response without a result is never treated as a result.
 func TestVerifyThatFails(t *testing.T) {
 	c := newCluster(t)
 	c.verify, c.broken = verifyEvents(nil), "kafka at 10.0.0.9:9092 does not answer"
 	c.run("verify", "events").want(t, exitFailed, "", "table events could not be verified: kafka at 10.0.0.9:9092 does not answer")
 	c.broken = ""
-	c.run("verify", "events").want(t, exitFailed, "", "was cut")
+	c.run("verify", "events").want(t, exitFailed, "", "was truncated")
 	c.run("verify", "nothing").want(t, exitFailed, "", "there is no table")
 	c.Close()
 	if r := c.run("verify", "events"); r.status != exitFailed || !strings.Contains(r.stderr, "no nyala node answers") {

@@ -1,6 +1,6 @@
 package command
 
-// Nyala version.
+// The nyala version command.
 
 import (
 	"fmt"
@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// version is set by a release: -ldflags "-X nyala/connector/command.version=v1.2.3".
+// version is set in release builds: -ldflags "-X nyala/connector/command.version=v1.2.3".
 var version string
 
-// Version is the version of this binary: that of the release or module, else the commit that it was
-// built from.
+// Version returns the version of this binary: the release or module version, or else the commit
+// that it was built from.
 func Version() string {
 	if version != "" {
 		return version

@@ -1,6 +1,6 @@
 package command
 
-// Dead letters with what has become of them.
+// Dead letters joined with their replay state.
 
 import (
 	"bytes"
@@ -17,20 +17,20 @@ import (
 // The states of a dead letter.
 const (
 	letterNew       = "new"
-	letterReplaying = "replaying" // a replay began with it and did not finish; the next one does
+	letterReplaying = "replaying" // a replay claimed it but did not finish; the next replay will
 	letterReplayed  = "replayed"
-	letterDropped   = "dropped" // a replay began with it, and then the table dropped its range
+	letterDropped   = "dropped" // a replay claimed it, and then the table dropped its range
 )
 
 var letterStates = []string{letterNew, letterReplaying, letterReplayed, letterDropped}
 
-// letterStream joins the rows of nyala.dead_letters with what nyala.replays says of each. Both
-// streams are in the order of the same key. It gives the columns of letterRecord and stateColumns.
+// letterStream is a merge join of nyala.dead_letters and nyala.replays, which are sorted by the
+// same key. It returns the columns in letterRecord and stateColumns.
 type letterStream struct {
 	letters *query.Cursor
 	claims  *query.Cursor
 	closers []io.Closer
-	ended   bool // there are no more claims
+	ended   bool // claims is exhausted
 	state   string
 	limit   int64 // rows left
 	columns []schema.Column
@@ -43,10 +43,10 @@ var stateColumns = []schema.Column{
 	{ID: 1002, Name: "replayed", Type: schema.Type{Kind: schema.Timestamp}, Nullable: true},
 }
 
-const letterRows = 256 // of a batch
+const letterRows = 256 // rows per batch
 
-// openLetters reads at most limit letters of one state. An empty state means any, and a limit of 0
-// all.
+// openLetters reads at most limit dead letters in the given state. An empty state matches all
+// states, and a limit of 0 means no limit.
 func openLetters(ctx context.Context, client *api.Client, state string, limit int64) (*letterStream, int64, error) {
 	s := &letterStream{state: state, limit: limit}
 	table, letters, err := s.open(ctx, client, schema.DeadLettersTable, append(letterRecord[:len(letterRecord):len(letterRecord)], "topic_id"))
@@ -64,7 +64,7 @@ func openLetters(ctx context.Context, client *api.Client, state string, limit in
 	return s, letters.timestamp, nil
 }
 
-func (s *letterStream) open(ctx context.Context, client *api.Client, name string, columns []string) (*remoteTable, *answer, error) {
+func (s *letterStream) open(ctx context.Context, client *api.Client, name string, columns []string) (*remoteTable, *rowsResponse, error) {
 	table, err := openTable(ctx, client, name)
 	if err != nil {
 		return nil, nil, err
@@ -115,14 +115,14 @@ func (s *letterStream) Next() (*batch.Batch, error) {
 	}
 	if s.limit > 0 {
 		if s.limit -= n; s.limit == 0 {
-			s.limit = -1 // nothing more, which is not the same as no limit
+			s.limit = -1 // exhausted; 0 would mean no limit
 		}
 	}
 	view := s.rows.View()
 	return &view, nil
 }
 
-// stateOf is the state of the present letter, and when it was replayed.
+// stateOf returns the state of the current dead letter and the time of its replay.
 func (s *letterStream) stateOf() (string, schema.Value, error) {
 	for !s.ended {
 		if s.claims.Rows != nil {
