@@ -1,14 +1,14 @@
 package live
 
-// Requests of engines take their memory from the node's budget.
+// Admission control, which charges engines' requests to the node's memory budget.
 
 import (
 	"encoding/json"
 	"net/http"
 )
 
-// Admitted returns a handler that passes a request for the catalog or for an object to next, as soon
-// as there is memory for it. Otherwise it answers 503 in the form that the engine expects.
+// Admitted returns a handler that passes a catalog or object request to next once memory is
+// available. Otherwise it responds with 503, in the form that the engine expects.
 func (s *Server) Admitted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		release, err := s.reader.Admit(r.Context(), pieceBytes)
@@ -22,7 +22,7 @@ func (s *Server) Admitted(next http.Handler) http.Handler {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(status)
 			body := object{"error": object{"message": err.Error(), "type": exceptionOf(status, ""), "code": status}}
-			_ = json.NewEncoder(w).Encode(body) // a client that is gone needs no answer
+			_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 		}
 	})
 }

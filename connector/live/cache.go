@@ -1,6 +1,6 @@
 package live
 
-// A cache that is bounded in bytes, and makes each value once however many ask.
+// A size-bounded cache that computes each value once, even for concurrent requests.
 
 import (
 	"container/list"
@@ -10,8 +10,8 @@ import (
 	"nyala/store"
 )
 
-// cache forgets what was not used for the longest time. The newest value stays even if it is larger
-// than the limit: it would be made again for each piece that is read of it.
+// cache is an LRU cache. The newest value is kept even if it exceeds the limit, because it would
+// otherwise be regenerated for each piece that is read.
 type cache struct {
 	limit  int64
 	budget *store.Budget
@@ -19,8 +19,8 @@ type cache struct {
 		sync.Mutex
 		bytes  int64
 		byKey  map[any]*list.Element
-		byUse  list.List             // of *cached, the last used first
-		making map[any]chan struct{} // closed when the maker has returned
+		byUse  list.List             // of *cached, most recently used first
+		making map[any]chan struct{} // closed when the call that creates the value returns
 	}
 }
 
@@ -29,7 +29,7 @@ type cached struct {
 	bytes      int64
 }
 
-// cachedOverhead is about what a key and its places in the cache take.
+// cachedOverhead is the approximate size of a key and its bookkeeping.
 const cachedOverhead = 320
 
 func newCache(limit int64, budget *store.Budget) *cache {
@@ -54,7 +54,7 @@ func (c *cache) getLocked(key any) any {
 	return e.Value.(*cached).value
 }
 
-// put adds a value, unless the key has one.
+// put adds a value, unless the key already has one.
 func (c *cache) put(key, value any, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,8 +71,9 @@ func (c *cache) put(key, value any, bytes int) {
 	c.budget.Lend(c.mu.bytes - before)
 }
 
-// obtain returns the value of a key, and makes it if there is none. Others wait meanwhile. If the
-// maker fails, the next of them tries: the maker's client may just have gone.
+// obtain returns the value of a key, and creates it if it is missing. Concurrent callers wait. If
+// creation fails, the next caller tries, because the first caller's client may simply have
+// disconnected.
 func obtain[V any](ctx context.Context, c *cache, key any, create func() (value V, bytes int, err error)) (value V, err error) {
 	for {
 		c.mu.Lock()

@@ -1,6 +1,6 @@
 package live
 
-// The REST catalog: namespaces, tables, and the loading of one.
+// The REST catalog, which lists namespaces and tables and loads a table.
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	"nyala/connector/web"
 )
 
-// CatalogPath is what engines are given behind a node's address.
+// CatalogPath is the path of the catalog URL that engines are configured with.
 const CatalogPath = "/iceberg"
 
-// The tables whose names begin with systemPrefix are in a namespace of their own, without it.
+// Tables whose names start with systemPrefix are in a separate namespace, without the prefix.
 const (
 	mainNamespace   = "main"
 	systemNamespace = "system"
@@ -26,14 +26,14 @@ const (
 
 const readOnly = "the tables are read-only for Iceberg engines: write to Kafka, or use nyala load"
 
-// endpoints has no POST, so engines send no reports of their scans.
+// endpoints lists no POST route, so engines do not send scan reports.
 var endpoints = []string{
 	"GET /v1/{prefix}/namespaces", "GET /v1/{prefix}/namespaces/{namespace}", "HEAD /v1/{prefix}/namespaces/{namespace}",
 	"GET /v1/{prefix}/namespaces/{namespace}/tables",
 	"GET /v1/{prefix}/namespaces/{namespace}/tables/{table}", "HEAD /v1/{prefix}/namespaces/{namespace}/tables/{table}",
 }
 
-// object is one of JSON.
+// object is a JSON object.
 type object = map[string]any
 
 // Catalog returns the routes below CatalogPath.
@@ -50,7 +50,7 @@ func (s *Server) Catalog() http.Handler {
 			} else if r.Method == http.MethodHead {
 				w.WriteHeader(http.StatusNoContent)
 			}
-			_ = json.NewEncoder(w).Encode(body) // who is gone needs no answer
+			_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 		})
 	}
 	const get = "GET " + CatalogPath + "/v1/"
@@ -58,14 +58,14 @@ func (s *Server) Catalog() http.Handler {
 	handle(get+"namespaces", "", getNamespaces)
 	handle(get+"namespaces/{namespace}", "NoSuchNamespaceException", getNamespace)
 	handle(get+"namespaces/{namespace}/tables", "NoSuchNamespaceException", s.getTables)
-	// Spark asks for main.events.snapshots as a table of the namespace main.events, and goes on only
-	// after this exception.
+	// Spark requests main.events.snapshots as a table in the namespace main.events, and continues
+	// only if it gets this exception.
 	handle(get+"namespaces/{namespace}/tables/{table}", "NoSuchTableException", s.getTable)
 	handle("/", "NotFoundException", func(r *http.Request) (object, error) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			return nil, web.Errorf(http.StatusMethodNotAllowed, "read_only", readOnly+"; they need no credentials")
 		}
-		return nil, web.Errorf(http.StatusNotFound, "not_found", "there is nothing at %s: give engines the address http://%s%s", r.URL.Path, r.Host, CatalogPath)
+		return nil, web.Errorf(http.StatusNotFound, "not_found", "no route at %s: configure engines with the address http://%s%s", r.URL.Path, r.Host, CatalogPath)
 	})
 	return mux
 }
@@ -128,7 +128,7 @@ func (s *Server) getTables(r *http.Request) (object, error) {
 	return object{"identifiers": all}, err
 }
 
-// findTable ignores letter case, as SQL does, where that leaves one table.
+// findTable matches names case-insensitively, as SQL does, unless that is ambiguous.
 func (s *Server) findTable(r *http.Request, wanted string) (*catalog.Table, error) {
 	_, tables, err := s.tablesOf(r)
 	if err != nil {
@@ -143,14 +143,15 @@ func (s *Server) findTable(r *http.Request, wanted string) (*catalog.Table, erro
 	return nil, web.NoTable(wanted)
 }
 
-// getTable loads TABLE, TABLE@TIME or TABLE@OFFSETS. Trino asks for no name with an @, so ~ does the same.
+// getTable loads TABLE, TABLE@TIME or TABLE@OFFSETS. Trino never requests a name that contains @,
+// so ~ is accepted too.
 func (s *Server) getTable(r *http.Request) (answer object, err error) {
 	wanted, asOf, pinned := strings.Cut(strings.Replace(r.PathValue("table"), "~", "@", 1), "@")
 	t, err := s.findTable(r, wanted)
 	if err != nil || r.Method == http.MethodHead {
 		return nil, err
 	}
-	err = patiently(r.Context(), func(ctx context.Context) error {
+	err = withRetries(r.Context(), func(ctx context.Context) error {
 		p, err := s.settle(ctx, t.Name)
 		if err != nil {
 			return err
@@ -174,28 +175,28 @@ func (s *Server) getTable(r *http.Request) (answer object, err error) {
 	return answer, err
 }
 
-// pin returns the instant that stands behind the @ of a table's name.
+// pin resolves the text after the @ in a table's name to an instant.
 func (s *Server) pin(ctx context.Context, p *present, asOf string) (int64, error) {
 	if at, err := query.ParseTime(asOf); err == nil && at != 0 {
 		if s.Clock != nil && query.IsTimeOfDay(asOf) {
-			at, _ = s.Clock.TimestampAt(at) // reaches rejects a time that is too early
+			at, _ = s.Clock.TimestampAt(at) // checkReadable rejects a time that is too early
 		}
-		return at, p.reaches(at)
+		return at, p.checkReadable(at)
 	}
 	wanted, ok := parseOffsets(asOf)
 	if !ok {
-		return 0, web.BadRequest("got %q behind the @, want a time as 2026-11-20T10:00:00Z, a snapshot's id, or TOPIC:PARTITION:OFFSET with commas between several", asOf)
+		return 0, web.BadRequest("invalid %q after @: want a time such as 2026-11-20T10:00:00Z, a snapshot id, or a comma-separated list of TOPIC:PARTITION:OFFSET", asOf)
 	}
 	return s.instantOf(ctx, p, wanted)
 }
 
-// storageConfig sends an engine for the files to the address at which it has reached the catalog.
-// The keys protect nothing. Without any, S3 clients would look for the user's.
+// storageConfig directs an engine to fetch files from the address at which it reached the catalog.
+// The credentials are dummies. Without any, S3 clients would search for the user's.
 func storageConfig(r *http.Request) map[string]string {
 	return map[string]string{
 		"s3.endpoint":          endpointOf(r),
 		"s3.path-style-access": "true", "s3.region": "us-east-1", "client.region": "us-east-1",
 		"s3.access-key-id": "nyala", "s3.secret-access-key": "nyala",
-		"s3.session-token": "nyala", // Trino ignores keys without one
+		"s3.session-token": "nyala", // Trino ignores credentials without one
 	}
 }

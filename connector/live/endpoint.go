@@ -1,6 +1,6 @@
 package live
 
-// The address at which a client has reached the node, also through proxies.
+// The address at which a client reached the node, possibly through proxies.
 
 import (
 	"cmp"
@@ -27,8 +27,8 @@ func endpointOf(r *http.Request) string {
 	return u.String()
 }
 
-// forwarded returns what the proxy nearest to the client says of a part of the address, in the header
-// Forwarded (RFC 7239) or else in X-Forwarded-PART.
+// forwarded returns a part of the address as reported by the proxy nearest to the client, from the
+// Forwarded header (RFC 7239) or else from X-Forwarded-PART.
 func forwarded(r *http.Request, part string) string {
 	first := func(header string) string {
 		value, _, _ := strings.Cut(r.Header.Get(header), ",")

@@ -1,6 +1,6 @@
 package live
 
-// The files of one tablet as of an instant.
+// Listing the files of one tablet as of an instant.
 
 import (
 	"context"
@@ -18,24 +18,24 @@ import (
 	"nyala/store/schema"
 )
 
-// listingRequest asks a replica for a listing. Between nodes it is JSON, as the listing.
+// listingRequest requests a listing from a replica. Nodes exchange both as JSON.
 type listingRequest struct {
 	Table   catalog.TableID
-	Version uint32 // of its schema
+	Version uint32 // schema version
 	Tablet  catalog.TabletID
 	At      int64
-	Settled int64  // the replica must have applied all up to here, so that it knows what came after At
-	Closed  uint64 // index of the Close of a tablet that sleeps
-	NoFiles bool   // only the positions are wanted
+	Settled int64  // the replica must have applied up to here, so that it knows what came after At
+	Closed  uint64 // for a sleeping tablet, the index of its Close entry
+	NoFiles bool   // return only the positions
 }
 
-// listing is a tablet as of an instant. Nobody changes it.
+// listing describes a tablet as of an instant. It is immutable.
 type listing struct {
 	RowSets, Runs, Deletes []iceberg.File
 	Positions              []store.Position
 }
 
-// bytes is about the memory of l.
+// bytes returns the approximate memory size of l.
 func (l *listing) bytes() int {
 	n := 80 * len(l.Positions)
 	for _, files := range [][]iceberg.File{l.RowSets, l.Runs, l.Deletes} {
@@ -48,7 +48,8 @@ func (l *listing) bytes() int {
 
 func fileBytes(f *iceberg.File) int { return 256 + len(f.Path) + len(f.Of) + 112*len(f.Columns) }
 
-// list lists a tablet. One that sleeps is the same at each instant, so its files are opened once.
+// list lists a tablet. A sleeping tablet never changes, so its listing is cached and its files are
+// opened only once.
 func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequest) (*listing, error) {
 	t, ok := view.Tablet(q.Tablet)
 	if !ok || t.Asleep == nil {
@@ -64,7 +65,7 @@ func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequ
 		if err != nil {
 			return nil, 0, err
 		}
-		for i := range l.Positions { // the catalog knows that, even if the replica was opened later
+		for i := range l.Positions { // known from the catalog, even if the replica was opened later
 			l.Positions[i].LaterFrom = math.MaxInt64
 		}
 		return l, l.bytes(), nil
@@ -81,7 +82,7 @@ func (s *Server) listAnywhere(ctx context.Context, q listingRequest) (*listing, 
 		return nil, err
 	}
 	err = s.reader.AskReplicas(q.Tablet, func(node *catalog.Node) error {
-		return s.ask(ctx, node, ListingPath, url.Values{"request": {string(text)}}, func(res *http.Response) error {
+		return s.request(ctx, node, ListingPath, url.Values{"request": {string(text)}}, func(res *http.Response) error {
 			l = &listing{}
 			return json.NewDecoder(res.Body).Decode(l)
 		})
@@ -92,7 +93,7 @@ func (s *Server) listAnywhere(ctx context.Context, q listingRequest) (*listing, 
 	return l, nil
 }
 
-// ServeListing answers other nodes with the listing of a replica here.
+// ServeListing serves the listing of a local replica to other nodes.
 func (s *Server) ServeListing(w http.ResponseWriter, r *http.Request) error {
 	var q listingRequest
 	if err := json.Unmarshal([]byte(r.URL.Query().Get("request")), &q); err != nil {
@@ -115,7 +116,7 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 	if !ok {
 		return nil, s.behind()
 	}
-	at := min(q.At, tablet.LastTimestamp()) // a sleeping tablet has no time of now
+	at := min(q.At, tablet.LastTimestamp()) // a sleeping tablet's timestamp does not advance
 	l := &listing{Positions: tablet.Positions(at)}
 	if q.NoFiles {
 		return l, nil
@@ -154,13 +155,13 @@ func (s *Server) addPart(ctx context.Context, l *listing, n name, columns *schem
 	return nil
 }
 
-// file is a data file or a delete file. One without rows does not exist.
+// file is a data file or a delete file. A file without rows is never listed.
 type file struct {
 	iceberg.File
 	name name
 }
 
-// describe returns what a manifest says of a file, whose name has no digest yet.
+// describe returns the manifest entry for a file whose name has no digest yet.
 func (s *Server) describe(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (*file, error) {
 	return obtain(ctx, s.facts, n, func() (*file, int, error) {
 		f, made, err := s.makeFile(ctx, n, columns, p)
@@ -172,7 +173,7 @@ func (s *Server) describe(ctx context.Context, n name, columns *schema.Schema, p
 	})
 }
 
-// makeFile makes the bytes of a file that are not stored.
+// makeFile generates the bytes of a file that are not stored on disk.
 func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (f *file, made []byte, err error) {
 	var encoder *rowset.Encoder
 	select {

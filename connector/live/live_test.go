@@ -26,7 +26,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// node has real tablets of the table events, and a log that commits at once.
+// node has real tablets of the events table, and a log that commits immediately.
 type node struct {
 	read.Node
 	tb      testing.TB
@@ -35,7 +35,7 @@ type node struct {
 	tablets *store.Manager
 	server  *Server
 	clock   atomic.Int64
-	index   chan uint64 // of the last entry; whoever has taken it applies
+	index   chan uint64 // of the last entry; the goroutine that holds it applies
 }
 
 func newNode(tb testing.TB, tablets int) *node {
@@ -92,7 +92,7 @@ func (n *node) check(err error) {
 	}
 }
 
-// write upserts the keys [first, next), and lets a second pass.
+// write upserts the keys [first, next), and advances the clock by a second.
 func (n *node) write(tablet, first, next int) {
 	b := batch.NewBuilder(n.view.Tables[0].Schema.Columns, next-first)
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: 1}, Op: batch.Upsert}
@@ -167,7 +167,7 @@ func TestRangesOfAStoredFile(t *testing.T) {
 			}
 		}
 		if w := n.do("GET", uri, fmt.Sprintf("bytes=%d-", size)); w.Code != http.StatusRequestedRangeNotSatisfiable {
-			t.Errorf("behind the end: got %d", w.Code)
+			t.Errorf("past the end: got %d", w.Code)
 		}
 		f, err := n.fs.OpenFile(path)
 		n.check(err)
@@ -178,8 +178,8 @@ func TestRangesOfAStoredFile(t *testing.T) {
 	})
 }
 
-// TestANameKeepsItsBytes empties the caches, before and after a flush. Files are made again. Manifest
-// lists are while they would name the same files, and are refused then.
+// TestANameKeepsItsBytes empties the caches before and after a flush. Files are regenerated.
+// Manifest lists are regenerated while they would list the same files, and rejected afterwards.
 func TestANameKeepsItsBytes(t *testing.T) {
 	n := newNode(t, 1)
 	n.write(1, 0, 40_000)
@@ -222,7 +222,7 @@ func TestSnapshotsHaveTrueTimesAndNeverGoBack(t *testing.T) {
 	}
 }
 
-func TestAnswersToMistakes(t *testing.T) {
+func TestErrorResponses(t *testing.T) {
 	n := newNode(t, 1)
 	bucket := "/" + bucketOf(n.view.Cluster)
 	for _, c := range []struct {
@@ -235,7 +235,7 @@ func TestAnswersToMistakes(t *testing.T) {
 		{"GET", eventsPath + "s", 404, "NoSuchTableException"},
 		{"GET", "/iceberg/v1/namespaces/main%1Fevents/tables/snapshots", 404, "NoSuchTableException"},
 		{"GET", "/iceberg/v1/namespaces/default", 404, "tables are in main"},
-		{"GET", "/iceberg/v1/v1/config", 404, "give engines the address"},
+		{"GET", "/iceberg/v1/v1/config", 404, "configure engines with the address"},
 		{"GET", eventsPath + "@2026-11-20T08:00:00Z", 400, "its history is 1h"},
 		{"GET", eventsPath + "@2026-11-20T11:00:00Z", 400, "want a time from"},
 		{"GET", eventsPath + "@", 400, "TOPIC:PARTITION:OFFSET"},
@@ -243,7 +243,7 @@ func TestAnswersToMistakes(t *testing.T) {
 		{"POST", eventsPath, 405, "read-only"},
 		{"PUT", bucket + "/1/x.parquet", 405, "read-only"},
 		{"GET", bucket + "?list-type=2", 403, "cannot be listed"},
-		{"GET", bucket + "/1/data/v1-1-rowset-2-ab-100-cd.parquet", 404, "load the table again"},
+		{"GET", bucket + "/1/data/v1-1-rowset-2-ab-100-cd.parquet", 404, "reload the table"},
 		{"GET", "/nyala-other/1/x", 404, "another cluster"},
 	} {
 		if w := n.do(c.method, c.uri, ""); w.Code != c.status || !strings.Contains(w.Body.String(), c.text) {

@@ -13,18 +13,21 @@ import (
 	"nyala/store"
 )
 
-// bucketPrefix begins the name of every cluster's bucket, and no other route of a node.
+// bucketPrefix is the prefix of every cluster's bucket name. No other route of a node starts with
+// it.
 const bucketPrefix = "nyala-"
 
 var notInBuckets = regexp.MustCompile(`[^a-z0-9]+`)
 
-// bucketOf is a name of this cluster alone: DuckDB chooses the endpoint by the bucket.
+// bucketOf returns a bucket name that is unique to the cluster, because DuckDB selects the endpoint
+// by bucket.
 func bucketOf(c catalog.Cluster) string {
 	name := notInBuckets.ReplaceAllString(strings.ToLower(c.Name), "")
 	return fmt.Sprintf("%s%.24s%08x", bucketPrefix, name+"-", uint32(xxhash.Sum64String(c.ID)))
 }
 
-// digest identifies bytes. Of a DiskRowSet the hash covers the tail, and the PartID the pages.
+// digest identifies an object's content. For a DiskRowSet, the hash covers the tail and the PartID
+// identifies the pages.
 type digest struct {
 	size int64
 	hash uint64
@@ -34,7 +37,8 @@ func digestOf(stored int64, made []byte) digest {
 	return digest{stored + int64(len(made)), xxhash.Sum64(made)}
 }
 
-// kind is the form of a name, for fmt. It begins with the table's id and has its schema's version.
+// kind is the fmt format of a name. Each name starts with the table's id and includes its schema
+// version.
 type kind string
 
 const (
@@ -54,15 +58,15 @@ type name struct {
 	kind    kind
 	table   catalog.TableID
 	version uint32           // of the table's schema
-	tablet  catalog.TabletID // 0: the object is of the whole table
+	tablet  catalog.TabletID // 0 for an object of the entire table
 	part    store.PartID
-	of      digest // of a delete file: that of its data file
+	of      digest // for a delete file, the digest of its data file
 	at      int64  // the instant of a delete file or a snapshot
 	ticket  ticket
 	digest
 }
 
-// fields lists what the name's kind has places for.
+// fields returns pointers to the fields that appear in the format of the name's kind.
 func (n *name) fields() []any {
 	all := []any{(*uint64)(&n.table), &n.version}
 	switch n.kind {
@@ -96,7 +100,7 @@ func (n name) String() string {
 	return fmt.Sprintf(string(n.kind), values...)
 }
 
-// parseName reads what String has written.
+// parseName is the inverse of String.
 func parseName(key string) (name, bool) {
 	for _, k := range kinds {
 		n := name{kind: k}
@@ -111,7 +115,7 @@ func (n name) uri(bucket string) string { return "s3://" + bucket + "/" + n.Stri
 
 func (n name) isDeletes() bool { return n.kind == kindRowSetDeletes || n.kind == kindRunDeletes }
 
-// withPart names a data file of the tablet that n names.
+// withPart returns the name of a data file of n's tablet.
 func (n name) withPart(part store.PartID, d digest) name {
 	out := name{kind: kindRun, table: n.table, version: n.version, tablet: n.tablet, part: part, digest: d}
 	if part.RowSet != 0 {
@@ -120,7 +124,7 @@ func (n name) withPart(part store.PartID, d digest) name {
 	return out
 }
 
-// deletes names the delete file of a data file, without its digest.
+// deletes returns the name of a data file's delete file, without its digest.
 func (n name) deletes(at int64) name {
 	if n.kind = kindRunDeletes; n.part.RowSet != 0 {
 		n.kind = kindRowSetDeletes

@@ -1,6 +1,6 @@
 package live
 
-// Pieces of objects: from the cache, from this node's replicas, or from other nodes.
+// Reading pieces of objects from the cache, from local replicas or from other nodes.
 
 import (
 	"context"
@@ -17,26 +17,27 @@ import (
 	"nyala/store"
 )
 
-// pieceBytes is how much of an object a request holds at a time. Each piece is looked for anew. So a
-// slow client keeps nothing else in memory, and an answer goes on when a replica dies in the middle.
+// pieceBytes is how much of an object a request holds at a time. Each piece is looked up
+// separately, so a slow client pins no other memory, and a response survives the failure of a
+// replica.
 const pieceBytes = 256 << 10
 
 var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
-// sizeHeader has the size of the whole object, in an answer to another node.
+// sizeHeader carries the size of the entire object in a response to another node.
 const sizeHeader = "Nyala-Size"
 
-// within is the part of b that an object has bytes for, from off on.
+// within truncates b to the bytes that an object has from offset off.
 func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b)), size-off))] }
 
-// read fills b with bytes of an object from off on, as far as it has some, and returns its size.
+// read fills b from offset off of an object, stopping at its end, and returns the object's size.
 func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
-	err = patiently(ctx, func(ctx context.Context) error {
+	err = withRetries(ctx, func(ctx context.Context) error {
 		var here error
 		if size, here = s.readHere(ctx, n, b, off); here == nil {
 			return nil
 		}
-		var unsure error // of a node that may have the object
+		var unsure error // the error from a node that may have the object
 		ask := func(node *catalog.Node) (err error) {
 			size, err = s.readThere(ctx, node, n, b, off)
 			if remote := (*api.RemoteError)(nil); err != nil && !(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
@@ -50,7 +51,7 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 					return nil
 				}
 			}
-			return here // a node that is down has lost what it had made
+			return here // a node that is down has lost the objects that it generated
 		}
 		if err := s.reader.AskReplicas(n.tablet, ask); err == nil || unsure != nil {
 			return err
@@ -62,7 +63,7 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 
 func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []byte, off int64) (size int64, err error) {
 	query := url.Values{"name": {n.String()}, "offset": {strconv.FormatInt(off, 10)}, "bytes": {strconv.Itoa(len(b))}}
-	err = s.ask(ctx, node, PiecePath, query, func(res *http.Response) (err error) {
+	err = s.request(ctx, node, PiecePath, query, func(res *http.Response) (err error) {
 		if size, err = strconv.ParseInt(res.Header.Get(sizeHeader), 10, 64); err == nil {
 			_, err = io.ReadFull(res.Body, within(b, off, size))
 		}
@@ -71,7 +72,7 @@ func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []
 	return size, err
 }
 
-// ServePiece answers other nodes with a piece of an object.
+// ServePiece serves a piece of an object to other nodes.
 func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	n, ok := parseName(query.Get("name"))
@@ -89,11 +90,11 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	b := within(piece[:length], int64(off), size)
 	w.Header().Set(sizeHeader, strconv.FormatInt(size, 10))
 	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
-	_, _ = w.Write(b) // who is gone needs no answer
+	_, _ = w.Write(b) // fails only if the client has disconnected
 	return nil
 }
 
-// readHere is read without other nodes' caches and files.
+// readHere is like read, but does not use other nodes' caches and files.
 func (s *Server) readHere(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
 	if n.tablet != 0 {
 		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size))
@@ -168,8 +169,8 @@ func (s *Server) openPart(ctx context.Context, n name) (*store.Part, error) {
 	return p, err
 }
 
-// tableObject returns a manifest, a manifest list or table metadata. The first two are made again if
-// the cache lacks them. That gives the same bytes while the tablets have the same files.
+// tableObject returns a manifest, a manifest list or table metadata. The first two are regenerated
+// on a cache miss, which produces the same bytes as long as the tablets have the same files.
 func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
 	want, known := n.digest, true
 	if n.kind == kindTicket {
@@ -195,7 +196,7 @@ func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
 	if p.Table.ID != n.table {
 		return nil, errGone
 	}
-	if err := p.reaches(n.at); err != nil {
+	if err := p.checkReadable(n.at); err != nil {
 		return nil, err
 	}
 	made, err := s.makeList(ctx, p, n)
@@ -206,7 +207,7 @@ func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
 		want, known = s.tickets.redeem(n, made.list.digest)
 	}
 	if body, ok := made.bodies[want]; ok {
-		s.metadata.put(want, body, cap(body)) // in a small cache the others have pushed it out
+		s.metadata.put(want, body, cap(body)) // a small cache may already have evicted it
 		return body, nil
 	}
 	if body, ok := s.metadata.get(want).([]byte); ok && known {

@@ -1,6 +1,6 @@
 package live
 
-// Which Kafka records a snapshot holds, and which snapshot holds given records.
+// The mapping between snapshots and the Kafka records that they contain.
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 	"nyala/offsets"
 )
 
-// summary is that of the snapshot of these listings.
+// summary returns the snapshot summary for the listings.
 func (s *Server) summary(ctx context.Context, p *present, listings []*listing) (map[string]string, error) {
 	sources, err := json.Marshal(s.sources(ctx, p, listings))
 	if err != nil {
@@ -49,8 +49,8 @@ func (s *Server) summary(ctx context.Context, p *present, listings []*listing) (
 	return out, nil
 }
 
-// sources says which records the listings hold. A record below the checkpoint is in the settled
-// table. So it is in the listings, unless its tablet has applied it after their instant.
+// sources reports which records the listings contain. A record below the checkpoint is in the
+// settled table, so it is in the listings unless its tablet applied it after their instant.
 func (s *Server) sources(ctx context.Context, p *present, listings []*listing) []api.ExportSource {
 	out, places := []api.ExportSource{}, map[offsets.Source]int{}
 	for _, c := range p.checkpoints {
@@ -75,7 +75,7 @@ func (s *Server) sources(ctx context.Context, p *present, listings []*listing) [
 	return out
 }
 
-// topics remembers the names of topics. Only the nodes that read them know those.
+// topics caches topic names, which only the nodes that consume the topics know.
 type topics struct {
 	mu    sync.Mutex
 	names map[string]string // by id
@@ -83,11 +83,11 @@ type topics struct {
 }
 
 const (
-	topicsAskEvery = 5 * time.Second // while a name is missing
+	topicsAskEvery = 5 * time.Second // while a name is unknown
 	topicsAskLimit = time.Second
 )
 
-// name returns the name of a topic, "" if no node has said it.
+// name returns the name of a topic, or "" if no node has reported it.
 func (t *topics) name(ctx context.Context, node read.Node, id string) string {
 	t.mu.Lock()
 	known, due := t.names[id], time.Since(t.asked) >= topicsAskEvery
@@ -108,7 +108,7 @@ func (t *topics) name(ctx context.Context, node read.Node, id string) string {
 	return names[id]
 }
 
-// wantedOffset asks for all records of a partition below next.
+// wantedOffset requests all records of a partition below next.
 type wantedOffset struct {
 	topic     string
 	partition int32
@@ -117,21 +117,22 @@ type wantedOffset struct {
 
 var offsetPattern = regexp.MustCompile(`^\s*([A-Za-z0-9._-]+):([0-9]{1,9}):([0-9]{1,18})\s*$`)
 
-// parseOffsets reads TOPIC:PARTITION:OFFSET, or several with commas between them.
+// parseOffsets parses a comma-separated list of TOPIC:PARTITION:OFFSET.
 func parseOffsets(text string) (wanted []wantedOffset, ok bool) {
 	for one := range strings.SplitSeq(text, ",") {
 		m := offsetPattern.FindStringSubmatch(one)
 		if m == nil {
 			return nil, false
 		}
-		partition, _ := strconv.ParseInt(m[2], 10, 32) // the pattern admits only what fits
+		partition, _ := strconv.ParseInt(m[2], 10, 32) // the pattern rules out overflow
 		next, _ := strconv.ParseInt(m[3], 10, 64)
 		wanted = append(wanted, wantedOffset{m[1], int32(partition), next})
 	}
 	return wanted, true
 }
 
-// lacking says which of the wanted records are not known to be in a snapshot; nil if all are.
+// lacking returns an error for the first wanted offset that a snapshot is not known to contain, or
+// nil.
 func lacking(table string, sources []api.ExportSource, wanted []wantedOffset) error {
 	for _, w := range wanted {
 		found := slices.DeleteFunc(slices.Clone(sources), func(s api.ExportSource) bool {
@@ -140,21 +141,21 @@ func lacking(table string, sources []api.ExportSource, wanted []wantedOffset) er
 		if len(found) == 0 {
 			status := http.StatusBadRequest
 			if slices.ContainsFunc(sources, func(s api.ExportSource) bool { return s.Topic == "" }) {
-				status = http.StatusServiceUnavailable // it may be that one
+				status = http.StatusServiceUnavailable // the topic with the unknown name may be the wanted one
 			}
 			return web.Errorf(status, "source_not_found", "table %s does not read partition %d of topic %s: `nyala offsets` lists what it reads", table, w.partition, w.topic)
 		}
 		for _, s := range found {
 			if s.CompleteBelow < w.next {
 				return web.Errorf(http.StatusServiceUnavailable, "offset_not_reached",
-					"table %s has partition %d of topic %s below offset %d, want below %d: ask again later", table, w.partition, w.topic, s.CompleteBelow, w.next)
+					"table %s has partition %d of topic %s below offset %d, want below %d: retry later", table, w.partition, w.topic, s.CompleteBelow, w.next)
 			}
 		}
 	}
 	return nil
 }
 
-// instantOf finds the oldest listed snapshot that is known to hold the wanted records.
+// instantOf finds the oldest listed snapshot that is known to contain the wanted records.
 func (s *Server) instantOf(ctx context.Context, p *present, wanted []wantedOffset) (int64, error) {
 	var failed error
 	lacks := func(at int64) error {

@@ -1,6 +1,6 @@
 package live
 
-// The S3 endpoint: GET and HEAD of objects, whole or by range.
+// The S3 endpoint, which supports GET and HEAD of objects, with or without a range.
 
 import (
 	"encoding/xml"
@@ -16,10 +16,10 @@ import (
 	"nyala/connector/web"
 )
 
-// IsObject tells whether a request is for the bucket of a cluster.
+// IsObject reports whether a request is for a cluster's bucket.
 func IsObject(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/"+bucketPrefix) }
 
-// ServeObject answers as S3 does. It looks at no signature.
+// ServeObject serves an object like S3. It does not check signatures.
 func (s *Server) ServeObject(w http.ResponseWriter, r *http.Request) {
 	cluster := s.reader.Node.Catalog().Cluster
 	bucket, key, _ := strings.Cut(r.URL.Path[1:], "/")
@@ -28,14 +28,14 @@ func (s *Server) ServeObject(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		writeS3Error(w, http.StatusMethodNotAllowed, "MethodNotAllowed", readOnly)
 	case bucket != bucketOf(cluster):
-		writeS3Error(w, http.StatusNotFound, "NoSuchBucket", fmt.Sprintf("got the bucket %s, want %s: this node is of another cluster", bucket, bucketOf(cluster)))
+		writeS3Error(w, http.StatusNotFound, "NoSuchBucket", fmt.Sprintf("got the bucket %s, want %s: this node belongs to another cluster", bucket, bucketOf(cluster)))
 	case key == "":
-		writeS3Error(w, http.StatusForbidden, "AccessDenied", "objects cannot be listed: the Iceberg catalog at /iceberg names them")
+		writeS3Error(w, http.StatusForbidden, "AccessDenied", "objects cannot be listed: use the Iceberg catalog at /iceberg")
 	case !ok:
 		writeS3Error(w, http.StatusNotFound, "NoSuchKey", "there is no object "+key)
 	default:
 		if err := s.sendObject(w, r, n, time.UnixMicro(int64(cluster.Created))); err != nil {
-			if r.Context().Err() == nil { // few engines show the text
+			if r.Context().Err() == nil { // log it, because few engines show the message
 				s.reader.Logger.Warn("object not served", "key", key, "error", err)
 			}
 			writeS3Error(w, statusOf(err), s3Codes[statusOf(err)], err.Error())
@@ -52,10 +52,11 @@ func writeS3Error(w http.ResponseWriter, status int, code, message string) {
 	type Error struct{ Code, Message string }
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
-	_ = xml.NewEncoder(w).Encode(Error{code, message}) // who is gone needs no answer
+	_ = xml.NewEncoder(w).Encode(Error{code, message}) // fails only if the client has disconnected
 }
 
-// sendObject returns an error only before the answer has begun. Later it breaks the connection.
+// sendObject returns an error only before the response has started. After that, it aborts the
+// connection.
 func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modified time.Time) (err error) {
 	size := n.size
 	if n.kind == kindTicket {
@@ -80,7 +81,7 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Length", strconv.FormatInt(end-off, 10))
 	h.Set("Accept-Ranges", "bytes")
-	h.Set("ETag", fmt.Sprintf(`"%032x-1"`, xxhash.Sum64String(r.URL.Path))) // with a dash it is taken for no MD5
+	h.Set("ETag", fmt.Sprintf(`"%032x-1"`, xxhash.Sum64String(r.URL.Path))) // the dash tells clients that this is not an MD5
 	h.Set("Last-Modified", modified.UTC().Format(http.TimeFormat))
 	if partial {
 		h.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", off, end-1, size))
@@ -88,14 +89,14 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 	}
 	for len(b) > 0 {
 		if _, err := w.Write(b); err != nil {
-			return nil // engines close connections when they have enough
+			return nil // engines close the connection once they have read enough
 		}
 		if off += int64(len(b)); off == end {
 			break
 		}
 		b = within(piece[:], off, end)
 		if _, err := s.read(r.Context(), n, b, off); err != nil {
-			panic(http.ErrAbortHandler) // the client asks again from here, and gets the error then
+			panic(http.ErrAbortHandler) // the client retries from this offset, and then gets the error
 		}
 	}
 	return nil
@@ -103,14 +104,14 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 
 var rangePattern = regexp.MustCompile(`^bytes=([0-9]*)-([0-9]*)$`)
 
-// parseRange returns the bytes [off, end) that a Range header asks for. As with S3, anything but one
-// range asks for all.
+// parseRange returns the byte range [off, end) that a Range header requests. As in S3, anything
+// other than a single range selects the entire object.
 func parseRange(header string, size int64) (off, end int64, partial bool) {
 	m := rangePattern.FindStringSubmatch(header)
 	if m == nil || m[1]+m[2] == "" {
 		return 0, size, false
 	}
-	first, _ := strconv.ParseInt(m[1], 10, 64) // a number that is too large becomes the largest
+	first, _ := strconv.ParseInt(m[1], 10, 64) // saturates on overflow
 	last, _ := strconv.ParseInt(m[2], 10, 64)
 	switch {
 	case m[1] == "":

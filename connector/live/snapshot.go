@@ -1,6 +1,6 @@
 package live
 
-// A table as of an instant: its manifests, and the metadata that list its snapshots.
+// A table as of an instant: its manifests, and the metadata that lists its snapshots.
 
 import (
 	"context"
@@ -20,26 +20,26 @@ import (
 )
 
 const (
-	listedAtOnce = 16  // tablets of a snapshot
-	instantsMax  = 512 // snapshots in the metadata: those of 16 days
+	listedAtOnce = 16  // tablets of a snapshot that are listed concurrently
+	instantsMax  = 512 // snapshots in the metadata, which cover 16 days
 )
 
 // present is a table that has just been settled.
 type present struct {
 	*read.Settled
-	checkpoints []catalog.Checkpoint // read before: all that they cover is in the settled past
+	checkpoints []catalog.Checkpoint // read before settling, so all that they cover is settled
 	bucket      string
-	ahead       int64 // of Timestamp, compared with the time of day
+	ahead       int64 // how far Timestamp is ahead of the wall clock
 }
 
-// settle settles a table. The time is never before that of an earlier call on any node: each tablet
-// answers with its last timestamp, and that call has raised it.
+// settle settles a table. The timestamp is never earlier than that of a previous call on any node,
+// because each tablet responds with its last timestamp, which that call advanced.
 func (s *Server) settle(ctx context.Context, table string) (p *present, err error) {
 	p = &present{checkpoints: s.reader.Node.Checkpoints()}
 	if p.Settled, err = s.reader.Settle(ctx, table, 0, read.AllTablets); err != nil {
 		return nil, err
 	}
-	p.Table, _ = p.View.Table(table) // without the choice of dropped ranges, which depends on the instant
+	p.Table, _ = p.View.Table(table) // includes dropped ranges, whose visibility depends on the instant
 	p.bucket = bucketOf(p.View.Cluster)
 	if s.Clock != nil {
 		p.ahead = p.Timestamp - s.Clock.TimeOf(p.Timestamp)
@@ -49,17 +49,17 @@ func (s *Server) settle(ctx context.Context, table string) (p *present, err erro
 
 func roundDown(at int64, grain time.Duration) int64 { return at - at%grain.Microseconds() }
 
-// newest is the instant of the current snapshot.
+// newest returns the instant of the current snapshot.
 func (p *present) newest() int64 { return roundDown(p.Timestamp, time.Second) }
 
-// oldest is where the table's history begins; tablets keep a minute at least. A table counts as empty
-// for a minute before it was made, for engines whose clocks are behind.
+// oldest returns the start of the table's history, which is at least a minute long. A table reads
+// as empty for a minute before its creation, for engines whose clocks are behind.
 func (p *present) oldest() int64 {
 	history := max(p.Table.History, schema.HistoryMin)
 	return max(p.newest()-history.Microseconds(), int64(p.Table.Created)-time.Minute.Microseconds(), int64(p.Table.Forgotten)+1)
 }
 
-// instants lists the snapshots of the table, the oldest first.
+// instants lists the table's snapshots, oldest first.
 func (p *present) instants() []int64 {
 	newest := p.newest()
 	all := []int64{newest}
@@ -74,7 +74,7 @@ func (p *present) instants() []int64 {
 	return all
 }
 
-// listAll lists all tablets that the table had at an instant. q says the rest.
+// listAll lists all tablets that the table had at the instant q.At, using q as the template.
 func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) ([]*listing, error) {
 	if forgotten := int64(p.Table.Forgotten); forgotten > 0 && q.At <= forgotten {
 		return nil, store.ErrTooOld
@@ -91,38 +91,38 @@ func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) ([]*
 	return out, g.Wait()
 }
 
-// nameAt begins the name of an object of the table as of an instant.
+// nameAt returns a partial name for an object of the table as of an instant.
 func (p *present) nameAt(k kind, at int64) name {
 	return name{kind: k, table: p.Table.ID, version: p.Table.Schema.Version, at: at}
 }
 
-// snapshotOf is the snapshot that has a manifest list. Its time is the true one. DuckDB 1.5 takes the last
-// snapshot from before its transaction, and each second has one: so all tables of a join have the same
-// instant, even if a new second begins between their loads.
+// snapshotOf returns the snapshot for a manifest list, with its true time. DuckDB 1.5 uses the last
+// snapshot before its transaction started, and there is one for each second. All tables in a join
+// therefore have the same instant, even if a new second starts between their loads.
 func (p *present) snapshotOf(list name) iceberg.Snapshot {
 	return iceberg.Snapshot{ID: list.at, Sequence: list.at, TimeMillis: (list.at - p.ahead) / 1000, SchemaID: int(list.version), List: list.uri(p.bucket)}
 }
 
-// publish makes an object of the table readable, and completes its name.
+// publish caches an object of the table so that it can be read, and completes its name.
 func (s *Server) publish(n name, body []byte) name {
 	n.digest = digestOf(0, body)
 	s.metadata.put(n.digest, body, cap(body))
 	return n
 }
 
-// madeList is a manifest list, and what it was made of.
-type madeList struct {
+// builtList is a manifest list and its inputs.
+type builtList struct {
 	list     name
 	bodies   map[digest][]byte // of the list and its manifests
 	listings []*listing
 }
 
-// makeList makes the manifests and the manifest list of the instant and the schema that n has.
-// DiskRowSets have a manifest of their own: it is large and seldom changes, so the cache has it once.
-func (s *Server) makeList(ctx context.Context, p *present, n name) (made madeList, err error) {
+// makeList builds the manifests and the manifest list for n's instant and schema. DiskRowSets have
+// a separate manifest: it is large and rarely changes, so the cache stores only one copy.
+func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtList, err error) {
 	s.keep(p.Table.Name)
 	if made.listings, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
-		return madeList{}, err
+		return builtList{}, err
 	}
 	var all listing
 	for _, l := range made.listings {
@@ -134,7 +134,7 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made madeLis
 	for _, files := range [][]iceberg.File{all.RowSets, all.Runs, all.Deletes} {
 		m, err := iceberg.Manifest("", iceberg.SchemaOf(p.Table.Schema.At(n.version)), files)
 		if err != nil {
-			return madeList{}, err
+			return builtList{}, err
 		}
 		published := s.publish(n, m.Body)
 		m.Path, made.bodies[published.digest] = published.uri(p.bucket), m.Body
@@ -142,21 +142,21 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made madeLis
 	}
 	body, err := iceberg.ManifestList(p.snapshotOf(n), manifests...)
 	if err != nil {
-		return madeList{}, err
+		return builtList{}, err
 	}
 	made.list = s.publish(n, body)
 	made.bodies[made.list.digest] = body
 	return made, nil
 }
 
-// loaded is what an engine gets that loads a table.
+// loaded is the result of an engine's request to load a table.
 type loaded struct {
 	location string
 	metadata []byte
 }
 
-// load returns metadata whose current snapshot is the last of the instants. Engines that ask within
-// the same second share them.
+// load returns metadata whose current snapshot is the last of the instants. Engines that load the
+// table within the same second share it.
 func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded, error) {
 	n := p.nameAt(kindMetadata, instants[len(instants)-1])
 	key := struct {
@@ -197,9 +197,9 @@ func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded
 	})
 }
 
-// reaches refuses an instant that the table cannot be read at. Tablets cannot do that alone: those of
-// ranges that were dropped before the history began are gone.
-func (p *present) reaches(at int64) error {
+// checkReadable rejects an instant at which the table cannot be read. Tablets cannot enforce this
+// alone, because those of ranges dropped before the start of the history no longer exist.
+func (p *present) checkReadable(at int64) error {
 	if at >= p.oldest() && at <= p.Timestamp {
 		return nil
 	}

@@ -1,6 +1,6 @@
 package live
 
-// Tickets: names for manifest lists that are made only when an engine asks for them.
+// Tickets, which name manifest lists that are generated only when an engine requests them.
 
 import (
 	"maps"
@@ -9,23 +9,24 @@ import (
 	"time"
 )
 
-// redeemedMax bounds the lists that a process remembers. Beyond it the oldest tickets end early.
+// redeemedMax limits the lists that a process remembers. Beyond it, the oldest tickets expire
+// early.
 const redeemedMax = 1 << 14
 
-// ticket is a part of such a name. A list that is made later may name other files for the same rows,
-// so it needs another ticket.
+// ticket is part of the name of such a list. A list that is generated later may refer to different
+// files for the same rows, so it needs a different ticket.
 type ticket struct {
 	process uint64 // random
-	number  int64  // seconds since the process began
+	number  int64  // seconds since the process started
 }
 
-// tickets knows which list each name with a ticket of this process stands for.
+// tickets maps the names that carry this process's tickets to their lists.
 type tickets struct {
 	process uint64
 	began   time.Time
 	mu      struct {
 		sync.Mutex
-		oldest   int64 // tickets below have ended
+		oldest   int64 // lower tickets have expired
 		redeemed map[name]digest
 	}
 }
@@ -38,7 +39,7 @@ func newTickets() *tickets {
 
 func (t *tickets) issue() ticket { return ticket{t.process, int64(time.Since(t.began) / time.Second)} }
 
-// known returns the list that a name stands for, if it was made.
+// known returns the list for a name, if it has been generated.
 func (t *tickets) known(n name) (digest, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -46,8 +47,8 @@ func (t *tickets) known(n name) (digest, bool) {
 	return d, ok
 }
 
-// redeem lets a name stand for a list, and returns that list or the one that came first. false: the
-// ticket has ended.
+// redeem binds a name to a list, unless it is already bound, and returns the bound list. It returns
+// false if the ticket has expired.
 func (t *tickets) redeem(n name, list digest) (digest, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
