@@ -1,4 +1,4 @@
-// nfpm makes the packages of Debian and Red Hat; apart from the product's module, so that its dependencies are never ours.
+// nfpm builds the Debian and Red Hat packages. It has its own module, so that the product does not inherit its dependencies.
 module nyala/packaging
 
 go 1.26.4

@@ -1,4 +1,4 @@
-# What make package puts into the packages of Debian and Red Hat; run in a folder with these files; build does.
+# The contents of the Debian and Red Hat packages. packaging/build runs nfpm in a directory with these files.
 name: nyala
 arch: ${ARCH}
 platform: linux
@@ -8,7 +8,7 @@ section: database
 maintainer: Nyala maintainers <maintainers@nyala.invalid>
 description: |
   Kafka topics as replicated, updatable, columnar tables.
-  Every record once, durable on a majority, queryable in well under a second, stored as Parquet.
+  Every record exactly once, durable on a quorum, queryable in well under a second, stored as Parquet.
 license: Apache-2.0
 contents:
   - {src: "nyala", dst: /usr/bin/nyala, file_info: {mode: 0755}}

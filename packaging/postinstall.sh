@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the user that the node runs as. Nothing is started: the configuration comes first.
+# Creates the user that the node runs as. It starts nothing, because the node must be configured first.
 set -e
 if ! getent passwd nyala >/dev/null; then
 	if command -v systemd-sysusers >/dev/null; then

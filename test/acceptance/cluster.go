@@ -1,6 +1,6 @@
 package acceptance
 
-// Node processes of one binary, started, killed and asked.
+// A cluster of node processes that tests start, kill and query.
 
 import (
 	"bytes"
@@ -23,15 +23,15 @@ import (
 )
 
 const (
-	tailLines = 5
-	askAgain  = 200 * time.Millisecond // between two questions whether something has come true
-	askLimit  = 3 * time.Second        // a node that is frozen does not answer
-	stopLimit = 45 * time.Second       // a node ends within 30 s of SIGTERM by itself
+	tailLines      = 5
+	pollInterval   = 200 * time.Millisecond // polling interval
+	requestTimeout = 3 * time.Second        // request timeout, since a frozen node does not respond
+	stopLimit      = 45 * time.Second       // a node exits within 30 s of SIGTERM
 )
 
-// Config is the configuration of the tests: three nodes, the README's table with the offsets as
-// columns, and another of the same topic whose keys repeat, so that only the last record of each is
-// in it.
+// Config is the tests' configuration. It has three nodes, the README's table with the offsets as
+// columns, and a second table for the same topic whose keys repeat, so that it holds only the last
+// record for each.
 const Config = `
 cluster:
   name: acceptance
@@ -81,34 +81,34 @@ connectors:
     on_offset_out_of_range: fail
 `
 
-// Cluster is node processes of one built binary in one directory.
+// Cluster is a set of node processes that share a binary and a directory.
 type Cluster struct {
 	Binary string
 	Dir    string
 	Config string
 	Nodes  []*Process
 	http   *http.Client
-	made   int // nodes, those that were taken out included
+	made   int // number of nodes created, including removed ones
 }
 
-// Process is one node. It may be running or not.
+// Process is one node, which may or may not be running.
 type Process struct {
 	ID, Peer, HTTP, Data string
-	Log                  string // the file of its words, of all its lives
+	Log                  string // its log file, across all restarts
 	cluster              *Cluster
-	enter                []string       // the command that runs another one on its host
+	enter                []string       // the command prefix that runs a command on its host
 	life                 *child.Process // nil when it was stopped or killed
 	frozen               bool           // by SIGSTOP
-	deaths               []string       // how lives ended that nobody ended
+	exits                []string       // the causes of unexpected exits
 }
 
-// New writes the configuration of n nodes on free ports; none of them is started.
+// New writes the configuration for n nodes on free ports. It does not start them.
 func New(binary, dir, broker string, n int) (*Cluster, error) {
 	ports, err := kafka.FreePorts(2 * n)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"), http: &http.Client{Timeout: askLimit, Transport: &http.Transport{DisableKeepAlives: true}}}
+	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"), http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
 	var list strings.Builder
 	for i := range n {
 		list.WriteString(c.newProcess(ports[2*i], ports[2*i+1]).line())
@@ -125,12 +125,12 @@ func (c *Cluster) newProcess(peerPort, httpPort int) *Process {
 	return p
 }
 
-// line is the node's line in the configuration.
+// line returns the node's line in the configuration.
 func (p *Process) line() string {
 	return fmt.Sprintf("    - {id: %s, peer: '%s', http: '%s', data: '%s'}\n", p.ID, p.Peer, p.HTTP, p.Data)
 }
 
-// Add puts a node with the next id into the configuration. It is not started.
+// Add adds a node with the next id to the configuration. It does not start the node.
 func (c *Cluster) Add() (*Process, error) {
 	ports, err := kafka.FreePorts(2)
 	if err != nil {
@@ -141,21 +141,23 @@ func (c *Cluster) Add() (*Process, error) {
 	return p, c.Replace(last, last+p.line())
 }
 
-// MoveTo gives a node that has not run yet another host. The command enter runs others there.
+// MoveTo moves a node that has not run yet to another host. enter is the command prefix that runs a
+// command there.
 func (p *Process) MoveTo(host string, enter ...string) error {
 	was := p.line()
 	p.Peer, p.HTTP, p.enter = strings.Replace(p.Peer, "127.0.0.1", host, 1), strings.Replace(p.HTTP, "127.0.0.1", host, 1), enter
 	return p.cluster.Replace(was, p.line())
 }
 
-// TakeOut kills a node, and takes it out of the configuration.
+// TakeOut kills a node and removes it from the configuration.
 func (c *Cluster) TakeOut(p *Process) error {
 	p.Kill()
 	c.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(other *Process) bool { return other == p })
 	return c.Replace(p.line(), "")
 }
 
-// Replace changes the configuration wherever it has a text; nodes see it at their next start.
+// Replace replaces all occurrences of a text in the configuration. Nodes see the change at their
+// next start.
 func (c *Cluster) Replace(old, new string) error {
 	text, err := os.ReadFile(c.Config)
 	if err != nil {
@@ -178,18 +180,18 @@ func (p *Process) Start() error {
 	return nil
 }
 
-// Kill ends the node by SIGKILL.
+// Kill kills the node with SIGKILL.
 func (p *Process) Kill() {
-	p.bury()
+	p.reap()
 	if p.life != nil {
 		p.life.Kill()
 		p.life, p.frozen = nil, false
 	}
 }
 
-// Stop ends the node by SIGTERM; how it ended is the error.
+// Stop stops the node with SIGTERM, and returns its exit error.
 func (p *Process) Stop() error {
-	p.bury()
+	p.reap()
 	if p.life == nil {
 		return nil
 	}
@@ -201,51 +203,50 @@ func (p *Process) Stop() error {
 	return nil
 }
 
-// Freeze stops the node's process as a hung machine would, by SIGSTOP.
+// Freeze pauses the node's process with SIGSTOP, to simulate a hung machine.
 func (p *Process) Freeze() {
 	p.life.Signal(syscall.SIGSTOP)
 	p.frozen = true
 }
 
-// Thaw lets the process go on, by SIGCONT.
+// Thaw resumes the process with SIGCONT.
 func (p *Process) Thaw() {
 	p.life.Signal(syscall.SIGCONT)
 	p.frozen = false
 }
 
-// Running tells whether the process runs, frozen or not.
+// Running reports whether the process is alive, even if frozen.
 func (p *Process) Running() bool { return p.life != nil && !p.life.Ended() }
 
-// bury notes how the node's process ended if nobody ended it, and tells whether that was so.
-func (p *Process) bury() bool {
+// reap reports whether the node's process exited unexpectedly, and records the cause.
+func (p *Process) reap() bool {
 	if p.life == nil || !p.life.Ended() {
 		return false
 	}
-	p.deaths = append(p.deaths, child.Cause(p.life.Wait()))
+	p.exits = append(p.exits, child.Cause(p.life.Wait()))
 	p.life, p.frozen = nil, false
 	return true
 }
 
-// Died tells once how the node's process ended, if nobody ended it.
+// Died reports an unexpected exit of the node's process, once.
 func (p *Process) Died() (cause string, died bool) {
-	if !p.bury() {
+	if !p.reap() {
 		return "", false
 	}
-	return p.deaths[len(p.deaths)-1], true
+	return p.exits[len(p.exits)-1], true
 }
 
-// Tail is the end of the node's log.
+// Tail returns the end of the node's log.
 func (p *Process) Tail() string { return child.Tail(p.Log, tailLines) }
 
-// Close ends every process at once.
+// Close kills every process.
 func (c *Cluster) Close() {
 	for _, p := range c.Nodes {
 		p.Kill()
 	}
 }
 
-// Any is a node that can be asked: the first one that runs and is not frozen; the first of all if
-// there is none.
+// Any returns the first node that is running and not frozen, or the first node if there is none.
 func (c *Cluster) Any() int {
 	for i, p := range c.Nodes {
 		if p.Running() && !p.frozen {
@@ -255,14 +256,14 @@ func (c *Cluster) Any() int {
 	return 0
 }
 
-// Command is a command of the binary that asks a node.
+// Command returns a nyala command that is directed at a node.
 func (c *Cluster) Command(ctx context.Context, node int, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, c.Binary, args...)
 	cmd.Env = append(os.Environ(), "NYALA_SERVER="+c.Nodes[node].HTTP)
 	return cmd
 }
 
-// Run runs a command of the binary against a node and returns its stdout; the error has its stderr.
+// Run runs a nyala command against a node and returns its stdout. The error includes its stderr.
 func (c *Cluster) Run(ctx context.Context, node int, args ...string) ([]byte, error) {
 	var out, words bytes.Buffer
 	cmd := c.Command(ctx, node, args...)
@@ -273,7 +274,7 @@ func (c *Cluster) Run(ctx context.Context, node int, args ...string) ([]byte, er
 	return out.Bytes(), nil
 }
 
-// ExitStatus is that of a command that Run ran.
+// ExitStatus returns the exit status in an error from Run.
 func ExitStatus(err error) int {
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
@@ -285,7 +286,7 @@ func ExitStatus(err error) int {
 	return 0
 }
 
-// Status asks a node how the cluster is; exit 3 (not healthy) is no error here.
+// Status queries a node for the cluster's status. Exit status 3 (not healthy) is not an error here.
 func (c *Cluster) Status(ctx context.Context, node int) (s api.Status, err error) {
 	out, err := c.Run(ctx, node, "status", "--json")
 	if len(out) == 0 {
@@ -294,13 +295,14 @@ func (c *Cluster) Status(ctx context.Context, node int) (s api.Status, err error
 	return s, json.Unmarshal(out, &s)
 }
 
-// Offsets asks a node where every source stands. It is no command, so that it can be asked often.
+// Offsets queries a node for the offsets of every source. It uses HTTP instead of a command, so
+// that it can be called often.
 func (c *Cluster) Offsets(ctx context.Context, node int) (out []api.Offset, err error) {
 	client := api.Client{Server: c.Nodes[node].HTTP, HTTP: c.http}
 	return out, client.Get(ctx, "/api/v1/offsets", nil, &out)
 }
 
-// Await asks a node that can be asked how the cluster is, until it is as wanted.
+// Await polls the status on a running node until wanted accepts it.
 func (c *Cluster) Await(ctx context.Context, what string, wanted func(api.Status) bool) (s api.Status, err error) {
 	for {
 		node := c.Any()
@@ -310,12 +312,12 @@ func (c *Cluster) Await(ctx context.Context, what string, wanted func(api.Status
 		select {
 		case <-ctx.Done():
 			return s, fmt.Errorf("acceptance: not %s: %v: %w: %v\n%s", what, s.Reasons, ctx.Err(), err, c.Nodes[node].Tail())
-		case <-time.After(askAgain):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// AwaitHealthy waits until a node calls the cluster healthy.
+// AwaitHealthy waits until a node reports the cluster as healthy.
 func (c *Cluster) AwaitHealthy(ctx context.Context) (s api.Status, err error) {
 	return c.Await(ctx, "healthy", func(s api.Status) bool { return s.Healthy })
 }

@@ -25,7 +25,7 @@ const (
 
 func calm(*trial) {}
 
-// killOne kills a node while events are produced, and starts it again.
+// killOne kills and restarts a node while events are produced.
 func killOne(r *trial) {
 	p := r.cluster.Nodes[r.rng.IntN(len(r.cluster.Nodes))]
 	r.pause(time.Second)
@@ -50,7 +50,7 @@ func killAll(r *trial) {
 	}
 }
 
-// crashLoop kills a node again and again while it starts.
+// crashLoop repeatedly kills a node during its startup.
 func crashLoop(r *trial) {
 	p := r.cluster.Nodes[r.rng.IntN(len(r.cluster.Nodes))]
 	r.say("%s is killed %d times", p.ID, crashes)
@@ -61,7 +61,7 @@ func crashLoop(r *trial) {
 	}
 }
 
-// wipe kills a node, takes its data away, and waits until it has all of it back from the others.
+// wipe kills a node, deletes its data, and waits until the others have restored it.
 func wipe(r *trial) {
 	r.await("healthy", func(s api.Status) bool { return s.Healthy })
 	p := r.cluster.Nodes[r.rng.IntN(len(r.cluster.Nodes))]
@@ -73,7 +73,7 @@ func wipe(r *trial) {
 	r.say("%s has its replicas again", p.ID)
 }
 
-// freezeAll stops every node, as a machine does that sleeps; all of them wake up as zombies.
+// freezeAll pauses every node, like a suspended machine. They all resume as zombies.
 func freezeAll(r *trial) {
 	r.await("healthy", func(s api.Status) bool { return s.Healthy })
 	r.pause(time.Second)
@@ -88,7 +88,7 @@ func freezeAll(r *trial) {
 	r.say("all nodes are woken")
 }
 
-// freezeBroker stops the broker for so long that no connection to it lives.
+// freezeBroker pauses the broker until all connections to it have timed out.
 func freezeBroker(r *trial) {
 	r.pause(time.Second)
 	r.broker.Freeze()
@@ -98,7 +98,8 @@ func freezeBroker(r *trial) {
 	r.say("the broker is woken")
 }
 
-// freezeLeader stops the node that leads most tablets, and wakes it when others have long led them.
+// freezeLeader pauses the node that leads the most tablets, and resumes it long after others have
+// taken over.
 func freezeLeader(r *trial) {
 	s := r.await("healthy", func(s api.Status) bool { return s.Healthy })
 	r.freeze("most tablets", func(p *Process) (n int) {
@@ -111,8 +112,8 @@ func freezeLeader(r *trial) {
 	})
 }
 
-// freezeOwner stops the node that reads most partitions, and wakes it, a zombie, when others have
-// read on.
+// freezeOwner pauses the node that consumes the most partitions, and resumes it as a zombie after
+// others have advanced them.
 func freezeOwner(r *trial) {
 	s := r.await("reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 	r.freeze("most partitions", func(p *Process) (n int) {
@@ -151,7 +152,7 @@ func (r *trial) freeze(what string, of func(*Process) int) {
 	r.say("%s is woken", frozen.ID)
 }
 
-// churn has strangers join the consumer group and leave it, one after the other.
+// churn has foreign consumers join and leave the consumer group in turn.
 func churn(r *trial) {
 	held, before := 0, r.checkpointed()
 	for range strangers {
@@ -164,7 +165,7 @@ func churn(r *trial) {
 	r.say("%d strangers were in the group for %s each; %d were given partitions; checkpoints rose by %d meanwhile", strangers, strangerIn, held, r.checkpointed()-before)
 }
 
-// checkpointed is the sum of the checkpoints of the group that strangers join.
+// checkpointed returns the sum of the checkpoints of the group that foreign consumers join.
 func (r *trial) checkpointed() (sum int64) {
 	at, err := r.cluster.Offsets(r.ctx, r.cluster.Any())
 	if err != nil {
@@ -178,8 +179,7 @@ func (r *trial) checkpointed() (sum int64) {
 	return sum
 }
 
-// stranger is a member of the group that reads what it is given, throws it away and commits
-// nothing.
+// stranger is a foreign group member that discards the records it receives and commits nothing.
 func (r *trial) stranger() (given int, err error) {
 	partitions := map[int32]bool{}
 	client, err := kgo.NewClient(
@@ -203,11 +203,11 @@ func (r *trial) stranger() (given int, err error) {
 		client.PollFetches(ctx)
 	}
 	client.LeaveGroup()
-	client.Close() // the callbacks have ended
+	client.Close() // waits for the callbacks
 	return len(partitions), nil
 }
 
-// killBroker kills the broker, and starts it again on what was written.
+// killBroker kills the broker, and restarts it on the data that it had written.
 func killBroker(r *trial) {
 	r.pause(time.Second)
 	r.producer.BrokerEnds()
@@ -227,7 +227,7 @@ func stopBroker(r *trial) {
 	r.say("the broker was stopped and is back")
 }
 
-// grow gives the topic more partitions.
+// grow adds partitions to the topic.
 func grow(partitions int32) func(*trial) {
 	return func(r *trial) {
 		r.must(kafka.GrowTopic(r.ctx, r.broker.Addr(), topic, partitions))
@@ -236,8 +236,8 @@ func grow(partitions int32) func(*trial) {
 	}
 }
 
-// lose kills all nodes, and retention deletes records that they have not read from about half of
-// the partitions.
+// lose kills all nodes, and deletes unread records from about half of the partitions, as retention
+// would.
 func lose(r *trial) {
 	for _, p := range r.cluster.Nodes {
 		p.Kill()
@@ -248,8 +248,8 @@ func lose(r *trial) {
 	}
 }
 
-// loseUnread produces while no node runs, and deletes a part of that, and all before, from every
-// other partition.
+// loseUnread produces while all nodes are down, and then truncates every other partition partway
+// into those records.
 func (r *trial) loseUnread() {
 	before := make([]int, r.partitions)
 	for p := range before {
@@ -269,8 +269,9 @@ func (r *trial) loseUnread() {
 	r.say("no node runs, and records are deleted below these offsets: %v", below)
 }
 
-// recreate deletes the topic after all of it was read, and makes it again; by chance while no node
-// runs. Nodes that run say so, and go on with the new one when what they say is done.
+// recreate deletes and recreates the topic after all of it was read, sometimes while all nodes are
+// down. Running nodes report this, and continue with the new topic once their instructions are
+// followed.
 func recreate(partitions int32) func(*trial) {
 	return func(r *trial) {
 		r.settle()
@@ -285,7 +286,7 @@ func recreate(partitions int32) func(*trial) {
 		old, err := r.producer.Renew(partitions)
 		r.must(err)
 		r.lives, r.partitions, r.deleted = append(r.lives, old), partitions, map[int32]int64{}
-		r.say("the topic is deleted and made again")
+		r.say("the topic is deleted and recreated")
 		r.must(r.producer.Produce(r.ctx, 1000, 1000, 0))
 		if !away {
 			r.awaitRecreated()
@@ -301,8 +302,8 @@ func recreate(partitions int32) func(*trial) {
 	}
 }
 
-// awaitRecreated waits until status says of all partitions that their topic is another one, and
-// what to do.
+// awaitRecreated waits until the status reports for all partitions that the topic was recreated,
+// and what to do.
 func (r *trial) awaitRecreated() {
 	s := r.await("saying that the topic is another one", func(s api.Status) bool {
 		for _, p := range sources(s) {

@@ -12,10 +12,10 @@ import (
 	"nyala/connector/api"
 )
 
-// TestExactlyOnceWithRealKafka: three node processes, Apache Kafka, and a transactional producer
-// with aborts among its transactions, while nodes and broker are killed, stopped and woken, and the
-// topic changes. Afterwards every committed record is one row with the right values, or in a gap
-// that retention made, and nothing else is there.
+// TestExactlyOnceWithRealKafka runs three node processes, Apache Kafka, and a producer that aborts
+// some of its transactions. Meanwhile the nodes and the broker are killed, paused and resumed, and
+// the topic changes. Afterwards, every committed record must be one row with the right values, or
+// be in a gap caused by retention, and there must be no other rows.
 func TestExactlyOnceWithRealKafka(t *testing.T) {
 	first := *seed
 	if first == 0 {
@@ -51,8 +51,8 @@ func shortSteps() []step {
 	}
 }
 
-// longSteps are all faults in random order; the topic grows in the first third, and is made again
-// in the last.
+// longSteps returns all faults in random order. The topic grows in the first third, and is
+// recreated in the last.
 func longSteps(rng *rand.Rand) []step {
 	var steps []step
 	add := func(n int, s step) {
@@ -73,13 +73,13 @@ func longSteps(rng *rand.Rand) []step {
 	add(1, step{name: "restart the broker", do: stopBroker})
 	add(1, step{name: "lose unread records", quiet: true, do: lose})
 	rng.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
-	steps = slices.Insert(steps, 2*len(steps)/3, step{name: "delete the topic and make it again", quiet: true, do: recreate(8)})
+	steps = slices.Insert(steps, 2*len(steps)/3, step{name: "delete and recreate the topic", quiet: true, do: recreate(8)})
 	return slices.Insert(steps, 1+rng.IntN(len(steps)/3), step{name: "4 to 16 partitions", quiet: true, do: grow(16)})
 }
 
-// TestRetention deletes records before they are read. With on_offset_out_of_range: fail their
-// partitions stop, say so, and the others go on; with skip the rows of nyala.gaps are exactly the
-// lost offsets.
+// TestRetention deletes records before they are read. With on_offset_out_of_range: fail, their
+// partitions stop and report it while the others continue. With skip, the rows of nyala.gaps are
+// exactly the lost offsets.
 func TestRetention(t *testing.T) {
 	r := begin(t, 1, 4, policyFail)
 	r.must(r.producer.Produce(r.ctx, 20_000, 1000, abortEach))
@@ -123,8 +123,8 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// failedWhereDeleted: the partitions that lost records have failed with a reason, and the others
-// are read to their ends.
+// failedWhereDeleted reports whether the partitions that lost records have failed with a reason,
+// and the others are fully read.
 func (r *trial) failedWhereDeleted(s api.Status) bool {
 	if s.Healthy || len(sources(s)) != int(r.partitions)*len(s.Connectors) {
 		return false

@@ -14,9 +14,9 @@ type latestKey struct{ partition, tenant int32 }
 // latestRow is the rest of a row.
 type latestRow struct{ id, offset int64 }
 
-// compareLatest holds the table whose keys repeat against the last record of each key: an old entry
-// that was applied late, or again, would have put back an older one. What only an earlier life of
-// the topic had may be there, too.
+// compareLatest compares the table whose keys repeat with the last record for each key. An old
+// entry that was applied late or twice would have restored an older row. Rows from an earlier
+// incarnation of the topic may also be present.
 func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
 	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "latest", "--format", "csv", "--columns", "kafka_partition,tenant,event_id,kafka_offset")
 	r.must(err)
@@ -47,7 +47,7 @@ func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
 	}
 }
 
-// verifyLatest has the product compare it, too.
+// verifyLatest also checks that table with nyala verify.
 func (r *trial) verifyLatest(back int) {
 	v, err := r.verification("latest")
 	r.must(err)

@@ -25,10 +25,10 @@ import (
 	"nyala/test/kafka"
 )
 
-// faultsShown is how many faults of a comparison are printed one by one.
+// faultsShown is the number of a comparison's errors that are printed individually.
 const faultsShown = 10
 
-// faults counts what is wrong and prints the first of it.
+// faults counts errors and prints the first few.
 type faults struct {
 	r     *trial
 	count int
@@ -74,15 +74,15 @@ func (r *trial) settle() {
 	r.say("exactly once: %d rows; %d transactions were looked up, %d gaps", rows, r.producer.LookedUp(), len(lost))
 }
 
-// topicNow is what is in the topic.
+// topicNow is the topic's current content.
 type topicNow struct {
 	records int
 	begins  []int64 // the first record of each partition; -1 when there is none
 	latest  map[latestKey]latestRow
 }
 
-// compareTopic holds what is in the topic against what the producer remembers. What retention
-// deleted may be there again: a broker that is killed forgets up to a minute of it.
+// compareTopic compares the topic with the producer's own record. Deleted records may reappear,
+// because a killed broker forgets up to a minute of deletions.
 func (r *trial) compareTopic(f *faults) topicNow {
 	now := topicNow{begins: slices.Repeat([]int64{-1}, int(r.partitions)), latest: map[latestKey]latestRow{}}
 	want, kept := r.producer.Committed(), make([]int, r.partitions)
@@ -119,7 +119,7 @@ type gap struct {
 	Reason    string `json:"reason"`
 }
 
-// gaps are the rows of nyala.gaps.
+// gaps returns the rows of nyala.gaps.
 func (r *trial) gaps() (out []gap) {
 	text, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "nyala.gaps", "--format", "ndjson")
 	r.must(err)
@@ -131,8 +131,8 @@ func (r *trial) gaps() (out []gap) {
 	return out
 }
 
-// compareGaps holds the gaps against what was deleted of this life of the topic: at most one of a
-// source, that ends there.
+// compareGaps compares the gaps with the records deleted from this incarnation of the topic. A
+// source has at most one gap, which ends where the deletion does.
 func (r *trial) compareGaps(f *faults) []gap {
 	type source struct {
 		connector string
@@ -154,17 +154,17 @@ func (r *trial) compareGaps(f *faults) []gap {
 	return all
 }
 
-// heldLife is which records of a life of the topic are in the table.
+// heldLife tracks which records from one incarnation of the topic are in the table.
 type heldLife struct {
 	*kafka.Committed
 	topicID string
 	seen    [][]bool
 }
 
-// compareRows reads the whole table and holds every row against what was committed in one of the
-// topic's lives. A record that is not there must be in a gap. It returns the number of rows, how
-// many of them have a record that is no longer in Kafka, and how many records of gaps are in Kafka
-// again.
+// compareRows reads the entire table, and compares every row with the records committed in any
+// incarnation of the topic. A missing record must be in a gap. It returns the number of rows, how
+// many of their records are no longer in Kafka, and how many records in gaps have reappeared in
+// Kafka.
 func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, back int) {
 	var lives []heldLife
 	for i, c := range append(r.lives[:len(r.lives):len(r.lives)], r.producer.Committed()) {
@@ -211,9 +211,9 @@ func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, ba
 	return rows, gone, back
 }
 
-// verify has the product compare the table with the topic, too. It must find what was found here:
-// what is in Kafka again although a gap says that it is lost is a difference to it, and nothing
-// else is.
+// verify also compares the table and the topic with nyala verify, which must agree with the test.
+// Its only differences must be the records that reappeared in Kafka although a gap lists them as
+// lost.
 func (r *trial) verify(rows, gone, records, back int) {
 	v, err := r.verification("events")
 	r.must(err)
@@ -223,7 +223,7 @@ func (r *trial) verify(rows, gone, records, back int) {
 	}
 }
 
-// verification is what `nyala verify` says of a table.
+// verification returns the result of `nyala verify` for a table.
 func (r *trial) verification(table string) (v api.Verification, err error) {
 	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "verify", table, "--json")
 	if s := ExitStatus(err); s != 0 && s != 3 {
@@ -306,7 +306,7 @@ func (r *trial) count(table string) int {
 	return n
 }
 
-// compareOffsets: checkpoint, Kafka commit and lag come to agree.
+// compareOffsets checks that the checkpoints, Kafka commits and lag converge.
 func (r *trial) compareOffsets() {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.broker.Addr()))
 	r.must(err)
@@ -337,13 +337,12 @@ func (r *trial) compareOffsets() {
 		if time.Now().After(deadline) {
 			r.Fatalf("checkpoint, commit and lag differ:\n%s", strings.Join(differ, "\n"))
 		}
-		time.Sleep(askAgain)
+		time.Sleep(pollInterval)
 	}
 }
 
-// finish compares the files of the replicas of each tablet where they are durable to the same
-// index, stops all nodes as an operator would, and has `nyala check` read every byte that they
-// leave.
+// finish compares the files of each tablet's replicas that are durable to the same index, stops all
+// nodes gracefully, and verifies their data directories with `nyala check`.
 func (r *trial) finish() {
 	s := r.await("healthy, with files to compare", func(s api.Status) bool {
 		return s.Healthy && len(pairs(s)) > 0
@@ -364,13 +363,13 @@ func (r *trial) finish() {
 	}
 	r.sayResumes()
 	r.sayErrors()
-	r.say("files of %d pairs of replicas are equal, and every directory is whole", len(pairs(s)))
+	r.say("files of %d pairs of replicas are equal, and every directory is intact", len(pairs(s)))
 }
 
 var logged = regexp.MustCompile(`level=ERROR msg=("[^"]*"|\S+).*`)
 
-// sayErrors says which nodes ended by themselves, and what they called errors. A panic is not
-// allowed.
+// sayErrors logs the nodes that exited unexpectedly, and the errors that they logged. A panic fails
+// the test.
 func (r *trial) sayErrors() {
 	count, first := map[string]int{}, map[string]string{}
 	for _, p := range r.cluster.Nodes {
@@ -385,8 +384,8 @@ func (r *trial) sayErrors() {
 			}
 			count[string(m[1])]++
 		}
-		if len(p.deaths) > 0 {
-			r.say("%s ended by itself: %v", p.ID, p.deaths)
+		if len(p.exits) > 0 {
+			r.say("%s exited unexpectedly: %v", p.ID, p.exits)
 		}
 	}
 	for _, msg := range slices.Sorted(maps.Keys(count)) {
@@ -394,7 +393,7 @@ func (r *trial) sayErrors() {
 	}
 }
 
-// pairs are replicas of the same tablet at the same durable index.
+// pairs returns the pairs of replicas of the same tablet at the same durable index.
 func pairs(s api.Status) (out [][2]api.Replica) {
 	for _, tablet := range s.Tablets {
 		for _, a := range tablet.Replicas {

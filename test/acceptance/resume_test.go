@@ -11,13 +11,13 @@ import (
 	"nyala/connector/api"
 )
 
-// resumes are the times from kills until every partition that the killed read moved again:
-// checkpointed further, or to what was its end. They are information; nothing is asserted of them.
+// resumes are the times from a kill until every partition of the killed node has advanced its
+// checkpoint or reached its previous end. They are only informational.
 type resumes struct {
 	mu struct {
 		sync.Mutex
 		one, all []time.Duration
-		none     int // not seen within a minute, as something else happened meanwhile
+		none     int // not observed within a minute, because another fault intervened
 	}
 }
 
@@ -26,8 +26,8 @@ const (
 	resumeLimit = time.Minute
 )
 
-// watchResume notes where the partitions of a node stand ("" for all nodes). What it returns is
-// called when the node is dead.
+// watchResume records the offsets of a node's partitions ("" for all nodes). The caller calls the
+// returned function once the node is dead.
 func (r *trial) watchResume(node string) func() {
 	wanted := map[int32]api.Offset{}
 	for i := range r.cluster.Nodes {

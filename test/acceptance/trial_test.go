@@ -23,7 +23,7 @@ var (
 	events = flag.Int("chaos.events", 2_000_000, "events that are committed at least")
 	seed   = flag.Uint64("chaos.seed", 0, "decides the order of the faults and what they hit; 0: one is chosen")
 	rounds = flag.Int("chaos.rounds", 1, "how often, each time with the next seed")
-	folder = flag.String("chaos.dir", "", "where the folders of runs are made; that of a failed one stays")
+	folder = flag.String("chaos.dir", "", "parent directory for the runs' data; a failed run's data is kept")
 )
 
 const (
@@ -33,14 +33,14 @@ const (
 	policySkip = "on_offset_out_of_range: skip"
 
 	eachTxn    = 5_000
-	abortEach  = 4 // transactions: one of so many is aborted
+	abortEach  = 4 // one in this many transactions is aborted
 	connectors = 2
 	trickle    = 500
-	limit      = 90 * time.Minute // of a run: a bound for what hangs, and no claim
-	patience   = 10 * time.Minute // of one wait
+	limit      = 90 * time.Minute // timeout for a run, only to catch hangs
+	patience   = 10 * time.Minute // timeout for one wait
 )
 
-// trial is one run: a broker, three nodes and a producer in a folder of their own.
+// trial is one run: a broker, three nodes and a producer, in their own directory.
 type trial struct {
 	*testing.T
 	ctx        context.Context
@@ -53,21 +53,21 @@ type trial struct {
 	seed       uint64
 	events     uint64 // the seed of the events
 	partitions int32
-	lives      []*kafka.Committed // of the topic, before it was deleted
-	topicIDs   []string           // of all its lives
-	deleted    map[int32]int64    // below these offsets records of this life are gone from the topic
+	lives      []*kafka.Committed // the topic's earlier incarnations
+	topicIDs   []string           // of all its incarnations
+	deleted    map[int32]int64    // this incarnation's records below these offsets are deleted
 	watching   sync.WaitGroup
 	resumes    resumes
 }
 
-// begin starts broker, topic and nodes.
+// begin starts the broker, the topic and the nodes.
 func begin(t *testing.T, seed uint64, partitions int32, policy string) *trial {
 	t.Helper()
 	return beginWith(t, seed, partitions, policy, 1, build)
 }
 
-// beginWith is begin with events of another seed, and nodes of a binary that build makes in a
-// folder.
+// beginWith is like begin, with a separate seed for the events and a binary that build creates in a
+// directory.
 func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64, build func(t *testing.T, dir string) string) *trial {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -104,7 +104,8 @@ func build(t *testing.T, dir string) string {
 	return binary
 }
 
-// end stops everything. The folder of a failed run stays, with logs, nodes' data and broker's data.
+// end stops everything. A failed run's directory is kept, with the logs and the data of the nodes
+// and the broker.
 func (r *trial) end(cancel context.CancelFunc) {
 	cancel()
 	r.watching.Wait()
@@ -157,8 +158,8 @@ func (r *trial) await(what string, wanted func(api.Status) bool) api.Status {
 // pause waits for a random time.
 func (r *trial) pause(most time.Duration) { time.Sleep(time.Duration(r.rng.Int64N(int64(most)))) }
 
-// reads tells whether nodes read every partition of the topic's present life, for each connector,
-// and no other.
+// reads reports whether each connector consumes exactly the partitions of the topic's current
+// incarnation.
 func (r *trial) reads(s api.Status) bool {
 	for _, c := range s.Connectors {
 		for _, p := range c.Partitions {
@@ -173,7 +174,7 @@ func (r *trial) reads(s api.Status) bool {
 	return len(s.Connectors) > 0
 }
 
-// sources are the partitions of all connectors.
+// sources returns the partitions of all connectors.
 func sources(s api.Status) (out []api.Partition) {
 	for _, c := range s.Connectors {
 		out = append(out, c.Partitions...)
@@ -181,15 +182,15 @@ func sources(s api.Status) (out []api.Partition) {
 	return out
 }
 
-// step is something that happens to the cluster while events are produced; or, quiet, before that.
+// step is a fault that is injected while events are produced or, if quiet is set, beforehand.
 type step struct {
 	name  string
 	quiet bool
 	do    func(*trial)
 }
 
-// run carries out steps; each has its share of the events, and no fewer are produced for as long as
-// it takes.
+// run executes the steps. Each gets its share of the events, and production continues for as long
+// as the step takes.
 func (r *trial) run(steps []step, events int) {
 	share := events / len(steps)
 	for i, s := range steps {
@@ -209,26 +210,26 @@ func (r *trial) run(steps []step, events int) {
 	}
 }
 
-// produce writes its share as fast as it can, and then a trickle until it is stopped.
+// produce writes its share as fast as possible, and then a trickle until it is stopped.
 func (r *trial) produce(share int, stop chan struct{}) error {
 	err := r.producer.Produce(r.ctx, share, min(eachTxn, share), abortEach)
 	for n := 1; err == nil; n++ {
 		select {
 		case <-stop:
 			return nil
-		case <-time.After(askAgain):
+		case <-time.After(pollInterval):
 			_, err = r.producer.Transaction(r.ctx, trickle, n%abortEach != 0)
 		}
 	}
 	return err
 }
 
-// revive starts nodes again that ended by themselves, as a service manager would: one gives up when
-// its machine was stopped for too long in the middle of a write.
+// revive restarts nodes that exited, as a service manager would. A node exits if its machine was
+// paused for too long during a write.
 func (r *trial) revive() {
 	for _, p := range r.cluster.Nodes {
-		if p.bury() {
-			r.say("%s ended by itself: %s\n%s", p.ID, p.deaths[len(p.deaths)-1], p.Tail())
+		if p.reap() {
+			r.say("%s exited unexpectedly: %s\n%s", p.ID, p.exits[len(p.exits)-1], p.Tail())
 			r.must(p.Start())
 		}
 	}

@@ -26,7 +26,7 @@ import (
 	"nyala/tools/child"
 )
 
-// runVariable makes this binary the product: its arguments are a command.
+// runVariable, if set, runs this binary as nyala with the given arguments.
 const runVariable = "NYALA_ENGINES_RUN"
 
 func TestMain(m *testing.M) {
@@ -54,11 +54,11 @@ type cluster struct {
 	producer *kgo.Client
 	servers  [3]string
 	nodes    [3]*child.Process
-	balancer string // an address that passes each request to the next node
+	balancer string // the address of a round-robin proxy for the nodes
 	turn     atomic.Uint32
 }
 
-// startCluster takes the tables and connectors of the configuration.
+// startCluster starts a cluster. tables is the configuration's tables and connectors sections.
 func startCluster(t testing.TB, tables string, topics ...string) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), head: "cluster:\n  name: engines\n  replicas: 3\n  nodes:\n"}
 	var err error
@@ -105,7 +105,7 @@ func (c *cluster) start(i int) {
 	check(c.t, err)
 }
 
-// balance passes a request on, and to another node if one is down or starting.
+// balance forwards a request, and tries another node if one is down or starting.
 func (c *cluster) balance(w http.ResponseWriter, r *http.Request) {
 	first := int(c.turn.Add(1))
 	for i := range c.servers {
@@ -130,7 +130,7 @@ func (c *cluster) balance(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, "no node answers", http.StatusBadGateway)
 }
 
-// await tries until there is no error.
+// await retries until there is no error.
 func (c *cluster) await(limit time.Duration, try func() error) {
 	c.t.Helper()
 	for deadline := time.Now().Add(limit); ; time.Sleep(100 * time.Millisecond) {
@@ -172,7 +172,7 @@ func (c *cluster) tablets(work, table string) {
 	c.await(3*time.Minute, func() error { _, err := c.nyala("tablet", work, table); return err })
 }
 
-// snapshot is the current one of a table.
+// snapshot is a table's current snapshot.
 type snapshot struct {
 	id      int64
 	columns int
@@ -191,7 +191,8 @@ func (c *cluster) load(table string) (s snapshot, err error) {
 	return s, json.Unmarshal([]byte(current.Summary[iceberg.OffsetsKey]), &s.sources)
 }
 
-// awaitAll waits until a table has all that its topic has now, and returns its name as of then.
+// awaitAll waits until a table contains all current records of its topic, and returns its name
+// pinned to those offsets.
 func (c *cluster) awaitAll(table string, limit time.Duration) string {
 	c.t.Helper()
 	var ends []string

@@ -17,7 +17,7 @@ EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 
 
 def text(value):
-    """The form that the model has, whatever type the engine chose."""
+    """Converts a value to the model's form, whatever type the engine chose."""
     if value is None:
         return "null"
     if isinstance(value, uuid.UUID):
@@ -159,7 +159,7 @@ def rows_of(table):
 
 if __name__ == "__main__":
     answers = os.fdopen(os.dup(1), "w")
-    os.dup2(2, 1)  # what engines print is no answer
+    os.dup2(2, 1)  # keep the engines' own output out of the responses
     engine = globals()["open_" + sys.argv[1]](sys.argv[2])
     for line in sys.stdin:
         try:

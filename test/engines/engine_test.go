@@ -15,7 +15,7 @@ import (
 	"nyala/tools/child"
 )
 
-// engine is a process of engine.py. It keeps its session, and so its caches.
+// engine is a process running engine.py. It keeps its session, and therefore its caches.
 type engine struct {
 	name, log string
 	requests  *json.Encoder
@@ -27,10 +27,10 @@ type request struct {
 	Where    string `json:"where,omitempty"`
 	Snapshot int64  `json:"snapshot,omitempty"`
 	Millis   int64  `json:"millis,omitempty"`
-	SQL      string `json:"sql,omitempty"` // for DuckDB alone
+	SQL      string `json:"sql,omitempty"` // only for DuckDB
 }
 
-// python makes a command that runs in the environment of a requirements file.
+// python returns a command that runs in the environment for a requirements file.
 func python(t testing.TB, requirements string, args ...string) *exec.Cmd {
 	interpreter, err := foreign.Python(requirements)
 	check(t, err)
@@ -56,8 +56,8 @@ func startEngine(t testing.TB, requirements, name, server string) *engine {
 	return &engine{name, log.Name(), json.NewEncoder(in), json.NewDecoder(out)}
 }
 
-// ask returns sorted rows.
-func (e *engine) ask(q request) ([]string, error) {
+// query returns the sorted rows of a request.
+func (e *engine) query(q request) ([]string, error) {
 	var answer struct {
 		Rows  []string
 		Error string

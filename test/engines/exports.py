@@ -56,7 +56,7 @@ else:
     write("delete", {"id": 30})
     left = [*range(21, 30), *range(31, 40), 100]
     expect("ratio > 21", left)
-    for i in range(2):  # the versions of a table that starts again have the same names
+    for i in range(2):  # the versions of a table that starts over have the same names
         shutil.rmtree(lake)
         write("delete", {"id": left.pop(0)})
         expect("ratio > 21", left)

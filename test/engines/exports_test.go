@@ -19,7 +19,8 @@ connectors: [{name: events, table: events, topics: [events], on_unknown_field: e
 exports: [{table: events, to: '%s/my lake', every: 1d}]
 `
 
-// TestEnginesReadScheduledExports has exports.py change a table and read its export in a folder.
+// TestEnginesReadScheduledExports runs exports.py, which changes a table and reads its export from
+// a directory.
 func TestEnginesReadScheduledExports(t *testing.T) {
 	dir := t.TempDir()
 	c := startCluster(t, fmt.Sprintf(exportsConfig, dir), "events")

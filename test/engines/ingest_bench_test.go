@@ -39,9 +39,9 @@ connectors:
   - {name: events, topics: [events], table: events, timestamp_unit: us}
 `
 
-// BenchmarkIngestBesideQueries measures the highest rate of ingestion. Then it produces half of that,
-// while DuckDB sessions query without a pause. Engines run at the lowest priority: they belong on
-// other machines. Run it with -benchtime 1x.
+// BenchmarkIngestBesideQueries measures the maximum ingestion rate. It then produces at half that
+// rate while DuckDB sessions query continuously. The engines run at the lowest priority, because
+// they would normally be on other machines. Run it with -benchtime 1x.
 func BenchmarkIngestBesideQueries(b *testing.B) {
 	c := startCluster(b, referenceConfig, "events")
 	c.awaitAll("events", 3*time.Minute)
@@ -54,11 +54,11 @@ func BenchmarkIngestBesideQueries(b *testing.B) {
 	for i := range *clients {
 		e := startEngine(b, "requirements.txt", "duckdb_aside", c.servers[i%len(c.servers)])
 		q := request{SQL: "select country, count(*) from nyala.main.events where tenant = 7 group by 1"}
-		_, err := e.ask(q)
+		_, err := e.query(q)
 		check(b, err)
 		wg.Go(func() {
 			for ; ctx.Err() == nil; queries.Add(1) {
-				if _, err := e.ask(q); err != nil {
+				if _, err := e.query(q); err != nil {
 					b.Error(err)
 					return
 				}
@@ -73,7 +73,8 @@ func BenchmarkIngestBesideQueries(b *testing.B) {
 	b.ReportMetric(float64(queries.Load())/time.Since(began).Seconds(), "queries/s")
 }
 
-// ingest produces events at a rate, 0 for any, and returns how many a second came into the table.
+// ingest produces events at a rate (0 means unlimited), and returns how many per second reached the
+// table.
 func (c *cluster) ingest(before, rate int64) float64 {
 	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: c.broker.Addresses(), Topic: "events", Partitions: partitions, Run: 500, FirstID: before})
 	check(c.t, err)

@@ -33,7 +33,8 @@ func TestSparkReadsLiveTables(t *testing.T) {
 	runTrial(t, "requirements-spark.txt", "spark")
 }
 
-// trial is engines that read a table while it changes. Each of their requests goes to another node.
+// trial is a set of engines that read a table while it changes. Each of their requests is sent to a
+// different node.
 type trial struct {
 	*cluster
 	model   *model
@@ -98,8 +99,8 @@ func (r *trial) keepProducing() (stop func()) {
 	return func() { cancel(); wg.Wait() }
 }
 
-// during has each engine query while an event happens, and again after it. A query may fail in the
-// moment at which a node dies with its manifests. None may be wrong.
+// during has each engine query during an event and again after it. A query may fail if a node dies
+// with its manifests, but none may return a wrong result.
 func (r *trial) during(what string, deadly bool, event func()) {
 	var wg sync.WaitGroup
 	r.t.Logf("%s: %s", time.Now().Format(time.TimeOnly), what)
@@ -119,15 +120,15 @@ func (r *trial) during(what string, deadly bool, event func()) {
 	}
 	defer wg.Wait()
 	defer close(over)
-	time.Sleep(rand.N(300 * time.Millisecond)) // to hit another step of the queries each time
+	time.Sleep(rand.N(300 * time.Millisecond)) // to hit a different step of the queries each time
 	event()
 }
 
-// checkNow wants the rows of an instant from the query's beginning to its end. So no query is older
-// than one before it.
+// checkNow expects the rows of an instant between the query's start and end, so no query is older
+// than an earlier one.
 func (r *trial) checkNow(e *engine) error {
 	began := time.Now().Truncate(time.Second).UnixMicro()
-	got, err := e.ask(request{Table: "events"})
+	got, err := e.query(request{Table: "events"})
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (r *trial) checkNow(e *engine) error {
 	return nil
 }
 
-// rowsAt returns what the model has for a table's name with an @.
+// rowsAt returns the model's rows for a table name with an @ suffix.
 func (r *trial) rowsAt(table string) ([][]string, error) {
 	s, err := r.load(table)
 	if err != nil {
@@ -172,7 +173,7 @@ func (r *trial) rowsAt(table string) ([][]string, error) {
 	return rows, err
 }
 
-// difference is "" if an engine's rows are the model's, with or without the added columns.
+// difference returns "" if an engine's rows match the model's, with or without the added columns.
 func difference(got []string, rows [][]string) string {
 	if len(got) != len(rows) {
 		return fmt.Sprintf("got %d rows, want %d", len(got), len(rows))
@@ -194,13 +195,14 @@ func difference(got []string, rows [][]string) string {
 }
 
 func (r *trial) expect(e *engine, q request, want [][]string) {
-	got, err := e.ask(q)
+	got, err := e.query(q)
 	if d := difference(got, want); err != nil || d != "" || len(want) == 0 {
 		r.t.Errorf("%s, %+v: %s: %v", e.name, q, d, err)
 	}
 }
 
-// checkPast travels in time: by id, by a time between two snapshots, and by name to any microsecond.
+// checkPast tests time travel: by id, by a time between two snapshots, and by name to any
+// microsecond.
 func (r *trial) checkPast() {
 	for _, e := range r.engines {
 		at := time.Now().Truncate(time.Second).UnixMicro() - 3*second
@@ -215,21 +217,21 @@ func (r *trial) checkPast() {
 	}
 }
 
-// checkOneInstant has DuckDB load a table seconds after its transaction began, as it may the second
-// table of a join. It must get the instant of that beginning.
+// checkOneInstant has DuckDB load a table seconds after its transaction started, as it may for the
+// second table of a join. It must get the instant at which the transaction started.
 func (r *trial) checkOneInstant(e *engine) {
-	began, err := e.ask(request{SQL: "begin; select date_trunc('second', now()) from nyala.system.gaps right join (select 1) on true"})
+	began, err := e.query(request{SQL: "begin; select date_trunc('second', now()) from nyala.system.gaps right join (select 1) on true"})
 	check(r.t, err)
 	want, err := r.rowsAt("events@" + began[0])
 	check(r.t, err)
 	check(r.t, r.model.produce(r.producer, 20))
 	r.awaitAll("events", 3*time.Minute)
 	r.expect(e, request{Table: "events"}, want)
-	_, err = e.ask(request{SQL: "rollback"})
+	_, err = e.query(request{SQL: "rollback"})
 	check(r.t, err)
 }
 
-// checkFilters reads the table as of offsets, and with conditions by which engines skip files.
+// checkFilters reads the table as of offsets, and with conditions that let engines skip files.
 func (r *trial) checkFilters(table string) {
 	all, err := r.rowsAt(table)
 	check(r.t, err)
@@ -249,8 +251,8 @@ func (r *trial) checkFilters(table string) {
 	}
 }
 
-// checkFreshness wants a row in the queries that begin 2 s after Kafka has acknowledged it. A busy
-// machine may hold up any one row, so there are a few attempts.
+// checkFreshness expects a row in queries that start 2 s after Kafka acknowledged it. A busy
+// machine may delay any single row, so it tries a few times.
 func (r *trial) checkFreshness() {
 	for id := -1; id >= -5; id-- {
 		value := fmt.Appendf(nil, `{"id":%d,"event_time":%d,"version":0}`, id, time.Now().UnixMilli())
@@ -260,7 +262,7 @@ func (r *trial) checkFreshness() {
 		var wg sync.WaitGroup
 		for i, e := range r.engines {
 			wg.Go(func() {
-				rows, err := e.ask(request{Table: "events", Where: fmt.Sprint("id = ", id)})
+				rows, err := e.query(request{Table: "events", Where: fmt.Sprint("id = ", id)})
 				found[i] = err == nil && len(rows) == 1
 			})
 		}

@@ -171,7 +171,7 @@ def writers():
 
 
 def canonical(name, value):
-    """One form for a value of a file and of the table."""
+    """Normalizes a value from a file or from the table."""
     kind = COLUMNS[name][0]
     if value is None:
         return None

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestLoadEqualsPyarrow loads files of each writer, encoding and type, and compares the table with
-// what pyarrow reads from them. load.py has the matrix.
+// TestLoadEqualsPyarrow loads files for each writer, encoding and type, and compares the table with
+// what pyarrow reads from them. load.py defines the matrix.
 func TestLoadEqualsPyarrow(t *testing.T) {
 	tables, err := python(t, "requirements.txt", "-B", "load.py", "tables").Output()
 	check(t, err)

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// eventsConfig has a column of every type, and a place for more.
+// eventsConfig has a column of every type, and a placeholder for more.
 const eventsConfig = `
 tables:
   - name: events
@@ -53,15 +53,15 @@ const addedColumns = `
 
 const allColumns = 20
 
-// change is a record of the topic. Its version is its place in the model.
+// change is a record of the topic. Its version is its index in the model.
 type change struct {
 	id        int
-	cells     []string // of all columns, as engine.py writes them; nil: a delete
+	cells     []string // all columns, as engine.py formats them; nil for a delete
 	partition int32
 	offset    int64
 }
 
-// model makes records, and remembers them.
+// model generates records and remembers them.
 type model struct {
 	sync.Mutex
 	rng     *rand.Rand
@@ -109,7 +109,7 @@ func (m *model) next() *kgo.Record {
 
 func pick[T any](rng *rand.Rand, of ...T) T { return of[rng.IntN(len(of))] }
 
-// values gives a record its other fields, and returns their cells.
+// values fills in a record's other fields, and returns their cells.
 func (m *model) values(fields map[string]any) (cells []string) {
 	rng, has, absent := m.rng, true, "null"
 	put := func(name string, value any, cell string) {
@@ -151,8 +151,9 @@ func (m *model) values(fields map[string]any) (cells []string) {
 	return cells
 }
 
-// rowsAt returns the rows of a snapshot. Its offsets decide which records count. For the few between
-// CompleteBelow and NothingFrom a scan as of its instant does: versions is what that has found, by id.
+// rowsAt returns the rows of a snapshot. Its offsets determine which records are included. For the
+// few between CompleteBelow and NothingFrom, a scan as of its instant decides. versions is that
+// scan's result, by id.
 func (m *model) rowsAt(s snapshot, versions map[int]int) (rows [][]string, err error) {
 	m.Lock()
 	defer m.Unlock()

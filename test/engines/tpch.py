@@ -32,7 +32,7 @@ def records(folder, scale):
             "history": "1m", "primary_key": key.split(", "), "hash": {"columns": key.split(", "), "buckets": 2 if table == "lineitem" else 1},
         })
         connectors.append({"name": table, "topics": [table], "table": table, "write": "changes"})
-        # Of 20 rows two are updated and one is deleted. The nation that goes is in no query's text.
+        # Of every 20 rows, two are updated and one is deleted. No query mentions the deleted nation.
         place = f"({key.replace(',', ' * 7 +')}) % 20"
         change = ", ".join(
             f"({name} + 0.01)::{kind} as {name}" if kind.startswith("DECIMAL") else f"{name} || ' again' as {name}"

@@ -16,8 +16,8 @@ import (
 
 var scale = flag.String("tpch.scale", "0.01", "the scale factor of TPC-H")
 
-// TestTPCH sends TPC-H through Kafka, with updates and deletes. It compares twice: while the files
-// have the dead rows, and when they were merged after the tables' history.
+// TestTPCH sends TPC-H through Kafka, with updates and deletes. It compares the results twice:
+// while the files contain the dead rows, and after the history has expired and they were compacted.
 func TestTPCH(t *testing.T) {
 	dir := t.TempDir()
 	run := func(step, argument string) []byte {

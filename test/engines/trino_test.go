@@ -47,7 +47,7 @@ func TestTrinoReadsLiveTables(t *testing.T) {
 	runTrial(t, "requirements-trino.txt", "trino")
 }
 
-// fetchArtifacts returns a folder with files of Maven Central.
+// fetchArtifacts returns a directory with files from Maven Central.
 func fetchArtifacts(t *testing.T, artifacts ...string) string {
 	dir := t.TempDir()
 	for _, a := range artifacts {

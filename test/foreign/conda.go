@@ -1,6 +1,6 @@
 package foreign
 
-// Programs of conda-forge for tests.
+// Installation of conda-forge programs for tests.
 
 import (
 	"fmt"

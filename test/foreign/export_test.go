@@ -23,7 +23,7 @@ import (
 	"nyala/tools/child"
 )
 
-// runVariable makes this binary the product: its arguments are a command.
+// runVariable, if set, runs this binary as nyala with the given arguments.
 const runVariable = "NYALA_FOREIGN_RUN"
 
 func TestMain(m *testing.M) {
@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestEnginesOpenAnExport has a node with the README's table, exports it, and lets each engine open
-// the folder.
+// TestEnginesOpenAnExport runs a node with the README's table, exports it, and opens the directory
+// with each engine.
 func TestEnginesOpenAnExport(t *testing.T) {
 	interpreter := python(t)
 	dir := t.TempDir()
@@ -80,8 +80,8 @@ func TestEnginesOpenAnExport(t *testing.T) {
 	}
 }
 
-// node runs one node with the README's configuration, whose machines and brokers are others, and
-// whose table has two more columns. It returns the node's address.
+// node runs one node with the README's configuration, but with different addresses and two more
+// columns. It returns the node's address.
 func node(t *testing.T, dir string, brokers []string) string {
 	readme, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	if err != nil {
@@ -124,8 +124,8 @@ func node(t *testing.T, dir string, brokers []string) string {
 	return server
 }
 
-// produce writes n events of three days, the last of which is today, and returns them as read.py
-// wants them.
+// produce writes n events over three days ending today, and returns them in the form that read.py
+// expects.
 func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic("app-events"), kgo.DisableClientMetrics())
 	if err != nil {
@@ -134,7 +134,7 @@ func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
 	defer client.Close()
 	first := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -2)
 	for i := range n {
-		at := first.Add(time.Duration(i) * 48 * time.Hour / time.Duration(n-1)).Truncate(time.Microsecond) // with both midnights
+		at := first.Add(time.Duration(i) * 48 * time.Hour / time.Duration(n-1)).Truncate(time.Microsecond) // spans both midnights
 		session := fmt.Sprintf("%08x-0000-4000-8000-%012x", i*7919, i)
 		record := map[string]any{"tenant": i % 5, "ts": at.Format(time.RFC3339Nano), "event_id": i, "user": map[string]any{"id": i % 100}, "session": session}
 		row := [5]any{i, at.UnixMicro(), session, nil, nil}
@@ -159,7 +159,7 @@ func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
 	return rows
 }
 
-// python makes, once, an environment that has the engines, and returns its interpreter.
+// python creates a cached environment with the engines, and returns its interpreter.
 func python(t *testing.T) string {
 	interpreter, err := Python("requirements.txt")
 	if err != nil {

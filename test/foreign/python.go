@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// Python makes, once, an environment that has the packages of a requirements file, and returns its
+// Python creates a cached environment with the packages in a requirements file, and returns its
 // interpreter.
 func Python(requirements string) (string, error) {
 	want, err := os.ReadFile(requirements)

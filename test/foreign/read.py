@@ -73,7 +73,7 @@ def in_pandas():
 
 def in_polars():
     scan = pl.scan_parquet(folder)
-    nothing = pl.scan_parquet(empty, hidden_file_prefix="_").collect()  # it takes the manifest for a part of the table otherwise
+    nothing = pl.scan_parquet(empty, hidden_file_prefix="_").collect()  # otherwise it reads the manifest as part of the table
     return (pl.read_parquet(folder).to_arrow(), scan.filter(pl.col("event_time") >= since).collect().to_arrow(),
             scan.filter(pl.col("event_time_day") == day).collect().to_arrow(), nothing.to_arrow(), True)
 

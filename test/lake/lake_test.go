@@ -33,7 +33,7 @@ import (
 
 var rounds = flag.Int("rounds", 24, "exports, each after new rows, updates and deletes")
 
-// runVariable makes this binary the product: its arguments are a command.
+// runVariable, if set, runs this binary as nyala with the given arguments.
 const runVariable = "NYALA_FOREIGN_RUN"
 
 func TestMain(m *testing.M) {
@@ -93,12 +93,12 @@ exports:
 
 type row = map[string]any
 
-// world has what read.py is told in its exported fields.
+// world is the test's state. Its exported fields are passed to read.py.
 type world struct {
 	Dir, Node, S3 string
 	Snapshots     map[int64]map[int]row // the rows of events at each export to S3
 	Blobs         [][]byte
-	Whole, Since  string // exports by hand
+	Whole, Since  string // manual exports
 
 	t     *testing.T
 	kafka *kgo.Client
@@ -124,7 +124,7 @@ func (w *world) start(config string) (kill func()) {
 	return kill
 }
 
-// produce returns when the table has the records.
+// produce returns once the records are in the table.
 func (w *world) produce(table string, rows []row) {
 	var records []*kgo.Record
 	for _, r := range rows {
@@ -164,7 +164,7 @@ func (w *world) round(n int, added bool) {
 				"time": at.Format(time.RFC3339Nano), "doc": []int{id}})
 		}
 		if w.rows[id] = r; added {
-			r["added"], r["round"], r["ratio"] = id, int64(n)<<32, 1e100 // a new column, and two wider ones
+			r["added"], r["round"], r["ratio"] = id, int64(n)<<32, 1e100 // a new column, and two widened ones
 		}
 		if i >= 42 {
 			r["__deleted"] = "true"
@@ -179,8 +179,9 @@ func (w *world) round(n int, added bool) {
 	}
 }
 
-// byHand returns where the export is. One that fails is made again in another place.
-func (w *world) byHand(args ...string) (to string) {
+// exportManually runs nyala export and returns its destination. A failed export is retried with a
+// new destination.
+func (w *world) exportManually(args ...string) (to string) {
 	await(w.t, func() error {
 		var out bytes.Buffer
 		to = "s3://lake/" + rand.Text()
@@ -217,7 +218,7 @@ func TestExportsThroughErrorsOfS3(t *testing.T) {
 	for n := range *rounds / 2 {
 		w.round(n, false)
 	}
-	w.Whole = w.byHand()
+	w.Whole = w.exportManually()
 	w.dieInAnUpload(proxy, kill)
 	w.start(text)
 	w.export("blobs")
@@ -229,7 +230,7 @@ func TestExportsThroughErrorsOfS3(t *testing.T) {
 	for n := *rounds / 2; n < *rounds; n++ {
 		w.round(n, true)
 	}
-	w.Since = w.byHand("--since", w.Whole+"/_manifest.json")
+	w.Since = w.exportManually("--since", w.Whole+"/_manifest.json")
 
 	read := exec.Command(python, "-B", "read.py")
 	read.Stdin, read.Env = bytes.NewReader(must(json.Marshal(w))), append(os.Environ(), "PYTHONPATH=../engines", "AWS_ENDPOINT_URL_S3=http://"+w.S3)

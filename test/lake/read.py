@@ -60,7 +60,7 @@ db = duckdb.connect()
 db.execute(load_extensions())
 db.execute(f"CREATE SECRET (TYPE s3, KEY_ID '{key}', SECRET '{secret}', ENDPOINT '{world['S3']}', USE_SSL false, URL_STYLE 'path')")
 
-# Each snapshot is a whole round, also one whose writer never heard that it had succeeded.
+# Each snapshot is a complete round, even if its writer never saw the acknowledgement.
 events = iceberg("s3://lake/events")
 assert set(snapshots) <= {s.snapshot_id for s in events.snapshots()}
 for at in (s.snapshot_id for s in events.snapshots() if s.snapshot_id >= min(snapshots)):
@@ -88,7 +88,7 @@ assert len(sql("FROM glob('s3://lake/blobs/data/*')")) == 3, "that file, its dea
 copy = {row["id"]: row for folder in ("Whole", "Since") for row in sql("FROM read_parquet(?)", world[folder] + "/*.parquet")}
 for row in sql("FROM read_parquet(?)", world["Since"] + ".deleted/*.parquet"):
     del copy[row["id"]]
-same("by hand", copy.values(), now)
+same("manual export", copy.values(), now)
 
 for more, want in {"": now, "&order=key&limit=13": now[:13], "&where=id%3C0": []}.items():
     url = f"http://{world['Node']}/api/v1/tables/events/rows?format=%s" + more.replace("%", "%%")

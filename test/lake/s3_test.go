@@ -31,7 +31,7 @@ const (
 	secretKey    = "only-for-this-test"
 )
 
-// minioProgram returns the minio of the PATH, or installs that of conda-forge once.
+// minioProgram returns the minio on the PATH, or installs it once from conda-forge.
 func minioProgram(t *testing.T) string {
 	if found, err := exec.LookPath("minio"); err == nil {
 		return found
@@ -56,14 +56,14 @@ func startS3(t *testing.T, dir, address string) {
 
 var faults = []string{"lost answer", "half a body", "slow down", "reset", "expired keys"}
 
-// proxy makes errors. The first requests of each kind meet each fault in turn, and later ones now
-// and then.
+// proxy injects errors. The first requests of each kind get each fault in turn, and later ones get
+// one occasionally.
 type proxy struct {
 	to http.Handler
 	mu struct {
 		sync.Mutex
 		seen     map[string]int // requests, by kind
-		inUpload func()         // is called once, at the second part of an upload
+		inUpload func()         // called once, on the second part of an upload
 	}
 }
 

@@ -23,31 +23,31 @@ import (
 
 const topic = "events"
 
-// flood is what one request produces.
+// flood describes the records that one request produces.
 type flood struct {
-	Records int64  // in all
+	Records int64  // in total
 	First   int64  // id of the first one
-	Size    int    // bytes of a value, about
+	Size    int    // approximate bytes per value
 	Run     int    // consecutive records to the same partition
-	Hot     int    // of 100 records so many are of tenant 0
-	Large   int    // bytes of the one large record, which goes to partition 0 before the others; 0: none
-	Rate    int64  // records a second; 0: as fast as it goes
+	Hot     int    // percentage of records for tenant 0
+	Large   int    // size of one large record that is sent to partition 0 first; 0 means none
+	Rate    int64  // records per second; 0 means unlimited
 	Codec   string // "", or "lz4"
 }
 
-// order is one line to the broker's process: the first one starts it.
+// order is one line sent to the broker process. The first one starts the broker.
 type order struct {
 	Partitions int   `json:",omitempty"`
 	Flood      flood `json:",omitzero"`
 }
 
-// report answers an order.
+// report is the response to an order.
 type report struct {
 	Address string
 	Error   string
 }
 
-// serveBroker is the broker's process. It ends with its input.
+// serveBroker runs the broker process, which exits at the end of its input.
 func serveBroker(r io.Reader, w io.Writer) error {
 	in, out := json.NewDecoder(bufio.NewReader(r)), json.NewEncoder(w)
 	var b *broker.Broker
@@ -126,7 +126,7 @@ func produce(brokers []string, partitions int, f flood) error {
 // batchMax lets the client send the largest record.
 const batchMax = 64 << 20
 
-// value is a record's value of about size bytes, which do not compress much.
+// value returns a poorly compressible record value of about size bytes.
 func value(random *rand.Rand, tenant, id int64, size int) []byte {
 	b := make([]byte, 0, size+64)
 	b = append(b, `{"tenant":`...)
@@ -142,7 +142,7 @@ func value(random *rand.Rand, tenant, id int64, size int) []byte {
 	return append(b, `"}`...)
 }
 
-// brokerProcess is the other end.
+// brokerProcess is the test's handle on the broker process.
 type brokerProcess struct {
 	address string
 	cmd     *exec.Cmd

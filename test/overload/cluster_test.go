@@ -111,7 +111,7 @@ func (w *world) client(node int) *api.Client {
 	return &api.Client{Server: w.nodes[node].http, HTTP: &http.Client{Timeout: 5 * time.Minute}}
 }
 
-// await looks at the status every half second until ok says so. A node that has ended fails the
+// await polls the status every half second until ok accepts it. A node that has exited fails the
 // test.
 func (w *world) await(what string, limit time.Duration, ok func(s *api.Status) bool) {
 	w.t.Helper()
@@ -170,7 +170,7 @@ func lag(s *api.Status) (n int64) {
 	for _, c := range s.Connectors {
 		n += c.LagRecords
 		for _, p := range c.Partitions {
-			if p.End < 0 { // nobody knows yet
+			if p.End < 0 { // not known yet
 				n++
 			}
 		}
@@ -185,7 +185,7 @@ func partitions(s *api.Status) (n int) {
 	return n
 }
 
-// checkRows reads the table: every id below count is there once and nothing else.
+// checkRows checks that the table contains every id below count exactly once, and nothing else.
 func (w *world) checkRows(count int64) {
 	w.t.Helper()
 	res, err := w.client(0).Do(w.t.Context(), http.MethodGet, "/api/v1/tables/events/rows", url.Values{"columns": {"id"}, "format": {"csv"}}, nil)
@@ -195,7 +195,7 @@ func (w *world) checkRows(count int64) {
 	defer res.Body.Close()
 	seen, rows := make([]bool, count), int64(0)
 	lines := bufio.NewScanner(res.Body)
-	lines.Scan() // the columns' names
+	lines.Scan() // the header line
 	for lines.Scan() {
 		id, err := strconv.ParseInt(lines.Text(), 10, 64)
 		switch {
@@ -222,7 +222,7 @@ func failure(res *http.Response) error {
 	return nil
 }
 
-// checkMemory compares each node's largest size ever with limit and a tenth more.
+// checkMemory checks that each node's peak memory is within limit plus 10 %.
 func (w *world) checkMemory(limit int64) {
 	w.t.Helper()
 	for _, n := range w.nodes {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// roleVariable makes a process of this binary a part of a test instead of the tests.
+// roleVariable, if set, runs this binary as a test's subprocess instead of running the tests.
 const roleVariable = "NYALA_OVERLOAD_ROLE"
 
 func TestMain(m *testing.M) {
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// again is a command that runs this binary in a role. It ends with this process.
+// again returns a command that runs this binary in a role. It exits with this process.
 func again(role string, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {

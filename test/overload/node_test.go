@@ -25,8 +25,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// serveNode is a node's process: what `nyala run` does, on a slow disk if asked for. SIGUSR1 writes
-// a heap profile.
+// serveNode runs a node process like `nyala run`, optionally on a slow disk. SIGUSR1 writes a heap
+// profile.
 func serveNode(args []string) error {
 	flags := flag.NewFlagSet("node", flag.ContinueOnError)
 	file := flags.String("config", "", "")
@@ -73,7 +73,7 @@ func serveNode(args []string) error {
 				return err
 			}
 		case <-node.Done():
-			return fmt.Errorf("node %s ended by itself: %w", *id, node.Close())
+			return fmt.Errorf("node %s exited unexpectedly: %w", *id, node.Close())
 		}
 	}
 }
@@ -100,8 +100,8 @@ func writeHeap(name string) error {
 type nodeProcess struct {
 	id, http string
 	cmd      *exec.Cmd
-	done     chan struct{} // closed when it has ended
-	err      error         // valid then
+	done     chan struct{} // closed when it has exited
+	err      error         // valid once done is closed
 }
 
 func startNode(dir, id, http string, args ...string) (*nodeProcess, error) {
@@ -126,7 +126,7 @@ func startNode(dir, id, http string, args ...string) (*nodeProcess, error) {
 	return p, nil
 }
 
-// kill ends the process at once.
+// kill kills the process immediately.
 func (p *nodeProcess) kill() {
 	_ = p.cmd.Process.Kill()
 	<-p.done

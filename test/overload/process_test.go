@@ -13,8 +13,8 @@ import (
 // endsWithUs kills a process whose parent has died.
 func endsWithUs() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
-// memoryOf reads a figure of a process from the kernel, in bytes: VmHWM is the most that was ever
-// resident, VmRSS what is now.
+// memoryOf reads a process's memory figure from the kernel, in bytes. VmHWM is the peak resident
+// size, and VmRSS the current one.
 func memoryOf(pid int, name string) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

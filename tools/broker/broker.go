@@ -1,6 +1,6 @@
 package broker
 
-// Broker: kfake on real or given listeners.
+// Broker, which runs kfake on real or supplied listeners.
 
 import (
 	"fmt"
@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// Options of a Broker; the zero value is one broker on a free port without topics.
+// Options configure a Broker. The zero value is one broker on a free port, without topics.
 type Options struct {
 	Brokers    int                                                 // 0 means 1
 	Ports      []int                                               // one per broker; empty means free ones
 	Partitions int                                                 // of each topic; 0 means 1
-	Topics     []string                                            // made at the start
-	Folder     string                                              // records survive a restart in it; empty means memory only
+	Topics     []string                                            // created at startup
+	Folder     string                                              // directory in which records survive a restart; empty means memory only
 	Listen     func(network, address string) (net.Listener, error) // nil means net.Listen
 }
 
@@ -26,13 +26,13 @@ type Broker struct {
 	partitions int
 }
 
-// batchBytesMax lets a producer send batches as large as a real cluster is often configured for.
+// batchBytesMax allows batches as large as real clusters are often configured to accept.
 const batchBytesMax = 64 << 20
 
-// segmentBytes is what records are given back in, when they are deleted: whole segments.
+// segmentBytes is the granularity at which deleted records are freed.
 const segmentBytes = 16 << 20
 
-// Start runs a cluster. Close it in the end.
+// Start starts a cluster. The caller must close it.
 func Start(o Options) (*Broker, error) {
 	o.Brokers, o.Partitions = max(o.Brokers, 1), max(o.Partitions, 1)
 	opts := []kfake.Opt{
@@ -58,13 +58,13 @@ func Start(o Options) (*Broker, error) {
 	return &Broker{cluster: cluster, partitions: o.Partitions}, nil
 }
 
-// Addresses is where the brokers listen.
+// Addresses returns the brokers' listen addresses.
 func (b *Broker) Addresses() []string { return b.cluster.ListenAddrs() }
 
-// Close ends the cluster.
+// Close stops the cluster.
 func (b *Broker) Close() { b.cluster.Close() }
 
-// CreateTopic makes one more topic; partitions 0 means as many as the first ones have.
+// CreateTopic creates a topic. If partitions is 0, it uses the number for the initial topics.
 func (b *Broker) CreateTopic(name string, partitions int) error {
 	if partitions == 0 {
 		partitions = b.partitions
@@ -75,7 +75,7 @@ func (b *Broker) CreateTopic(name string, partitions int) error {
 	return nil
 }
 
-// DeleteTopic deletes a topic; made again under its name it is another one.
+// DeleteTopic deletes a topic. A topic that is recreated with the same name is a different topic.
 func (b *Broker) DeleteTopic(name string) error {
 	if err := b.cluster.DeleteTopic(name); err != nil {
 		return fmt.Errorf("broker: topic %s: %w", name, err)
@@ -91,7 +91,7 @@ func (b *Broker) DeleteRecords(topic string, partition int32, below int64) error
 	return nil
 }
 
-// End is the offset behind the last record of a partition, -1 when there is no such partition.
+// End returns the offset after a partition's last record, or -1 if the partition does not exist.
 func (b *Broker) End(topic string, partition int32) int64 {
 	info := b.cluster.PartitionInfo(topic, partition)
 	if info == nil {
@@ -100,7 +100,7 @@ func (b *Broker) End(topic string, partition int32) int64 {
 	return info.HighWatermark
 }
 
-// Commit is a group's commit of a partition, -1 when it has none.
+// Commit returns a group's committed offset for a partition, or -1 if it has none.
 func (b *Broker) Commit(group, topic string, partition int32) int64 {
 	info := b.cluster.GroupInfo(group)
 	if info == nil {

@@ -59,7 +59,7 @@ func TestProduce(t *testing.T) {
 			t.Errorf("topic more: %v", err)
 		}
 		if b.Commit("nobody", "events", 0) != -1 {
-			t.Error("a commit of nobody")
+			t.Error("got a commit for an unknown group")
 		}
 	})
 }
@@ -80,7 +80,7 @@ func readEach(t *testing.T, b *Broker, dial func(context.Context, string, string
 	}
 }
 
-// addID adds the id of a record's event, which must be a new one.
+// addID adds the id of a record's event, which must be new.
 func addID(t *testing.T, ids map[int64]bool, r *kgo.Record) {
 	t.Helper()
 	var e struct {
@@ -93,7 +93,7 @@ func addID(t *testing.T, ids map[int64]bool, r *kgo.Record) {
 	ids[e.ID] = true
 }
 
-// TestEventSize holds the events against the reference: 274 bytes on average.
+// TestEventSize checks the events against the reference size of 274 bytes on average.
 func TestEventSize(t *testing.T) {
 	g := NewGenerator(1, 1_795_000_000_000_000, 20, 0)
 	bytes := 0

@@ -42,9 +42,8 @@ var countries = []string{
 	"CN", "IN", "ID", "US", "DE", "FR", "ES", "BR", "RU", "VN", "TH", "PH", "MX", "GB", "IT", "PL", "JP", "KR", "TR", "EG",
 }
 
-// Generator makes events that look like an application's: 64 tenants interleaved, event times that
-// advance with a jitter of some 200 ms, ids that never repeat. The same seed and start give the
-// same events.
+// Generator produces realistic application events: 64 interleaved tenants, event times that advance
+// with about 200 ms of jitter, and unique ids. The same seed and start produce the same events.
 type Generator struct {
 	random *rand.Rand
 	time   int64
@@ -58,8 +57,8 @@ func NewGenerator(seed uint64, startMicros, stepMicros, firstID int64) *Generato
 	return &Generator{random: rand.New(rand.NewPCG(seed, 7)), time: startMicros, step: max(stepMicros, 1), id: firstID}
 }
 
-// SetTime moves the clock of the events to t (microseconds since 1970), so that a live producer's
-// events carry the present.
+// SetTime sets the event clock to t (microseconds since 1970), so that a live producer's events
+// have the current time.
 func (g *Generator) SetTime(t int64) { g.time = t }
 
 // Next fills e with the next event.

@@ -1,6 +1,6 @@
 package broker
 
-// Hold: consumers get no records for a while.
+// Hold, which temporarily withholds records from consumers.
 
 import (
 	"sync"
@@ -9,28 +9,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Hold keeps records from consumers until release is called, so that a measurement can begin with a
-// full topic. release may be called more than once, and must be called before Close.
+// Hold withholds records from consumers until release is called, so that a measurement can start
+// with a full topic. release may be called more than once, and must be called before Close.
 //
-// A held fetch is answered without records after its usual wait, as for a topic without new
-// records. A client that gets no answer would close its connection, and be slow when it comes back.
+// A held fetch gets an empty response after its usual wait, as for a topic without new records. A
+// client that got no response would close its connection and be slow to reconnect.
 func (b *Broker) Hold() (release func()) {
 	released := make(chan struct{})
 	b.cluster.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		select {
 		case <-released:
-			return nil, nil, false // not kept: later fetches do not come here
+			return nil, nil, false // drop the control function, so that later fetches bypass it
 		default:
 		}
 		b.cluster.KeepControl()
-		fetch := r.(*kmsg.FetchRequest) // of this key there is no other
+		fetch := r.(*kmsg.FetchRequest) // the only request type for this key
 		held := false
 		b.cluster.SleepControl(func() {
-			patience := time.NewTimer(time.Duration(fetch.MaxWaitMillis) * time.Millisecond)
-			defer patience.Stop()
+			timeout := time.NewTimer(time.Duration(fetch.MaxWaitMillis) * time.Millisecond)
+			defer timeout.Stop()
 			select {
 			case <-released:
-			case <-patience.C:
+			case <-timeout.C:
 				held = true
 			}
 		})

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetchHook tells when a client has asked for records.
+// fetchHook signals when a client has sent a fetch.
 type fetchHook chan struct{}
 
 func (h fetchHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
@@ -21,7 +21,7 @@ func (h fetchHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
-func TestHeldBrokerGivesNothingBeforeItsRelease(t *testing.T) {
+func TestHeldBrokerReturnsNoRecordsUntilReleased(t *testing.T) {
 	b, err := Start(Options{Topics: []string{"t"}})
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestHeldBrokerGivesNothingBeforeItsRelease(t *testing.T) {
 		c.PollFetches(t.Context())
 		early <- !released.Load()
 	}()
-	for range 3 { // a fetch that has waited long enough is answered, and the client asks again
+	for range 3 { // a held fetch times out with a response, and the client fetches again
 		<-asked
 	}
 	released.Store(true)

@@ -36,7 +36,7 @@ func testPrepared(t *testing.T, ahead int64) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	time.Sleep(time.Minute) // what is prepared is not sent yet
+	time.Sleep(time.Minute) // prepared events are not sent yet
 	begin := time.Now()
 	if err := p.Send(t.Context()); err != nil {
 		t.Fatal(err)
@@ -56,8 +56,8 @@ func testPrepared(t *testing.T, ahead int64) {
 	}
 }
 
-// TestPreparedGivenUp: what is not sent, and not even made yet, holds up nobody.
-func TestPreparedGivenUp(t *testing.T) {
+// TestPreparedCloseDoesNotBlock checks that unsent and ungenerated events do not block Close.
+func TestPreparedCloseDoesNotBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network kfake.VirtualNetwork
 		b, err := Start(Options{Ports: []int{9092}, Topics: []string{"events"}, Listen: network.Listen})

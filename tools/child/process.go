@@ -1,6 +1,6 @@
 package child
 
-// One life of a child: signals, its end, its log.
+// A child process: its signals, exit and log.
 
 import (
 	"bytes"
@@ -15,14 +15,14 @@ import (
 	"time"
 )
 
-// Process is a child from its start to its end. All methods are safe for concurrent use.
+// Process is a child process. All methods are safe for concurrent use.
 type Process struct {
 	cmd  *exec.Cmd
-	done chan struct{} // closed when it has ended; err is set then
+	done chan struct{} // closed when it has exited, after err is set
 	err  error
 }
 
-// Start starts a command, whose SysProcAttr it sets, all but the Credential.
+// Start starts a command. It overwrites the command's SysProcAttr, except for the Credential.
 func Start(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{cmd: cmd, done: make(chan struct{})}
 	attributes := endsWithUs()
@@ -46,31 +46,31 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// StartLogged starts a command whose words are appended to a file.
+// StartLogged starts a command whose output is appended to a file.
 func StartLogged(log, name string, args ...string) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("log: %w", err)
 	}
-	defer out.Close() // the process has its own
+	defer out.Close() // the child has its own descriptor
 	cmd := exec.Command(name, args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	return Start(cmd)
 }
 
-// PID is its process id, which is also that of its group.
+// PID returns the process id, which is also the process group id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Done is closed when the process has ended.
+// Done returns a channel that is closed when the process has exited.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Wait waits for the end and says how it was.
+// Wait waits for the process to exit and returns its error.
 func (p *Process) Wait() error {
 	<-p.done
 	return p.err
 }
 
-// Ended tells whether the process has ended.
+// Ended reports whether the process has exited.
 func (p *Process) Ended() bool {
 	select {
 	case <-p.done:
@@ -80,35 +80,35 @@ func (p *Process) Ended() bool {
 	}
 }
 
-// Signal sends a signal to the process and its children. One that has ended gets none.
+// Signal sends a signal to the process and its children, unless it has exited.
 func (p *Process) Signal(s syscall.Signal) {
 	if !p.Ended() {
-		_ = syscall.Kill(-p.PID(), s) // an error means that it has ended just now
+		_ = syscall.Kill(-p.PID(), s) // fails only if it has just exited
 	}
 }
 
-// Kill ends the process by SIGKILL and waits for its end.
+// Kill kills the process with SIGKILL and waits for it to exit.
 func (p *Process) Kill() {
 	p.Signal(syscall.SIGKILL)
 	<-p.done
 }
 
-// Stop asks the process to end by SIGTERM and says how it ended; it is killed after limit.
+// Stop sends SIGTERM and returns the process's exit error. It kills the process after limit.
 func (p *Process) Stop(limit time.Duration) error {
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // to it alone; an error means that it has ended
+	_ = p.cmd.Process.Signal(syscall.SIGTERM) // not to its group; fails only if it has exited
 	select {
 	case <-p.done:
 		return p.err
 	case <-time.After(limit):
 		p.Kill()
-		return fmt.Errorf("it did not end within %s and was killed", limit)
+		return fmt.Errorf("it did not exit within %s and was killed", limit)
 	}
 }
 
 // tailBytes bounds what Tail reads.
 const tailBytes = 64 << 10
 
-// Tail returns the last whole lines of a log, indented.
+// Tail returns the last lines of a log, indented.
 func Tail(log string, lines int) string {
 	f, err := os.Open(log)
 	if err != nil {
@@ -116,7 +116,7 @@ func Tail(log string, lines int) string {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.Size() > tailBytes {
-		_, _ = f.Seek(-tailBytes, io.SeekEnd) // a seek that fails shows the beginning
+		_, _ = f.Seek(-tailBytes, io.SeekEnd) // if the seek fails, the beginning is shown
 	}
 	text, err := io.ReadAll(io.LimitReader(f, tailBytes))
 	text = bytes.TrimSpace(text)
@@ -127,7 +127,7 @@ func Tail(log string, lines int) string {
 	return "    " + strings.Join(all[max(0, len(all)-lines):], "\n    ")
 }
 
-// Cause says how a process ended, in words.
+// Cause describes how a process exited.
 func Cause(err error) string {
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {

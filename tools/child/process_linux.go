@@ -1,10 +1,10 @@
 package child
 
-// On Linux the kernel kills children when this process ends.
+// On Linux, the kernel kills children when this process exits.
 
 import "syscall"
 
-// Guarded reports that the kernel kills children when this process ends.
+// Guarded reports whether the kernel kills children when this process exits.
 const Guarded = true
 
 func endsWithUs() *syscall.SysProcAttr {

@@ -2,12 +2,12 @@
 
 package child
 
-// Other kernels than Linux's let children run on when this process ends.
+// On systems other than Linux, children keep running after this process exits.
 
 import "syscall"
 
-// Guarded reports that no kernel kills children when this process ends. Children that must not run
-// on need a guard of their own.
+// Guarded reports whether the kernel kills children when this process exits. Here it does not, so
+// children that must not survive need their own guard.
 const Guarded = false
 
 func endsWithUs() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

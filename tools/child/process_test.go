@@ -29,8 +29,7 @@ func TestProcessIsKilled(t *testing.T) {
 	if !p.Ended() || Cause(p.Wait()) != "killed by killed" {
 		t.Errorf("ended %v: %s", p.Ended(), Cause(p.Wait()))
 	}
-	// The child ends by itself, for the same signal, and may stay as a zombie that nobody waits
-	// for.
+	// The child exits on the same signal, and may remain as an unreaped zombie.
 	for begin := time.Now(); ; {
 		state, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child))
 		if err != nil || bytes.Contains(state, []byte(") Z ")) {

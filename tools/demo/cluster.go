@@ -1,6 +1,6 @@
 package demo
 
-// Ports, broker, configuration, three node processes.
+// The demo's cluster: ports, broker, configuration and three node processes.
 
 import (
 	"errors"
@@ -26,8 +26,8 @@ const (
 	table      = "events"
 )
 
-// node is a node of the cluster. Its process changes with each restart; its addresses and files
-// stay.
+// node is a node of the cluster. Its process changes with each restart, but its addresses and files
+// do not.
 type node struct {
 	id, peer, http, log string
 
@@ -35,11 +35,11 @@ type node struct {
 		sync.Mutex
 		process *child.Process
 		started time.Time
-		killed  bool // set when the demo ends the process itself; reset at its start
+		killed  bool // set when the demo stops the process; reset on start
 	}
 }
 
-// cluster is what the demo runs.
+// cluster is the set of nodes and the broker that the demo runs.
 type cluster struct {
 	program string
 	dir     string
@@ -47,14 +47,15 @@ type cluster struct {
 	kafka   *broker.Broker
 	nodes   []*node
 	guard   *guard
-	deaths  chan *node // nodes whose process ended by itself
+	exits   chan *node // nodes whose process exited unexpectedly
 }
 
-// prepare chooses ports, starts the broker and writes the configuration. Nodes are not started yet.
+// prepare chooses ports, starts the broker and writes the configuration. It does not start the
+// nodes.
 func prepare(dir string) (c *cluster, err error) {
-	c = &cluster{dir: dir, config: filepath.Join(dir, "nyala.yaml"), deaths: make(chan *node, nodes)}
+	c = &cluster{dir: dir, config: filepath.Join(dir, "nyala.yaml"), exits: make(chan *node, nodes)}
 	if c.program, err = os.Executable(); err != nil {
-		return nil, fmt.Errorf("demo: cannot find the file of this program, which the nodes run, too: %w", err)
+		return nil, fmt.Errorf("demo: cannot locate this executable, which is needed to run the nodes: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Join(dir, "logs"), 0o755); err != nil {
 		return nil, fmt.Errorf("demo: %w", err)
@@ -76,7 +77,7 @@ func prepare(dir string) (c *cluster, err error) {
 	if err != nil {
 		return nil, err
 	}
-	_, port, _ := net.SplitHostPort(kafka) // it is a listener's
+	_, port, _ := net.SplitHostPort(kafka) // a listener's address is always valid
 	number, _ := strconv.Atoi(port)
 	ports.release()
 	if c.kafka, err = broker.Start(broker.Options{Ports: []int{number}, Topics: []string{topic}, Partitions: partitions}); err != nil {
@@ -92,10 +93,10 @@ func prepare(dir string) (c *cluster, err error) {
 	return c, err
 }
 
-// reserved holds ports open while others are chosen, so that none is chosen twice.
+// reserved keeps ports open while others are chosen, so that none is chosen twice.
 type reserved []net.Listener
 
-// take reserves a port of 127.0.0.1: the usual one if it is free, else any.
+// take reserves a port on 127.0.0.1: the usual one if it is free, and otherwise any.
 func (r *reserved) take(usual int) (address string, err error) {
 	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(usual)))
 	if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EACCES) {
@@ -110,12 +111,12 @@ func (r *reserved) take(usual int) (address string, err error) {
 
 func (r *reserved) release() {
 	for _, l := range *r {
-		_ = l.Close() // nothing was ever sent there
+		_ = l.Close() // the listener was never used
 	}
 	*r = nil
 }
 
-// text returns the configuration. A user can go on with it after the demo.
+// text returns the configuration, which a user can keep using after the demo.
 func (c *cluster) text() string {
 	var list strings.Builder
 	for _, n := range c.nodes {
@@ -176,26 +177,26 @@ func (c *cluster) start(n *node) error {
 	n.mu.Lock()
 	n.mu.process, n.mu.started, n.mu.killed = p, time.Now(), false
 	n.mu.Unlock()
-	go func() { // ends with the process, which close ends
+	go func() { // exits with the process, which close kills
 		_ = p.Wait()
 		n.mu.Lock()
 		byItself := n.mu.process == p && !n.mu.killed
 		n.mu.Unlock()
 		if byItself {
-			c.deaths <- n
+			c.exits <- n
 		}
 	}()
 	return nil
 }
 
-// age is how long ago the node's process was started.
+// age returns the time since the node's process was started.
 func (n *node) age() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return time.Since(n.mu.started)
 }
 
-// expectEnd notes that the demo ends the node's process, and returns the process.
+// expectEnd records that the demo is about to stop the node's process, and returns the process.
 func (n *node) expectEnd() *child.Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -204,14 +205,14 @@ func (n *node) expectEnd() *child.Process {
 	return p
 }
 
-// kill ends a node's process by SIGKILL.
+// kill kills a node's process with SIGKILL.
 func (c *cluster) kill(n *node) error {
 	p := n.expectEnd()
 	p.Kill()
 	return c.guard.watch(p.PID(), false)
 }
 
-// stop ends all nodes at once: gracefully if limit is not 0.
+// stop stops all nodes concurrently, and gracefully if limit is not 0.
 func (c *cluster) stop(limit time.Duration) error {
 	var wg sync.WaitGroup
 	errs := make([]error, len(c.nodes))
@@ -232,7 +233,7 @@ func (c *cluster) stop(limit time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// close kills the nodes that still run, and closes the broker.
+// close kills the nodes that are still running, and closes the broker.
 func (c *cluster) close() error {
 	err := errors.Join(c.stop(0), c.guard.close())
 	c.kafka.Close()

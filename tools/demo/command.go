@@ -1,6 +1,6 @@
 package demo
 
-// Nyala demo and its flags.
+// The nyala demo command and its flags.
 
 import (
 	"errors"
@@ -34,23 +34,25 @@ func (o *options) validate() error {
 	return errors.Join(errs...)
 }
 
-// Command is `nyala demo`.
+// Command returns the `nyala demo` command.
 func Command() *cobra.Command {
 	var o options
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "Run a whole cluster on this machine, and prove that no row is lost or doubled",
-		Long: `Runs three nodes, a Kafka broker and a producer of events on this machine, until Ctrl-C or for as long as --for says.
+		Short: "Run a local cluster, and verify that no row is lost or duplicated",
+		Long: `Runs three nodes, a Kafka broker and an event producer on this machine, until Ctrl-C or for the
+duration of --for.
 
-Then it exports the table as Parquet, and looks for every produced record in the table and in the export. The exit status is 0
-if each is there exactly once, and 3 if not. A second Ctrl-C leaves this out.`,
+It then exports the table as Parquet, and looks for every produced record in the table and in the
+export. The exit status is 0 if each is present exactly once, and 3 if not. A second Ctrl-C skips
+this verification.`,
 		Example: "  nyala demo\n  nyala demo --chaos --for 60s\n  nyala demo --rate 200000 --dir demo-data",
 		Args:    cobra.NoArgs,
-		// Mistakes in flags are found before RunE, so that the exit status is 2, for wrong use.
+		// Validate the flags before RunE, so that an error exits with the usage status 2.
 		PreRunE: func(*cobra.Command, []string) error { return o.validate() },
 		RunE: func(c *cobra.Command, _ []string) error {
-			// The first Ctrl-C stops the producer and begins the proof. The second one ends the
-			// proof.
+			// The first Ctrl-C stops the producer and starts the verification. The second one
+			// aborts it.
 			signals := make(chan os.Signal, 2)
 			signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 			defer signal.Stop(signals)
@@ -58,10 +60,10 @@ if each is there exactly once, and 3 if not. A second Ctrl-C leaves this out.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.dir, "dir", "", "keep all data in this directory, which must be new or empty (default: a temporary one, removed at the end)")
+	f.StringVar(&o.dir, "dir", "", "keep all data in this directory, which must be new or empty (default: a temporary one, deleted on exit)")
 	f.IntVar(&o.rate, "rate", 20_000, "produce this many events a second")
-	f.BoolVar(&o.chaos, "chaos", false, "kill (SIGKILL) a node again and again")
-	f.DurationVar(&o.length, "for", 0, "stop after this long, such as 30s (default: at Ctrl-C)")
+	f.BoolVar(&o.chaos, "chaos", false, "repeatedly kill a node with SIGKILL")
+	f.DurationVar(&o.length, "for", 0, "stop after this long, such as 30s (default: run until Ctrl-C)")
 	c.AddCommand(guardCommand())
 	return c
 }

@@ -19,7 +19,7 @@ import (
 	"nyala/tools/broker"
 )
 
-// builder makes rows as a scan answers with.
+// builder builds rows in the form that a scan returns.
 func builder() *batch.Builder {
 	var c []schema.Column
 	for i, column := range columns {
@@ -102,14 +102,14 @@ func TestComparison(t *testing.T) {
 			t.Errorf("%s: exact is %v", name, held.exact())
 		}
 		if name == "missing" {
-			if got := held.missed(5); !slices.Equal(got, []place{{1, 3}, {1, 99}}) {
+			if got := held.missed(5); !slices.Equal(got, []position{{1, 3}, {1, 99}}) {
 				t.Errorf("missed: got %v", got)
 			}
 		}
 	}
 }
 
-func TestRowsOfOtherColumnsAreRefused(t *testing.T) {
+func TestRowsWithOtherColumnsAreRejected(t *testing.T) {
 	b := builder()
 	view := b.View()
 	view.Columns[2], view.Columns[3] = view.Columns[3], view.Columns[2]
@@ -127,7 +127,7 @@ func TestOffsetsMustFollowEachOther(t *testing.T) {
 	}
 }
 
-func TestConfigurationIsOne(t *testing.T) {
+func TestGeneratedConfigurationIsValid(t *testing.T) {
 	b, err := broker.Start(broker.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -175,12 +175,12 @@ func TestDirectoryMustBeEmpty(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := directory(dir); err == nil || !strings.Contains(err.Error(), "it has x") {
+	if _, _, err := directory(dir); err == nil || !strings.Contains(err.Error(), "it contains x") {
 		t.Errorf("a directory with a file: %v", err)
 	}
 }
 
-func TestGuardRemembersWhoRuns(t *testing.T) {
+func TestGuardTracksRunningProcesses(t *testing.T) {
 	got := leftRunning(strings.NewReader("12\n13\n-12\n14\n\n0\n1\n-1\nx\n-99\n"))
 	if want := []int{13, 14}; !slices.Equal(slices.Sorted(maps.Keys(got)), want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -246,8 +246,9 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestRefusedStartShowsTheLog lets a shell take the place of a node: it finds no script named run.
-func TestRefusedStartShowsTheLog(t *testing.T) {
+// TestFailedStartShowsTheLog runs a shell instead of a node. The shell fails because there is no
+// script named run.
+func TestFailedStartShowsTheLog(t *testing.T) {
 	c, err := prepare(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -257,7 +258,7 @@ func TestRefusedStartShowsTheLog(t *testing.T) {
 	var out bytes.Buffer
 	d := &demo{options: options{rate: 1}, screen: newScreen(&out), cluster: c, watch: newWatch(c), tally: newTally(partitions)}
 	err = d.show(t.Context(), nil, false)
-	if err == nil || !strings.Contains(err.Error(), "ended by itself: exit status") {
+	if err == nil || !strings.Contains(err.Error(), "exited unexpectedly: exit status") {
 		t.Errorf("got %v", err)
 	}
 	if text := out.String(); !strings.Contains(text, "the end of ") || !strings.Contains(text, "run") {

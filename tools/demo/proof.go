@@ -1,6 +1,6 @@
 package demo
 
-// Produced = readable = exported.
+// The final verification that the produced, readable and exported rows are equal.
 
 import (
 	"context"
@@ -27,22 +27,22 @@ import (
 	"nyala/store/vfs"
 )
 
-// unequal is the error if the records, the rows and the export are not equal.
+// unequal is the error for a difference between the records, the rows and the export.
 type unequal struct{ text string }
 
 func (e unequal) Error() string { return "demo: " + e.text }
 
-// ExitCode is the exit status of what is not equal.
+// ExitCode returns the exit status for a difference.
 func (unequal) ExitCode() int { return 3 }
 
-// evidence is one line of the proof.
+// evidence is one line of the verification report.
 type evidence struct {
 	what string
 	rows int64
-	held *comparison // nil: only counted
+	held *comparison // nil if the rows were only counted
 }
 
-// prove exports the table and compares it and its export with what was produced.
+// prove exports the table, and compares the table and the export with the produced records.
 func (d *demo) prove(ctx context.Context) error {
 	produced, err := d.tally.records()
 	if err != nil {
@@ -74,14 +74,14 @@ func (d *demo) prove(ctx context.Context) error {
 	return nil
 }
 
-// attempts is how often a step of the proof is tried. The node that is asked may be killed
-// meanwhile.
+// attempts is the number of tries for each verification step, since the queried node may be killed
+// during it.
 const attempts = 3
 
 func (d *demo) try(ctx context.Context, doing string, look func(context.Context, *api.Client) (evidence, error)) (line evidence, err error) {
 	for i := range attempts {
 		if i > 0 {
-			d.screen.say("%s: %v; it is tried again when the cluster is healthy", doing, err)
+			d.screen.say("%s: %v; retrying when the cluster is healthy", doing, err)
 			if err := d.watch.await(ctx, func(v view) bool { return v.status.Healthy }); err != nil {
 				return evidence{}, err
 			}
@@ -101,7 +101,7 @@ func (d *demo) try(ctx context.Context, doing string, look func(context.Context,
 	return line, err
 }
 
-// counted is what `nyala scan events --count` prints.
+// counted counts the rows, like `nyala scan events --count`.
 func (d *demo) counted(ctx context.Context, client *api.Client) (evidence, error) {
 	rows, err := countRows(ctx, client, table)
 	return evidence{what: "counted", rows: rows}, err
@@ -124,14 +124,14 @@ func countRows(ctx context.Context, client *api.Client, table string) (int64, er
 	return rows, nil
 }
 
-// scanned reads every row over HTTP, as it comes.
+// scanned streams every row over HTTP.
 func (d *demo) scanned(ctx context.Context, client *api.Client) (evidence, error) {
 	in, err := openRows(ctx, client, query.Request{Columns: columnNames()})
 	if err != nil {
 		return evidence{}, err
 	}
 	c := d.tally.compare()
-	err = errors.Join(pour(in, c), in.Close())
+	err = errors.Join(compareBatches(in, c), in.Close())
 	return evidence{what: "in the tablets", rows: c.rows, held: c}, err
 }
 
@@ -151,7 +151,7 @@ func openRows(ctx context.Context, client *api.Client, r query.Request) (query.S
 	return rows{query.NewStreamReader(res.Body), res.Body}, nil
 }
 
-func pour(in query.Stream, c *comparison) error {
+func compareBatches(in query.Stream, c *comparison) error {
 	for {
 		b, err := in.Next()
 		if err == io.EOF {
@@ -171,7 +171,7 @@ func pour(in query.Stream, c *comparison) error {
 func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error) {
 	began := time.Now()
 	dir := filepath.Join(d.cluster.dir, "exports")
-	if err := os.RemoveAll(dir); err != nil { // of an attempt before
+	if err := os.RemoveAll(dir); err != nil { // left by an earlier attempt
 		return evidence{}, fmt.Errorf("demo: %w", err)
 	}
 	var s export.Snapshot
@@ -205,7 +205,7 @@ func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error)
 	return evidence{}, nil
 }
 
-// exported reads the files of an export back, from the manifest that is on disk.
+// exported reads back the files listed in the export's manifest on disk.
 func (d *demo) exported(context.Context, *api.Client) (evidence, error) {
 	root := filepath.ToSlash(filepath.Join(d.cluster.dir, "exports", table))
 	body, err := os.ReadFile(path.Join(root, "_manifest.json"))
@@ -263,8 +263,8 @@ func readFile(name string, c *comparison) error {
 	}
 }
 
-// print shows the evidence: each record is looked for in the rows that the tablets give, and in
-// those of the exported files.
+// print shows the evidence: the result of looking up each record in the tablets' rows and in the
+// exported files.
 func (d *demo) print(lines []evidence) {
 	t := pretty.NewWriter()
 	style := pretty.StyleRounded
@@ -290,7 +290,7 @@ func (d *demo) print(lines []evidence) {
 	d.screen.say("\n%s", t.Render())
 }
 
-// explain names missing records and counts dead letters, if the proof fails.
+// explain lists missing records and counts dead letters after a failed verification.
 func (d *demo) explain(ctx context.Context, lines []evidence) {
 	for _, l := range lines {
 		if l.held == nil {
@@ -311,32 +311,32 @@ func (d *demo) explain(ctx context.Context, lines []evidence) {
 	}
 }
 
-// verdict is nil only if everything is equal.
+// verdict returns nil only if everything is equal.
 func (d *demo) verdict(lines []evidence) error {
 	equal := true
 	for _, l := range lines {
 		equal = equal && l.rows == lines[0].rows && (l.held == nil || l.held.exact())
 	}
 	d.mu.Lock()
-	kills, slowest, deaths := d.mu.kills, d.mu.slowest, d.mu.deaths
+	kills, slowest, exits := d.mu.kills, d.mu.slowest, d.mu.exits
 	d.mu.Unlock()
 	story := ""
 	if d.options.chaos {
-		story = fmt.Sprintf(", through %d kills", kills)
+		story = fmt.Sprintf(", despite %d kills", kills)
 		if kills == 1 {
-			story = ", through a kill"
+			story = ", despite a kill"
 		}
 		if slowest > 0 {
-			story += fmt.Sprintf(" (healthy again after %s at most)", seconds(slowest))
+			story += fmt.Sprintf(" (healthy again within %s)", seconds(slowest))
 		}
 	}
-	if deaths > 0 {
-		story += fmt.Sprintf("; nodes ended by themselves %d times", deaths)
+	if exits > 0 {
+		story += fmt.Sprintf("; nodes exited unexpectedly %d times", exits)
 	}
 	if !equal {
 		d.screen.say("%s", d.screen.in(red, "produced, readable and exported are NOT equal"+story))
 		return unequal{"produced, readable and exported are not equal"}
 	}
-	d.screen.say("%s%s", d.screen.in(green, "produced = readable = exported: each of "+count(lines[0].rows)+" records once, as it was produced"), story)
+	d.screen.say("%s%s", d.screen.in(green, "produced = readable = exported: each of "+count(lines[0].rows)+" records is present once, unchanged"), story)
 	return nil
 }

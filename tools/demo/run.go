@@ -1,6 +1,6 @@
 package demo
 
-// The whole demo: start, produce, prove, stop.
+// The demo's main flow: start, produce, verify and stop.
 
 import (
 	"context"
@@ -21,18 +21,18 @@ import (
 )
 
 const (
-	startLimit = time.Minute      // for the cluster to become healthy
-	idleLimit  = 90 * time.Second // without a new row, after which the proof begins anyway
-	stopLimit  = 35 * time.Second // for a node to drain
-	showEvery  = time.Second      // between two lines of rates
+	startLimit = time.Minute      // timeout for the cluster to become healthy
+	idleLimit  = 90 * time.Second // time without new rows after which the verification starts anyway
+	stopLimit  = 35 * time.Second // timeout for a node to drain
+	showEvery  = time.Second      // interval between lines of rates
 
-	// recordsMax ends the demo. The broker keeps each record in memory, and the proof a hash of
-	// each.
+	// recordsMax limits the demo, because the broker keeps every record in memory and the tally
+	// keeps a hash of each.
 	recordsMax = 20_000_000
 )
 
-// errStopped is the cause after the second Ctrl-C.
-var errStopped = errors.New("demo: interrupted before the proof: the records were not compared")
+// errStopped is the cancellation cause after the second Ctrl-C.
+var errStopped = errors.New("demo: interrupted before the verification: the records were not compared")
 
 // demo is one run of the command.
 type demo struct {
@@ -41,20 +41,20 @@ type demo struct {
 	cluster *cluster
 	watch   *watch
 	tally   *tally
-	began   time.Time // of the producer
+	began   time.Time // when the producer started
 
 	mu struct {
 		sync.Mutex
-		producer *broker.Producer // nil before the show
+		producer *broker.Producer // nil until the producer starts
 		kills    int
-		deaths   int           // how often a node ended by itself
-		slowest  time.Duration // from a kill to a healthy cluster
+		exits    int           // number of unexpected node exits
+		slowest  time.Duration // longest time from a kill to a healthy cluster
 	}
 }
 
-// run is the whole command.
+// run runs the demo.
 func run(ctx context.Context, o options, s *screen, signals <-chan os.Signal) (err error) {
-	// The process's own context may end with the first signal; the proof comes after it.
+	// The first signal may cancel the process's context, but the verification must run after it.
 	ctx, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer abort(nil)
 	dir, temporary, err := directory(o.dir)
@@ -98,8 +98,8 @@ func onSignals(signals <-chan os.Signal, end chan<- struct{}, over <-chan struct
 	}
 }
 
-// directory chooses the directory for all data. It must be empty: the broker begins with an empty
-// topic, so rows of an earlier demo would have no record.
+// directory chooses the data directory. It must be empty, because the broker starts with an empty
+// topic, so rows from an earlier demo would have no records.
 func directory(wanted string) (dir string, temporary bool, err error) {
 	if wanted == "" {
 		dir, err = os.MkdirTemp("", "nyala-demo-")
@@ -116,7 +116,7 @@ func directory(wanted string) (dir string, temporary bool, err error) {
 	case err != nil:
 		return "", false, fmt.Errorf("demo: --dir: %w", err)
 	case len(names) > 0:
-		return "", false, fmt.Errorf("demo: --dir %s is not empty, it has %s: give a new or empty directory, since a demo begins with empty tables", wanted, names[0].Name())
+		return "", false, fmt.Errorf("demo: --dir %s is not empty (it contains %s): pass a new or empty directory, because a demo starts with empty tables", wanted, names[0].Name())
 	}
 	return dir, false, nil
 }
@@ -128,7 +128,7 @@ func dirIf(temporary bool, dir string) string {
 	return ""
 }
 
-// show starts the nodes, produces, makes the proof, and stops the nodes.
+// show starts the nodes, produces, verifies, and stops the nodes.
 func (d *demo) show(ctx context.Context, end <-chan struct{}, temporary bool) error {
 	d.banner(temporary)
 	for _, n := range d.cluster.nodes {
@@ -156,7 +156,7 @@ func (d *demo) show(ctx context.Context, end <-chan struct{}, temporary bool) er
 	return d.stop()
 }
 
-// stop lets the nodes drain.
+// stop stops the nodes gracefully.
 func (d *demo) stop() error {
 	began := time.Now()
 	d.screen.show("stopping the nodes")
@@ -169,12 +169,12 @@ func (d *demo) stop() error {
 	return nil
 }
 
-// banner says what runs where.
+// banner prints the addresses and paths of the demo.
 func (d *demo) banner(temporary bool) {
 	s, c := d.screen, d.cluster
 	what := "three nodes, a Kafka broker and a producer on this machine"
 	if d.options.chaos {
-		what += "; a node is killed again and again"
+		what += "; nodes are killed repeatedly"
 	}
 	s.say("\n%s: %s\n", s.in(bold, "nyala demo"), what)
 	for _, n := range c.nodes {
@@ -183,7 +183,7 @@ func (d *demo) banner(temporary bool) {
 	s.say("  kafka      %s, topic %s, %d partitions", c.kafka.Addresses()[0], topic, partitions)
 	kept := "kept"
 	if temporary {
-		kept = "removed at the end if the proof holds; --dir DIR keeps it"
+		kept = "deleted on exit if the verification succeeds; --dir DIR keeps it"
 	}
 	s.say("  data       %s (%s)", c.dir, kept)
 	s.say("\nin another terminal:")
@@ -199,8 +199,7 @@ func (d *demo) banner(temporary bool) {
 	s.say("")
 }
 
-// await waits until the cluster is healthy. If a node ends by itself, it prints the end of the
-// node's log.
+// await waits until the cluster is healthy. If a node exits, it prints the end of the node's log.
 func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, errors.New("the cluster did not become healthy in time"))
@@ -225,7 +224,7 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 			}
 			v, _ := d.watch.now()
 			return d.failed(fmt.Errorf("demo: the cluster is not healthy after %s: %s", startLimit, v.reason()), d.cluster.nodes...)
-		case n := <-d.cluster.deaths:
+		case n := <-d.cluster.exits:
 			return d.died(n)
 		case <-end:
 			return errors.New("demo: interrupted before the first record")
@@ -250,33 +249,33 @@ func (d *demo) tablets() string {
 	return strconv.Itoa(n)
 }
 
-// died is the error of a node that ended by itself.
+// died returns the error for a node that exited unexpectedly.
 func (d *demo) died(n *node) error {
 	n.mu.Lock()
 	p := n.mu.process
 	n.mu.Unlock()
-	return d.failed(fmt.Errorf("demo: node %s ended by itself: %s", n.id, child.Cause(p.Wait())), n)
+	return d.failed(fmt.Errorf("demo: node %s exited unexpectedly: %s", n.id, child.Cause(p.Wait())), n)
 }
 
-// lifeMin is how long a node must have lived to be started again after it ended by itself.
+// lifeMin is how long a node must have run to be restarted after an unexpected exit.
 const lifeMin = 5 * time.Second
 
-// restartEnded starts nodes again that ended by themselves, as systemd would. A node ends itself
-// when its disk stalls, and the others go on. If one ends soon after its start, the demo fails.
+// restartEnded restarts nodes that exit unexpectedly, as systemd would. A node exits when its disk
+// stalls, and the others continue. If one exits soon after it starts, the demo fails.
 func (d *demo) restartEnded(ctx context.Context, abort context.CancelCauseFunc) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case n := <-d.cluster.deaths:
+		case n := <-d.cluster.exits:
 			err := d.died(n)
 			if n.age() < lifeMin {
 				abort(err)
 				return
 			}
-			d.screen.say("%s; it is started again", d.screen.in(red, strings.TrimPrefix(err.Error(), "demo: ")))
+			d.screen.say("%s; restarting it", d.screen.in(red, strings.TrimPrefix(err.Error(), "demo: ")))
 			d.mu.Lock()
-			d.mu.deaths++
+			d.mu.exits++
 			d.mu.Unlock()
 			if err := d.cluster.start(n); err != nil {
 				abort(err)
@@ -286,10 +285,10 @@ func (d *demo) restartEnded(ctx context.Context, abort context.CancelCauseFunc) 
 	}
 }
 
-// tailLines is how much of a log is shown.
+// tailLines is the number of log lines shown.
 const tailLines = 12
 
-// failed shows the ends of logs before an error.
+// failed prints the end of each node's log before it returns an error.
 func (d *demo) failed(err error, show ...*node) error {
 	d.screen.clear()
 	for _, n := range show {
@@ -298,7 +297,7 @@ func (d *demo) failed(err error, show ...*node) error {
 	return err
 }
 
-// produce runs the producer, and kills nodes if asked to, until the user or --for ends it.
+// produce runs the producer, and kills nodes in chaos mode, until Ctrl-C or --for stops it.
 func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 	p, err := broker.NewProducer(broker.ProducerOptions{
 		Brokers: d.cluster.kafka.Addresses(), Topic: topic, Partitions: partitions, Seed: uint64(time.Now().UnixNano()), Acked: d.tally.add,
@@ -321,13 +320,13 @@ func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 	err = errors.Join(err, <-produced, <-chaos)
 	d.screen.keep()
 	if err == nil {
-		d.screen.say("the producer stops: %s records acknowledged by Kafka", count(p.Acked()))
+		d.screen.say("the producer stopped: %s records acknowledged by Kafka", count(p.Acked()))
 	}
 	return err
 }
 
-// showRates prints the rates until the demo is to end. If the producer has ended, its result stays
-// in produced.
+// showRates prints the rates until the demo should stop. If the producer has finished, its result
+// is left in produced.
 func (d *demo) showRates(ctx, producing context.Context, end <-chan struct{}, produced chan error) error {
 	var over <-chan time.Time
 	if d.options.length > 0 {
@@ -346,7 +345,7 @@ func (d *demo) showRates(ctx, producing context.Context, end <-chan struct{}, pr
 			produced <- err
 			if err == nil {
 				d.screen.keep()
-				d.screen.say("the producer stops after %s records, since the broker keeps all of them in memory", count(recordsMax))
+				d.screen.say("the producer stopped after %s records, because the broker keeps them all in memory", count(recordsMax))
 			}
 			return nil
 		case <-over:
@@ -359,7 +358,7 @@ func (d *demo) showRates(ctx, producing context.Context, end <-chan struct{}, pr
 	}
 }
 
-// line makes the lines with the rates.
+// line formats the lines of rates.
 type line struct {
 	demo     *demo
 	produced int64
@@ -375,8 +374,7 @@ func (l *line) next() string {
 	rate := float64(produced-l.produced) / now.Sub(l.at).Seconds()
 	l.produced, l.at = produced, now
 	rows := min(v.rows(), produced) // the status is older than the count
-	// The line fits a terminal of 80 columns. If a node is down, that stands in place of the
-	// freshness.
+	// The line fits an 80-column terminal. If a node is down, its state replaces the freshness.
 	text := fmt.Sprintf("%6s  produced %-10s %6.1f k/s  lag %-8s", clock(now.Sub(d.began)), count(produced), rate/1000, count(produced-rows))
 	down := []string{}
 	for _, n := range v.status.Nodes {
@@ -403,7 +401,7 @@ func (d *demo) produced() int64 {
 	return d.mu.producer.Acked()
 }
 
-// drain waits until all that was produced is readable and the cluster is healthy.
+// drain waits until all produced records are readable and the cluster is healthy.
 func (d *demo) drain(ctx context.Context) error {
 	ticker := time.NewTicker(showEvery)
 	defer ticker.Stop()
@@ -423,13 +421,13 @@ func (d *demo) drain(ctx context.Context) error {
 		}
 		if v.at.After(began) && rows >= want && lag == 0 && v.status.Healthy {
 			d.screen.clear()
-			d.screen.say("all of it is readable after %s", seconds(time.Since(began)))
+			d.screen.say("all records are readable after %s", seconds(time.Since(began)))
 			return nil
 		}
 		if time.Since(moved) > idleLimit {
 			d.screen.clear()
 			d.screen.say("%s", d.screen.in(red, fmt.Sprintf("no new row for %s: %s of %s rows are readable; %s", idleLimit, count(rows), count(want), v.reason())))
-			return nil // the proof will say what is missing
+			return nil // the verification will report what is missing
 		}
 		select {
 		case <-ticker.C:
@@ -441,7 +439,7 @@ func (d *demo) drain(ctx context.Context) error {
 	}
 }
 
-// keepOrRemove removes temporary data after a success, and says where kept data are.
+// keepOrRemove deletes temporary data after a success, and otherwise prints where the data is.
 func (d *demo) keepOrRemove(dir string, temporary bool, err error) error {
 	switch {
 	case !temporary && err == nil:
@@ -454,7 +452,7 @@ func (d *demo) keepOrRemove(dir string, temporary bool, err error) error {
 		}
 		d.screen.say("removed: %s (--dir DIR keeps the data and the export)", dir)
 	default:
-		d.screen.say("kept, since the demo did not succeed: %s", dir)
+		d.screen.say("kept, because the demo did not succeed: %s", dir)
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 package demo
 
-// Lines that stay, and one that changes.
+// Screen output: permanent lines and one status line.
 
 import (
 	"fmt"
@@ -15,15 +15,15 @@ import (
 	"golang.org/x/term"
 )
 
-// screen prints lines that stay, and on a terminal one line below them that changes. Elsewhere each
-// change is a line of its own.
+// screen prints permanent lines and, on a terminal, one status line below them that is updated in
+// place. Elsewhere, each update is a new line.
 type screen struct {
 	out      io.Writer
 	terminal bool
 	colour   bool
 	mu       struct {
 		sync.Mutex
-		status string // the changing line, "" when there is none
+		status string // the status line, or ""
 	}
 }
 
@@ -36,7 +36,7 @@ func newScreen(out io.Writer) *screen {
 	return s
 }
 
-// Colours and weights of text.
+// Text colors and weights.
 const (
 	bold  = "1"
 	dim   = "2"
@@ -44,7 +44,7 @@ const (
 	green = "32"
 )
 
-// in returns text with a colour or weight, if the screen has colours.
+// in returns text with a color or weight, if the screen supports them.
 func (s *screen) in(look, text string) string {
 	if !s.colour {
 		return text
@@ -52,7 +52,7 @@ func (s *screen) in(look, text string) string {
 	return "\x1b[" + look + "m" + text + "\x1b[0m"
 }
 
-// say prints a line that stays. Errors are ignored: the demo goes on without a screen.
+// say prints a permanent line. Errors are ignored, because the demo can run without output.
 func (s *screen) say(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,7 +64,7 @@ func (s *screen) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(s.out, "\r\x1b[K%s\n%s", text, s.mu.status)
 }
 
-// show changes the changing line.
+// show updates the status line.
 func (s *screen) show(line string) {
 	if !s.terminal {
 		s.say("%s", line)
@@ -77,7 +77,7 @@ func (s *screen) show(line string) {
 	_, _ = fmt.Fprintf(s.out, "\r\x1b[K%s", line)
 }
 
-// fit cuts a line to the width of the terminal, since a line that wraps cannot be cleared.
+// fit truncates a line to the terminal's width, because a wrapped line cannot be cleared.
 func (s *screen) fit(line string) string {
 	f, ok := s.out.(*os.File)
 	if !ok {
@@ -90,7 +90,7 @@ func (s *screen) fit(line string) string {
 	return line
 }
 
-// keep lets the changing line stay as it is.
+// keep turns the status line into a permanent line.
 func (s *screen) keep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +100,7 @@ func (s *screen) keep() {
 	}
 }
 
-// clear takes the changing line away.
+// clear erases the status line.
 func (s *screen) clear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,7 +138,7 @@ func size(n int64) string {
 	return fmt.Sprintf("%.3g %s", v, []string{"", "KiB", "MiB", "GiB", "TiB"}[unit])
 }
 
-// seconds writes a time with a tenth, or in milliseconds when it is short.
+// seconds formats a duration in seconds with one decimal, or in milliseconds if it is short.
 func seconds(d time.Duration) string {
 	if d < time.Second {
 		return fmt.Sprintf("%d ms", d.Milliseconds())
@@ -146,7 +146,7 @@ func seconds(d time.Duration) string {
 	return fmt.Sprintf("%.1f s", d.Seconds())
 }
 
-// clock writes how long something has been going on: 1:02, or 1:02:03.
+// clock formats an elapsed time as 1:02 or 1:02:03.
 func clock(d time.Duration) string {
 	n := int(d.Seconds())
 	if n < 3600 {

@@ -11,7 +11,7 @@ import (
 	"nyala/tools/demo"
 )
 
-// TestMain is also the nodes' processes, since this program starts itself again for them.
+// TestMain also runs the node processes, because the demo re-executes this program for them.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "run" {
 		os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{}))
@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestDemo runs a whole short show with real processes.
+// TestDemo runs a short but complete demo with real processes.
 func TestDemo(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	var out, words bytes.Buffer

@@ -1,6 +1,6 @@
 package demo
 
-// A hash of every produced event, and a comparison with rows.
+// The hashes of all produced events, and their comparison with rows.
 
 import (
 	"encoding/binary"
@@ -18,7 +18,7 @@ import (
 	"nyala/tools/broker"
 )
 
-// tally knows what was produced: a hash of each event by partition and offset.
+// tally records a hash of each produced event, by partition and offset.
 type tally struct {
 	partitions []partitionTally
 }
@@ -32,11 +32,11 @@ type partitionTally struct {
 	}
 }
 
-// newTally makes an empty one.
+// newTally creates an empty tally.
 func newTally(partitions int) *tally { return &tally{make([]partitionTally, partitions)} }
 
-// add notes an acknowledged event. Only the demo writes to the topic, so the offsets of a partition
-// must follow each other from 0.
+// add records an acknowledged event. Only the demo writes to the topic, so each partition's offsets
+// must be consecutive from 0.
 func (t *tally) add(partition int32, offset int64, e *broker.Event) {
 	p := &t.partitions[partition]
 	p.mu.Lock()
@@ -48,7 +48,7 @@ func (t *tally) add(partition int32, offset int64, e *broker.Event) {
 	p.mu.hashes = append(p.mu.hashes, xxhash.Sum64(p.mu.text))
 }
 
-// records is how many were produced, and a fault of the broker if there was one.
+// records returns the number of produced records, and the broker's error if there was one.
 func (t *tally) records() (n int64, err error) {
 	for i := range t.partitions {
 		p := &t.partitions[i]
@@ -62,7 +62,7 @@ func (t *tally) records() (n int64, err error) {
 	return n, err
 }
 
-// columns are the columns that a comparison needs, in this order, and the type of each.
+// columns are the names and types of the columns that a comparison needs, in order.
 var columns = []struct {
 	name string
 	kind schema.Kind
@@ -80,15 +80,15 @@ func columnNames() (names []string) {
 	return names
 }
 
-// appendEvent appends the one form that an event has as JSON and as a row: fixed widths, and texts
-// with their lengths.
+// appendEvent appends an event's canonical encoding, which appendRow also produces: fixed-width
+// numbers and length-prefixed strings.
 func appendEvent(b []byte, e *broker.Event) []byte {
 	b = appendInt(b, int64(e.Tenant))
 	b = appendInt(b, e.EventTime)
 	b = appendInt(b, e.EventID)
 	b = appendText(b, e.UserID)
 	var session [16]byte
-	// A session that is no UUID leaves zeros, which no row has.
+	// A session that is not a UUID leaves zeros, which match no row.
 	_, _ = hex.Decode(session[:], []byte(strings.ReplaceAll(e.Session, "-", "")))
 	b = append(b, session[:]...)
 	b = appendText(b, e.EventName)
@@ -126,20 +126,19 @@ func appendText[T string | []byte](b []byte, s T) []byte {
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(s))), s...)
 }
 
-// comparison holds rows against a tally. Rows may come in any order; it needs a bit for each
-// record.
+// comparison checks rows against a tally. Rows may arrive in any order. It uses one bit per record.
 type comparison struct {
 	tally *tally
-	seen  [][]uint64 // by partition, a bit for each offset
+	seen  [][]uint64 // by partition, a bitmap of offsets
 	text  []byte
 
 	rows    int64
-	twice   int64 // rows of an offset that had come before
-	wrong   int64 // rows that are not what was produced at their offset
-	unknown int64 // rows of an offset that was never acknowledged
+	twice   int64 // rows whose offset was already seen
+	wrong   int64 // rows that differ from the event produced at their offset
+	unknown int64 // rows whose offset was never acknowledged
 }
 
-// compare begins a comparison; nothing is produced any more.
+// compare starts a comparison. The producer must have stopped.
 func (t *tally) compare() *comparison {
 	c := &comparison{tally: t}
 	for i := range t.partitions {
@@ -148,7 +147,7 @@ func (t *tally) compare() *comparison {
 	return c
 }
 
-// add takes rows whose columns are those of the variable columns.
+// add compares a batch of rows, which must have the columns in the variable columns.
 func (c *comparison) add(b *batch.Batch) error {
 	if len(b.Columns) != len(columns) {
 		return fmt.Errorf("demo: rows of %d columns, want %d", len(b.Columns), len(columns))
@@ -183,7 +182,7 @@ func (c *comparison) row(partition int32, offset int64, b *batch.Batch, i int) {
 	}
 }
 
-// missing is the number of records without a row.
+// missing returns the number of records without a row.
 func (c *comparison) missing() (n int64) {
 	for p, words := range c.seen {
 		n += int64(len(c.tally.partitions[p].mu.hashes))
@@ -194,29 +193,29 @@ func (c *comparison) missing() (n int64) {
 	return n
 }
 
-// exact tells whether each record is there once, as it was produced, and nothing else.
+// exact reports whether each record is present once and unchanged, and there are no other rows.
 func (c *comparison) exact() bool {
 	return c.missing() == 0 && c.twice == 0 && c.wrong == 0 && c.unknown == 0
 }
 
-// place is where a record is.
-type place struct {
+// position is a record's partition and offset.
+type position struct {
 	partition int32
 	offset    int64
 }
 
-// missed returns the first n records without a row.
-func (c *comparison) missed(most int) (places []place) {
+// missed returns the first records without a row, up to most.
+func (c *comparison) missed(most int) (positions []position) {
 	for p := range c.seen {
 		for offset := range c.tally.partitions[p].mu.hashes {
 			if c.seen[p][offset/64]&(1<<(offset%64)) != 0 {
 				continue
 			}
-			if len(places) == most {
-				return places
+			if len(positions) == most {
+				return positions
 			}
-			places = append(places, place{int32(p), int64(offset)})
+			positions = append(positions, position{int32(p), int64(offset)})
 		}
 	}
-	return places
+	return positions
 }

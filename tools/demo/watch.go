@@ -1,6 +1,6 @@
 package demo
 
-// The state of the cluster, as its nodes report it.
+// Polling of the cluster's state from its nodes.
 
 import (
 	"bufio"
@@ -20,17 +20,17 @@ import (
 )
 
 const (
-	watchEvery    = 200 * time.Millisecond // often enough to tell how long a recovery takes
+	watchEvery    = 200 * time.Millisecond // short enough to measure how long a recovery takes
 	metricsEvery  = time.Second
 	answerLimit   = 3 * time.Second
 	freshnessName = "nyala_ingest_freshness_seconds_bucket{"
 )
 
-// watch asks the nodes for their status and freshness, again and again.
+// watch polls the nodes for their status and freshness.
 type watch struct {
 	cluster *cluster
 	http    *http.Client
-	last    []map[float64]float64 // of each node: its freshness histogram when last asked, cumulated
+	last    []map[float64]float64 // each node's cumulative freshness histogram at the last poll
 	mu      struct {
 		sync.Mutex
 		view
@@ -41,9 +41,9 @@ type watch struct {
 // view is the last known state of the cluster.
 type view struct {
 	at       time.Time
-	answered bool // some node answered
+	answered bool // some node responded
 	status   api.Status
-	p50, p99 float64 // freshness in seconds, of what became readable in the last second; NaN when nothing did
+	p50, p99 float64 // freshness in seconds of the rows that became readable in the last second; NaN if none did
 }
 
 func newWatch(c *cluster) *watch {
@@ -53,7 +53,7 @@ func newWatch(c *cluster) *watch {
 	return w
 }
 
-// run asks until ctx is done.
+// run polls until ctx is done.
 func (w *watch) run(ctx context.Context) {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
@@ -88,7 +88,7 @@ func (w *watch) run(ctx context.Context) {
 	}
 }
 
-// now is the newest view, and a channel that is closed when there is a newer one.
+// now returns the latest view, and a channel that is closed when there is a newer one.
 func (w *watch) now() (view, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -111,8 +111,8 @@ func (w *watch) await(ctx context.Context, ok func(view) bool) error {
 	}
 }
 
-// status asks one node after the other. It takes the answer of a node that is not up only if there
-// is no other: such a node does not know all tables yet.
+// status queries the nodes in turn. It uses the response of a node that is not up only as a last
+// resort, because such a node does not know all tables yet.
 func (w *watch) status(ctx context.Context) (best api.Status, answered bool) {
 	for _, n := range w.cluster.nodes {
 		var s api.Status
@@ -130,7 +130,7 @@ func (w *watch) status(ctx context.Context) (best api.Status, answered bool) {
 	return best, answered
 }
 
-// server is the address of a node that answers.
+// server returns the address of a node that is up.
 func (w *watch) server() string {
 	v, _ := w.now()
 	for _, n := range v.status.Nodes {
@@ -141,7 +141,7 @@ func (w *watch) server() string {
 	return w.cluster.nodes[0].http
 }
 
-// rows is how many rows of the table are readable.
+// rows returns the number of readable rows in the table.
 func (v *view) rows() int64 {
 	for _, t := range v.status.Tables {
 		if t.Name == table {
@@ -151,12 +151,12 @@ func (v *view) rows() int64 {
 	return 0
 }
 
-// reason says in one sentence what is wrong, "" if nothing is.
+// reason returns one sentence on why the cluster is unhealthy, or "".
 func (v *view) reason() string {
 	reasons := v.status.Reasons
 	switch {
 	case !v.answered:
-		return "no node answers yet"
+		return "no node responds yet"
 	case v.status.Healthy:
 		return ""
 	case len(reasons) == 0:
@@ -170,7 +170,8 @@ func (v *view) reason() string {
 	return first
 }
 
-// freshness asks all nodes for their histograms and tells what was added since the last time.
+// freshness fetches the histograms of all nodes, and returns the quantiles of the samples added
+// since the last call.
 func (w *watch) freshness(ctx context.Context) (p50, p99 float64) {
 	added := map[float64]float64{}
 	var mu sync.Mutex
@@ -179,7 +180,7 @@ func (w *watch) freshness(ctx context.Context) (p50, p99 float64) {
 		wg.Go(func() {
 			now, err := w.histogram(ctx, n.http)
 			if err != nil {
-				return // it is down; its histogram begins anew
+				return // the node is down; its histogram will restart from zero
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -199,7 +200,7 @@ func (w *watch) freshness(ctx context.Context) (p50, p99 float64) {
 	return quantile(added, 0.5), quantile(added, 0.99)
 }
 
-// histogram reads the freshness buckets of a node: counts by upper bound, cumulated.
+// histogram reads a node's freshness buckets, as cumulative counts by upper bound.
 func (w *watch) histogram(ctx context.Context, server string) (map[float64]float64, error) {
 	c := api.Client{Server: server, HTTP: w.http}
 	res, err := c.Do(ctx, http.MethodGet, "/metrics", nil, nil)
@@ -221,7 +222,7 @@ func parseHistogram(in io.Reader) (map[float64]float64, error) {
 		labels, number, ok1 := strings.Cut(labels, "} ")
 		_, le, ok2 := strings.Cut(labels, `le="`)
 		le, _, ok3 := strings.Cut(le, `"`)
-		bound, err1 := strconv.ParseFloat(le, 64) // "+Inf" too
+		bound, err1 := strconv.ParseFloat(le, 64) // also parses "+Inf"
 		v, err2 := strconv.ParseFloat(number, 64)
 		if err := errors.Join(err1, err2); err != nil || !ok1 || !ok2 || !ok3 {
 			return nil, fmt.Errorf("demo: metrics: %q: %w", lines.Text(), err)
@@ -231,7 +232,8 @@ func parseHistogram(in io.Reader) (map[float64]float64, error) {
 	return out, lines.Err()
 }
 
-// quantile estimates one from a cumulated histogram, linear within a bucket; NaN of nothing.
+// quantile estimates a quantile from a cumulative histogram, by linear interpolation within a
+// bucket. It returns NaN for an empty histogram.
 func quantile(cumulated map[float64]float64, q float64) float64 {
 	total := cumulated[math.Inf(1)]
 	if total == 0 {

@@ -1,6 +1,6 @@
 package exported
 
-// Model: a table in a map.
+// Model, a table stored in a map.
 
 import (
 	"context"
@@ -21,16 +21,16 @@ import (
 // TabletKeys is the width of a Model's ranges.
 const TabletKeys = 1000
 
-// Model is the table "events". It has no history: it can be read as of its last snapshot only.
+// Model is the table "events". It has no history, so it can be read only as of its last snapshot.
 type Model struct {
 	ID     string
 	Schema *schema.Schema
 	Now    int64           // in microseconds since 1970; each snapshot is an hour later
-	Births map[int64]int64 // of the rows, by key. A row's values follow from the two
+	Births map[int64]int64 // insert times by key; a row's values are derived from both
 	added  []int64         // when each column was added
 }
 
-// NewModel makes an empty table. Its key is a number and a UUID.
+// NewModel creates an empty table. Its key is a number and a UUID.
 func NewModel() *Model {
 	m := &Model{ID: "c/1", Now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro(), Births: map[int64]int64{}, added: make([]int64, 4)}
 	m.Schema = &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 2}, Range: &schema.Range{Every: TabletKeys}}
@@ -68,7 +68,7 @@ func (m *Model) AddColumn(byDefault *schema.Value) {
 	m.added = append(m.added, m.Now)
 }
 
-// Widen makes the int32 an int64.
+// Widen widens the int32 column to int64.
 func (m *Model) Widen() {
 	s := m.nextSchema()
 	s.Columns[1].Type.Kind, s.Columns[1].Widened = schema.Int64, s.Version
@@ -103,17 +103,17 @@ func (m *Model) Rows(_ context.Context, table string, q query.Request) (query.St
 	if q.At != m.Now {
 		return nil, fmt.Errorf("model: got a read as of %d, want %d", q.At, m.Now)
 	}
-	return m.read(plan.Columns, func(key, birth int64) bool { return tabletOf(key) == q.Tablet && birth > q.Since }), nil
+	return m.read(plan.Columns, func(key, inserted int64) bool { return tabletOf(key) == q.Tablet && inserted > q.Since }), nil
 }
 
-// All returns the rows as the function Rows does.
+// All returns all rows in the format of the function Rows.
 func (m *Model) All() []string {
 	rows, _ := Texts(m.read(m.Schema.Columns, func(_, _ int64) bool { return true })) // batches in memory cannot fail
 	slices.Sort(rows)
 	return rows
 }
 
-func (m *Model) read(columns []schema.Column, wanted func(key, birth int64) bool) query.Stream {
+func (m *Model) read(columns []schema.Column, wanted func(key, inserted int64) bool) query.Stream {
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(m.Births)), func(key int64) bool { return !wanted(key, m.Births[key]) })
 	slices.Sort(keys)
 	var out batches
@@ -132,15 +132,15 @@ func (m *Model) read(columns []schema.Column, wanted func(key, birth int64) bool
 }
 
 func (m *Model) value(c schema.Column, key int64) schema.Value {
-	switch birth := m.Births[key]; {
+	switch inserted := m.Births[key]; {
 	case c.ID == 1:
 		return schema.Value{Int: key}
 	case c.Type.Kind == schema.UUID:
 		return schema.Value{Bytes: binary.LittleEndian.AppendUint64(make([]byte, 8), uint64(key))}
 	case c.Type.Kind == schema.String:
-		return schema.Value{Bytes: fmt.Appendf(nil, "%x", schema.Mix(uint64(key), uint64(birth)))}
-	case birth > m.added[c.ID-1]:
-		return schema.Value{Int: birth / time.Hour.Microseconds()}
+		return schema.Value{Bytes: fmt.Appendf(nil, "%x", schema.Mix(uint64(key), uint64(inserted)))}
+	case inserted > m.added[c.ID-1]:
+		return schema.Value{Int: inserted / time.Hour.Microseconds()}
 	case c.Default != nil:
 		return *c.Default
 	}

@@ -1,5 +1,5 @@
-// Package exported is for tests of exports: a model of a table, and a reader of Iceberg tables that
-// knows nothing of the writer's own state.
+// Package exported supports tests of exports. It has a model of a table, and an Iceberg reader that
+// is independent of the writer's private state.
 package exported
 
 import (
@@ -22,7 +22,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Snapshots returns those of the version that the hint names.
+// Snapshots returns the snapshots of the version that the version hint names.
 func Snapshots(ctx context.Context, p place.Place) ([]iceberg.Snapshot, error) {
 	text, err := place.Read(ctx, p, "metadata/version-hint.text")
 	if err == nil {
@@ -35,7 +35,8 @@ func Snapshots(ctx context.Context, p place.Place) ([]iceberg.Snapshot, error) {
 	return t.Snapshots, err
 }
 
-// Rows returns the rows of a snapshot as Texts does, sorted. Columns that a file lacks are null.
+// Rows returns the sorted rows of a snapshot, in the format of Texts. Columns that a file lacks are
+// null.
 func Rows(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []schema.Column) (rows []string, _ error) {
 	columns = slices.Clone(columns)
 	for i := range columns {

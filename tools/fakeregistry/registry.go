@@ -1,6 +1,6 @@
 package fakeregistry
 
-// Schemas by id, and the ways to fail.
+// Schemas by id, and failure injection.
 
 import (
 	"encoding/json"
@@ -11,14 +11,14 @@ import (
 	"sync/atomic"
 )
 
-// Registry has Avro schemas by their ids.
+// Registry serves Avro schemas by id.
 type Registry struct {
 	server  http.Server
 	schemas sync.Map // by path
 	failure atomic.Int64
 }
 
-// Failures beside the statuses of HTTP.
+// The failure modes other than HTTP statuses.
 const (
 	Works = 0
 	Hangs = -1
@@ -38,7 +38,7 @@ func (r *Registry) Close() { r.server.Close() }
 // Add registers a schema.
 func (r *Registry) Add(id int, text string) { r.schemas.Store(fmt.Sprint("/schemas/ids/", id), text) }
 
-// Fail sets what becomes of requests: a status of HTTP, Hangs or Works.
+// Fail sets how requests are handled: an HTTP status, Hangs or Works.
 func (r *Registry) Fail(how int) { r.failure.Store(int64(how)) }
 
 func (r *Registry) answer(w http.ResponseWriter, request *http.Request) {
@@ -51,6 +51,6 @@ func (r *Registry) answer(w http.ResponseWriter, request *http.Request) {
 	case !known:
 		http.Error(w, `{"error_code":40403,"message":"Schema not found"}`, http.StatusNotFound)
 	default:
-		_ = json.NewEncoder(w).Encode(map[string]any{"schema": text}) // the client may be gone
+		_ = json.NewEncoder(w).Encode(map[string]any{"schema": text}) // the client may have disconnected
 	}
 }

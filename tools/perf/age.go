@@ -1,6 +1,6 @@
 package perf
 
-// Perf age: a table that has a year of days, filled and then measured while nobody writes it.
+// The perf age command, which fills a table with a year of daily ranges and measures it while idle.
 
 import (
 	"context"
@@ -18,20 +18,20 @@ import (
 	"nyala/connector/api"
 )
 
-// aging is a measurement of perf age.
+// aging is one run of perf age.
 type aging struct {
 	*run
 	year   year
 	report *ageReport
 }
 
-// age fills a table, or takes the one that is kept in --dir, and measures it. given tells which flags
-// the user gave.
+// age fills a table, or reuses the one kept in --dir, and measures it. given reports whether the
+// user set a flag.
 func age(ctx context.Context, o options, given func(flag string) bool, p *progress) (r result, err error) {
 	defer p.end()
 	program, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("perf: cannot find the file of this program, which the nodes run, too: %w", err)
+		return nil, fmt.Errorf("perf: cannot locate this executable, which is needed to run the nodes: %w", err)
 	}
 	a := &aging{run: &run{options: o, progress: p}, year: untilYesterday(time.Now(), o.days, o.rows)}
 	filled, remove, err := a.openTable(given)
@@ -42,15 +42,15 @@ func age(ctx context.Context, o options, given func(flag string) bool, p *progre
 	a.report = &ageReport{Days: a.year.Days, Events: a.year.Days * a.year.Rows, Replicas: a.options.replicas, Memory: o.memory, Machine: thisMachine(a.dir)}
 	if !filled {
 		a.options.stored = a.report.Events
-		if err := a.roomOnDisk(); err != nil {
+		if err := a.checkFreeSpace(); err != nil {
 			return nil, err
 		}
-		a.options.stored = 0 // the broker has no keys to remember
+		a.options.stored = 0 // the broker does not need to remember keys
 		if err := a.phases(ctx, program, a.fillYear); err != nil {
 			return nil, err
 		}
 	}
-	// The broker's records ended with it. So the nodes that are measured have no connectors.
+	// The broker's records were lost when it exited, so the measured nodes have no connectors.
 	a.options.partitions = 0
 	if err := a.phases(ctx, program, a.measureAge); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func age(ctx context.Context, o options, given func(flag string) bool, p *progre
 	return a.report, nil
 }
 
-// fillYear produces one day after the other. Each is committed before the next one.
+// fillYear produces the days in order. Each is committed before the next one starts.
 func (a *aging) fillYear(m *run, ctx context.Context) error {
 	if err := m.release(); err != nil {
 		return err
@@ -67,13 +67,13 @@ func (a *aging) fillYear(m *run, ctx context.Context) error {
 	for day := range a.year.Days {
 		m.progress.begin("filling days", a.year.Days, "days")
 		m.progress.at(day)
-		answer, err := m.broker.ask(request{Year: &a.year, Day: day}, nil)
-		m.produced += answer.Done
+		response, err := m.broker.call(request{Year: &a.year, Day: day}, nil)
+		m.produced += response.Done
 		if err != nil {
 			return err
 		}
 		if err := m.cluster.awaitCommitted(ctx, m.produced, func(int64) {}); err != nil {
-			return fmt.Errorf("%w, in day %d of %d", err, day+1, a.year.Days)
+			return fmt.Errorf("%w, on day %d of %d", err, day+1, a.year.Days)
 		}
 	}
 	if err := a.flushTablets(ctx); err != nil {
@@ -88,7 +88,7 @@ func (a *aging) fillYear(m *run, ctx context.Context) error {
 	return m.cluster.stop()
 }
 
-// flushTablets has the leader of each tablet write its rows into files. Those that sleep have done so.
+// flushTablets flushes each tablet through its leader. Sleeping tablets are already flushed.
 func (a *aging) flushTablets(ctx context.Context) error {
 	a.progress.begin("writing files", 0, "")
 	ctx, cancel := context.WithTimeout(ctx, healthLimit)
@@ -106,7 +106,7 @@ func (a *aging) flushTablets(ctx context.Context) error {
 			}
 			res, err := a.cluster.alive().Do(ctx, http.MethodPost, "/api/v1/tablets/"+t.ID+"/flush", nil, nil)
 			if err != nil {
-				last = err // it may have gone to sleep just now
+				last = err // it may have just gone to sleep
 				continue
 			}
 			res.Body.Close()
@@ -120,7 +120,8 @@ func (a *aging) flushTablets(ctx context.Context) error {
 	return nil
 }
 
-// awaitCheckpoints waits until a restart would read nothing again: a tablet does not sleep before.
+// awaitCheckpoints waits until the checkpoints cover all events, because a tablet does not sleep
+// before then.
 func (a *aging) awaitCheckpoints(ctx context.Context) error {
 	a.progress.begin("waiting for checkpoints", 0, "")
 	ctx, cancel := context.WithTimeout(ctx, healthLimit)
@@ -140,12 +141,12 @@ func (a *aging) awaitCheckpoints(ctx context.Context) error {
 		return passed >= a.produced
 	})
 	if err != nil {
-		return fmt.Errorf("perf: after %s the checkpoints have passed %d of %d events: %w", healthLimit, passed, a.produced, err)
+		return fmt.Errorf("perf: after %s, the checkpoints cover %d of %d events: %w", healthLimit, passed, a.produced, err)
 	}
 	return nil
 }
 
-// measureAge waits until old tablets sleep, starts the nodes anew, and measures.
+// measureAge waits until old tablets sleep, restarts the nodes, and measures.
 func (a *aging) measureAge(m *run, ctx context.Context) error {
 	if a.options.settle > 0 {
 		if err := a.awaitAsleep(ctx, time.Now); err != nil {
@@ -178,13 +179,13 @@ func (a *aging) measureAge(m *run, ctx context.Context) error {
 	return a.measureNodes(ctx)
 }
 
-// awaitAsleep waits until the tablets of old days sleep, and no others have merges to do. A day is old
-// when a whole day has passed since.
+// awaitAsleep waits until the tablets of old days sleep and no tablet's compactions are behind. A
+// day is old once a full day has passed since its end.
 func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 	limit := a.options.settle
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	high := map[string]int64{} // where the range of a tablet ends
+	high := map[string]int64{} // upper bound of each tablet's range
 	var table api.TableDetail
 	if err := a.cluster.alive().Get(ctx, "/api/v1/tables/"+events, nil, &table); err != nil {
 		return err
@@ -194,7 +195,7 @@ func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 			high[id] = p.High
 		}
 	}
-	why, began := "no node answers", false
+	why, began := "no node responds", false
 	var failed error
 	err := until(ctx, func() bool {
 		if failed = a.cluster.failed(); failed != nil {
@@ -225,7 +226,7 @@ func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 		a.progress.at(int64(old - len(awake)))
 		why = fmt.Sprintf("%d of %d tablets of old days are awake%s", len(awake), old, someOf(awake))
 		if len(behind) > 0 {
-			why += fmt.Sprintf(", and merges are behind in %d%s", len(behind), someOf(behind))
+			why += fmt.Sprintf(", and compactions are behind in %d%s", len(behind), someOf(behind))
 		}
 		return len(awake)+len(behind) == 0
 	})
@@ -233,12 +234,12 @@ func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 		return failed
 	}
 	if err != nil {
-		return fmt.Errorf("perf: after %s %s; a tablet sleeps 10 minutes after its last row, or an hour if many of its rows are dead: give a longer --settle, or --settle 0 to measure at once", limit, why)
+		return fmt.Errorf("perf: after %s %s; a tablet sleeps 10 minutes after its last row, or an hour if many of its rows are dead: pass a longer --settle, or --settle 0 to measure immediately", limit, why)
 	}
 	return nil
 }
 
-// someOf names the first of many tablets.
+// someOf lists the first few tablets.
 func someOf(tablets []string) string {
 	if len(tablets) == 0 {
 		return ""
@@ -246,7 +247,7 @@ func someOf(tablets []string) string {
 	return " (such as " + strings.Join(tablets[:min(len(tablets), reasonsMax)], ", ") + ")"
 }
 
-// measureIdle measures the CPU time of all nodes while nobody asks them anything.
+// measureIdle measures the CPU time of all nodes while they receive no requests.
 func (a *aging) measureIdle(ctx context.Context) error {
 	a.progress.begin("idle nodes", 0, "")
 	cpu := func() (sum time.Duration) {
@@ -266,11 +267,11 @@ func (a *aging) measureIdle(ctx context.Context) error {
 	return a.cluster.failed()
 }
 
-// countReads is how often each count is repeated.
+// countReads is the number of times that each count is repeated.
 const countReads = 9
 
-// measureCounts counts single days all over the table, then all rows, and checks both. Days come first,
-// when nobody has opened their files yet.
+// measureCounts counts single days across the table and then all rows, and checks the results. The
+// days come first, before anything has opened their files.
 func (a *aging) measureCounts(ctx context.Context) error {
 	a.progress.begin("counting rows", 0, "")
 	var ofDay, ofAll distribution
@@ -296,7 +297,7 @@ func (a *aging) measureCounts(ctx context.Context) error {
 	return nil
 }
 
-// timeCount counts rows, and returns how many milliseconds that took.
+// timeCount counts rows, and returns the elapsed time in milliseconds.
 func (a *aging) timeCount(ctx context.Context, what string, want int64, where ...string) (took float64, rows int64, err error) {
 	q := url.Values{"count": {"true"}}
 	if len(where) > 0 {
@@ -313,7 +314,7 @@ func (a *aging) timeCount(ctx context.Context, what string, want int64, where ..
 	return took, rows, nil
 }
 
-// measureNodes adds what each node has in memory and on the disk.
+// measureNodes adds each node's memory and disk usage to the report.
 func (a *aging) measureNodes(ctx context.Context) error {
 	s, err := a.cluster.status(ctx)
 	if err != nil {
@@ -347,10 +348,10 @@ func (a *aging) measureNodes(ctx context.Context) error {
 	return nil
 }
 
-// rowSetsOf counts the DiskRowSets of each tablet in a node's folder. Their names are numbers; a merge
-// under way has a file with another one.
+// rowSetsOf counts the DiskRowSets of each tablet in a node's directory. Their names are numeric,
+// unlike the output of a running compaction.
 func rowSetsOf(dir string) map[string]int {
-	files, _ := filepath.Glob(filepath.Join(dir, "tablets", "*", "[0-9]*.parquet")) // the pattern is a good one
+	files, _ := filepath.Glob(filepath.Join(dir, "tablets", "*", "[0-9]*.parquet")) // the pattern is valid
 	rowsets := map[string]int{}
 	for _, f := range files {
 		rowsets[filepath.Base(filepath.Dir(f))]++
@@ -385,7 +386,7 @@ func (c *cluster) awaitReady(ctx context.Context) error {
 	}
 	if err != nil {
 		first := slices.Sorted(maps.Keys(waiting))[0]
-		return fmt.Errorf("perf: %d of %d nodes are not ready %s after their start; %s: %w", len(waiting), len(c.nodes), restartLimit, first, waiting[first])
+		return fmt.Errorf("perf: %d of %d nodes are not ready %s after starting; %s: %w", len(waiting), len(c.nodes), restartLimit, first, waiting[first])
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 package perf
 
-// The table of perf age that stays in --dir, for other measurements.
+// The table that perf age keeps in --dir for later runs.
 
 import (
 	"encoding/json"
@@ -12,17 +12,17 @@ import (
 
 const (
 	keptFolder = "nyala-perf-age" // below --dir
-	filledFile = "filled.json"    // in it: the table has all events
+	filledFile = "filled.json"    // in keptFolder; marks the table as completely filled
 )
 
-// filledTable is what filledFile says.
+// filledTable is the content of filledFile.
 type filledTable struct {
 	year
 	Replicas int `json:"replicas"`
 }
 
-// openTable finds the table that is kept in --dir, or makes a folder for a new one. remove is for the
-// end; it leaves what is to be kept, and what was there before.
+// openTable finds the table kept in --dir, or creates a directory for a new one. remove cleans up
+// at the end, but leaves a table that should be kept or that already existed.
 func (a *aging) openTable(given func(flag string) bool) (filled bool, remove func() error, err error) {
 	o := &a.options
 	if o.dir == "" {
@@ -40,7 +40,7 @@ func (a *aging) openTable(given func(flag string) bool) (filled bool, remove fun
 		return true, leave, a.takeOver(text, given)
 	}
 	if _, missing := os.Stat(dir); !errors.Is(missing, os.ErrNotExist) {
-		return false, nil, fmt.Errorf("perf: --dir: %s has a table that was not filled to its end: remove that folder, or give another --dir: %w", dir, err)
+		return false, nil, fmt.Errorf("perf: --dir: %s has an incompletely filled table: remove that directory, or use another --dir: %w", dir, err)
 	}
 	if !o.keep {
 		remove, err = a.makeDir()
@@ -53,7 +53,8 @@ func (a *aging) openTable(given func(flag string) bool) (filled bool, remove fun
 	return false, leave, nil
 }
 
-// takeOver reads what a table was filled with. Flags that ask for something else are refused.
+// takeOver adopts the parameters that a table was filled with, and rejects flags that conflict with
+// them.
 func (a *aging) takeOver(text []byte, given func(flag string) bool) error {
 	var t filledTable
 	if err := json.Unmarshal(text, &t); err != nil {
@@ -65,14 +66,14 @@ func (a *aging) takeOver(text []byte, given func(flag string) bool) error {
 		got, want int64
 	}{{"days", o.days, t.Days}, {"rows", o.rows, t.Rows}, {"replicas", int64(o.replicas), int64(t.Replicas)}} {
 		if given(f.name) && f.got != f.want {
-			return fmt.Errorf("perf: --%s %d: the table in %s has %d: leave the flag out, or give another --dir", f.name, f.got, a.dir, f.want)
+			return fmt.Errorf("perf: --%s %d: the table in %s has %d: omit the flag, or use another --dir", f.name, f.got, a.dir, f.want)
 		}
 	}
 	a.year, o.replicas = t.year, t.Replicas
 	return nil
 }
 
-// markFilled notes that the table has all events.
+// markFilled records that the table is completely filled.
 func (a *aging) markFilled() error {
 	text, err := json.Marshal(filledTable{a.year, a.options.replicas})
 	if err == nil {

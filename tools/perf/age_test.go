@@ -15,8 +15,8 @@ import (
 	"nyala/tools/broker"
 )
 
-// TestAge fills ten days, and measures them again without filling. Their tablets would sleep ten
-// minutes later, so nobody waits for that.
+// TestAge fills ten days, and measures them again without refilling. It does not wait the ten
+// minutes until their tablets sleep.
 func TestAge(t *testing.T) {
 	dir := t.TempDir()
 	want := year{Days: 3, Rows: 200}
@@ -32,28 +32,28 @@ func TestAge(t *testing.T) {
 			above0(t, one.(map[string]any), "awake_tablets", "rowsets", "file_bytes", "wal_bytes")
 		}
 	}
-	for args, want := range map[string]string{"--days 11": "--days 11: the table in", "--replicas 1": "has 3: leave the flag out"} {
-		if err := refused(t, "age --dir "+dir+" "+args); !strings.Contains(err, want) {
+	for args, want := range map[string]string{"--days 11": "--days 11: the table in", "--replicas 1": "has 3: omit the flag"} {
+		if err := rejected(t, "age --dir "+dir+" "+args); !strings.Contains(err, want) {
 			t.Errorf("%s: got %s, want %s", args, err, want)
 		}
 	}
 	if err := os.Remove(filepath.Join(dir, keptFolder, filledFile)); err != nil {
 		t.Fatal(err)
 	}
-	if err := refused(t, "age --dir "+dir); !strings.Contains(err, "was not filled to its end: remove that folder") {
+	if err := rejected(t, "age --dir "+dir); !strings.Contains(err, "incompletely filled table: remove that directory") {
 		t.Errorf("a table with a part of its events: got %s", err)
 	}
 }
 
-// refused returns the error of a command.
-func refused(t *testing.T, args string) string {
+// rejected returns the error of a command that must fail.
+func rejected(t *testing.T, args string) string {
 	t.Helper()
 	c := Command()
 	c.SetArgs(strings.Fields(args))
 	c.SilenceUsage, c.SilenceErrors = true, true
 	err := c.ExecuteContext(t.Context())
 	if err == nil {
-		t.Fatalf("%s: was not refused", args)
+		t.Fatalf("%s: was not rejected", args)
 	}
 	return err.Error()
 }
@@ -64,13 +64,13 @@ func TestYear(t *testing.T) {
 	if end := time.UnixMicro(y.Begin + y.Days*dayMicros).UTC(); !end.Equal(time.Date(2026, 3, 4, 0, 0, 0, 0, time.UTC)) {
 		t.Errorf("the last day ends at %s", end)
 	}
-	keys, ofDay := map[eventKey]int64{}, map[int64]int64{} // the day in which a key came first
-	again, late := map[int64]int64{}, int64(0)             // again: rows of a day, by later ones
+	keys, ofDay := map[eventKey]int64{}, map[int64]int64{} // the day on which each key first appeared
+	again, late := map[int64]int64{}, int64(0)             // again: by day, the rows that later days updated
 	for day := range y.Days {
-		give := y.keys(day)
+		assign := y.keys(day)
 		for range y.Rows {
 			var e broker.Event
-			give(&e)
+			assign(&e)
 			k := eventKey{e.Tenant, e.EventTime, e.EventID}
 			if first, known := keys[k]; known {
 				if again[first]++; first == day {
@@ -104,7 +104,7 @@ func TestYear(t *testing.T) {
 	}
 }
 
-// TestAgeAwaitsSleep asks a server in the place of a node. Old tablets go to sleep one after the other.
+// TestAgeAwaitsSleep queries a fake node, whose old tablets fall asleep one at a time.
 func TestAgeAwaitsSleep(t *testing.T) {
 	now := time.Date(2026, 3, 4, 5, 0, 0, 0, time.UTC)
 	today := now.UnixMicro() / dayMicros * dayMicros
@@ -128,7 +128,7 @@ func TestAgeAwaitsSleep(t *testing.T) {
 			cancel()
 		}
 		if behind {
-			s.Tablets[3].Replicas = []api.Replica{{MergesBehind: "no room"}}
+			s.Tablets[3].Replicas = []api.Replica{{MergesBehind: "out of space"}}
 		}
 		_ = json.NewEncoder(w).Encode(s)
 	}))
@@ -140,10 +140,10 @@ func TestAgeAwaitsSleep(t *testing.T) {
 		return a.awaitAsleep(ctx, func() time.Time { return now })
 	}
 	if asleep = 3; wait() != nil || asked != 3 {
-		t.Errorf("asked %d times, want 3: until all old tablets sleep", asked)
+		t.Errorf("queried %d times, want 3: until all old tablets sleep", asked)
 	}
 	asleep, behind = 2, true
-	if err := wait(); err == nil || !strings.Contains(err.Error(), "1 of 3 tablets of old days are awake (such as 9), and merges are behind in 1 (such as 10)") {
+	if err := wait(); err == nil || !strings.Contains(err.Error(), "1 of 3 tablets of old days are awake (such as 9), and compactions are behind in 1 (such as 10)") {
 		t.Errorf("got %v", err)
 	}
 }

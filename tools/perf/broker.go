@@ -1,6 +1,6 @@
 package perf
 
-// The broker's process, and the lines of JSON that control it.
+// The broker process, and the JSON lines protocol that controls it.
 
 import (
 	"bufio"
@@ -25,56 +25,55 @@ import (
 
 const (
 	topic = "events"
-	group = "nyala-events" // of the connector, by default
+	group = "nyala-events" // the connector's default consumer group
 )
 
-// eventsBegin is the time of the first event loaded, microseconds since 1970: the same in every
-// measurement.
+// eventsBegin is the time of the first loaded event, in microseconds since 1970. It is the same in
+// every run.
 const eventsBegin = 1_795_000_000_000_000
 
-// eventsStep is between the times of two events loaded.
+// eventsStep is the time between two loaded events.
 const eventsStep = 20 * time.Microsecond
 
-// request is one line to the broker's process.
+// request is one line sent to the broker process.
 type request struct {
 	Load       int64 `json:"load,omitempty"`    // events to produce as fast as possible
-	Release    bool  `json:"release,omitempty"` // consumers may read
-	Hold       bool  `json:"hold,omitempty"`    // consumers must wait again
+	Release    bool  `json:"release,omitempty"` // resume the consumers
+	Hold       bool  `json:"hold,omitempty"`    // pause the consumers again
 	Rate       int64 `json:"rate,omitempty"`    // events a second, for Millis
 	Millis     int64 `json:"millis,omitempty"`
-	Flow       bool  `json:"flow,omitempty"` // the events of Rate go on after the answer, until Stop; Millis is a guess
+	Flow       bool  `json:"flow,omitempty"` // keep producing at Rate after the response, until Stop; Millis is an estimate
 	Stop       bool  `json:"stop,omitempty"`
-	Again      int64 `json:"again,omitempty"`      // events to produce as fast as possible, with keys of Upserts, each once
-	Partitions int   `json:"partitions,omitempty"` // first line: what to start
-	Upserts    int64 `json:"upserts,omitempty"`    // first line: how many random keys to remember, of the first Stored events
+	Again      int64 `json:"again,omitempty"`      // events to produce as fast as possible, each with a distinct key from Upserts
+	Partitions int   `json:"partitions,omitempty"` // first line only: start a broker with this many partitions
+	Upserts    int64 `json:"upserts,omitempty"`    // first line only: number of keys to sample from the first Stored events
 	Stored     int64 `json:"stored,omitempty"`
-	Year       *year `json:"year,omitempty"` // its events of Day are to be produced as fast as possible
+	Year       *year `json:"year,omitempty"` // produce its events for Day as fast as possible
 	Day        int64 `json:"day,omitempty"`
 }
 
-// answer is one line from the broker's process. A request gets any number of lines with Done, and a
-// last one with End.
-type answer struct {
+// response is one line from the broker process. A request gets any number of lines with Done, and a
+// final one with End.
+type response struct {
 	Address string `json:"address,omitempty"`
 	Done    int64  `json:"done,omitempty"` // events acknowledged so far
 	End     bool   `json:"end,omitempty"`
 	Error   string `json:"error,omitempty"`
 }
 
-// brokerGarbage is the value of GOGC in the broker's process. With the default, its heap would grow
-// to twice its events, and memory that is touched for the first time takes much CPU on a virtual
-// machine.
+// brokerGarbage is the GOGC value for the broker process. With the default, its heap would grow to
+// twice the size of its events, and first-touch page faults are expensive on a virtual machine.
 const brokerGarbage = 15
 
-// brokerBallast counts as heap and is never touched. Without it a broker that holds few events would collect
-// garbage all the time.
+// brokerBallast counts as heap but is never touched. Without it, a broker with few events would
+// collect garbage constantly.
 const brokerBallast = 512 << 20
 
-// brokerCommand runs the broker's process. It ends when its standard input ends.
+// brokerCommand runs the broker process, which exits at the end of its standard input.
 func brokerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "broker", Hidden: true, Args: cobra.NoArgs,
-		Short: "Run an embedded broker for perf, which talks to it through this process's standard input and output",
+		Short: "Run an embedded broker for perf, controlled through standard input and output",
 		RunE: func(c *cobra.Command, _ []string) error {
 			debug.SetGCPercent(brokerGarbage)
 			ballast := make([]byte, brokerBallast)
@@ -107,14 +106,14 @@ type brokerServer struct {
 	partitions int
 	produced   int64
 	release    func()
-	stop       func() (answer, error) // ends the flow; nil: there is none
+	stop       func() (response, error) // stops the flow; nil if there is none
 	keys       *keySample
-	commits    []int64 // of each partition: below, records have been given back
+	commits    []int64 // by partition, the offset below which records have been deleted
 }
 
 func (s *brokerServer) close() {
 	if s.stop != nil {
-		_, _ = s.stop() // nobody is left to tell
+		_, _ = s.stop() // there is no caller left to report to
 	}
 	if s.broker != nil {
 		s.release()
@@ -122,7 +121,7 @@ func (s *brokerServer) close() {
 	}
 }
 
-func (s *brokerServer) serve(ctx context.Context, r request) (a answer, err error) {
+func (s *brokerServer) serve(ctx context.Context, r request) (a response, err error) {
 	switch {
 	case r.Partitions > 0:
 		s.partitions, s.keys, s.commits = r.Partitions, newKeySample(r.Upserts, r.Stored), make([]int64, r.Partitions)
@@ -144,9 +143,9 @@ func (s *brokerServer) serve(ctx context.Context, r request) (a answer, err erro
 		if err := s.keys.shuffle(r.Again); err != nil {
 			return a, err
 		}
-		return s.produce(ctx, r.Again, s.bulk(s.keys.give))
+		return s.produce(ctx, r.Again, s.bulk(s.keys.assign))
 	case r.Year != nil:
-		if err := s.giveBack(); err != nil { // a day may take no longer than the progress of a request
+		if err := s.deleteConsumed(); err != nil { // a day may finish before the first progress tick
 			return a, err
 		}
 		return s.produce(ctx, r.Year.Rows, broker.ProducerOptions{
@@ -159,23 +158,23 @@ func (s *brokerServer) serve(ctx context.Context, r request) (a answer, err erro
 	case r.Rate > 0:
 		return s.send(ctx, max(r.Rate*r.Millis/1000, 1), r.Rate)
 	}
-	return a, errors.New("perf: broker: an empty request")
+	return a, errors.New("perf: broker: empty request")
 }
 
-// bulk is the options for loading events: their times follow those of the events before, as in a
-// topic that is read from its beginning.
+// bulk returns the options for loading events. Their times continue from those of the earlier
+// events, as in a topic that is read from the beginning.
 func (s *brokerServer) bulk(each func(*broker.Event)) broker.ProducerOptions {
 	return broker.ProducerOptions{Run: 4000, Linger: 20 * time.Millisecond, Each: each, Step: eventsStep,
 		Start: time.UnixMicro(eventsBegin).Add(time.Duration(s.produced) * eventsStep)}
 }
 
-// progressEvery is how often a long request reports its progress, and how often records that were
-// read are deleted.
+// progressEvery is the interval at which a long request reports progress and consumed records are
+// deleted.
 const progressEvery = 100 * time.Millisecond
 
-// preparedBytes is the memory of an event that is made and compressed. preparedAhead is how many
-// are made before the first is sent: they may take an eighth of the machine's free memory, or 400
-// MiB if that is not known.
+// preparedBytes is the memory used by one generated and compressed event. preparedAhead returns how
+// many are generated before the first is sent. They may use an eighth of the machine's free memory,
+// or 400 MiB if that is unknown.
 const preparedBytes = 110
 
 func preparedAhead() int64 {
@@ -185,9 +184,9 @@ func preparedAhead() int64 {
 	return 4_000_000
 }
 
-// send produces prepared events at a rate, so that freshness does not include the time to make
+// send produces prepared events at a fixed rate, so that freshness excludes the time to generate
 // them.
-func (s *brokerServer) send(ctx context.Context, count, rate int64) (a answer, err error) {
+func (s *brokerServer) send(ctx context.Context, count, rate int64) (a response, err error) {
 	p, err := broker.Prepare(s.to(broker.ProducerOptions{}), count, rate, preparedAhead())
 	if err != nil {
 		return a, err
@@ -196,7 +195,7 @@ func (s *brokerServer) send(ctx context.Context, count, rate int64) (a answer, e
 	return s.await(func() error { return p.Send(ctx) }, p.Acked)
 }
 
-func (s *brokerServer) produce(ctx context.Context, count int64, o broker.ProducerOptions) (a answer, err error) {
+func (s *brokerServer) produce(ctx context.Context, count int64, o broker.ProducerOptions) (a response, err error) {
 	p, err := broker.NewProducer(s.to(o))
 	if err != nil {
 		return a, err
@@ -205,7 +204,7 @@ func (s *brokerServer) produce(ctx context.Context, count int64, o broker.Produc
 	return s.await(func() error { return p.Run(ctx, count, 0) }, p.Acked)
 }
 
-// to fills in where events go and which come next.
+// to sets the producer's destination and the id of its first event.
 func (s *brokerServer) to(o broker.ProducerOptions) broker.ProducerOptions {
 	o.Brokers, o.Topic, o.Partitions = s.broker.Addresses(), topic, s.partitions
 	o.Seed, o.FirstID = uint64(s.produced)+1, s.produced
@@ -213,7 +212,7 @@ func (s *brokerServer) to(o broker.ProducerOptions) broker.ProducerOptions {
 }
 
 // await runs a producer and reports its progress.
-func (s *brokerServer) await(run func() error, acked func() int64) (a answer, err error) {
+func (s *brokerServer) await(run func() error, acked func() int64) (a response, err error) {
 	done := make(chan error, 1)
 	go func() { done <- run() }()
 	ticker := time.NewTicker(progressEvery)
@@ -225,19 +224,20 @@ func (s *brokerServer) await(run func() error, acked func() int64) (a answer, er
 			s.produced += a.Done
 			return a, err
 		case <-ticker.C:
-			if err := s.out.Encode(answer{Done: acked()}); err != nil {
+			if err := s.out.Encode(response{Done: acked()}); err != nil {
 				return a, errors.Join(fmt.Errorf("perf: broker: %w", err), <-done)
 			}
-			if err := s.giveBack(); err != nil {
+			if err := s.deleteConsumed(); err != nil {
 				return a, errors.Join(err, <-done)
 			}
 		}
 	}
 }
 
-// giveBack deletes records that the connector's group has committed, since a long measurement would
-// fill the memory otherwise. A restart never needs them: the checkpoint is at or above the commit.
-func (s *brokerServer) giveBack() error {
+// deleteConsumed deletes the records that the connector's group has committed, because a long run
+// would otherwise exhaust memory. A restart never needs them, since the checkpoint is at or above
+// the commit.
+func (s *brokerServer) deleteConsumed() error {
 	for partition := range s.commits {
 		at := s.broker.Commit(group, topic, int32(partition))
 		if at <= s.commits[partition] {
@@ -251,7 +251,7 @@ func (s *brokerServer) giveBack() error {
 	return nil
 }
 
-// brokerProcess is the broker's process, as the measurement sees it.
+// brokerProcess is the benchmark's handle on the broker process.
 type brokerProcess struct {
 	address string
 	process *child.Process
@@ -259,12 +259,12 @@ type brokerProcess struct {
 	out     *json.Decoder
 }
 
-// startBroker starts this program again as the broker. The broker ends with this process, because
-// its standard input ends.
+// startBroker re-executes this program as the broker. The broker exits with this process, because
+// its standard input is closed.
 func startBroker(o options) (*brokerProcess, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("perf: cannot find the file of this program, which the broker runs, too: %w", err)
+		return nil, fmt.Errorf("perf: cannot locate this executable, which is needed to run the broker: %w", err)
 	}
 	b := &brokerProcess{}
 	cmd := exec.Command(program, "perf", "broker")
@@ -281,7 +281,7 @@ func startBroker(o options) (*brokerProcess, error) {
 	if b.process, err = child.Start(cmd); err != nil {
 		return nil, fmt.Errorf("perf: broker: %w", err)
 	}
-	a, err := b.ask(request{Partitions: o.partitions, Upserts: o.upserts * o.rounds, Stored: o.stored}, nil)
+	a, err := b.call(request{Partitions: o.partitions, Upserts: o.upserts * o.rounds, Stored: o.stored}, nil)
 	if err != nil {
 		b.close()
 		return nil, err
@@ -290,15 +290,15 @@ func startBroker(o options) (*brokerProcess, error) {
 	return b, nil
 }
 
-// ask sends a request and waits for its end.
-func (b *brokerProcess) ask(r request, progress func(done int64)) (answer, error) {
+// call sends a request and waits for its final response.
+func (b *brokerProcess) call(r request, progress func(done int64)) (response, error) {
 	if err := json.NewEncoder(b.in).Encode(r); err != nil {
-		return answer{}, fmt.Errorf("perf: the broker's process is gone: %w", err)
+		return response{}, fmt.Errorf("perf: the broker process has exited: %w", err)
 	}
 	for {
-		var a answer
+		var a response
 		if err := b.out.Decode(&a); err != nil {
-			return a, fmt.Errorf("perf: the broker's process is gone: %w", err)
+			return a, fmt.Errorf("perf: the broker process has exited: %w", err)
 		}
 		if a.Error != "" {
 			return a, errors.New(a.Error)
@@ -312,11 +312,11 @@ func (b *brokerProcess) ask(r request, progress func(done int64)) (answer, error
 	}
 }
 
-// kill ends the process at once.
+// kill kills the process immediately.
 func (b *brokerProcess) kill() { b.process.Signal(syscall.SIGKILL) }
 
-// close ends the process and waits for it.
+// close stops the process and waits for it to exit.
 func (b *brokerProcess) close() {
-	_ = b.in.Close() // it may have ended already
+	_ = b.in.Close() // it may have already exited
 	<-b.process.Done()
 }

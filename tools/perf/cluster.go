@@ -1,6 +1,7 @@
 package perf
 
-// All nodes, in this process or each in its own, on real files and loopback connections.
+// The benchmark's nodes, in this process or in separate ones, on real files and loopback
+// connections.
 
 import (
 	"context"
@@ -28,37 +29,37 @@ import (
 const (
 	events      = "events"
 	healthLimit = 2 * time.Minute
-	// nodeStopLimit is more than a node gives itself.
+	// nodeStopLimit is longer than a node's own shutdown timeout.
 	nodeStopLimit = time.Minute
 	pollEvery     = 25 * time.Millisecond
 	pollShare     = 50
 	pollMax       = 250 * time.Millisecond
-	reasonsMax    = 4 // why a cluster is not healthy: hundreds of tablets have the same
+	reasonsMax    = 4 // limits the reasons in an error, since hundreds of tablets can share one
 )
 
-// cluster is all nodes of a measurement. They run in this process, or each in a process of its own.
+// cluster is the set of nodes in a run. They run in this process, or each in its own.
 type cluster struct {
-	program string // what a node is a process of; "": they are in this process
+	program string // the nodes' executable; "" runs them in this process
 	dir     string
 	config  *configs.Config
 	nodes   []*member
 	http    *http.Client
-	log     *os.File // of the nodes in this process
+	log     *os.File // for the nodes in this process
 	logger  *slog.Logger
 
 	mu struct {
 		sync.Mutex
-		freshness, recent *distribution   // nil: nobody measures
+		freshness, recent *distribution   // nil while not being measured
 		decided           map[int32]int64 // the highest watermarks seen, by partition
 	}
 }
 
-// member is a node. After a kill it has a new node or process, with the same id and address.
+// member is a node. After a kill, it gets a new node or process with the same id and address.
 type member struct {
 	id, http string
-	node     *connector.Node // nil while it is down, or a process
-	plug     *plug           // of node: its network
-	process  *child.Process  // nil while it is down, or in this process
+	node     *connector.Node // nil while it is down, or if it is a separate process
+	plug     *plug           // node's network
+	process  *child.Process  // nil while it is down, or if it runs in this process
 }
 
 func (m *member) up() bool { return m.node != nil || m.process != nil }
@@ -68,8 +69,8 @@ const (
 	configFile = "perf.yaml"
 )
 
-// startCluster writes configuration and log of the nodes into dir, and starts them. Without a
-// broker's address the nodes have no connectors.
+// startCluster starts the nodes, with their configuration and log in dir. Without a broker address,
+// the nodes have no connectors.
 func startCluster(o options, dir, kafka, program string) (c *cluster, err error) {
 	c = &cluster{program: program, dir: dir, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
 	text, err := c.text(o, dir, kafka)
@@ -94,7 +95,8 @@ func startCluster(o options, dir, kafka, program string) (c *cluster, err error)
 	return c, nil
 }
 
-// explain adds the last error in the nodes' log to err, since the log is removed with the folder.
+// explain adds the last error in the nodes' log to err, because the log is deleted with the
+// directory.
 func (c *cluster) explain(err error) error {
 	text, readErr := os.ReadFile(filepath.Join(c.dir, logFile))
 	if readErr != nil {
@@ -169,7 +171,7 @@ func freePorts(n int) (addresses []string, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("perf: %w", err)
 		}
-		defer l.Close() // all together in the end, so that none is given twice
+		defer l.Close() // close them all at the end, so that no port is chosen twice
 		addresses = append(addresses, l.Addr().String())
 	}
 	return addresses, nil
@@ -194,9 +196,9 @@ func (c *cluster) start(m *member) (err error) {
 	return nil
 }
 
-// kill ends a node. A process gets SIGKILL. A node in this process loses its network, and the
-// returned function then closes it.
-func (c *cluster) kill(m *member) (bury func(), err error) {
+// kill kills a node. A separate process gets SIGKILL. A node in this process loses its network, and
+// the returned function then closes it.
+func (c *cluster) kill(m *member) (cleanUp func(), err error) {
 	if p := m.process; p != nil {
 		if p.Ended() {
 			return nil, c.ended(m)
@@ -209,18 +211,18 @@ func (c *cluster) kill(m *member) (bury func(), err error) {
 	node := m.node
 	m.node = nil
 	return func() {
-		// A node without a network closes with errors, which say nothing. Its successor opens the
-		// same files, and would find damage.
+		// Closing a node without a network returns meaningless errors. Real damage would be found
+		// by its successor, which opens the same files.
 		_ = node.Close()
 	}, nil
 }
 
-// ended is the error of a process that ended by itself.
+// ended returns the error for a process that exited unexpectedly.
 func (c *cluster) ended(m *member) error {
-	return fmt.Errorf("perf: node %s ended by itself: %s", m.id, child.Cause(m.process.Wait()))
+	return fmt.Errorf("perf: node %s exited unexpectedly: %s", m.id, child.Cause(m.process.Wait()))
 }
 
-// failed returns an error if a node ended by itself.
+// failed returns an error if a node exited unexpectedly.
 func (c *cluster) failed() error {
 	for _, m := range c.nodes {
 		if m.process != nil && m.process.Ended() {
@@ -231,7 +233,7 @@ func (c *cluster) failed() error {
 		}
 		select {
 		case <-m.node.Done():
-			return fmt.Errorf("perf: node %s ended by itself", m.id)
+			return fmt.Errorf("perf: node %s exited unexpectedly", m.id)
 		default:
 		}
 	}
@@ -247,7 +249,7 @@ func (c *cluster) close() error {
 			case m.node != nil:
 				errs[i] = m.node.Close()
 			case m.process != nil:
-				m.process.Kill() // what it has is about to be removed
+				m.process.Kill() // its data is about to be deleted
 			}
 		})
 	}
@@ -256,14 +258,15 @@ func (c *cluster) close() error {
 	return errors.Join(append(errs, c.log.Close())...)
 }
 
-// stop lets the nodes end by themselves, so that none has anything to catch up on. They are processes.
+// stop stops the nodes gracefully, so that none needs to catch up later. They must be separate
+// processes.
 func (c *cluster) stop() error {
 	errs := make([]error, len(c.nodes))
 	var wg sync.WaitGroup
 	for i, m := range c.nodes {
 		wg.Go(func() {
 			if err := m.process.Stop(nodeStopLimit); err != nil {
-				errs[i] = fmt.Errorf("perf: node %s did not stop as it should: %s", m.id, child.Cause(err))
+				errs[i] = fmt.Errorf("perf: node %s did not stop cleanly: %s", m.id, child.Cause(err))
 			}
 			m.process = nil
 		})
@@ -283,14 +286,14 @@ func (c *cluster) fresh(seconds float64, rows int) {
 	}
 }
 
-// measureFreshness begins or ends the collection.
+// measureFreshness starts collecting into d, or stops if d is nil.
 func (c *cluster) measureFreshness(d *distribution) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.freshness = d
 }
 
-// recently returns the freshness since its last call, and goes on with d.
+// recently returns the freshness collected since the last call, and continues collecting into d.
 func (c *cluster) recently(d *distribution) (last *distribution) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -298,7 +301,7 @@ func (c *cluster) recently(d *distribution) (last *distribution) {
 	return last
 }
 
-// alive returns a client of a node that is up.
+// alive returns a client for a node that is up.
 func (c *cluster) alive() *api.Client {
 	for _, m := range c.nodes {
 		if m.up() {
@@ -314,7 +317,7 @@ func (c *cluster) status(ctx context.Context) (s api.Status, err error) {
 }
 
 // awaitHealthy waits until every node is up, every tablet has all its replicas and a leader, and
-// every partition has a reader.
+// every partition has a consumer.
 func (c *cluster) awaitHealthy(ctx context.Context, partitions int) error {
 	return c.awaitHealthyWithin(ctx, partitions, healthLimit)
 }
@@ -322,7 +325,7 @@ func (c *cluster) awaitHealthy(ctx context.Context, partitions int) error {
 func (c *cluster) awaitHealthyWithin(ctx context.Context, partitions int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	why := "no node answers"
+	why := "no node responds"
 	var failed error
 	err := until(ctx, func() bool {
 		if failed = c.failed(); failed != nil {
@@ -354,8 +357,8 @@ func (c *cluster) awaitHealthyWithin(ctx context.Context, partitions int, limit 
 	return nil
 }
 
-// until polls until done returns true or ctx is done. It polls less often if done is slow, since
-// polling is part of what is measured: the status of hundreds of tablets took 6 % of the CPU.
+// until polls until done returns true or ctx is done. It polls less often if done is slow, because
+// polling affects the measurement: the status of hundreds of tablets used 6 % of the CPU.
 func until(ctx context.Context, done func() bool) error {
 	for {
 		begin := time.Now()
@@ -370,8 +373,8 @@ func until(ctx context.Context, done func() bool) error {
 	}
 }
 
-// committed is the number of offsets of the topic that are decided. It asks each node for its own
-// part, which costs less than a status.
+// committed returns the number of processed offsets in the topic. It queries each node for its own
+// part, which is cheaper than a full status.
 func (c *cluster) committed(ctx context.Context) (n int64, err error) {
 	low := map[int32]int64{}
 	for _, m := range c.nodes {
@@ -392,8 +395,8 @@ func (c *cluster) committed(ctx context.Context) (n int64, err error) {
 	return c.raiseDecided(low), nil
 }
 
-// raiseDecided notes watermarks, and returns the sum of all. A partition that goes from one node to
-// another is in no answer meanwhile, and must not count as unread.
+// raiseDecided records the watermarks and returns their sum. A partition that is moving between
+// nodes appears in no response, and must not count as unread.
 func (c *cluster) raiseDecided(now map[int32]int64) (sum int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -407,7 +410,7 @@ func (c *cluster) raiseDecided(now map[int32]int64) (sum int64) {
 	return sum
 }
 
-// awaitCommitted waits until n offsets are decided.
+// awaitCommitted waits until n offsets are processed.
 func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int64)) error {
 	var last, failed error
 	stalled, best := time.Now(), int64(-1)
@@ -429,12 +432,12 @@ func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int
 		return failed
 	}
 	if err == nil && best < n {
-		err = fmt.Errorf("perf: %d of %d events are committed, and no more in %s: %w", best, n, healthLimit, errors.Join(last, errors.New("stalled")))
+		err = fmt.Errorf("perf: %d of %d events are committed, with no progress for %s: %w", best, n, healthLimit, errors.Join(last, errors.New("stalled")))
 	}
 	return err
 }
 
-// flush writes the rows in memory into files, on all nodes.
+// flush flushes the rows in memory to files on all nodes.
 func (c *cluster) flush(ctx context.Context) error {
 	errs := make([]error, len(c.nodes))
 	var wg sync.WaitGroup

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// distribution is weighted values, all of them: a measurement has some ten thousand.
+// distribution stores weighted values without summarizing them, since a run has only some tens of
+// thousands.
 type distribution struct {
 	values []weighted
 	sorted bool
@@ -29,7 +30,8 @@ func (d *distribution) weight() (n int64) {
 	return n
 }
 
-// quantile is the least value that a share q of the weight does not exceed; 0 of nothing.
+// quantile returns the smallest value that a fraction q of the weight does not exceed, or 0 if
+// there are no values.
 func (d *distribution) quantile(q float64) float64 {
 	if !d.sorted {
 		slices.SortFunc(d.values, func(a, b weighted) int { return cmp.Compare(a.value, b.value) })

@@ -1,6 +1,6 @@
 package perf
 
-// Events at a steady rate, for as long as something else takes.
+// Producing events at a steady rate for the duration of another operation.
 
 import (
 	"cmp"
@@ -14,21 +14,22 @@ import (
 	"nyala/tools/broker"
 )
 
-// produceWhile produces at the rate of the options while something is done that takes about so long.
+// produceWhile produces at the configured rate while do runs. about is its expected duration.
 func (m *run) produceWhile(about time.Duration, do func() error) error {
 	if m.options.rate == 0 {
 		return do()
 	}
-	if _, err := m.broker.ask(request{Flow: true, Rate: m.options.rate, Millis: about.Milliseconds()}, nil); err != nil {
+	if _, err := m.broker.call(request{Flow: true, Rate: m.options.rate, Millis: about.Milliseconds()}, nil); err != nil {
 		return err
 	}
 	failed := do()
-	a, err := m.broker.ask(request{Stop: true}, nil)
+	a, err := m.broker.call(request{Stop: true}, nil)
 	m.produced += a.Done
 	return cmp.Or(failed, err)
 }
 
-// flow sends events until s.stop is called. None is made while the first ones, as many as expected, are sent.
+// flow sends events until s.stop is called. No events are generated while the first expected ones
+// are being sent.
 func (s *brokerServer) flow(ctx context.Context, expected, rate int64) error {
 	p, err := broker.Prepare(s.to(broker.ProducerOptions{}), math.MaxInt64, rate, min(2*expected, preparedAhead()))
 	if err != nil {
@@ -39,16 +40,16 @@ func (s *brokerServer) flow(ctx context.Context, expected, rate int64) error {
 	work.Go(func() error { return p.Send(ctx) })
 	work.Go(func() (err error) {
 		for ; ctx.Err() == nil && err == nil; wait.Sleep(ctx, progressEvery) {
-			err = s.giveBack()
+			err = s.deleteConsumed()
 		}
 		return err
 	})
-	s.stop = func() (answer, error) {
+	s.stop = func() (response, error) {
 		cancel()
 		err := work.Wait()
 		p.Close()
 		s.produced, s.stop = s.produced+p.Acked(), nil
-		return answer{Done: p.Acked()}, err
+		return response{Done: p.Acked()}, err
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package perf
 
-// Perf heal: what ingestion feels of a rolling restart, and of a node that is filled again.
+// The perf heal command, which measures how a rolling restart and the rebuilding of a node affect
+// ingestion.
 
 import (
 	"cmp"
@@ -22,9 +23,10 @@ func healCommand() *cobra.Command {
 	var o options
 	c := &cobra.Command{
 		Use:   "heal",
-		Short: "Measure a rolling restart, and how fast a node without data is filled again",
-		Long: `Fills a table, and then produces events at --rate. It measures how many become readable, and how soon: first undisturbed,
-then while the nodes are restarted one after the other, then while a node whose data was deleted gets it back from the others.`,
+		Short: "Measure a rolling restart and the rebuilding of an empty node",
+		Long: `Fills a table, and then produces events at --rate. Measures the throughput and freshness in three
+periods: undisturbed, during a rolling restart, and while a node whose data was deleted is rebuilt
+from the others.`,
 		Example: `  nyala perf heal
   nyala perf heal --stored 240M --rate 300k --memory 4GiB --dir /data/perf`,
 		PreRunE: func(*cobra.Command, []string) error {
@@ -35,9 +37,9 @@ then while the nodes are restarted one after the other, then while a node whose 
 		},
 	}
 	o.shared(c, "1GiB")
-	c.Flags().IntVar(&o.tablets, "tablets", 4, "tablets of the table")
-	countFlag(c, &o.stored, "stored", 10e6, "rows that are stored before the measurement, of about 45 bytes each")
-	countFlag(c, &o.rate, "rate", 100_000, "produce this many events a second meanwhile")
+	c.Flags().IntVar(&o.tablets, "tablets", 4, "number of tablets in the table")
+	countFlag(c, &o.stored, "stored", 10e6, "rows to store before measuring, about 45 bytes each")
+	countFlag(c, &o.rate, "rate", 100_000, "produce this many events a second during the measurement")
 	c.Flags().DurationVar(&o.freshness, "for", 10*time.Second, "measure the undisturbed cluster for this long, and wait as long after each restart")
 	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) {
 		r := &healReport{Replicas: o.replicas, Tablets: o.tablets, Rate: o.rate}
@@ -48,21 +50,21 @@ then while the nodes are restarted one after the other, then while a node whose 
 	})
 }
 
-// healReport is what `perf heal --json` prints. Its names are a contract.
+// healReport is the output of `perf heal --json`. Its field names are stable.
 type healReport struct {
 	Replicas          int     `json:"replicas"`
 	Tablets           int     `json:"tablets"`
 	Rate              int64   `json:"rate"`
-	Rows              int64   `json:"rows"` // counted in the end
+	Rows              int64   `json:"rows"` // counted at the end
 	Undisturbed       period  `json:"undisturbed"`
 	Restart           period  `json:"rolling_restart"`
 	Refill            period  `json:"refill"`
-	RefillBytes       int64   `json:"refill_bytes"` // of the files of tablets that the node lost
+	RefillBytes       int64   `json:"refill_bytes"` // size of the tablet files that the node lost
 	RefillMBPerSecond float64 `json:"refill_mb_per_second"`
 	Machine           machine `json:"machine"`
 }
 
-// period is how ingestion went for a while.
+// period describes ingestion during one period.
 type period struct {
 	Seconds         float64   `json:"seconds"`
 	EventsPerSecond float64   `json:"events_per_second"` // that became readable
@@ -87,7 +89,7 @@ func (m *run) heal(ctx context.Context, r *healReport) (err error) {
 	if r.RefillBytes, err = m.empty(ctx, emptied); err != nil {
 		return err
 	}
-	if r.Refill, err = m.ingestWhile(ctx, "filling a node", 4*m.options.freshness, func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
+	if r.Refill, err = m.ingestWhile(ctx, "rebuilding a node", 4*m.options.freshness, func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
 		return err
 	}
 	r.RefillMBPerSecond = float64(r.RefillBytes) / 1e6 / r.Refill.Seconds
@@ -96,8 +98,8 @@ func (m *run) heal(ctx context.Context, r *healReport) (err error) {
 	return err
 }
 
-// ingestWhile produces events while something is done that takes about so long. Freshness is that of all
-// of them, also of those that become readable only afterwards.
+// ingestWhile produces events while do runs. about is its expected duration. Freshness covers all
+// of these events, including those that become readable only afterwards.
 func (m *run) ingestWhile(ctx context.Context, what string, about time.Duration, do func(context.Context) error) (period, error) {
 	m.progress.begin(what, 0, "")
 	var all, meanwhile distribution
@@ -139,7 +141,7 @@ func (m *run) restartEach(ctx context.Context) error {
 	return nil
 }
 
-// stop ends a node in this process as SIGTERM does.
+// stop stops an in-process node as SIGTERM would.
 func (m *member) stop(ctx context.Context) error {
 	node := m.node
 	m.node = nil
@@ -154,14 +156,14 @@ func (m *run) empty(ctx context.Context, n *member) (bytes int64, err error) {
 	if err := n.stop(ctx); err != nil {
 		return 0, err
 	}
-	s, err := m.cluster.status(ctx) // the folder also has files that merges have replaced
+	s, err := m.cluster.status(ctx) // the directory also contains files that compactions have replaced
 	for _, t := range s.Tables {
 		bytes += t.Bytes
 	}
 	return bytes, cmp.Or(err, os.RemoveAll(filepath.Join(m.dir, n.id)))
 }
 
-// rejoinLimit is how long a node may take to get all its replicas.
+// rejoinLimit is the timeout for a node to receive all its replicas.
 const rejoinLimit = time.Hour
 
 // rejoin starts a node, and waits until the cluster is healthy.
@@ -183,12 +185,12 @@ func (r *healReport) rounded() any {
 func (r *healReport) write(w io.Writer) error {
 	t := newTable()
 	add := func(what string, p period) {
-		t.AppendRow(table.Row{what, perSecond(p.EventsPerSecond), fmt.Sprintf("events/s over %.1f s; readable after %.0f ms (p50), %.0f ms (p99), the latest after %.0f ms",
+		t.AppendRow(table.Row{what, perSecond(p.EventsPerSecond), fmt.Sprintf("events/s over %.1f s; readable after %.0f ms (p50), %.0f ms (p99), %.0f ms (max)",
 			p.Seconds, p.Freshness.P50, p.Freshness.P99, p.Freshness.Max)})
 	}
 	add("undisturbed", r.Undisturbed)
 	add("rolling restart", r.Restart)
-	add("a node is filled", r.Refill)
+	add("rebuilding a node", r.Refill)
 	t.AppendRow(table.Row{"", fmt.Sprintf("%.1f", r.RefillMBPerSecond), "MB/s, for " + bytesText(r.RefillBytes)})
 	_, err := fmt.Fprintf(w, "%s, %d tablets, fsync, %s events/s produced; %s rows counted\n%s\n\n%s\n",
 		replicas(r.Replicas), r.Tablets, perSecond(float64(r.Rate)), perSecond(float64(r.Rows)), strings.Join(r.Machine.facts(), ", "), t.Render())

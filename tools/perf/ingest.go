@@ -1,6 +1,6 @@
 package perf
 
-// Perf ingest: throughput, then freshness, upserts and resuming.
+// The perf ingest command, which measures throughput, freshness, upserts and failover.
 
 import (
 	"bytes"
@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// ingestion is a measurement of perf ingest.
+// ingestion is one run of perf ingest.
 type ingestion struct {
 	*run
 	report  *report
 	sampler *sampler
 }
 
-// ingestAll measures one after the other. If one fails, the result has those before.
+// ingestAll runs the benchmarks in sequence. If one fails, the result contains the earlier ones.
 func ingestAll(ctx context.Context, all []options, p *progress) (_ result, err error) {
 	if len(all) == 1 {
 		r, err := ingest(ctx, all[0], p)
@@ -33,20 +33,20 @@ func ingestAll(ctx context.Context, all []options, p *progress) (_ result, err e
 	defer func() { err = errors.Join(err, left.removeAll()) }()
 	for i, o := range all {
 		o.left = left
-		p.name = fmt.Sprintf("%d of %d: %d tablets, %s rows before: ", i+1, len(all), o.tablets, perSecond(float64(o.stored)))
+		p.name = fmt.Sprintf("%d of %d: %d tablets, %s rows stored: ", i+1, len(all), o.tablets, perSecond(float64(o.stored)))
 		r, err := ingest(ctx, o, p)
 		if err != nil && len(done.Series) == 0 {
 			return nil, err
 		}
 		if err != nil {
-			return done, fmt.Errorf("perf: %d tablets, %s rows before: %w", o.tablets, perSecond(float64(o.stored)), err)
+			return done, fmt.Errorf("perf: %d tablets, %s rows stored: %w", o.tablets, perSecond(float64(o.stored)), err)
 		}
 		done.Series = append(done.Series, r)
 	}
 	return done, nil
 }
 
-// ingest measures everything that the options ask for.
+// ingest runs all phases that the options select.
 func ingest(ctx context.Context, o options, p *progress) (r *report, err error) {
 	i := &ingestion{}
 	if i.sampler, err = newSampler(o.samples); err != nil {
@@ -70,8 +70,8 @@ func ingest(ctx context.Context, o options, p *progress) (r *report, err error) 
 	return i.report, nil
 }
 
-// store fills the table first. So the log's files have been written before, and memory has been
-// touched: a node pays for that once, and it would dominate a short measurement.
+// store prefills the table. This also writes the log's files and touches memory, a one-time cost
+// that would dominate a short run.
 func (i *ingestion) store(ctx context.Context) error {
 	if err := i.fill(ctx, "storing rows", i.options.stored); err != nil || i.options.stored == 0 {
 		return err
@@ -79,7 +79,7 @@ func (i *ingestion) store(ctx context.Context) error {
 	return i.cluster.flush(ctx)
 }
 
-// sustained ingests --events events, to find out how many take as long as --for says.
+// sustained ingests --events events to determine how many are needed to last for --for.
 func (i *ingestion) sustained(ctx context.Context) error {
 	if i.options.sustain == 0 {
 		return nil
@@ -89,36 +89,35 @@ func (i *ingestion) sustained(ctx context.Context) error {
 		return err
 	}
 	i.report.Before = took.events
-	// The committed rate is above the one that can be sustained, so it is long enough.
+	// The committed rate exceeds the sustainable rate, so the run is long enough.
 	i.options.events = int64(float64(took.events) / took.committed.Seconds() * i.options.sustain.Seconds())
 	i.report.Events = i.options.events
 	if need, free := i.options.events*brokerBytes, memoryAvailable(); free > 0 && need > free/2 {
-		return fmt.Errorf("perf: --for %s takes %s events, and the broker needs %s of memory for them, but this machine has %s: use --freshness %s with --rate or --share, which produces events as they are read",
+		return fmt.Errorf("perf: --for %s takes %s events, which need %s of memory in the broker, but this machine has %s: use --freshness %s with --rate or --share, which produces events as they are read",
 			i.options.sustain, perSecond(float64(i.options.events)), bytesText(need), bytesText(free), i.options.sustain)
 	}
 	return nil
 }
 
-// brokerBytes is what an event takes in the broker's memory, compressed.
+// brokerBytes is the size of one compressed event in the broker's memory.
 const brokerBytes = 160
 
-// passed is the time, CPU and memory that it took to ingest events.
+// passed is the time, CPU and memory used to ingest events.
 type passed struct {
 	events          int64
-	committed, took time.Duration // until all were committed, until all were flushed
+	committed, took time.Duration // until all were committed, and until all were flushed
 	cpu             time.Duration
 	allocated       uint64
 }
 
-// pass loads the broker while consumers are held. Then it releases them, and measures until all
-// events are committed and flushed. It calls begun, if that is not nil, when the measurement
-// begins.
+// pass loads the broker while the consumers are paused. It then resumes them, and measures until
+// all events are committed and flushed. It calls begun, if not nil, when the measurement starts.
 func (i *ingestion) pass(ctx context.Context, what string, load request, begun func(events int64)) (p passed, err error) {
 	i.progress.begin("loading the broker", max(load.Load, load.Again), "events")
 	if err := i.produce(load); err != nil {
 		return p, err
 	}
-	before, err := i.cluster.committed(ctx) // a fetch that was on its way when the broker was held is not counted
+	before, err := i.cluster.committed(ctx) // excludes a fetch that was in flight when the broker was held
 	if err != nil {
 		return p, err
 	}
@@ -149,7 +148,7 @@ func (i *ingestion) throughput(ctx context.Context) error {
 	var profile bytes.Buffer
 	profiled := false
 	p, err := i.pass(ctx, "ingesting", request{Load: i.options.events}, func(events int64) {
-		profiled = pprof.StartCPUProfile(&profile) == nil // someone else may be profiling
+		profiled = pprof.StartCPUProfile(&profile) == nil // another profile may be running
 		i.sampler.begin(phaseIngest, events, i.cluster)
 	})
 	if profiled {
@@ -173,7 +172,7 @@ func (i *ingestion) throughput(ctx context.Context) error {
 	return i.profiled(profile.Bytes(), n)
 }
 
-// allocations keeps the profile of what the process has allocated so far, if asked to.
+// allocations writes the process's allocation profile, if requested.
 func (i *ingestion) allocations() error {
 	if i.options.allocs == "" {
 		return nil
@@ -188,7 +187,7 @@ func (i *ingestion) allocations() error {
 	return nil
 }
 
-// profiled divides the CPU time by stage, and keeps the profile if asked to.
+// profiled breaks down the CPU time by stage, and writes the profile if requested.
 func (i *ingestion) profiled(profile []byte, events float64) error {
 	sums, err := byStage(profile)
 	if err != nil {
@@ -207,7 +206,7 @@ func (i *ingestion) profiled(profile []byte, events float64) error {
 	return nil
 }
 
-// freshness produces at a steady rate and collects how old rows are when they become readable.
+// freshness produces at a steady rate, and records the age of rows when they become readable.
 func (i *ingestion) freshness(ctx context.Context) error {
 	o := &i.options
 	if o.freshness == 0 {
@@ -266,7 +265,7 @@ func (i *ingestion) rewrite(ctx context.Context) (err error) {
 	return nil
 }
 
-// resume measures how long tablets take no writes after their leader is cut off.
+// resume measures how long tablets accept no writes after their leader is disconnected.
 func (i *ingestion) resume(ctx context.Context) (err error) {
 	if i.options.kills == 0 {
 		return nil

@@ -1,6 +1,6 @@
 package perf
 
-// A sample of the primary keys of many events.
+// A random sample of the primary keys of events.
 
 import (
 	"fmt"
@@ -9,10 +9,10 @@ import (
 	"nyala/tools/broker"
 )
 
-// keySample remembers the primary keys of some of the first events, each as likely as any other
-// (Vitter's algorithm R), and gives them to later events in random order.
+// keySample keeps a uniform sample of the primary keys of the first events (reservoir sampling,
+// Vitter's algorithm R), and assigns them to later events in random order.
 type keySample struct {
-	want, of int64 // how many, of how many
+	want, of int64 // sample size and population size
 	seen     int64
 	keys     []eventKey
 	next     int
@@ -28,7 +28,7 @@ func newKeySample(want, of int64) *keySample {
 	return &keySample{want: want, of: of, random: rand.New(rand.NewPCG(1, uint64(of)))}
 }
 
-// see takes each event as it is produced.
+// see observes each event as it is produced.
 func (s *keySample) see(e *broker.Event) { s.add(eventKey{e.Tenant, e.EventTime, e.EventID}) }
 
 func (s *keySample) add(k eventKey) {
@@ -56,8 +56,8 @@ func (s *keySample) shuffle(n int64) error {
 	return nil
 }
 
-// give sets the key of an event to that of a stored row.
-func (s *keySample) give(e *broker.Event) {
+// assign sets an event's key to that of a stored row.
+func (s *keySample) assign(e *broker.Event) {
 	k := s.keys[s.next]
 	s.next++
 	e.Tenant, e.EventTime, e.EventID = k.tenant, k.time, k.id

@@ -1,6 +1,6 @@
 package perf
 
-// What the machine is, and what the process has used.
+// The description of the machine, and the resource usage of processes.
 
 import (
 	"bufio"
@@ -25,23 +25,24 @@ type machine struct {
 	OS         string `json:"os"`
 	Arch       string `json:"arch"`
 	Go         string `json:"go"`
-	FileSystem string `json:"file_system,omitempty"` // of the data
+	FileSystem string `json:"file_system,omitempty"` // of the data directory
 
-	// Of one minute: above the number of cores others were there, too, or this measurement was.
+	// One-minute load averages. A value above the number of cores may be due to other processes or
+	// to this run.
 	LoadBegin float64 `json:"load_begin"`
 	LoadEnd   float64 `json:"load_end"`
 }
 
 func thisMachine(dir string) machine {
 	m := machine{Cores: runtime.NumCPU(), GoMaxProcs: runtime.GOMAXPROCS(0), LoadBegin: loadAverage(), OS: runtime.GOOS, Arch: runtime.GOARCH, Go: runtime.Version()}
-	// What the system does not report is left out.
+	// Anything that the system does not report is omitted.
 	m.CPU = field("/proc/cpuinfo", "model name")
 	m.Memory = kilobytes("/proc/meminfo", "MemTotal")
 	m.FileSystem = fileSystem(dir)
 	return m
 }
 
-// facts prints the machine for a person.
+// facts describes the machine as text.
 func (m *machine) facts() []string {
 	facts := []string{fmt.Sprintf("%d cores", m.Cores), fmt.Sprintf("GOMAXPROCS %d", m.GoMaxProcs), m.OS + "/" + m.Arch, m.Go}
 	if m.CPU != "" {
@@ -54,12 +55,12 @@ func (m *machine) facts() []string {
 		facts = append(facts, m.FileSystem)
 	}
 	if m.LoadBegin+m.LoadEnd > 0 {
-		facts = append(facts, fmt.Sprintf("load %.1f at the begin and %.1f at the end", m.LoadBegin, m.LoadEnd))
+		facts = append(facts, fmt.Sprintf("load %.1f at the start and %.1f at the end", m.LoadBegin, m.LoadEnd))
 	}
 	return facts
 }
 
-// loadAverage is that of the last minute; 0 where the system does not tell.
+// loadAverage returns the one-minute load average, or 0 if it is unavailable.
 func loadAverage() float64 {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
@@ -70,21 +71,21 @@ func loadAverage() float64 {
 	return load
 }
 
-// memoryAvailable is what this machine has to give; 0 where the system does not tell.
+// memoryAvailable returns the machine's available memory, or 0 if it is unknown.
 func memoryAvailable() int64 { return kilobytes("/proc/meminfo", "MemAvailable") }
 
-// residentMax is the most memory that a process has had, and resident what it has; 0 where the
-// system does not tell.
+// residentMax returns a process's peak resident memory, and resident its current one. Both return 0
+// if it is unknown.
 func residentMax(pid int) int64 { return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmHWM") }
 func resident(pid int) int64    { return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmRSS") }
 
-// tickOfCPU is the unit in which Linux tells the CPU time of processes.
+// tickOfCPU is the unit in which Linux reports the CPU time of processes.
 const tickOfCPU = 10 * time.Millisecond
 
-// processCPU is the user and system time of a process; 0 where the system does not tell.
+// processCPU returns the user and system time of a process, or 0 if it is unknown.
 func processCPU(pid int) time.Duration {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	// The name of the program comes second, in brackets, and may have anything in it.
+	// The second field is the program's name in parentheses, which may contain any character.
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	if len(fields) < 13 {
 		return 0
@@ -114,8 +115,8 @@ func field(file, name string) string {
 	return ""
 }
 
-// fileSystem finds what a directory is on: of all mounts that hold it, the one with the longest
-// path.
+// fileSystem describes the mount that contains a directory, which is the one with the longest
+// matching path.
 func fileSystem(dir string) string {
 	text, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
@@ -137,7 +138,7 @@ func fileSystem(dir string) string {
 	return best
 }
 
-// usage is what this process has used so far.
+// usage is this process's resource usage so far.
 type usage struct {
 	at        time.Time
 	cpu       time.Duration // user and system
@@ -156,14 +157,14 @@ func used() usage {
 	return u
 }
 
-// size is what is below a folder.
+// size describes the content of a directory tree.
 type size struct {
 	files   int
 	bytes   int64
-	merging bool // there is a file that a merge writes
+	merging bool // a compaction is writing a file
 }
 
-// sizeOf walks a folder. A file that is gone meanwhile counts for nothing.
+// sizeOf walks a directory. Files that are deleted during the walk are ignored.
 func sizeOf(dir string) (n size) {
 	_ = filepath.WalkDir(dir, func(_ string, d os.DirEntry, err error) error {
 		if err != nil {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// perf runs a command on a real disk, and returns what it prints. Nothing else may be left in its
-// folder.
+// perf runs a command on a real disk and returns its output. The command must leave its directory
+// empty.
 func perf(t *testing.T, args ...string) map[string]any {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "new")
@@ -22,7 +22,7 @@ func perf(t *testing.T, args ...string) map[string]any {
 	return r
 }
 
-// perfIn runs a command that has its data in dir.
+// perfIn runs a command with its data in dir.
 func perfIn(t *testing.T, dir string, args ...string) map[string]any {
 	t.Helper()
 	var out bytes.Buffer
@@ -39,7 +39,7 @@ func perfIn(t *testing.T, dir string, args ...string) map[string]any {
 	return r
 }
 
-// at finds a value of nested objects.
+// at looks up a value in nested objects.
 func at(t *testing.T, r map[string]any, path string) any {
 	t.Helper()
 	var v any = r
@@ -79,7 +79,7 @@ func ordered(t *testing.T, r map[string]any, path string) {
 	}
 }
 
-// TestIngest measures a little and checks what is reported.
+// TestIngest runs a short benchmark and checks the report.
 func TestIngest(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
 		t.Run(fmt.Sprintf("replicas=%d", replicas), func(t *testing.T) {
@@ -102,7 +102,7 @@ func TestIngest(t *testing.T) {
 	}
 }
 
-// TestIngestSeries measures for a time, and two sizes of a table.
+// TestIngestSeries runs a timed benchmark for two table sizes.
 func TestIngestSeries(t *testing.T) {
 	r := perf(t, "ingest", "--events", "5k", "--replicas", "1", "--tablets", "1,2", "--for", "200ms", "--freshness", "0", "--kills", "0")
 	all, _ := r["series"].([]any)
@@ -147,8 +147,8 @@ func TestHeal(t *testing.T) {
 	above0(t, r, "rows", "refill_bytes", "refill_mb_per_second", "rolling_restart.events_per_second")
 }
 
-// TestWrongUseIsRefused says each fault, and that it is one of use.
-func TestWrongUseIsRefused(t *testing.T) {
+// TestUsageErrors checks that each invalid flag is reported as a usage error.
+func TestUsageErrors(t *testing.T) {
 	for args, want := range map[string]string{
 		"ingest --replicas 2":                      "--replicas 2: want an odd number",
 		"ingest --events 0":                        "--events 0: want at least 1",
@@ -157,11 +157,11 @@ func TestWrongUseIsRefused(t *testing.T) {
 		"ingest --session text":                    `--session "text": want uuid or string`,
 		"ingest --tablets 0":                       "--tablets 0: want 1 to 1024",
 		"ingest --tablets 4,2000":                  "--tablets 2000: want 1 to 1024",
-		"ingest --tablets 4,8 --samples f":         "--cpuprofile, --allocprofile and --samples are for one measurement",
+		"ingest --tablets 4,8 --samples f":         "--cpuprofile, --allocprofile and --samples need a single run",
 		"ingest --rate -1":                         "want a number, such as",
 		"ingest --memory lots":                     `--memory "lots": want a size`,
 		"ingest --share 2":                         "--share 2: want more than 0 and at most 1",
-		"ingest --rounds 5":                        "--rounds 5: want --upserts",
+		"ingest --rounds 5":                        "--rounds 5 needs --upserts",
 		"ingest --upserts 5":                       "--upserts 5: want at most --stored, which is 0",
 		"ingest more":                              `takes only flags, got "more"`,
 		"scan --for 0s":                            "--for 0s: want more than 0",
@@ -172,13 +172,13 @@ func TestWrongUseIsRefused(t *testing.T) {
 		"age --days 0":                             "--days 0: want 1 to 3600",
 		"age --rows 0":                             "--rows 0: want 1 to 100M",
 		"age --idle 0s":                            "--idle 0s: want 0 or more, and more than 0",
-		"age --keep":                               "--keep: say where, with --dir",
-		"recovery":                                 `got the command "recovery"`,
+		"age --keep":                               "--keep needs --dir",
+		"recovery":                                 `unknown command "recovery"`,
 		"plot":                                     "want one file",
 		"plot /nowhere/samples":                    "no such file",
 		"ingest --events 1 --dir /dev/null/x":      "--dir",
 		"ingest --events 1 --samples /nowhere/x":   "--samples",
-		"ingest --events 900G --dir .":             "give another --dir, or fewer events or replicas",
+		"ingest --events 900G --dir .":             "use another --dir, or fewer events or replicas",
 		"recover --kills 0 --restarts 1 --tablets": "needs an argument",
 	} {
 		c := Command()
@@ -216,7 +216,7 @@ func TestPlot(t *testing.T) {
 		t.Errorf("how long events waited in the topic is taken for freshness: %s", picture)
 	}
 	if early := plot(samples[3:]); !strings.Contains(early, `text-anchor="end" fill="#c33"`) || !strings.Contains(plot(append(samples[4:], second{Phase: phaseFreshness, Second: 9})), `text-anchor="start" fill="#c33"`) {
-		t.Error("a mark's label is not on the side with more room")
+		t.Error("a mark's label is not on the side with more space")
 	}
 	for _, bad := range []string{"", "{", `{"tablets":4}`} {
 		if err := os.WriteFile(file, []byte(bad), 0o644); err != nil {
@@ -257,7 +257,7 @@ func TestCounts(t *testing.T) {
 func TestKeySample(t *testing.T) {
 	const want, of = 100, 10_000
 	s := newKeySample(want, of)
-	for i := range int64(of + 500) { // those behind do not count
+	for i := range int64(of + 500) { // later keys are ignored
 		s.add(eventKey{id: i})
 	}
 	late := 0

@@ -1,18 +1,19 @@
 package perf
 
-// The seconds of a phase in which files are merged, beside those in which none are.
+// A comparison of the seconds of a phase with and without compactions.
 
-// merging compares them. A second in which a merge begins or ends counts for neither. Nor do
-// the seconds up to the first event, and from the last one on: the load begins and ends in them.
+// merging compares the seconds with and without compactions. A second in which a compaction starts
+// or ends counts as neither. So do the seconds up to the first event and from the last one on, in
+// which the load starts and stops.
 type merging struct {
 	With    seconds `json:"with"`
 	Without seconds `json:"without"`
-	before  bool    // a node merged at the end of the last second
-	events  int64   // decided by then
-	all     int64   // events of the phase
+	before  bool    // a node was compacting at the end of the previous second
+	events  int64   // processed by then
+	all     int64   // total events in the phase
 }
 
-// seconds are some samples together.
+// seconds aggregates several samples.
 type seconds struct {
 	Seconds         int     `json:"seconds"`
 	EventsPerSecond float64 `json:"events_per_second"`
@@ -34,7 +35,7 @@ func (m *merging) add(x second, fresh *distribution) {
 	m.before, m.events = x.Merging, x.Events
 }
 
-// finish works out the figures, and tells whether there were seconds of both kinds.
+// finish computes the figures, and reports whether there were seconds of both kinds.
 func (m *merging) finish() bool {
 	for _, s := range []*seconds{&m.With, &m.Without} {
 		if s.Seconds == 0 {

@@ -18,7 +18,8 @@ func TestMerging(t *testing.T) {
 	}
 }
 
-// TestPartitionWithoutOwner: what was decided of a partition counts while no node reports it.
+// TestPartitionWithoutOwner checks that a partition's progress still counts while no node reports
+// it.
 func TestPartitionWithoutOwner(t *testing.T) {
 	var c cluster
 	c.raiseDecided(map[int32]int64{0: 10, 1: 20})

@@ -1,6 +1,6 @@
 package perf
 
-// The flags, what is wrong with them, and counts as 2M.
+// The flags, their validation, and counts with suffixes such as 2M.
 
 import (
 	"errors"
@@ -15,49 +15,49 @@ import (
 	"nyala/configs"
 )
 
-// options are the flags of all measurements; each command has those that mean something to it.
+// options are the flags of all benchmarks. Each command registers those that apply to it.
 type options struct {
 	command    string
 	replicas   int
 	tablets    int
 	partitions int
 	events     int64
-	session    string // type of the column session
+	session    string // type of the session column
 	memory     string
 	dir        string
 	json       bool
 	left       *leftovers // of a series
 
-	// Of ingest.
-	sustain   time.Duration // ingest as many events as take this long; 0: ingest events
-	stored    int64         // rows that the table has before
-	upserts   int64         // of these written again, in the end
+	// Flags of perf ingest.
+	sustain   time.Duration // ingest enough events to last this long; 0 means use events
+	stored    int64         // rows stored before measuring
+	upserts   int64         // stored rows that are overwritten at the end
 	rounds    int64         // of upserts
-	rate      int64         // of the freshness phase; 0: share of the measured maximum
+	rate      int64         // of the freshness phase; 0 means share of the measured maximum
 	share     float64
-	freshness time.Duration // how long that phase is; 0: it is left out
-	kills     int           // 0: resuming is not measured
+	freshness time.Duration // duration of that phase; 0 skips it
+	kills     int           // 0 skips the failover measurement
 	profile   string
 	allocs    string
 	samples   string
 
-	// Of scan.
+	// Flags of perf scan.
 	reads time.Duration // how long each kind of read is measured
 
-	// Of recover.
-	unflushed int64 // rows that are only in the log when all nodes are killed; 0: that is not measured
+	// Flags of perf recover.
+	unflushed int64 // unflushed rows when all nodes are killed; 0 skips that measurement
 	restarts  int
 
-	// Of age.
-	every  string // how wide a range of the table is; "": it has none
+	// Flags of perf age.
+	every  string // width of the table's ranges; "" means no ranges
 	days   int64
-	rows   int64 // events of a day
+	rows   int64 // events per day
 	keep   bool
-	settle time.Duration // how long old tablets may take to sleep; 0: nobody waits for them
-	idle   time.Duration // how long the CPU of idle nodes is measured
+	settle time.Duration // timeout for old tablets to sleep; 0 does not wait
+	idle   time.Duration // how long the CPU usage of idle nodes is measured
 }
 
-// validate names every fault of the flags.
+// validate reports all errors in the flags.
 func (o *options) validate() error {
 	var errs []error
 	need := func(ok bool, format string, args ...any) {
@@ -74,15 +74,15 @@ func (o *options) validate() error {
 	need(err == nil, "--memory %q: want a size of at least 64MiB, such as 1GiB", o.memory)
 	need(o.sustain >= 0, "--for %s: want 0 or more", o.sustain)
 	need(o.upserts == 0 || o.rounds > 0, "--rounds 0: want 1 or more")
-	need(o.upserts > 0 || o.rounds <= 1, "--rounds %d: want --upserts, which it repeats", o.rounds)
-	need(o.upserts <= o.stored, "--upserts %d: want at most --stored, which is %d, since each writes a stored row again", o.upserts, o.stored)
+	need(o.upserts > 0 || o.rounds <= 1, "--rounds %d needs --upserts", o.rounds)
+	need(o.upserts <= o.stored, "--upserts %d: want at most --stored, which is %d, because each overwrites a stored row", o.upserts, o.stored)
 	need(o.share > 0 && o.share <= 1, "--share %g: want more than 0 and at most 1, such as 0.5", o.share)
 	need(o.freshness >= 0 && o.kills >= 0, "--freshness %s and --kills %d: want 0 or more", o.freshness, o.kills)
 	need(o.reads > 0, "--for %s: want more than 0", o.reads)
 	need(o.days > 0 && o.days <= 3600, "--days %d: want 1 to 3600", o.days)
 	need(o.rows > 0 && o.rows <= 100e6, "--rows %d: want 1 to 100M", o.rows)
 	need(o.settle >= 0 && o.idle > 0, "--settle %s and --idle %s: want 0 or more, and more than 0", o.settle, o.idle)
-	need(!o.keep || o.dir != "", "--keep: say where, with --dir")
+	need(!o.keep || o.dir != "", "--keep needs --dir")
 	need(o.unflushed == 0 || o.restarts > 0, "--restarts %d: want at least 1", o.restarts)
 	if o.unflushed > 0 && err == nil {
 		rows, memoryRows := o.unflushed*unflushedBytes, memory/4
@@ -93,7 +93,7 @@ func (o *options) validate() error {
 	return errors.Join(errs...)
 }
 
-// parseMemory reads a size as a configuration does.
+// parseMemory parses a size with the configuration's syntax.
 func parseMemory(text string) (int64, error) {
 	c, err := configs.Parse("--memory", fmt.Appendf(nil, "cluster: {name: perf, nodes: [{id: n1, peer: '127.0.0.1:1', http: '127.0.0.1:2', data: d}]}\nnode: {memory: %q}\n", text), noEnvironment, noFiles)
 	if err != nil {
@@ -105,22 +105,22 @@ func parseMemory(text string) (int64, error) {
 func noEnvironment(string) (string, bool) { return "", false }
 func noFiles(name string) ([]byte, error) { return nil, fmt.Errorf("%s: %w", name, os.ErrNotExist) }
 
-// A tablet flushes at flushBytes of rows (store.ManagerOptions.FlushBytes: at less in a small
-// memory), and all tablets of a node when they fill a quarter of it. An event takes about
-// unflushedBytes.
+// A tablet flushes at flushBytes of rows, or fewer if memory is small (see
+// store.ManagerOptions.FlushBytes). All tablets of a node flush when they fill a quarter of its
+// memory. An event uses about unflushedBytes.
 const (
 	flushBytes     = 64 << 20
 	unflushedBytes = 190
 )
 
-// count is a flag's value (pflag.Value), a number of things, which may end in k, M or G; with
-// commas it is many of them if the flag takes a list.
+// count is a pflag.Value for a number with an optional suffix k, M or G. If the flag takes a list,
+// it accepts several, separated by commas.
 type count struct {
 	values *[]int64
 	one    *int64
 }
 
-// parseCount reads 2000000, 2M, 500k or 0.5M.
+// parseCount parses 2000000, 2M, 500k or 0.5M.
 func parseCount(text string) (int64, error) {
 	digits, unit := text, 1.0
 	for suffix, u := range map[string]float64{"k": 1e3, "M": 1e6, "G": 1e9} {
@@ -135,7 +135,7 @@ func parseCount(text string) (int64, error) {
 	return 0, errors.New("want a number, such as 500000, 500k or 2M")
 }
 
-// Set reads what the user gave.
+// Set implements pflag.Value.
 func (c count) Set(text string) error {
 	var all []int64
 	for _, part := range strings.Split(text, ",") {
@@ -156,7 +156,7 @@ func (c count) Set(text string) error {
 	return nil
 }
 
-// String is the value as help shows it.
+// String implements pflag.Value.
 func (c count) String() string {
 	var all []string
 	switch {
@@ -170,7 +170,7 @@ func (c count) String() string {
 	return strings.Join(all, ",")
 }
 
-// Type is what help shows for a value.
+// Type implements pflag.Value.
 func (c count) Type() string {
 	if c.values != nil {
 		return "counts"
@@ -198,7 +198,7 @@ func countsFlag(c *cobra.Command, into *[]int64, name string, value int64, usage
 	c.Flags().Var(count{values: into}, name, usage)
 }
 
-// bytesText writes a size for people.
+// bytesText formats a size.
 func bytesText(n int64) string {
 	if n >= 1<<30 {
 		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))

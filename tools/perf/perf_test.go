@@ -49,7 +49,7 @@ func TestStageOf(t *testing.T) {
 	}
 }
 
-// TestProfileIsUnderstood burns some time under the real profiler.
+// TestProfileIsUnderstood burns CPU under the real profiler.
 func TestProfileIsUnderstood(t *testing.T) {
 	var profile bytes.Buffer
 	if err := pprof.StartCPUProfile(&profile); err != nil {

@@ -1,6 +1,6 @@
 package perf
 
-// Samples drawn as SVG.
+// Plotting of samples as SVG.
 
 import (
 	"fmt"
@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// panel is one figure over time.
+// panel is the chart of one figure over time.
 type panel struct {
 	title string
-	unit  float64                 // what a value is divided by
-	value func(s *second) float64 // NaN: none
-	least float64                 // the scale goes at least to this
+	unit  float64                 // divisor for the values
+	value func(s *second) float64 // NaN means no value
+	least float64                 // minimum top of the scale
 }
 
 var panels = []panel{
@@ -25,8 +25,8 @@ var panels = []panel{
 	{"log on disk, all nodes, MiB", 1 << 20, func(s *second) float64 { return float64(s.WALBytes) }, 100},
 }
 
-// freshP99 is none while what waited in the topic is ingested: how long it waited there says
-// nothing of the nodes.
+// freshP99 has no value while the topic's backlog is ingested, because the time spent in the
+// backlog does not reflect the nodes.
 func freshP99(s *second) float64 {
 	if s.Phase == phaseIngest {
 		return math.NaN()
@@ -34,7 +34,7 @@ func freshP99(s *second) float64 {
 	return s.FreshP99
 }
 
-// The picture's measures, in pixels.
+// The chart's dimensions, in pixels.
 const (
 	plotWidth   = 840
 	plotLeft    = 70
@@ -43,7 +43,7 @@ const (
 	panelGap    = 44
 )
 
-// plot draws samples as SVG, a panel below the other, the phases side by side.
+// plot draws samples as SVG, with the panels stacked and the phases side by side.
 func plot(samples []second) string {
 	times, marks := timeline(samples)
 	height := len(panels)*(panelHeight+panelGap) + 40
@@ -82,7 +82,7 @@ func plot(samples []second) string {
 		}
 		for _, m := range marks {
 			at, anchor := x(m.at)+4, "start"
-			if m.at > end/2 { // where there is room for it
+			if m.at > end/2 { // put the label on the side with more space
 				at, anchor = x(m.at)-4, "end"
 			}
 			fmt.Fprintf(&b, `<line x1="%.1f" x2="%.1f" y1="%.0f" y2="%.0f" stroke="#c33" stroke-dasharray="4 3"/><text x="%.1f" y="%.0f" text-anchor="%s" fill="#c33">%s from here</text>`+"\n",
@@ -92,14 +92,14 @@ func plot(samples []second) string {
 	return b.String() + "</svg>\n"
 }
 
-// mark is where another phase begins.
+// mark is the start of a phase.
 type mark struct {
 	phase string
 	at    float64
 }
 
-// timeline puts the phases one after the other: the time of each sample, and where a phase begins
-// but for the first.
+// timeline concatenates the phases. It returns the time of each sample, and the start of each phase
+// except the first.
 func timeline(samples []second) (times []float64, marks []mark) {
 	begin, last := 0.0, 0.0
 	for k, s := range samples {
@@ -113,7 +113,8 @@ func timeline(samples []second) (times []float64, marks []mark) {
 	return times, marks
 }
 
-// niceStep is the least of 1, 2, 5 times a power of ten that is at least v.
+// niceStep returns the smallest number of the form 1, 2 or 5 times a power of ten that is at least
+// v.
 func niceStep(v float64) float64 {
 	p := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, f := range []float64{1, 2, 5} {
@@ -124,7 +125,7 @@ func niceStep(v float64) float64 {
 	return 10 * p
 }
 
-// number writes a value of a scale.
+// number formats an axis label.
 func number(v float64) string {
 	if v != math.Trunc(v) {
 		return fmt.Sprintf("%.1f", v)

@@ -1,6 +1,6 @@
 package perf
 
-// A node's network, which can be pulled.
+// A node's network, which can be disconnected.
 
 import (
 	"context"
@@ -10,17 +10,17 @@ import (
 	"sync"
 )
 
-// plug is a node's network. Pulling it ends every connection at once, as the kernel does for a
-// process that is killed: the others see closed connections, not a goodbye.
+// plug is a node's network. Pulling it closes every connection at once, as the kernel does for a
+// killed process, so peers see closed connections and no graceful shutdown.
 type plug struct {
 	mu struct {
 		sync.Mutex
 		pulled bool
-		open   map[io.Closer]struct{} // what the network made, without our wrapping
+		open   map[io.Closer]struct{} // the underlying connections and listeners
 	}
 }
 
-var errPulled = errors.New("perf: the node's network is cut")
+var errPulled = errors.New("perf: the node's network is disconnected")
 
 func newPlug() *plug {
 	p := &plug{}
@@ -28,7 +28,7 @@ func newPlug() *plug {
 	return p
 }
 
-// add keeps a connection to be closed by pull. After pull it closes it at once.
+// add registers a connection for pull to close. After pull, it closes the connection immediately.
 func (p *plug) add(c io.Closer) error {
 	p.mu.Lock()
 	late := p.mu.pulled
@@ -42,7 +42,7 @@ func (p *plug) add(c io.Closer) error {
 	return nil
 }
 
-// close closes what was added, which pull need not do any more.
+// close closes a connection and unregisters it.
 func (p *plug) close(c io.Closer) error {
 	p.mu.Lock()
 	delete(p.mu.open, c)
@@ -58,7 +58,7 @@ func (p *plug) pull() {
 	p.mu.open = nil
 	p.mu.Unlock()
 	for c := range open {
-		_ = c.Close() // the errors of a dead node are nobody's
+		_ = c.Close() // errors of a killed node are irrelevant
 	}
 }
 
@@ -103,7 +103,8 @@ func (l *pluggedListener) Accept() (net.Conn, error) {
 
 func (l *pluggedListener) Close() error { return l.plug.close(l.Listener) }
 
-// plugged embeds the connection's own type: only then net.Buffers are written in one call, as a node's are.
+// plugged embeds the concrete connection type, so that net.Buffers are written in one call, as on a
+// real node.
 type plugged struct {
 	*net.TCPConn
 	plug *plug

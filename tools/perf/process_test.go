@@ -8,8 +8,7 @@ import (
 	"nyala/tools/perf"
 )
 
-// TestMain is also the processes of the broker and of nodes, since this program starts itself again
-// for them.
+// TestMain also runs the broker and node processes, because perf re-executes this program for them.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && (os.Args[1] == "perf" || os.Args[1] == "run") {
 		os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{Perf: perf.Command}))

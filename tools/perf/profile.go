@@ -1,6 +1,6 @@
 package perf
 
-// CPU time by stage, out of a sampling profile.
+// The breakdown of CPU time by stage, from a sampling profile.
 
 import (
 	"bytes"
@@ -22,15 +22,14 @@ const (
 	stageApply   = "apply"   // indexing keys, keeping rows
 	stageFlush   = "flush"   // sorting, encoding and writing files
 	stageGC      = "gc"      // collecting garbage in the background
-	stageRuntime = "runtime" // scheduling and what no stage claims
-	stageOther   = "other"   // the node around it, and this measurement
+	stageRuntime = "runtime" // scheduling and anything unattributed
+	stageOther   = "other"   // the rest of the node, and the benchmark itself
 )
 
 var stages = []string{stageKafka, stageDecode, stageIngest, stageRaft, stageWAL, stageApply, stageFlush, stageGC, stageRuntime, stageOther}
 
-// claims say to which stage a function belongs, by the beginning of its name. The innermost
-// function of a stack that one claims decides: what is not here, as a codec or a memmove, counts
-// for its caller.
+// claims map function name prefixes to stages. The innermost listed function in a stack decides, so
+// unlisted code such as a codec or memmove is attributed to its caller.
 var claims = []struct{ prefix, stage string }{
 	{"github.com/twmb/franz-go/", stageKafka},
 	{"nyala/ingest/decode", stageDecode},
@@ -39,7 +38,7 @@ var claims = []struct{ prefix, stage string }{
 	{"nyala/raftlog.", stageRaft},
 	{"github.com/hashicorp/raft.", stageRaft},
 	{"nyala/store/rowset.", stageFlush},
-	{"nyala/store.", stageFlush}, // unless it is Apply's
+	{"nyala/store.", stageFlush}, // unless called from Apply
 	{"nyala/connector", stageOther},
 	{"runtime.gcBgMarkWorker", stageGC},
 	{"runtime.bgsweep", stageGC},
@@ -48,7 +47,7 @@ var claims = []struct{ prefix, stage string }{
 
 const applies = "nyala/store.(*Tablet).Apply"
 
-// stageOf finds the stage of a stack, innermost function first.
+// stageOf returns the stage of a stack, which lists the innermost function first.
 func stageOf(stack []string) string {
 	for _, name := range stack {
 		for _, c := range claims {
@@ -105,8 +104,8 @@ func byStage(profile []byte) (map[string]int64, error) {
 	return sums, nil
 }
 
-// parsedProfile is what is needed of a profile.proto message (github.com/google/pprof/proto): its
-// numbers of fields are those of that file.
+// parsedProfile holds the needed parts of a profile.proto message (github.com/google/pprof/proto).
+// The field numbers are those of that file.
 type parsedProfile struct {
 	samples   []sample
 	locations map[uint64][]uint64 // functions, innermost first
@@ -186,7 +185,7 @@ func (p *parsedProfile) location(b []byte) error {
 	return err
 }
 
-// appendVarints appends a repeated field: one number, or many packed into a body.
+// appendVarints appends a repeated field, which is either one number or several packed into a body.
 func appendVarints(out []uint64, v uint64, body []byte) []uint64 {
 	if body == nil {
 		return append(out, v)
@@ -203,7 +202,7 @@ func appendVarints(out []uint64, v uint64, body []byte) []uint64 {
 
 var errMessage = errors.New("not a protobuf message")
 
-// fields visits the fields of a protobuf message: numbers with a nil body, the others with theirs.
+// fields visits the fields of a protobuf message. body is nil for numeric fields.
 func fields(b []byte, visit func(field int, v uint64, body []byte) error) error {
 	for len(b) > 0 {
 		tag, n := binary.Uvarint(b)

@@ -1,6 +1,6 @@
 package perf
 
-// How far a measurement is.
+// The progress display.
 
 import (
 	"io"
@@ -11,12 +11,12 @@ import (
 	"github.com/schollz/progressbar/v3"
 )
 
-// progress shows on a terminal how far a measurement is.
+// progress shows a run's progress on a terminal.
 type progress struct {
-	out  io.Writer // nil: nobody does
+	out  io.Writer // nil disables the display
 	bar  *progressbar.ProgressBar
-	name string // before each step
-	from int64  // added to what at is told
+	name string // prefix of each step's description
+	from int64  // added to the argument of at
 }
 
 func newProgress(out io.Writer) *progress {
@@ -26,7 +26,7 @@ func newProgress(out io.Writer) *progress {
 	return &progress{}
 }
 
-// begin starts a step with a number of things to do; 0 means unknown.
+// begin starts a step with the given amount of work. 0 means unknown.
 func (p *progress) begin(what string, things int64, unit string) {
 	p.end()
 	if p.out == nil {
@@ -35,24 +35,24 @@ func (p *progress) begin(what string, things int64, unit string) {
 	o := []progressbar.Option{progressbar.OptionSetWriter(p.out), progressbar.OptionSetDescription(p.name + what),
 		progressbar.OptionThrottle(100 * time.Millisecond), progressbar.OptionClearOnFinish()}
 	if things == 0 {
-		// A spinner that turns by itself is drawn by a goroutine that outlives the bar: another
-		// one's line would be its, too.
+		// An animated spinner is drawn by a goroutine that outlives the bar, and would overwrite
+		// the next bar's line.
 		things, o = -1, append(o, progressbar.OptionSetSpinnerChangeInterval(0))
 	} else {
 		o = append(o, progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(unit))
 	}
 	p.bar = progressbar.NewOptions64(things, o...)
-	_ = p.bar.RenderBlank() // a bar that cannot be drawn is no reason to stop measuring
+	_ = p.bar.RenderBlank() // a failure to draw the bar is harmless
 }
 
-// at says how many are done.
+// at sets the amount of work done.
 func (p *progress) at(done int64) {
 	if p.bar != nil {
 		_ = p.bar.Set64(p.from + done)
 	}
 }
 
-// end takes the bar away.
+// end removes the bar.
 func (p *progress) end() {
 	p.from = 0
 	if p.bar != nil {

@@ -1,6 +1,6 @@
 package perf
 
-// Perf recover: leaders, and then all nodes, killed as processes.
+// The perf recover command, which kills the processes of leaders and then of all nodes.
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 	"nyala/tools/child"
 )
 
-// recovery measures on processes that are killed: first leaders one by one, then, in a cluster of
-// its own, all at once.
+// recovery measures recovery from killed processes: first of leaders one at a time, and then, in a
+// separate cluster, of all nodes at once.
 func recovery(ctx context.Context, o options, p *progress) (result, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("perf: cannot find the file of this program, which the nodes run, too: %w", err)
+		return nil, fmt.Errorf("perf: cannot locate this executable, which is needed to run the nodes: %w", err)
 	}
 	r := &recoverReport{Replicas: o.replicas, Tablets: o.tablets, Durability: "fsync"}
 	if o.kills > 0 {
@@ -65,8 +65,8 @@ func (m *run) killUnderLoad(ctx context.Context) (*resumed, error) {
 	return r, err
 }
 
-// killAll kills all nodes at once, with rows that are only in the log. It measures the time from
-// their start until a read has all rows.
+// killAll kills all nodes at once while all rows are unflushed. It measures the time from their
+// start until a read returns all rows.
 func (m *run) killAll(ctx context.Context) (*restarted, error) {
 	o := &m.options
 	if err := m.fill(ctx, "filling the log", o.unflushed); err != nil {
@@ -79,7 +79,7 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 		m.progress.at(int64(k))
 		for _, n := range m.cluster.nodes {
 			if files, _ := filepath.Glob(filepath.Join(m.dir, n.id, "tablets", "*", "*.parquet")); len(files) > 0 {
-				return nil, fmt.Errorf("perf: recover: %d rowsets of node %s were flushed before it was killed, as a tablet does after 2 minutes: rows are not all in the log; fewer --unflushed or --restarts are faster", len(files), n.id)
+				return nil, fmt.Errorf("perf: recover: %d rowsets of node %s were flushed before it was killed (a tablet flushes after 2 minutes), so not all rows are in the log: shorten the run with fewer --unflushed or --restarts", len(files), n.id)
 			}
 		}
 		took, err := m.restart(ctx)
@@ -95,14 +95,14 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 		r.WALBytes = max(r.WALBytes, sizeOf(filepath.Join(m.dir, n.id, "wal")).bytes)
 	}
 	r.P50, r.P99, r.Max = d.quantile(0.5), d.quantile(0.99), d.quantile(1)
-	if err := m.release(); err != nil { // what is behind the last checkpoint is read again, and dropped
+	if err := m.release(); err != nil { // records after the last checkpoint are reread and deduplicated
 		return nil, err
 	}
 	_, err := m.check(ctx)
 	return r, err
 }
 
-// restart kills all nodes, starts them, and waits until one answers with all rows.
+// restart kills and restarts all nodes, and waits until one returns all rows.
 func (m *run) restart(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, restartLimit)
 	defer cancel()
@@ -139,7 +139,7 @@ func (m *run) restart(ctx context.Context) (time.Duration, error) {
 	case failed != nil:
 		return 0, failed
 	case err != nil:
-		return 0, fmt.Errorf("perf: no read was answered within %s of the start of all nodes: %w", restartLimit, last)
+		return 0, fmt.Errorf("perf: no read succeeded within %s of starting all nodes: %w", restartLimit, last)
 	}
 	return time.Since(began), nil
 }

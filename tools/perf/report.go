@@ -1,6 +1,6 @@
 package perf
 
-// What was measured, as JSON and for people.
+// The results, as JSON and as text.
 
 import (
 	"encoding/json"
@@ -13,19 +13,19 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// report is what `perf ingest --json` prints. Its names are a contract.
+// report is the output of `perf ingest --json`. Its field names are stable.
 type report struct {
 	Events     int64   `json:"events"`
 	Before     int64   `json:"events_before,omitempty"` // ingested to find the rate
-	Stored     int64   `json:"stored"`                  // rows before
+	Stored     int64   `json:"stored"`                  // rows stored before measuring
 	Replicas   int     `json:"replicas"`
 	Tablets    int     `json:"tablets"`
 	Partitions int     `json:"partitions"`
 	Session    string  `json:"session"`
 	Memory     string  `json:"memory"` // of a node
 	Durability string  `json:"durability"`
-	Rows       int64   `json:"rows"`    // counted in the end, of all phases
-	Seconds    float64 `json:"seconds"` // of events_per_second
+	Rows       int64   `json:"rows"`    // counted at the end, across all phases
+	Seconds    float64 `json:"seconds"` // the interval for events_per_second
 
 	EventsPerSecond        float64            `json:"events_per_second"` // until flushed on every replica
 	CommittedPerSecond     float64            `json:"committed_per_second"`
@@ -51,14 +51,14 @@ type freshness struct {
 	Events int64   `json:"events"`
 }
 
-// upserts are rows that were written again.
+// upserts is the result of overwriting stored rows.
 type upserts struct {
-	Rounds             []float64 `json:"rounds"` // events a second of each; the rest is of the last one
+	Rounds             []float64 `json:"rounds"` // events per second in each round; the other fields are for the last
 	Events             int64     `json:"events"`
 	EventsPerSecond    float64   `json:"events_per_second"`
 	CommittedPerSecond float64   `json:"committed_per_second"`
 	CPUMicrosPerEvent  float64   `json:"cpu_us_per_event"`
-	ToInserts          float64   `json:"to_inserts"` // its events_per_second to that of fresh rows
+	ToInserts          float64   `json:"to_inserts"` // ratio of events_per_second to that of new rows
 }
 
 type resumed struct {
@@ -66,12 +66,12 @@ type resumed struct {
 	P99     float64 `json:"p99"`
 	Max     float64 `json:"max"`
 	Kills   int     `json:"kills"`
-	Tablets int     `json:"tablets"`        // times of so many
-	Rate    int64   `json:"rate,omitempty"` // events a second meanwhile
-	Rows    int64   `json:"rows,omitempty"` // counted in the end
+	Tablets int     `json:"tablets"`        // number of tablet failovers measured
+	Rate    int64   `json:"rate,omitempty"` // events per second during the measurement
+	Rows    int64   `json:"rows,omitempty"` // counted at the end
 }
 
-// restarted is how long it takes all nodes to answer after all were killed.
+// restarted is the time until the nodes serve reads after all were killed.
 type restarted struct {
 	P50       float64 `json:"p50"`
 	P99       float64 `json:"p99"`
@@ -95,7 +95,7 @@ func writeJSON(w io.Writer, v any) error {
 	return err
 }
 
-// roundAll makes figures readable.
+// roundAll rounds figures in place.
 func roundAll(digits int, all ...*float64) {
 	for _, v := range all {
 		*v = round(*v, digits)
@@ -127,41 +127,41 @@ func (r *report) rounded() any {
 	return &out
 }
 
-// write prints the report for people.
+// write prints the report as text.
 func (r *report) write(w io.Writer) error {
 	t := newTable()
 	add := func(what, value, note string) { t.AppendRow(table.Row{what, value, note}) }
 	add("flushed on every replica", perSecond(r.EventsPerSecond), fmt.Sprintf("events/s, over %.1f s", r.Seconds))
 	add("committed and readable", perSecond(r.CommittedPerSecond), "events/s")
-	add("CPU", fmt.Sprintf("%.2f", r.CPUMicrosPerEvent), fmt.Sprintf("us an event, %s, without the broker", replicas(r.Replicas)))
+	add("CPU", fmt.Sprintf("%.2f", r.CPUMicrosPerEvent), fmt.Sprintf("us per event, %s, without the broker", replicas(r.Replicas)))
 	for _, s := range stages {
 		if v := r.CPUByStage[s]; v >= 0.005 {
 			add("  "+s, fmt.Sprintf("%.2f", v), "")
 		}
 	}
-	add("allocated", fmt.Sprintf("%.0f", r.AllocatedBytesPerEvent), "bytes an event, "+replicas(r.Replicas))
-	add("on disk", fmt.Sprintf("%.1f", r.BytesPerEvent), "bytes an event, of one replica")
+	add("allocated", fmt.Sprintf("%.0f", r.AllocatedBytesPerEvent), "bytes per event, "+replicas(r.Replicas))
+	add("on disk", fmt.Sprintf("%.1f", r.BytesPerEvent), "bytes per event and replica")
 	if r.RSSMax > 0 {
-		add("resident at most", fmt.Sprintf("%.0f", float64(r.RSSMax)/(1<<20)), fmt.Sprintf("MiB, %s", replicas(r.Replicas)))
+		add("peak resident", fmt.Sprintf("%.0f", float64(r.RSSMax)/(1<<20)), fmt.Sprintf("MiB, %s", replicas(r.Replicas)))
 	}
 	if f := r.Freshness; f != nil {
-		add("fresh, p50", fmt.Sprintf("%.1f", f.P50), fmt.Sprintf("ms, at %s events/s", perSecond(float64(f.Rate))))
-		add("fresh, p99", fmt.Sprintf("%.1f", f.P99), fmt.Sprintf("ms, at most %.0f", f.Max))
+		add("freshness, p50", fmt.Sprintf("%.1f", f.P50), fmt.Sprintf("ms, at %s events/s", perSecond(float64(f.Rate))))
+		add("freshness, p99", fmt.Sprintf("%.1f", f.P99), fmt.Sprintf("ms, at most %.0f", f.Max))
 	}
 	if m := r.Merging[phaseIngest]; m != nil {
-		add("while merging", perSecond(m.With.EventsPerSecond), fmt.Sprintf("events/s in %d s; %s in %d s without", m.With.Seconds, perSecond(m.Without.EventsPerSecond), m.Without.Seconds))
+		add("while compacting", perSecond(m.With.EventsPerSecond), fmt.Sprintf("events/s in %d s; %s in %d s without", m.With.Seconds, perSecond(m.Without.EventsPerSecond), m.Without.Seconds))
 	}
 	if m := r.Merging[phaseFreshness]; m != nil {
-		add("while merging, fresh, p99", fmt.Sprintf("%.1f", m.With.FreshP99), fmt.Sprintf("ms in %d s; %.1f in %d s without", m.With.Seconds, m.Without.FreshP99, m.Without.Seconds))
+		add("while compacting, freshness, p99", fmt.Sprintf("%.1f", m.With.FreshP99), fmt.Sprintf("ms in %d s; %.1f in %d s without", m.With.Seconds, m.Without.FreshP99, m.Without.Seconds))
 	}
 	if u := r.Upserts; u != nil {
-		add("upserts flushed", perSecond(u.EventsPerSecond), fmt.Sprintf("events/s of %s old keys: %.2f of fresh ones", perSecond(float64(u.Events)), u.ToInserts))
-		add("upserts, CPU", fmt.Sprintf("%.2f", u.CPUMicrosPerEvent), "us an event")
+		add("upserts flushed", perSecond(u.EventsPerSecond), fmt.Sprintf("events/s for %s existing keys: %.2f of the rate for new keys", perSecond(float64(u.Events)), u.ToInserts))
+		add("upserts, CPU", fmt.Sprintf("%.2f", u.CPUMicrosPerEvent), "us per event")
 	}
 	if f := r.Resume; f != nil {
-		what := "ms without writes after a leader is cut off"
+		what := "ms without writes after a leader is disconnected"
 		if r.Replicas == 1 {
-			what = "ms without writes when the node starts again"
+			what = "ms without writes while the node restarts"
 		}
 		addResumed(t, f, what)
 	}
@@ -176,10 +176,10 @@ func (r *report) write(w io.Writer) error {
 
 func addResumed(t table.Writer, f *resumed, what string) {
 	t.AppendRow(table.Row{"resumed, p50", fmt.Sprintf("%.0f", f.P50), what})
-	t.AppendRow(table.Row{"resumed, p99", fmt.Sprintf("%.0f", f.P99), fmt.Sprintf("ms, of %d times after %d ends, at most %.0f", f.Tablets, f.Kills, f.Max)})
+	t.AppendRow(table.Row{"resumed, p99", fmt.Sprintf("%.0f", f.P99), fmt.Sprintf("ms, over %d failovers in %d kills, at most %.0f", f.Tablets, f.Kills, f.Max)})
 }
 
-// seriesReport is what `perf ingest` prints when --tablets or --stored are lists.
+// seriesReport is the output of `perf ingest` when --tablets or --stored is a list.
 type seriesReport struct {
 	Series []*report `json:"series"`
 }
@@ -195,7 +195,7 @@ func (r *seriesReport) rounded() any {
 // write prints the reports, and compares each with the first.
 func (r *seriesReport) write(w io.Writer) error {
 	t := newTable()
-	t.AppendHeader(table.Row{"tablets", "stored", "events/s", "to the first", "CPU us", "to the first", "load"})
+	t.AppendHeader(table.Row{"tablets", "stored", "events/s", "vs. first", "CPU us", "vs. first", "load"})
 	t.SetColumnConfigs([]table.ColumnConfig{{Number: 1, Align: text.AlignRight}, {Number: 2, Align: text.AlignRight}, {Number: 3, Align: text.AlignRight},
 		{Number: 4, Align: text.AlignRight}, {Number: 5, Align: text.AlignRight}, {Number: 6, Align: text.AlignRight}, {Number: 7, Align: text.AlignRight}})
 	first := r.Series[0]
@@ -213,7 +213,7 @@ func (r *seriesReport) write(w io.Writer) error {
 	return err
 }
 
-// scanReport is what `perf scan --json` prints. Its names are a contract.
+// scanReport is the output of `perf scan --json`. Its field names are stable.
 type scanReport struct {
 	Replicas int                    `json:"replicas"`
 	Tablets  int                    `json:"tablets"`
@@ -222,24 +222,24 @@ type scanReport struct {
 	Points   *pointReport           `json:"points"`
 	Machine  machine                `json:"machine"`
 
-	EventsPerSecond float64 `json:"events_per_second,omitempty"` // that became readable meanwhile; Rows is without them
+	EventsPerSecond float64 `json:"events_per_second,omitempty"` // ingested during the reads; not included in Rows
 }
 
-// readReport is of one kind of read. A row counts that the table has, whether or not the read had
-// to look at it.
+// readReport is the result for one kind of read. Rates count all rows of the table, whether or not
+// the read examined them.
 type readReport struct {
 	Reads                int     `json:"reads"`
-	Rows                 int64   `json:"rows"` // that came out of one
+	Rows                 int64   `json:"rows"` // returned by one read
 	RowsPerSecond        float64 `json:"rows_per_second"`
 	RowsPerSecondPerCore float64 `json:"rows_per_second_per_core"` // per second of CPU time, of the nodes and the reader
 	P50                  float64 `json:"p50_ms"`
 	P99                  float64 `json:"p99_ms"`
 }
 
-// pointReport is of reads of one row.
+// pointReport is the result for single-row reads.
 type pointReport struct {
 	Reads            int     `json:"reads"`
-	ReadsPerSecond   float64 `json:"reads_per_second"` // one after the other
+	ReadsPerSecond   float64 `json:"reads_per_second"` // sequential
 	CPUMicrosPerRead float64 `json:"cpu_us_per_read"`
 	P50              float64 `json:"p50_ms"`
 	P99              float64 `json:"p99_ms"`
@@ -270,14 +270,14 @@ func (r *scanReport) write(w io.Writer) error {
 	p := r.Points
 	t.AppendRow(table.Row{"one row by its primary key", "", "", fmt.Sprintf("%.1f", p.P50), fmt.Sprintf("%.1f", p.P99), p.Reads})
 	if r.EventsPerSecond > 0 {
-		t.SetCaption("\n%s events/s came in meanwhile", perSecond(r.EventsPerSecond))
+		t.SetCaption("\n%s events/s were ingested concurrently", perSecond(r.EventsPerSecond))
 	}
-	_, err := fmt.Fprintf(w, "%s rows in files, %s, %d tablets; one read at a time, of rows of the whole table\n%s\n\n%s\n",
+	_, err := fmt.Fprintf(w, "%s rows in files, %s, %d tablets; one read at a time, rates count all rows of the table\n%s\n\n%s\n",
 		perSecond(float64(r.Rows)), replicas(r.Replicas), r.Tablets, strings.Join(r.Machine.facts(), ", "), t.Render())
 	return err
 }
 
-// recoverReport is what `perf recover --json` prints. Its names are a contract.
+// recoverReport is the output of `perf recover --json`. Its field names are stable.
 type recoverReport struct {
 	Replicas   int        `json:"replicas"`
 	Tablets    int        `json:"tablets"`
@@ -303,10 +303,10 @@ func (r *recoverReport) write(w io.Writer) error {
 		addResumed(t, f, fmt.Sprintf("ms without writes after SIGKILL of a leader, at %s events/s; %s rows counted", perSecond(float64(f.Rate)), perSecond(float64(f.Rows))))
 	}
 	if f := r.Restart; f != nil {
-		t.AppendRow(table.Row{"all read again, p50", fmt.Sprintf("%.0f", f.P50), fmt.Sprintf("ms from the start of all nodes, killed with %s rows in the log only (%s of log on each)", perSecond(float64(f.Unflushed)), bytesText(f.WALBytes))})
-		t.AppendRow(table.Row{"all read again, most", fmt.Sprintf("%.0f", f.Max), fmt.Sprintf("ms, of %d restarts", f.Restarts)})
+		t.AppendRow(table.Row{"all readable, p50", fmt.Sprintf("%.0f", f.P50), fmt.Sprintf("ms from the start of all nodes, killed with %s unflushed rows (%s of log on each)", perSecond(float64(f.Unflushed)), bytesText(f.WALBytes))})
+		t.AppendRow(table.Row{"all readable, max", fmt.Sprintf("%.0f", f.Max), fmt.Sprintf("ms, over %d restarts", f.Restarts)})
 	}
-	_, err := fmt.Fprintf(w, "%s, %d tablets, fsync; each node a process, killed by SIGKILL: what the kernel has of their files stays\n%s\n\n%s\n",
+	_, err := fmt.Fprintf(w, "%s, %d tablets, fsync; each node is a process that is killed with SIGKILL, so the page cache survives\n%s\n\n%s\n",
 		replicas(r.Replicas), r.Tablets, strings.Join(r.Machine.facts(), ", "), t.Render())
 	return err
 }
@@ -338,7 +338,7 @@ func perSecond(v float64) string {
 	return digits
 }
 
-// round keeps a figure readable.
+// round rounds to a number of decimal digits.
 func round(v float64, digits int) float64 {
 	p := math.Pow(10, float64(digits))
 	return math.Round(v*p) / p

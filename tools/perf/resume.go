@@ -1,6 +1,6 @@
 package perf
 
-// How long tablets take no writes when their leader ends.
+// The measurement of how long tablets accept no writes after their leader fails.
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 
 const (
 	resumeLimit = time.Minute
-	probeLimit  = 80 * time.Millisecond // one attempt to write: the measurement is as fine as that
+	probeLimit  = 80 * time.Millisecond // timeout for one write attempt, and thus the measurement's resolution
 )
 
-// killLeaders ends the node that leads most tablets, again and again, and measures for each of
-// these how long it is until it takes a write again.
+// killLeaders repeatedly kills the node that leads the most tablets, and measures how long each of
+// those tablets takes to accept a write again.
 func (m *run) killLeaders(ctx context.Context) (*resumed, error) {
 	var d distribution
 	for k := range m.options.kills {
@@ -43,12 +43,12 @@ func (m *run) killLeaders(ctx context.Context) (*resumed, error) {
 		m.cluster.awaitHealthy(ctx, m.options.partitions)
 }
 
-// behindMax is how many entries a replica may lack. While events are produced, some are always on
-// their way.
+// behindMax is the number of entries by which a replica may lag. Some are always in flight while
+// events are produced.
 const behindMax = 64
 
-// awaitCaughtUp waits until no replica is behind. Otherwise the next kill would measure how long a
-// replica takes to catch up after the last one.
+// awaitCaughtUp waits until no replica is behind. Otherwise the next measurement would include a
+// replica catching up from the previous kill.
 func (c *cluster) awaitCaughtUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, healthLimit)
 	defer cancel()
@@ -74,7 +74,7 @@ func (c *cluster) awaitCaughtUp(ctx context.Context) error {
 	return nil
 }
 
-// mostLeaders is the node that leads the most tablets of the table, and which.
+// mostLeaders returns the node that leads the most tablets of the table, and those tablets.
 func (c *cluster) mostLeaders(ctx context.Context) (*member, []string, error) {
 	s, err := c.status(ctx)
 	if err != nil {
@@ -95,37 +95,37 @@ func (c *cluster) mostLeaders(ctx context.Context) (*member, []string, error) {
 	return best, leads[best.id], nil
 }
 
-// killAndMeasure ends a node, measures, and starts it again.
+// killAndMeasure kills a node, measures the failover, and restarts the node.
 func (m *run) killAndMeasure(ctx context.Context, victim *member, tablets []string, d *distribution) error {
 	ctx, cancel := context.WithTimeout(ctx, resumeLimit)
 	defer cancel()
 	began := time.Now()
-	bury, err := m.cluster.kill(victim)
+	cleanUp, err := m.cluster.kill(victim)
 	if err != nil {
 		return err
 	}
 	if len(m.cluster.nodes) == 1 {
-		// Nobody else can lead: the measurement is of a restart.
-		bury()
+		// No other node can lead, so this measures a restart.
+		cleanUp()
 		if err := m.cluster.start(victim); err != nil {
 			return err
 		}
-		bury = func() {}
+		cleanUp = func() {}
 	}
 	took, err := m.cluster.awaitWrites(ctx, tablets, began)
 	for _, t := range took {
 		d.add(float64(t.Microseconds())/1000, 1)
 	}
-	bury()
+	cleanUp()
 	if err != nil || victim.up() {
 		return err
 	}
 	return m.cluster.start(victim)
 }
 
-// awaitWrites waits until each tablet has accepted a write, and tells when. The write is the one
-// that a read makes to settle the past: it goes through the tablet's log like any other, and
-// changes no row.
+// awaitWrites waits until each tablet has accepted a write, and returns the times. The write is the
+// entry with which a read settles its timestamp. It passes through the tablet's log like any other,
+// but changes no row.
 func (c *cluster) awaitWrites(ctx context.Context, tablets []string, began time.Time) ([]time.Duration, error) {
 	client := c.alive()
 	took, errs := make([]time.Duration, len(tablets)), make([]error, len(tablets))
@@ -139,7 +139,7 @@ func (c *cluster) awaitWrites(ctx context.Context, tablets []string, began time.
 					return
 				}
 				if ctx.Err() != nil {
-					errs[i] = fmt.Errorf("perf: tablet %s took no write within %s of the end of its leader: %w", id, resumeLimit, err)
+					errs[i] = fmt.Errorf("perf: tablet %s accepted no write within %s of losing its leader: %w", id, resumeLimit, err)
 					return
 				}
 			}
@@ -161,7 +161,7 @@ func write(ctx context.Context, client *api.Client, tablet string) error {
 	var rows int64
 	err := client.Get(ctx, rowsPath, url.Values{"tablet": {tablet}, "count": {"true"}, "where": {"event_time < 1970-01-02T00:00:00Z"}}, &rows)
 	if err != nil && time.Since(began) < probeLimit/8 {
-		<-time.After(probeLimit / 8) // refused at once: not asked again at once
+		<-time.After(probeLimit / 8) // back off after an immediate rejection
 	}
 	return err
 }

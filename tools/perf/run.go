@@ -1,6 +1,6 @@
 package perf
 
-// What all measurements have: a memory limit, a table that is filled, rows that are counted.
+// The parts common to all benchmarks: the memory limit, filling the table and counting its rows.
 
 import (
 	"context"
@@ -13,19 +13,19 @@ import (
 	"nyala/connector"
 )
 
-// run is one measurement: a folder of its own, a broker and a cluster.
+// run is one benchmark run, with its own directory, broker and cluster.
 type run struct {
 	options  options
 	progress *progress
 	broker   *brokerProcess
 	cluster  *cluster
 	dir      string
-	produced int64 // events of all phases so far
-	again    int64 // of these with the key of an earlier one
+	produced int64 // events produced in all phases so far
+	again    int64 // those that reused an earlier key
 }
 
-// measure makes a cluster, runs the phases, and removes everything. Each node is a process of
-// program, or in this process if program is empty.
+// measure creates a cluster, runs the phases, and cleans up. Each node is a process of program, or
+// runs in this process if program is empty.
 func measure(ctx context.Context, o options, p *progress, program string, phases ...func(*run, context.Context) error) (err error) {
 	defer p.end()
 	m := &run{options: o, progress: p}
@@ -35,7 +35,7 @@ func measure(ctx context.Context, o options, p *progress, program string, phases
 	}
 	free, _ := freeOnDisk(m.dir)
 	defer func() { err = errors.Join(err, o.left.add(m.dir, free, remove)) }()
-	if err := m.roomOnDisk(); err != nil {
+	if err := m.checkFreeSpace(); err != nil {
 		return err
 	}
 	if program == "" {
@@ -44,8 +44,8 @@ func measure(ctx context.Context, o options, p *progress, program string, phases
 	return m.phases(ctx, program, phases...)
 }
 
-// phases makes a cluster on what is in the folder, runs the phases, and closes the cluster. Without
-// partitions there is no broker, and the nodes have no connectors.
+// phases starts a cluster on the directory's content, runs the phases, and closes the cluster.
+// Without partitions, there is no broker and the nodes have no connectors.
 func (m *run) phases(ctx context.Context, program string, phases ...func(*run, context.Context) error) (err error) {
 	o, kafka := m.options, ""
 	m.progress.begin("starting nodes", 0, "")
@@ -54,7 +54,7 @@ func (m *run) phases(ctx context.Context, program string, phases ...func(*run, c
 			return err
 		}
 		defer m.broker.close()
-		// What waits for the broker's process ends with it, too.
+		// Killing the broker also unblocks anything that waits for it.
 		defer context.AfterFunc(ctx, m.broker.kill)()
 		kafka = m.broker.address
 	}
@@ -62,8 +62,7 @@ func (m *run) phases(ctx context.Context, program string, phases ...func(*run, c
 		return err
 	}
 	defer func() {
-		// Closing the nodes removes their log with the folder, so an error is explained from it
-		// first.
+		// The nodes' log is deleted with the directory, so add its last error to err first.
 		closed := m.cluster.close()
 		switch {
 		case err == nil:
@@ -83,15 +82,16 @@ func (m *run) phases(ctx context.Context, program string, phases ...func(*run, c
 	return nil
 }
 
-// limitMemory sets the collector's limit to what the nodes would have together as processes of
-// their own, unless the environment sets it.
+// limitMemory sets the Go memory limit to the sum of the limits that the nodes would have as
+// separate processes, unless the environment sets one.
 func limitMemory(o options) {
 	if memory, err := parseMemory(o.memory); err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(o.replicas) * connector.MemoryLimit(memory))
 	}
 }
 
-// interrupted returns the cause if ctx is done, since Ctrl-C makes many kinds of errors.
+// interrupted returns the cancellation cause if ctx is done, because Ctrl-C surfaces as many
+// different errors.
 func interrupted(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -99,28 +99,28 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
-// produce lets the broker's process produce, and counts.
+// produce sends a produce request to the broker process, and counts the events.
 func (m *run) produce(r request) error {
-	a, err := m.broker.ask(r, m.progress.at)
+	a, err := m.broker.call(r, m.progress.at)
 	m.produced += a.Done
 	return err
 }
 
 func (m *run) release() error {
-	_, err := m.broker.ask(request{Release: true}, nil)
+	_, err := m.broker.call(request{Release: true}, nil)
 	return err
 }
 
 func (m *run) hold() error {
-	_, err := m.broker.ask(request{Hold: true}, nil)
+	_, err := m.broker.call(request{Hold: true}, nil)
 	return err
 }
 
-// fillStep is how many events are loaded at once while a table is filled, so that they fit into the
-// broker's memory.
+// fillStep is the number of events loaded at a time while a table is filled, so that they fit in
+// the broker's memory.
 const fillStep = 2_000_000
 
-// fill ingests events before the measurement. Afterwards consumers are held again.
+// fill ingests events before the measurement. The consumers are paused again afterwards.
 func (m *run) fill(ctx context.Context, what string, events int64) error {
 	if events == 0 {
 		return nil
@@ -142,7 +142,7 @@ func (m *run) fill(ctx context.Context, what string, events int64) error {
 	return m.hold()
 }
 
-// check counts the rows. If one is missing, the measurement is not valid.
+// check counts the rows. If any is missing, the run is invalid.
 func (m *run) check(ctx context.Context) (rows int64, err error) {
 	m.progress.begin("counting rows", 0, "")
 	if err := m.cluster.awaitCommitted(ctx, m.produced, func(int64) {}); err != nil {
@@ -154,6 +154,6 @@ func (m *run) check(ctx context.Context) (rows int64, err error) {
 	return rows, err
 }
 
-// settle is the time before freshness is measured, until consumers and buffers have adapted to the
-// rate.
+// settle is the warm-up time before freshness is measured, in which consumers and buffers adapt to
+// the rate.
 const settle = time.Second

@@ -1,6 +1,6 @@
 package perf
 
-// A sample of each second, as lines of JSON.
+// Per-second samples, written as JSON lines.
 
 import (
 	"bufio"
@@ -20,10 +20,10 @@ const (
 	phaseFreshness = "freshness"
 )
 
-// second is a line of --samples. Its names are a contract.
+// second is one line of --samples. Its field names are stable.
 type second struct {
 	Phase           string  `json:"phase"`
-	Second          float64 `json:"second"` // its end, from the begin of the phase
+	Second          float64 `json:"second"` // the sample's end, relative to the start of the phase
 	Events          int64   `json:"events"` // committed in the phase so far
 	EventsPerSecond float64 `json:"events_per_second"`
 	FreshP50        float64 `json:"fresh_p50_ms"`
@@ -34,13 +34,13 @@ type second struct {
 	Files           int     `json:"files"`      // of all replicas
 	DiskBytes       int64   `json:"disk_bytes"` // without the log
 	WALBytes        int64   `json:"wal_bytes"`  // segments in use and empty ones
-	Merging         bool    `json:"merging"`    // a node merged files at the end of it
+	Merging         bool    `json:"merging"`    // a node was compacting at the end of the second
 }
 
-// sampler writes a sample of the nodes every second of a phase. Its goroutine runs from begin to
-// end.
+// sampler writes a sample of the nodes every second during a phase. Its goroutine runs between the
+// calls to begin and end.
 type sampler struct {
-	file    *os.File // nil: nobody asks for samples
+	file    *os.File // nil if samples were not requested
 	cancel  context.CancelFunc
 	done    chan error
 	merging map[string]*merging // by phase, once it has ended
@@ -64,7 +64,7 @@ func (s *sampler) close() error {
 	return errors.Join(s.end(), s.file.Close())
 }
 
-// begin begins a phase of so many events, for which the clock starts now.
+// begin starts sampling a phase with the given number of events.
 func (s *sampler) begin(phase string, events int64, c *cluster) {
 	if s.file == nil {
 		return
@@ -83,7 +83,7 @@ func (s *sampler) begin(phase string, events int64, c *cluster) {
 	}()
 }
 
-// end ends a phase.
+// end stops sampling the phase.
 func (s *sampler) end() error {
 	if s.cancel == nil {
 		return nil
@@ -146,10 +146,10 @@ func readSamples(name string) (samples []second, err error) {
 		if err := in.Decode(&s); err == io.EOF {
 			break
 		} else if err != nil {
-			return nil, fmt.Errorf("perf: samples: %s: after %d of them: %w", name, len(samples), err)
+			return nil, fmt.Errorf("perf: samples: %s: after %d samples: %w", name, len(samples), err)
 		}
 		if s.Phase == "" {
-			return nil, fmt.Errorf("perf: samples: %s: line %d has no phase: want a file that perf ingest --samples wrote", name, len(samples)+1)
+			return nil, fmt.Errorf("perf: samples: %s: line %d has no phase: want a file written by perf ingest --samples", name, len(samples)+1)
 		}
 		samples = append(samples, s)
 	}

@@ -1,6 +1,6 @@
 package perf
 
-// Perf scan: counts, columns and single rows.
+// The perf scan command, which measures counts, column scans and single-row reads.
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 	"nyala/store/batch"
 )
 
-// reading is one kind of read that perf scan measures. The column country has 20 values; one row of
-// nineteen has FR.
+// reading is one kind of read that perf scan measures. The country column has 20 values, and one
+// row in nineteen has FR.
 type reading struct {
 	name, text string
 	query      url.Values
@@ -30,9 +30,9 @@ var readings = []reading{
 	{"columns_where", "3 of 11 columns, country = 'FR'", url.Values{"columns": {"country,duration_ms,value"}, "where": {"country = 'FR'"}}},
 }
 
-const pointKeys = 1000 // that are known, and read in random order
+const pointKeys = 1000 // sampled keys, which are read in random order
 
-// scanning is a measurement of perf scan.
+// scanning is one run of perf scan.
 type scanning struct {
 	*run
 	report *scanReport
@@ -63,8 +63,8 @@ func scan(ctx context.Context, o options, p *progress) (result, error) {
 	return s.report, nil
 }
 
-// readAll measures each kind of read, while events come at the rate of the options. The table grows then,
-// so the count comes first.
+// readAll measures each kind of read while events arrive at the configured rate. The table grows
+// meanwhile, so the count is measured first.
 func (s *scanning) readAll(ctx context.Context) error {
 	keys, err := s.someKeys(ctx)
 	if err != nil {
@@ -82,11 +82,11 @@ func (s *scanning) readAll(ctx context.Context) error {
 	return err
 }
 
-// read repeats a read for the time that is asked for.
+// read repeats a read for the configured duration.
 func (s *scanning) read(ctx context.Context, r reading) error {
 	s.progress.begin(r.text, 0, "")
 	out := &readReport{}
-	if _, err := s.rows(ctx, r.query, nil); err != nil { // the first one may read from the disk, and make buffers
+	if _, err := s.rows(ctx, r.query, nil); err != nil { // warm-up, which may read from disk and allocate buffers
 		return err
 	}
 	var d distribution
@@ -112,7 +112,7 @@ func (s *scanning) read(ctx context.Context, r reading) error {
 	return nil
 }
 
-// rows reads, and counts what comes. each, if not nil, sees the batches.
+// rows runs a read and counts the rows returned. each, if not nil, is called for each batch.
 func (s *scanning) rows(ctx context.Context, q url.Values, each func(*batch.Batch)) (rows int64, err error) {
 	client := s.cluster.alive()
 	if q.Has("count") {
@@ -140,7 +140,7 @@ func (s *scanning) rows(ctx context.Context, q url.Values, each func(*batch.Batc
 
 const rowsPath = "/api/v1/tables/" + events + "/rows"
 
-// withBatches asks for columns as nodes send them to each other.
+// withBatches requests the columnar format that nodes use among themselves.
 func withBatches(q url.Values) url.Values {
 	out := url.Values{"format": {"batches"}}
 	for k, v := range q {
@@ -149,7 +149,7 @@ func withBatches(q url.Values) url.Values {
 	return out
 }
 
-// points reads single rows by their primary key, one after the other.
+// points reads single rows by primary key, sequentially.
 func (s *scanning) points(ctx context.Context, keys []eventKey) (err error) {
 	s.progress.begin("rows by primary key", 0, "")
 	var d distribution

@@ -1,6 +1,6 @@
 package perf
 
-// The events of perf age: which row each one writes, and how many rows a day has in the end.
+// The events of perf age: the row that each one writes, and the final number of rows in each day.
 
 import (
 	"time"
@@ -8,25 +8,25 @@ import (
 	"nyala/tools/broker"
 )
 
-// year is a number of days with as many events each. Which row an event writes follows from its
-// number alone, so nobody has to remember keys, and the rows can be counted without the table.
+// year is a number of days with the same number of events each. An event's row is a function of its
+// number, so no keys need to be stored and the rows can be counted without the table.
 type year struct {
-	Begin int64 `json:"begin"` // of the first day, microseconds since 1970
+	Begin int64 `json:"begin"` // start of the first day, in microseconds since 1970
 	Days  int64 `json:"days"`
-	Rows  int64 `json:"rows"` // events of a day
+	Rows  int64 `json:"rows"` // events per day
 }
 
-// Of cycle events the last ones write rows of earlier days again, each one of those with which a
-// cycle begins. The one at lateAt is a row of a day before, which comes late.
+// In each cycle of events, the last ones update rows of earlier days, namely those that the first
+// events of a cycle wrote. The event at lateAt is a late row for an earlier day.
 const (
 	cycle   = 20
 	updates = 4
 	lateAt  = updates
 )
 
-// Updates go to each of the last recentDays days, and as many to the day that is half as old as the
-// table. So tablets that sleep are woken, and none has so many dead rows that it is written again
-// before it sleeps: that would be an hour later, when their history ends. A late row is up to lateDays
+// Updates are spread evenly over the last recentDays days and the day that is half as old as the
+// table. Sleeping tablets are therefore woken, but none has enough dead rows to be rewritten before
+// it sleeps, which would happen an hour later when their history ends. A late row is up to lateDays
 // days late.
 const (
 	recentDays = 7
@@ -35,14 +35,14 @@ const (
 
 const dayMicros = int64(24 * time.Hour / time.Microsecond)
 
-// untilYesterday are so many days, of which the last one is over.
+// untilYesterday returns a year of the given number of days, ending yesterday.
 func untilYesterday(now time.Time, days, rows int64) year {
 	today := now.UnixMicro() / dayMicros * dayMicros
 	return year{Begin: today - days*dayMicros, Days: days, Rows: rows}
 }
 
-// first returns the event that is the first one to write the row of the n-th event of a day. Days and
-// events count from 0.
+// first returns the event that first wrote the row of a day's n-th event. Days and events are
+// 0-based.
 func (y *year) first(day, n int64) (int64, int64) {
 	age := 1 + n/cycle%(recentDays+1)
 	if age > recentDays {
@@ -54,7 +54,7 @@ func (y *year) first(day, n int64) (int64, int64) {
 	return day - age, n - (cycle - updates)
 }
 
-// dayOf is the day to which the row of an event belongs that was the first one to write it.
+// dayOf returns the day of the row that an event inserts.
 func (y *year) dayOf(day, n int64) int64 {
 	if n%cycle != lateAt {
 		return day
@@ -62,14 +62,14 @@ func (y *year) dayOf(day, n int64) int64 {
 	return max(day-1-n/cycle%lateDays, 0)
 }
 
-// key is the primary key of what the n-th event of a day writes.
+// key returns the primary key that a day's n-th event writes.
 func (y *year) key(day, n int64) eventKey {
 	day, n = y.first(day, n)
 	id := day*y.Rows + n + 1
 	return eventKey{tenant: int32(id % 64), time: y.Begin + y.dayOf(day, n)*dayMicros + n*dayMicros/y.Rows, id: id}
 }
 
-// keys gives the events of a day their keys, in their order.
+// keys returns a function that sets the keys of a day's events, in order.
 func (y *year) keys(day int64) func(*broker.Event) {
 	n := int64(0)
 	return func(e *broker.Event) {
@@ -79,7 +79,7 @@ func (y *year) keys(day int64) func(*broker.Event) {
 	}
 }
 
-// rowsOf counts the rows that belong to a day when all events are written.
+// rowsOf returns a day's number of rows once all events are written.
 func (y *year) rowsOf(day int64) (rows int64) {
 	for d := day; d < min(day+lateDays+1, y.Days); d++ {
 		for n := range y.Rows {
@@ -91,7 +91,7 @@ func (y *year) rowsOf(day int64) (rows int64) {
 	return rows
 }
 
-// allRows counts all rows when all events are written.
+// allRows returns the total number of rows once all events are written.
 func (y *year) allRows() (rows int64) {
 	for day := range y.Days {
 		rows += y.rowsOf(day)
