@@ -1,6 +1,6 @@
 package raftlog
 
-// Admission: which peers this node talks to, judged by the credentials of the handshake.
+// Admission of peers, based on the credentials exchanged in the handshake.
 
 import (
 	"context"
@@ -12,26 +12,26 @@ import (
 	"strings"
 )
 
-// clusterKey is the value of the identity group with the cluster that an empty node chose to join.
+// clusterKey is the identity group's key for the cluster that an empty node chose to join.
 const clusterKey = "cluster"
 
-// ClusterID tells apart clusters of the same name. A cluster that is started with empty data
-// directories gets a new one.
+// ClusterID distinguishes clusters of the same name. A cluster started with empty data directories
+// gets a new one.
 type ClusterID struct {
-	ID      string // empty: not known
+	ID      string // empty if unknown
 	Created int64  // microseconds since 1970
 }
 
-// Objection is why two nodes do not talk to each other.
+// Objection is the reason why a handshake was rejected.
 type Objection uint8
 
 // The objections.
 const (
 	OtherCluster Objection = iota + 1 // the data directory belongs to another cluster of the same name
-	OlderCopy                         // it has forgotten what the other node saw it write
+	OlderCopy                         // it has lost writes that the other node saw it make
 	Duplicate                         // another process is connected with a copy of the same directory
-	OlderRelease                      // the node shows no credentials, and the cluster requires them
-	Unverified                        // it shows none, and has not joined this cluster
+	OlderRelease                      // the node presents no credentials, and the cluster requires them
+	Unverified                        // it presents no credentials, and has not joined this cluster
 )
 
 // RejectedError is a handshake that failed because of the data directory or release of one side.
@@ -39,7 +39,7 @@ type RejectedError struct {
 	Objection Objection
 	Peer      Member    // the other side of the handshake
 	Self      bool      // the objection is to this node. Never set for OtherCluster, which is mutual
-	Cluster   ClusterID // the peer's
+	Cluster   ClusterID // the peer's cluster
 }
 
 func (e *RejectedError) Error() string {
@@ -56,8 +56,8 @@ func (e *RejectedError) Error() string {
 	return fmt.Sprintf("raftlog: %s is rejected: its data directory %s", e.Peer.Node, what)
 }
 
-// credentials are what each side of a handshake shows the other. Both sides judge the same pair, so
-// both learn the reason of a rejection.
+// credentials are what each side presents in a handshake. Both sides check the same pair, so both
+// learn the reason for a rejection.
 type credentials struct {
 	cluster  ClusterID
 	used     bool // the directory has been part of a cluster, even if it does not know which
@@ -66,8 +66,8 @@ type credentials struct {
 
 	// What this side knows about the other one:
 	knows     bool     // it is, or was, a member of this side's cluster
-	seen      position // where it was last seen
-	connected uint64   // token of the run that has a connection here under its name; 0: none
+	seen      position // its last known position
+	connected uint64   // token of the run currently connected under its name, or 0
 }
 
 func (c *credentials) encode() []byte {
@@ -83,8 +83,8 @@ func (c *credentials) encode() []byte {
 	return e.b
 }
 
-// decodeCredentials returns nil for a peer that shows none. It ignores bytes after the last field,
-// so that later releases can add fields.
+// decodeCredentials returns nil for a peer that presents none. It ignores bytes after the last
+// field, so that later releases can add fields.
 func decodeCredentials(b []byte) (*credentials, error) {
 	if len(b) == 0 {
 		return nil, nil
@@ -100,8 +100,8 @@ func decodeCredentials(b []byte) (*credentials, error) {
 
 func (c *credentials) token() uint64 { return c.history[len(c.history)-1].token }
 
-// excludes reports whether the other side belongs to another cluster. A used directory without an id
-// has lost its catalog, or is founding a cluster: then its membership decides.
+// excludes reports whether the other side belongs to another cluster. A used directory without an
+// id has lost its catalog or is founding a cluster; in that case membership decides.
 func (c *credentials) excludes(other *credentials) bool {
 	if c.cluster.ID == "" || other.cluster.ID == "" {
 		return c.cluster.ID != "" && other.used && !c.knows
@@ -109,7 +109,7 @@ func (c *credentials) excludes(other *credentials) bool {
 	return c.cluster.ID != other.cluster.ID
 }
 
-// objectsTo returns what this side has against the other one within one cluster, 0 if nothing.
+// objectsTo returns this side's objection to a peer of the same cluster, or 0.
 func (c *credentials) objectsTo(other *credentials) Objection {
 	switch {
 	case c.connected != 0 && c.connected != other.token():
@@ -123,23 +123,23 @@ func (c *credentials) objectsTo(other *credentials) Objection {
 // admitted is the other side of a connection that passed the handshake.
 type admitted struct {
 	Member
-	shown *credentials // nil: it runs an older release
+	shown *credentials // nil if it runs an older release
 }
 
-// credentialsFor returns what this node shows a peer.
+// credentialsFor returns the credentials that this node presents to a peer.
 func (l *Log) credentialsFor(peer Member) *credentials {
 	c := &credentials{cluster: l.ClusterID(), used: l.o.Used || l.HasEntries(l.o.Watched), history: l.runs.history, position: l.position(),
 		knows: l.knows(peer), seen: l.runs.lastSeen(peer.id())}
 	for _, open := range l.connections() {
-		if open.Member == peer && open.shown != nil && open.shown.token() == c.seen.token { // a run that still waits blocks nobody
+		if open.Member == peer && open.shown != nil && open.shown.token() == c.seen.token { // an unannounced run blocks no other
 			c.connected = c.seen.token
 		}
 	}
 	return c
 }
 
-// judge compares the credentials of both sides. It returns nil if they may talk.
-func (l *Log) judge(own *credentials, peer admitted, p purpose) *RejectedError {
+// checkCredentials compares the credentials of both sides. It returns nil if they may connect.
+func (l *Log) checkCredentials(own *credentials, peer admitted, p purpose) *RejectedError {
 	other := peer.shown
 	switch {
 	case other == nil && l.o.RejectOlder != nil && l.o.RejectOlder():
@@ -151,7 +151,7 @@ func (l *Log) judge(own *credentials, peer admitted, p purpose) *RejectedError {
 	case own.excludes(other) || other.excludes(own):
 		return &RejectedError{Objection: OtherCluster, Peer: peer.Member, Cluster: other.cluster}
 	}
-	// A peer that is itself a stray copy, or was replaced, is no witness against this node.
+	// Ignore the objections of a peer that is itself a stale copy or was replaced.
 	if o := own.objectsTo(other); o != 0 {
 		return &RejectedError{Objection: o, Peer: peer.Member, Cluster: other.cluster}
 	}
@@ -161,9 +161,9 @@ func (l *Log) judge(own *credentials, peer admitted, p purpose) *RejectedError {
 	return nil
 }
 
-// admit ends a handshake on either side, and remembers the outcome.
+// admit completes a handshake on either side, and records the outcome.
 func (l *Log) admit(own *credentials, peer admitted, p purpose) error {
-	rejected := l.judge(own, peer, p)
+	rejected := l.checkCredentials(own, peer, p)
 	l.mu.Lock()
 	before := l.mu.rejected[peer.Node]
 	if rejected == nil {
@@ -184,8 +184,8 @@ func (l *Log) admit(own *credentials, peer admitted, p purpose) error {
 	return rejected
 }
 
-// verified reports whether a peer is known not to be of another cluster. An older release shows no
-// cluster id, so it must be a member.
+// verified reports whether a peer is known not to belong to another cluster. An older release
+// presents no cluster id, so it must be a member.
 func (l *Log) verified(peer admitted) bool {
 	return peer.shown != nil || l.ClusterID().ID == "" || l.knows(peer.Member)
 }
@@ -196,7 +196,7 @@ func (l *Log) gone(node, incarnation string) bool {
 	return l.o.Gone != nil && l.o.Gone(node, incarnation)
 }
 
-// track lists a connection for messages until the returned function is called.
+// track registers a message connection until the returned function is called.
 func (l *Log) track(conn net.Conn, peer admitted) (untrack func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,7 +206,7 @@ func (l *Log) track(conn net.Conn, peer admitted) (untrack func()) {
 		defer l.mu.Unlock()
 		delete(l.mu.connections, conn)
 		if r := l.mu.rejected[peer.Node]; r != nil && !r.Self {
-			delete(l.mu.rejected, peer.Node) // it was about a second process, not about this one
+			delete(l.mu.rejected, peer.Node) // the rejection applied to a second process, not this one
 		}
 	}
 }
@@ -217,7 +217,7 @@ func (l *Log) connections() map[net.Conn]admitted {
 	return maps.Clone(l.mu.connections)
 }
 
-// Hears reports whether a member has a live connection with this node, whoever dialled.
+// Hears reports whether a member has a live connection with this node, in either direction.
 func (l *Log) Hears(node, incarnation string) bool {
 	for _, peer := range l.connections() {
 		if peer.Node == node && peer.Incarnation == incarnation {
@@ -237,7 +237,7 @@ func (l *Log) Rejections() []*RejectedError {
 	return slices.SortedFunc(maps.Values(l.mu.rejected), func(a, b *RejectedError) int { return strings.Compare(a.Peer.Node, b.Peer.Node) })
 }
 
-// Probe shakes hands with a node over a new connection, and returns what its Process returns,
+// Probe performs a handshake with a node over a new connection, and returns that node's Process, or
 // "" for an older release. A rejection is a *RejectedError.
 func (l *Log) Probe(ctx context.Context, node string) (process string, err error) {
 	conn, peer, err := l.dial(ctx, node, purposeMessages)
@@ -251,10 +251,10 @@ func (l *Log) Probe(ctx context.Context, node string) (process string, err error
 	return strconv.FormatUint(peer.shown.token(), 16), nil
 }
 
-// Process names this run of the node. Copies of a data directory have different ones.
+// Process identifies this run of the node. It differs between copies of a data directory.
 func (l *Log) Process() string { return strconv.FormatUint(l.runs.current().token, 16) }
 
-// ClusterID returns the cluster of this node: that of Options.ClusterID, else that of Bind.
+// ClusterID returns this node's cluster: Options.ClusterID if known, otherwise the one set by Bind.
 func (l *Log) ClusterID() ClusterID {
 	if l.o.ClusterID != nil {
 		if c := l.o.ClusterID(); c.ID != "" {
@@ -265,8 +265,8 @@ func (l *Log) ClusterID() ClusterID {
 	return ClusterID{d.string(), int64(d.u64())}
 }
 
-// Bind durably ties an empty node to a cluster, before it asks to join. Otherwise it could join two
-// clusters, and both leaders would write to its log.
+// Bind durably ties an empty node to a cluster before it requests to join. Otherwise it could join
+// two clusters, and both leaders would write to its log.
 func (l *Log) Bind(c ClusterID) error {
 	var e encoder
 	e.string(c.ID)
@@ -279,7 +279,7 @@ func (l *Log) Bind(c ClusterID) error {
 }
 
 // DisconnectStrangers closes the connections that were admitted while one side had no cluster id,
-// unless the peer is a member. Their next handshake judges them again.
+// unless the peer is a member. The next handshake checks them again.
 func (l *Log) DisconnectStrangers() {
 	own := l.ClusterID()
 	for conn, peer := range l.connections() {

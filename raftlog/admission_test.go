@@ -17,10 +17,10 @@ func TestHistoryLacksPosition(t *testing.T) {
 	h := history{{5, 50, 100}, {6, 60, 200}}
 	for p, want := range map[position]bool{
 		{}:           false,
-		{4, 40, 999}: false, // before what is remembered
+		{4, 40, 999}: false, // older than the recorded history
 		{5, 50, 100}: false,
-		{5, 50, 101}: true, // the run went on after the copy was taken
-		{6, 61, 1}:   true, // another copy made this start
+		{5, 50, 101}: true, // the run continued after the copy was taken
+		{6, 61, 1}:   true, // this run belongs to another copy
 		{7, 70, 1}:   true,
 	} {
 		if got := h.lacks(p); got != want {
@@ -29,12 +29,12 @@ func TestHistoryLacksPosition(t *testing.T) {
 	}
 }
 
-// TestCopyThatIsAccusedItselfStopsNobody: two copies of a cluster have run apart, and a node of one meets
-// a node of the other. Neither is told that it is the older copy.
-func TestCopyThatIsAccusedItselfStopsNobody(t *testing.T) {
+// TestDivergedCopiesDoNotStopEachOther: two copies of a cluster have diverged, and a node of one
+// connects to a node of the other. Neither is told that it is the older copy.
+func TestDivergedCopiesDoNotStopEachOther(t *testing.T) {
 	own := &credentials{history: history{{2, 21, 9}}, seen: position{2, 23, 1}}
 	other := &credentials{history: history{{2, 22, 9}}, seen: position{2, 24, 1}}
-	if r := new(Log).judge(own, admitted{shown: other}, purposeMessages); r == nil || r.Objection != OlderCopy || r.Self {
+	if r := new(Log).checkCredentials(own, admitted{shown: other}, purposeMessages); r == nil || r.Objection != OlderCopy || r.Self {
 		t.Errorf("got %v, want an objection to the peer", r)
 	}
 }
@@ -57,7 +57,7 @@ func openMember(t *testing.T, network *simnet.Network, node string, rejectOlder 
 	return l
 }
 
-// TestOlderReleaseDials: it sends no credentials, and its request follows the first block at once.
+// TestOlderReleaseDials: it sends no credentials, and its request directly follows the first block.
 func TestOlderReleaseDials(t *testing.T) {
 	for _, c := range []struct {
 		incarnation string
@@ -85,7 +85,7 @@ func TestOlderReleaseDials(t *testing.T) {
 	}
 }
 
-// TestOlderReleaseListens: it would take a second block for a frame.
+// TestOlderReleaseListens: it would parse a second block as a frame.
 func TestOlderReleaseListens(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		network := simnet.New(1)
@@ -139,7 +139,8 @@ func TestBindDisconnectsOtherCluster(t *testing.T) {
 	})
 }
 
-// TestIdlePeersStopSavingPositions: each save advances a position that the other side would save again.
+// TestIdlePeersStopSavingPositions: each save advances a position that the other side would save
+// again.
 func TestIdlePeersStopSavingPositions(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		network := simnet.New(1)

@@ -1,6 +1,6 @@
 package raftlog
 
-// Whether a replica has reached its group since it started.
+// Tracks whether a replica has caught up with its group since it started.
 
 import (
 	"sync/atomic"
@@ -9,38 +9,39 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// arrivalLag is how far a follower may be behind its leader and count as there. One of a busy group
-// may never have the very last entry.
+// arrivalLag is how far a follower may lag behind its leader and still count as caught up. In a
+// busy group, a follower may never have the very last entry.
 const arrivalLag = 500 * time.Millisecond
 
-// arrival follows a replica until it has what its group committed while it was away. It knows its
-// leader long before, for heartbeats go on while it copies files. But it helps no majority until then.
+// arrival tracks a replica until it has the entries that were committed while it was down. It knows
+// its leader much earlier, because heartbeats continue while it copies files, but until then it
+// does not contribute to a quorum.
 type arrival struct {
-	there atomic.Bool
+	caughtUp atomic.Bool
 
-	// Of the pump: a commit index of the leader, and when that was told.
+	// Owned by the pump: a commit index of the leader, and when it was received.
 	commit uint64
 	told   time.Time
 }
 
-// took notes an append that raft has accepted, as the leader sent it.
+// took records an append that raft has accepted, as the leader sent it.
 func (a *arrival) took(q *raft.AppendEntriesRequest) {
-	if a.there.Load() {
+	if a.caughtUp.Load() {
 		return
 	}
 	if time.Since(a.told) > arrivalLag {
 		a.commit, a.told = q.LeaderCommitIndex, time.Now()
 	}
 	if q.PrevLogEntry+uint64(len(q.Entries)) >= a.commit {
-		a.there.Store(true)
+		a.caughtUp.Store(true)
 	}
 }
 
-// Arrived tells whether this replica has had all that its group had committed, at some time since its
-// start.
+// Arrived reports whether this replica has caught up with its group's commit index at least once
+// since it started.
 func (g *Group) Arrived() bool {
 	if g.IsLeader() {
-		g.arrival.there.Store(true)
+		g.arrival.caughtUp.Store(true)
 	}
-	return g.arrival.there.Load()
+	return g.arrival.caughtUp.Load()
 }

@@ -17,17 +17,17 @@ var (
 	chaosLess  = flag.Int("without", 0, "take this rule away in TestChaos, to see what it is good for: many runs must fail")
 )
 
-// chaos is one run: three voters on crashing disks, writers, checkpoints and log cuts that never
-// rest, and a series of events drawn from the seed.
+// chaos is one run: three voters on crashing disks, continuous writes, checkpoints and log cuts,
+// and a series of events drawn from the seed.
 type chaos struct {
 	*world
-	quiet  atomic.Bool // no more checkpoints by themselves
+	quiet  atomic.Bool // stops the automatic checkpoints
 	over   atomic.Bool
 	events []string
 }
 
-// TestChaos: whatever happens, replicas agree, acknowledged writes are there once, and the group
-// comes back.
+// TestChaos: under any faults, replicas agree, acknowledged writes are applied once, and the group
+// recovers.
 func TestChaos(t *testing.T) {
 	first, count := 0, *chaosSeeds
 	if testing.Short() {
@@ -43,7 +43,7 @@ func TestChaos(t *testing.T) {
 				w := newWorld(t, uint64(seed))
 				if *chaosLess != 0 {
 					w.test = without(*chaosLess)
-					w.timings.Watchdog = time.Hour // it heals some of what goes wrong
+					w.timings.Watchdog = time.Hour // the watchdog would mask some bugs
 				}
 				if seed%2 == 0 {
 					w.timings.Retain = 1 // followers that lag need manifests
@@ -118,7 +118,7 @@ func (c *chaos) checkpointer(n *node) {
 	for !c.over.Load() {
 		time.Sleep(20*ms + c.upTo(250*ms))
 		if l, m := n.instance(); !c.quiet.Load() && l != nil {
-			m.checkpoint(0) // an error is that of a dead disk
+			m.checkpoint(0) // errors come from a dead disk
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (c *chaos) event() {
 		w.net.Isolate(n.name)
 		time.Sleep(w.upTo(1500 * ms))
 		w.net.Rejoin(n.name)
-	case 3: // requests arrive, answers do not
+	case 3: // requests arrive, but responses do not
 		m := w.nodes[w.intn(len(w.nodes))]
 		c.note("one-way cut %s to %s", n.name, m.name)
 		w.net.Block(n.name, m.name)
@@ -219,7 +219,7 @@ func (c *chaos) slowDisk(n *node) {
 	remove()
 }
 
-// hungDisk hangs for longer than the WAL waits: the node fails and is restarted.
+// hungDisk hangs for longer than the WAL's timeout, so the node fails and is restarted.
 func (c *chaos) hungDisk(n *node) {
 	if n.log == nil {
 		return
@@ -245,7 +245,7 @@ func (c *chaos) replace() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	if l.group().AddNonvoter(ctx, n.member(false)) != nil {
-		return // of unknown fate: it stays up, it may be a member
+		return // outcome unknown: keep it running, as it may be a member
 	}
 	time.Sleep(c.upTo(400 * ms))
 	if l = c.leader(); l == nil || l.group().Promote(ctx, n.member(true)) != nil {
@@ -272,8 +272,8 @@ func (c *chaos) replace() {
 	}
 }
 
-// lastBlow ends a run with one of the two situations that hurt, and no checkpoint after it that
-// could heal it.
+// lastBlow ends a run with one of the two hardest situations, and no later checkpoint that could
+// mask it.
 func (c *chaos) lastBlow() {
 	c.quiet.Store(true)
 	time.Sleep(500 * ms)
@@ -299,8 +299,8 @@ func (c *chaos) lastBlow() {
 	}
 }
 
-// staleTail gives an old leader a long tail that nobody has, and the new leader a durable index
-// inside it.
+// staleTail gives an old leader a long unreplicated tail, and the new leader a durable index inside
+// it.
 func (c *chaos) staleTail(l *node) {
 	last := l.group().Status().Last
 	c.net.Isolate(l.name)
@@ -315,15 +315,15 @@ func (c *chaos) staleTail(l *node) {
 	c.net.Rejoin(l.name)
 }
 
-// forgetSent waits until the log is cut and connections over a partition are given up, with all
-// that they hold: what was sent before would heal what is wrong.
+// forgetSent waits until the log is cut and the partitioned connections have timed out. Their
+// buffered messages could otherwise mask a bug.
 func (c *chaos) forgetSent() {
 	if c.chance(0.7) {
 		time.Sleep(6 * time.Second)
 	}
 }
 
-// converge: with faults over, all members become equal.
+// converge checks that all members become equal once the faults have ended.
 func (c *chaos) converge() {
 	var why string
 	ok := c.until(60*time.Second, func() bool {

@@ -1,6 +1,6 @@
 package raftlog
 
-// encoder and decoder: the little-endian fields of messages, and the status of answers.
+// Encoding of message fields (little-endian) and of response statuses.
 
 import (
 	"encoding/binary"
@@ -8,9 +8,9 @@ import (
 	"fmt"
 )
 
-var errShort = errors.New("raftlog: message: shorter than its fields")
+var errShort = errors.New("raftlog: message: truncated")
 
-// encoder appends little-endian fields; byte strings carry their length in 4 bytes.
+// encoder appends little-endian fields. Byte strings have a 4-byte length prefix.
 type encoder struct{ b []byte }
 
 func (e *encoder) u8(v uint8)      { e.b = append(e.b, v) }
@@ -27,8 +27,8 @@ func (e *encoder) bool(v bool) {
 	}
 }
 
-// decoder reads what encoder wrote. After the first field that is missing, all fields are zero and
-// err is set.
+// decoder reads what encoder wrote. After the first missing field, err is set and all fields read
+// as zero.
 type decoder struct {
 	b   []byte
 	err error
@@ -79,28 +79,28 @@ func (d *decoder) bool() bool     { return d.u8() == 1 }
 // finish returns an error if the message was too short or too long.
 func (d *decoder) finish() error {
 	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("raftlog: message: %d bytes behind its last field", len(d.b))
+		return fmt.Errorf("raftlog: message: %d bytes after the last field", len(d.b))
 	}
 	return d.err
 }
 
-// status is the first byte of every answer.
+// status is the first byte of every response.
 type status uint8
 
 const (
 	statusOK          status = 0
-	statusError       status = 1 // followed by a text
-	statusUnavailable status = 2 // nothing was done: not the leader, too busy, no such group
-	statusUnknown     status = 3 // it may have been done
+	statusError       status = 1 // followed by a message
+	statusUnavailable status = 2 // not executed: not the leader, too busy, or no such group
+	statusUnknown     status = 3 // possibly executed
 )
 
-// remoteError is an answer that is not statusOK.
+// remoteError is a response other than statusOK.
 type remoteError struct {
 	status status
 	text   string
 }
 
-func (e *remoteError) Error() string { return "raftlog: peer answers: " + e.text }
+func (e *remoteError) Error() string { return "raftlog: peer responded: " + e.text }
 
 func encodeStatus(s status, text string) []byte {
 	var e encoder
@@ -111,8 +111,7 @@ func encodeStatus(s status, text string) []byte {
 	return e.b
 }
 
-// decodeStatus returns the decoder of the fields behind statusOK, or the error that the other node
-// sent.
+// decodeStatus returns a decoder for the fields after statusOK, or the error that the peer sent.
 func decodeStatus(meta []byte) (*decoder, error) {
 	d := &decoder{b: meta}
 	s := status(d.u8())

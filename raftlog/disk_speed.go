@@ -1,6 +1,6 @@
 package raftlog
 
-// Measures the disks of voters, because an election waits for their writes.
+// Tracks the disk latency of voters, because an election waits for their writes.
 
 import (
 	"sync"
@@ -8,21 +8,22 @@ import (
 )
 
 const (
-	slowMemory   = 10 * time.Second // a disk counts as slow for so long after its last slow write
-	worstMemory  = 30 * time.Second // the slowest write is forgotten after so long
-	electTimeMax = time.Minute      // a candidate never waits longer for votes
+	slowMemory   = 10 * time.Second // how long a disk counts as slow after its last slow write
+	worstMemory  = 30 * time.Second // how long the slowest write is remembered
+	electTimeMax = time.Minute      // maximum election timeout
 
-	// A candidate waits for votes as long as the slowest write, times this. An election takes three
-	// writes of the candidate, then three of a voter, and each may wait for another one.
+	// electWrites times the slowest write is how long a candidate waits for votes. An election
+	// takes three writes on the candidate and then three on a voter, and each may queue after
+	// another write.
 	electWrites = 12
 )
 
-// diskSpeed is what a node knows about its own disk and those of voters.
+// diskSpeed tracks the latency of this node's disk and of the voters' disks.
 type diskSpeed struct {
 	sync.Mutex
-	slowUntil time.Time     // the disk here counts as slow until then; each slow write moves it
-	worst     time.Duration // the slowest write within worstMemory, here or of a voter
-	worstAt   time.Time     // when that was
+	slowUntil time.Time     // the local disk counts as slow until then; each slow write extends it
+	worst     time.Duration // the slowest write within worstMemory, locally or on a voter
+	worstAt   time.Time     // when it occurred
 }
 
 func (d *diskSpeed) noteLocked(took time.Duration) {
@@ -38,22 +39,22 @@ func (d *diskSpeed) worstLocked() time.Duration {
 	return d.worst
 }
 
-// Slow tells whether this node's disk is too slow to lead.
+// Slow reports whether this node's disk is too slow for it to lead.
 func (l *Log) Slow() bool {
 	l.disk.Lock()
 	defer l.disk.Unlock()
 	return time.Now().Before(l.disk.slowUntil)
 }
 
-// SlowestWrite is how long the slowest write within the last 30 seconds took, here or on a voter. A
-// proposal may take several such writes.
+// SlowestWrite returns the duration of the slowest write in the last 30 seconds, locally or on a
+// voter. A proposal may take several such writes.
 func (l *Log) SlowestWrite() time.Duration {
 	l.disk.Lock()
 	defer l.disk.Unlock()
 	return l.disk.worstLocked()
 }
 
-// noteWrite is called after each write of the WAL.
+// noteWrite is called after each WAL write.
 func (l *Log) noteWrite(took time.Duration, bytes int64) {
 	l.disk.Lock()
 	l.disk.noteLocked(took)
@@ -66,9 +67,8 @@ func (l *Log) noteWrite(took time.Duration, bytes int64) {
 	}
 }
 
-// noteHangingWrite is called when a write of the WAL has taken SlowWrite and goes on. It is called
-// once for each: if the write hangs for longer than slowMemory, the WAL's own limit has ended the
-// node.
+// noteHangingWrite is called when a WAL write is still running after SlowWrite. Once per write is
+// enough: if it hangs for longer than slowMemory, the WAL's own timeout has stopped the node.
 func (l *Log) noteHangingWrite() {
 	l.disk.Lock()
 	l.disk.slowUntil = time.Now().Add(slowMemory)
@@ -79,15 +79,15 @@ func (l *Log) noteHangingWrite() {
 	}
 }
 
-// noteVote is called with the time that a voter took to answer, which is that of three writes.
+// noteVote records a voter's response time, which covers three writes.
 func (l *Log) noteVote(took time.Duration) {
 	l.disk.Lock()
 	defer l.disk.Unlock()
 	l.disk.noteLocked(took / 3)
 }
 
-// electionTimeout is how long a candidate waits for votes. If it began another election before slow
-// disks have written the votes, there would never be a leader.
+// electionTimeout is how long a candidate waits for votes. If it started a new election before slow
+// disks had persisted the votes, no leader would ever be elected.
 func (l *Log) electionTimeout() time.Duration {
 	t := l.o.Timings.Heartbeat
 	if w := l.SlowestWrite(); w > t/(2*electWrites) {
@@ -96,8 +96,8 @@ func (l *Log) electionTimeout() time.Duration {
 	return t
 }
 
-// turnTime is how long a voter waits for the one before it in the order: a quarter of a heartbeat
-// limit, and the time that slow disks add to an election.
+// turnTime is how long a voter waits for its predecessor in the campaign order: a quarter of the
+// heartbeat timeout, plus the time that slow disks add to an election.
 func (l *Log) turnTime() time.Duration {
 	return l.o.Timings.Heartbeat/4 + l.electionTimeout() - l.o.Timings.Heartbeat
 }

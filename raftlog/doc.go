@@ -16,7 +16,7 @@
 // receives the manifest, fetches the files that it lacks, and resumes with the entry after F.
 //
 // hashicorp/raft was not designed for this, and the following rules keep it safe. Each is explained
-// where it is enforced, in the right column, and has a test, TestRule01 to TestRule16:
+// where it is enforced, in the right column, and has a test, TestRule01* to TestRule16*:
 //
 //	 1  the entry at F always exists, at least as (F, term); an install drops all up to it  logStore
 //	 2  an append that starts below F is shifted to start at F                              shiftAppend
@@ -31,7 +31,7 @@
 //	11  a node that lost its disk is a new server; a removed server must be notified        Incarnation
 //	12  pipelines neither block nor lose an error; raft.Restore is never called             pipeline
 //	13  raft's cached last entry is not compared if an install replaced it at F             shiftAppend
-//	14  the sentinel is used in comparisons, but never sent as an entry                     refuseSentinel
+//	14  the sentinel is used in comparisons, but never sent as an entry                     rejectSentinel
 //	15  a joining replica does not vote until its log is past its last removal              mayVote
 //	16  a candidate with a longer log is heard even if the local log lists it as nonvoter   admitUnknown
 //
@@ -39,25 +39,25 @@
 //
 // Log.Close waits for all of them.
 //
-//	Log.accept                one; accepts connections
-//	Log.keepHouse             one; cuts logs and monitors followers
-//	Log.keepSeen              one after BeginRun; persists the peers' positions
-//	Log.handOverWhileSlow     one; transfers leadership away while the disk is slow
-//	Log.serve                 one per inbound connection, plus a writer; decodes and dispatches
-//	                          requests, and never waits for their handlers
-//	Log.leaderEnded           one per leader process that exited, until this node has campaigned
-//	                          in that leader's groups
-//	Log.call                  one per inbound call, at most 256
-//	peer.run                  one per peer; dials and writes, plus a reader and a pinger while
-//	                          connected
-//	transport.pump            one per group; passes inbound requests to raft, one at a time
-//	Group.propose             one per group; timestamps and proposes entries in log order
-//	Group.complete            one per group; waits for the results of proposals
-//	Group.catchUp             one per group that starts with a long log, until that is applied
-//	election.standAfterStart  one per newly started group, until it has a leader, plus one per
-//	                          voter that it queries
-//	transport.prepare         two while a group fetches the files of a manifest
-//	Group.change              one per membership change in progress
+//	Log.accept                   one; accepts connections
+//	Log.housekeep                one; cuts logs and monitors followers
+//	Log.saveSeenLoop             one after BeginRun; persists the peers' positions
+//	Log.handOverWhileSlow        one; transfers leadership away while the disk is slow
+//	Log.serve                    one per inbound connection, plus a writer; decodes and dispatches
+//	                             requests, and never waits for their handlers
+//	Log.leaderEnded              one per leader process that exited, until this node has campaigned
+//	                             in that leader's groups
+//	Log.call                     one per inbound call, at most 256
+//	peer.run                     one per peer; dials and writes, plus a reader and a pinger while
+//	                             connected
+//	transport.pump               one per group; passes inbound requests to raft, one at a time
+//	Group.propose                one per group; timestamps and proposes entries in log order
+//	Group.complete               one per group; waits for the results of proposals
+//	Group.catchUp                one per group that starts with a long log, until that is applied
+//	election.campaignAfterStart  one per newly started group, until it has a leader, plus one per
+//	                             voter that it queries
+//	transport.prepare            two while a group fetches the files of a manifest
+//	Group.change                 one per membership change in progress
 //
 // raft itself runs three per group, and on the leader two or three more per follower. Package wal
 // runs two.
@@ -109,7 +109,7 @@
 //	 1    heartbeats: count u32, each: id u64, group u64, term u64                              -
 //	 2    vote: group, term, last index, last term u64, transfer u8                             -
 //	 3    pre-vote: group, term, last index, last term u64                                      -
-//	 4    stand for election now: group u64                                                     -
+//	 4    TimeoutNow: group u64                                                     -
 //	 5    append: group, term, previous index, previous term, commit u64, count u32,
 //	      each: index u64, term u64, type u8, appended at i64 ns, extensions string             the entries' data
 //	 6    install: group, term, index, term u64, members string, members' index u64             the manifest stream

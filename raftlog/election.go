@@ -1,6 +1,6 @@
 package raftlog
 
-// Elections: who stands for election, who waits, and to whom a leader hands over.
+// Elections: which replica campaigns, which waits, and to which a leader transfers leadership.
 
 import (
 	"fmt"
@@ -13,77 +13,78 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// election decides about elections where hashicorp/raft is too slow. By itself raft replaces a
-// leader one to two heartbeat limits after it fell silent, lets a cluster that starts wait as long
-// for its first leaders, and keeps a leader whose disk hangs. So a replica acts on the causes below
-// sooner. electionRules says what it does: stand for election, wait, or hand over.
+// election triggers elections in the cases where hashicorp/raft is too slow. On its own, raft
+// replaces a silent leader after one to two heartbeat timeouts, takes as long to elect the first
+// leaders of a starting cluster, and keeps a leader whose disk hangs. A replica therefore reacts
+// earlier to the causes below. electionRules decides whether it campaigns, waits, or transfers
+// leadership.
 //
-// An election never harms what is written, whoever begins it and when. But it can cost a leader
-// that is alive, and two candidates at the same time take votes from each other. Hence these rules:
+// An election never endangers written data, regardless of who starts it or when. It can depose a
+// healthy leader, though, and concurrent candidates split the vote. Hence these rules:
 //
-//   - A broken connection or a failed dial is no cause, with one exception: the other machine
-//     refuses the connection. Then the process has ended. A machine without power refuses nothing;
-//     raft's heartbeats find that.
-//   - The voters of a group have an order. Each waits for those before it, as long as an election
-//     takes (turnTime). The order differs from group to group, which spreads the leaders.
-//   - A replica that has just started asks the others whether they would vote for it (raft's
-//     pre-vote) before it stands. Being asked changes nothing, and a replica that hears a leader
-//     says no. So a node that starts alone disturbs nobody.
-//   - A replica that said yes does not stand itself for a while (promise). Two may ask each other
-//     at the same time, and both would wait then. So a replica that is asking promises nothing to
-//     those behind it in the order.
-//   - raft's own timers go on. They elect a leader where all of this does not.
+//   - A broken connection or a failed dial does not trigger an election, except for ECONNREFUSED,
+//     which means that the process has exited. A machine without power does not respond at all;
+//     raft's heartbeats detect that.
+//   - The voters of a group are ordered. Each waits for the duration of an election (turnTime) per
+//     predecessor. The order differs between groups, which spreads the leaders.
+//   - A replica that has just started runs a pre-vote before it campaigns. A pre-vote changes no
+//     state, and a replica with a live leader denies it. A node that restarts therefore does not
+//     disrupt its groups.
+//   - A replica that granted a pre-vote does not campaign for a while (promise). Two replicas may
+//     poll each other at the same time, and would then both wait. So a replica that is polling
+//     makes no promise to those after it in the order.
+//   - raft's own timers keep running, and elect a leader if these rules do not.
 type election struct {
 	group     *Group
-	restarted bool        // StartGroup sets it: the group ran before in this process
-	asking    atomic.Bool // standAfterStart is asking the others
+	restarted bool        // set by StartGroup if the group ran before in this process
+	asking    atomic.Bool // campaignAfterStart is polling the other voters
 	promised  atomic.Pointer[promise]
-	gaveUp    time.Time // when giveUp last handed over; only the housekeeper uses it
+	gaveUp    time.Time // time of giveUp's last transfer; owned by the housekeeper
 
-	// What handOver did about a slow disk. offered is the last attempt, accepted the last one that
-	// the other member agreed to. unnoticed is the same as accepted until raft here has noticed it,
-	// or the disk is quick again.
+	// The transfers that handOver attempted because of a slow disk. offered is the last attempt,
+	// and accepted is the last one that the target agreed to. unnoticed equals accepted until the
+	// local raft has noticed the transfer or the disk has recovered.
 	offered, accepted, unnoticed atomic.Pointer[handover]
 
-	// newest is the leader of the highest term that a heartbeat spoke of. raft here may not know
-	// it.
+	// newest is the leader with the highest term seen in a heartbeat. The local raft may not know
+	// it yet.
 	newest atomic.Pointer[claimedLeader]
 }
 
-// cause is what may call for an election.
+// cause is a possible reason for an election.
 type cause uint8
 
 // The causes. A request from another node has the zero value.
 const (
-	leaderAsks      cause = iota // the leader asks this replica to take over
-	leaderEnded                  // the leader's process has ended
+	leaderAsks      cause = iota // the leader is transferring leadership to this replica
+	leaderEnded                  // the leader's process has exited
 	justStarted                  // this replica has started
-	candidateBehind              // a candidate asked for a vote, and has less of the log than this replica
-	timerFired                   // raft's timer fired: raft is about to ask who would vote for this replica
-	votesPromised                // a majority would: raft is about to ask for the votes
+	candidateBehind              // a candidate with a shorter log than this replica's requested a vote
+	timerFired                   // raft's timer fired, and it is about to start a pre-vote
+	votesPromised                // a quorum granted the pre-vote, and raft is about to request votes
 	diskHangs                    // this replica leads, and its disk is slow
-	followerStuck                // this replica leads, and a follower that is alive gets no entries
+	followerStuck                // this replica leads, and a live follower receives no entries
 )
 
-// fact is something that a replica knows, and that matters for an election.
+// fact is a condition known to a replica that affects an election.
 type fact uint32
 
 const (
 	always         fact = 0
-	notVoter       fact = 1 << iota // this replica has no vote
+	notVoter       fact = 1 << iota // this replica is not a voter
 	startedBefore                   // it ran before in this process: it failed, and may fail again
 	notLeading                      // it is not the leader
-	overtaken                       // the cause is out of date: another leader, term or candidate came
+	overtaken                       // the cause is stale: there is a newer leader, term or candidate
 	leaderKnown                     // it knows a leader
-	leaderAlive                     // it knows a leader, and that is not silent
-	heardLately                     // it heard a leader, or voted, within half a heartbeat limit
-	leaderlessLong                  // it heard no leader for leaderlessMax
-	promisedVote                    // it said lately that it would vote for another
-	replaying                       // it applies its log again after a start
+	leaderAlive                     // it knows a leader that is not silent
+	heardLately                     // it heard from a leader, or voted, within half a heartbeat timeout
+	leaderlessLong                  // it has had no leader for leaderlessMax
+	promisedVote                    // it recently granted a pre-vote to another replica
+	replaying                       // it is replaying its log after a start
 	diskWasSlow                     // its disk had a slow write within slowMemory
-	diskIsSlow                      // its disk was slow in a write that was tried just now
-	newLeader                       // another leads in a later term, and raft here does not know
-	triedLately                     // it tried to hand over a moment ago
+	diskIsSlow                      // its disk was slow in a probe write just now
+	newLeader                       // there is a leader in a later term, unknown to the local raft
+	triedLately                     // it recently attempted a transfer
 	noSuccessor                     // no other voter can lead
 )
 
@@ -91,84 +92,84 @@ const (
 type action uint8
 
 const (
-	waits        action = iota // does nothing now; a cause that lasts is looked at again
-	givesUp                    // does nothing, and does not look again
-	stands                     // stands for election
-	handsOver                  // asks another voter to take over
-	keepsLeading               // should hand over, and cannot
-	stepsBack                  // tells its callers that another leads
+	waits        action = iota // does nothing now; a persistent cause is evaluated again
+	givesUp                    // does nothing, and does not evaluate the cause again
+	campaigns                  // starts an election
+	handsOver                  // transfers leadership to another voter
+	keepsLeading               // should transfer leadership, but cannot
+	stepsBack                  // tells its callers that another replica leads
 )
 
-// electionRules is the decision table. Of the rows of a cause, the first one decides that has a
-// fact of the situation.
+// electionRules is the decision table. The first row that matches the cause and one of the
+// situation's facts decides.
 var electionRules = []struct {
 	cause cause
-	facts fact // any of them; always: whatever is known
+	facts fact // matches if any of them holds; always matches every situation
 	does  action
 	why   string
 }{
-	{leaderAsks, replaying, waits, "it applies its log again, and writes would wait for that"},
+	{leaderAsks, replaying, waits, "it is replaying its log, which would delay writes"},
 	{leaderAsks, diskWasSlow | diskIsSlow, waits, "its disk is slow"},
-	{leaderAsks, always, stands, "the leader asks it to take over"},
+	{leaderAsks, always, campaigns, "the leader is transferring leadership to it"},
 
-	{leaderEnded, notVoter, waits, "it has no vote"},
-	{leaderEnded, overtaken, waits, "another leads, or an election has begun"},
+	{leaderEnded, notVoter, waits, "it is not a voter"},
+	{leaderEnded, overtaken, waits, "there is another leader, or an election has started"},
 	{leaderEnded, diskWasSlow | diskIsSlow, waits, "its disk is slow"},
-	{leaderEnded, always, stands, "the leader's process has ended"},
+	{leaderEnded, always, campaigns, "the leader's process has exited"},
 
-	{justStarted, notVoter, givesUp, "it has no vote"},
+	{justStarted, notVoter, givesUp, "it is not a voter"},
 	{justStarted, startedBefore, givesUp, "it failed before, and may fail again"},
 	{justStarted, leaderKnown, givesUp, "there is a leader"},
-	{justStarted, overtaken | heardLately, waits, "an election has begun"},
-	{justStarted, promisedVote, waits, "it promised its vote to another"},
+	{justStarted, overtaken | heardLately, waits, "an election has started"},
+	{justStarted, promisedVote, waits, "it promised its vote to another candidate"},
 	{justStarted, diskWasSlow | diskIsSlow, waits, "its disk is slow"},
-	{justStarted, always, stands, "nobody leads after the start"},
+	{justStarted, always, campaigns, "there is no leader after the start"},
 
-	// Nobody else can win here, so a disk that was slow a while ago does not matter.
-	{candidateBehind, notVoter, waits, "it has no vote"},
-	{candidateBehind, overtaken, waits, "another election has begun"},
+	// No other replica can win here, so a disk that was slow earlier does not matter.
+	{candidateBehind, notVoter, waits, "it is not a voter"},
+	{candidateBehind, overtaken, waits, "another election has started"},
 	{candidateBehind, leaderAlive, waits, "the leader is alive"},
 	{candidateBehind, diskIsSlow, waits, "its disk is slow"},
-	{candidateBehind, always, stands, "the candidate has less of the log, and cannot win"},
+	{candidateBehind, always, campaigns, "the candidate has a shorter log, and cannot win"},
 
-	{timerFired, promisedVote, waits, "it promised its vote to another"},
-	{timerFired, leaderlessLong, stands, "nobody has led for long, so all disks may be slow"},
+	{timerFired, promisedVote, waits, "it promised its vote to another candidate"},
+	{timerFired, leaderlessLong, campaigns, "there has been no leader for a long time, so all disks may be slow"},
 	{timerFired, diskWasSlow, waits, "its disk is slow"},
-	{timerFired, always, stands, "the leader is silent"},
+	{timerFired, always, campaigns, "the leader is silent"},
 
-	{votesPromised, leaderlessLong, stands, "nobody has led for long, so all disks may be slow"},
+	{votesPromised, leaderlessLong, campaigns, "there has been no leader for a long time, so all disks may be slow"},
 	{votesPromised, diskWasSlow, waits, "its disk is slow"},
-	{votesPromised, always, stands, "a majority would vote for it"},
+	{votesPromised, always, campaigns, "a quorum would vote for it"},
 
-	{diskHangs, notLeading, waits, "it does not lead"},
-	{diskHangs, newLeader, stepsBack, "another leads already"},
-	{diskHangs, triedLately, waits, "it has just asked another to take over"},
+	{diskHangs, notLeading, waits, "it is not the leader"},
+	{diskHangs, newLeader, stepsBack, "there already is another leader"},
+	{diskHangs, triedLately, waits, "it has just attempted a transfer"},
 	{diskHangs, noSuccessor, keepsLeading, "its disk is slow, but no other voter can lead"},
 	{diskHangs, always, handsOver, "its disk is slow"},
 
-	{followerStuck, notLeading, waits, "it does not lead"},
-	{followerStuck, triedLately, waits, "it handed over for this a while ago"},
+	{followerStuck, notLeading, waits, "it is not the leader"},
+	{followerStuck, triedLately, waits, "it recently transferred leadership for this reason"},
 	{followerStuck, noSuccessor, keepsLeading, "a follower is stuck, but no other voter can lead"},
-	{followerStuck, always, handsOver, "a follower is stuck, and may not be with another leader"},
+	{followerStuck, always, handsOver, "a follower is stuck, and may recover under another leader"},
 }
 
 // situation is the input of decide.
 type situation struct {
 	cause     cause
 	facts     fact
-	followers []follower // of a leader
+	followers []follower // set on a leader only
 }
 
-// follower is what a leader knows of another member when it looks for a successor.
+// follower is what a leader knows about another member when it chooses a successor.
 type follower struct {
 	Member
-	match  uint64 // it holds the log up to here
-	silent bool   // it answered nothing lately
-	slow   bool   // it says that its disk is slow
-	asked  bool   // it was the last one that was asked to take over, in this term
+	match  uint64 // highest index known to be replicated to it
+	silent bool   // it has not responded recently
+	slow   bool   // it reports a slow disk
+	asked  bool   // it was the target of the last transfer in this term
 }
 
-// decision is what a replica does, to whom it hands over, and the reason.
+// decision is a replica's action, the target if it is a transfer, and the reason.
 type decision struct {
 	does action
 	to   Member
@@ -189,11 +190,11 @@ func decide(s situation) decision {
 			return decision{r.does, to, r.why}
 		}
 	}
-	panic(fmt.Sprintf("raftlog: cause %d has no row that always decides", s.cause))
+	panic(fmt.Sprintf("raftlog: cause %d has no default row", s.cause))
 }
 
-// successor chooses the voter that has most of the log among those that answer and have quick
-// disks. Of two equal ones it takes the one that was not asked the last time.
+// successor chooses the voter with the longest log among those that respond and have fast disks. On
+// a tie, it avoids the target of the last transfer.
 func successor(followers []follower) (Member, bool) {
 	var best *follower
 	for i, f := range followers {
@@ -210,11 +211,11 @@ func successor(followers []follower) (Member, bool) {
 	return best.Member, true
 }
 
-// event is what happened: a cause, and what it speaks of.
+// event is a cause with its parameters.
 type event struct {
 	cause cause
-	term  uint64 // justStarted, candidateBehind, timerFired: the term that the election would begin
-	node  string // leaderEnded: the leader's; followerStuck: the follower's
+	term  uint64 // justStarted, candidateBehind, timerFired: the term of the new election
+	node  string // leaderEnded: the leader's node; followerStuck: the follower's
 }
 
 // assess gathers what this replica knows about an event.
@@ -230,7 +231,7 @@ func (e *election) assess(ev event) situation {
 	note(promisedVote, e.keepsPromise(ev.term))
 	note(replaying, g.replayingLong())
 	note(diskWasSlow, l.Slow())
-	if r == nil { // StartGroup is not done
+	if r == nil { // StartGroup has not finished
 		s.facts |= notVoter | notLeading | leaderlessLong
 		return s
 	}
@@ -242,7 +243,7 @@ func (e *election) assess(ev event) situation {
 	note(heardLately, quiet <= l.o.Timings.Heartbeat/2)
 	note(leaderlessLong, quiet > leaderlessMax)
 	switch ev.cause {
-	case leaderEnded: // a replica that was asked for a vote in a newer term follows nobody
+	case leaderEnded: // a vote request in a newer term clears the replica's leader
 		note(overtaken, !g.follows(ev.node))
 	case justStarted, candidateBehind:
 		note(overtaken, r.State() != raft.Follower || r.CurrentTerm()+1 != ev.term)
@@ -252,56 +253,56 @@ func (e *election) assess(ev event) situation {
 	return s
 }
 
-// followed is the node that raft here takes for the leader, empty if it knows none.
+// followed returns the node that the local raft considers the leader, or "".
 func followed(r *raft.Raft) string {
 	_, id := r.LeaderWithID()
 	node, _ := splitServerID(id)
 	return node
 }
 
-// follows tells whether this replica follows a node.
+// follows reports whether this replica is a follower of node.
 func (g *Group) follows(node string) bool {
 	r := g.running()
 	return r != nil && r.State() == raft.Follower && followed(r) == node
 }
 
-// votes tells whether this replica is a voter.
+// votes reports whether this replica is a voter.
 func (g *Group) votes() bool {
 	return slices.ContainsFunc(g.Members(), func(m Member) bool { return m.Voter && m.id() == g.log.self })
 }
 
-// stand makes this replica a candidate, if the event calls for it. raft has no call for that: it
-// gets the request that a leader sends to its successor.
-func (e *election) stand(ev event) {
+// campaign makes this replica a candidate, if the event calls for it. raft has no API for that, so
+// it is passed the TimeoutNow request that a leader sends to its successor.
+func (e *election) campaign(ev event) {
 	d := decide(e.assess(ev))
-	if d.does != stands {
+	if d.does != campaigns {
 		return
 	}
 	g, level := e.group, slog.LevelInfo
 	if ev.cause == justStarted {
-		level = slog.LevelDebug // all groups of a node do
+		level = slog.LevelDebug // every group of the node logs this
 	}
-	g.log.logger.Log(g.log.ctx, level, "standing for election", "group", g.id, "reason", d.why)
+	g.log.logger.Log(g.log.ctx, level, "starting an election", "group", g.id, "reason", d.why)
 	from := hello{node: g.log.o.Node, incarnation: g.log.o.Incarnation}
 	g.tr.receive(&received{rpc: &raft.TimeoutNowRequest{}, from: from, reply: func([]byte) {}, event: ev})
 }
 
-// refusal says why this replica does not stand for election, or returns nil if it does. The caller
-// adds the facts that it found.
-func (e *election) refusal(ev event, found fact) error {
+// checkCampaign returns why this replica must not campaign, or nil if it may. found holds
+// additional facts from the caller.
+func (e *election) checkCampaign(ev event, found fact) error {
 	s := e.assess(ev)
 	s.facts |= found
-	if d := decide(s); d.does != stands {
-		return fmt.Errorf("raftlog: group %d: %s does not stand for election: %s", e.group.id, e.group.log.o.Node, d.why)
+	if d := decide(s); d.does != campaigns {
+		return fmt.Errorf("raftlog: group %d: %s does not campaign: %s", e.group.id, e.group.log.o.Node, d.why)
 	}
 	return nil
 }
 
-// tryDisk queues a request to stand for election, if a write to the disk here is quick: an election
-// begins with writes. The pump calls refusal again when it is the request's turn, because requests
-// before it may have changed the situation.
-func (e *election) tryDisk(r *received) {
-	if err := e.refusal(r.event, 0); err != nil {
+// probeDisk queues a request to campaign if a probe write is fast, because an election starts with
+// writes. The pump calls checkCampaign again when it reaches the request, because earlier requests
+// may have changed the situation.
+func (e *election) probeDisk(r *received) {
+	if err := e.checkCampaign(r.event, 0); err != nil {
 		r.fail(statusUnavailable, err.Error())
 		return
 	}
@@ -319,7 +320,7 @@ func (e *election) tryDisk(r *received) {
 			found = diskIsSlow
 		}
 		if err == nil {
-			err = e.refusal(r.event, found)
+			err = e.checkCampaign(r.event, found)
 		}
 		if err != nil {
 			r.fail(statusUnavailable, err.Error())
@@ -329,8 +330,8 @@ func (e *election) tryDisk(r *received) {
 	})
 }
 
-// leaderEnded is called when the process of a node has ended. In the groups that it led, this node
-// stands for election when it is its turn. The call does not block.
+// leaderEnded is called when a node's process has exited. This node then campaigns, at its turn, in
+// the groups that the other node led. The call does not block.
 func (l *Log) leaderEnded(node string) {
 	var turns [][]*Group
 	for _, g := range l.Groups() {
@@ -350,24 +351,24 @@ func (l *Log) leaderEnded(node string) {
 				return
 			}
 			for _, g := range groups {
-				g.election.stand(event{cause: leaderEnded, node: node})
+				g.election.campaign(event{cause: leaderEnded, node: node})
 			}
 		}
 	})
 }
 
 const (
-	startRounds       = 100 // after so many, standAfterStart leaves the matter to raft's timer
-	roundsInHeartbeat = 5   // of standAfterStart in one heartbeat limit
+	startRounds       = 100 // rounds of campaignAfterStart before it defers to raft's timer
+	roundsInHeartbeat = 5   // rounds of campaignAfterStart per heartbeat timeout
 )
 
-// standAfterStart is a goroutine of a group that has just started. It asks the other voters until
-// there is a leader, in rounds, because they may still be reading their logs. Group.stop waits for
-// it.
-func (e *election) standAfterStart() {
+// campaignAfterStart runs in a goroutine of a newly started group. It polls the other voters until
+// there is a leader. It needs several rounds because they may still be reading their logs.
+// Group.stop waits for it.
+func (e *election) campaignAfterStart() {
 	g := e.group
 	r, heartbeat := g.running(), g.log.o.Timings.Heartbeat
-	// The first does not wait at all: a timer of 0 crashes Go's race detector in a synctest bubble.
+	// The first voter skips the wait: a zero timer crashes Go's race detector in a synctest bubble.
 	if turn := g.turnAfterStart(g.log.o.Node); turn > 0 && !g.pause(time.Duration(turn)*g.log.turnTime()) {
 		return
 	}
@@ -379,9 +380,9 @@ func (e *election) standAfterStart() {
 		switch decide(e.assess(ev)).does {
 		case givesUp:
 			return
-		case stands:
+		case campaigns:
 			if e.wouldWin(&raft.RequestPreVoteRequest{Term: ev.term, LastLogIndex: last.index, LastLogTerm: last.term}) {
-				e.stand(ev)
+				e.campaign(ev)
 			}
 		}
 		if !g.pause(heartbeat / roundsInHeartbeat) {
@@ -390,8 +391,7 @@ func (e *election) standAfterStart() {
 	}
 }
 
-// wouldWin asks the other voters whether they would vote for this replica, and tells whether a
-// majority would.
+// wouldWin runs a pre-vote, and reports whether a quorum would vote for this replica.
 func (e *election) wouldWin(q *raft.RequestPreVoteRequest) bool {
 	g, voters := e.group, e.group.voters("")
 	answers := make(chan bool, len(voters))
@@ -418,7 +418,7 @@ func (e *election) wouldWin(q *raft.RequestPreVoteRequest) bool {
 	return false
 }
 
-// lastEntry names the last entry that this replica has, in its log or in its manifest.
+// lastEntry identifies this replica's last entry, from its log or its manifest.
 func (g *Group) lastEntry() entryID {
 	if e, ok := g.store.lastEntry(); ok {
 		return e
@@ -427,16 +427,16 @@ func (g *Group) lastEntry() entryID {
 	return entryID{d.Index, d.Term}
 }
 
-// voters are the voters of the group by name, without those on one node.
+// voters returns the group's voters sorted by name, except those on the given node.
 func (g *Group) voters(without string) []Member {
 	voters := slices.DeleteFunc(g.Members(), func(m Member) bool { return !m.Voter || m.Node == without })
 	slices.SortFunc(voters, func(a, b Member) int { return strings.Compare(a.Node, b.Node) })
 	return voters
 }
 
-// turnAfterEnd is this node's place in the order of the voters that remain when a node has ended,
-// or -1 if it is no voter. It differs from group to group, so that no node gets all that another
-// led.
+// turnAfterEnd returns this node's position in the campaign order after a node has exited, or -1 if
+// it is not a voter. The order differs between groups, so that no node inherits all of another's
+// leaderships.
 func (g *Group) turnAfterEnd(node string) int {
 	voters := g.voters(node)
 	at := slices.IndexFunc(voters, func(m Member) bool { return m.Node == g.log.o.Node })
@@ -446,9 +446,9 @@ func (g *Group) turnAfterEnd(node string) int {
 	return (at + int(uint64(g.id)%uint64(len(voters)))) % len(voters)
 }
 
-// turnAfterStart is a node's place in the order of the voters after a start, or -1 if it is no
-// voter. The first is the node that should lead (Options.Preferred). Without one, the order differs
-// from group to group.
+// turnAfterStart returns a node's position in the campaign order after a start, or -1 if it is not
+// a voter. The preferred leader (Options.Preferred) is first. Without one, the order differs
+// between groups.
 func (g *Group) turnAfterStart(node string) int {
 	voters := g.voters("")
 	place := func(node string) int {

@@ -10,8 +10,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestElectionRules has a case for each row of the decision table, in its order: the fact that
-// decides, and facts that do not, because they come later or matter for other causes only.
+// TestElectionRules has a case for each row of the decision table, in order. Each has the deciding
+// fact, and other facts that must not matter because they come later or belong to other causes.
 func TestElectionRules(t *testing.T) {
 	able := []follower{{Member: Member{Node: "n2", Voter: true}, match: 7}}
 	cases := []struct {
@@ -22,12 +22,12 @@ func TestElectionRules(t *testing.T) {
 	}{
 		{leaderAsks, replaying | diskWasSlow, nil, waits},
 		{leaderAsks, diskWasSlow, nil, waits},
-		{leaderAsks, leaderAlive | heardLately, nil, stands},
+		{leaderAsks, leaderAlive | heardLately, nil, campaigns},
 
 		{leaderEnded, notVoter | diskWasSlow, nil, waits},
 		{leaderEnded, overtaken | diskWasSlow, nil, waits},
 		{leaderEnded, diskIsSlow, nil, waits},
-		{leaderEnded, leaderKnown | leaderAlive | heardLately | promisedVote | replaying, nil, stands},
+		{leaderEnded, leaderKnown | leaderAlive | heardLately | promisedVote | replaying, nil, campaigns},
 
 		{justStarted, notVoter | promisedVote, nil, givesUp},
 		{justStarted, startedBefore | promisedVote, nil, givesUp},
@@ -35,22 +35,22 @@ func TestElectionRules(t *testing.T) {
 		{justStarted, heardLately | promisedVote, nil, waits},
 		{justStarted, promisedVote, nil, waits},
 		{justStarted, diskWasSlow | leaderlessLong, nil, waits},
-		{justStarted, replaying | leaderlessLong, nil, stands},
+		{justStarted, replaying | leaderlessLong, nil, campaigns},
 
 		{candidateBehind, notVoter, nil, waits},
 		{candidateBehind, overtaken, nil, waits},
 		{candidateBehind, leaderKnown | leaderAlive, nil, waits},
 		{candidateBehind, diskIsSlow, nil, waits},
-		{candidateBehind, diskWasSlow | leaderKnown | promisedVote, nil, stands},
+		{candidateBehind, diskWasSlow | leaderKnown | promisedVote, nil, campaigns},
 
 		{timerFired, promisedVote | leaderlessLong, nil, waits},
-		{timerFired, leaderlessLong | diskWasSlow, nil, stands},
+		{timerFired, leaderlessLong | diskWasSlow, nil, campaigns},
 		{timerFired, diskWasSlow, nil, waits},
-		{timerFired, leaderKnown | replaying, nil, stands},
+		{timerFired, leaderKnown | replaying, nil, campaigns},
 
-		{votesPromised, leaderlessLong | diskWasSlow, nil, stands},
+		{votesPromised, leaderlessLong | diskWasSlow, nil, campaigns},
 		{votesPromised, diskWasSlow, nil, waits},
-		{votesPromised, promisedVote, nil, stands},
+		{votesPromised, promisedVote, nil, campaigns},
 
 		{diskHangs, notLeading | newLeader, able, waits},
 		{diskHangs, newLeader | triedLately | diskWasSlow, able, stepsBack},
@@ -77,8 +77,8 @@ func TestElectionRules(t *testing.T) {
 	}
 }
 
-// TestSuccessor: the voter takes over that has most of the log, answers, and has a quick disk; of
-// equals another one than the last time.
+// TestSuccessor: the successor is the responsive voter with a fast disk and the longest log. A tie
+// avoids the last target.
 func TestSuccessor(t *testing.T) {
 	voter := func(node string, match uint64) follower {
 		return follower{Member: Member{Node: node, Voter: true}, match: match}
@@ -102,7 +102,7 @@ func TestSuccessor(t *testing.T) {
 	}
 }
 
-// haveGroups makes it so many groups, before the nodes start.
+// haveGroups sets the number of groups, before the nodes start.
 func (w *world) haveGroups(count int) {
 	w.groups = nil
 	for id := range GroupID(count) {
@@ -110,7 +110,7 @@ func (w *world) haveGroups(count int) {
 	}
 }
 
-// terms is the highest term of each group.
+// terms returns the highest term of each group.
 func (w *world) terms() map[GroupID]uint64 {
 	terms := map[GroupID]uint64{}
 	for _, n := range w.nodes {
@@ -121,7 +121,7 @@ func (w *world) terms() map[GroupID]uint64 {
 	return terms
 }
 
-// checkOneElection wants no group to be more than one term further.
+// checkOneElection checks that no group has advanced by more than one term.
 func (w *world) checkOneElection(seed uint64, before map[GroupID]uint64) {
 	w.t.Helper()
 	for id, term := range w.terms() {
@@ -131,9 +131,8 @@ func (w *world) checkOneElection(seed uint64, before map[GroupID]uint64) {
 	}
 }
 
-// TestFirstElections: all nodes start at once, or one some time after the others. All groups have
-// leaders before raft's timers fire anywhere, and no votes are split: each group is one term
-// further.
+// TestFirstElections: all nodes start at once, or one starts late. All groups have leaders before
+// any of raft's timers fire, and no vote is split: each group advances by one term.
 func TestFirstElections(t *testing.T) {
 	seeds := uint64(10)
 	if testing.Short() {
@@ -182,9 +181,8 @@ func TestFirstElections(t *testing.T) {
 	}
 }
 
-// TestFirstElectionsSlowDisks: the same where a sync takes 50 ms, and an election half a second.
-// raft's timers fire before that, and no candidate takes votes from the one that the others would
-// vote for.
+// TestFirstElectionsSlowDisks: the same with 50 ms syncs, so that an election takes half a second.
+// raft's timers fire before it ends, but must not split the vote.
 func TestFirstElectionsSlowDisks(t *testing.T) {
 	seeds := uint64(10)
 	if testing.Short() {
@@ -222,9 +220,9 @@ func TestFirstElectionsSlowDisks(t *testing.T) {
 	}
 }
 
-// TestPromisesThatCross: two replicas ask each other at the same time. The second one in the order
-// promises its vote, the first one does not. Otherwise each would wait for the other.
-func TestPromisesThatCross(t *testing.T) {
+// TestCrossingPreVotes: two replicas poll each other at the same time. The second in the order
+// promises its vote, and the first does not. Otherwise each would wait for the other.
+func TestCrossingPreVotes(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
@@ -250,8 +248,8 @@ func TestPromisesThatCross(t *testing.T) {
 	})
 }
 
-// TestFirstElectionAlone: one node starts while the others go on. It asks, and is refused: the
-// leader stays, in its term.
+// TestFirstElectionAlone: one node starts while the others are running. Its pre-vote is denied, and
+// the leader keeps its term.
 func TestFirstElectionAlone(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -261,13 +259,13 @@ func TestFirstElectionAlone(t *testing.T) {
 			w.writes(2)
 			for _, n := range w.nodes {
 				if !w.until(5*time.Second, func() bool { return n.caughtUp(l) }) {
-					t.Fatalf("%s is behind: %s", n.name, w.describe())
+					t.Fatalf("%s is lagging: %s", n.name, w.describe())
 				}
 			}
 			term := l.group().Status().Term
 			f := w.follower(l)
 			f.crash(1)
-			w.net.Block(l.name, f.name) // so that it hears nothing of the leader, and only asks
+			w.net.Block(l.name, f.name) // so that it never hears the leader, and only polls
 			f.up(nil)
 			time.Sleep(w.timings.Heartbeat * 3 / 4)
 			w.net.Unblock(l.name, f.name)
@@ -282,8 +280,8 @@ func TestFirstElectionAlone(t *testing.T) {
 	})
 }
 
-// TestFirstElectionPreferred: when all start at once, the preferred node leads. When that node is
-// down, another one leads just as soon.
+// TestFirstElectionPreferred: when all start at once, the preferred node leads. If that node is
+// down, another one is elected just as quickly.
 func TestFirstElectionPreferred(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -324,8 +322,8 @@ func TestFirstElectionPreferred(t *testing.T) {
 	})
 }
 
-// TestLeaderProcessEnds: the process of a leader ends. What it led has another leader before any
-// follower would have missed a heartbeat.
+// TestLeaderProcessEnds: a leader's process exits. Its groups have new leaders before any
+// follower's heartbeat timeout.
 func TestLeaderProcessEnds(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -350,7 +348,7 @@ func TestLeaderProcessEnds(t *testing.T) {
 					victim = n
 				}
 			}
-			time.Sleep(3 * w.timings.Heartbeat) // connections that lived so long are dialled again without a long pause
+			time.Sleep(3 * w.timings.Heartbeat) // a connection that lived this long is redialled without a long backoff
 			victim.crash(1)
 			all := func() bool {
 				count := 0
@@ -371,9 +369,9 @@ func TestLeaderProcessEnds(t *testing.T) {
 	})
 }
 
-// TestVoterWithMoreStandsAtOnce: the voter whose turn it is lacks entries that the other one has
-// acknowledged. That one stands, and does not wait for its own turn.
-func TestVoterWithMoreStandsAtOnce(t *testing.T) {
+// TestVoterWithLongerLogCampaignsAtOnce: the first voter in the order lacks entries that the second
+// has acknowledged. The second campaigns without waiting for its turn.
+func TestVoterWithLongerLogCampaignsAtOnce(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
@@ -408,9 +406,9 @@ func TestVoterWithMoreStandsAtOnce(t *testing.T) {
 	})
 }
 
-// TestBrokenConnectionsCostNoLeader: connections to a leader break again and again, but it listens.
-// Nobody stands for election.
-func TestBrokenConnectionsCostNoLeader(t *testing.T) {
+// TestBrokenConnectionsCauseNoElection: connections to a leader break repeatedly, but it keeps
+// listening. No replica campaigns.
+func TestBrokenConnectionsCauseNoElection(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
@@ -423,7 +421,7 @@ func TestBrokenConnectionsCostNoLeader(t *testing.T) {
 					w.net.Reset(l.name, n.name)
 				}
 			}
-			time.Sleep(3 * w.timings.Heartbeat) // so that the pause before it is dialled again does not grow
+			time.Sleep(3 * w.timings.Heartbeat) // so that the redial backoff does not grow
 		}
 		w.writes(1)
 		if s := l.group().Status(); s.State != "Leader" || s.Term != term {
@@ -433,9 +431,9 @@ func TestBrokenConnectionsCostNoLeader(t *testing.T) {
 	})
 }
 
-// TestSilentLeader: a leader is cut off, so that nothing is refused, and only one of its followers
-// can win. That one leads when the two have found the leader silent, and not another election
-// timeout later, whoever found it first.
+// TestSilentLeader: a leader is partitioned, so dials do not fail fast, and only one of its
+// followers can win. That one leads as soon as both have timed out, in either order, and not one
+// election timeout later.
 func TestSilentLeader(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -468,9 +466,8 @@ func TestSilentLeader(t *testing.T) {
 	})
 }
 
-// TestCandidateNamesLeader: a replica stands for election and still names the leader that it gave
-// up, which has gone for good. It must not refuse whom alone the others would elect: it has less
-// itself.
+// TestCandidateNamesLeader: a candidate still reports its old leader, which is permanently down. It
+// must not deny its vote to the only replica that can win, because its own log is shorter.
 func TestCandidateNamesLeader(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -481,7 +478,7 @@ func TestCandidateNamesLeader(t *testing.T) {
 		w.net.Isolate(f.name)
 		w.writes(3) // which f does not get
 		r := f.group().running()
-		f.group().election.stand(event{})
+		f.group().election.campaign(event{})
 		if !w.until(5*time.Second, func() bool { return r.State() == raft.Candidate }) {
 			t.Fatal(w.describe())
 		}

@@ -1,25 +1,25 @@
 package raftlog
 
-// Point: the steps of a group at which tests cut the power.
+// The failpoints of a group, at which tests cut the power.
 
 import (
 	"nyala/internal/failpoint"
 	"nyala/raftlog/wal"
 )
 
-// Point is a step of a group's log at which a test cuts the power of a node: see Options.Reached.
-// Each is crossed by a test of its name.
+// Point is a failpoint in a group's log, at which a test cuts the power of a node; see
+// Options.Reached. Each has a test of the same name.
 type Point int
 
-// The points of a group; those of the WAL below it come behind.
+// The failpoints of a group. The WAL's are numbered after them.
 const (
-	BootstrapTerm     Point = iota // the first term is safe, the first entry is not there
-	Applied                        // the state machine has entries, and nobody was answered
-	LogCut                         // entries below the durable index are gone
-	ManifestReceived               // a manifest came from the leader
-	ManifestPrepared               // its files are here
-	ManifestRestored               // the state machine is what it says, and the log is as before
-	ManifestInstalled              // the log begins behind it
+	BootstrapTerm     Point = iota // the first term is durable, but the first entry is not written
+	Applied                        // entries are applied, but no caller has its result
+	LogCut                         // entries below the durable index are deleted
+	ManifestReceived               // a manifest has arrived from the leader
+	ManifestPrepared               // its files have been fetched
+	ManifestRestored               // the state machine is restored from it, but the log is unchanged
+	ManifestInstalled              // the log starts after it
 	pointCount
 )
 
@@ -28,15 +28,15 @@ var pointNames = append(failpoint.Names[Point]{
 	"raftlog.manifest-restored", "raftlog.manifest-installed",
 }, failpoint.NamesOf(wal.Points())...)
 
-// String names the point in the whole program.
+// String returns the failpoint's globally unique name.
 func (p Point) String() string { return pointNames[p] }
 
-// Points lists all of them.
+// Points lists all failpoints.
 func Points() []Point { return pointNames.All() }
 
 func (l *Log) reached(p Point) { failpoint.Reach(l.o.Reached, p) }
 
-// walReached is for the WAL's points, nil when nobody asks.
+// walReached returns the hook for the WAL's failpoints, or nil if Reached is not set.
 func (o *Options) walReached() func(wal.Point) {
 	if o.Reached == nil {
 		return nil

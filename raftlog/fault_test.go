@@ -13,8 +13,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestHungLeaderDisk: the disk of the leader hangs; the WAL's deadline costs it the leadership, and
-// the node its place until it is restarted.
+// TestHungLeaderDisk: the leader's disk hangs. The WAL's deadline ends its leadership, and stops
+// the node until it is restarted.
 func TestHungLeaderDisk(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -51,9 +51,9 @@ func TestHungLeaderDisk(t *testing.T) {
 	})
 }
 
-// TestFailedTrial: a disk that fails when it is tried before an election ends the node at once,
-// though no group has written.
-func TestFailedTrial(t *testing.T) {
+// TestFailedDiskProbeStopsNode: a disk that fails the probe write before an election stops the node
+// immediately, although no group has written.
+func TestFailedDiskProbeStopsNode(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
@@ -61,7 +61,7 @@ func TestFailedTrial(t *testing.T) {
 		w.writes(5)
 		f := w.follower(l)
 		f.faults.Add(vfs.Rule{Op: vfs.OpSync, Path: "data/wal/*", Err: errors.New("bad sector")})
-		f.group().election.stand(event{})
+		f.group().election.campaign(event{})
 		select {
 		case <-f.log.Done():
 		case <-time.After(time.Second):
@@ -74,8 +74,8 @@ func TestFailedTrial(t *testing.T) {
 	})
 }
 
-// TestUnreadableEntry: an entry that cannot be read stops its group, and not the process, nor the
-// others.
+// TestUnreadableEntry: an unreadable entry stops its group, but not the process or the other
+// groups.
 func TestUnreadableEntry(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -85,8 +85,8 @@ func TestUnreadableEntry(t *testing.T) {
 		for _, n := range w.nodes {
 			n.stop()
 		}
-		// Nothing is cached after a restart: the replay reads. Alone, a node has no leader and
-		// replays nothing yet.
+		// Nothing is cached after a restart, so the replay reads from disk. A node on its own has
+		// no leader, and replays nothing yet.
 		n := w.nodes[0]
 		n.up(nil)
 		n.faults.Add(vfs.Rule{Op: vfs.OpRead, Path: "data/wal/*", Err: errors.New("unreadable")})
@@ -95,10 +95,10 @@ func TestUnreadableEntry(t *testing.T) {
 		}
 		g := n.group()
 		if !w.until(10*time.Second, func() bool { return g.Err() != nil && g.Status().State == "Shutdown" }) {
-			t.Errorf("group goes on: %s", w.describe())
+			t.Errorf("group is still running: %s", w.describe())
 		}
 		if err := n.log.Err(); err != nil {
-			t.Errorf("the whole node failed: %v", err)
+			t.Errorf("the entire node failed: %v", err)
 		}
 		w.writes(5)
 		n.stop()
@@ -108,7 +108,7 @@ func TestUnreadableEntry(t *testing.T) {
 	})
 }
 
-// TestProposeErrors: what callers are told.
+// TestProposeErrors checks the errors that callers get.
 func TestProposeErrors(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -126,7 +126,7 @@ func TestProposeErrors(t *testing.T) {
 		if _, err := l.group().Propose(ctx, command("a")); !errors.Is(err, ErrUnavailable) || !errors.Is(err, context.Canceled) {
 			t.Errorf("propose with a dead context: %v, want ErrUnavailable", err)
 		}
-		// A leader that is cut off: unknown until its lease ends, unavailable after that.
+		// A partitioned leader: ErrUnknown until its lease ends, and ErrUnavailable after that.
 		w.net.Isolate(l.name)
 		if err := w.write(l, 100*ms); !errors.Is(err, ErrUnknown) {
 			t.Errorf("write on a cut-off leader: %v, want ErrUnknown", err)
@@ -139,7 +139,7 @@ func TestProposeErrors(t *testing.T) {
 		}
 		w.net.Rejoin(l.name)
 		w.writes(1)
-		// Forwarded, and the answer does not come.
+		// A forwarded proposal whose response is lost.
 		l = w.waitLeader()
 		if f = w.follower(l); !w.until(5*time.Second, func() bool { name, ok := f.group().Leader(); return ok && name == l.name }) {
 			t.Fatal(w.describe())
@@ -159,7 +159,7 @@ func TestProposeErrors(t *testing.T) {
 	})
 }
 
-// TestProposeAgain: memory whose first proposal may still be under way is not stamped in place.
+// TestProposeAgain: a buffer whose first proposal may still be in flight is not stamped in place.
 func TestProposeAgain(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -189,11 +189,11 @@ func TestProposeAgain(t *testing.T) {
 	})
 }
 
-// TestBigEntries: over a slow link large entries arrive whole, and do not cost the leadership.
+// TestBigEntries: large entries arrive intact over a slow link, and do not cause an election.
 func TestBigEntries(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
-		w.net.SetBandwidth(12 << 20) // an entry takes 0.7 s, more than three heartbeat time limits
+		w.net.SetBandwidth(12 << 20) // an entry takes 0.7 s, more than three heartbeat timeouts
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
 		term := l.group().Status().Term
@@ -224,8 +224,8 @@ func TestBigEntries(t *testing.T) {
 	})
 }
 
-// TestWatchdog: a follower that is in contact and gets nothing, because this leader's log store
-// does not serve it (rule 6 taken away), costs the leader its place.
+// TestWatchdog: the leader gives up leadership if a live follower receives no entries. Disabling
+// rule 6 causes that here.
 func TestWatchdog(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -287,12 +287,12 @@ func TestManyGroups(t *testing.T) {
 	})
 }
 
-// TestSlowDisk: long before the deadline of the log a leader whose disk hangs gives its place away,
-// answers what waits, and has none back until its writes are fast.
+// TestSlowDisk: long before the WAL's deadline, a leader whose disk hangs transfers leadership and
+// fails its pending proposals. It does not lead again until its writes are fast.
 func TestSlowDisk(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
-		w.patience = 20 * time.Second
+		w.diskTimeout = 20 * time.Second
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
 		w.writes(5)
@@ -313,10 +313,10 @@ func TestSlowDisk(t *testing.T) {
 		if l.group().IsLeader() || !l.log.Slow() {
 			t.Error("the node with the hung disk leads, or is not slow")
 		}
-		if err := w.write(l, time.Second); err != nil { // forwarded, though raft here still waits in its write
+		if err := w.write(l, time.Second); err != nil { // forwarded, although the local raft is still blocked in its write
 			t.Errorf("a write on the node with the hung disk: %v", err)
 		}
-		time.Sleep(3 * time.Second) // until others know by its answers to pings
+		time.Sleep(3 * time.Second) // until the others have learned of it from ping responses
 		if err := other.group().TransferLeadership(t.Context(), l.name); !errors.Is(err, ErrLagging) {
 			t.Errorf("leadership back to a slow disk: %v", err)
 		}
@@ -331,13 +331,13 @@ func TestSlowDisk(t *testing.T) {
 	})
 }
 
-// TestSlowDiskDeposed: the disk of a leader hangs while another one is elected, as when it hands
-// over in that moment. Raft here waits for the disk, and neither votes nor hears of a leader; yet
-// what waits is answered, and what comes goes to whoever leads.
+// TestSlowDiskDeposed: a leader's disk hangs while another is elected, as during a transfer. The
+// local raft is blocked, so it neither votes nor learns of the leader. Pending proposals still
+// fail, and new ones are forwarded to the leader.
 func TestSlowDiskDeposed(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
-		w.patience = 20 * time.Second
+		w.diskTimeout = 20 * time.Second
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
 		w.writes(5)
@@ -348,7 +348,7 @@ func TestSlowDiskDeposed(t *testing.T) {
 		answer := make(chan error, 1)
 		w.wg.Go(func() { answer <- w.write(l, time.Minute) })
 		time.Sleep(10 * ms)
-		f.group().election.stand(event{})
+		f.group().election.campaign(event{})
 		if other := w.otherLeader(l); other != f || time.Since(begin) > 500*ms {
 			t.Fatalf("%s leads after %v, want %s at once", other.name, time.Since(begin), f.name)
 		}
@@ -368,12 +368,12 @@ func TestSlowDiskDeposed(t *testing.T) {
 	})
 }
 
-// TestSlowDiskFollower: leadership moves while the disk of a follower hangs. What is proposed there
-// goes to whoever leads.
+// TestSlowDiskFollower: leadership moves while a follower's disk hangs. That follower forwards
+// proposals to the new leader.
 func TestSlowDiskFollower(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
-		w.patience = 20 * time.Second
+		w.diskTimeout = 20 * time.Second
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
 		w.writes(5)

@@ -1,6 +1,6 @@
 package raftlog
 
-// Fetches files of a group from another node, and sends them.
+// Transfers a group's files between nodes.
 
 import (
 	"bufio"
@@ -14,15 +14,15 @@ import (
 	"time"
 )
 
-// A file goes over a connection of its own, so that it never holds up the groups. The reader asks
-// for group, name and offset. It gets data frames, each with a checksum, and a last frame that says
-// that the file is complete. So a stream that breaks off is an error, never a short file.
+// Each file uses its own connection, so that it never blocks the groups. The reader requests a
+// group, name and offset. It receives checksummed data frames, and a final frame that marks the
+// file as complete. An interrupted stream is therefore an error, never a short file.
 
-// fileBuffer is only for the headers of frames. Their contents are read past it.
+// fileBuffer only needs to hold frame headers. Payloads bypass it.
 const fileBuffer = 4 << 10
 
-// Fetch opens a file of another node's group at an offset. Each frame must come within
-// Timings.Stall. ctx ends the stream at any time.
+// Fetch opens a file of a group on another node, at an offset. Each frame must arrive within
+// Timings.Stall. Cancelling ctx aborts the stream.
 func (l *Log) Fetch(ctx context.Context, node string, group GroupID, name string, off int64) (io.ReadCloser, error) {
 	if l.ending.Load() {
 		return nil, ErrStopped
@@ -90,7 +90,7 @@ func (s *fileStream) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads one frame. It is checked before any of its bytes are returned.
+// next reads one frame, and verifies it before any of its bytes are returned.
 func (s *fileStream) next() error {
 	if err := s.conn.SetReadDeadline(time.Now().Add(s.log.o.Timings.Stall)); err != nil {
 		return err
@@ -154,14 +154,14 @@ func (l *Log) sendFile(conn net.Conn, h hello) error {
 	case l.sending <- struct{}{}:
 		defer func() { <-l.sending }()
 	default:
-		return l.refuseFile(conn, m.id, statusUnavailable, fmt.Sprintf("node %s sends %d files already, try again later", l.o.Node, filesMax))
+		return l.rejectFile(conn, m.id, statusUnavailable, fmt.Sprintf("node %s is already sending %d files; try again later", l.o.Node, filesMax))
 	}
 	if l.o.Files == nil {
-		return l.refuseFile(conn, m.id, statusError, "node "+l.o.Node+" serves no files")
+		return l.rejectFile(conn, m.id, statusError, "node "+l.o.Node+" serves no files")
 	}
 	f, err := l.o.Files(group, name, off)
 	if err != nil {
-		return l.refuseFile(conn, m.id, statusError, err.Error())
+		return l.rejectFile(conn, m.id, statusError, err.Error())
 	}
 	defer f.Close()
 	if _, err := conn.Write((&message{kind: kindReply, id: m.id, meta: encodeStatus(statusOK, "")}).startFrame()); err != nil {
@@ -170,13 +170,13 @@ func (l *Log) sendFile(conn net.Conn, h hello) error {
 	return l.streamFile(conn, f)
 }
 
-func (l *Log) refuseFile(conn net.Conn, id uint64, s status, text string) error {
+func (l *Log) rejectFile(conn net.Conn, id uint64, s status, text string) error {
 	_, err := conn.Write((&message{kind: kindReply, id: id, meta: encodeStatus(s, text)}).startFrame())
 	return errors.Join(errors.New(text), err)
 }
 
-// fileFrame is the buffer for a data frame of a file. fileFrames keeps some, because most files are
-// small.
+// fileFrame is the buffer for one data frame of a file. The buffers are pooled, because most files
+// are small.
 type fileFrame [frameHeaderBytes + chunkBytes]byte
 
 var fileFrames = sync.Pool{New: func() any { return new(fileFrame) }}

@@ -1,6 +1,6 @@
 package raftlog
 
-// message and its frames on the wire.
+// Messages and their framing on the wire.
 
 import (
 	"encoding/binary"
@@ -9,11 +9,11 @@ import (
 	"io"
 )
 
-// kind says what a frame is. The numbers are part of the wire format.
+// kind is the type of a frame. The values are part of the wire format.
 type kind uint8
 
 const (
-	kindData       kind = 0 // the next bytes of the parts of the message under way
+	kindData       kind = 0 // the next bytes of the current message's parts
 	kindHeartbeats kind = 1
 	kindVote       kind = 2
 	kindPreVote    kind = 3
@@ -31,17 +31,17 @@ const (
 
 const (
 	frameHeaderBytes = 24
-	chunkBytes       = 256 << 10 // of a data frame
+	chunkBytes       = 256 << 10 // maximum payload of a data frame
 	metaBytesMax     = 4 << 20
 	partsMax         = 4096
-	messageBytesMax  = 1 << 30 // of all parts; senders stay far below (appendBytesMax, entryBytesMax)
+	messageBytesMax  = 1 << 30 // all parts combined; senders stay far below (appendBytesMax, entryBytesMax)
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// message is what connections carry: a kind, the number of the request that it is or answers, a
-// small encoded part, and any number of raw parts. The sender does not copy raw parts. The receiver
-// reads each into its own memory, aligned to 8 bytes.
+// message is a request or a response. It has a kind, a request id, a small encoded header (meta),
+// and any number of raw parts. The sender does not copy the parts. The receiver reads each into its
+// own 8-byte-aligned buffer.
 type message struct {
 	kind  kind
 	id    uint64
@@ -49,8 +49,8 @@ type message struct {
 	parts [][]byte
 
 	// Not on the wire:
-	to    string // incarnation the request is for, empty for any
-	later bool   // it has no parts, and waits until something else is written
+	to    string // the target's incarnation, or empty for any
+	later bool   // it has no parts, and is piggybacked on the next write
 }
 
 func (m *message) size() int {
@@ -92,14 +92,14 @@ func (m *message) startFrame() []byte {
 	return b
 }
 
-// chunker cuts the parts of a message into data frames.
+// chunker splits the parts of a message into data frames.
 type chunker struct {
 	m    *message
 	part int
 	off  int
 }
 
-// next appends the buffers of the next data frame to bufs and says how many bytes they hold.
+// next appends the buffers of the next data frame to bufs, and returns their total size.
 func (c *chunker) next(bufs [][]byte) ([][]byte, int) {
 	header := len(bufs)
 	bufs = append(bufs, nil)
@@ -120,7 +120,7 @@ func (c *chunker) next(bufs [][]byte) ([][]byte, int) {
 		bufs = append(bufs, b)
 	}
 	for c.part < len(c.m.parts) && len(c.m.parts[c.part]) == 0 {
-		c.part++ // no frame follows for empty parts at the end
+		c.part++ // trailing empty parts need no frame
 	}
 	bufs[header] = appendHeader(make([]byte, 0, frameHeaderBytes), kindData, 0, c.m.id, size, crc)
 	return bufs, size + frameHeaderBytes
@@ -153,12 +153,13 @@ func readHeader(r io.Reader, b *[frameHeaderBytes]byte) (frameHeader, error) {
 	}, nil
 }
 
-// frameReader puts messages together. The data frames of a message follow its first frame in order.
-// Messages without parts may lie between them, so that heartbeats and votes overtake large entries.
+// frameReader reassembles messages. A message's data frames follow its first frame in order.
+// Messages without parts may be interleaved, so that heartbeats and votes can overtake large
+// entries.
 type frameReader struct {
 	r    io.Reader
 	buf  [frameHeaderBytes]byte
-	cur  *message // the message whose parts are under way
+	cur  *message // the message whose parts are being read
 	left []int    // lengths of its parts
 	part int
 	off  int
@@ -200,7 +201,7 @@ func (f *frameReader) start(h frameHeader) (*message, error) {
 		return m, nil
 	}
 	if f.cur != nil {
-		return nil, fmt.Errorf("raftlog: message %d begins inside message %d", h.id, f.cur.id)
+		return nil, fmt.Errorf("raftlog: message %d starts inside message %d", h.id, f.cur.id)
 	}
 	total := 0
 	f.left = f.left[:0]
@@ -218,11 +219,10 @@ func (f *frameReader) start(h frameHeader) (*message, error) {
 	return f.finished(), nil
 }
 
-// data reads a data frame into the parts of the message under way, and returns it when it is
-// complete.
+// data reads a data frame into the current message, and returns the message once it is complete.
 func (f *frameReader) data(h frameHeader) (*message, error) {
 	if f.cur == nil || h.id != f.cur.id {
-		return nil, fmt.Errorf("raftlog: data frame of message %d, which is not under way", h.id)
+		return nil, fmt.Errorf("raftlog: data frame of message %d, which is not in progress", h.id)
 	}
 	crc := uint32(0)
 	for left := h.length; left > 0; {
@@ -266,8 +266,8 @@ func (f *frameReader) finished() *message {
 	return m
 }
 
-// alignedBytes returns n bytes whose address is a multiple of 8: the runtime aligns blocks whose
-// size is one.
+// alignedBytes returns n bytes at an 8-byte-aligned address. The runtime aligns any allocation
+// whose size is a multiple of 8.
 func alignedBytes(n int) []byte {
 	return make([]byte, (n+7)&^7)[:n:n]
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// wireOf returns the bytes of messages, with those that are urgent between the chunks of the first.
+// wireOf returns the bytes of a message, with the urgent ones between its chunks.
 func wireOf(m *message, urgent ...*message) []byte {
 	var out []byte
 	add := func(m *message) *chunker {
@@ -79,7 +79,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// TestWire pins the bytes of the protocol: whoever changes them changes the version, too.
+// TestWire pins the bytes of the protocol. Changing them requires a new protocol version.
 func TestWire(t *testing.T) {
 	q := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, PrevLogTerm: 2, LeaderCommitIndex: 9, Entries: []*raft.Log{
 		{Index: 11, Term: 3, Type: raft.LogCommand, Data: []byte("abcdefgh"), AppendedAt: time.Unix(1, 2)}}}
@@ -117,7 +117,7 @@ func pinned(t *testing.T, what string, got []byte, want string) {
 	}
 }
 
-// FuzzFrames: no bytes make the reader panic or take more memory than they announce honestly.
+// FuzzFrames: no input makes the reader panic, or allocate more than the input validly announces.
 func FuzzFrames(f *testing.F) {
 	f.Add(wireOf(&message{kind: kindAppend, id: 1, meta: []byte("meta"), parts: [][]byte{[]byte("abc"), nil, []byte("d")}}))
 	f.Add(wireOf(&message{kind: kindPing}))

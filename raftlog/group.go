@@ -1,6 +1,6 @@
 package raftlog
 
-// Group: one replica of a replicated state machine; raft's settings.
+// Group, one replica of a replicated state machine, and its raft configuration.
 
 import (
 	"cmp"
@@ -17,25 +17,25 @@ import (
 	"nyala/internal/wait"
 )
 
-// GroupID names a replicated group: a tablet, or the system group.
+// GroupID identifies a Raft group: a tablet, or the system group.
 type GroupID uint64
 
-// Kind says what an entry is.
+// Kind is the type of an entry.
 type Kind uint8
 
 const (
-	Command    Kind = 1 // what was proposed
-	Membership Kind = 2 // a change of the group's members; Data is opaque, DecodeMembers reads it
+	Command    Kind = 1 // proposed data
+	Membership Kind = 2 // a membership change; DecodeMembers decodes its Data
 )
 
-// Entry is a committed entry. Data may be kept for ever by the receiver; it is never used again.
+// Entry is a committed entry. The receiver may retain Data, which is never reused.
 type Entry struct {
 	Index, Term uint64
 	Kind        Kind
 	Data        []byte
 }
 
-// Durable is what a state machine has made durable. Index 0: nothing.
+// Durable describes what a state machine has persisted. Index is 0 if it has persisted nothing.
 type Durable struct {
 	Index, Term  uint64
 	Members      []byte // Data of the newest Membership entry at or below Index
@@ -57,8 +57,9 @@ func splitServerID(id raft.ServerID) (node, incarnation string) {
 	return node, incarnation
 }
 
-// configuration is what raft stores for members. Address and id are the same: a vote is remembered
-// by the candidate's address, and must not count for a later incarnation of the same node.
+// configuration converts members to raft's form. The address equals the id, because raft records a
+// vote by the candidate's address, and the vote must not count for a later incarnation of the same
+// node.
 func configuration(members []Member) raft.Configuration {
 	var c raft.Configuration
 	for _, m := range members {
@@ -81,7 +82,7 @@ func membersOf(c raft.Configuration) []Member {
 }
 
 func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
-	defer func() { // the only decoder that the library exports panics on bytes that are not its own
+	defer func() { // the library's only exported decoder panics on invalid input
 		if r := recover(); r != nil {
 			err = fmt.Errorf("raftlog: members: %v", r)
 		}
@@ -100,10 +101,10 @@ func DecodeMembers(data []byte) ([]Member, error) {
 
 // Group is one replica of a replicated group.
 //
-// Besides raft's own goroutines it has three: the pump gives requests of other nodes to raft
-// (receive.go), the proposer stamps and proposes entries in log order, and the completer waits for
-// them (propose.go). Two more live for a while after the start: standAfterStart (election.go) and,
-// if the log is long, catchUp (replay.go). stop ends them all.
+// It has three goroutines in addition to raft's. The pump passes inbound requests to raft
+// (receive.go). The proposer timestamps and proposes entries in log order, and the completer waits
+// for their results (propose.go). Two more run briefly after the start: campaignAfterStart
+// (election.go) and, if the log is long, catchUp (replay.go). stop waits for all of them.
 type Group struct {
 	log     *Log
 	id      GroupID
@@ -113,24 +114,24 @@ type Group struct {
 	snaps   *snapshotStore
 	machine *machine
 	tr      *transport
-	raft    atomic.Pointer[raft.Raft] // start sets it; nil before
+	raft    atomic.Pointer[raft.Raft] // nil until start sets it
 
 	proposals    chan *proposal
 	futures      chan *proposal
 	stopping     chan struct{}
 	stopped      chan struct{}
 	wg           sync.WaitGroup
-	cut          atomic.Bool // Cut sets it: the housekeeper shall cut the log; it resets it
+	cut          atomic.Bool // the log should be cut; set by Cut, reset by the housekeeper
 	election     election
 	arrival      arrival
-	transferring atomic.Bool // TransferLeadership is under way, and proposals are refused
-	watch        watch       // only the housekeeper uses it
+	transferring atomic.Bool // TransferLeadership is in progress, and proposals are rejected
+	watch        watch       // owned by the housekeeper
 	mu           struct {
 		sync.Mutex
 		running  bool               // start has succeeded
 		stopping bool               // stop was called
-		err      error              // why the group stopped by itself; halt sets it
-		open     map[*proposal]bool // proposals that wait for an answer
+		err      error              // why the group failed; set by halt
+		open     map[*proposal]bool // proposals awaiting a result
 	}
 }
 
@@ -146,7 +147,7 @@ func newGroup(l *Log, id GroupID, sm StateMachine) *Group {
 	return g
 }
 
-// start makes the log fit the manifest and runs raft. alone is nil unless a majority is lost.
+// start reconciles the log with the manifest and starts raft. alone is nil unless quorum was lost.
 func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 	if err := g.store.recover(); err != nil {
 		return err
@@ -157,7 +158,7 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 		}
 	}
 	if alone != nil {
-		if err := g.store.goOnAlone(alone); err != nil {
+		if err := g.store.forceSingleMember(alone); err != nil {
 			return err
 		}
 	}
@@ -177,7 +178,7 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 		g.wg.Go(g.tr.pump)
 		g.wg.Go(g.propose)
 		g.wg.Go(g.complete)
-		g.wg.Go(g.election.standAfterStart)
+		g.wg.Go(g.election.campaignAfterStart)
 		if !g.replay.all.Load() {
 			g.wg.Go(g.catchUp)
 		}
@@ -189,7 +190,7 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 	return nil
 }
 
-// config: raft takes no snapshot and cuts no log by itself, and starts from the manifest
+// config disables raft's own snapshots and log truncation. raft starts from the manifest
 // (machine.Snapshot).
 func (g *Group) config() *raft.Config {
 	t := g.log.o.Timings
@@ -211,18 +212,18 @@ func (g *Group) config() *raft.Config {
 	return c
 }
 
-// appendMax is how many entries one append takes.
+// appendMax returns the maximum number of entries per append.
 func (l *Log) appendMax() int { return cmp.Or(l.o.AppendMax, appendEntriesMax) }
 
-// running returns raft, or nil before it runs.
+// running returns the raft instance, or nil before it has started.
 func (g *Group) running() *raft.Raft { return g.raft.Load() }
 
-// stop ends the group and waits for all its goroutines. It may be called more than once.
+// stop stops the group and waits for all its goroutines. It is idempotent.
 //
-// raft leaves proposals that it has not looked at without an answer for ever when it is shut down.
-// So the intake is closed first; with the transport closed, too, raft answers all the rest: it
-// picks them up in every state, and a leader that hears from nobody steps down within its lease.
-// Only then is it shut down.
+// When raft shuts down, it never responds to proposals that it has not dequeued. So stop first
+// closes the intake and the transport. raft then responds to all remaining proposals: it dequeues
+// them in every state, and an isolated leader steps down within its lease. Only then is raft shut
+// down.
 func (g *Group) stop() {
 	g.mu.Lock()
 	first := !g.mu.stopping
@@ -243,9 +244,9 @@ func (g *Group) stop() {
 	close(g.stopped)
 }
 
-// halt is where raft's goroutines end up when the group's log fails: raft would take the process
-// down. It makes somebody stop the group, and returns when nothing that raft says leaves this node
-// any more.
+// halt is called on raft's goroutines when the group's log fails, where raft would crash the
+// process. It has the group stopped asynchronously, and returns once raft's messages can no longer
+// leave this node.
 func (g *Group) halt(err error) {
 	g.mu.Lock()
 	if g.mu.err == nil {
@@ -253,7 +254,7 @@ func (g *Group) halt(err error) {
 	}
 	running := g.mu.running
 	g.mu.Unlock()
-	if !running { // start is under way, sees the error and ends what it has begun
+	if !running { // start is still running; it will see the error and clean up
 		g.tr.close()
 		return
 	}
@@ -261,7 +262,7 @@ func (g *Group) halt(err error) {
 	<-g.tr.closed
 }
 
-// Err says why the group stopped by itself: its log could not be read or written.
+// Err returns why the group failed: its log could not be read or written.
 func (g *Group) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -285,8 +286,8 @@ func (g *Group) Leader() (node string, known bool) {
 	return node, id != ""
 }
 
-// IsLeader reports whether this replica thinks that it leads. Another may already have been
-// elected.
+// IsLeader reports whether this replica believes that it is the leader. Another may already have
+// been elected.
 func (g *Group) IsLeader() bool {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -296,11 +297,11 @@ func (g *Group) IsLeader() bool {
 	return !other
 }
 
-// Applied returns the index of the last entry that the state machine has seen here, or passed when
-// it became durable.
+// Applied returns the index of the last entry that the local state machine has applied, or skipped
+// when it became durable.
 func (g *Group) Applied() uint64 { return max(g.machine.applied.Load(), g.sm.Durable().Index) }
 
-// Members returns the newest members that this replica knows of, committed or not.
+// Members returns the latest membership known to this replica, committed or not.
 func (g *Group) Members() []Member {
 	r := g.running()
 	if r == nil {
@@ -309,8 +310,8 @@ func (g *Group) Members() []Member {
 	return membersOf(r.GetConfiguration().Configuration())
 }
 
-// Cut says that the state machine became durable further: the entries below may go. It does not
-// wait for that.
+// Cut signals that the state machine's durable index has advanced, so that the entries below it can
+// be deleted. It does not wait for the deletion.
 func (g *Group) Cut() {
 	g.cut.Store(true)
 	g.log.wakeHousekeeper()
@@ -322,21 +323,21 @@ type GroupStatus struct {
 	State           string // Follower, Candidate, Leader, Shutdown
 	Leader          string // node
 	Term            uint64
-	First, Last     uint64       // of the log on disk, 0 when it is empty
-	Commit, Applied uint64       // Applied: of what the state machine sees
-	Handled         uint64       // like Applied, but counts entries that no state machine sees, too
-	Durable         uint64       // the state machine is durable up to here
-	Peers           []PeerStatus // the leader's alone
+	First, Last     uint64       // bounds of the log on disk; 0 if it is empty
+	Commit, Applied uint64       // Applied counts only entries passed to the state machine
+	Handled         uint64       // like Applied, but including no-ops and barriers
+	Durable         uint64       // the state machine's durable index
+	Peers           []PeerStatus // set on the leader only
 }
 
 // PeerStatus is what a leader knows about another member.
 type PeerStatus struct {
 	Member
-	Match      uint64        // it holds the log up to here
-	Lag        uint64        // entries it lacks
-	Contact    time.Duration // since it last answered a heartbeat or an append, or since this node leads
-	Unheard    bool          // it has not answered since this node leads
-	Stalled    time.Duration // since it last accepted an append, 0 when it has all
+	Match      uint64        // highest index known to be replicated to it
+	Lag        uint64        // number of entries it lacks
+	Contact    time.Duration // time since its last response, or since this node became leader
+	Unheard    bool          // it has not responded since this node became leader
+	Stalled    time.Duration // time since it last accepted an append; 0 if it is caught up
 	Installing bool          // it is being sent a manifest
 }
 
@@ -359,8 +360,8 @@ func (g *Group) Status() GroupStatus {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), s.Term)
-		status := PeerStatus{Member: m, Match: p.match, Unheard: later(p.beaten, p.appended).IsZero(), Installing: p.installing > 0}
-		if contact := later(later(p.beaten, p.appended), p.since); !contact.IsZero() {
+		status := PeerStatus{Member: m, Match: p.match, Unheard: later(p.heartbeatAt, p.appended).IsZero(), Installing: p.installing > 0}
+		if contact := later(later(p.heartbeatAt, p.appended), p.since); !contact.IsZero() {
 			status.Contact = now.Sub(contact)
 		}
 		if last := r.LastIndex(); p.match < last {
@@ -379,13 +380,14 @@ func later(a, b time.Time) time.Time {
 }
 
 var (
-	// ErrUnavailable says that a proposal was not applied and never will be: try again later.
+	// ErrUnavailable means that a proposal was not applied and never will be. Retry later.
 	ErrUnavailable = errors.New("raftlog: unavailable")
-	// ErrUnknown says that a proposal may have been applied, or may still be.
-	ErrUnknown = errors.New("raftlog: fate unknown")
-	// ErrStopped says that the group or the log is stopped; as ErrUnavailable, nothing was applied.
+	// ErrUnknown means that a proposal may have been applied, or may still be.
+	ErrUnknown = errors.New("raftlog: outcome unknown")
+	// ErrStopped means that the group or the log is stopped. As with ErrUnavailable, nothing was
+	// applied.
 	ErrStopped = errors.New("raftlog: stopped")
 )
 
-// pause waits for d and reports whether the group goes on.
+// pause waits for d, and reports whether the group is still running.
 func (g *Group) pause(d time.Duration) bool { return wait.SleepUnless(g.stopping, d) }

@@ -1,6 +1,6 @@
 package raftlog
 
-// Leaders that cannot lead hand over; and who leads while raft here does not know.
+// Leadership transfer, and tracking of a leader that the local raft does not know yet.
 
 import (
 	"context"
@@ -12,39 +12,39 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader whose disk hangs stops its group: raft's main loop waits in the write, so it neither
-// commits nor steps down, while its heartbeats go on and keep the others from electing a leader.
-// Such a node therefore asks the best follower of each group to stand for election, long before the
-// WAL's own limit ends the node. raft allows that at any time, and nothing need be written here for
-// it. Callers are told that the fate of their proposals is unknown. Until its writes are quick
-// again the node neither stands for election nor is offered leadership.
+// A leader whose disk hangs stalls its group. raft's main loop blocks in the write, so it neither
+// commits nor steps down, while its heartbeats continue and prevent an election. Such a node
+// therefore tells the best follower of each group to campaign, long before the WAL's own timeout
+// stops the node. Raft allows this at any time, and it needs no local write. Callers are told that
+// the outcome of their proposals is unknown. Until its writes are fast again, the node neither
+// campaigns nor is offered leadership.
 //
-// Another member may lead already while raft here waits, for instance if the disk hung while
-// leadership was being handed over. Then no follower is left that could take over, and raft here
-// still believes in the old leader. So incoming heartbeats are noted (claimedLeader) before raft
-// looks at them.
+// Another member may already lead while the local raft is blocked, for example if the disk hung
+// during a leadership transfer. Then there is no follower left to take over, and the local raft
+// still believes in the old leader. Inbound heartbeats are therefore recorded (claimedLeader)
+// before raft processes them.
 const (
-	leaderlessMax = 10 * time.Second // without a leader for longer, a node with a slow disk stands for election
-	offerPause    = time.Second      // before the next follower is asked to take over
+	leaderlessMax = 10 * time.Second // after this long without a leader, a node campaigns despite a slow disk
+	offerPause    = time.Second      // delay before leadership is offered to the next follower
 )
 
-var errSlow = errors.New("raftlog: the disk of this node is slow")
+var errSlow = errors.New("raftlog: this node's disk is slow")
 
-// handover is a request to take over that this node sent without the knowledge of raft here.
+// handover is a leadership transfer that this node requested without involving the local raft.
 type handover struct {
 	term uint64
 	to   Member
 	at   time.Time
 }
 
-// claimedLeader is a leader as its heartbeat names it.
+// claimedLeader is a leader known only from its heartbeat.
 type claimedLeader struct {
 	term   uint64
 	node   string
 	logged atomic.Bool // handOver has logged it
 }
 
-// noteLeader remembers the leader of the highest term.
+// noteLeader records the leader with the highest term.
 func (e *election) noteLeader(c *claimedLeader) {
 	for {
 		old := e.newest.Load()
@@ -54,7 +54,7 @@ func (e *election) noteLeader(c *claimedLeader) {
 	}
 }
 
-// newerLeader is the leader of a term that raft here has not reached, or nil if none is known.
+// newerLeader returns the leader of a term that the local raft has not reached, or nil.
 func (e *election) newerLeader(r *raft.Raft) *claimedLeader {
 	if c := e.newest.Load(); c != nil && c.term > r.CurrentTerm() {
 		return c
@@ -62,9 +62,9 @@ func (e *election) newerLeader(r *raft.Raft) *claimedLeader {
 	return nil
 }
 
-// otherLeader is the node that leads where raft here is wrong about it: the leader of a later term,
-// or the member that agreed to take over. The latter counts only while the disk here is slow. If
-// that member was not elected, this node goes on leading.
+// otherLeader returns the actual leader when the local raft's view is stale: the leader of a later
+// term, or the member that agreed to take over. The latter counts only while the local disk is
+// slow. If that member was not elected, this node remains the leader.
 func (e *election) otherLeader() (node string, ok bool) {
 	r := e.group.running()
 	if r == nil {
@@ -84,8 +84,8 @@ func (e *election) otherLeader() (node string, ok bool) {
 	return h.to.Node, true
 }
 
-// likelyLeader guesses who leads while raft here knows nobody: the member that took over last.
-// raft's main loop may be busy with one slow write after the other.
+// likelyLeader guesses the leader when the local raft knows none: the member that last took over.
+// raft's main loop may be busy with a series of slow writes.
 func (e *election) likelyLeader() (node string, known bool) {
 	if h := e.accepted.Load(); h != nil && time.Since(h.at) < 3*slowMemory {
 		return h.to.Node, true
@@ -93,7 +93,7 @@ func (e *election) likelyLeader() (node string, known bool) {
 	return "", false
 }
 
-// lookForSuccessor adds to s what a leader knows that may have to hand over.
+// lookForSuccessor adds to s what a leader needs to know to decide on a transfer.
 func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
 	g, term, t := e.group, r.CurrentTerm(), e.group.log.o.Timings
 	if e.newerLeader(r) != nil {
@@ -113,20 +113,20 @@ func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
 		}
 		p := g.tr.progressOf(m.id(), term)
 		s.followers = append(s.followers, follower{
-			Member: m, match: p.match, silent: time.Since(later(p.beaten, p.appended)) > 2*t.Heartbeat,
+			Member: m, match: p.match, silent: time.Since(later(p.heartbeatAt, p.appended)) > 2*t.Heartbeat,
 			slow: g.log.peerSlow(m.Node), asked: offered != nil && offered.to == m,
 		})
 	}
 }
 
-// peerSlow tells whether another node said that its disk is slow.
+// peerSlow reports whether another node has reported a slow disk.
 func (l *Log) peerSlow(node string) bool {
 	p := l.knownPeer(node)
 	return p != nil && p.slow.Load()
 }
 
-// handOverWhileSlow is a goroutine of the log. While the disk of this node is slow, it hands over
-// the groups that the node leads. Log.Close waits for it.
+// handOverWhileSlow runs in a goroutine of the log. While this node's disk is slow, it transfers
+// away the node's leaderships. Log.Close waits for it.
 func (l *Log) handOverWhileSlow() {
 	for {
 		select {
@@ -145,21 +145,21 @@ func (l *Log) handOverWhileSlow() {
 	}
 }
 
-// handOver asks another member to take over if this one leads and its disk is slow.
+// handOver transfers leadership if this replica leads and its disk is slow.
 func (e *election) handOver() {
 	g, r := e.group, e.group.running()
 	d := decide(e.assess(event{cause: diskHangs}))
 	switch d.does {
 	case keepsLeading:
 		const message = "disk is slow, and no other voter can lead"
-		if ok, alike := g.log.warnings.admit(message); ok { // a full disk may be as slow for days
+		if ok, alike := g.log.warnings.admit(message); ok { // a full disk may stay this slow for days
 			g.log.logger.Warn(message, "group", g.id, "alike_since_last", alike)
 		}
 	case stepsBack:
 		if c := e.newerLeader(r); c != nil && !c.logged.Swap(true) {
-			g.log.logger.Warn("disk is slow, and another leads already", "group", g.id, "leader", c.node, "term", c.term)
+			g.log.logger.Warn("disk is slow, and another node is already the leader", "group", g.id, "leader", c.node, "term", c.term)
 		}
-		g.answerAll()
+		g.failProposals()
 	case handsOver:
 		h := &handover{r.CurrentTerm(), d.to, time.Now()}
 		g.mu.Lock()
@@ -172,22 +172,23 @@ func (e *election) handOver() {
 	}
 }
 
-// offer asks a member to take over. If that agrees, all proposals that wait here are answered.
+// offer tells a member to take over. If the member agrees, all pending local proposals fail.
 func (e *election) offer(h *handover) {
 	g := e.group
 	if err := g.tr.TimeoutNow(h.to.id(), raft.ServerAddress(h.to.id()), nil, &raft.TimeoutNowResponse{}); err != nil {
 		g.log.logger.Warn("disk is slow, but another node did not take over", "group", g.id, "node", h.to.Node, "err", err)
 		return
 	}
-	g.log.logger.Warn("disk is slow, another node takes over", "group", g.id, "to", h.to.Node)
+	g.log.logger.Warn("disk is slow, transferring leadership", "group", g.id, "to", h.to.Node)
 	g.log.counters.transfers.Add(1)
 	e.unnoticed.Store(h)
 	e.accepted.Store(h)
-	g.answerAll()
+	g.failProposals()
 }
 
-// answerAll answers all proposals of the group. raft cannot while its main loop waits for the disk.
-func (g *Group) answerAll() {
+// failProposals fails all pending proposals of the group. raft cannot do so while its main loop is
+// blocked on the disk.
+func (g *Group) failProposals() {
 	g.mu.Lock()
 	var all []*proposal
 	for p := range g.mu.open {
@@ -205,7 +206,7 @@ func (g *Group) answerAll() {
 	}
 }
 
-// giveUp hands leadership over because a follower that is alive gets no entries. The watchdog
+// giveUp transfers leadership because a live follower receives no entries. The watchdog
 // (watchFollowers) calls it.
 func (e *election) giveUp(stuck Member, match, last uint64) {
 	g := e.group
@@ -227,18 +228,18 @@ func (e *election) giveUp(stuck Member, match, last uint64) {
 	}
 	g.wg.Go(func() {
 		if err := g.TransferLeadership(context.Background(), d.to.Node); err != nil {
-			g.log.logger.Error("leadership could not be given up", "group", g.id, "err", err)
+			g.log.logger.Error("leadership transfer failed", "group", g.id, "err", err)
 		}
 	})
 }
 
-// TransferLeadership makes the voter on another node the leader, if that has nearly all entries
-// (rule 10). It returns when this node sees that leader, or another one in a later term, at the
-// latest after Timings.Transfer.
+// TransferLeadership transfers leadership to the voter on another node, if that voter is nearly
+// caught up (rule 10). It returns once this node sees the target, or another leader in a later
+// term, and at the latest after Timings.Transfer.
 //
-// It does not use raft's own transfer. A leader that steps down during one waits for ever for a
-// goroutine that has ended; when it leads again it refuses every write, because it still believes
-// in the transfer. Here the proposer refuses writes, at most as long as this call lasts.
+// It does not use raft's own transfer. A leader that steps down during one waits forever for a
+// goroutine that has exited. When it leads again, it rejects every write because it still considers
+// the transfer in progress. Here, the proposer rejects writes only for the duration of this call.
 func (g *Group) TransferLeadership(ctx context.Context, node string) error {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -267,11 +268,12 @@ func (g *Group) TransferLeadership(ctx context.Context, node string) error {
 	return nil
 }
 
-// transfer refuses writes only once the target has all entries from before the call. One that has just
-// stopped or started lacks few, and may take none for seconds.
+// transfer starts to reject writes only once the target has all entries from before the call. A
+// target that has just stopped or started lags only slightly, but may accept no entries for
+// seconds.
 func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error {
 	term, before, leader := r.CurrentTerm(), r.LastIndex(), raft.ServerID("")
-	// With a slow disk the election would take long, and nobody could write meanwhile.
+	// With a slow disk the election would take long, and writes would be blocked meanwhile.
 	unfit := func() bool {
 		return (g.log.peerSlow(target.Node) || !g.log.Connected(target.Node)) && !g.log.o.test.without(10)
 	}
@@ -282,7 +284,7 @@ func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error
 		return err
 	}
 	if !g.transferring.CompareAndSwap(false, true) {
-		return fmt.Errorf("another one is under way: %w", ErrUnavailable)
+		return fmt.Errorf("another transfer is in progress: %w", ErrUnavailable)
 	}
 	defer g.transferring.Store(false)
 	err := g.waitUntil(ctx, func() bool { return over(r.LastIndex()) })
@@ -300,12 +302,12 @@ func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error
 	case leader != "" && r.CurrentTerm() > term:
 		err = fmt.Errorf("%s was elected: %w", leader, ErrUnavailable)
 	default:
-		err = fmt.Errorf("its disk is slow, or it is away: %w", ErrLagging)
+		err = fmt.Errorf("its disk is slow, or it is unreachable: %w", ErrLagging)
 	}
 	return err
 }
 
-// waitUntil waits until done, ctx or the group ends it.
+// waitUntil waits until done returns true, ctx is done, or the group stops.
 func (g *Group) waitUntil(ctx context.Context, done func() bool) error {
 	ticker := time.NewTicker(g.log.o.Timings.Heartbeat / 25)
 	defer ticker.Stop()

@@ -1,6 +1,6 @@
 package raftlog
 
-// The handshake of a connection: each side says who it is.
+// The connection handshake, in which each side identifies itself.
 
 import (
 	"bytes"
@@ -26,20 +26,20 @@ type purpose uint8
 const (
 	purposeMessages purpose = 1
 	purposeFile     purpose = 2
-	purposeHTTP     purpose = 3 // nodes of the first release refuse it
+	purposeHTTP     purpose = 3 // rejected by binaries of data format 1
 )
 
-// hello is what the dialling side says first.
+// hello is the dialler's first block.
 type hello struct {
 	purpose           purpose
 	cluster           string
-	node, incarnation string // who dials
-	to                string // the node that it wants to talk to
+	node, incarnation string // the dialler
+	to                string // the node that the dialler expects
 }
 
-// errRefused says that the other side refused the handshake: it is another cluster, another node or
-// another version.
-var errRefused = errors.New("raftlog: connection refused by the peer")
+// errHandshakeRejected means that the peer rejected the handshake because the cluster, node or
+// version does not match.
+var errHandshakeRejected = errors.New("raftlog: connection rejected by the peer")
 
 // writeBlock writes a block of the handshake: magic, version, length, checksum and payload.
 func writeBlock(w io.Writer, payload []byte) error {
@@ -76,7 +76,7 @@ func readBlock(r io.Reader) (*decoder, error) {
 	return &decoder{b: payload}, nil
 }
 
-// greet sends the dialling side's first block, and returns who answered.
+// greet sends the dialler's first block, and returns the peer that responded.
 func greet(conn net.Conn, h hello) (peer admitted, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeLimit)); err != nil {
 		return peer, err
@@ -99,15 +99,15 @@ func greet(conn net.Conn, h hello) (peer admitted, err error) {
 		return peer, err
 	}
 	if !ok {
-		return peer, fmt.Errorf("%w: %s", errRefused, text)
+		return peer, fmt.Errorf("%w: %s", errHandshakeRejected, text)
 	}
 	peer.Member = Member{Node: h.to, Incarnation: incarnation}
 	peer.shown, err = decodeCredentials(text)
 	return peer, err
 }
 
-// introduce does the dialling side's part of a handshake. It shows its credentials only to a peer
-// that has shown its own, because an older release would take them for a frame.
+// introduce performs the dialler's side of a handshake. It sends its credentials only to a peer
+// that has sent its own, because an older release would parse them as a frame.
 func (l *Log) introduce(conn net.Conn, node string, p purpose) (admitted, error) {
 	peer, err := greet(conn, hello{p, l.o.Cluster, l.o.Node, l.o.Incarnation, node})
 	if err != nil {
@@ -125,7 +125,7 @@ func (l *Log) introduce(conn net.Conn, node string, p purpose) (admitted, error)
 	return peer, conn.SetDeadline(time.Time{})
 }
 
-// welcome does the listening side's part. It returns the connection to use from now on.
+// welcome performs the listener's side of a handshake. It returns the connection to use afterwards.
 func (l *Log) welcome(conn net.Conn) (net.Conn, hello, admitted, error) {
 	h, own, err := l.answerHello(conn)
 	peer := admitted{Member: Member{Node: h.node, Incarnation: h.incarnation}}
@@ -141,8 +141,8 @@ func (l *Log) welcome(conn net.Conn) (net.Conn, hello, admitted, error) {
 	return conn, h, peer, err
 }
 
-// readCredentials reads the dialler's second block. An older release sends a frame or an HTTP request
-// instead, neither of which begins with the magic: then the bytes are put back.
+// readCredentials reads the dialler's second block. An older release sends a frame or an HTTP
+// request instead. Neither starts with the magic, and in that case the bytes are pushed back.
 func readCredentials(conn net.Conn) (net.Conn, *credentials, error) {
 	var first [4]byte
 	if _, err := io.ReadFull(conn, first[:]); err != nil {
@@ -168,8 +168,8 @@ type rewoundConn struct {
 
 func (c *rewoundConn) Read(b []byte) (int, error) { return c.all.Read(b) }
 
-// answerHello answers the dialler's first block, with a reason if it rejects it, otherwise with this
-// node's credentials in place of the reason. Older releases ignore that field of a welcome.
+// answerHello responds to the dialler's first block. A rejection carries a reason, and a welcome
+// carries this node's credentials in the same field, which older releases ignore.
 func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeLimit)); err != nil {
 		return h, nil, err
@@ -186,11 +186,11 @@ func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) 
 	var text string
 	switch {
 	case h.cluster != cluster:
-		text = fmt.Sprintf("%s is of cluster %q, want %q, the cluster of %s", h.node, h.cluster, cluster, node)
+		text = fmt.Sprintf("%s belongs to cluster %q, want %q, the cluster of %s", h.node, h.cluster, cluster, node)
 	case h.to != node:
-		text = fmt.Sprintf("%s wants node %q, but this is %q: two nodes may have each other's address", h.node, h.to, node)
+		text = fmt.Sprintf("%s wants node %q, but this is %q: the addresses of two nodes may be swapped", h.node, h.to, node)
 	case h.purpose < purposeMessages || h.purpose > purposeHTTP:
-		text = fmt.Sprintf("connection purpose %d is not known: the other node may be newer", h.purpose)
+		text = fmt.Sprintf("unknown connection purpose %d: the other node may be newer", h.purpose)
 	}
 	var e encoder
 	e.bool(text == "")

@@ -1,6 +1,6 @@
 package raftlog
 
-// Log lines of hashicorp/raft, for slog.
+// Adapts hashicorp/raft's logger to slog.
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// hcLogger gives the log lines of hashicorp/raft to slog, one level lower: what raft calls an error
-// is often a failed heartbeat, which is normal in a cluster. All groups of a node share warnings,
-// because each of them says the same about a peer that restarts, several times a second.
+// hcLogger forwards hashicorp/raft's log lines to slog, one level lower: raft logs a failed
+// heartbeat as an error, although it is normal in a cluster. All groups of a node share warnings,
+// because each logs the same message about a restarting peer several times a second.
 type hcLogger struct {
 	l        *slog.Logger
 	name     string
@@ -29,22 +29,22 @@ func newHCLogger(l *slog.Logger, w *repeatedWarnings) hclog.Logger {
 	return &hcLogger{l: l, warnings: w}
 }
 
-// warningPause is how long equal warnings are logged only once.
+// warningPause is how long a repeated warning is suppressed.
 const warningPause = time.Minute
 
-// repeatedWarnings lets one of many equal warnings through. The others become debug lines.
+// repeatedWarnings rate-limits identical warnings. The suppressed ones become debug lines.
 type repeatedWarnings struct {
 	mu   sync.Mutex
-	last map[string]lastWarning // by message; raft has some dozens
+	last map[string]lastWarning // by message; raft has a few dozen
 }
 
-// lastWarning is when a message was last let through, and how many equal ones were held back since.
+// lastWarning is when a message was last logged, and how many repeats were suppressed since.
 type lastWarning struct {
 	at       time.Time
 	heldBack int
 }
 
-// admit tells whether a warning is let through, and how many equal ones were held back before it.
+// admit reports whether to log a warning, and how many repeats were suppressed before it.
 func (w *repeatedWarnings) admit(message string) (ok bool, heldBack int) {
 	now := time.Now()
 	w.mu.Lock()
@@ -86,8 +86,8 @@ func (h *hcLogger) Log(level hclog.Level, msg string, args ...any) {
 	h.l.Log(context.Background(), to, "raft: "+msg, args...)
 }
 
-// slogLevel lowers raft's levels. What an operator must know is logged by peers, groups and the log
-// themselves.
+// slogLevel lowers raft's levels. Peers, groups and the log themselves log what an operator needs
+// to know.
 func slogLevel(level hclog.Level) slog.Level {
 	if level == hclog.Error {
 		return slog.LevelWarn

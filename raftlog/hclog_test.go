@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// While a node is restarted every group of every other node says several times a second that it
-// cannot be reached.
-func TestRaftRepeatsItselfAtDebug(t *testing.T) {
+// While a node restarts, every group on every other node logs several times a second that it is
+// unreachable.
+func TestRepeatedWarningsAreLoggedAtDebug(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		logger := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo}))

@@ -1,6 +1,6 @@
 package raftlog
 
-// Sends the heartbeats of all groups to a peer in one frame.
+// Batches the heartbeats of all groups to a peer into one frame.
 
 import (
 	"fmt"
@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sendHeartbeat sends a heartbeat with the next frame, and waits for its answer.
+// sendHeartbeat sends a heartbeat with the next frame, and waits for the response.
 //
-// Waking up is most of what an idle node costs, and raft has a timer for each follower of each
-// group. So raft is made to ask for the next heartbeat of an idle group at once. That one waits in
-// the peer, whose one timer serves all groups, until half of the leader's lease is over.
+// Wakeups dominate the cost of an idle node, and raft has a timer per follower and group. So raft
+// is prompted to send an idle group's next heartbeat immediately. That heartbeat then waits in the
+// peer, whose single timer serves all groups, until half of the leader's lease has passed.
 func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	var e encoder
 	e.u64(uint64(t.group.id))
@@ -26,7 +26,7 @@ func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest
 	timings, idle := t.log.o.Timings, t.group.idle()
 	wait := timings.tick()
 	if idle {
-		wait = max(wait, timings.Heartbeat/2-time.Since(t.progressOf(id, q.Term).beaten))
+		wait = max(wait, timings.Heartbeat/2-time.Since(t.progressOf(id, q.Term).heartbeatAt))
 	}
 	ch := make(chan outcome, 1)
 	number := p.heartbeat(m, wait, idle, func(m *message, err error) { ch <- outcome{m, err} })
@@ -35,14 +35,14 @@ func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest
 		return err
 	}
 	if resp.Success {
-		t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.beaten = time.Now() })
+		t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.heartbeatAt = time.Now() })
 		t.group.skipHeartbeatTimers()
 	}
 	return nil
 }
 
-// heartbeat queues a heartbeat for the next frame, which goes after wait. A group that is written may
-// put the frame off, so that the others join it. An idle one does not.
+// heartbeat queues a heartbeat for the next frame, which is sent after wait. An active group may
+// postpone the frame, so that others join it. An idle group may not.
 func (p *peer) heartbeat(m *message, wait time.Duration, idle bool, done func(*message, error)) uint64 {
 	p.mu.Lock()
 	if p.mu.down || p.log.ctx.Err() != nil {
@@ -56,14 +56,14 @@ func (p *peer) heartbeat(m *message, wait time.Duration, idle bool, done func(*m
 	p.mu.pending[m.id] = &request{done: done}
 	if due := time.Now().Add(wait); !idle || len(p.mu.heartbeats) == 0 || due.Before(p.mu.due) {
 		p.mu.due = due
-		p.beats.Reset(wait) // this wakes nobody
+		p.beats.Reset(wait) // this wakes no goroutine
 	}
 	p.mu.heartbeats = append(p.mu.heartbeats, m)
 	p.mu.Unlock()
 	return m.id
 }
 
-// tick puts the heartbeats that came since the last tick into one frame.
+// tick sends the heartbeats queued since the last tick in one frame.
 func (p *peer) tick() {
 	var failed []*request
 	p.mu.Lock()
@@ -98,12 +98,12 @@ func (p *peer) tick() {
 	}
 	p.mu.Unlock()
 	for _, r := range failed {
-		r.done(nil, fmt.Errorf("%w: node %s has another incarnation", errUnsent, p.node))
+		r.done(nil, fmt.Errorf("%w: node %s has a different incarnation", errUnsent, p.node))
 	}
 }
 
-// beatReplies hands on the answers to a frame of heartbeats. The number of the message itself is
-// that of the frame.
+// beatReplies dispatches the responses to a frame of heartbeats. The message's own id is that of
+// the frame.
 func (p *peer) beatReplies(m *message) error {
 	p.answer(m.id, m)
 	d := &decoder{b: m.meta}

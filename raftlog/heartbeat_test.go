@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// TestIdleHeartbeats: the heartbeats of idle groups wait in their peer, and not each for a timer of
-// raft. No follower goes without one for much more than half of the leader's lease. That holds while
-// the groups become idle, and beside a group that is written.
+// TestIdleHeartbeats: the heartbeats of idle groups wait in their peer instead of on raft's timers.
+// No follower goes without one for much more than half of the leader's lease. That also holds while
+// groups become idle, and next to an active group.
 func TestIdleHeartbeats(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.groups = []GroupID{1, 2, 3, 4, 5, 6, 7, 8, 9}
 		w.boot("n1", "n2", "n3")
 		time.Sleep(idleAfter / 2)
-		// look returns which share of the heartbeats was with the peers, during some time.
+		// look returns the fraction of heartbeats that were waiting in the peers, over a period.
 		look := func(d time.Duration) float64 {
 			t.Helper()
 			var all, queued int
@@ -28,7 +28,7 @@ func TestIdleHeartbeats(t *testing.T) {
 						s := g.Status()
 						for _, f := range s.Peers {
 							all++
-							if gap := time.Since(g.tr.progressOf(f.id(), s.Term).beaten); gap > w.timings.Heartbeat*6/10 {
+							if gap := time.Since(g.tr.progressOf(f.id(), s.Term).heartbeatAt); gap > w.timings.Heartbeat*6/10 {
 								t.Fatalf("%s of group %d has had no heartbeat for %v", f.Node, g.id, gap)
 							}
 						}
@@ -54,7 +54,7 @@ func TestIdleHeartbeats(t *testing.T) {
 	})
 }
 
-// wakingConn counts the instants at which it is written.
+// wakingConn counts the distinct instants at which it is written.
 type wakingConn struct {
 	net.Conn
 	last  time.Time
@@ -69,9 +69,9 @@ func (c *wakingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestRepeatsGoWithHeartbeats: idle groups wake another node for frames of heartbeats and for pings
-// alone. No entry waits behind a repeat.
-func TestRepeatsGoWithHeartbeats(t *testing.T) {
+// TestCommitRepeatsArePiggybacked: idle groups wake another node only for heartbeat frames and
+// pings. A repeated commit index never delays an entry.
+func TestCommitRepeatsArePiggybacked(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		var writes atomic.Int64

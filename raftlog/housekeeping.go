@@ -1,6 +1,6 @@
 package raftlog
 
-// Housekeeping: one goroutine cuts the logs of all groups and watches their followers.
+// Housekeeping: one goroutine cuts the logs of all groups and monitors their followers.
 
 import (
 	"time"
@@ -8,22 +8,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// watch is what the housekeeper remembers of a group.
+// watch is the housekeeper's state for one group.
 type watch struct {
-	last   uint64    // entry of the log
-	quiet  time.Time // since when it is the last
-	held   time.Time // since when a follower that lags keeps the log from being cut; zero: none does
+	last   uint64    // last index of the log
+	quiet  time.Time // when last changed
+	held   time.Time // since when a lagging follower has blocked a cut; zero if none does
 	behind map[raft.ServerID]behind
 }
 
-// behind is a follower that lacks entries.
+// behind is a lagging follower.
 type behind struct {
-	match uint64    // it holds the log up to here
-	since time.Time // when match last changed, or the follower began to lack entries
+	match uint64    // highest index known to be replicated to it
+	since time.Time // when match last changed, or the follower started to lag
 }
 
-// keepHouse is the housekeeper, a goroutine of the log. Log.Close waits for it.
-func (l *Log) keepHouse() {
+// housekeep runs in a goroutine of the log, the housekeeper. Log.Close waits for it.
+func (l *Log) housekeep() {
 	ticker := time.NewTicker(l.o.Timings.Heartbeat)
 	defer ticker.Stop()
 	for {
@@ -51,10 +51,10 @@ func (l *Log) wakeHousekeeper() {
 	}
 }
 
-// cutLog removes entries below the durable index, and the one at it if there is none above, if Cut
-// has asked for it. It does not while a manifest is being sent (rule 5). For at most Timings.Retain
-// it keeps the entries that a living follower lacks, because they are far cheaper to send than a
-// manifest.
+// cutLog handles a request from Cut. It removes the entries below the durable index, and the entry
+// at that index if it is the last. It does nothing while a manifest is being sent (rule 5). For up
+// to Timings.Retain, it keeps the entries that a live follower lacks, because they are far cheaper
+// to send than a manifest.
 func (g *Group) cutLog(now time.Time) {
 	if !g.cut.Swap(false) {
 		return
@@ -70,7 +70,7 @@ func (g *Group) cutLog(now time.Time) {
 		err = g.store.empty(d)
 	}
 	if err != nil {
-		g.log.logger.Warn("log not cut", "group", g.id, "index", index, "err", err)
+		g.log.logger.Warn("log truncation failed", "group", g.id, "index", index, "err", err)
 	}
 	if index < d.Index {
 		g.cut.Store(true)
@@ -79,7 +79,7 @@ func (g *Group) cutLog(now time.Time) {
 	}
 }
 
-// retained lowers index to the last entry that all living followers have.
+// retained lowers index to the last entry that all live followers have.
 func (g *Group) retained(now time.Time, index uint64) uint64 {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -94,7 +94,7 @@ func (g *Group) retained(now time.Time, index uint64) uint64 {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), r.CurrentTerm())
-		if p.match < low && now.Sub(later(p.beaten, p.appended)) < 4*g.log.o.Timings.Heartbeat {
+		if p.match < low && now.Sub(later(p.heartbeatAt, p.appended)) < 4*g.log.o.Timings.Heartbeat {
 			low = p.match
 		}
 	}
@@ -104,9 +104,9 @@ func (g *Group) retained(now time.Time, index uint64) uint64 {
 	return low
 }
 
-// watchFollowers is the watchdog against unknown faults of replication. A follower that answers
-// heartbeats but was sent no entries for Timings.Watchdog, or made no progress for six times as
-// long, costs this node the leadership.
+// watchFollowers is a watchdog for unknown replication bugs. This node gives up leadership if a
+// follower responds to heartbeats but was sent no entries for Timings.Watchdog, or made no progress
+// for six times as long.
 func (g *Group) watchFollowers(now time.Time) {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -124,7 +124,7 @@ func (g *Group) watchFollowers(now time.Time) {
 		}
 		p := g.tr.progressOf(id, term)
 		b, known := g.watch.behind[id]
-		if !known || p.match >= last || p.match != b.match || p.installing > 0 || now.Sub(p.beaten) > 2*g.log.o.Timings.Heartbeat {
+		if !known || p.match >= last || p.match != b.match || p.installing > 0 || now.Sub(p.heartbeatAt) > 2*g.log.o.Timings.Heartbeat {
 			g.watch.behind[id] = behind{p.match, now}
 			continue
 		}

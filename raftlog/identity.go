@@ -1,6 +1,6 @@
 package raftlog
 
-// Whose log this is, and what it holds of each group.
+// The identity of the log's owner, and what the log holds for each group.
 
 import (
 	"errors"
@@ -10,23 +10,23 @@ import (
 	"nyala/store/vfs"
 )
 
-// The log has one value that belongs to no group: the server whose log it is. A log of another
-// server, or an empty one in place of a lost one, must not be used: it lacks what this node has
-// acknowledged, and its votes.
+// The log records the server that owns it, outside of any Raft group. Another server's log, or an
+// empty one that replaces a lost one, must not be used: it lacks this node's votes and acknowledged
+// entries.
 const (
-	identityGroup = 0 // no tablet and no system group has this number
+	identityGroup = 0 // not used by any tablet or by the system group
 	identityKey   = "server"
 )
 
-// ErrCorrupt is in the errors of Open, and of a Group that stopped, for a log that lost or changed
-// what had been synced.
+// ErrCorrupt is wrapped by the errors of Open and of a failed Group if synced data was lost or
+// modified.
 var ErrCorrupt = wal.ErrCorrupt
 
-// ErrNotOurs is in the error of Open for a log that is of another node or another incarnation, or
-// that is empty where it must not be.
+// ErrNotOurs is wrapped by the error of Open if the log belongs to another node or incarnation, or
+// is unexpectedly empty.
 var ErrNotOurs = errors.New("not this node's log")
 
-// checkIdentity checks whose log this is, and writes the name of this server into a new one.
+// checkIdentity verifies the log's owner, and records this server as the owner of a new log.
 func (l *Log) checkIdentity() error {
 	has := string(l.wal.Group(identityGroup).Value(identityKey))
 	switch {
@@ -35,13 +35,13 @@ func (l *Log) checkIdentity() error {
 	case has != "":
 		return fmt.Errorf("the log belongs to %s, want %s: %w", has, l.self, ErrNotOurs)
 	case l.o.Used && len(l.wal.Groups()) == 0:
-		return fmt.Errorf("the log is empty, but there are files of tablets that had one: %w", ErrNotOurs)
+		return fmt.Errorf("the log is empty, but tablet files exist: %w", ErrNotOurs)
 	}
 	return l.wal.Group(identityGroup).Set(identityKey, []byte(l.self))
 }
 
-// Begin returns the first index that a group's log holds, the next one if it holds none, and 0 if
-// it never held any. The manifest of the group must reach at least the entry before it.
+// Begin returns the first index in a group's log, the next index if the log is empty, and 0 if it
+// never had an entry. The group's manifest must cover at least the entry before it.
 func (l *Log) Begin(id GroupID) uint64 {
 	g := l.wal.Group(uint64(id))
 	if first := g.First(); first != 0 {
@@ -50,13 +50,13 @@ func (l *Log) Begin(id GroupID) uint64 {
 	return g.Next()
 }
 
-// Next returns the index that the next entry of a group's log must have, 0 if it never had any.
+// Next returns the index of the next entry in a group's log, or 0 if it never had an entry.
 func (l *Log) Next(id GroupID) uint64 { return l.wal.Group(uint64(id)).Next() }
 
-// Bytes is the size of the entries of a group's log from an index on.
+// Bytes returns the total size of a group's entries, starting at an index.
 func (l *Log) Bytes(id GroupID, from uint64) int64 { return l.wal.Group(uint64(id)).Bytes(from) }
 
-// Stored lists the groups that have anything in the log, started or not.
+// Stored lists the groups that have any data in the log, started or not.
 func (l *Log) Stored() (ids []GroupID) {
 	for _, id := range l.wal.Groups() {
 		if id != identityGroup {
@@ -66,11 +66,11 @@ func (l *Log) Stored() (ids []GroupID) {
 	return ids
 }
 
-// Span describes what a closed log holds of a group.
+// Span describes what a closed log holds for a group.
 type Span = wal.Span
 
-// Inspect reads a log that is not open. It returns whose log it is, and what it holds of each
-// group. It changes nothing.
+// Inspect reads a closed log without modifying it. It returns the log's owner, and what it holds
+// for each group.
 func Inspect(fsys vfs.FS, dir string) (owner string, spans map[GroupID]Span, err error) {
 	groups, err := wal.Spans(fsys, dir)
 	if err != nil {

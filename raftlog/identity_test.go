@@ -9,8 +9,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestForeignLog: a log of another node or incarnation is refused, and an empty one where there
-// must be one.
+// TestForeignLog: a log of another node or incarnation is rejected, as is an unexpectedly empty
+// one.
 func TestForeignLog(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -41,8 +41,8 @@ func TestForeignLog(t *testing.T) {
 	})
 }
 
-// TestLostManifest: a log whose entries are all in a manifest does not begin again at the first
-// index when that is gone: the replica would vote as one that has less than it acknowledged.
+// TestLostManifest: if a manifest that covered all entries is lost, the log does not restart at the
+// first index. The replica would vote with less than it has acknowledged.
 func TestLostManifest(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

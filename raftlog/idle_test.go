@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Groups that nobody writes: their machines are durable to the end of the log, which is emptied.
+// Idle groups: their state machines are durable up to the end of the log, which is then emptied.
 
 // emptyLog reports whether a node's replica of the first group has no entry in the log.
 func (n *node) emptyLog() bool { return n.group().Status().First == 0 }
@@ -21,8 +21,8 @@ func (n *node) settle() {
 	}
 }
 
-// TestIdleGroups: a thousand groups are written once each, one after the other. They keep a few
-// segments of the log, not one each. Each goes on after a start.
+// TestIdleGroups: a thousand groups are written once each, in sequence. Together they pin only a
+// few segments, and each resumes after a restart.
 func TestIdleGroups(t *testing.T) {
 	groups := 1000
 	if testing.Short() {
@@ -62,7 +62,7 @@ func TestIdleGroups(t *testing.T) {
 			t.Errorf("%d segments are needed before the machines are durable, want more than %d", s.Segments, groups/10)
 		}
 		settle()
-		for range 20 { // each new segment lets older ones go
+		for range 20 { // each new segment frees older ones
 			write(w.groups[0])
 		}
 		settle()
@@ -79,8 +79,8 @@ func TestIdleGroups(t *testing.T) {
 	})
 }
 
-// TestEmptyLogs: a group stops and starts with empty logs. The replica that was away when the others
-// went on ends earlier, does not win the election, and gets what it lacks.
+// TestEmptyLogs: a group restarts with empty logs. The replica that missed the last writes does not
+// win the election, and catches up.
 func TestEmptyLogs(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -103,7 +103,7 @@ func TestEmptyLogs(t *testing.T) {
 			n.stop()
 		}
 		late.up(nil)
-		rest[0].up(nil) // the third stays away: the vote of the late one is needed
+		rest[0].up(nil) // the third stays down, so the lagging one's vote is needed
 		if l := w.waitLeader(); l != rest[0] {
 			t.Errorf("%s leads, and lacks entries", l.name)
 		}
@@ -119,9 +119,9 @@ func TestEmptyLogs(t *testing.T) {
 	})
 }
 
-// TestPassed: the first entry of a leader is given to no machine. The log tells the machine about
-// it, and nothing that the machine has yet to see.
-func TestPassed(t *testing.T) {
+// TestPassedSkipsNoOps: a leader's first entry is not passed to the state machine. Passed skips it,
+// but never skips an entry that the state machine has yet to apply.
+func TestPassedSkipsNoOps(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		n := w.add("n1")
@@ -142,15 +142,15 @@ func TestPassed(t *testing.T) {
 			t.Errorf("passed %d of term %d, the log has %+v, %v", last, term, l, err)
 		}
 		if last, _ := n.group().Passed(begin + 2); last != begin+2 {
-			t.Errorf("behind %d passed %d, which is a command", begin+2, last)
+			t.Errorf("after %d passed %d, which is a command", begin+2, last)
 		}
 		w.finish()
 	})
 }
 
-// TestRule14: a follower lacks one command. The next leader has begun at the entry before, and has
-// emptied its log behind the command.
-func TestRule14(t *testing.T) {
+// TestRule14SentinelIsNeverSent: a follower lacks one command. The next leader started at the
+// previous entry, and has emptied its log after the command.
+func TestRule14SentinelIsNeverSent(t *testing.T) {
 	both(t, 14, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		l := w.settledLeader()
@@ -182,8 +182,8 @@ func TestRule14(t *testing.T) {
 	})
 }
 
-// TestEmptyAfterElections: a group that nobody writes changes its leader, again and again. The
-// first entry of each leader goes, too.
+// TestEmptyAfterElections: an idle group changes its leader repeatedly. Each leader's first entry
+// is cut too.
 func TestEmptyAfterElections(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -1,6 +1,6 @@
 package raftlog
 
-// Checks and prints a log that is not open.
+// Checks and prints a closed log.
 
 import (
 	"io"
@@ -9,13 +9,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// Problem is a fault that Check found: the file without its directory, where, and what.
+// Problem is corruption found by Check: the file's base name, the offset, and a description.
 type Problem = wal.Problem
 
-// Check reads every record of a log that is not open, and returns its faults: none if Open would
-// take it. It changes nothing.
+// Check verifies every record of a closed log without modifying it. It returns no problems if Open
+// would accept the log.
 func Check(fsys vfs.FS, dir string) ([]Problem, error) { return wal.Check(fsys, dir) }
 
-// Dump prints a log record by record. It changes nothing. If the log is open, it shows some state
-// between two writes.
+// Dump prints a log record by record without modifying it. If the log is open, Dump shows some
+// state between two writes.
 func Dump(fsys vfs.FS, dir string, out io.Writer) error { return wal.Dump(fsys, dir, out) }

@@ -9,32 +9,33 @@ import (
 )
 
 const (
-	urgentQueue   = 4096 // messages without parts that wait for a link: heartbeats, votes, answers
-	bulkQueue     = 4096 // messages with parts, and those that must keep their order with them
-	laterQueue    = 4096 // messages that wait for others; more go at once
+	urgentQueue   = 4096 // queued messages without parts: heartbeats, votes, responses
+	bulkQueue     = 4096 // messages with parts, and those that must stay in order with them
+	laterQueue    = 4096 // piggybacked messages; any excess is sent immediately
 	writeBatch    = 256 << 10
 	writeBufsMax  = 256
-	writeDeadline = 10 * time.Second // a peer that reads nothing for so long loses its connection
+	writeDeadline = 10 * time.Second // a peer that reads nothing for this long is disconnected
 )
 
-var errLinkFull = errors.New("raftlog: connection: too many messages wait")
+var errLinkFull = errors.New("raftlog: connection: send queue is full")
 
-// link is the sending side of a connection. It has three queues. Urgent messages go out before the
-// next chunk of a bulk message. So they wait for at most one write of writeBatch bytes. Later ones
-// are not worth waking the other node: they go with the next write, in no order with the others.
+// link is the sending side of a connection. It has three queues. Urgent messages are sent before
+// the next chunk of a bulk message, so they wait for at most one write of writeBatch bytes.
+// Messages in the later queue are not worth waking the peer: they are piggybacked on the next
+// write, unordered relative to the others.
 type link struct {
 	urgent chan *message
 	bulk   chan *message
 	later  chan *message
-	broken chan struct{} // closed by whoever ends the connection
+	broken chan struct{} // closed when the connection ends
 }
 
 func newLink() *link {
 	return &link{urgent: make(chan *message, urgentQueue), bulk: make(chan *message, bulkQueue), later: make(chan *message, laterQueue), broken: make(chan struct{})}
 }
 
-// put queues a message without blocking. Only a message without parts can be urgent: it may go out
-// between the chunks of another one.
+// put queues a message without blocking. Only a message without parts can be urgent, because it may
+// be sent between the chunks of another.
 func (l *link) put(m *message, urgent bool) error {
 	if m.later {
 		select {
@@ -65,8 +66,8 @@ type writer struct {
 	size int
 }
 
-// run writes until the link is broken or a write fails. When heartbeats are due, run calls tick, which
-// queues them.
+// run writes until the link is broken or a write fails. When heartbeats are due, run calls tick,
+// which queues them.
 func (w *writer) run(due <-chan time.Time, tick func()) error {
 	for {
 		if w.fill(); w.size > 0 {
@@ -95,7 +96,7 @@ func (w *writer) run(due <-chan time.Time, tick func()) error {
 	}
 }
 
-// fill collects what one write may hold, urgent messages first.
+// fill collects the buffers for one write, urgent messages first.
 func (w *writer) fill() {
 	for w.size < writeBatch && len(w.bufs) < writeBufsMax {
 		select {

@@ -1,6 +1,6 @@
 package raftlog
 
-// Log: the node's log, its groups and its connections.
+// Log: the node's WAL, groups and connections.
 
 import (
 	"context"
@@ -21,24 +21,25 @@ import (
 	"nyala/raftlog/wal"
 )
 
-// StateMachine is what a group replicates: a tablet's replica, or the catalog. Stamp, Apply and
-// Restore are called by one goroutine each; Durable and Manifest by any.
+// StateMachine is what a group replicates: a tablet replica, or the catalog. Stamp, Apply and
+// Restore are each called from a single goroutine. Durable and Manifest may be called from any.
 type StateMachine interface {
-	// Stamp is called on the leader, in log order, just before an entry of this node is proposed.
-	// It changes data in place. An entry that was stamped may still fail to be committed.
+	// Stamp is called on the leader, in log order, just before an entry is proposed. It modifies
+	// data in place. A stamped entry may still fail to commit.
 	Stamp(data []byte)
 	// Apply applies committed entries in log order, in memory only, and returns one small result
 	// for each.
 	Apply(entries []Entry) [][]byte
-	// Durable returns what is durable. It never goes back.
+	// Durable returns the persisted position. It never decreases.
 	Durable() Durable
 	// Manifest returns the durable state as bytes: small and self-contained.
 	Manifest() (Durable, []byte, error)
-	// Prepare fetches the files that a manifest needs and that are not here. Nothing visible
-	// changes. It may be called again for a manifest whose Restore never came, and while entries
-	// are applied.
+	// Prepare fetches the files that a manifest needs and that are missing locally. It has no
+	// visible effect. It may run concurrently with Apply, and may be called again for a manifest
+	// that was never restored.
 	Prepare(ctx context.Context, manifest []byte, fetch Fetcher) error
-	// Restore makes a prepared manifest the state, durably. It must be short: the group waits.
+	// Restore durably installs a prepared manifest as the state. It must be fast, because it blocks
+	// the group.
 	Restore(d Durable, manifest []byte) error
 }
 
@@ -50,7 +51,7 @@ type Log struct {
 	o      Options
 	self   raft.ServerID
 	logger *slog.Logger
-	ending atomic.Bool // since Hurry
+	ending atomic.Bool // set by Hurry
 	wal    *wal.WAL
 	opened time.Time
 
@@ -58,14 +59,14 @@ type Log struct {
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup
 	done      chan struct{} // closed when the node must stop
-	cutWanted chan struct{} // capacity 1: a group wants its log cut
-	inbounds  chan struct{} // semaphore of connections that other nodes opened
-	calls     chan struct{} // semaphore of calls that are being served
-	sending   chan struct{} // semaphore of files that are being sent
-	replays   chan struct{} // semaphore of followers that apply a long log after the start
-	diskHangs chan struct{} // capacity 1: a write to the disk hangs
+	cutWanted chan struct{} // capacity 1: a group's log should be cut
+	inbounds  chan struct{} // semaphore for inbound connections
+	calls     chan struct{} // semaphore for calls being served
+	sending   chan struct{} // semaphore for files being sent
+	replays   chan struct{} // semaphore for followers replaying a long log after the start
+	diskHangs chan struct{} // capacity 1: a disk write is hanging
 	disk      diskSpeed
-	warnings  repeatedWarnings // of raft, in all groups
+	warnings  repeatedWarnings // raft's warnings, shared by all groups
 	uncertain uncertain
 	runs      runs
 	counters  struct{ shifted, installed, sent, transfers, overMemory atomic.Int64 }
@@ -75,14 +76,14 @@ type Log struct {
 		starting     map[GroupID]bool
 		begun        map[GroupID]bool // groups that were started since Open
 		peers        map[string]*peer
-		connections  map[net.Conn]admitted     // for messages, in both directions
-		rejected     map[string]*RejectedError // the last handshake with a node, if it was rejected
+		connections  map[net.Conn]admitted     // message connections, inbound and outbound
+		rejected     map[string]*RejectedError // by node, if its last handshake was rejected
 		closed       bool
 		err          error
 	}
 }
 
-// Open opens the WAL and begins to listen. Groups are started one by one with StartGroup.
+// Open opens the WAL and starts listening. Groups are started individually with StartGroup.
 func Open(o Options) (*Log, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -113,7 +114,7 @@ func Open(o Options) (*Log, error) {
 		"segment_bytes", o.SegmentBytes, "cache_bytes", o.CacheBytes, "write_timeout", o.WriteTimeout, "timings", o.Timings)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.wg.Go(l.accept)
-	l.wg.Go(l.keepHouse)
+	l.wg.Go(l.housekeep)
 	l.wg.Go(l.handOverWhileSlow)
 	return l, nil
 }
@@ -144,15 +145,16 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// Hurry makes the WAL fail if it finds no room on its disk, now or later, instead of waiting: the node
-// is about to end, and cannot while its groups wait for the WAL. Fetch fails from now on, too: a state
-// machine whose disk has failed would ask other nodes for every key of the entries that are left.
+// Hurry makes the WAL fail instead of waiting when its disk is full, now or later. It is called
+// before shutdown, which cannot complete while groups wait for the WAL. Fetch also fails from now
+// on: otherwise a state machine whose disk has failed would query other nodes for every key of the
+// remaining entries.
 func (l *Log) Hurry() {
 	l.ending.Store(true)
 	l.wal.Hurry()
 }
 
-// pause waits for d and reports whether the log goes on.
+// pause waits for d, and reports whether the log is still open.
 func (l *Log) pause(d time.Duration) bool { return wait.Sleep(l.ctx, d) }
 
 func (l *Log) stopGroups() {
@@ -163,9 +165,9 @@ func (l *Log) stopGroups() {
 	wg.Wait()
 }
 
-// StartGroup runs this node's replica of a group. bootstrap names the first members, the same on
-// each of them; it is ignored if the replica has any state. A replica that is to join gets nil, and
-// is added by the leader.
+// StartGroup starts this node's replica of a group. bootstrap lists the initial members, and must
+// be the same on each of them. It is ignored if the replica has any state. A joining replica passes
+// nil, and is added by the leader.
 func (l *Log) StartGroup(id GroupID, sm StateMachine, bootstrap []Member) (*Group, error) {
 	return l.startGroup(id, sm, bootstrap, nil)
 }
@@ -188,15 +190,14 @@ func (l *Log) startGroup(id GroupID, sm StateMachine, bootstrap []Member, alone 
 	if err != nil {
 		return nil, err
 	}
-	if closed { // Close has not seen the group, or may not have
+	if closed { // Close may have missed the group
 		g.stop()
 		return nil, fmt.Errorf("raftlog: start group %d: %w", id, ErrStopped)
 	}
 	return g, nil
 }
 
-// reserveGroup notes that the group is being started, and tells whether it was started before since
-// Open.
+// reserveGroup marks the group as starting, and reports whether it was started before since Open.
 func (l *Log) reserveGroup(id GroupID) (again bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,18 +207,18 @@ func (l *Log) reserveGroup(id GroupID) (again bool, err error) {
 	case l.mu.err != nil:
 		return false, fmt.Errorf("raftlog: start group %d: %w", id, l.mu.err)
 	case l.mu.groups[id] != nil || l.mu.starting[id]:
-		return false, fmt.Errorf("raftlog: start group %d: it is started already", id)
+		return false, fmt.Errorf("raftlog: start group %d: already started", id)
 	}
 	again = l.mu.begun[id]
 	l.mu.starting[id], l.mu.begun[id] = true, true
 	return again, nil
 }
 
-// StopGroup stops this node's replica and waits for it. Its log stays.
+// StopGroup stops this node's replica and waits for it. Its log is kept.
 func (l *Log) StopGroup(id GroupID) error {
 	g := l.group(id)
 	if g == nil {
-		return fmt.Errorf("raftlog: stop group %d: it is not started", id)
+		return fmt.Errorf("raftlog: stop group %d: not started", id)
 	}
 	g.stop()
 	l.mu.Lock()
@@ -228,7 +229,7 @@ func (l *Log) StopGroup(id GroupID) error {
 	return nil
 }
 
-// DropGroup stops this node's replica, if it runs, and forgets its log for good.
+// DropGroup stops this node's replica, if it is running, and permanently deletes its log.
 func (l *Log) DropGroup(id GroupID) error {
 	if l.group(id) != nil {
 		if err := l.StopGroup(id); err != nil {
@@ -267,7 +268,7 @@ func (l *Log) Groups() []*Group {
 	return groups
 }
 
-// peer returns the peer of a node. It makes it, and starts its goroutine, at the first call.
+// peer returns the peer for a node. The first call creates it and starts its goroutine.
 func (l *Log) peer(node string) (*peer, error) {
 	if p := l.knownPeer(node); p != nil {
 		return p, nil
@@ -286,15 +287,15 @@ func (l *Log) peer(node string) (*peer, error) {
 	return p, nil
 }
 
-// knownPeer is the peer of a node, or nil if this node never sent it anything.
+// knownPeer returns the peer for a node, or nil if this node never sent it anything.
 func (l *Log) knownPeer(node string) *peer {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.mu.peers[node]
 }
 
-// stopAll stops all groups because the WAL failed. Nothing can be promised any more: the node must
-// end, and hears of it by Done.
+// stopAll stops all groups after the WAL has failed. Durability can no longer be guaranteed, so the
+// node must exit. Done notifies it.
 func (l *Log) stopAll(err error) {
 	err = fmt.Errorf("raftlog: the WAL of node %s failed: %w", l.o.Node, err)
 	l.mu.Lock()
@@ -315,7 +316,7 @@ func (l *Log) stopFailed(g *Group, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.err != nil || l.mu.closed {
-		return // all are being stopped, or StartGroup stops this one
+		return // all groups are being stopped, or StartGroup stops this one
 	}
 	l.wg.Go(func() {
 		l.logger.Error("group failed", "group", g.id, "err", err)
@@ -326,17 +327,17 @@ func (l *Log) stopFailed(g *Group, err error) {
 // Done is closed when the node must stop: its WAL failed. Err says why.
 func (l *Log) Done() <-chan struct{} { return l.done }
 
-// Err returns why the node must stop, nil if it need not.
+// Err returns why the node must stop, or nil.
 func (l *Log) Err() error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.mu.err
 }
 
-// Pin is a group that keeps a segment of the WAL from being used again.
+// Pin is a group that prevents a WAL segment from being recycled.
 type Pin = wal.Pin
 
-// Pins returns what each group needs of the WAL, oldest first.
+// Pins returns the oldest WAL segment that each group needs, oldest first.
 func (l *Log) Pins() []Pin { return l.wal.Pins() }
 
 // Stats are counters since Open.
@@ -346,10 +347,10 @@ type Stats struct {
 	Leaders    int
 	Peers      int
 	Sent       int64 // manifests opened for sending
-	Installed  int64 // manifests that raft was given
-	Shifted    int64 // appends made to begin at the durable index
+	Installed  int64 // manifests passed to raft
+	Shifted    int64 // appends shifted to start at the durable index
 	Transfers  int64 // leaderships given up by the watchdog
-	OverMemory int64 // times that entries of other nodes were taken although memory was short
+	OverMemory int64 // times that entries from other nodes were accepted despite memory pressure
 	// Deprecated: use OverMemory, which has the same value.
 	Squeezed int64
 }

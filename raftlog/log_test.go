@@ -122,9 +122,9 @@ func TestJoin(t *testing.T) {
 	})
 }
 
-// TestTransferCutShort loses the leadership in the midst of handing it over, a few times: the nodes
-// lead again afterwards, and take writes.
-func TestTransferCutShort(t *testing.T) {
+// TestInterruptedTransfer repeatedly loses the leadership during a transfer. The nodes can lead and
+// accept writes again afterwards.
+func TestInterruptedTransfer(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
@@ -146,7 +146,7 @@ func TestTransferCutShort(t *testing.T) {
 				t.Errorf("round %d: leadership went to a node that cannot be reached", round)
 			}
 			if !w.until(5*time.Second, func() bool { return !l.group().IsLeader() }) {
-				t.Errorf("round %d: a leader that hears nobody leads", round)
+				t.Errorf("round %d: an isolated leader still leads", round)
 			}
 			for _, n := range w.all() {
 				if n != l {
@@ -214,7 +214,7 @@ func TestOtherCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = greet(conn, hello{purposeMessages, "prod", "n9", "1", "n1"})
-		if !errors.Is(err, errRefused) || !strings.Contains(err.Error(), `n9 is of cluster "prod", want "test"`) {
+		if !errors.Is(err, errHandshakeRejected) || !strings.Contains(err.Error(), `n9 belongs to cluster "prod", want "test"`) {
 			t.Errorf("greeting of another cluster: %v", err)
 		}
 		conn.Close()

@@ -1,6 +1,6 @@
 package raftlog
 
-// machine: raft's state machine, which hands entries to ours.
+// machine adapts a StateMachine to raft's FSM.
 
 import (
 	"fmt"
@@ -15,13 +15,13 @@ import (
 // machine is the raft.BatchingFSM in front of a StateMachine.
 type machine struct {
 	g       *Group
-	applied atomic.Uint64 // index of the last entry that the state machine saw; only raft's FSM goroutine writes
+	applied atomic.Uint64 // last index passed to the state machine; written only by raft's FSM goroutine
 	members atomic.Pointer[membership]
 }
 
-// ApplyBatch gives committed entries to the state machine. raft calls it on its FSM goroutine, in
-// log order. raft leaves out no-ops and barriers, and includes changes of members because the FSM
-// is a batching one (rule 8).
+// ApplyBatch passes committed entries to the state machine. raft calls it on its FSM goroutine, in
+// log order. raft omits no-ops and barriers, and includes membership changes because this is a
+// batching FSM (rule 8).
 func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	entries := make([]Entry, len(logs))
 	for i, l := range logs {
@@ -50,14 +50,14 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
-// Apply is only there for the interface: raft never calls it for a batching FSM.
+// Apply only satisfies the interface: raft never calls it on a batching FSM.
 func (m *machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// Snapshot refuses. raft would give the manifest its last applied index and cut the log there, but
-// the state machine is durable to a lower one.
+// Snapshot always fails. raft would label the manifest with its last applied index and cut the log
+// there, but the state machine's durable index is lower.
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
 
-// Restore makes an installed manifest the state, and drops the entries that it replaces.
+// Restore installs a received manifest as the state, and drops the entries that it replaces.
 func (m *machine) Restore(r io.ReadCloser) error {
 	stream, err := io.ReadAll(r)
 	if err != nil {
@@ -68,7 +68,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 		return err
 	}
 	if d.Index < m.applied.Load() && !m.g.log.o.test.without(3) {
-		return fmt.Errorf("raftlog: group %d: manifest of index %d, want at least %d, which is applied", m.g.id, d.Index, m.applied.Load())
+		return fmt.Errorf("raftlog: group %d: manifest of index %d, want at least the applied index %d", m.g.id, d.Index, m.applied.Load())
 	}
 	if err := m.g.sm.Restore(d, manifest); err != nil {
 		return fmt.Errorf("raftlog: group %d: restore to %d: %w", m.g.id, d.Index, err)
@@ -89,7 +89,7 @@ type membership struct {
 	index uint64
 }
 
-// beginAt sets what is applied to d.
+// beginAt sets the applied position to d.
 func (m *machine) beginAt(d Durable) {
 	m.applied.Store(d.Index)
 	if d.MembersIndex > 0 {
@@ -97,17 +97,16 @@ func (m *machine) beginAt(d Durable) {
 	}
 }
 
-// Passed returns the last entry such that all behind index, up to it, are committed and none of
-// them is given to the state machine, and its term. It returns index if there is none. A state
-// machine that has applied the entry at index is durable up to the one that Passed returns as soon
-// as it is durable up to index. If it did not say so, the first entry of each new leader would stay
-// in the log until somebody writes.
+// Passed skips the committed no-ops and barriers that directly follow index, and returns the index
+// and term of the last one. It returns index if there is none. A state machine that is durable up
+// to index is also durable up to the returned entry. Unless it reports that, each new leader's
+// first entry stays in the log until the next write.
 func (g *Group) Passed(index uint64) (last, term uint64) {
 	r := g.running()
 	if r == nil {
 		return index, 0
 	}
-	d := g.sm.Durable() // it may have passed entries before, which are gone from the log
+	d := g.sm.Durable() // entries skipped earlier may no longer be in the log
 	if last = index; last < d.Index {
 		last, term = d.Index, d.Term
 	}
@@ -121,13 +120,13 @@ func (g *Group) Passed(index uint64) (last, term uint64) {
 		return last, term
 	}
 	e, err := g.store.wal.Get(last)
-	if err != nil { // it was cut meanwhile, or is damaged, which raft will find
+	if err != nil { // cut in the meantime, or corrupt, which raft will detect
 		return index, 0
 	}
 	return last, e.Term
 }
 
-// Committed returns the newest members that were committed here, and the index of their entry, 0 if
+// Committed returns the latest locally committed membership and the index of its entry, or 0 if
 // there is none yet.
 func (g *Group) Committed() ([]Member, uint64) {
 	m := g.machine.members.Load()

@@ -15,22 +15,22 @@ import (
 	"nyala/store/vfs"
 )
 
-// image is the state of a test machine at an index: what a checkpoint keeps.
+// image is the state of a test machine at an index, as a checkpoint stores it.
 type image struct {
 	Durable
 	Commands int
 	Chain    uint64 // over (index, data) of all commands
 }
 
-// fileName of the file that holds an image's "rows"; the manifest only names it, as a tablet's
-// does.
+// fileName returns the name of the file with an image's "rows". The manifest only names it, as a
+// tablet's does.
 func (i image) fileName() string { return fmt.Sprintf("rows-%d", i.Index) }
 func (i image) rows() []byte {
 	return bytes.Repeat([]byte(fmt.Sprintf("%d:%x ", i.Index, i.Chain)), 64)
 }
 
-// chainMachine is a StateMachine that chains a hash over what it applies, checkpoints itself to
-// files, and reports all that it sees to a truth.
+// chainMachine is a StateMachine that keeps a hash chain of its commands, checkpoints itself to
+// files, and reports everything to a truth.
 type chainMachine struct {
 	node  string
 	fs    vfs.FS
@@ -38,7 +38,7 @@ type chainMachine struct {
 	truth *truth
 	group *Group // set after StartGroup
 	delay time.Duration
-	gate  chan struct{} // Apply waits until it is closed; nil: it does not
+	gate  chan struct{} // if non-nil, Apply waits until it is closed
 	disk  chan struct{} // holds an element while the manifest is being replaced
 	mu    struct {
 		sync.Mutex
@@ -181,8 +181,7 @@ func (m *chainMachine) Restore(d Durable, manifest []byte) error {
 	return nil
 }
 
-// checkpoint makes the newest state that is not above limit durable, and has the log cut. 0 means
-// no limit.
+// checkpoint persists the newest state at or below limit, and has the log cut. 0 means no limit.
 func (m *chainMachine) checkpoint(limit uint64) error {
 	m.mu.Lock()
 	i := m.mu.cur
@@ -241,7 +240,7 @@ func (m *chainMachine) kill() {
 	m.mu.dead = true
 }
 
-// truth is what all replicas must agree on, and what was promised to writers.
+// truth is what all replicas must agree on, and what was acknowledged to writers.
 type truth struct {
 	mu struct {
 		sync.Mutex
@@ -353,7 +352,7 @@ func (t *truth) counts() (acked, applied int) {
 	return len(t.mu.acked), len(t.mu.commands)
 }
 
-// checkWrites: what was acknowledged is there, once.
+// checkWrites checks that every acknowledged write was applied exactly once.
 func (t *truth) checkWrites() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,32 +12,32 @@ import (
 )
 
 const (
-	// A target of a transfer may lack so many entries: the old leader refuses proposals until it
-	// has them.
+	// transferLagMax is how many entries the target of a transfer may lack. The old leader rejects
+	// proposals until the target has them.
 	transferLagMax = 64
-	// A non-voter may lack so many to be made a voter: until it has them it counts for the majority
-	// and cannot acknowledge.
+	// promoteLagMax is how many entries a non-voter may lack when it is promoted. Until it has
+	// them, it counts towards the quorum size but cannot acknowledge.
 	promoteLagMax = 256
 )
 
-// ErrLagging says that a member lacks too many entries, or is too slow, for what was asked.
-var ErrLagging = errors.New("raftlog: member lags")
+// ErrLagging means that a member lacks too many entries, or is too slow, for the operation.
+var ErrLagging = errors.New("raftlog: member is lagging")
 
-// AddNonvoter adds a member that gets the log and does not vote. Its node must have started the
-// group. Only the leader can change members; it does one change at a time.
+// AddNonvoter adds a member that receives the log but does not vote. Its node must have started the
+// group. Only the leader can change the membership, one change at a time.
 func (g *Group) AddNonvoter(ctx context.Context, m Member) error {
 	return g.change(ctx, "add "+m.Node, func(r *raft.Raft, limit time.Duration) raft.Future {
 		return r.AddNonvoter(m.id(), raft.ServerAddress(m.id()), 0, limit)
 	})
 }
 
-// Promote makes a non-voter a voter, if it lacks few entries (ErrLagging).
+// Promote makes a non-voter a voter. It returns ErrLagging if the member lacks too many entries.
 //
-// raft sends the entry that says so before it counts the new voter. A voter that acknowledges that
-// entry too early counts as if it had nothing, until it acknowledges another one. If its vote is
-// needed, nothing is committed until then, and raft takes no other change of members. In a group
-// without writes that would last for ever. So Promote always adds another entry: a barrier, which
-// raft takes up after the change, and which no state machine sees.
+// raft sends the promotion entry before it starts counting the new voter. If the voter acknowledges
+// that entry too early, raft treats its log as empty until the next acknowledgement. If the voter
+// is needed for a quorum, nothing commits until then, and raft accepts no other membership change.
+// In an idle group that would last forever. So Promote always appends a barrier, which raft
+// processes after the change and never passes to the state machine.
 func (g *Group) Promote(ctx context.Context, m Member) error {
 	if err := g.checkLag(m.id(), promoteLagMax); err != nil {
 		return err
@@ -47,13 +47,13 @@ func (g *Group) Promote(ctx context.Context, m Member) error {
 	}
 	return g.change(ctx, "promote "+m.Node, func(r *raft.Raft, limit time.Duration) raft.Future {
 		f := r.AddVoter(m.id(), raft.ServerAddress(m.id()), 0, limit)
-		r.Barrier(limit) // whether it is committed is of no interest: the change is what is waited for
+		r.Barrier(limit) // only the change is awaited, not the barrier
 		return f
 	})
 }
 
-// awaitEntries waits until a member has all entries that are here now. With fewer it might be a voter that
-// may not vote (rule 15).
+// awaitEntries waits until a member has all current entries. With fewer, it could become a voter
+// that may not vote (rule 15).
 func (g *Group) awaitEntries(ctx context.Context, m Member) error {
 	r := g.running()
 	if r == nil || g.log.o.test.without(10) {
@@ -68,15 +68,15 @@ func (g *Group) awaitEntries(ctx context.Context, m Member) error {
 	return nil
 }
 
-// Remove removes a member. A removed follower never learns of it: its node must be told to drop the
-// group (rule 11). A leader that removes itself steps down.
+// Remove removes a member. A removed follower never learns of its removal, so its node must be told
+// to drop the group (rule 11). A leader that removes itself steps down.
 func (g *Group) Remove(ctx context.Context, m Member) error {
 	return g.change(ctx, "remove "+m.Node, func(r *raft.Raft, limit time.Duration) raft.Future {
 		return r.RemoveServer(m.id(), 0, limit)
 	})
 }
 
-// change carries out one change of the members, within Timings.Transfer.
+// change executes one membership change, within Timings.Transfer.
 func (g *Group) change(ctx context.Context, what string, f func(*raft.Raft, time.Duration) raft.Future) error {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -89,7 +89,7 @@ func (g *Group) change(ctx context.Context, what string, f func(*raft.Raft, time
 		g.mu.Unlock()
 		return fmt.Errorf("raftlog: group %d: %s: %w", g.id, what, ErrStopped)
 	}
-	g.wg.Go(func() { ch <- f(r, limit).Error() }) // raft answers at the latest when it steps down, see stop
+	g.wg.Go(func() { ch <- f(r, limit).Error() }) // raft responds at the latest when it steps down; see stop
 	g.mu.Unlock()
 	timer := time.NewTimer(2 * limit)
 	defer timer.Stop()
@@ -99,7 +99,7 @@ func (g *Group) change(ctx context.Context, what string, f func(*raft.Raft, time
 	case <-ctx.Done():
 		err = fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	case <-timer.C:
-		err = fmt.Errorf("%w: no majority within %v", ErrUnknown, 2*limit)
+		err = fmt.Errorf("%w: no quorum within %v", ErrUnknown, 2*limit)
 	}
 	switch {
 	case err == nil:
@@ -112,8 +112,8 @@ func (g *Group) change(ctx context.Context, what string, f func(*raft.Raft, time
 	return fmt.Errorf("raftlog: group %d: %s: %w", g.id, what, err)
 }
 
-// checkLag returns ErrLagging unless a member accepts entries, has a quick disk, and lacks at most
-// lagMax entries.
+// checkLag returns ErrLagging unless a member is accepting entries, has a fast disk, and lacks at
+// most lagMax entries.
 func (g *Group) checkLag(id raft.ServerID, lagMax uint64) error {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -128,7 +128,7 @@ func (g *Group) checkLag(id raft.ServerID, lagMax uint64) error {
 		return fmt.Errorf("raftlog: group %d: the disk of %s is slow: %w", g.id, node, ErrLagging)
 	}
 	if quiet := time.Since(p.appended); p.appended.IsZero() || p.installing > 0 || quiet > 4*t.Heartbeat+2*t.Commit {
-		return fmt.Errorf("raftlog: group %d: %s accepts no entries now: %w", g.id, id, ErrLagging)
+		return fmt.Errorf("raftlog: group %d: %s is not accepting entries: %w", g.id, id, ErrLagging)
 	}
 	if p.match+lagMax < last {
 		return fmt.Errorf("raftlog: group %d: %s has entries up to %d, want at least %d: %w", g.id, id, p.match, last-lagMax, ErrLagging)

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stall holds raft's main loop of the next leader that has written entries, before it goes on: at
-// that place the library calls nothing of ours, but it measures how long the writing took.
+// stall blocks raft's main loop on the next leader that has written entries. The library calls none
+// of this package's code there, but it emits a metric for the write, which serves as the hook.
 type stall struct {
 	metrics.BlackholeSink
 	armed atomic.Bool
@@ -36,9 +36,9 @@ func (s *stall) AddSampleWithLabels(key []string, _ float32, _ []metrics.Label) 
 	}
 }
 
-// TestPromoteAcknowledgedEarly: who is made a voter acknowledges the entry that says so before raft
-// here counts its vote, and the old voters do so afterwards, but for one that is lost. Nothing else
-// is written, and without the first acknowledgement there is no majority.
+// TestPromoteAcknowledgedEarly: the promoted member acknowledges its promotion before the local
+// raft counts it. The old voters acknowledge later, except for one that is lost. Nothing else is
+// written, and there is no quorum without the first acknowledgement.
 func TestPromoteAcknowledgedEarly(t *testing.T) {
 	s := newStall(t)
 	sim(t, func(t *testing.T) {
@@ -70,9 +70,9 @@ func TestPromoteAcknowledgedEarly(t *testing.T) {
 	})
 }
 
-// TestRequestAtStop: a request that arrives behind the group's last look at what waits is answered
-// all the same. The leader of a replica that stops while a manifest comes would else wait for the
-// answer for as long as an install may take.
+// TestRequestAtStop: a request that arrives after the group has last drained its queue still gets a
+// response. Otherwise a leader that sends a manifest to a stopping replica would wait for the full
+// install timeout.
 func TestRequestAtStop(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -1,6 +1,6 @@
 package raftlog
 
-// Entries of other nodes wait while memory is short.
+// Backpressure on entries from other nodes while memory is short.
 
 import (
 	"context"
@@ -9,21 +9,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader or a follower gets the rows of other nodes whether it has memory for them or not: the
-// others do not know how full it is. So while memory is short, entries from other nodes wait, and
-// with them their senders, which have one entry under way for each tablet.
+// Other nodes send rows to a leader or follower without knowing how much memory it has left. So
+// while memory is short, their entries are delayed. That slows the senders, which have one entry in
+// flight per tablet.
 //
-// They wait for a limited time. Rows leave memory when a command of the log says so, and that
-// command may be behind them in the same group. So if no memory comes back, the limit is exceeded
-// in the end, by one append a second for each group. Small entries, such as those commands, never
-// wait.
+// The delay is bounded, because rows are released from memory by a log command, which may be queued
+// after them in the same group. If no memory is freed, the limit is eventually exceeded, by one
+// append per second and group. Small entries, such as those commands, are never delayed.
 const (
 	waitBytesMin       = 16 << 10
 	waitBytesPerSecond = 512 << 10
-	memoryWaitMax      = time.Second // far below the limit of an append, and below what alarms the watchdog
+	memoryWaitMax      = time.Second // far below the append timeout, and below the watchdog's threshold
 )
 
-// hasMemory tells whether an entry of so many bytes from another node need not wait.
+// hasMemory reports whether an entry of this size from another node can proceed without delay.
 func (l *Log) hasMemory(bytes int) bool {
 	if l.o.AwaitMemory == nil || bytes < waitBytesMin {
 		return true
@@ -33,8 +32,8 @@ func (l *Log) hasMemory(bytes int) bool {
 	return l.o.AwaitMemory(ctx) == nil
 }
 
-// awaitMemory waits until there is memory for more entries, the time for so many bytes is over, or
-// stop is closed.
+// awaitMemory waits until memory is available, the maximum delay for this size has passed, or stop
+// is closed.
 func (l *Log) awaitMemory(bytes int, stop <-chan struct{}) {
 	if l.hasMemory(bytes) {
 		return
@@ -54,8 +53,8 @@ func (l *Log) awaitMemory(bytes int, stop <-chan struct{}) {
 	}
 }
 
-// awaitMemory holds up an append and all requests behind it, because the pump waits. Heartbeats of
-// a known leader do not come this way.
+// awaitMemory delays an append, and all requests after it because it blocks the pump. Heartbeats
+// from a known leader bypass the pump.
 func (t *transport) awaitMemory(q *raft.AppendEntriesRequest) {
 	bytes := 0
 	for _, e := range q.Entries {

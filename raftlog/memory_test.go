@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// shortage is memory that may be short.
-type shortage struct{ over chan struct{} } // closed: there is memory
+// shortage simulates memory pressure.
+type shortage struct{ over chan struct{} } // closed once memory is available
 
 func (s *shortage) await(ctx context.Context) error {
 	select {
@@ -24,9 +24,9 @@ func (s *shortage) await(ctx context.Context) error {
 	}
 }
 
-// TestFollowerWithoutMemory: a follower whose memory is short takes large entries slowly, and small
-// ones at once. It neither stands for election nor holds up the others, and has everything soon
-// after memory is back.
+// TestFollowerWithoutMemory: a follower under memory pressure accepts large entries slowly, and
+// small ones immediately. It neither campaigns nor delays the others, and catches up soon after the
+// pressure ends.
 func TestFollowerWithoutMemory(t *testing.T) {
 	const appendMax = 4
 	sim(t, func(t *testing.T) {
@@ -83,8 +83,8 @@ func TestFollowerWithoutMemory(t *testing.T) {
 	})
 }
 
-// TestForwardedWithoutMemory: what another node proposes to a leader whose memory is short waits,
-// and is taken in the end.
+// TestForwardedWithoutMemory: a proposal forwarded to a leader under memory pressure is delayed,
+// but eventually accepted.
 func TestForwardedWithoutMemory(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

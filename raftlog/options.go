@@ -19,90 +19,90 @@ import (
 // required.
 type Options struct {
 	Node        string // this node's name
-	Incarnation string // of the data directory: a node that lost its disk is another server
-	Cluster     string // connections of other clusters are refused
+	Incarnation string // identifies the data directory: a node that lost its disk is a new server
+	Cluster     string // connections from other clusters are rejected
 
 	FS        vfs.FS
-	Dir       string // of the WAL
-	Used      bool   // there are files of tablets: an empty log was lost then, and is refused
-	PageCache bool   // acknowledge without fsync; a crash of the machine loses entries
+	Dir       string // the WAL's directory
+	Used      bool   // tablet files exist, so an empty log means data loss and is rejected
+	PageCache bool   // acknowledge without fsync; a machine crash loses entries
 
 	Listener net.Listener // Log.Close closes it
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Address  func(node string) string // the address of a node, empty if unknown
 
-	// Preferred names the node that should lead a group, or "" for any. That node is the first to
-	// stand for election after a start. nil means any.
+	// Preferred returns the node that should lead a group, or "" for any. That node campaigns first
+	// after a start. nil means any.
 	Preferred func(group GroupID) string
 
-	// Watched is the group whose members act on what they apply, also those that wait for nothing.
-	// 0: all are.
+	// Watched is the group whose members react to applied entries even when no caller is waiting
+	// for them. 0 means all groups.
 	Watched GroupID
 
-	// Gone tells whether a node was lost for good, or replaced, with this incarnation. If it runs all the
-	// same, the groups here do not listen to it: together with others it might lead members of before a
-	// recovery. nil: none was.
+	// Gone reports whether this incarnation of a node was permanently lost or replaced. If it runs
+	// anyway, the local groups ignore it: together with others, it could lead under the membership
+	// from before a recovery. nil means that none is gone.
 	Gone func(node, incarnation string) bool
 
-	// ClusterID returns the cluster that this node's state belongs to, the zero value while it has
-	// none. Peers with another id are rejected. nil: it never has one.
+	// ClusterID returns the cluster that this node's state belongs to, or the zero value while it
+	// has none. Peers with another id are rejected. nil means that it never has one.
 	ClusterID func() ClusterID
 
-	// Knows reports whether a node is, or was, a member of the cluster with this incarnation. It decides
-	// about peers that show no cluster id. nil: none is.
+	// Knows reports whether this incarnation of a node is, or was, a member of the cluster. It
+	// decides on peers that present no cluster id. nil means that none is.
 	Knows func(node, incarnation string) bool
 
-	// RejectOlder reports whether releases that show no credentials are rejected. nil: they are not.
+	// RejectOlder reports whether to reject releases that present no credentials. nil means no.
 	RejectOlder func() bool
 
-	// VotesFrom returns, for a replica here that is joining, the index of committed members among which
-	// it has no vote; otherwise 0. It must not be older than the replica's last removal. nil: no replica
-	// that was dropped joins again.
+	// VotesFrom returns, for a joining local replica, the index of a committed membership in which
+	// it is not a voter, and otherwise 0. The index must not precede the replica's last removal.
+	// nil means that a dropped replica never rejoins.
 	VotesFrom func(group GroupID) uint64
 
-	// Files opens a file of a group at an offset, for another node. nil: there are none.
+	// Files opens a group's file at an offset, for another node. nil means that there are no files.
 	Files func(group GroupID, name string, off int64) (io.ReadCloser, error)
-	// Requests answers the calls of other nodes. nil: they are refused.
+	// Requests serves calls from other nodes. If it is nil, calls are rejected.
 	Requests func(ctx context.Context, from string, method uint8, body []byte) ([]byte, error)
-	// HTTP takes a connection over which another node will ask by HTTP, and closes it in the end.
-	// It must not block. nil: none is taken.
+	// HTTP takes ownership of a connection on which another node will send HTTP requests, and
+	// eventually closes it. It must not block. If it is nil, such connections are not served.
 	HTTP func(net.Conn)
 
-	// AwaitMemory waits until there is memory for more entries, or ctx is done. Large entries of
-	// other nodes wait for it, but only for a while: the entry that frees memory may be behind
-	// them. nil: there always is memory.
+	// AwaitMemory waits until there is memory for more entries, or ctx is done. Large entries from
+	// other nodes wait for it, but only for a bounded time, because the entry that frees memory may
+	// be queued after them. nil means no limit.
 	AwaitMemory func(ctx context.Context) error
 	// Deprecated: use AwaitMemory, which takes precedence.
 	Room func(ctx context.Context) error
 
-	SegmentBytes int64 // of the WAL; 0 means the WAL's default
-	CacheBytes   int64 // of entries that stay in memory; 0 means the WAL's default
-	AppendMax    int   // entries in one append, which are in memory at once; 0 means 64
+	SegmentBytes int64 // size of a WAL segment; 0 means the WAL's default
+	CacheBytes   int64 // size of the entry cache; 0 means the WAL's default
+	AppendMax    int   // entries per append, all held in memory at once; 0 means 64
 
-	SlowWrite    time.Duration // a write that takes so long costs this node its leaderships; 0 means 1s
-	WriteTimeout time.Duration // of one write and sync of the WAL; 0 means the WAL's default
+	SlowWrite    time.Duration // after a write this slow, the node gives up its leaderships; 0 means 1s
+	WriteTimeout time.Duration // for one WAL write and sync; 0 means the WAL's default
 	Timings      Timings
 
-	OnSync  func(took time.Duration, bytes int64) // called after each write and sync of the WAL; must be quick
-	Logger  *slog.Logger                          // nil: nothing is logged
-	Reached func(Point)                           // called at each Point; only tests set it
+	OnSync  func(took time.Duration, bytes int64) // called after each WAL write and sync; must be fast
+	Logger  *slog.Logger                          // nil disables logging
+	Reached func(Point)                           // called at each failpoint; only tests set it
 
 	test switches
 }
 
-// Timings are the clocks of the groups. The zero value of each means its default.
+// Timings are the groups' timeouts and intervals. A zero field means its default.
 type Timings struct {
-	// Heartbeat is the heartbeat limit: a follower that hears no leader for so long, up to twice
-	// that, stands for election. 0 means 500ms.
+	// Heartbeat is the heartbeat timeout. A follower campaigns after one to two times this long
+	// without contact from a leader. 0 means 500ms.
 	Heartbeat time.Duration
-	Commit    time.Duration // followers of an idle watched group learn of the last commit so soon; 0 means 200ms
-	Append    time.Duration // limit for the answer to an append, plus 1s for each MiB; 0 means 10s
-	Install   time.Duration // limit for a manifest and the fetching of its files; 0 means 1h
-	Stall     time.Duration // limit for the next frame of a file; 0 means 30s
-	PinGrace  time.Duration // the log is not cut for so long after a manifest was sent; 0 means 10s
-	Retain    time.Duration // a living follower that lags keeps the log from being cut for so long; 0 means 1m
-	Transfer  time.Duration // limit for a transfer of leadership or a change of members; 0 means 10s
-	Watchdog  time.Duration // a leader that sends a follower no entries for so long hands over; 0 means 15s
+	Commit    time.Duration // delay until followers of an idle watched group learn the commit index; 0 means 200ms
+	Append    time.Duration // timeout of an append, plus 1s per MiB; 0 means 10s
+	Install   time.Duration // timeout for sending a manifest and fetching its files; 0 means 1h
+	Stall     time.Duration // timeout for the next frame of a file; 0 means 30s
+	PinGrace  time.Duration // how long the log is not cut after a manifest was sent; 0 means 10s
+	Retain    time.Duration // how long a live, lagging follower can block a cut of the log; 0 means 1m
+	Transfer  time.Duration // timeout of a leadership transfer or membership change; 0 means 10s
+	Watchdog  time.Duration // a leader resigns after sending a follower no entries for this long; 0 means 15s
 }
 
 func (t Timings) withDefaults() Timings {
@@ -124,11 +124,11 @@ func (t Timings) withDefaults() Timings {
 // tick is how long a heartbeat waits for those of other groups to the same peer.
 func (t Timings) tick() time.Duration { return t.Heartbeat / 10 }
 
-// commitLater is Commit for groups that nobody watches. Each time takes a message and its answer, for
-// each follower of each group.
+// commitLater replaces Commit for unwatched groups. Each interval costs a round trip per follower
+// and group.
 func (t Timings) commitLater() time.Duration { return 5 * t.Commit }
 
-// ping is how often a quiet connection is tried, silence how long a peer may say nothing at all.
+// ping is the keepalive interval of a connection, and silence is its read timeout.
 func (t Timings) ping() time.Duration    { return 2 * t.Heartbeat }
 func (t Timings) silence() time.Duration { return 8 * t.Heartbeat }
 
@@ -154,12 +154,12 @@ func (o Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// switches are for the tests of this package. They turn safeguards off, to show that each is
-// needed, and bring in faults.
+// switches are for this package's tests. They disable safeguards, to show that each is needed, and
+// inject faults.
 type switches struct {
-	rules      uint32 // bit n: without rule n
+	rules      uint32 // bit n disables rule n
 	noPipeline bool
-	storeLogs  func(GroupID) error // asked before each append to the log
+	storeLogs  func(GroupID) error // called before each append to the log
 }
 
 func (s switches) without(rule int) bool { return s.rules&(1<<rule) != 0 }

@@ -18,49 +18,49 @@ import (
 )
 
 var (
-	// errUnsent says of a request that it never left this node.
+	// errUnsent means that a request never left this node.
 	errUnsent = errors.New("raftlog: request was not sent")
-	// errConnectionLost says of a request that it may have arrived: the connection broke before its
-	// answer.
-	errConnectionLost = errors.New("raftlog: connection lost before the answer")
+	// errConnectionLost means that the connection broke before the response, so the request may
+	// have arrived.
+	errConnectionLost = errors.New("raftlog: connection lost before the response")
 )
 
 const (
-	queuedBytesMax = 64 << 20 // of requests to one peer that wait for its connection or are being written
+	queuedBytesMax = 64 << 20 // total size of the unwritten requests to one peer
 	dialLimit      = 3 * time.Second
 	readBuffer     = 64 << 10
 )
 
-// peer owns the connection from this node to another one. All groups share it. The goroutine run
-// dials when the first request comes, and writes. A reader goroutine lives as long as the
-// connection, and run waits for it. After a failure run dials again with a jittered backoff, when
-// the next request comes or, soon after a connection has ended, by itself.
+// peer owns the connection from this node to another one. All groups share it. The run goroutine
+// dials on the first request, and writes. A reader goroutine lives as long as the connection, and
+// run waits for it. After a failure, run redials with jittered backoff: on the next request, or
+// without one if a connection has just ended.
 //
-// While a peer cannot be reached, requests fail at once with errUnsent and do not pile up: all
-// callers try again.
+// While a peer is unreachable, requests fail immediately with errUnsent instead of queueing. All
+// callers retry.
 type peer struct {
 	log   *Log
 	node  string
-	wake  chan struct{} // capacity 1: a request came while there was no connection
-	beats *time.Timer   // fires when the frame of heartbeats is due; each group has one under way at most
-	back  chan struct{} // capacity 1: it has connected to this node, which ends a pause of run
-	slow  atomic.Bool   // its last answer to a ping said that its disk is slow
-	ended atomic.Bool   // its process has ended: it refused the last connection, and has sent nothing since
+	wake  chan struct{} // capacity 1: a request arrived while there was no connection
+	beats *time.Timer   // fires when the heartbeat frame is due; each group has at most one in flight
+	back  chan struct{} // capacity 1: the peer has connected to this node, which ends run's backoff
+	slow  atomic.Bool   // its last ping response reported a slow disk
+	ended atomic.Bool   // its process has exited: the last dial got ECONNREFUSED, and it has been silent since
 	mu    struct {
 		sync.Mutex
-		link        *link // nil: not connected and not dialling
-		down        bool  // run pauses before it dials again
+		link        *link // nil if neither connected nor dialling
+		down        bool  // run is backing off before it redials
 		incarnation string
 		pending     map[uint64]*request
 		next        uint64
-		queued      int           // bytes of requests that are not written yet
+		queued      int           // bytes of unwritten requests
 		shrunk      chan struct{} // closed and replaced when queued shrinks
-		heartbeats  []*message    // of this tick: each with the meta of one heartbeat
-		due         time.Time     // when they go
+		heartbeats  []*message    // queued for this tick; each holds the meta of one heartbeat
+		due         time.Time     // when they are sent
 	}
 }
 
-// request waits for its answer.
+// request is a request awaiting its response.
 type request struct {
 	size int
 	sent bool                  // it was written to the connection
@@ -75,7 +75,7 @@ func newPeer(l *Log, node string) *peer {
 	return p
 }
 
-// send queues a request and returns its number. done is called once with the answer or an error.
+// send queues a request and returns its id. done is called once, with the response or an error.
 func (p *peer) send(m *message, urgent bool, done func(*message, error)) uint64 {
 	p.mu.Lock()
 	id, err := p.sendLocked(m, urgent, done)
@@ -103,7 +103,8 @@ func (p *peer) sendLocked(m *message, urgent bool, done func(*message, error)) (
 	return m.id, nil
 }
 
-// linkLocked makes the link that requests wait in until the connection stands, and wakes run.
+// linkLocked creates the link in which requests queue until the connection is established, and
+// wakes run.
 func (p *peer) linkLocked() {
 	if p.mu.link != nil {
 		return
@@ -115,8 +116,8 @@ func (p *peer) linkLocked() {
 	}
 }
 
-// reserve waits until the queue has room for a large request. It returns false if abort is closed
-// or the limit is over first.
+// reserve waits until the queue has space for a large request. It returns false if abort is closed
+// or the timeout expires first.
 func (p *peer) reserve(abort <-chan struct{}, limit time.Duration) bool {
 	var timer *time.Timer
 	for {
@@ -140,7 +141,7 @@ func (p *peer) reserve(abort <-chan struct{}, limit time.Duration) bool {
 	}
 }
 
-// backlog returns how many bytes wait to be written.
+// backlog returns the number of bytes waiting to be written.
 func (p *peer) backlog() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -197,7 +198,7 @@ func (p *peer) take(m *message) bool {
 // run is the peer's goroutine. Log.Close waits for it.
 func (p *peer) run() {
 	pause := wait.Jittered(p.log.o.Timings.Heartbeat/10, 2*p.log.o.Timings.Heartbeat)
-	var redialUntil time.Time // until then run dials by itself, to see whether the other process has ended
+	var redialUntil time.Time // until then, run redials without a request to detect whether the peer has exited
 	for {
 		select {
 		case <-p.wake:
@@ -206,16 +207,16 @@ func (p *peer) run() {
 			return
 		}
 		since := time.Now()
-		stood, err := p.connect()
+		established, err := p.connect()
 		stopped := p.log.ctx.Err() != nil
 		p.drop(err)
 		if stopped {
 			return
 		}
 		switch {
-		case stood:
+		case established:
 			redialUntil = time.Now().Add(2 * p.log.o.Timings.Heartbeat)
-		case errors.Is(err, syscall.ECONNREFUSED): // the machine is there, and nobody listens
+		case errors.Is(err, syscall.ECONNREFUSED): // the machine is up, but no process is listening
 			redialUntil = time.Time{}
 			p.ended.Store(true)
 			p.log.leaderEnded(p.node)
@@ -225,13 +226,13 @@ func (p *peer) run() {
 		}
 		wait := pause.NextBackOff()
 		level := slog.LevelInfo
-		if errors.Is(err, errRefused) {
+		if errors.Is(err, errHandshakeRejected) {
 			level = slog.LevelError
 		}
 		p.log.logger.Log(p.log.ctx, level, "peer connection ended", "peer", p.node, "err", err, "pause", wait)
 		back := p.back
-		if stood {
-			back = nil // or two nodes whose connections break at once would hurry each other for ever
+		if established {
+			back = nil // otherwise two nodes whose connections keep breaking would cancel each other's backoff
 		}
 		timer := time.NewTimer(wait)
 		select {
@@ -249,8 +250,8 @@ func (p *peer) run() {
 	}
 }
 
-// Connected tells whether this node has a connection to another one. Without one a request may wait for
-// seconds: a machine that has no power refuses nothing.
+// Connected reports whether this node has a connection to another one. Without one, a request may
+// block for seconds, because a machine without power does not respond to a dial.
 func (l *Log) Connected(node string) bool {
 	p := l.knownPeer(node)
 	if p == nil {
@@ -261,8 +262,8 @@ func (l *Log) Connected(node string) bool {
 	return p.mu.incarnation != ""
 }
 
-// redial connects to a node whose connection to this one has ended, unless there is a connection.
-// If its process has ended too, that shows now, and what it led gets another leader.
+// redial connects to a node whose inbound connection has ended, unless a connection exists. This
+// detects whether its process has exited, so that its groups can elect new leaders.
 func (l *Log) redial(node string) {
 	if l.o.Address(node) == "" {
 		return
@@ -276,8 +277,7 @@ func (l *Log) redial(node string) {
 	p.linkLocked()
 }
 
-// drop ends the link: requests that never left fail with errUnsent, the others with
-// errConnectionLost.
+// drop ends the link. Unsent requests fail with errUnsent, and the others with errConnectionLost.
 func (p *peer) drop(cause error) {
 	p.mu.Lock()
 	pending := p.mu.pending
@@ -296,9 +296,9 @@ func (p *peer) drop(cause error) {
 	}
 }
 
-// connect dials, shakes hands, and serves the connection until it ends. stood tells whether there
-// was one.
-func (p *peer) connect() (stood bool, err error) {
+// connect dials, performs the handshake, and serves the connection until it ends. established
+// reports whether the handshake succeeded.
+func (p *peer) connect() (established bool, err error) {
 	ctx, cancel := context.WithTimeout(p.log.ctx, dialLimit)
 	conn, other, err := p.log.dial(ctx, p.node, purposeMessages)
 	cancel()
@@ -351,8 +351,8 @@ func (p *peer) ping(l *link) {
 	}
 }
 
-// read hands the answers to those who wait for them. If even pings are not answered, the connection
-// is dead although it is open.
+// read dispatches responses to their callers. If even pings get no response, the connection is
+// considered dead.
 func (p *peer) read(conn net.Conn) error {
 	f := &frameReader{r: bufio.NewReaderSize(conn, readBuffer)}
 	for {
@@ -373,7 +373,7 @@ func (p *peer) read(conn net.Conn) error {
 				return err
 			}
 		default:
-			return fmt.Errorf("raftlog: answer of kind %d from %s is not known", m.kind, p.node)
+			return fmt.Errorf("raftlog: response of unknown kind %d from %s", m.kind, p.node)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package raftlog
 
-// pipeline: appends that are sent before the last one is answered.
+// pipeline sends appends without waiting for the previous response.
 
 import (
 	"fmt"
@@ -11,37 +11,38 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pipelineDepth is how many requests to one follower are under way: the next one travels while the
-// follower syncs the last. More would gain nothing, because the follower's disk is the bottleneck.
+// pipelineDepth is the number of requests in flight to one follower: the next is in transit while
+// the follower syncs the previous one. More would not help, because the follower's disk is the
+// bottleneck.
 const pipelineDepth = 2
 
-// pipeline sends appends to a follower without waiting for each answer.
+// pipeline sends appends to a follower without waiting for each response.
 //
-// hashicorp/raft stops reading the answers of a pipeline at the first refused one, and does not
-// tell a sender that waits inside AppendEntries. With raft's own transports such a sender waits for
-// ever: the follower gets no more entries while heartbeats go on (upstream #611, #612). Here
-// nothing can wait for ever:
+// hashicorp/raft stops reading a pipeline's responses at the first rejection, and does not notify a
+// sender that is blocked in AppendEntries. With raft's own transports, that sender blocks forever:
+// the follower receives heartbeats but no more entries (upstream #611, #612). Here, nothing can
+// block forever:
 //
-//   - A request waits for a free slot, or for broken. A slot is freed by the answer, by an error,
-//     or by the time limit of its request, and one of them always comes.
-//   - Everything but success closes broken, before or instead of handing the answer on. So a sender
-//     that waits gets an error, and so does the next call. raft then closes the pipeline and sends
-//     the entries again from the last acknowledged one, one request at a time, until one succeeds.
-//   - Answers are handed on without waiting. A reader that is gone breaks the pipeline, but blocks
-//     no goroutine.
+//   - A request waits for a free slot, or for broken. A slot is freed by a response, an error or a
+//     timeout, and one of these always occurs.
+//   - Any outcome but success closes broken, before or instead of delivering the response. A
+//     blocked sender then gets an error, as does the next call. raft closes the pipeline, and
+//     resends from the last acknowledged entry, one request at a time, until one succeeds.
+//   - Responses are delivered without blocking. If the reader has exited, the pipeline breaks, but
+//     no goroutine blocks.
 //
-// A follower may still lack entries when writes stop, because its disk was slow or it has just got
-// a manifest. Then raft's pipeline sends one request of MaxAppendEntries per CommitTimeout, for
-// minutes. So if nothing follows a full request for pipelineIdle, raft gets a refusal that nobody
-// sent: it closes the pipeline and sends the rest at once, one request after the other.
+// A follower may still lag when writes stop, because its disk was slow or it has just installed a
+// manifest. raft's pipeline then sends only MaxAppendEntries per CommitTimeout, for minutes. So if
+// no request follows a full one within pipelineIdle, raft is passed a synthetic rejection. It
+// closes the pipeline, and sends the remaining entries back to back.
 //
-// Errors of the connection are not handed on as answers, because raft would count them as contact
-// with the follower and keep its lease. The next AppendEntries returns them, at the latest after
+// Connection errors are not delivered as responses, because raft would count them as contact with
+// the follower and keep its lease. The next AppendEntries returns them, at the latest after
 // CommitTimeout.
 //
-// While nobody writes, raft repeats its commit index after each CommitTimeout, for a follower that has
-// started anew. A repeat goes with the next heartbeats, or whatever is written before. It takes one
-// slot at most, so no entry waits behind it.
+// In an idle group, raft resends its commit index every CommitTimeout, in case a follower has
+// restarted. Such a repeat is piggybacked on the next write, usually of heartbeats. It occupies at
+// most one slot, so it never delays an entry.
 type pipeline struct {
 	t       *transport
 	id      raft.ServerID
@@ -49,15 +50,15 @@ type pipeline struct {
 	answers chan raft.AppendFuture
 	broken  chan struct{}
 	once    sync.Once
-	sent    atomic.Int64 // requests
-	commit  uint64       // that the last request told; of raft's one sender
+	sent    atomic.Int64 // number of requests
+	commit  uint64       // commit index of the last request; owned by raft's single sender
 }
 
 // pipelineIdle is the time without a request after which a pipeline is idle.
 const pipelineIdle = 50 * time.Millisecond
 
-// answersMax is far more than a living reader lets pile up: at most pipelineDepth requests are
-// under way.
+// answersMax is far more than can accumulate with a live reader, because at most pipelineDepth
+// requests are in flight.
 const answersMax = 128
 
 // AppendEntriesPipeline returns a pipeline to a follower.
@@ -68,14 +69,14 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 	return &pipeline{t: t, id: id, slots: make(chan struct{}, pipelineDepth), answers: make(chan raft.AppendFuture, answersMax), broken: make(chan struct{})}, nil
 }
 
-func (p *pipeline) breakUp() { p.once.Do(func() { close(p.broken) }) }
+func (p *pipeline) markBroken() { p.once.Do(func() { close(p.broken) }) }
 
-// Consumer returns the channel of the answers.
+// Consumer returns the channel of responses.
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 
-// Close ends the pipeline. Answers that come later are dropped.
+// Close ends the pipeline. Later responses are dropped.
 func (p *pipeline) Close() error {
-	p.breakUp()
+	p.markBroken()
 	return nil
 }
 
@@ -99,17 +100,17 @@ func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, resp *raft.Append
 	p.commit = q.LeaderCommitIndex
 	call, err := p.t.sendAppend(p.id, q, resp, repeat, p.broken, func(err error) { p.finish(f, err) })
 	if err != nil {
-		p.breakUp()
+		p.markBroken()
 		return nil, err
 	}
 	f.limit(call.limit, func() {
 		call.abandon()
-		p.finish(f, fmt.Errorf("raftlog: append to %s: no answer within %v", p.id, call.limit))
+		p.finish(f, fmt.Errorf("raftlog: append to %s: no response within %v", p.id, call.limit))
 	})
 	return f, nil
 }
 
-// finish ends a request, once. It runs on a connection's reader, or on a timer.
+// finish completes a request, once. It runs on a connection's reader, or on a timer.
 func (p *pipeline) finish(f *appendFuture, err error) {
 	if !f.finish(err) {
 		return
@@ -118,16 +119,16 @@ func (p *pipeline) finish(f *appendFuture, err error) {
 		select {
 		case p.answers <- f:
 		default:
-			p.breakUp()
+			p.markBroken()
 		}
 		switch {
 		case !f.resp.Success:
-			p.breakUp()
+			p.markBroken()
 		case len(f.q.Entries) >= p.t.log.appendMax():
 			p.endIfIdle(f)
 		}
 	} else {
-		p.breakUp()
+		p.markBroken()
 	}
 	<-p.slots
 }
@@ -140,17 +141,17 @@ func (p *pipeline) endIfIdle(f *appendFuture) {
 		if p.sent.Load() != sent {
 			return
 		}
-		refused := &appendFuture{start: f.start, q: f.q, resp: &raft.AppendEntriesResponse{Term: f.q.Term}, done: make(chan struct{})}
-		close(refused.done)
+		rejected := &appendFuture{start: f.start, q: f.q, resp: &raft.AppendEntriesResponse{Term: f.q.Term}, done: make(chan struct{})}
+		close(rejected.done)
 		select {
-		case p.answers <- refused:
+		case p.answers <- rejected:
 		default:
 		}
-		p.breakUp()
+		p.markBroken()
 	})
 }
 
-// appendFuture is a request under way.
+// appendFuture is a request in flight.
 type appendFuture struct {
 	start time.Time
 	q     *raft.AppendEntriesRequest

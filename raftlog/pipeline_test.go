@@ -11,13 +11,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestRule12 is the wedge of hashicorp/raft's own transports: while entries flow, the log of a
-// follower fails for 30 ms. Replication to it must go on. One run in a few wedged there; here there
-// are fifty faults.
-func TestRule12(t *testing.T) {
+// TestRule12PipelineSurvivesErrors reproduces the hang of hashicorp/raft's own transports: a
+// follower's log fails for 30 ms under load, and replication to it must continue. With those
+// transports one run in a few hung, so this test injects fifty faults.
+func TestRule12PipelineSurvivesErrors(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
-		w.timings.Watchdog = time.Hour // it must not be what helps
+		w.timings.Watchdog = time.Hour // the watchdog must not mask the bug
 		var until atomic.Int64         // the victim's log fails before this time
 		fail := func(GroupID) error {
 			time.Sleep(ms)
@@ -59,8 +59,8 @@ func TestRule12(t *testing.T) {
 	})
 }
 
-// TestPipelineBreaks: a sender that waits for a slot is woken by the first refusal, nothing is
-// lost, and a reader that is gone blocks nobody.
+// TestPipelineBreaks: the first rejection wakes a sender that waits for a slot, nothing is lost,
+// and an exited reader blocks no goroutine.
 func TestPipelineBreaks(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -73,13 +73,13 @@ func TestPipelineBreaks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refused := func() *raft.AppendEntriesRequest {
+		rejected := func() *raft.AppendEntriesRequest {
 			return &raft.AppendEntriesRequest{Term: l.group().Status().Term, PrevLogEntry: 1 << 30, PrevLogTerm: 1}
 		}
 		errs := make(chan error, 10)
 		for range 10 { // nobody reads p.Consumer()
 			w.wg.Go(func() {
-				_, err := p.AppendEntries(refused(), new(raft.AppendEntriesResponse))
+				_, err := p.AppendEntries(rejected(), new(raft.AppendEntriesResponse))
 				errs <- err
 			})
 		}
@@ -92,7 +92,7 @@ func TestPipelineBreaks(t *testing.T) {
 			}
 		}
 		if shut != 10-pipelineDepth {
-			t.Errorf("%d senders were refused, want all but %d", shut, pipelineDepth)
+			t.Errorf("%d senders were rejected, want all but %d", shut, pipelineDepth)
 		}
 		f := <-p.Consumer()
 		if f.Error() != nil || f.Response().Success {
@@ -103,7 +103,7 @@ func TestPipelineBreaks(t *testing.T) {
 	})
 }
 
-// TestPipelineTimeLimit: a follower that answers nothing while its connection lives.
+// TestPipelineTimeLimit: a follower stops responding while its connection stays up.
 func TestPipelineTimeLimit(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -162,8 +162,8 @@ func TestCutAppend(t *testing.T) {
 	}
 }
 
-// TestPipelineIdle: a follower is behind when writes stop. raft sends it one request a commit
-// timeout from then on, of so many entries as one takes; it must get all the others at once.
+// TestPipelineIdle: a follower lags when writes stop. raft would then send one request per commit
+// timeout, but the follower must receive all remaining entries promptly.
 func TestPipelineIdle(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -1,6 +1,6 @@
 package raftlog
 
-// Proposals, here or forwarded; small calls between nodes.
+// Local and forwarded proposals, and small calls between nodes.
 
 import (
 	"bytes"
@@ -16,34 +16,34 @@ import (
 )
 
 const (
-	// proposalsMax is how many proposals may wait for one group. Each sender has only a few under
-	// way, so more means that the group is stuck.
+	// proposalsMax is the number of proposals that can queue for one group. Each sender has only a
+	// few in flight, so a full queue means that the group is stuck.
 	proposalsMax  = 256
 	entryBytesMax = 64 << 20
 )
 
-// proposal is an entry on its way into the log of a group that this node leads.
+// proposal is an entry that is being proposed to a group that this node leads.
 type proposal struct {
 	data    []byte
 	state   atomic.Int32
 	stamped chan struct{} // closed when the proposer no longer writes to data
 	future  raft.ApplyFuture
-	done    func(result []byte, err error) // Group.finish calls it once; it must not block
+	done    func(result []byte, err error) // called once, by Group.finish; must not block
 }
 
 const (
 	proposalWaits     = 0
-	proposalTaken     = 1 // the proposer has it, and raft decides about it
-	proposalWithdrawn = 2 // the caller gave up, and it is never proposed
+	proposalTaken     = 1 // the proposer has dequeued it, and raft decides its outcome
+	proposalWithdrawn = 2 // the caller gave up, and it will never be proposed
 )
 
-// Propose replicates an entry and returns what the state machine's Apply returned for it on the
-// leader. If another node leads the group, the entry goes there. Propose blocks until the entry is
-// applied, until ctx is done, or until it can no longer be applied: see ErrUnavailable, ErrUnknown
-// and ErrStopped.
+// Propose replicates an entry, and returns the result of the leader's StateMachine.Apply. If
+// another node leads the group, the entry is forwarded to it. Propose blocks until the entry is
+// applied, ctx is done, or the entry can no longer be applied: see ErrUnavailable, ErrUnknown and
+// ErrStopped.
 //
-// data belongs to the group from now on, whatever is returned. After an error it may be proposed
-// again; if the first try may still be under way, Propose copies it.
+// The group takes ownership of data, regardless of the result. After an error, the same slice may
+// be proposed again. Propose copies it if the first attempt may still be in flight.
 func (g *Group) Propose(ctx context.Context, data []byte) ([]byte, error) {
 	if len(data) == 0 || len(data) > entryBytesMax {
 		return nil, fmt.Errorf("raftlog: group %d: entry of %d bytes, want 1 to %d", g.id, len(data), entryBytesMax)
@@ -62,7 +62,7 @@ func (g *Group) Propose(ctx context.Context, data []byte) ([]byte, error) {
 		node, known = g.election.likelyLeader()
 	}
 	if !known || node == g.log.o.Node {
-		return nil, fmt.Errorf("raftlog: group %d: no leader is known, an election may be under way: %w", g.id, ErrUnavailable)
+		return nil, fmt.Errorf("raftlog: group %d: no known leader, an election may be in progress: %w", g.id, ErrUnavailable)
 	}
 	return g.forward(ctx, node, data)
 }
@@ -91,7 +91,7 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 	return nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnknown, ctx.Err())
 }
 
-// enqueue hands a proposal to the proposer, without blocking.
+// enqueue passes a proposal to the proposer, without blocking.
 func (g *Group) enqueue(p *proposal) {
 	_, elsewhere := g.election.otherLeader()
 	g.mu.Lock()
@@ -107,15 +107,15 @@ func (g *Group) enqueue(p *proposal) {
 	g.mu.Unlock()
 	switch {
 	case elsewhere:
-		p.done(nil, fmt.Errorf("raftlog: group %d: another node leads: %w", g.id, ErrUnavailable))
+		p.done(nil, fmt.Errorf("raftlog: group %d: another node is the leader: %w", g.id, ErrUnavailable))
 	case stopping:
 		p.done(nil, fmt.Errorf("raftlog: group %d: %w", g.id, ErrStopped))
 	case full:
-		p.done(nil, fmt.Errorf("raftlog: group %d: %d proposals wait already: %w", g.id, proposalsMax, ErrUnavailable))
+		p.done(nil, fmt.Errorf("raftlog: group %d: %d proposals are already queued: %w", g.id, proposalsMax, ErrUnavailable))
 	}
 }
 
-// finish answers a proposal that was enqueued, unless it has been answered.
+// finish delivers the result of an enqueued proposal, unless it already has one.
 func (g *Group) finish(p *proposal, result []byte, err error) {
 	g.mu.Lock()
 	open := g.mu.open[p]
@@ -126,8 +126,8 @@ func (g *Group) finish(p *proposal, result []byte, err error) {
 	}
 }
 
-// propose is the proposer, a goroutine of the group. One goroutine stamps entries and hands them to
-// raft, so that the stamps are in log order.
+// propose runs in a goroutine of the group, the proposer. A single goroutine timestamps entries and
+// passes them to raft, so that the timestamps are in log order.
 func (g *Group) propose() {
 	defer close(g.futures)
 	for {
@@ -159,7 +159,7 @@ func (g *Group) proposeOne(p *proposal) {
 	}
 	if g.transferring.Load() {
 		close(p.stamped)
-		g.finish(p, nil, fmt.Errorf("raftlog: group %d: leadership is being handed over: %w", g.id, ErrUnavailable))
+		g.finish(p, nil, fmt.Errorf("raftlog: group %d: leadership is being transferred: %w", g.id, ErrUnavailable))
 		return
 	}
 	if g.log.uncertain.has(p.data) {
@@ -171,8 +171,8 @@ func (g *Group) proposeOne(p *proposal) {
 	g.futures <- p
 }
 
-// complete is the completer, a goroutine of the group. It waits for the proposals in log order.
-// raft answers each of them as long as it runs: see stop.
+// complete runs in a goroutine of the group, the completer. It waits for the results of proposals
+// in log order. raft responds to every proposal while it runs; see stop.
 func (g *Group) complete() {
 	for p := range g.futures {
 		err := p.future.Error()
@@ -189,13 +189,12 @@ func (g *Group) complete() {
 	}
 }
 
-// forward sends a proposal to the leader's node and waits for its answer.
+// forward sends a proposal to the leader's node and waits for the response.
 func (g *Group) forward(ctx context.Context, node string, data []byte) ([]byte, error) {
 	return g.log.ProposeAt(ctx, node, g.id, data)
 }
 
-// ProposeAt is Propose for a node that has no replica of the group: node must have one, and lead
-// it.
+// ProposeAt is Propose for a node without a replica of the group. node must be the group's leader.
 func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byte) ([]byte, error) {
 	var e encoder
 	e.u64(uint64(id))
@@ -209,18 +208,18 @@ func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byt
 	return m.rest, nil
 }
 
-// HasEntries tells whether the log of this node holds an entry of a group. A term or a vote does
-// not count: a replica that has only those has acknowledged nothing.
+// HasEntries reports whether this node's log holds any entry of a group. A term or a vote does not
+// count: a replica that has only those has acknowledged nothing.
 func (l *Log) HasEntries(id GroupID) bool { return l.wal.Group(uint64(id)).Last() > 0 }
 
-// answer is the answer of another node to a request.
+// answer is another node's response to a request.
 type answer struct {
-	rest  []byte // behind the status
+	rest  []byte // the bytes after the status
 	parts [][]byte
 }
 
-// request sends a request to a node and waits for the answer. Its error is ErrUnavailable if
-// nothing was done, ErrUnknown if something may have been done, or the error of the other node.
+// request sends a request to a node and waits for the response. It returns ErrUnavailable if the
+// request was not executed, ErrUnknown if it may have been, or the other node's error.
 func (l *Log) request(ctx context.Context, node string, m *message) (*answer, error) {
 	p, err := l.peer(node)
 	if err != nil {
@@ -263,8 +262,8 @@ func parseAnswer(o outcome) (*answer, error) {
 	}
 }
 
-// Call sends a small request to another node's Options.Requests and returns its answer. An error of
-// the other side is returned with its text. ErrUnavailable means that the call was not served.
+// Call sends a small request to another node's Options.Requests, and returns the response. A remote
+// error keeps only its text. ErrUnavailable means that the call was not served.
 func (l *Log) Call(ctx context.Context, node string, method uint8, body []byte) ([]byte, error) {
 	if l.ctx.Err() != nil {
 		return nil, ErrStopped
@@ -301,10 +300,10 @@ func (l *Log) callHere(ctx context.Context, method uint8, body []byte) ([]byte, 
 	return l.o.Requests(ctx, l.o.Node, method, body)
 }
 
-// uncertain remembers the memory of the last entries that may still be proposed: raft, the cache of
-// the WAL or a connection may still read it. If such an entry is proposed again, it is copied and
-// not stamped in place. uncertain holds addresses and no pointers, so that the memory can be freed.
-// If an address is used again, the only harm is a needless copy.
+// uncertain records the buffers of recent entries whose outcome is unknown. raft, the WAL's cache
+// or a connection may still read them, so an entry that is proposed again is copied instead of
+// being stamped in place. uncertain stores addresses rather than pointers, so that the buffers can
+// be freed. A reused address only causes a needless copy.
 type uncertain struct {
 	mu struct {
 		sync.Mutex

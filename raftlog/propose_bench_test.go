@@ -17,8 +17,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// countMachine is a state machine that only counts, so that what is measured is the log. It moves
-// its durable index along, so that segments are used again.
+// countMachine is a state machine that only counts, so that the benchmark measures the log. It
+// advances its durable index, so that segments are recycled.
 type countMachine struct {
 	group        atomic.Pointer[Group]
 	applied      atomic.Uint64

@@ -1,6 +1,6 @@
 package raftlog
 
-// Gives the requests of other nodes to raft, changed where our rules differ from raft's.
+// Passes inbound requests to raft, and adjusts them to this package's rules.
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ type received struct {
 	from  hello
 	body  [][]byte
 	reply func(meta []byte) // called once, does not block
-	event event             // of a raft.TimeoutNowRequest: why this replica should stand for election
+	event event             // for a raft.TimeoutNowRequest: why this replica should campaign
 }
 
 func (r *received) sender() raft.ServerID { return serverID(r.from.node, r.from.incarnation) }
@@ -35,7 +35,7 @@ func (t *transport) receive(r *received) {
 	default:
 	}
 	if _, ok := r.rpc.(*raft.TimeoutNowRequest); ok {
-		t.group.election.tryDisk(r)
+		t.group.election.probeDisk(r)
 		return
 	}
 	t.queue(r)
@@ -45,18 +45,18 @@ func (t *transport) queue(r *received) {
 	select {
 	case t.inbox <- r:
 	default:
-		r.fail(statusUnavailable, fmt.Sprintf("group %d has %d requests waiting", t.group.id, inboxMax))
+		r.fail(statusUnavailable, fmt.Sprintf("group %d has %d requests queued", t.group.id, inboxMax))
 	}
 	select {
 	case <-t.closed:
-		t.refuseRest() // the pump may have looked for the last time
+		t.rejectPending() // the pump may already have exited
 	default:
 	}
 }
 
-// heartbeat answers a heartbeat at once if it changes neither term nor state here. Otherwise it
-// queues the heartbeat like any request and returns nil: raft's own fast path could store a term
-// while its main loop stores another one.
+// heartbeat responds immediately to a heartbeat that changes neither the local term nor the state.
+// It queues any other heartbeat like a normal request and returns nil, because raft's own fast path
+// could store a term while its main loop stores a different one.
 func (t *transport) heartbeat(from hello, term uint64, later func(meta []byte)) []byte {
 	id := serverID(from.node, from.incarnation)
 	q := &raft.AppendEntriesRequest{RPCHeader: header(id), Term: term}
@@ -79,9 +79,9 @@ func (t *transport) heartbeat(from hello, term uint64, later func(meta []byte)) 
 	return nil
 }
 
-// pump is the goroutine that gives requests to raft, one at a time, each after the answer to the
-// last one. So what it sees of the group, such as the durable index and what is applied, still
-// holds when raft acts: only requests change these, or raise the durable index, which is safe.
+// pump is the goroutine that passes requests to raft, one at a time, each after the previous
+// response. What it observes, such as the durable and applied indexes, therefore still holds when
+// raft acts. Only requests change these, except that the durable index may rise, which is safe.
 // Group.stop waits for it.
 func (t *transport) pump() {
 	for {
@@ -91,15 +91,15 @@ func (t *transport) pump() {
 		case i := <-t.prepared:
 			t.finishInstall(i)
 		case <-t.closed:
-			t.refuseRest()
+			t.rejectPending()
 			return
 		}
 	}
 }
 
-// refuseRest answers the requests that still wait when the group stops. Without an answer, the
-// sender of a manifest would wait for long.
-func (t *transport) refuseRest() {
+// rejectPending fails the requests that are still queued when the group stops. Otherwise the sender
+// of a manifest would wait for a long timeout.
+func (t *transport) rejectPending() {
 	t.mu.Lock()
 	i := t.mu.install
 	t.mu.install = nil
@@ -126,7 +126,7 @@ func (t *transport) deliver(r *received) {
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
 		r.reply(encodeAnswer(t.group.election.answerVote(q)))
 	case *raft.TimeoutNowRequest:
-		if err := t.group.election.refusal(r.event, 0); err != nil {
+		if err := t.group.election.checkCampaign(r.event, 0); err != nil {
 			r.fail(statusUnavailable, err.Error())
 			return
 		}
@@ -139,7 +139,7 @@ func (t *transport) deliver(r *received) {
 	}
 }
 
-// pass gives a request to raft and waits for its answer.
+// pass sends a request to raft and waits for the response.
 func (t *transport) pass(q any, data io.Reader) (any, error) {
 	answer := make(chan raft.RPCResponse, 1)
 	select {
@@ -171,24 +171,23 @@ func (t *transport) passAppend(q *raft.AppendEntriesRequest) (any, error) {
 	return answer, err
 }
 
-// shiftAppend changes an append so that raft does with it what is right here.
+// shiftAppend rewrites an append so that raft handles it correctly for this log.
 //
-// Rule 2. Everything up to the durable index F is committed, and a leader whose term raft accepts
-// has it. So the part of the request at or below F needs no comparison. It could not be compared
-// either, because our log may begin at F. So the request is made to begin at F. Otherwise raft
-// refuses it, the leader goes back step by step, and in the end sends a manifest that is older than
-// what was applied here.
+// Rule 2. Everything up to the durable index F is committed, so any leader whose term raft accepts
+// has it. The part of the request at or below F needs no consistency check, and could not be
+// checked, because the local log may start at F. So the request is shifted to start at F. Otherwise
+// raft would reject it, the leader would backtrack, and it would finally send a manifest older than
+// the local applied index.
 //
-// Rule 4. The commit index is lowered to the last entry that this request proves equal. Otherwise
-// raft commits up to its own last index, which may be a stale entry of another term.
+// Rule 4. The commit index is capped at the last entry that this request proves to match. Otherwise
+// raft commits up to its own last index, which may be a stale entry from another term.
 //
-// Rule 13. raft keeps the index and term of its last entry in memory, and an install does not
-// change them. If that entry was a stale one at F itself, raft compares with its term, not with the
-// term that GetLog returns, and would refuse everything behind F for ever. So a request that is
-// right about F is changed to say what raft remembers. Votes compare with the same memory: until it
-// gets the next entry, this replica looks as old as its stale entry was. That does not endanger
-// what is committed, because a majority without this replica has the entry at F, or what committed
-// it.
+// Rule 13. raft caches the index and term of its last entry, and an install does not update them.
+// If that entry was a stale one at F itself, raft compares against the cached term instead of the
+// one from GetLog, and would reject everything after F forever. So a request with the correct term
+// for F is rewritten to carry the cached term. Votes use the same cache: until the next entry
+// arrives, this replica's log looks as old as its stale entry. Committed entries are still safe,
+// because a quorum without this replica has the entry at F, or the one that committed it.
 func (t *transport) shiftAppend(q *raft.AppendEntriesRequest) {
 	if d := t.group.sm.Durable(); q.PrevLogEntry < d.Index && !t.log.o.test.without(2) {
 		k := 0
@@ -208,17 +207,17 @@ func (t *transport) shiftAppend(q *raft.AppendEntriesRequest) {
 	}
 }
 
-// installation is a manifest on its way into the group. First a goroutine of its own fetches the
-// files, while the group goes on. Then raft gets the manifest.
+// installation is a manifest that is being installed. A separate goroutine first fetches the files,
+// while the group keeps running. The manifest is then passed to raft.
 type installation struct {
 	q      *raft.InstallSnapshotRequest
 	stream []byte
-	r      *received // the newest request for it, which gets the answer
-	err    error     // of prepare
+	r      *received // the latest request for it, which receives the response
+	err    error     // the result of prepare
 }
 
-// settled returns the answer to an install that raft must not see, or nil. Rule 3: raft does not
-// compare the index of a manifest with what it has applied, and would go back.
+// settled returns the response to an install that must not reach raft, or nil. Rule 3: raft does
+// not compare a manifest's index with its applied index, and would roll back.
 func (t *transport) settled(q *raft.InstallSnapshotRequest) *raft.InstallSnapshotResponse {
 	r := t.group.running()
 	if r == nil {
@@ -253,15 +252,15 @@ func (t *transport) startInstall(r *received, q *raft.InstallSnapshotRequest) {
 		r.fail(statusUnavailable, fmt.Sprintf("group %d is fetching the files of index %d", t.group.id, under.q.LastLogIndex))
 		return
 	}
-	// The leader asks again, or a new one does: the files that are being fetched serve it as well.
+	// The leader has retried, or there is a new one. The fetch in progress serves this request too.
 	old := under.r
 	under.r, under.q = r, q
 	t.mu.Unlock()
-	old.fail(statusUnavailable, "another request for the same manifest came")
+	old.fail(statusUnavailable, "superseded by another request for the same manifest")
 }
 
-// prepare fetches the files that a manifest needs. Only the stop of the group ends it: if the
-// leader gives up waiting, the files are here when it, or another one, asks again.
+// prepare fetches the files that a manifest needs. It is cancelled only when the group stops. If
+// the leader times out, the files are then ready for its retry or for the next leader.
 func (t *transport) prepare(i *installation) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -290,14 +289,14 @@ func (t *transport) prepare(i *installation) {
 	}
 }
 
-// finishInstall gives a prepared manifest to raft. The pump calls it.
+// finishInstall passes a prepared manifest to raft. The pump calls it.
 func (t *transport) finishInstall(i *installation) {
 	t.mu.Lock()
 	t.mu.install = nil
 	r, q := i.r, i.q
 	t.mu.Unlock()
 	if i.err != nil {
-		t.log.logger.Warn("install not prepared", "group", t.group.id, "index", q.LastLogIndex, "from", r.from.node, "err", i.err)
+		t.log.logger.Warn("preparing a manifest failed", "group", t.group.id, "index", q.LastLogIndex, "from", r.from.node, "err", i.err)
 		r.fail(statusError, i.err.Error())
 		return
 	}

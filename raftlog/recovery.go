@@ -1,6 +1,6 @@
 package raftlog
 
-// Recovery of a group whose majority is lost for good.
+// Recovery of a group from permanent quorum loss.
 
 import (
 	"encoding/binary"
@@ -11,28 +11,29 @@ import (
 	"nyala/raftlog/wal"
 )
 
-// keyRecovered is the stable value with the number of the group's last recovery here.
+// keyRecovered is the stable value that holds the number of the group's last local recovery.
 const keyRecovered = "Recovered"
 
-// Recovery makes this node's replica the only member of a group. What the others acknowledged and this
-// one never got is lost. All that it has counts, also entries that no majority had.
+// Recovery makes this node's replica the only member of a group. Entries that the others
+// acknowledged and this replica never received are lost. All of its own entries take effect,
+// including those that never reached a quorum.
 //
-// It must be carried out on one replica only, and the lost ones must never run again (Options.Gone).
-// The other replicas that are left start anew, as members that join.
+// It must be executed on only one replica, and the lost replicas must never run again
+// (Options.Gone). The other surviving replicas start from scratch and rejoin.
 type Recovery struct {
-	// Number names the recovery, and is not 0. One that was carried out here is not carried out again:
-	// the group may have other members by then.
+	// Number identifies the recovery, and is not 0. A node executes each recovery only once,
+	// because the group may have gained members since.
 	Number uint64
-	// Entries are commands that come before all that is proposed from now on. Nobody stamps them.
+	// Entries are commands that precede all future proposals. They are not stamped.
 	Entries [][]byte
 }
 
-// StartAlone is StartGroup for the last replica of a group.
+// StartAlone is StartGroup for the last surviving replica of a group.
 func (l *Log) StartAlone(id GroupID, sm StateMachine, r Recovery) (*Group, error) {
 	return l.startGroup(id, sm, nil, &r)
 }
 
-// Recovered returns the number of the last recovery of a group that this node has carried out, or 0.
+// Recovered returns the number of the last recovery of a group that this node has executed, or 0.
 func (l *Log) Recovered(id GroupID) uint64 {
 	v := l.wal.Group(uint64(id)).Value(keyRecovered)
 	if len(v) != 8 {
@@ -41,9 +42,8 @@ func (l *Log) Recovered(id GroupID) uint64 {
 	return binary.LittleEndian.Uint64(v)
 }
 
-// Last returns the index and term of the last entry that this node has of a group, in its log or in
-// its manifest. Of several replicas the one with the highest term, and then index, has most of what was
-// agreed.
+// Last returns the index and term of this replica's last entry, from its log or its manifest. The
+// replica with the highest term, and then index, has the most committed entries.
 func (g *Group) Last() (index, term uint64) {
 	d := g.sm.Durable()
 	if e, ok := g.store.lastEntry(); ok && e.index > d.Index {
@@ -52,17 +52,17 @@ func (g *Group) Last() (index, term uint64) {
 	return d.Index, d.Term
 }
 
-// goOnAlone appends the entries of a recovery, and behind them the new members. The log writes all of
-// them at once, or none. After a crash before the number is written they are there twice, which does no
-// harm: nobody has joined in between.
-func (s *logStore) goOnAlone(r *Recovery) error {
+// forceSingleMember atomically appends the entries of a recovery, followed by the new membership. A
+// crash before the number is written causes them to be appended twice. That is harmless, because no
+// member has joined in between.
+func (s *logStore) forceSingleMember(r *Recovery) error {
 	if s.g.log.Recovered(s.g.id) == r.Number {
 		return nil
 	}
 	d := s.g.sm.Durable()
 	next := max(s.wal.Next(), d.Index+1)
 	if next == 1 {
-		return fmt.Errorf("raftlog: group %d: nothing of it is left on node %s", s.g.id, s.g.log.o.Node)
+		return fmt.Errorf("raftlog: group %d: no state is left on node %s", s.g.id, s.g.log.o.Node)
 	}
 	term, err := s.GetUint64([]byte(keyTerm))
 	if err != nil && err != errNotFound {
@@ -87,6 +87,6 @@ func (s *logStore) goOnAlone(r *Recovery) error {
 	if err := s.wal.Set(keyRecovered, binary.LittleEndian.AppendUint64(nil, r.Number)); err != nil {
 		return fmt.Errorf("raftlog: group %d: recovery: %w", s.g.id, err)
 	}
-	s.g.log.logger.Warn("group goes on with this replica alone", "group", s.g.id, "index", next-1, "term", term)
+	s.g.log.logger.Warn("group continues with only this replica", "group", s.g.id, "index", next-1, "term", term)
 	return nil
 }

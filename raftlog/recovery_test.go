@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestStartAlone: one of three replicas goes on alone. The entries of the recovery come before all that
-// is proposed afterwards, once. The two lost ones come back all the same, lead each other, and do not
-// disturb it.
+// TestStartAlone: one of three replicas continues alone. The recovery's entries are applied once,
+// before all later proposals. The two lost replicas return anyway and elect a leader among
+// themselves, without disturbing it.
 func TestStartAlone(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -22,7 +22,7 @@ func TestStartAlone(t *testing.T) {
 		first := command("first")
 		w.truth.stamp(first)
 		f.ignores = func(node, _ string) bool { return node != f.name }
-		for i := range 3 { // a recovery that was interrupted is carried out again
+		for i := range 3 { // an interrupted recovery is executed again
 			f.recovery = &Recovery{Number: 7, Entries: [][]byte{first}}
 			f.up(nil)
 			if !w.until(10*time.Second, func() bool { return f.group().IsLeader() }) {
@@ -61,8 +61,8 @@ func TestStartAlone(t *testing.T) {
 	})
 }
 
-// TestStartAloneWithNothing: a replica that never got anything cannot go on.
-func TestStartAloneWithNothing(t *testing.T) {
+// TestStartAloneWithoutState: a replica without any state cannot be the survivor.
+func TestStartAloneWithoutState(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		n := w.add("n1")

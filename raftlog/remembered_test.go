@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// TestRule13: a manifest replaces the last entry of a follower's log at the very index where that
-// ends.
-func TestRule13(t *testing.T) {
+// TestRule13InstallAtLastIndex: a manifest replaces a follower's log at exactly the log's last
+// index.
+func TestRule13InstallAtLastIndex(t *testing.T) {
 	both(t, 13, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		old, l := w.makeTail(8)
@@ -23,7 +23,7 @@ func TestRule13(t *testing.T) {
 		if !w.until(5*time.Second, func() bool { w.writes(1); return l.group().Status().First >= end }) {
 			t.Fatalf("log is not cut: %s", w.describe())
 		}
-		time.Sleep(10 * time.Second) // until nothing is under way that was sent before the cut
+		time.Sleep(10 * time.Second) // until nothing from before the cut is in flight
 		w.net.Rejoin(old.name)
 		if !w.until(20*time.Second, func() bool { return old.caughtUp(w.waitLeader()) }) {
 			return fmt.Errorf("old leader never catches up: %d manifests sent", l.log.Stats().Sent)

@@ -1,6 +1,6 @@
 package raftlog
 
-// After a start, what this node leads is applied first.
+// Log replay after a start. The groups that this node leads are replayed first.
 
 import (
 	"sync/atomic"
@@ -11,37 +11,37 @@ import (
 	"nyala/offsets/assert"
 )
 
-// After a start, each replica applies again what its log has above the manifest. That keeps a node
-// with many rows in memory busy for seconds, and its cores are the limit. Readers and writers wait
-// only for the leaders, and for raft's main loop on one follower. So a node first applies the
-// groups that it leads, then the others, a few at a time. A follower with a long log hides from
-// raft which entries are committed until it is its turn, and then reveals them in steps, because
-// raft reads all of them before it looks at anything else.
+// After a start, each replica replays the log above its manifest. On a node with many rows in
+// memory, this takes seconds and is CPU-bound. Readers and writers wait only for the leaders, and
+// for raft's main loop on one follower. So a node first replays the groups that it leads, and then
+// the others, a few at a time. A follower with a long log hides the commit index from raft until
+// its turn. It then reveals the index in steps, because raft reads all committed entries before it
+// handles anything else.
 //
-// raft allows that at any time. A commit index that is too low looks like one that has not arrived
-// yet; when it is raised later, that looks like an append that came twice. Meanwhile entries are
-// written and acknowledged. A replica that is elected applies what it has at once.
+// This is always safe in Raft. A lower commit index looks like a delayed one, and raising it later
+// looks like a duplicate append. Entries are still written and acknowledged in the meantime. A
+// replica that is elected replays its log immediately.
 const (
-	longLog      = 8 << 20               // bytes; a shorter log is applied in no time
+	longLog      = 8 << 20               // bytes; a shorter log is replayed without staging
 	replayStep   = 1 << 20               // bytes of entries that a follower reveals at a time
-	replayWait   = time.Second           // how long a step may take; then the next one comes all the same
-	replayPoll   = 2 * time.Millisecond  // between two looks whether a step is applied
-	leadersPoll  = 10 * time.Millisecond // between two looks whether the groups that this node leads are applied
-	leadersFirst = 20                    // heartbeat limits after the start; then followers no longer wait for leaders
+	replayWait   = time.Second           // timeout of a step, after which the next one starts anyway
+	replayPoll   = 2 * time.Millisecond  // poll interval while a step is being applied
+	leadersPoll  = 10 * time.Millisecond // poll interval while the groups that this node leads are replaying
+	leadersFirst = 20                    // heartbeat timeouts after the start until followers stop waiting for leaders
 )
 
 // replay is the part of a group's log that was above the manifest at the start.
 type replay struct {
-	last     atomic.Uint64 // its last command, 0 if it has none; shortenReplay lowers it
-	revealed atomic.Uint64 // the commit index that raft may know; catchUp raises it
-	all      atomic.Bool   // raft may know every commit index; catchUp sets it at its end
+	last     atomic.Uint64 // index of its last command, or 0; lowered by shortenReplay
+	revealed atomic.Uint64 // the highest commit index that raft may see; raised by catchUp
+	all      atomic.Bool   // raft may see any commit index; set when catchUp ends
 	newest   atomic.Pointer[leaderAppend]
 	appended chan struct{} // capacity 1: newest has changed
 }
 
-// leaderAppend is the last append that came from a leader, without its entries.
+// leaderAppend is the last append from a leader, without its entries.
 type leaderAppend struct {
-	request raft.AppendEntriesRequest // begins behind the entries
+	request raft.AppendEntriesRequest // starts after the entries
 	at      time.Time
 }
 
@@ -54,15 +54,15 @@ func (g *Group) beginReplay() {
 	g.replay.all.Store(!long || g.replay.last.Load() == 0)
 }
 
-// shortenReplay is called when the log ends at last now: entries behind it will not be applied.
+// shortenReplay is called when the log is truncated after last. Later entries will not be applied.
 func (g *Group) shortenReplay(last uint64) {
 	if g.replay.last.Load() > last {
 		g.replay.last.Store(g.lastCommand(last))
 	}
 }
 
-// lastCommand is the last command up to last that the state machine has not made durable, 0 if
-// there is none.
+// lastCommand returns the index of the last command at or below last that is above the durable
+// index, or 0.
 func (g *Group) lastCommand(last uint64) uint64 {
 	for d := g.sm.Durable().Index; last > d; last-- {
 		if kind, ok := g.store.wal.Kind(last); ok && raft.LogType(kind) == raft.LogCommand {
@@ -72,15 +72,15 @@ func (g *Group) lastCommand(last uint64) uint64 {
 	return 0
 }
 
-// Replaying tells whether this replica still has to apply entries that were in its log at the
+// Replaying reports whether this replica has yet to apply entries that were in its log at the
 // start.
 func (g *Group) Replaying() bool { return g.machine.applied.Load() < g.replay.last.Load() }
 
 // replayingLong is Replaying for a long log.
 func (g *Group) replayingLong() bool { return !g.replay.all.Load() && g.Replaying() }
 
-// leadsReplaying tells whether this node leads a group that applies a long log, shortly after the
-// start.
+// leadsReplaying reports whether this node has started recently and leads a group that is replaying
+// a long log.
 func (l *Log) leadsReplaying() bool {
 	if time.Since(l.opened) > leadersFirst*l.o.Timings.Heartbeat {
 		return false
@@ -93,7 +93,7 @@ func (l *Log) leadsReplaying() bool {
 	return false
 }
 
-// hideCommits lowers the commit index of an append to what raft may know.
+// hideCommits caps the commit index of an append at the revealed index.
 func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 	p := &t.group.replay
 	if p.all.Load() {
@@ -111,9 +111,9 @@ func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 	}
 }
 
-// catchUp is a goroutine of a group that starts with a long log. When it is the group's turn, it
-// reveals to raft step by step what is committed. It returns when all is applied. Group.stop waits
-// for it.
+// catchUp runs in a goroutine of a group that starts with a long log. At the group's turn, it
+// reveals the commit index to raft in steps. It returns when the replay is complete. Group.stop
+// waits for it.
 func (g *Group) catchUp() {
 	defer g.replay.all.Store(true)
 	select {
@@ -141,7 +141,7 @@ func (g *Group) catchUp() {
 	}
 }
 
-// replayStepBytes is replayStep, and less in tests, whose logs are short.
+// replayStepBytes returns replayStep, or less in tests, whose logs are short.
 func replayStepBytes() int64 {
 	if assert.Invariants {
 		return 1 << 10
@@ -149,8 +149,8 @@ func replayStepBytes() int64 {
 	return replayStep
 }
 
-// awaitAppend waits for the next append of a leader, but only for replayWait: other groups wait for
-// their turn meanwhile.
+// awaitAppend waits for the next append from a leader. It times out after replayWait, because other
+// groups are waiting for their turn.
 func (g *Group) awaitAppend() bool {
 	timer := time.NewTimer(replayWait)
 	defer timer.Stop()
@@ -163,9 +163,9 @@ func (g *Group) awaitAppend() bool {
 	return false
 }
 
-// reveal tells raft that the entries up to index are committed, by repeating the leader's last
-// append, and reports whether raft took it. An old append is not repeated: raft would take the
-// leader for alive.
+// reveal advances raft's commit index to index by repeating the leader's last append, and reports
+// whether raft accepted it. It does not repeat an old append, because raft would conclude that the
+// leader is alive.
 func (g *Group) reveal(index uint64) bool {
 	a := g.replay.newest.Load()
 	if time.Since(a.at) > g.log.o.Timings.Heartbeat {
@@ -198,7 +198,7 @@ func (t *transport) repeat(r *repeated) {
 }
 
 // awaitApplied waits until the state machine has applied an entry, and reports whether it has. It
-// gives up when nothing was applied for replayWait.
+// gives up after replayWait without progress.
 func (g *Group) awaitApplied(index uint64) bool {
 	at := g.Applied()
 	for since := time.Now(); g.Applied() < index && time.Since(since) < replayWait; {

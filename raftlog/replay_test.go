@@ -9,9 +9,9 @@ import (
 	"nyala/offsets/assert"
 )
 
-// TestReplayLeadersFirst: all nodes start again. What a node leads is applied before what it
-// follows, which is held back no longer than a limit, and not held up: entries are written, and
-// others commit with them.
+// TestReplayLeadersFirst: all nodes restart. A node replays the groups that it leads before those
+// that it follows. The latter wait only for a bounded time, and still write and acknowledge entries
+// meanwhile.
 func TestReplayLeadersFirst(t *testing.T) {
 	if !assert.Invariants {
 		t.Skip("logs of tests are long with the build tag invariants only")
@@ -77,8 +77,8 @@ func TestReplayLeadersFirst(t *testing.T) {
 	}
 }
 
-// TestReplayShortened: a node has entries in its log that never were committed, and are removed. It
-// does not wait to apply them.
+// TestReplayShortened: a node's log has uncommitted entries that are then truncated. It does not
+// wait to apply them.
 func TestReplayShortened(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -104,8 +104,8 @@ func TestReplayShortened(t *testing.T) {
 	})
 }
 
-// TestReplaySteps: a follower that is told of its log in steps applies all of it, also when the
-// leader ends meanwhile.
+// TestReplaySteps: a follower that replays its log in steps applies all of it, even if the leader
+// stops meanwhile.
 func TestReplaySteps(t *testing.T) {
 	if !assert.Invariants {
 		t.Skip("logs of tests are long, and steps short, with the build tag invariants only")
@@ -135,17 +135,17 @@ func TestReplaySteps(t *testing.T) {
 				l.crash(1)
 				l = w.otherLeader(l)
 			}
-			w.writes(1) // although followers are at it
+			w.writes(1) // although the followers are still replaying
 			if !w.until(5*time.Second, func() bool { return f.caughtUp(l) && f.group().replay.all.Load() }) {
-				t.Errorf("%s is behind: %s", f.name, w.describe())
+				t.Errorf("%s is lagging: %s", f.name, w.describe())
 			}
 			w.finish()
 		})
 	}
 }
 
-// TestReplayTransfer: leadership is not handed to a replica that applies its log again, and the
-// leader is told so at once.
+// TestReplayTransfer: leadership is not transferred to a replaying replica, and the leader gets the
+// error immediately.
 func TestReplayTransfer(t *testing.T) {
 	if !assert.Invariants {
 		t.Skip("logs of tests are long with the build tag invariants only")
@@ -167,7 +167,7 @@ func TestReplayTransfer(t *testing.T) {
 			t.Errorf("handing over took %v: %v", time.Since(begin), err)
 		}
 		if err := w.write(l, w.timings.Heartbeat); err != nil {
-			t.Errorf("the leader does not go on: %v", err)
+			t.Errorf("the leader does not continue: %v", err)
 		}
 		close(gate)
 		if !w.until(5*time.Second, func() bool { return !w.nodes[1].group().Replaying() }) {
@@ -181,8 +181,7 @@ func TestReplayTransfer(t *testing.T) {
 	})
 }
 
-// TestReplayTurns: groups whose leader falls silent in the midst of it do not keep the turns for
-// themselves.
+// TestReplayTurns: groups whose leader falls silent during the replay release their turns.
 func TestReplayTurns(t *testing.T) {
 	if !assert.Invariants {
 		t.Skip("logs of tests are long with the build tag invariants only")

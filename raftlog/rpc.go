@@ -1,6 +1,6 @@
 package raftlog
 
-// Encodes and decodes the requests and answers of raft.
+// Encodes and decodes raft's requests and responses.
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// protocolVersion of hashicorp/raft that all nodes speak. The sender is not in the messages: the
-// handshake of the connection has named it.
+// protocolVersion is the hashicorp/raft protocol version of all nodes. Messages omit the sender,
+// because the connection's handshake identifies it.
 const protocolVersion = 3
 
 func header(from raft.ServerID) raft.RPCHeader {
@@ -134,8 +134,8 @@ func decodeRequest(m *message, d *decoder) (any, error) {
 	return q, d.finish()
 }
 
-// setSender puts the server that the handshake named into a request. raft still reads the fields
-// that it calls deprecated.
+// setSender fills in the server that the handshake identified. raft still reads its own deprecated
+// fields.
 func setSender(q any, from raft.ServerID) {
 	h := header(from)
 	switch q := q.(type) {

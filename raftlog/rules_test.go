@@ -13,10 +13,10 @@ import (
 	"nyala/store/vfs"
 )
 
-// The rules of doc.go. Where a rule can be taken away, its test also shows that it is needed: the
-// run without it must go wrong.
+// Tests for the rules in doc.go. Where a rule can be disabled, its test also shows that it is
+// needed: the run without it must fail.
 
-// without returns the switches that take rules away.
+// without returns the switches that disable rules.
 func without(rules ...int) (s switches) {
 	for _, r := range rules {
 		s.rules |= 1 << r
@@ -24,8 +24,7 @@ func without(rules ...int) (s switches) {
 	return s
 }
 
-// both runs a scenario with the rule and without it. The scenario returns what went wrong, nil for
-// nothing.
+// both runs a scenario with the rule and without it. The scenario returns what went wrong, or nil.
 func both(t *testing.T, rule int, scenario func(t *testing.T, w *world) error) {
 	t.Helper()
 	for _, s := range []switches{{}, without(rule)} {
@@ -37,14 +36,14 @@ func both(t *testing.T, rule int, scenario func(t *testing.T, w *world) error) {
 			sim(t, func(t *testing.T) {
 				w := newWorld(t, 1)
 				w.test = s
-				w.timings.Watchdog = time.Hour // it heals some of what goes wrong
+				w.timings.Watchdog = time.Hour // the watchdog would mask some bugs
 				err := scenario(t, w)
 				if s.rules != 0 {
 					if err == nil {
 						t.Errorf("without rule %d nothing goes wrong", rule)
 					}
 					t.Logf("without rule %d: %v", rule, err)
-					w.truth = newTruth() // what the run did wrong is wanted
+					w.truth = newTruth() // this run is expected to violate the invariants
 				} else if err != nil {
 					t.Error(err)
 				}
@@ -54,7 +53,7 @@ func both(t *testing.T, rule int, scenario func(t *testing.T, w *world) error) {
 	}
 }
 
-// broken returns the truth's first complaint.
+// broken returns the first violation that the truth has recorded.
 func (w *world) broken() error {
 	if f := w.truth.failures(); len(f) > 0 {
 		return errors.New(f[0])
@@ -62,8 +61,7 @@ func (w *world) broken() error {
 	return nil
 }
 
-// makeTail isolates the leader with a tail of entries that nobody else gets, and waits for another
-// leader.
+// makeTail isolates the leader with a tail of unreplicated entries, and waits for another leader.
 func (w *world) makeTail(entries int) (old, leader *node) {
 	w.t.Helper()
 	old = w.waitLeader()
@@ -78,7 +76,7 @@ func (w *world) makeTail(entries int) (old, leader *node) {
 	return old, leader
 }
 
-func TestRule01(t *testing.T) {
+func TestRule01InstallDropsStaleEntries(t *testing.T) {
 	both(t, 1, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		old, l := w.makeTail(40)
@@ -88,7 +86,7 @@ func TestRule01(t *testing.T) {
 		if !w.until(5*time.Second, func() bool { return l.group().Status().First > 20 }) {
 			t.Fatalf("log is not cut: %s", w.describe())
 		}
-		time.Sleep(10 * time.Second) // until nothing is under way that was sent before the cut
+		time.Sleep(10 * time.Second) // until nothing from before the cut is in flight
 		w.net.Rejoin(old.name)
 		if !w.until(20*time.Second, func() bool { return old.caughtUp(w.waitLeader()) }) {
 			return fmt.Errorf("old leader never catches up: %d manifests sent", l.log.Stats().Sent)
@@ -97,9 +95,9 @@ func TestRule01(t *testing.T) {
 	})
 }
 
-// TestRule01Restart: a crash between an install's two steps leaves entries of another history below
-// F.
-func TestRule01Restart(t *testing.T) {
+// TestRule01CrashDuringInstall: a crash between an install's two steps leaves entries of another
+// history below F.
+func TestRule01CrashDuringInstall(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		n := w.add("n1")
@@ -127,12 +125,12 @@ func TestRule01Restart(t *testing.T) {
 		if err := n.group().store.GetLog(cur.Index, &l); err != nil || l.Term != cur.Term {
 			t.Errorf("entry at F: %+v, %v", l, err)
 		}
-		w.truth = newTruth() // its history is an invention
+		w.truth = newTruth() // its history was fabricated
 		w.finish()
 	})
 }
 
-func TestRule02(t *testing.T) {
+func TestRule02AppendIsShifted(t *testing.T) {
 	both(t, 2, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
@@ -146,7 +144,7 @@ func TestRule02(t *testing.T) {
 		if !w.until(time.Second, func() bool { return n.group().Status().First > 30 }) {
 			t.Fatalf("log is not cut: %s", w.describe())
 		}
-		time.Sleep(3 * time.Second) // the connection is given up
+		time.Sleep(3 * time.Second) // the connection times out
 		w.net.Unblock(n.name, l.name)
 		w.writes(20)
 		if !w.until(20*time.Second, func() bool { return n.caughtUp(w.waitLeader()) }) {
@@ -161,7 +159,7 @@ func TestRule02(t *testing.T) {
 	})
 }
 
-func TestRule03(t *testing.T) {
+func TestRule03OldManifestIsIgnored(t *testing.T) {
 	both(t, 3, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
@@ -192,7 +190,7 @@ func TestRule03(t *testing.T) {
 	})
 }
 
-func TestRule04(t *testing.T) {
+func TestRule04CommitIndexIsCapped(t *testing.T) {
 	both(t, 4, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		old := w.waitLeader()
@@ -202,7 +200,7 @@ func TestRule04(t *testing.T) {
 		old, l := w.makeTail(20)
 		before, _ := old.machine.state()
 		w.truth.mu.Lock()
-		w.truth.mu.acked = map[string]uint64{} // the old leader's state may be spoilt now
+		w.truth.mu.acked = map[string]uint64{} // the old leader's state may be corrupt now
 		w.truth.mu.Unlock()
 		var e raft.Log
 		if err := l.group().store.GetLog(prev, &e); err != nil {
@@ -232,7 +230,7 @@ func TestRule04(t *testing.T) {
 	})
 }
 
-func TestRule05(t *testing.T) {
+func TestRule05ManifestPinsLog(t *testing.T) {
 	both(t, 5, func(t *testing.T, w *world) error {
 		w.timings.Retain = 1
 		w.boot("n1", "n2", "n3")
@@ -257,7 +255,7 @@ func TestRule05(t *testing.T) {
 	})
 }
 
-func TestRule06(t *testing.T) {
+func TestRule06MissingEntryIsUnwrapped(t *testing.T) {
 	both(t, 6, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
@@ -277,7 +275,7 @@ func TestRule06(t *testing.T) {
 	})
 }
 
-func TestRule07(t *testing.T) {
+func TestRule07LogWithHoleIsRejected(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		n := w.add("n1")
@@ -313,7 +311,7 @@ func TestRule07(t *testing.T) {
 		}
 		lw.Close()
 		if err := n.tryUp(nil); err == nil {
-			t.Error("a log with a hole behind the manifest starts")
+			t.Error("a log with a hole after the manifest starts")
 		} else {
 			t.Log(err)
 		}
@@ -321,8 +319,9 @@ func TestRule07(t *testing.T) {
 	})
 }
 
-// TestRule07Gap: the first entry behind an installed manifest, with an older log, and an empty one.
-func TestRule07Gap(t *testing.T) {
+// TestRule07GapAfterManifest appends the first entry after an installed manifest, to an older log
+// and to an empty one.
+func TestRule07GapAfterManifest(t *testing.T) {
 	for _, empty := range []bool{false, true} {
 		sim(t, func(t *testing.T) {
 			w := newWorld(t, 1)
@@ -333,7 +332,7 @@ func TestRule07Gap(t *testing.T) {
 			time.Sleep(200 * ms)
 			n.crash(1)
 			if empty {
-				n.mem = vfs.NewMem() // keeps its id: here nobody is to vote
+				n.mem = vfs.NewMem() // keeps its id, because no vote is needed here
 			}
 			w.writes(60)
 			l.machine.checkpoint(0)
@@ -358,7 +357,7 @@ func TestRule07Gap(t *testing.T) {
 	}
 }
 
-func TestRule08(t *testing.T) {
+func TestRule08MembersAsOfDurableIndex(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
@@ -390,7 +389,7 @@ func TestRule08(t *testing.T) {
 		}
 		// The no-op of the term is not among them, and raft counts it.
 		if seen[1].Index != 3 {
-			t.Errorf("second entry has index %d, want 3: the no-op at 2 is no entry for a state machine", seen[1].Index)
+			t.Errorf("second entry has index %d, want 3: the no-op at 2 is hidden from the state machine", seen[1].Index)
 		}
 		if _, err := l.group().machine.Snapshot(); err != raft.ErrNothingNewToSnapshot {
 			t.Errorf("snapshot: %v", err)
@@ -403,8 +402,8 @@ func TestRule08(t *testing.T) {
 	})
 }
 
-// TestRule09: a restore, and the fetching before it, may take longer than any other time limit.
-func TestRule09(t *testing.T) {
+// TestRule09SlowRestore: a restore, and the fetch before it, may outlast every other timeout.
+func TestRule09SlowRestore(t *testing.T) {
 	for _, limit := range []time.Duration{time.Minute, 10 * time.Second} {
 		sim(t, func(t *testing.T) {
 			w := newWorld(t, 1)
@@ -442,8 +441,9 @@ func TestRule09(t *testing.T) {
 	}
 }
 
-// TestRule09Staged: a manifest that was received and not restored is not the state.
-func TestRule09Staged(t *testing.T) {
+// TestRule09StagedManifestIsNotState: a manifest that was received and not restored is not the
+// state.
+func TestRule09StagedManifestIsNotState(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		n := w.add("n1")
@@ -477,7 +477,7 @@ func TestRule09Staged(t *testing.T) {
 	})
 }
 
-func TestRule10(t *testing.T) {
+func TestRule10LaggingMemberIsRejected(t *testing.T) {
 	both(t, 10, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
@@ -507,7 +507,7 @@ func TestRule10(t *testing.T) {
 			t.Errorf("transfer to a voter that cannot be reached: %v, want ErrLagging", err)
 		}
 		if err := w.write(l, 500*ms); err != nil {
-			t.Errorf("write after refused transfers: %v", err)
+			t.Errorf("write after rejected transfers: %v", err)
 		}
 		if got := l.group().Status().Term; got != term {
 			t.Errorf("term went from %d to %d", term, got)
@@ -517,9 +517,9 @@ func TestRule10(t *testing.T) {
 	})
 }
 
-// TestRule11: a voter that lost its disk must not vote as its old self. The run under the old id
-// shows why.
-func TestRule11(t *testing.T) {
+// TestRule11WipedVoterIsNewServer: a voter that lost its disk must not vote as its old self. The
+// run under the old id shows why.
+func TestRule11WipedVoterIsNewServer(t *testing.T) {
 	for _, same := range []bool{false, true} {
 		t.Run(fmt.Sprintf("same id %v", same), func(t *testing.T) {
 			sim(t, func(t *testing.T) {
@@ -566,8 +566,9 @@ func TestRule11(t *testing.T) {
 	}
 }
 
-// TestRule11Removed: a removed follower goes on as one, disturbs nobody, and can be dropped.
-func TestRule11Removed(t *testing.T) {
+// TestRule11RemovedFollowerIsHarmless: a removed follower stays a follower, disturbs no other
+// replica, and can be dropped.
+func TestRule11RemovedFollowerIsHarmless(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3", "n4")

@@ -16,18 +16,18 @@ import (
 )
 
 const (
-	runsKey = "runs" // value of the identity group: this log's last runs
-	seenKey = "seen" // value of the identity group: how far each peer was seen
+	runsKey = "runs" // key in the identity group: this log's recent runs
+	seenKey = "seen" // key in the identity group: the last known position of each peer
 
-	runsKept  = 32               // a peer that missed more starts than these cannot judge
-	seenEvery = 10 * time.Second // between two saves of the peers' progress within their runs
+	runsKept  = 32               // a peer that missed more starts than this cannot detect a stale copy
+	seenEvery = 10 * time.Second // interval for saving the peers' progress within their runs
 )
 
-// position is a point in the life of a data directory. The zero value is no position.
+// position is a point in the history of a data directory. The zero value means none.
 type position struct {
 	run      uint64 // counts the times that the log was opened
 	token    uint64 // random for each run, so two copies of a directory differ after their first start
-	sequence uint64 // of a synced write of the WAL
+	sequence uint64 // sequence of a synced WAL write
 }
 
 func (e *encoder) position(p position) { e.u64(p.run); e.u64(p.token); e.u64(p.sequence) }
@@ -62,14 +62,14 @@ func (h history) lacks(p position) bool {
 
 // runs holds this log's history and the positions at which its peers were last seen.
 //
-// A restored snapshot is consistent in itself, so only a peer can know that it has forgotten votes
-// and entries. Each node therefore reports its position in handshakes and pings, and its peers store
-// it. A node reports only what is synced, so no crash takes it back to before a reported position.
-// A counter of starts alone would miss a snapshot of a running node, and a copy that is started
-// often enough.
+// A restored snapshot is internally consistent, so only a peer can detect that it has lost votes
+// and entries. Each node therefore reports its position in handshakes and pings, and its peers
+// store it. A node reports only synced writes, so a crash never takes it back before a reported
+// position. A counter of starts alone would miss a snapshot of a running node, and a copy that is
+// started often enough.
 type runs struct {
-	history  history       // ends with this run, which has no end yet; Open sets it
-	recorded atomic.Uint64 // sequence of a write that has this run in the WAL; 0 before that
+	history  history       // set by Open; the last element is the current, open-ended run
+	recorded atomic.Uint64 // sequence of a write that recorded this run in the WAL; 0 until then
 	public   atomic.Bool   // Announce sets it
 	changed  chan struct{} // capacity 1: a peer was seen in a new run
 	mu       struct {
@@ -106,32 +106,32 @@ func (l *Log) openRuns() error {
 	return d.err
 }
 
-// BeginRun records this start in the WAL, and from then on stores how far the peers are. It does
-// not wait for the disk. Call it once.
+// BeginRun records this start in the WAL, and starts persisting the peers' positions. It does not
+// wait for the disk. Call it once.
 func (l *Log) BeginRun() {
 	l.wg.Go(func() {
 		var e encoder
 		e.history(l.runs.history)
 		if l.wal.Group(identityGroup).Set(runsKey, e.b) != nil {
-			return // the log is closed, or has failed and ends the node
+			return // the log is closed, or has failed and is stopping the node
 		}
 		written, _ := l.wal.Sequences()
 		l.runs.recorded.Store(written)
 		l.wal.SyncSoon()
 		l.pingAll()
-		l.keepSeen()
+		l.saveSeenLoop()
 	})
 }
 
-// Announce lets the peers note this run. From then on they reject all other copies of the data
-// directory, so call it only when this node is about to take part in its groups.
+// Announce lets the peers record this run. They then reject all other copies of the data directory,
+// so call it only when this node is about to take part in its groups.
 func (l *Log) Announce() {
 	l.runs.public.Store(true)
 	l.pingAll()
 }
 
-// position returns what this node reports to its peers. It leaves out the last write, because
-// damage to that one passes for a torn write (package wal).
+// position returns what this node reports to its peers. It excludes the last write, because
+// corruption there is indistinguishable from a torn write (package wal).
 func (l *Log) position() position {
 	_, synced := l.wal.Sequences()
 	if recorded := l.runs.recorded.Load(); !l.runs.public.Load() || recorded == 0 || synced < recorded {
@@ -185,10 +185,10 @@ func (r *runs) lastSeen(id raft.ServerID) position {
 	return r.mu.seen[id]
 }
 
-// keepSeen saves the peers' positions until the log is closed. A save advances this node's own
-// position, which the peers then save. So progress within a run is saved only if the WAL has taken
-// other writes too: otherwise an idle cluster would write forever.
-func (l *Log) keepSeen() {
+// saveSeenLoop saves the peers' positions until the log is closed. A save advances this node's own
+// position, which the peers then save. So progress within a run is saved only if the WAL has had
+// other writes too. Otherwise an idle cluster would write forever.
+func (l *Log) saveSeenLoop() {
 	ticker := time.NewTicker(seenEvery)
 	defer ticker.Stop()
 	var saved uint64
@@ -203,7 +203,7 @@ func (l *Log) keepSeen() {
 			return
 		}
 		if l.saveSeen() != nil {
-			return // the log has failed and ends the node
+			return // the log has failed and is stopping the node
 		}
 		saved, _ = l.wal.Sequences()
 	}

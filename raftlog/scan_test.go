@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestStartScan: raft's search for members at its start gets no more than the kinds of commands,
-// finds the members, and is over when the group runs: then each entry is whole.
+// TestStartScan: raft's startup scan reads only the kinds of commands, and finds the members. Once
+// the group runs, entries are complete again.
 func TestStartScan(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -19,7 +19,7 @@ func TestStartScan(t *testing.T) {
 		n.up(nil)
 		s := n.group().store
 		if at := s.scan.Load(); at != 0 {
-			t.Errorf("the search goes on at %d", at)
+			t.Errorf("the scan is still active at %d", at)
 		}
 		if members := n.group().Members(); len(members) != 3 {
 			t.Errorf("members %v, want 3", members)
@@ -39,7 +39,7 @@ func TestStartScan(t *testing.T) {
 		if commands < 20 {
 			t.Errorf("%d commands, want 20", commands)
 		}
-		// The search itself: kinds only, in order, and the last entry whole.
+		// The scan itself: kinds only, in order, and the last entry complete.
 		s.beginScan()
 		var l raft.Log
 		for i := s.wal.First(); i < s.wal.Last(); i++ {

@@ -1,6 +1,6 @@
 package raftlog
 
-// Accepts connections and hands on their requests.
+// Accepts connections and dispatches their requests.
 
 import (
 	"bufio"
@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	inboundMax = 1024 // connections that other nodes have opened, of both purposes
-	filesMax   = 16   // files that are being sent
-	callsMax   = 256  // calls of other nodes that are being served
+	inboundMax = 1024 // inbound connections, of any purpose
+	filesMax   = 16   // files being sent
+	callsMax   = 256  // calls from other nodes being served
 )
 
-// inbound is a connection that another node opened. Its reader goroutine decodes requests and hands
-// them on; it never waits for what serves them. Its writer goroutine sends the answers.
+// inbound is a connection that another node opened. Its reader goroutine decodes and dispatches
+// requests, and never waits for their handlers. Its writer goroutine sends the responses.
 type inbound struct {
 	log  *Log
 	conn net.Conn
@@ -46,7 +46,7 @@ func (l *Log) accept() {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
-			// Most likely there are no free file descriptors. That passes.
+			// The process has most likely run out of file descriptors, which is temporary.
 			pause := pauses.NextBackOff()
 			l.logger.Warn("accept failed", "err", err, "pause", pause)
 			l.pause(pause)
@@ -56,7 +56,7 @@ func (l *Log) accept() {
 		select {
 		case l.inbounds <- struct{}{}:
 		default:
-			l.logger.Warn("connection refused, too many are open", "remote", conn.RemoteAddr(), "open", inboundMax)
+			l.logger.Warn("connection rejected, too many are open", "remote", conn.RemoteAddr(), "open", inboundMax)
 			conn.Close()
 			continue
 		}
@@ -69,7 +69,7 @@ func (l *Log) accept() {
 
 // serve owns one connection that another node opened.
 func (l *Log) serve(accepted net.Conn) {
-	given := false // to Options.HTTP, which closes it
+	given := false // passed to Options.HTTP, which closes it
 	defer func() {
 		if !given {
 			accepted.Close()
@@ -81,7 +81,7 @@ func (l *Log) serve(accepted net.Conn) {
 	conn, h, peer, err := l.welcome(accepted)
 	if err != nil {
 		if rejected := (*RejectedError)(nil); !errors.As(err, &rejected) { // admit logs those, once
-			l.logger.Warn("peer refused", "remote", conn.RemoteAddr(), "err", err)
+			l.logger.Warn("peer rejected", "remote", conn.RemoteAddr(), "err", err)
 		}
 		return
 	}
@@ -143,8 +143,8 @@ func (c *inbound) read() error {
 	}
 }
 
-// reply answers request id. It never blocks: a peer that does not take its answers loses the
-// connection.
+// reply responds to request id. It never blocks: a peer that does not read its responses is
+// disconnected.
 func (c *inbound) reply(id uint64, meta []byte, parts ...[]byte) {
 	c.put(&message{kind: kindReply, id: id, meta: meta, parts: parts})
 }
@@ -155,7 +155,7 @@ func (c *inbound) put(m *message) {
 	}
 }
 
-// dispatch hands on one request. An error is a breach of the protocol and ends the connection.
+// dispatch routes one request. An error is a protocol violation, and closes the connection.
 func (c *inbound) dispatch(m *message) error {
 	switch m.kind {
 	case kindPing:
@@ -174,11 +174,11 @@ func (c *inbound) dispatch(m *message) error {
 	case kindCall:
 		return c.call(m)
 	default:
-		return fmt.Errorf("raftlog: request of kind %d from %s is not known", m.kind, c.from.node)
+		return fmt.Errorf("raftlog: request of unknown kind %d from %s", m.kind, c.from.node)
 	}
 }
 
-// group returns a group that runs here and listens to the other node, otherwise nil.
+// group returns a local group, or nil if it is not running or the peer is gone.
 func (c *inbound) group(id GroupID) *Group {
 	if c.log.gone(c.from.node, c.from.incarnation) {
 		return nil
@@ -186,7 +186,7 @@ func (c *inbound) group(id GroupID) *Group {
 	return c.log.group(id)
 }
 
-// raft hands a request to the group that its first field names.
+// raft passes a request to the group named in its first field.
 func (c *inbound) raft(m *message) error {
 	d := &decoder{b: m.meta}
 	id := GroupID(d.u64())
@@ -203,8 +203,9 @@ func (c *inbound) raft(m *message) error {
 	return nil
 }
 
-// heartbeats answers a batch. Heartbeats that change nothing are answered at once, in one frame,
-// and wait for no disk. The others go the way of all requests and are answered one by one.
+// heartbeats responds to a batch. Heartbeats that change no state get their responses immediately,
+// in one frame, without waiting for the disk. The others are queued like normal requests, and get
+// individual responses.
 func (c *inbound) heartbeats(m *message) error {
 	d := &decoder{b: m.meta}
 	var e encoder
@@ -233,8 +234,7 @@ func (c *inbound) heartbeats(m *message) error {
 	return d.finish()
 }
 
-// propose queues a proposal that another node forwarded. The answer is sent when it is applied
-// here.
+// propose queues a forwarded proposal. The response is sent once the entry is applied locally.
 func (c *inbound) propose(m *message) error {
 	d := &decoder{b: m.meta}
 	id := GroupID(d.u64())
@@ -272,7 +272,7 @@ func (c *inbound) propose(m *message) error {
 	return nil
 }
 
-// call serves a call of another node in its own goroutine. There are at most callsMax of them.
+// call serves a call from another node in its own goroutine. At most callsMax run at once.
 func (c *inbound) call(m *message) error {
 	d := &decoder{b: m.meta}
 	method := d.u8()
@@ -292,7 +292,7 @@ func (c *inbound) call(m *message) error {
 	select {
 	case l.calls <- struct{}{}:
 	default:
-		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("node %s serves %d calls already", l.o.Node, callsMax)))
+		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("node %s is already serving %d calls", l.o.Node, callsMax)))
 		return nil
 	}
 	l.wg.Go(func() {
@@ -309,18 +309,17 @@ func (c *inbound) call(m *message) error {
 	return nil
 }
 
-// DialHTTP opens a connection over which a node's Options.HTTP answers. Nodes of the first release
-// refuse it.
+// DialHTTP opens a connection to a node's Options.HTTP. Binaries of data format 1 reject it.
 func (l *Log) DialHTTP(ctx context.Context, node string) (net.Conn, error) {
 	conn, _, err := l.dial(ctx, node, purposeHTTP)
 	return conn, err
 }
 
-// dial opens a connection to a node and shakes hands.
+// dial opens a connection to a node and performs the handshake.
 func (l *Log) dial(ctx context.Context, node string, p purpose) (net.Conn, admitted, error) {
 	addr := l.o.Address(node)
 	if addr == "" {
-		return nil, admitted{}, fmt.Errorf("raftlog: node %s: no address is known", node)
+		return nil, admitted{}, fmt.Errorf("raftlog: node %s: no known address", node)
 	}
 	conn, err := l.o.Dial(ctx, addr)
 	if err != nil {
@@ -342,7 +341,7 @@ func (l *Log) dial(ctx context.Context, node string, p purpose) (net.Conn, admit
 // limitWriteBuffer keeps the kernel from queueing megabytes in front of a heartbeat.
 func limitWriteBuffer(conn net.Conn) {
 	if t, ok := conn.(interface{ SetWriteBuffer(int) error }); ok {
-		// An error does no harm: with the default size heartbeats are slower behind entries.
+		// An error is harmless: with the default size, heartbeats only queue longer after entries.
 		_ = t.SetWriteBuffer(512 << 10)
 	}
 }

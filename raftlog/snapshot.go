@@ -18,8 +18,8 @@ const (
 	streamVersion = 1
 )
 
-// appendStream puts in front of a manifest what raft must know about it. A snapshot travels as one
-// stream, and the members must arrive as the very bytes of their log entry.
+// appendStream prefixes a manifest with the metadata that raft needs. A snapshot is sent as one
+// stream, and the membership must arrive byte for byte as in its log entry.
 func appendStream(d Durable, manifest []byte) []byte {
 	var e encoder
 	e.u32(streamVersion)
@@ -45,14 +45,14 @@ type snapshotStore struct {
 	g  *Group
 	mu struct {
 		sync.Mutex
-		staged map[string]*sink // received, until raft has restored them
+		staged map[string]*sink // received manifests that raft has not restored yet
 		next   int
 		pins   map[*pin]bool
 	}
 }
 
-// pin keeps the log from being cut while a manifest is being sent, and a little longer, because the
-// follower goes on with the entry behind it (rule 5).
+// pin prevents the log from being cut while a manifest is being sent, and a little longer, because
+// the follower resumes with the entry after it (rule 5).
 type pin struct {
 	until time.Time // zero while the manifest is open
 }
@@ -71,8 +71,8 @@ func snapshotMeta(id string, d Durable, size int) (*raft.SnapshotMeta, error) {
 	return &raft.SnapshotMeta{Version: 1, ID: id, Index: d.Index, Term: d.Term, Configuration: c, ConfigurationIndex: d.MembersIndex, Size: int64(size)}, nil
 }
 
-// List returns the manifest, or nothing if nothing is durable yet. At its start raft takes its last
-// applied index, last snapshot and members from here alone (rule 7).
+// List returns the manifest, or nothing if nothing is durable yet. At startup, this is raft's only
+// source for its last applied index, last snapshot and membership (rule 7).
 func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	d := s.g.sm.Durable()
 	if d.Index == 0 {
@@ -92,7 +92,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	}
 	p := &pin{}
 	s.mu.Lock()
-	s.mu.pins[p] = true // before the manifest is read: its index must not be cut away in between
+	s.mu.pins[p] = true // pin before reading the manifest, so that its index is not cut in between
 	s.mu.Unlock()
 	d, manifest, err := s.g.sm.Manifest()
 	if err == nil && d.Index == 0 {
@@ -117,7 +117,7 @@ type manifestReader struct {
 	p *pin
 }
 
-// Close lets the pin run out after Timings.PinGrace. The housekeeper removes it then.
+// Close lets the pin expire after Timings.PinGrace. The housekeeper then removes it.
 func (r *manifestReader) Close() error {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
@@ -133,7 +133,7 @@ func (s *snapshotStore) unpin(p *pin) {
 	delete(s.mu.pins, p)
 }
 
-// pinned reports whether the log must not be cut now, and drops the pins that have run out.
+// pinned reports whether the log must not be cut now, and drops expired pins.
 func (s *snapshotStore) pinned() bool {
 	if s.g.log.o.test.without(5) {
 		return false
@@ -149,7 +149,7 @@ func (s *snapshotStore) pinned() bool {
 	return len(s.mu.pins) > 0
 }
 
-// Create takes a manifest that a leader sent. It refuses one below the durable index (rule 3).
+// Create receives a manifest from a leader. It rejects one below the durable index (rule 3).
 func (s *snapshotStore) Create(_ raft.SnapshotVersion, index, _ uint64, _ raft.Configuration, _ uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if d := s.g.sm.Durable(); index < d.Index && !s.g.log.o.test.without(3) {
 		return nil, fmt.Errorf("raftlog: group %d: received a manifest of index %d, want at least the durable index %d", s.g.id, index, d.Index)
@@ -173,7 +173,7 @@ func (k *sink) Cancel() error { return nil }
 func (k *sink) Close() error {
 	k.s.mu.Lock()
 	defer k.s.mu.Unlock()
-	clear(k.s.mu.staged) // raft has given up those that it did not restore
+	clear(k.s.mu.staged) // raft has abandoned any that it did not restore
 	k.s.mu.staged[k.id] = k
 	return nil
 }

@@ -1,6 +1,6 @@
 package raftlog
 
-// logStore: raft's log store and stable store, kept in the WAL and the manifest.
+// logStore: raft's log store and stable store, backed by the WAL and the manifest.
 
 import (
 	"encoding/binary"
@@ -14,7 +14,7 @@ import (
 	"nyala/raftlog/wal"
 )
 
-// errNotFound is for a stable value that was never set. raft looks at its text.
+// errNotFound is returned for a stable value that was never set. raft compares its text.
 var errNotFound = errors.New("not found")
 
 const (
@@ -22,47 +22,47 @@ const (
 	keyVoteTerm = "LastVoteTerm"
 )
 
-// logStore is the LogStore and the StableStore of raft: one group's part of the node's WAL, seen
-// together with the manifest. F is the durable index, term(F) its term.
+// logStore implements raft's LogStore and StableStore over one group's part of the WAL, combined
+// with the manifest. F is the durable index, and term(F) its term.
 //
-//   - The entry at F is always there. If the log no longer has it, or has one of another term,
-//     index and term come from the manifest (rule 1, the sentinel). The entries at or below F agree
-//     with F, or are gone: recover and dropInstalled see to that.
+//   - The entry at F always exists. If the log no longer has it, or has one from another term, the
+//     index and term come from the manifest (rule 1, the sentinel). The entries at or below F are
+//     consistent with F, or deleted; recover and dropInstalled ensure that.
 //   - A missing entry is raft.ErrLogNotFound itself, because raft compares with == (rule 6).
-//   - It does not implement IsMonotonic: raft would remove the whole log after an install, with the
-//     entries above F.
-//   - Where raft would panic on an error of the WAL, it does not get one: see Group.halt.
+//   - It does not implement IsMonotonic, because raft would then delete the entire log after an
+//     install, including the entries above F.
+//   - WAL errors on which raft would panic are not returned to it; see Group.halt.
 type logStore struct {
 	g    *Group
 	wal  *wal.GroupLog
-	scan atomic.Uint64 // the next entry of raft's search for members at its start; 0: the search is over
+	scan atomic.Uint64 // next index of raft's startup scan for membership changes; 0 after the scan
 	mu   struct {
 		sync.Mutex
-		// truncate is the first entry that the next append replaces, or 0. raft removes conflicting
-		// entries and then appends others. If only the append failed, raft would take entries for
-		// stored that are gone, and refuse all appends until a restart. So both are done together.
+		// truncate is the first entry that the next append replaces, or 0. raft deletes conflicting
+		// entries and then appends others. If only the append failed, raft would believe that the
+		// deleted entries still exist, and reject all appends until a restart. So both steps happen
+		// together.
 		truncate uint64
-		// stale is the last entry of a log that an install dropped, if it had the index of the
-		// manifest and another term. raft remembers that term until the next entry is stored (rule
-		// 13).
+		// stale is the last entry of a log that an install dropped, if it had the manifest's index
+		// but a different term. raft caches that term until the next entry is stored (rule 13).
 		stale entryID
 	}
 }
 
-// sentinelMark is in the sentinel, and in no entry of the log.
+// sentinelMark identifies the sentinel. No real entry has it.
 var sentinelMark = []byte("sentinel")
 
 func isSentinel(l *raft.Log) bool {
 	return len(l.Extensions) > 0 && &l.Extensions[0] == &sentinelMark[0]
 }
 
-// entryID names an entry of the log.
+// entryID identifies a log entry.
 type entryID struct{ index, term uint64 }
 
 func newLogStore(g *Group, w *wal.GroupLog) *logStore { return &logStore{g: g, wal: w} }
 
-// recover makes the log fit the manifest at the start. A crash may have come between the two steps
-// of an install, or undone a cut of the log.
+// recover reconciles the log with the manifest at startup. A crash may have interrupted an install
+// between its two steps, or undone a cut of the log.
 func (s *logStore) recover() error {
 	d := s.g.sm.Durable()
 	first, last := s.wal.First(), s.wal.Last()
@@ -88,7 +88,7 @@ func (s *logStore) recover() error {
 	r, err := s.wal.Get(d.Index)
 	switch {
 	case err == wal.ErrNotFound:
-		return nil // the log begins at d.Index+1
+		return nil // the log starts at d.Index+1
 	case err != nil:
 		return fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, d.Index, err)
 	case r.Term != d.Term:
@@ -102,8 +102,9 @@ func (s *logStore) manifestTooOld(first uint64, d Durable) error {
 		s.g.id, first, d.Index+1, d.Index)
 }
 
-// bootstrap writes the first entry, the members, unless the group has any state. A term without a
-// log is no state: a crash between the two writes here leaves that.
+// bootstrap writes the initial membership as the first entry, unless the group has any state. A
+// term without a log does not count as state, because a crash between the two writes here leaves
+// one.
 func (s *logStore) bootstrap(members []Member) error {
 	if s.wal.Next() != 0 || s.g.sm.Durable().Index != 0 || s.wal.Value(keyVoteTerm) != nil {
 		return nil
@@ -137,16 +138,16 @@ func (s *logStore) bootstrap(members []Member) error {
 func (s *logStore) FirstIndex() (uint64, error) { return s.wal.First(), nil }
 func (s *logStore) LastIndex() (uint64, error)  { return s.wal.Last(), nil }
 
-// beginScan is called before NewRaft. That reads all entries behind the manifest, to find changes
-// of members. It needs only the kind of other entries, so it gets no more: reading gigabytes for
-// this took a third of a start.
+// beginScan is called before NewRaft, which reads all entries after the manifest to find membership
+// changes. For other entries it needs only the kind, so GetLog returns only that. Reading their
+// data, which can be gigabytes, took a third of the startup time.
 func (s *logStore) beginScan() { s.scan.Store(s.g.sm.Durable().Index + 1) }
 
-// endScan is called after NewRaft: GetLog returns whole entries again.
+// endScan is called after NewRaft. GetLog returns complete entries again.
 func (s *logStore) endScan() { s.scan.Store(0) }
 
-// scanned answers the search for members, if the entry is a command. The last entry is read,
-// because raft asks for it before the search, for its term.
+// scanned serves a command to the startup scan without reading it. The last entry is always read,
+// because raft needs its term before the scan.
 func (s *logStore) scanned(index uint64, l *raft.Log) bool {
 	if index != s.scan.Load() || index >= s.wal.Last() {
 		return false
@@ -178,7 +179,7 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	if err != nil {
 		s.g.halt(fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, index, err))
 		// raft may be about to apply the entry, and panics without one. The group has stopped, so
-		// what raft does with this one reaches nobody.
+		// this placeholder has no visible effect.
 		*l = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
@@ -186,7 +187,7 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// lastEntry names the last entry of the log; an empty log has none to name.
+// lastEntry identifies the last entry of the log. It returns false if the log is empty.
 func (s *logStore) lastEntry() (entryID, bool) {
 	r, err := s.wal.Get(s.wal.Last())
 	return entryID{r.Index, r.Term}, err == nil
@@ -213,7 +214,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	if err := s.wal.Append(records); err != nil {
 		return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
 	}
-	s.setStale(entryID{}) // raft remembers these now
+	s.setStale(entryID{}) // raft now caches the last of these entries
 	return nil
 }
 
@@ -223,8 +224,8 @@ func (s *logStore) setStale(e entryID) {
 	s.mu.stale = e
 }
 
-// remembered is the term that raft remembers for the entry at index, if it differs from the entry's
-// own (rule 13).
+// remembered returns raft's cached term for the entry at index, if it differs from the entry's real
+// term (rule 13).
 func (s *logStore) remembered(index uint64) (term uint64, differs bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -238,11 +239,11 @@ func (s *logStore) setTruncate(index uint64) (old uint64) {
 	return old
 }
 
-// prepare makes the log end just before the entry first, which is about to be appended.
+// prepare makes the log end just before index first, which is about to be appended.
 func (s *logStore) prepare(first uint64) error {
 	if from := s.setTruncate(0); from != 0 {
 		if first != from {
-			return fmt.Errorf("raftlog: group %d: append entry %d, want %d, from which on others were removed", s.g.id, first, from)
+			return fmt.Errorf("raftlog: group %d: append entry %d, want %d, where the log was truncated", s.g.id, first, from)
 		}
 		if err := s.wal.TruncateAfter(from - 1); err != nil {
 			return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
@@ -252,7 +253,7 @@ func (s *logStore) prepare(first uint64) error {
 	if next == 0 || next == first {
 		return nil
 	}
-	// Rule 7: the first entry behind an installed manifest leaves a gap, and no other may.
+	// Rule 7: only the first entry after an installed manifest may leave a gap.
 	if d := s.g.sm.Durable(); first != d.Index+1 || next > first {
 		return fmt.Errorf("raftlog: group %d: append entry %d, want %d (durable index %d)", s.g.id, first, next, d.Index)
 	}
@@ -262,8 +263,8 @@ func (s *logStore) prepare(first uint64) error {
 	return nil
 }
 
-// DeleteRange removes the end of the log, together with the next append. raft has no reason to
-// remove the beginning.
+// DeleteRange truncates the end of the log, together with the next append. raft never needs to
+// delete a prefix.
 func (s *logStore) DeleteRange(from, to uint64) error {
 	if last := s.wal.Last(); to < last {
 		return fmt.Errorf("raftlog: group %d: remove entries %d to %d, want up to the last one, %d", s.g.id, from, to, last)
@@ -301,14 +302,14 @@ func (s *logStore) dropInstalled(d Durable) error {
 	return err
 }
 
-// silent tells whether entries of a kind are not given to the state machine.
+// silent reports whether entries of this kind are hidden from the state machine.
 func silent(kind uint8) bool {
 	return raft.LogType(kind) == raft.LogNoop || raft.LogType(kind) == raft.LogBarrier
 }
 
-// empty removes all entries, if none is above F. Otherwise a group that nobody writes would keep a
-// segment of the WAL for good. The first entry of a group stays until there is another: raft has
-// nothing to go back to, see refuseSentinel.
+// empty removes all entries if none is above F. Otherwise an idle group would pin a WAL segment
+// forever. A group's very first entry stays until there is a second, because raft cannot backtrack
+// before it; see rejectSentinel.
 func (s *logStore) empty(d Durable) error {
 	if last := s.wal.Last(); last != d.Index || last <= 1 || s.g.log.o.test.without(1) {
 		return nil
@@ -320,8 +321,7 @@ func (s *logStore) empty(d Durable) error {
 	return nil
 }
 
-// cutBelow removes the entries below index, which is at most F. The entry at F itself stays if it
-// is there.
+// cutBelow removes the entries below index, which is at most F. It keeps the entry at F itself.
 func (s *logStore) cutBelow(index uint64) error {
 	if first, last := s.wal.First(), s.wal.Last(); first == 0 || first >= index || last < index {
 		return nil

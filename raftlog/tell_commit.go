@@ -1,35 +1,35 @@
 package raftlog
 
-// A follower that waits for a commit hears of it at once.
+// Immediate commit notification for a follower that is waiting for one.
 
 import "github.com/hashicorp/raft"
 
-// Raft tells a follower of a commit with the next entries, or after Timings.Commit if none come. A
-// node that proposed an entry through the leader wants to see it in its own replica, as every read
-// does. So the leader sends it an append without entries as soon as the entry is committed and the
-// follower has it. Nodes of every version take such an append.
+// raft sends the commit index to a follower with the next entries, or after Timings.Commit if there
+// are none. A node that forwarded a proposal often waits for the entry in its own replica; every
+// read does. So the leader sends it an empty append as soon as the entry is committed and the
+// follower has it. Every release accepts such an append.
 //
-// What it says was true when it was written: this node led in the follower's term, the follower had
-// acknowledged the entry before, and the index was committed. If it is lost, raft tells the
+// The append was accurate when it was built: this node led in the follower's term, the follower had
+// acknowledged the previous entry, and the index was committed. If it is lost, raft notifies the
 // follower later.
 
-// tellOnceCommitted notes that a follower waits for an entry that this node has committed, and
-// tells it if it has the entry.
+// tellOnceCommitted records that a follower is waiting for an entry that this node has committed,
+// and notifies it if it has the entry.
 func (t *transport) tellOnceCommitted(id raft.ServerID, index uint64) {
 	if id == t.self {
 		return
 	}
 	t.mu.Lock()
 	p := t.mu.peers[id]
-	if p != nil { // else it is no member
+	if p != nil { // otherwise it is not a member
 		p.awaited = max(p.awaited, index)
 	}
 	t.mu.Unlock()
 	t.tellCommit(id)
 }
 
-// TellFollowers tells all followers at once what is committed, if this node leads. Raft tells them a
-// little later: too late for those whose leader is about to stop the group.
+// TellFollowers sends the commit index to all followers immediately, if this node leads. raft would
+// send it a little later, which is too late if the leader is about to stop the group.
 func (g *Group) TellFollowers() {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
@@ -40,8 +40,8 @@ func (g *Group) TellFollowers() {
 	}
 }
 
-// tellCommit sends a follower the commit index if it waits for that and has the entry. It does not
-// block.
+// tellCommit sends the commit index to a follower that is waiting for it and has the entry. It does
+// not block.
 func (t *transport) tellCommit(id raft.ServerID) {
 	t.mu.Lock()
 	p := t.mu.peers[id]
@@ -54,8 +54,8 @@ func (t *transport) tellCommit(id raft.ServerID) {
 	t.mu.Unlock()
 	r := t.group.running()
 	q.LeaderCommitIndex = min(r.CommitIndex(), q.PrevLogEntry)
-	// In this order: who leads now, and is in the term in which it sent the entries, led when it
-	// read the index.
+	// The order matters. If this node still leads in the term in which it sent the entries, it also
+	// led when it read the index.
 	if r.State() != raft.Leader || r.CurrentTerm() != q.Term {
 		return
 	}

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestProposerHearsOfItsCommit: a follower that proposes an entry has it applied as soon as the
-// leader answers, however long raft takes to tell those who did not ask.
-func TestProposerHearsOfItsCommit(t *testing.T) {
+// TestProposerIsNotifiedOfCommit: a follower that forwards a proposal applies it as soon as the
+// leader responds, however long raft takes to notify the other followers.
+func TestProposerIsNotifiedOfCommit(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.timings.Commit = 20 * time.Second
@@ -28,7 +28,7 @@ func TestProposerHearsOfItsCommit(t *testing.T) {
 	})
 }
 
-// TestTellFollowers: those who did not ask hear of the last commit when the leader is told to say so.
+// TestTellFollowers: TellFollowers sends the last commit index to all followers.
 func TestTellFollowers(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

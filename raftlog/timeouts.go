@@ -1,16 +1,16 @@
 package raftlog
 
-// Adapts raft's time limits to slow disks, and to groups that nobody writes.
+// Adapts raft's timeouts to slow disks and to idle groups.
 
 import "time"
 
-// idleAfter is how long nobody has written a group that counts as idle. Its followers wait twice as
-// long for a leader that is silent, and hear of it half as often: most of what an idle tablet costs
-// are its heartbeats. A leader whose process has ended is replaced as soon as ever.
+// idleAfter is how long a group must have no writes to count as idle. An idle group doubles its
+// heartbeat timeout and interval, because heartbeats dominate the cost of an idle tablet. A leader
+// whose process has exited is replaced as quickly as in an active group.
 const idleAfter = 10 * time.Second
 
-// adaptTimeouts tells raft how long to wait for a leader, and a candidate for votes, unless the
-// difference is small. The housekeeper calls it.
+// adaptTimeouts updates raft's heartbeat and election timeouts, unless the change is small. The
+// housekeeper calls it.
 func (g *Group) adaptTimeouts(now time.Time) {
 	r := g.running()
 	if r == nil {
@@ -32,20 +32,20 @@ func (g *Group) adaptTimeouts(now time.Time) {
 	}
 	c.HeartbeatTimeout, c.ElectionTimeout = silence, election
 	if err := r.ReloadConfig(c); err != nil {
-		g.log.logger.Warn("time limits not changed", "group", g.id, "leader", silence, "election", election, "err", err)
+		g.log.logger.Warn("changing the timeouts failed", "group", g.id, "leader", silence, "election", election, "err", err)
 	}
 }
 
-// idle tells whether the group has the time limits of one that nobody writes.
+// idle reports whether the group has the timeouts of an idle group.
 func (g *Group) idle() bool {
 	r := g.running()
 	return r != nil && r.ReloadableConfig().HeartbeatTimeout > g.log.o.Timings.Heartbeat
 }
 
-// skipHeartbeatTimers has raft ask for the next heartbeats of an idle group at once. It does so
-// whenever its time limit is lowered, if only by a nanosecond. adaptTimeouts sets the limit right
-// again, also if this call has undone what it set just then. VerifyLeader would do the same, but may
-// block, and may end a leadership.
+// skipHeartbeatTimers makes raft send an idle group's next heartbeats immediately. raft does so
+// whenever its timeout is lowered, even by a nanosecond. adaptTimeouts restores the timeout, also
+// if this call overwrote a concurrent update. VerifyLeader would have the same effect, but may
+// block, and may end the leadership.
 func (g *Group) skipHeartbeatTimers() {
 	if !g.idle() {
 		return
@@ -53,5 +53,5 @@ func (g *Group) skipHeartbeatTimers() {
 	r := g.running()
 	c := r.ReloadableConfig()
 	c.HeartbeatTimeout--
-	_ = r.ReloadConfig(c) // refused if the group is no longer idle: then raft's timers shall run
+	_ = r.ReloadConfig(c) // fails if the group is no longer idle; raft's timers should run then
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	inboxMax         = 64      // requests that wait for a group; a leader has at most pipelineDepth+1 of them
-	appendBytesMax   = 8 << 20 // of one append message; MaxAppendEntries counts entries only
+	inboxMax         = 64      // requests queued for a group; a leader has at most pipelineDepth+1 in flight
+	appendBytesMax   = 8 << 20 // per append message; MaxAppendEntries limits only the number of entries
 	appendEntriesMax = 64
 	streamBytesMax   = 256 << 20
 )
@@ -25,8 +25,8 @@ var errGroupClosed = errors.New("raftlog: group is stopped")
 
 // transport is the raft.Transport of one group, over the connections that all groups share.
 //
-// It also keeps the rules that hashicorp/raft does not know (receive.go), and counts what each
-// follower has acknowledged, which raft does not tell.
+// It also enforces this package's additional rules (receive.go), and tracks each follower's match
+// index, which raft does not expose.
 type transport struct {
 	log      *Log
 	group    *Group
@@ -44,17 +44,17 @@ type transport struct {
 	}
 }
 
-// progress is what this node knows as a leader about a follower.
+// progress is the leader's view of a follower.
 type progress struct {
-	term       uint64
-	since      time.Time // when this node first dealt with it in this term
-	match      uint64    // it holds the log up to here
-	matchTerm  uint64    // term of the entry there
-	awaited    uint64    // highest index whose commit it waits to hear of; 0 once it was told
-	attempted  time.Time // when an append was last sent
-	appended   time.Time // when one last succeeded
-	beaten     time.Time // when a heartbeat last succeeded
-	installing int       // manifests that are being sent to it
+	term        uint64
+	since       time.Time // when this node first contacted it in this term
+	match       uint64    // highest index known to be replicated to it
+	matchTerm   uint64    // term of the entry at match
+	awaited     uint64    // highest index whose commit it is waiting for; 0 once notified
+	attempted   time.Time // when an append was last sent
+	appended    time.Time // when one last succeeded
+	heartbeatAt time.Time // when a heartbeat last succeeded
+	installing  int       // manifests that are being sent to it
 }
 
 func newTransport(g *Group) *transport {
@@ -64,8 +64,8 @@ func newTransport(g *Group) *transport {
 	return t
 }
 
-// close makes every call on the transport fail, now and later. The group closes it before it shuts
-// raft down, because raft waits for its goroutines and these wait in here.
+// close fails all current and future calls on the transport. The group calls it before shutting
+// raft down, because raft waits for its goroutines, which may be blocked in the transport.
 func (t *transport) close() { t.once.Do(func() { close(t.closed) }) }
 
 // Close does nothing. raft calls it at the end of a shutdown, long after close.
@@ -77,7 +77,7 @@ func (t *transport) EncodePeer(_ raft.ServerID, a raft.ServerAddress) []byte { r
 func (t *transport) DecodePeer(b []byte) raft.ServerAddress                  { return raft.ServerAddress(b) }
 func (t *transport) SetHeartbeatHandler(f func(raft.RPC))                    { t.beat.Store(&f) }
 
-// updateProgress changes what is known about a follower.
+// updateProgress modifies a follower's progress.
 func (t *transport) updateProgress(id raft.ServerID, f func(*progress)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,8 +89,7 @@ func (t *transport) updateProgress(id raft.ServerID, f func(*progress)) {
 	f(p)
 }
 
-// progressOf returns a copy of what is known about a follower since this node became the leader of
-// term.
+// progressOf returns a copy of a follower's progress since this node became the leader of term.
 func (t *transport) progressOf(id raft.ServerID, term uint64) progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -100,14 +99,14 @@ func (t *transport) progressOf(id raft.ServerID, term uint64) progress {
 	return progress{}
 }
 
-// inTerm forgets everything if it is from another term.
+// inTerm resets p if it is from another term.
 func (p *progress) inTerm(term uint64) {
 	if p.term != term {
 		*p = progress{term: term, since: time.Now(), installing: p.installing}
 	}
 }
 
-// call sends a request and waits for its answer, within limit.
+// call sends a request and waits up to limit for the response.
 func (t *transport) call(id raft.ServerID, m *message, urgent bool, limit time.Duration, resp any) error {
 	p, err := t.peer(id, m)
 	if err != nil {
@@ -118,14 +117,14 @@ func (t *transport) call(id raft.ServerID, m *message, urgent bool, limit time.D
 	return t.await(p, id, number, ch, limit, resp)
 }
 
-// outcome is how a request ended.
+// outcome is the response to a request, or its error.
 type outcome struct {
 	m   *message
 	err error
 }
 
 // await waits for the outcome of a request. Only the waiting goroutine writes resp, because raft
-// uses it again after a time limit, when the answer may still come.
+// reuses it after a timeout, when the response may still arrive.
 func (t *transport) await(p *peer, id raft.ServerID, number uint64, ch <-chan outcome, limit time.Duration, resp any) error {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -137,14 +136,14 @@ func (t *transport) await(p *peer, id raft.ServerID, number uint64, ch <-chan ou
 		return decodeAnswer(o.m.meta, id, resp)
 	case <-timer.C:
 		p.forget(number)
-		return fmt.Errorf("raftlog: %s: no answer within %v", id, limit)
+		return fmt.Errorf("raftlog: %s: no response within %v", id, limit)
 	case <-t.closed:
 		p.forget(number)
 		return errGroupClosed
 	}
 }
 
-// peer returns the peer that a server id lives on, and marks the message for its incarnation.
+// peer returns the peer for a server id, and addresses the message to its incarnation.
 func (t *transport) peer(id raft.ServerID, m *message) (*peer, error) {
 	select {
 	case <-t.closed:
@@ -160,8 +159,8 @@ func isHeartbeat(q *raft.AppendEntriesRequest) bool {
 	return q.Term != 0 && q.PrevLogEntry == 0 && q.PrevLogTerm == 0 && len(q.Entries) == 0 && q.LeaderCommitIndex == 0
 }
 
-// AppendEntries sends entries in messages of at most appendBytesMax. Heartbeats go into one frame
-// with those of all groups.
+// AppendEntries sends entries in messages of at most appendBytesMax. Heartbeats are batched with
+// those of all other groups.
 func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(q) {
 		return t.sendHeartbeat(id, q, resp)
@@ -169,7 +168,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 	done := make(chan error, 1)
 	a, err := t.sendAppend(id, q, resp, false, nil, func(err error) { done <- err })
 	if err == errSentinel {
-		*resp = refuseSentinel(q)
+		*resp = rejectSentinel(q)
 		return nil
 	}
 	if err != nil {
@@ -182,7 +181,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 		return err
 	case <-timer.C:
 		a.abandon()
-		return fmt.Errorf("raftlog: append to %s: no answer within %v", id, a.limit)
+		return fmt.Errorf("raftlog: append to %s: no response within %v", id, a.limit)
 	case <-t.closed:
 		a.abandon()
 		return errGroupClosed
@@ -190,13 +189,13 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 }
 
 func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if !q.LeadershipTransfer { // else raft does as a TimeoutNowRequest said, which was looked at before
-		if err := t.group.election.refusal(event{cause: votesPromised}, 0); err != nil {
+	if !q.LeadershipTransfer { // a transfer was already checked as a TimeoutNowRequest
+		if err := t.group.election.checkCampaign(event{cause: votesPromised}, 0); err != nil {
 			return err
 		}
 	}
 	begin := time.Now()
-	err := t.call(id, encodeVote(t.group.id, q), true, electTimeMax, resp) // a voter writes before it answers
+	err := t.call(id, encodeVote(t.group.id, q), true, electTimeMax, resp) // a voter writes to disk before it responds
 	if err == nil {
 		t.log.noteVote(time.Since(begin))
 	}
@@ -204,7 +203,7 @@ func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, q *raft.
 }
 
 func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if err := t.group.election.refusal(event{cause: timerFired, term: q.Term}, 0); err != nil {
+	if err := t.group.election.checkCampaign(event{cause: timerFired, term: q.Term}, 0); err != nil {
 		return err
 	}
 	return t.call(id, encodePreVote(t.group.id, q), true, 2*t.log.o.Timings.Heartbeat, resp)
@@ -214,8 +213,8 @@ func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.T
 	return t.call(id, encodeTimeoutNow(t.group.id), true, 2*t.log.o.Timings.Heartbeat, resp)
 }
 
-// InstallSnapshot sends the manifest. The follower answers when it has fetched the files that it
-// lacks, which may take up to Timings.Install. Heartbeats go on meanwhile.
+// InstallSnapshot sends the manifest. The follower responds once it has fetched its missing files,
+// which may take up to Timings.Install. Heartbeats continue in the meantime.
 func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, q *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	stream, err := io.ReadAll(io.LimitReader(data, streamBytesMax+1))
 	if err != nil {
@@ -235,7 +234,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, q *r
 	return err
 }
 
-// matched says that the follower holds the entry of a term at index, and all before it.
+// matched records that the follower's log matches up to the entry with this index and term.
 func (p *progress) matched(index, term uint64) {
 	p.appended = time.Now()
 	if index > p.match {
@@ -243,8 +242,8 @@ func (p *progress) matched(index, term uint64) {
 	}
 }
 
-// appendCall is one AppendEntries of raft, sent as one or more messages. All of them must succeed.
-// The first failure decides.
+// appendCall is one AppendEntries call, sent as one or more messages. All of them must succeed, and
+// the first failure is the result.
 type appendCall struct {
 	t    *transport
 	id   raft.ServerID
@@ -253,8 +252,8 @@ type appendCall struct {
 	resp *raft.AppendEntriesResponse
 	done func(error) // called once, must not block
 
-	// limit is how long to wait for the answer. It allows for a slow link, which must carry this
-	// request and all before it. Whether the peer is alive shows on its connection.
+	// limit is the response timeout. It allows for a slow link, which must carry this request and
+	// all earlier ones. A dead peer is detected by its connection instead.
 	limit time.Duration
 	mu    struct {
 		sync.Mutex
@@ -264,22 +263,24 @@ type appendCall struct {
 	}
 }
 
-// errSentinel says that an append was not sent, because one of its entries is the sentinel.
-var errSentinel = errors.New("raftlog: an entry is gone from the log")
+// errSentinel means that an append was not sent because it contains the sentinel.
+var errSentinel = errors.New("raftlog: an entry is no longer in the log")
 
-// refuseSentinel answers in a follower's place an append with the sentinel (rule 14).
+// rejectSentinel builds a rejection, on the follower's behalf, of an append that contains the
+// sentinel (rule 14).
 //
-// A follower that lacks the entry at F must get that entry or the manifest. raft sends the manifest
-// when it cannot read an entry. But it can read the one at F, which is the sentinel if the log was
-// emptied. Mostly it looks for the entry before F first, for its term, and finds none. It does not
-// look if its own log began there, and the log may be emptied just then. So it is told that the
-// follower ends two entries before F, and does not find the next one.
-func refuseSentinel(q *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
+// A follower that lacks the entry at F must receive that entry or the manifest. raft sends the
+// manifest when it cannot read an entry, but it can always read the one at F, which is the sentinel
+// if the log was emptied. Usually raft first looks up the term of the entry before F, and that
+// fails. It skips the lookup if its own log started there, and the log may be emptied at that
+// moment. So the rejection claims that the follower's log ends two entries before F, and raft fails
+// to read the next one.
+func rejectSentinel(q *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 	return raft.AppendEntriesResponse{Term: q.Term, LastLog: max(q.PrevLogEntry, 1) - 1, NoRetryBackoff: true}
 }
 
-// sendAppend cuts a request by bytes and sends it. done is called unless an error is returned. A
-// request without entries may go later, with the next write to its peer.
+// sendAppend splits a request by size and sends it. done is called unless an error is returned. A
+// request without entries may be piggybacked on the next write to its peer.
 func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, later bool, abort <-chan struct{}, done func(error)) (*appendCall, error) {
 	if slices.ContainsFunc(q.Entries, isSentinel) && !t.log.o.test.without(14) {
 		return nil, errSentinel
@@ -321,8 +322,8 @@ func transmission(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / slowestBytesPerSecond
 }
 
-// cutAppend splits a request into messages of at most appendBytesMax each, or of a single entry.
-// Each part is a request of its own and follows the last entry of the one before.
+// cutAppend splits a request into messages of at most appendBytesMax, or of a single larger entry.
+// Each is a complete request that continues after the last entry of the previous one.
 func cutAppend(q *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
 	var parts []*raft.AppendEntriesRequest
 	part := *q
@@ -373,7 +374,7 @@ func (a *appendCall) answered(m *message, err error) {
 	a.done(err)
 }
 
-// abandon ends the wait for a call. Its response is not written any more, and done is not called.
+// abandon stops waiting for a call. Its response is no longer written, and done is not called.
 func (a *appendCall) abandon() {
 	a.mu.Lock()
 	a.mu.finished = true

@@ -1,6 +1,6 @@
 package raftlog
 
-// What a voter answers a candidate, beyond what raft says.
+// Vote handling, in addition to raft's.
 
 import (
 	"fmt"
@@ -10,9 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// answerVote lets raft answer a candidate that asks for a vote, or whether it would get one. Beyond
-// that, a leader that is silent here does not count, a yes is remembered, and this replica stands
-// for election itself if the candidate cannot win.
+// answerVote passes a vote or pre-vote request to raft. It also hides a silent leader from raft,
+// records a granted pre-vote, and campaigns itself if the candidate cannot win.
 func (e *election) answerVote(q any) (answer any, err error) {
 	if err := e.mayVote(); err != nil {
 		return nil, err
@@ -23,13 +22,14 @@ func (e *election) answerVote(q any) (answer any, err error) {
 	}
 	answer, err = e.group.tr.pass(q, nil)
 	e.rememberPromise(q, answer)
-	e.standInstead(q, answer)
+	e.campaignInstead(q, answer)
 	return answer, err
 }
 
-// mayVote keeps rule 15. A replica that was removed and deleted may join again, with the same server id.
-// It has forgotten what it acknowledged. A member that lags still counts it as a voter, and the two
-// would elect a second leader. So a replica that joins votes only when its log is past any removal.
+// mayVote enforces rule 15. A replica that was removed and deleted may rejoin with the same server
+// id, without the entries that it had acknowledged. A lagging member still counts it as a voter,
+// and the two could elect a second leader. So a joining replica votes only once its log is past its
+// last removal.
 func (e *election) mayVote() error {
 	g := e.group
 	if g.log.o.VotesFrom == nil {
@@ -42,10 +42,10 @@ func (e *election) mayVote() error {
 	return nil
 }
 
-// admitUnknown keeps rule 16. raft refuses a candidate that is no voter by the log here. If the
-// candidate has more of the log, it may have become one in entries that this replica lacks. Then no
-// leader could ever bring them. So the request gets the id of a known voter: raft looks at the id for
-// this check alone, and gives its vote to the address.
+// admitUnknown enforces rule 16. raft rejects a candidate that the local log does not list as a
+// voter. A candidate with a longer log may have been promoted in entries that this replica lacks,
+// and without a leader those would never arrive. So the request is given the id of a known voter.
+// raft uses the id only for this check, and grants its vote to the address.
 func (e *election) admitUnknown(q any) {
 	var from *raft.RPCHeader
 	var candidate entryID
@@ -63,14 +63,14 @@ func (e *election) admitUnknown(q any) {
 	}
 }
 
-// after tells whether a log that ends with this entry has more than one that ends with the other.
+// after reports whether a log that ends with e is more up to date than one that ends with other.
 func (e entryID) after(other entryID) bool {
 	return e.term > other.term || e.term == other.term && e.index > other.index
 }
 
-// leaderSilent tells whether this replica stands for election, or follows a leader whose process
-// has ended, or heard nothing from it for three quarters of a heartbeat limit. A candidate has
-// waited for a whole limit, but the last heartbeat may have come here a little later than there.
+// leaderSilent reports whether this replica is a candidate, or follows a leader that has exited or
+// has been silent for three quarters of the heartbeat timeout. A candidate has waited for the full
+// timeout, but the last heartbeat may have arrived here slightly later.
 func (e *election) leaderSilent() bool {
 	l, r := e.group.log, e.group.running()
 	if r == nil {
@@ -78,35 +78,35 @@ func (e *election) leaderSilent() bool {
 	}
 	switch r.State() {
 	case raft.Follower:
-	case raft.Candidate: // raft may still name the leader that it gave up
+	case raft.Candidate: // raft may still report the leader that timed out
 		return true
 	default:
 		return false
 	}
-	// Entries that the leader sent before its end may still arrive, and look like a sign of life.
+	// Entries that the leader sent before it exited may still arrive, and make it look alive.
 	if p := l.knownPeer(followed(r)); p != nil && p.ended.Load() {
 		return true
 	}
 	return time.Since(r.LastContact()) > l.o.Timings.Heartbeat*3/4
 }
 
-// hideLeader makes raft answer as if this replica knew no leader. By itself raft refuses all
-// candidates until its own timer fires, up to three heartbeat limits after the last heartbeat. A
-// candidate that was refused waits for another one or two.
+// hideLeader makes raft respond as if this replica knew no leader. On its own, raft rejects all
+// candidates until its timer fires, up to three heartbeat timeouts after the last heartbeat. A
+// rejected candidate then waits for another one or two.
 func (e *election) hideLeader(q any) {
 	switch q := q.(type) {
 	case *raft.RequestVoteRequest:
-		q.LeadershipTransfer = true // raft then does not check whether there is a leader, and does no more with it
+		q.LeadershipTransfer = true // its only effect is that raft skips the check for a leader
 	case *raft.RequestPreVoteRequest:
 		if leader, _ := e.group.running().LeaderWithID(); leader != "" {
-			q.RPCHeader.Addr = []byte(leader) // raft answers the leader itself, and knows it by this alone
+			q.RPCHeader.Addr = []byte(leader) // raft does not reject its leader, which it identifies by this address alone
 		}
 	}
 }
 
-// standInstead makes this replica a candidate if it has just refused its vote to one that has less
-// of the log. Only this replica can win then; without this both would wait for their timers.
-func (e *election) standInstead(q, answer any) {
+// campaignInstead makes this replica a candidate if it has just denied its vote to one with a
+// shorter log. Only this replica can win then, and otherwise both would wait for their timers.
+func (e *election) campaignInstead(q, answer any) {
 	var candidate entryID
 	switch q := q.(type) {
 	case *raft.RequestVoteRequest:
@@ -122,20 +122,19 @@ func (e *election) standInstead(q, answer any) {
 	}
 	r := e.group.running()
 	if r != nil && e.group.lastEntry().after(candidate) {
-		e.stand(event{cause: candidateBehind, term: r.CurrentTerm() + 1})
+		e.campaign(event{cause: candidateBehind, term: r.CurrentTerm() + 1})
 	}
 }
 
-// promise is a yes to a pre-vote.
+// promise is a granted pre-vote.
 type promise struct {
-	term uint64 // of the election to come
+	term uint64 // the term of the upcoming election
 	at   time.Time
 }
 
-// rememberPromise notes a yes to a pre-vote. Only the first one in a term counts. Else a candidate
-// that does not hear the answers, and asks again and again, would hold up this replica for ever. A
-// replica that asks for votes itself after a start promises nothing to those behind it in the
-// order.
+// rememberPromise records a granted pre-vote. Only the first in a term counts. Otherwise a
+// candidate that receives no responses and keeps retrying would block this replica forever. A
+// replica that is itself polling after a start makes no promise to those after it in the order.
 func (e *election) rememberPromise(q, answer any) {
 	asked, ok := q.(*raft.RequestPreVoteRequest)
 	a, answered := answer.(*raft.RequestPreVoteResponse)
@@ -152,8 +151,8 @@ func (e *election) rememberPromise(q, answer any) {
 	}
 }
 
-// keepsPromise tells whether this replica promised its vote for a term, or a later one, so lately
-// that the candidate may still be busy with its election.
+// keepsPromise reports whether this replica promised its vote for this or a later term so recently
+// that the election may still be running.
 func (e *election) keepsPromise(term uint64) bool {
 	p, l := e.promised.Load(), e.group.log
 	return p != nil && p.term >= term && time.Since(p.at) < 2*l.o.Timings.Heartbeat+l.turnTime()

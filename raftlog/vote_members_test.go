@@ -8,9 +8,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// moveBehindOne replaces a replica and writes, while another follower hears nothing. Then the leader dies.
-// index is that of the entry with the new members.
-func moveBehindOne(w *world) (lagging, removed, added *node, index uint64) {
+// moveWhileOneLags replaces a replica and writes while another follower is partitioned. Then the
+// leader dies. index is that of the new membership's entry.
+func moveWhileOneLags(w *world) (lagging, removed, added *node, index uint64) {
 	w.boot("n1", "n2", "n3")
 	l := w.waitLeader()
 	w.writes(5)
@@ -36,14 +36,14 @@ func moveBehindOne(w *world) (lagging, removed, added *node, index uint64) {
 	return lagging, removed, added, index
 }
 
-// TestRule15: a replica that was deleted and joins again must not vote as its old self. The run without
-// the rule shows why.
-func TestRule15(t *testing.T) {
+// TestRule15RejoiningReplicaDoesNotVote: a replica that was deleted and joins again must not vote
+// as its old self. The run without the rule shows why.
+func TestRule15RejoiningReplicaDoesNotVote(t *testing.T) {
 	for _, kept := range []bool{true, false} {
 		t.Run(fmt.Sprintf("kept %v", kept), func(t *testing.T) {
 			sim(t, func(t *testing.T) {
 				w := newWorld(t, 1)
-				_, removed, added, index := moveBehindOne(w)
+				_, removed, added, index := moveWhileOneLags(w)
 				w.net.Isolate(added.name)
 				if removed.mem = vfs.NewMem(); kept {
 					removed.votesFrom = func(GroupID) uint64 { return index }
@@ -58,8 +58,9 @@ func TestRule15(t *testing.T) {
 	}
 }
 
-// TestRule16: a voter that lags elects a member that it has not heard of. The two are a majority.
-func TestRule16(t *testing.T) {
+// TestRule16UnknownCandidateIsHeard: a lagging voter elects a member that it does not know. The two
+// form a quorum.
+func TestRule16UnknownCandidateIsHeard(t *testing.T) {
 	for _, kept := range []bool{true, false} {
 		t.Run(fmt.Sprintf("kept %v", kept), func(t *testing.T) {
 			sim(t, func(t *testing.T) {
@@ -67,7 +68,7 @@ func TestRule16(t *testing.T) {
 				if !kept {
 					w.test = without(16)
 				}
-				_, _, added, _ := moveBehindOne(w)
+				_, _, added, _ := moveWhileOneLags(w)
 				if elected := w.until(10*time.Second, func() bool { return w.leader() == added }); elected != kept {
 					t.Errorf("the new member leads: got %v: %s", elected, w.describe())
 				} else if kept {

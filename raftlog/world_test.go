@@ -34,20 +34,20 @@ func simTimings() Timings {
 
 // world is a simulated cluster with one group, or more.
 type world struct {
-	t         testing.TB
-	net       *simnet.Network
-	truth     *truth
-	timings   Timings
-	test      switches
-	groups    []GroupID
-	preferred func(GroupID) string
-	patience  time.Duration           // of the log with its disk
-	watch     func(net.Conn) net.Conn // wraps each connection that is dialled; nil: none is watched
-	nodes     []*node
-	start     time.Time
-	serial    atomic.Int64
-	wg        sync.WaitGroup // of instances that are being closed
-	mu        struct {
+	t           testing.TB
+	net         *simnet.Network
+	truth       *truth
+	timings     Timings
+	test        switches
+	groups      []GroupID
+	preferred   func(GroupID) string
+	diskTimeout time.Duration           // the log's disk timeout
+	watch       func(net.Conn) net.Conn // if non-nil, wraps each dialled connection
+	nodes       []*node
+	start       time.Time
+	serial      atomic.Int64
+	wg          sync.WaitGroup // of instances that are being closed
+	mu          struct {
 		sync.Mutex
 		rng *rand.Rand
 	}
@@ -66,9 +66,9 @@ type node struct {
 	machine     *chainMachine // of the first group
 	machines    map[GroupID]*chainMachine
 	alive       *atomic.Bool // of the instance
-	gone        bool         // removed for good
+	gone        bool         // permanently removed
 	test        switches
-	awaitMemory func(ctx context.Context) error // nil: there always is
+	awaitMemory func(ctx context.Context) error // nil means no memory limit
 	room        func(ctx context.Context) error // the same, as the deprecated option
 	appendMax   int
 	recovery    *Recovery // nil: its groups start with all of their members
@@ -78,7 +78,7 @@ type node struct {
 }
 
 func newWorld(t testing.TB, seed uint64) *world {
-	w := &world{t: t, net: simnet.New(seed), truth: newTruth(), timings: simTimings(), patience: time.Second, groups: []GroupID{7}, start: time.Now()}
+	w := &world{t: t, net: simnet.New(seed), truth: newTruth(), timings: simTimings(), diskTimeout: time.Second, groups: []GroupID{7}, start: time.Now()}
 	w.mu.rng = rand.New(rand.NewPCG(seed, 1))
 	w.net.SetLatency(100*time.Microsecond, 2*ms)
 	t.Cleanup(w.closeAll) // inside the bubble, also when the test gave up
@@ -127,7 +127,7 @@ func (w *world) members(voter bool, nodes ...*node) []Member {
 	return m
 }
 
-// boot makes nodes that are the voters of every group.
+// boot creates nodes that are the voters of every group.
 func (w *world) boot(names ...string) {
 	for _, name := range names {
 		w.add(name)
@@ -138,7 +138,7 @@ func (w *world) boot(names ...string) {
 	}
 }
 
-// up starts an instance on what the disk holds.
+// up starts an instance from the disk's contents.
 func (n *node) up(bootstrap []Member) {
 	if err := n.tryUp(bootstrap); err != nil {
 		n.w.truth.fail("%s does not start: %v", n.name, err)
@@ -172,7 +172,7 @@ func (n *node) tryUp(bootstrap []Member) error {
 			return conn, err
 		},
 		Address:      func(node string) string { return node },
-		SegmentBytes: 64 << 10, CacheBytes: 32 << 10, WriteTimeout: n.w.patience,
+		SegmentBytes: 64 << 10, CacheBytes: 32 << 10, WriteTimeout: n.w.diskTimeout,
 		Timings: n.w.timings,
 		Logger:  slog.New(slog.NewTextHandler(&traceWriter{n.w}, &slog.HandlerOptions{Level: level})).With("node", n.name),
 		Files: func(group GroupID, name string, off int64) (io.ReadCloser, error) {
@@ -271,7 +271,7 @@ func (n *node) crash(survive float64) {
 	n.end()
 }
 
-// end removes the instance; its remains are closed in the background.
+// end detaches the instance, and closes it in the background.
 func (n *node) end() {
 	n.alive.Store(false)
 	n.host.Crash()
@@ -282,10 +282,10 @@ func (n *node) end() {
 	l := n.log
 	n.log = nil
 	n.w.run.Unlock()
-	n.w.wg.Go(func() { l.Close() }) // its errors are those of a dead disk
+	n.w.wg.Go(func() { l.Close() }) // errors come from the dead disk
 }
 
-// stop ends the instance in order.
+// stop shuts the instance down gracefully.
 func (n *node) stop() {
 	if n.log == nil {
 		return
@@ -340,8 +340,8 @@ func (w *world) waitLeader() *node {
 	return l
 }
 
-// settledLeader waits until all nodes are up and follow one leader, so that no candidate can take
-// it away.
+// settledLeader waits until all nodes are up and follow one leader, so that no candidate can depose
+// it.
 func (w *world) settledLeader() *node {
 	w.t.Helper()
 	var l *node
@@ -363,9 +363,9 @@ func (w *world) settledLeader() *node {
 	return l
 }
 
-// keepAnswers blocks what a follower sends to its leader, and writes, so that the follower has
-// applied what the leader does not know it to have. A leader that waits for each answer, as it does
-// after an error, sends no such entries: then it is done again.
+// keepAnswers blocks a follower's responses and writes, so that the follower applies entries that
+// the leader does not know it has. After an error the leader waits for each response and sends no
+// such entries, so keepAnswers retries.
 func (w *world) keepAnswers(n, l *node) {
 	w.t.Helper()
 	for range 20 {
@@ -405,7 +405,7 @@ func (w *world) follower(leader *node) *node {
 	return nil
 }
 
-// write proposes one command on a node and remembers what came of it.
+// write proposes one command on a node and records the outcome.
 func (w *world) write(n *node, limit time.Duration) error {
 	g := n.group()
 	if g == nil {
@@ -456,7 +456,7 @@ func (w *world) describe() string {
 	return s
 }
 
-// finish closes all and reports.
+// finish closes everything and reports failures.
 func (w *world) finish() {
 	w.t.Helper()
 	w.truth.checkWrites()
