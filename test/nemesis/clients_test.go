@@ -25,21 +25,21 @@ import (
 const (
 	readers       = 4
 	thinkMax      = 500 * time.Millisecond // between two requests of a client
-	answerLimit   = 2 * time.Second        // then a client asks another node
-	snapshotsKept = 20                     // to be read again in the end, on every node
+	answerLimit   = 2 * time.Second        // then a client tries another node
+	snapshotsKept = 20                     // reread at the end, on every node
 )
 
-// clients write and read while the faults go on. They reach every node, also one that is cut off from
-// the others. A request may fail, but no answer may be wrong.
+// clients write and read during the faults. They can reach every node, even a partitioned one. A
+// request may fail, but no response may be wrong.
 type clients struct {
 	*trial
 	mu struct {
 		sync.Mutex
 		nodes   []*node
 		history []porcupine.Operation
-		written int // writes that were confirmed
+		written int // acknowledged writes
 	}
-	snapshots []snapshot // a sample of all; takeSnapshots writes this and the next
+	snapshots []snapshot // a sample; takeSnapshots writes this field and the next
 	taken     int
 }
 
@@ -77,13 +77,13 @@ func (c *clients) someNode() *node {
 	return c.mu.nodes[rand.N(len(c.mu.nodes))]
 }
 
-// someKey is one of three. They move on, since the cost of a check grows with the square of a row's
-// history.
+// someKey returns one of three keys. The set shifts over time, because the check is quadratic in
+// the length of a row's history.
 func (c *clients) someKey() int64 {
 	return int64(time.Since(c.began)/(20*time.Second)) + rand.Int64N(3)
 }
 
-// think waits a moment, and tells whether the client goes on.
+// think waits briefly, and reports whether the client should continue.
 func (c *clients) think() bool {
 	wait.Sleep(c.loading, rand.N(thinkMax))
 	return c.loading.Err() == nil
@@ -100,8 +100,8 @@ func (c *clients) note(a access, call, returned int64) {
 	}
 }
 
-// write writes registers through one partition, each value once. A write returns when a read with
-// after= has found it applied. Other partitions write the same rows meanwhile.
+// write writes registers through one partition, each value once. A write returns once a read with
+// after= has seen it. Other partitions write the same rows concurrently.
 func (c *clients) write(partition int32) {
 	kafka, err := kgo.NewClient(kgo.SeedBrokers(c.broker.Addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
@@ -126,7 +126,7 @@ func (c *clients) write(partition int32) {
 	}
 }
 
-// read reads a register on some node, and tells whether that answered.
+// read reads a register on a random node, and reports whether the node responded.
 func (c *clients) read(key int64, query url.Values) bool {
 	ctx, cancel := context.WithTimeout(c.loading, answerLimit)
 	defer cancel()
@@ -160,8 +160,8 @@ func (c *clients) takeSnapshots() {
 	}
 }
 
-// takeSnapshot reads the newest events on one node. It holds them against the checkpoints that a second
-// one had before, and against what a third one has as of the same time.
+// takeSnapshot reads the newest events on one node. It checks them against a second node's earlier
+// checkpoints, and against a third node's rows as of the same time.
 func (c *clients) takeSnapshot() (s snapshot, ok bool) {
 	ctx, cancel := context.WithTimeout(c.loading, 3*answerLimit)
 	defer cancel()

@@ -18,10 +18,10 @@ func (r *trial) running() []*node {
 	return slices.DeleteFunc(slices.Clone(r.cluster.Nodes), func(p *node) bool { return !p.Running() })
 }
 
-// checkTables waits until the cluster is whole, and ends the load. Then every node has each event
-// once, and replicas are equal.
+// checkTables waits until the cluster is fully replicated, and stops the load. Every node must then
+// have each event once, and replicas must be equal.
 func (r *trial) checkTables() {
-	r.awaitStatus("all replicas", checkWhole)
+	r.awaitStatus("all replicas", checkReplicated)
 	r.stopLoad()
 	r.load.Wait()
 	ends := r.awaitRead()
@@ -33,7 +33,7 @@ func (r *trial) checkTables() {
 		}
 		events = len(s.rows)
 	}
-	for _, t := range r.awaitStatus("all replicas", checkWhole).Tablets {
+	for _, t := range r.awaitStatus("all replicas", checkReplicated).Tablets {
 		r.await("a flush of tablet "+t.ID, func(ctx context.Context) error {
 			answer, err := r.ask(r.anyNode()).Do(ctx, http.MethodPost, "/api/v1/tablets/"+t.ID+"/flush", nil, nil)
 			if err != nil {
@@ -42,9 +42,9 @@ func (r *trial) checkTables() {
 			return answer.Body.Close()
 		})
 	}
-	s := r.awaitStatus("equal replicas", func(s api.Status) error { return cmp.Or(checkWhole(s), checkEqual(s)) })
+	s := r.awaitStatus("equal replicas", func(s api.Status) error { return cmp.Or(checkReplicated(s), checkEqual(s)) })
 	r.nyala("verify", "events")
-	r.say("%d nodes have each of %d events once, and %d tablets are whole and equal", len(r.running()), events, len(s.Tablets))
+	r.say("%d nodes have each of %d events once, and %d tablets are fully replicated and equal", len(r.running()), events, len(s.Tablets))
 }
 
 func (r *trial) awaitEvents(p *node, first int64, at string) (s snapshot) {
@@ -58,14 +58,14 @@ func (r *trial) awaitEvents(p *node, first int64, at string) (s snapshot) {
 // nyala runs a command that must succeed.
 func (r *trial) nyala(args ...string) {
 	r.Helper()
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.Context(), waitTimeout)
 	defer cancel()
 	if out, err := r.cluster.Run(ctx, r.cluster.Any(), args...); err != nil {
 		r.Fatalf("%v\n%s", err, out)
 	}
 }
 
-// checkAnswers judges what the clients were told. They have ended.
+// checkAnswers checks the responses that the clients received. The clients must have stopped.
 func (c *clients) checkAnswers() {
 	if c.mu.written == 0 || c.taken == 0 {
 		c.Fatalf("got %d writes and %d snapshots: that shows nothing", c.mu.written, c.taken)
@@ -82,10 +82,10 @@ func (c *clients) checkAnswers() {
 		len(c.mu.history), c.mu.written, c.taken, len(c.snapshots))
 }
 
-// never is what no node may have logged, whatever happened to it.
+// never matches what no node may log, under any fault.
 var never = regexp.MustCompile(`(?m)^(panic:|fatal error:|.*(panic serving|replica differs from the leader)).*`)
 
-// checkFiles stops the nodes, and looks at their data directories and their logs.
+// checkFiles stops the nodes, and checks their data directories and logs.
 func (r *trial) checkFiles() {
 	nodes := r.running()
 	r.cluster.Close()

@@ -12,7 +12,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// faults is all that the nemesis does. When one returns, everything is mended.
+// faults lists all faults that the nemesis injects. Each is repaired by the time its function
+// returns.
 var faults = map[string]func(*nemesis){
 	"kill-one":     lasting(func(n *nemesis) { n.kill(n.some(1)) }),
 	"kill-two":     lasting(func(n *nemesis) { n.kill(n.some(2)) }),
@@ -40,8 +41,8 @@ var faults = map[string]func(*nemesis){
 	"everything":   (*nemesis).everything,
 }
 
-// lasting has a fault last for longer than an election. Often that is also longer than a node waits for
-// its disk, and Kafka for a consumer.
+// lasting makes a fault outlast an election. It often also outlasts a node's disk timeout and
+// Kafka's session timeout.
 func lasting(begin func(*nemesis)) func(*nemesis) {
 	return func(n *nemesis) {
 		begin(n)
@@ -55,7 +56,7 @@ func (n *nemesis) between(least, most time.Duration) time.Duration {
 
 func oneOf[T any](n *nemesis, choices ...T) T { return choices[n.rng.IntN(len(choices))] }
 
-// some draws nodes.
+// some picks random nodes.
 func (n *nemesis) some(count int) (nodes []*node) {
 	for _, i := range n.rng.Perm(len(n.cluster.Nodes))[:count] {
 		nodes = append(nodes, n.cluster.Nodes[i])
@@ -86,7 +87,7 @@ func (n *nemesis) freeze(nodes []*node) {
 	}
 }
 
-// link sets all ways from some to others.
+// link sets all links from one set of nodes to another.
 func (n *nemesis) link(from, to []string, l link) {
 	for _, a := range from {
 		for _, b := range to {
@@ -95,7 +96,7 @@ func (n *nemesis) link(from, to []string, l link) {
 	}
 }
 
-// halves leaves Kafka to both, or to the larger one.
+// halves splits the cluster in two. Kafka stays reachable for both halves, or for the larger one.
 func (n *nemesis) halves() {
 	all := ids(n.some(len(n.cluster.Nodes)))
 	few, many := all[:len(all)/2], append(all[len(all)/2:], oneOf(n, nil, []string{"kafka"})...)
@@ -115,7 +116,7 @@ func (n *nemesis) ring() {
 	}
 }
 
-// oneWay disturbs the ways from one node, or those to it.
+// oneWay disturbs the links from one node, or those to it.
 func (n *nemesis) oneWay(l link) {
 	from, to := ids(n.some(1)), ids(n.cluster.Nodes)
 	if n.rng.IntN(2) == 0 {
@@ -125,7 +126,7 @@ func (n *nemesis) oneWay(l link) {
 	n.link(from, to, l)
 }
 
-// delay makes all nodes far from each other, and one much farther. Packets may be lost, too.
+// delay adds latency between all nodes, and much more for one of them. It may also drop packets.
 func (n *nemesis) delay() {
 	all := ids(n.cluster.Nodes)
 	n.link(all, all, link{delay: n.between(10*time.Millisecond, 100*time.Millisecond), loss: oneOf(n, 0, 0.05)})
@@ -159,26 +160,26 @@ func (n *nemesis) clocks() {
 	n.change(two[1], func(c *condition) { c.Clock = -time.Hour })
 }
 
-// loseDisk waits for a whole cluster first: only the loss of a minority is borne.
+// loseDisk first waits for full replication, because only the loss of a minority is tolerated.
 func (n *nemesis) loseDisk() {
 	n.awaitHealthy()
-	n.awaitStatus("all replicas", checkWhole)
+	n.awaitStatus("all replicas", checkReplicated)
 	one := n.some(1)
 	n.kill(one)
 	n.must(os.RemoveAll(one[0].Data))
 }
 
-// stayAway has a node come back at about the time at which its replicas are given to others.
+// stayAway brings a node back at about the time when its replicas are re-replicated.
 func (n *nemesis) stayAway() {
 	oneOf(n, n.kill, n.freeze)(n.some(1))
 	n.pass(n.between(32*time.Second, 40*time.Second))
 }
 
-// cutOff leaves a node nothing but Kafka. The others must read all partitions all the same.
+// cutOff isolates a node from everything but Kafka. The others must still read all partitions.
 func (n *nemesis) cutOff() {
 	n.awaitHealthy()
-	n.awaitStatus("all replicas", checkWhole)
-	one, all := []string{oneOf(n, n.cluster.Nodes[1:]...).ID}, ids(n.cluster.Nodes) // the first one is asked
+	n.awaitStatus("all replicas", checkReplicated)
+	one, all := []string{oneOf(n, n.cluster.Nodes[1:]...).ID}, ids(n.cluster.Nodes) // the test queries the first node
 	l := oneOf(n, link{cut: true}, link{walled: true})
 	n.say("from %v: %+v", one, l)
 	n.link(one, all, l)
@@ -199,7 +200,7 @@ func (n *nemesis) drain() {
 	n.operate("node", "undrain", id)
 }
 
-// restart restarts the nodes that run, one after the other.
+// restart performs a rolling restart of the running nodes.
 func (n *nemesis) restart() {
 	n.awaitHealthy()
 	for _, p := range n.running() {
@@ -216,7 +217,7 @@ func (n *nemesis) add() *node {
 	n.must(n.wiring.place(p))
 	n.say("%s is added", p.ID)
 	n.restart()
-	n.mend()
+	n.repair()
 	n.await(p.ID, func(ctx context.Context) error {
 		answer, err := n.ask(p).Do(ctx, http.MethodGet, "/ready", nil, nil)
 		if err != nil {
@@ -244,7 +245,7 @@ func (n *nemesis) resize() {
 	n.must(n.cluster.TakeOut(old))
 }
 
-// everything piles a fault of each kind on a cluster whose replicas move.
+// everything injects a fault of each kind while replicas are moving.
 func (n *nemesis) everything() {
 	drained := n.some(1)[0].ID
 	n.operate("node", "drain", drained)
@@ -257,6 +258,6 @@ func (n *nemesis) everything() {
 		n.pass(n.between(0, 2*time.Second))
 	}
 	n.pass(5 * time.Second)
-	n.mend()
+	n.repair()
 	n.operate("node", "undrain", drained)
 }

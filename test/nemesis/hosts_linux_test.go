@@ -28,18 +28,18 @@ var (
 	inside  = flag.Bool("nemesis.inside", false, "the test sets it for itself, when it runs in its own network namespace")
 )
 
-// firstHost is the address of the test's process, with the broker and the clients. Nodes get the next
-// ones. No route leads from there to the machine's networks.
+// firstHost is the address of the test's process, with the broker and the clients. Nodes get the
+// next ones. No route leads from there to the machine's networks.
 var firstHost = netip.MustParseAddr("10.0.0.1")
 
-// ranApart runs the test once more, in a network namespace of its own. It returns false if this is that
-// run, or if namespaces are not allowed.
+// ranApart reruns the test in its own network namespace. It returns false if this is that run, or
+// if namespaces are not permitted.
 func ranApart(t *testing.T) bool {
 	if *inside || *byProxy {
 		return false
 	}
 	if out, err := exec.Command("unshare", "--net", "ip", "tuntap", "add", "mode", "tun").CombinedOutput(); err != nil {
-		t.Logf("the network is a proxy, since no namespace can be made: %v %s", err, out)
+		t.Logf("using a proxy as the network, because no namespace can be created: %v %s", err, out)
 		return false
 	}
 	args := []string{"--net", os.Args[0], "-test.run=^" + t.Name() + "$", "-test.v", "-nemesis.inside"}
@@ -61,8 +61,8 @@ func ranApart(t *testing.T) bool {
 	return true
 }
 
-// hosts gives each node a network namespace with a TUN device, and carries the packets between these.
-// So the kernel's TCP meets what is lost or late, and no module for it is needed.
+// hosts gives each node a network namespace with a TUN device, and forwards packets between them.
+// The kernel's TCP thus sees real loss and delay, without any kernel module.
 type hosts struct {
 	*network
 	t    *testing.T
@@ -71,11 +71,11 @@ type hosts struct {
 }
 
 type host struct {
-	name   string // of the node; the test has none
+	name   string // the node's name; empty for the test
 	device *os.File
 }
 
-// newWiring returns hosts inside of the test's own namespace, and else a proxy.
+// newWiring returns hosts inside the test's own namespace, and otherwise a proxy.
 func newWiring(t *testing.T, n *network) wiring {
 	if !*inside {
 		return newProxy(t, n)
@@ -91,7 +91,7 @@ func (h *hosts) testHost() string { return firstHost.String() }
 
 func (h *hosts) proxyAddress() string { return "" }
 
-// place makes the namespace on a thread that ends afterwards. An open file keeps it.
+// place creates the namespace on a thread that then exits. An open file keeps it alive.
 func (h *hosts) place(p *node) error {
 	h.last = h.last.Next()
 	done := make(chan error)
@@ -154,7 +154,7 @@ func (h *hosts) plugIn(name string) error {
 	return nil
 }
 
-// route brings a packet of TCP over IPv4 to its host, as their link allows.
+// route delivers a TCP/IPv4 packet to its host, subject to the link's faults.
 func (h *hosts) route(from *host, packet []byte) {
 	if packet[0]>>4 != 4 || packet[9] != unix.IPPROTO_TCP {
 		return

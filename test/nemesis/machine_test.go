@@ -25,8 +25,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestMain is also the binary of the nemesis' cluster: `run --config FILE --node ID` is a node on a
-// machine with faults, and all other commands are nyala's.
+// TestMain doubles as the cluster's binary. `run --config FILE --node ID` runs a node on a machine
+// with faults, and all other commands are nyala's.
 func TestMain(m *testing.M) {
 	switch {
 	case len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-"):
@@ -41,14 +41,15 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// condition is how a node's machine is. It lies in a file, so it outlasts the node's process.
+// condition is the state of a node's machine. It is stored in a file, so that it outlives the
+// node's process.
 type condition struct {
 	Proxy string        // through which the node dials; "": none
 	Clock time.Duration // how far the clock is ahead
 	Disk  diskFault
 }
 
-// diskFault is what is wrong with a disk. The zero value is nothing.
+// diskFault is an injected disk fault. The zero value means none.
 type diskFault struct {
 	Op    vfs.Op // as in vfs.Rule
 	Path  string
@@ -73,12 +74,12 @@ func (c condition) write(file string) error {
 // machine is the disk and the clock of a node.
 type machine struct {
 	*vfs.Faulty
-	file string
-	is   atomic.Pointer[condition]
-	mend func() // ends the present fault of the disk
+	file   string
+	is     atomic.Pointer[condition]
+	repair func() // ends the current disk fault
 }
 
-// look makes the machine what its file says.
+// look applies the machine's condition file.
 func (m *machine) look() error {
 	text, err := os.ReadFile(m.file)
 	if err != nil {
@@ -91,20 +92,20 @@ func (m *machine) look() error {
 	if was := m.is.Swap(&c); was != nil && was.Disk == c.Disk {
 		return nil
 	}
-	m.mend()
-	rule, mended := vfs.Rule{Op: c.Disk.Op, Path: c.Disk.Path, Delay: c.Disk.Delay}, make(chan struct{})
+	m.repair()
+	rule, repaired := vfs.Rule{Op: c.Disk.Op, Path: c.Disk.Path, Delay: c.Disk.Delay}, make(chan struct{})
 	if c.Disk.Hangs {
-		rule.Hang = mended
+		rule.Hang = repaired
 	}
 	if c.Disk.Errno != 0 {
 		rule.Err, rule.Short = c.Disk.Errno, 100
 	}
 	remove := m.Add(rule)
-	m.mend = func() { remove(); close(mended) }
+	m.repair = func() { remove(); close(repaired) }
 	return nil
 }
 
-// follow looks until the process ends.
+// follow polls the file until the process exits.
 func (m *machine) follow() {
 	for range time.Tick(200 * time.Millisecond) {
 		if err := m.look(); err != nil {
@@ -113,7 +114,7 @@ func (m *machine) follow() {
 	}
 }
 
-// Space implements vfs.SpaceFS: a disk that takes no writes for lack of room says so.
+// Space implements vfs.SpaceFS. A disk that fails writes with ENOSPC reports no free space.
 func (m *machine) Space(name string) (vfs.Space, error) {
 	space, err := m.Faulty.Space(name)
 	if m.is.Load().Disk.Errno == syscall.ENOSPC {
@@ -124,8 +125,8 @@ func (m *machine) Space(name string) (vfs.Space, error) {
 
 func (m *machine) now() time.Time { return time.Now().Round(0).Add(m.is.Load().Clock) }
 
-// runNode runs a node until SIGTERM, or until it cannot go on. It flushes often, so that a run of
-// minutes has merges, and replicas that are made of files.
+// runNode runs a node until SIGTERM, or until it fails. It flushes often, so that a run of a few
+// minutes includes compactions, and replicas that are created from files.
 func runNode(file, id string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -133,7 +134,7 @@ func runNode(file, id string) error {
 	if err != nil {
 		return err
 	}
-	m := &machine{Faulty: vfs.NewFaulty(vfs.OS()), file: conditionFile(filepath.Dir(file), id), mend: func() {}}
+	m := &machine{Faulty: vfs.NewFaulty(vfs.OS()), file: conditionFile(filepath.Dir(file), id), repair: func() {}}
 	if err := m.look(); err != nil {
 		return err
 	}

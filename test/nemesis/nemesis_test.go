@@ -36,11 +36,11 @@ type nemesis struct {
 	wiring   wiring
 	clients  *clients
 	machines map[*node]condition
-	excused  map[*node]bool // its present process has had a disk that fails
+	excused  map[*node]bool // its current process has had a failing disk
 }
 
-// TestNemesis deals faults like cards: each once before any comes again. In the end a node is lost for
-// good, and nobody helps.
+// TestNemesis injects the faults in shuffled rounds, each once per round. At the end, a node is
+// permanently lost, and the cluster must repair itself.
 func TestNemesis(t *testing.T) {
 	t.Parallel()
 	names := chosenFaults(t)
@@ -58,13 +58,13 @@ func TestNemesis(t *testing.T) {
 		}
 		n.say("--- %s", names[i%len(names)])
 		faults[names[i%len(names)]](n)
-		n.mend()
-		if n.rng.IntN(3) > 0 { // else the next one meets a cluster that has not recovered
+		n.repair()
+		if n.rng.IntN(3) > 0 { // otherwise the next fault hits a cluster that has not recovered
 			n.awaitRead()
 		}
 	}
-	n.say("--- a node is lost for good")
-	n.awaitStatus("all replicas", checkWhole)
+	n.say("--- a node is permanently lost")
+	n.awaitStatus("all replicas", checkReplicated)
 	n.kill(n.some(1))
 	n.checkTables()
 	n.clients.checkAnswers()
@@ -100,13 +100,13 @@ func newNemesis(t *testing.T) *nemesis {
 	}
 	n.clients, n.tend = &clients{trial: n.trial}, n.supervise
 	n.network.name("kafka", n.broker.Addresses()...)
-	n.mend()
+	n.repair()
 	return n
 }
 
-// mend ends all faults, and starts all nodes that do not run.
-func (n *nemesis) mend() {
-	n.network.mend()
+// repair ends all faults, and starts all stopped nodes.
+func (n *nemesis) repair() {
+	n.network.repair()
 	n.clients.follow(n.cluster.Nodes)
 	for _, p := range n.cluster.Nodes {
 		n.network.name(p.ID, p.Peer, p.HTTP)
@@ -135,11 +135,12 @@ func (n *nemesis) start(p *node) {
 	n.must(p.Start())
 }
 
-// hung is what a node says whose log did not answer. That may happen to any: it was frozen in a write,
-// or the real disk is busy.
+// hung matches the message of a node whose log timed out. That can happen to any node, if it was
+// frozen during a write or the real disk is busy.
 var hung = regexp.MustCompile(`the node ends: .*` + wal.ErrDeadline.Error())
 
-// supervise starts nodes again that ended by themselves, as systemd does. They must have had a reason.
+// supervise restarts nodes that exited by themselves, as systemd does. Each exit must have a valid
+// cause.
 func (n *nemesis) supervise() {
 	for _, p := range n.cluster.Nodes {
 		cause, died := p.Died()

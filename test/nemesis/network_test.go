@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// network says what is wrong between nodes, and between them and Kafka. A wiring carries it out.
+// network describes the faults between nodes, and between them and Kafka. A wiring implements them.
 type network struct {
 	mu struct {
 		sync.Mutex
-		names  map[string]string // by the address that they listen at
-		links  map[way]link
-		mended chan struct{} // closed by mend
+		names    map[string]string // by the address that they listen at
+		links    map[way]link
+		repaired chan struct{} // closed by repair
 	}
 }
 
@@ -26,17 +26,17 @@ type wiring interface {
 
 type way struct{ from, to string }
 
-// link is what happens on a way. The zero value is nothing.
+// link is the faults of one direction between two hosts. The zero value means none.
 type link struct {
 	cut    bool // no bytes go this way
-	walled bool // connections that are dialed this way carry nothing, as behind a firewall
+	walled bool // connections dialed in this direction carry no data, as with a firewall
 	delay  time.Duration
 	loss   float64 // the share of packets that are lost; a proxy sees none
 }
 
 func newNetwork() *network {
 	n := &network{}
-	n.mu.names, n.mu.links, n.mu.mended = map[string]string{}, map[way]link{}, make(chan struct{})
+	n.mu.names, n.mu.links, n.mu.repaired = map[string]string{}, map[way]link{}, make(chan struct{})
 	return n
 }
 
@@ -56,27 +56,27 @@ func (n *network) set(from, to string, l link) {
 	}
 }
 
-func (n *network) mend() {
+func (n *network) repair() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.mu.links)
-	close(n.mu.mended)
-	n.mu.mended = make(chan struct{})
+	close(n.mu.repaired)
+	n.mu.repaired = make(chan struct{})
 }
 
-// nameOf says who listens at an address; "": nobody.
+// nameOf returns the name of the listener at an address, or "".
 func (n *network) nameOf(address string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.mu.names[address]
 }
 
-// linkOf says what happens along a way until it is mended, in a connection that was dialed along the
-// same or the opposite one.
-func (n *network) linkOf(along, dialed way) (l link, mended <-chan struct{}) {
+// linkOf returns the faults of one direction, for a connection that was dialed in the same or the
+// opposite direction. They last until repaired is closed.
+func (n *network) linkOf(along, dialed way) (l link, repaired <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l = n.mu.links[along]
 	l.cut = l.cut || n.mu.links[dialed].walled
-	return l, n.mu.mended
+	return l, n.mu.repaired
 }

@@ -19,8 +19,8 @@ const (
 	replicas   = 3
 )
 
-// event is a row of the table events. The producer goes round the partitions, so the place of a
-// record says what is in it.
+// event is a row of the table events. The producer writes round-robin, so a record's position
+// determines its content.
 type event struct {
 	Partition int64  `json:"kafka_partition"`
 	Offset    int64  `json:"kafka_offset"`
@@ -35,8 +35,8 @@ func eventAt(partition, offset int64) event {
 	return event{partition, offset, id, userOf(id)}
 }
 
-// checkOnce wants each row to be its record, no record twice, and all records from the offset first on
-// that are below the checkpoint of their partition. It sorts the rows.
+// checkOnce verifies that each row matches its record, that no record is duplicated, and that all
+// records from offset first up to their partition's checkpoint are present. It sorts the rows.
 func checkOnce(rows []event, first int64, checkpoints [partitions]int64) error {
 	byID := func(a, b event) int { return cmp.Compare(a.ID, b.ID) }
 	slices.SortFunc(rows, byID)
@@ -58,7 +58,8 @@ func checkOnce(rows []event, first int64, checkpoints [partitions]int64) error {
 	return nil
 }
 
-// checkSame wants two reads as of one time to have the same rows. was has passed checkOnce.
+// checkSame verifies that two reads as of the same time have the same rows. was must have passed
+// checkOnce.
 func checkSame(was, is []event) error {
 	if err := checkOnce(is, 0, [partitions]int64{}); err != nil {
 		return err
@@ -69,7 +70,7 @@ func checkSame(was, is []event) error {
 	return nil
 }
 
-// access is a read or a write of a row of the table registers. A row that is not there reads as 0.
+// access is a read or a write of a row of the table registers. A missing row reads as 0.
 type access struct {
 	write      bool
 	key, value int64
@@ -83,8 +84,8 @@ var register = porcupine.Model{
 	},
 }
 
-// checkLinearizable wants each access to a row to have happened at one instant between its call and
-// its return.
+// checkLinearizable verifies that each access to a row took effect at one instant between its call
+// and its return.
 func checkLinearizable(history []porcupine.Operation) error {
 	byKey := map[int64][]porcupine.Operation{}
 	for _, op := range history {
@@ -104,8 +105,9 @@ func checkLinearizable(history []porcupine.Operation) error {
 	return nil
 }
 
-// checkWhole wants each tablet and the catalog to have all replicas, on nodes that are up.
-func checkWhole(s api.Status) error {
+// checkReplicated verifies that each tablet and the catalog have all their replicas, on nodes that
+// are up.
+func checkReplicated(s api.Status) error {
 	voters := 0
 	for _, n := range s.Nodes {
 		if n.Catalog != "" && n.State == api.StateUp {
@@ -118,7 +120,7 @@ func checkWhole(s api.Status) error {
 	for _, t := range s.Tablets {
 		lacks := func(r api.Replica) bool { return r.State != api.ReplicaRunning && r.State != api.ReplicaAsleep }
 		if len(t.Replicas) != replicas || slices.ContainsFunc(t.Replicas, lacks) {
-			return fmt.Errorf("tablet %s is not whole: %+v", t.ID, t.Replicas)
+			return fmt.Errorf("tablet %s is not fully replicated: %+v", t.ID, t.Replicas)
 		}
 	}
 	if len(s.Tablets) == 0 || s.UnderReplicated+s.Healing.Changing > 0 {
@@ -127,8 +129,9 @@ func checkWhole(s api.Status) error {
 	return nil
 }
 
-// checkEqual wants all replicas of a tablet to have the same files, when all is flushed. No key of
-// events comes twice: a dead row there was applied twice, though the table reads the same.
+// checkEqual verifies that all replicas of a tablet have the same files after a full flush. The
+// keys of events are unique, so a dead row there means a duplicate apply, even though the table
+// reads the same.
 func checkEqual(s api.Status) error {
 	for _, t := range s.Tablets {
 		for _, r := range t.Replicas {
@@ -143,7 +146,7 @@ func checkEqual(s api.Status) error {
 	return nil
 }
 
-// TestOraclesCanFail gives each oracle what is right, and each kind of wrong that it is there for.
+// TestOraclesCanFail gives each oracle a correct input, and each kind of error that it must detect.
 func TestOraclesCanFail(t *testing.T) {
 	a, b, c := eventAt(0, 0), eventAt(0, 1), eventAt(1, 0)
 	once := func(rows ...event) error { return checkOnce(rows, 0, [partitions]int64{2}) }
@@ -159,7 +162,7 @@ func TestOraclesCanFail(t *testing.T) {
 			Tablets: []api.Tablet{{Table: "events", Replicas: slices.Repeat([]api.Replica{{State: api.ReplicaRunning, Rows: 1, Hash: "a"}}, replicas)}},
 		}
 		spoil(&s, &s.Tablets[0].Replicas[1])
-		return cmp.Or(checkWhole(s), checkEqual(s))
+		return cmp.Or(checkReplicated(s), checkEqual(s))
 	}
 	for name, test := range map[string]struct {
 		got  error
@@ -174,8 +177,8 @@ func TestOraclesCanFail(t *testing.T) {
 		"reads in order":  {reads(15, 12), "<nil>"},
 		"read goes back":  {reads(12, 15), "not linearizable"},
 		"stale read":      {reads(30, 25), "not linearizable"},
-		"whole":           {status(func(*api.Status, *api.Replica) {}), "<nil>"},
-		"replica is away": {status(func(_ *api.Status, r *api.Replica) { r.State = api.ReplicaUnknown }), "not whole"},
+		"replicated":      {status(func(*api.Status, *api.Replica) {}), "<nil>"},
+		"replica is away": {status(func(_ *api.Status, r *api.Replica) { r.State = api.ReplicaUnknown }), "not fully replicated"},
 		"voter is away":   {status(func(s *api.Status, _ *api.Replica) { s.Nodes[0].State = api.StateDown }), "2 nodes vote"},
 		"other files":     {status(func(_ *api.Status, r *api.Replica) { r.Hash = "b" }), "differ"},
 		"applied twice":   {status(func(_ *api.Status, r *api.Replica) { r.DeadRows = 1 }), "applied twice"},

@@ -15,12 +15,12 @@ import (
 	"time"
 )
 
-// proxy is on the loopback interface between all nodes, and from them to Kafka. A caller
-// says who it is and whom it wants, and gets one byte when it is connected. Only addresses that were
-// given a name can be reached.
+// proxy relays all connections between nodes, and from them to Kafka, on the loopback interface. A
+// caller sends its name and the target, and receives one byte when it is connected. Only named
+// addresses can be reached.
 //
-// A link that is cut tells nobody: bytes wait, and arrive when it is mended, as TCP sends them again.
-// That holds for the last words of a process that was killed meanwhile, too.
+// A cut link reports no error: bytes are delayed until it is repaired, as with TCP retransmission.
+// That includes the last bytes of a process that was killed in the meantime.
 type proxy struct {
 	*network
 	listener net.Listener
@@ -45,7 +45,7 @@ func newProxy(t *testing.T, of *network) *proxy {
 	})
 	t.Cleanup(func() {
 		l.Close()
-		n.mend()
+		n.repair()
 		work.Wait()
 	})
 	return n
@@ -57,16 +57,16 @@ func (n *proxy) place(*node) error { return nil }
 
 func (n *proxy) proxyAddress() string { return n.listener.Addr().String() }
 
-// travel waits until what was sent at a time has come along a way.
+// travel waits until data sent at the given time has crossed the link.
 func (n *proxy) travel(along, dialed way, sent time.Time) {
-	l, mended := n.linkOf(along, dialed)
+	l, repaired := n.linkOf(along, dialed)
 	if l.cut {
-		<-mended
+		<-repaired
 	}
 	if l.delay > 0 {
 		select {
 		case <-time.After(time.Until(sent.Add(l.delay))):
-		case <-mended:
+		case <-repaired:
 		}
 	}
 }
@@ -99,10 +99,11 @@ func (n *proxy) serve(ctx context.Context, caller net.Conn) {
 	both.Wait()
 }
 
-// packetsMax bounds what is on its way in one direction of a connection. Then the sender waits.
+// packetsMax bounds the data in flight in one direction of a connection. Beyond that, the sender
+// blocks.
 const packetsMax = 256
 
-// carry brings bytes to the other side, and then the end of the connection.
+// carry forwards bytes, and then the end of the connection, to the other side.
 func (n *proxy) carry(to, from net.Conn, along, dialed way) {
 	type packet struct {
 		bytes []byte
@@ -121,7 +122,7 @@ func (n *proxy) carry(to, from net.Conn, along, dialed way) {
 	}()
 	for p := range packets {
 		n.travel(along, dialed, p.sent)
-		_, _ = to.Write(p.bytes) // the other direction carries the news of a failure
+		_, _ = to.Write(p.bytes) // the other direction reports a failure
 	}
 	to.Close()
 }
@@ -146,7 +147,7 @@ func dial(ctx context.Context, proxy, from, address string) (net.Conn, error) {
 	return conn, nil
 }
 
-// TestProxy: a fault holds bytes back on its way alone, and loses none.
+// TestProxy: a fault delays bytes only in its own direction, and loses none.
 func TestProxy(t *testing.T) {
 	n := newProxy(t, newNetwork())
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -181,7 +182,7 @@ func TestProxy(t *testing.T) {
 			if arrives(c.to, 50*time.Millisecond) {
 				t.Fatalf("%+v: a byte came through", c.link)
 			}
-			n.mend()
+			n.repair()
 		}
 		if !arrives(c.to, time.Minute) {
 			t.Fatalf("%+v: a byte was lost", c.link)

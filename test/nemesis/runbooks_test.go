@@ -18,7 +18,7 @@ import (
 
 const upgrade = "An upgrade"
 
-// mishaps are what has happened before each runbook, by its heading.
+// mishaps sets up the incident for each runbook, by its heading.
 var mishaps = map[string]func(*operator){
 	"A lost disk":     func(o *operator) { o.lose("n2", "wal") },
 	"A lost node":     func(o *operator) { o.lose("n3", "") },
@@ -28,8 +28,9 @@ var mishaps = map[string]func(*operator){
 	upgrade:           func(*operator) {},
 }
 
-// TestRunbooks types the commands of each runbook into a cluster of the real binary, while records come
-// in. Afterwards the cluster must be healthy and whole, and have each record once.
+// TestRunbooks runs the commands of each runbook against a cluster of the real binary, during
+// ingestion. Afterwards the cluster must be healthy and fully replicated, and have each record
+// once.
 func TestRunbooks(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/runbooks.md")
@@ -68,7 +69,7 @@ var (
 	repeated = regexp.MustCompile(`^until nyala (.*); do sleep \d+; done$`)
 )
 
-// operator follows a runbook. Commands of nyala run as they stand. The test plays systemd, apt, mv and
+// operator follows a runbook. nyala commands run verbatim. The test emulates systemd, apt, mv and
 // the editor, on its own processes and files.
 type operator struct {
 	*trial
@@ -141,12 +142,12 @@ func (o *operator) do(machine, command, comment string) {
 	}
 }
 
-// awaitRemoved waits until a node that was removed ends by itself, as the page says.
+// awaitRemoved waits until a removed node exits by itself, as the runbook says.
 func (o *operator) awaitRemoved(p *node) {
 	o.await("the end of "+p.ID, func(context.Context) error {
 		cause, died := p.Died()
 		if !died {
-			return errors.New("it was removed, and goes on")
+			return errors.New("it was removed, but is still running")
 		}
 		if cause != "exit status 0" {
 			o.Fatalf("%s was removed, and ends with %s:\n%s", p.ID, cause, p.Tail())

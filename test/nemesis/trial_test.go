@@ -22,10 +22,10 @@ import (
 
 var rate = flag.Int64("nemesis.rate", 500, "events a second; the broker keeps them all in memory")
 
-// patience is how long a cluster without faults may take for anything, on a busy machine.
-const patience = 3 * time.Minute
+// waitTimeout is how long a cluster without faults may take for any step, on a busy machine.
+const waitTimeout = 3 * time.Minute
 
-// tables has a history that no clock here leaves.
+// tables has a history that is longer than any clock skew here.
 const tables = `
   - name: events
     columns:
@@ -60,7 +60,7 @@ type trial struct {
 	broker  *broker.Broker
 	http    *http.Client
 	began   time.Time
-	tend    func() // is called again and again while the trial waits
+	tend    func() // called repeatedly while the trial waits
 
 	loading  context.Context // of the producer and the clients
 	stopLoad context.CancelFunc
@@ -69,7 +69,8 @@ type trial struct {
 
 const loopback = "127.0.0.1"
 
-// newTrial starts all but the nodes, the broker at a host. The folder of a trial that fails stays.
+// newTrial starts everything except the nodes, with the broker on the given host. A failed trial's
+// directory is kept.
 func newTrial(t *testing.T, binary, host string, nodes int) *trial {
 	r := &trial{T: t, began: time.Now(), tend: func() {}, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
 	r.loading, r.stopLoad = context.WithCancel(t.Context())
@@ -114,13 +115,13 @@ func (r *trial) must(err error) {
 	}
 }
 
-// say logs with the time of day, which the nodes' logs have, too.
+// say logs with a timestamp, for comparison with the nodes' logs.
 func (r *trial) say(format string, args ...any) {
 	r.Helper()
 	r.Logf("%s %s", time.Now().Format("15:04:05.0"), fmt.Sprintf(format, args...))
 }
 
-// pass lets time pass. The trial ends there if a client has found something.
+// pass waits for d. It ends the trial if a client has found an error.
 func (r *trial) pass(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(time.Until(end), time.Second)) {
 		if r.tend(); r.Failed() {
@@ -129,18 +130,18 @@ func (r *trial) pass(d time.Duration) {
 	}
 }
 
-// await tries until there is no error.
+// await retries until there is no error.
 func (r *trial) await(what string, try func(context.Context) error) {
 	r.Helper()
-	for end := time.Now().Add(patience); ; r.pass(500 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(r.Context(), patience)
+	for end := time.Now().Add(waitTimeout); ; r.pass(500 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(r.Context(), waitTimeout)
 		err := try(ctx)
 		cancel()
 		if err == nil {
 			return
 		}
 		if time.Now().After(end) {
-			r.Fatalf("waited %s for %s: %v", patience, what, err)
+			r.Fatalf("waited %s for %s: %v", waitTimeout, what, err)
 		}
 	}
 }
@@ -175,7 +176,7 @@ func (r *trial) awaitHealthy() {
 	})
 }
 
-// checkpoints are those of the topic events, as a node knows them.
+// checkpoints returns a node's view of the checkpoints of the topic events.
 func (r *trial) checkpoints(ctx context.Context, p *node) (next [partitions]int64, err error) {
 	var offsets []api.Offset
 	err = r.ask(p).Get(ctx, "/api/v1/offsets", nil, &offsets)
@@ -187,7 +188,7 @@ func (r *trial) checkpoints(ctx context.Context, p *node) (next [partitions]int6
 	return next, err
 }
 
-// awaitRead waits until the checkpoints have passed all events that are produced by now.
+// awaitRead waits until the checkpoints have passed all events produced so far.
 func (r *trial) awaitRead() (ends [partitions]int64) {
 	r.Helper()
 	for i := range ends {
