@@ -11,13 +11,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/connector/wait"
 	"nyala/connector/web"
 	"nyala/raftlog"
@@ -63,13 +63,10 @@ func (a *admission) await(ctx context.Context) error {
 func (a *admission) meetPeers(ctx context.Context) error {
 	var strangers []*raftlog.RejectedError
 	var met []string
-	outcomes := askEach(ctx, a.n.data.others, probeLimit, func(ctx context.Context, node string) (error, bool) {
-		_, err := a.n.raft.Probe(ctx, node)
-		return err, true
-	})
+	_, failed := peer.AskEach(ctx, a.n.data.others, probeLimit, a.n.raft.Probe)
 	for _, node := range a.n.data.others {
 		var r *raftlog.RejectedError
-		switch err := outcomes[node]; {
+		switch err := failed[node]; {
 		case err == nil:
 			met = append(met, node)
 		case !errors.As(err, &r):
@@ -100,17 +97,18 @@ func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
 	if a.n.catalog.Snapshot().Format >= catalog.FormatRecords {
 		return nil // every node has run a later release, and no earlier one opens its catalog
 	}
-	old := askEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, tooOld bool) {
+	said, _ := peer.AskEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
 		all := a.n.options.Config.Cluster.Nodes
 		address := all[slices.IndexFunc(all, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
-		err := a.n.peers.get(ctx, node, address, "/internal/v1/local", &l)
-		return l, err == nil && l.Format < catalog.FormatRecords
+		err = a.n.peers.get(ctx, node, address, "/internal/v1/local", &l)
+		return l, err
 	})
-	if len(old) == 0 {
+	maps.DeleteFunc(said, func(_ string, l api.Local) bool { return l.Format >= catalog.FormatRecords })
+	if len(said) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the nyala on %s is too old for a rolling upgrade, which needs data format %d: "+
-		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(old)), ", "), catalog.FormatRecords)
+		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(said)), ", "), catalog.FormatRecords)
 }
 
 // watchReleases ends this node if a release that is too old starts after it. Once the format is
@@ -123,26 +121,6 @@ func (a *admission) watchReleases(ctx context.Context) {
 		}
 		wait.Sleep(ctx, probeLimit)
 	}
-}
-
-// askEach asks nodes in parallel, and returns the answers that came within a limit.
-func askEach[T any](ctx context.Context, nodes []string, limit time.Duration, ask func(context.Context, string) (T, bool)) map[string]T {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	answers := map[string]T{}
-	for _, node := range nodes {
-		all.Go(func() {
-			if answer, ok := ask(ctx, node); ok {
-				mu.Lock()
-				defer mu.Unlock()
-				answers[node] = answer
-			}
-		})
-	}
-	all.Wait()
-	return answers
 }
 
 // outdated returns an error if a peer has shown that this node's directory is an older copy.
@@ -216,7 +194,7 @@ func olderCopy(node, dir, witness string) error {
 		"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover", node, dir, witness)
 }
 
-// dialBack is a node's answer to methodDialBack.
+// dialBack is a node's answer to peer.MethodDialBack.
 type dialBack struct {
 	Address string `json:"address"`         // of the caller, in the answering node's file
 	Fault   string `json:"fault,omitempty"` // why the caller was not reached there
@@ -244,12 +222,12 @@ var errNoAnswer = errors.New("connector: no node answers")
 // unreachable returns an error unless one of the nodes can connect to this one. A node that cannot try,
 // such as one of an older release, does not object.
 func (a *admission) unreachable(ctx context.Context, nodes []string) error {
-	answers := askEach(ctx, nodes, callLimit, func(ctx context.Context, node string) (out dialBack, ok bool) {
-		text, err := a.n.raft.Call(ctx, node, methodDialBack, []byte(a.n.raft.Process()))
-		if err != nil {
-			return out, !errors.Is(err, raftlog.ErrUnavailable) && !errors.Is(err, raftlog.ErrUnknown)
+	answers, _ := peer.AskEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
+		out, err := peer.Call[dialBack](ctx, a.n.raft, node, peer.MethodDialBack, []byte(a.n.raft.Process()))
+		if errors.Is(err, raftlog.ErrUnavailable) || errors.Is(err, raftlog.ErrUnknown) {
+			return out, err
 		}
-		return out, json.Unmarshal(text, &out) == nil
+		return out, nil
 	})
 	names := slices.Sorted(maps.Keys(answers))
 	if len(names) == 0 {
@@ -272,26 +250,6 @@ func (a *admission) explainSilence(node string, err error) error {
 	}
 	return err
 }
-
-// clusterID is raftlog.Options.ClusterID.
-func (a *admission) clusterID() raftlog.ClusterID {
-	c := a.n.catalog.Snapshot().Cluster
-	return raftlog.ClusterID{ID: c.ID, Created: int64(c.Created)}
-}
-
-// knows is raftlog.Options.Knows. Founders are members of the system group before they register.
-func (a *admission) knows(node, incarnation string) bool {
-	view := a.n.catalog.Snapshot()
-	if known, ok := view.Node(node); ok && known.Incarnation == incarnation || a.n.isGone(node, incarnation) {
-		return true
-	}
-	g := a.n.system.group()
-	return g != nil && slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
-}
-
-// rejectsOlder is raftlog.Options.RejectOlder. Releases before FormatGuards show no credentials, and
-// would skip the commands that they do not know.
-func (a *admission) rejectsOlder() bool { return a.n.catalog.Snapshot().Format >= catalog.FormatGuards }
 
 // clusterHeader carries the cluster id in HTTP requests between nodes. Those to a node's http address
 // pass no handshake.

@@ -246,7 +246,7 @@ func TestSecondProcessEvictsNoNode(t *testing.T) {
 				c.awaitReasonOf(twin, "node n2 is starting", want)
 				c.stop("n2")
 				time.Sleep(10 * time.Second)
-				if twin.system.group() != nil {
+				if twin.system.Member() != nil {
 					t.Fatal("the second process took the place of the stopped one")
 				}
 				c.start("n2")
@@ -314,7 +314,7 @@ func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 				c := newReadingCluster(t, 3)
 				defer c.stopAll()
 				time.Sleep(10 * time.Second) // leaders have been spread
-				id, _ := c.nodes["n1"].system.group().Leader()
+				id, _ := c.nodes["n1"].system.Member().Leader()
 				if role == "follower" {
 					id = c.nodes[id].data.others[0]
 				}
@@ -362,7 +362,7 @@ func TestRestoredSnapshotNeverVotes(t *testing.T) {
 				current := c.startWith("n2", snapshot)
 				for range 3 { // further starts do not make it look newer
 					c.awaitReasonOf(c.nodes["n2"], "node n2 is starting", "older copy of itself", "move data/n2 away")
-					if c.nodes["n2"].system.group() != nil || len(c.running("n2")) > 0 {
+					if c.nodes["n2"].system.Member() != nil || len(c.running("n2")) > 0 {
 						t.Fatal("the older copy takes part in its groups")
 					}
 					c.startWith("n2", snapshot)
@@ -451,7 +451,7 @@ func TestRepairDelayOutlastsLeaders(t *testing.T) {
 			if loads, _ := c.placed("n4"); round < 2 && loads["n5"] != before["n5"] {
 				t.Fatalf("n5 was repaired after %d s", 25*(round+1))
 			}
-			leader, _ := c.nodes["n4"].system.group().Leader()
+			leader, _ := c.nodes["n4"].system.Member().Leader()
 			c.startWith(leader, c.disks[leader])
 		}
 		time.Sleep(20 * time.Second)
@@ -470,7 +470,7 @@ func TestCatalogSetAsideByOlderReleaseIsUsed(t *testing.T) {
 			if err := c.nodes[id].catalog.Save(context.Background()); err != nil {
 				t.Fatal(err)
 			}
-			c.nodes[id].system.group().Cut()
+			c.nodes[id].system.Member().Cut()
 		}
 		time.Sleep(2 * time.Second)
 		c.stopNodes("n1", "n2", "n3")

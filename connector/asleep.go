@@ -5,7 +5,6 @@ package connector
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/ingest"
 	"nyala/raftlog"
 	"nyala/store"
@@ -193,41 +193,26 @@ type restedAnswer struct {
 }
 
 // giveRested answers a restedRequest.
-func (r *replicas) giveRested(body []byte) ([]byte, error) {
-	var q restedRequest
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, fmt.Errorf("connector: request of tablets that may sleep: %w", err)
-	}
-	return json.Marshal(restedAnswer{r.rested(q.Tablets)})
-}
-
-// rested is what a restedAnswer says of this node's replicas.
-func (r *replicas) rested(ids []catalog.TabletID) []uint64 {
-	closed := make([]uint64, len(ids))
-	for i, id := range ids {
+func (r *replicas) giveRested(_ context.Context, q restedRequest) (restedAnswer, error) {
+	closed := make([]uint64, len(q.Tablets))
+	for i, id := range q.Tablets {
 		if running := r.get(id); running != nil {
 			if at, ok := running.tablet.Rested(); ok {
 				closed[i] = at
 			}
 		}
 	}
-	return closed
+	return restedAnswer{closed}, nil
 }
 
-// askRested asks another node which tablets are ready to sleep there.
+// askRested asks a node which tablets are ready to sleep there.
 func (r *replicas) askRested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
-	body, err := json.Marshal(restedRequest{ids})
-	if err != nil {
-		return nil, err
+	if node == r.self.Node {
+		a, err := r.giveRested(ctx, restedRequest{ids})
+		return a.Closed, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	text, err := r.raft.Call(ctx, node, methodRested, body)
-	if err != nil {
-		return nil, err
-	}
-	var a restedAnswer
-	if err = json.Unmarshal(text, &a); err == nil && len(a.Closed) != len(ids) {
+	a, err := peer.Call[restedAnswer](ctx, r.raft, node, peer.MethodRested, restedRequest{ids})
+	if err == nil && len(a.Closed) != len(ids) {
 		err = errors.New("its answer is of another length")
 	}
 	if err != nil {
@@ -239,7 +224,7 @@ func (r *replicas) askRested(ctx context.Context, node string, ids []catalog.Tab
 // wake has the catalog wake a tablet that has to take rows. wakes is how often it was woken, as far as
 // the caller knows.
 func (n *Node) wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error {
-	result, err := n.system.propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
+	result, err := n.system.Propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
 	if err == nil {
 		n.reached(tabletWoken)
 		_, err = n.catalog.Await(ctx, result.Generation)

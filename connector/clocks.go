@@ -15,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertime"
+	"nyala/connector/internal/peer"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 )
@@ -24,7 +25,7 @@ const (
 	clocksRetry = 100 * time.Millisecond // instead, until a quorum has answered
 )
 
-// clockReading is a node's answer to methodClock, in microseconds since 1970.
+// clockReading is a node's answer to peer.MethodClock, in microseconds since 1970.
 type clockReading struct {
 	Clock     int64 `json:"clock"`     // the machine's
 	Timestamp int64 `json:"timestamp"` // the cluster's, as the node knows it
@@ -56,7 +57,7 @@ func (c *clocks) start() {
 	c.Resume(int64(c.n.catalog.Clock()))
 	c.n.background(func(ctx context.Context) {
 		// A catalog that was never saved gets its time from the log.
-		for end := time.Now().Add(callLimit); used && c.n.catalog.Clock() == 0 && ctx.Err() == nil && time.Now().Before(end); {
+		for end := time.Now().Add(peer.CallLimit); used && c.n.catalog.Clock() == 0 && ctx.Err() == nil && time.Now().Before(end); {
 			wait.Sleep(ctx, clocksRetry)
 			c.Resume(int64(c.n.catalog.Clock()))
 		}
@@ -68,9 +69,9 @@ func (c *clocks) start() {
 func (c *clocks) run(ctx context.Context) {
 	var peers sync.WaitGroup
 	defer peers.Wait()
-	for _, peer := range c.n.options.Config.Cluster.Nodes {
-		if peer.ID != c.n.options.Node {
-			peers.Go(func() { c.compareWith(ctx, peer) })
+	for _, node := range c.n.options.Config.Cluster.Nodes {
+		if node.ID != c.n.options.Node {
+			peers.Go(func() { c.compareWith(ctx, node) })
 		}
 	}
 	// A timestamp that is ahead counts one round later: the clocks may pass it meanwhile. Each round also
@@ -87,14 +88,14 @@ func (c *clocks) run(ctx context.Context) {
 }
 
 // compareWith asks a peer for its clock until ctx is done.
-func (c *clocks) compareWith(ctx context.Context, peer configs.ClusterNode) {
+func (c *clocks) compareWith(ctx context.Context, node configs.ClusterNode) {
 	for ctx.Err() == nil {
 		began := time.Now()
-		r, err := c.ask(ctx, peer)
+		r, err := c.ask(ctx, node)
 		if err == nil {
-			c.Vote(peer.ID, r.Clock, time.Since(began))
+			c.Vote(node.ID, r.Clock, time.Since(began))
 		}
-		c.count(peer.ID)
+		c.count(node.ID)
 		c.Observe(r.Timestamp)
 		if c.Agreed() {
 			wait.Sleep(ctx, clocksEvery)
@@ -104,23 +105,23 @@ func (c *clocks) compareWith(ctx context.Context, peer configs.ClusterNode) {
 	}
 }
 
-func (c *clocks) ask(ctx context.Context, peer configs.ClusterNode) (r clockReading, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+func (c *clocks) ask(ctx context.Context, node configs.ClusterNode) (r clockReading, err error) {
+	ctx, cancel := context.WithTimeout(ctx, peer.CallLimit)
 	defer cancel()
-	text, err := c.n.raft.Call(ctx, peer.ID, methodClock, nil)
+	text, err := c.n.raft.Call(ctx, node.ID, peer.MethodClock, nil)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 		return r, err
 	}
-	if c.n.catalog.Snapshot().Format >= catalog.FormatGuards || !c.n.raft.Connected(peer.ID) {
+	if c.n.catalog.Snapshot().Format >= catalog.FormatGuards || !c.n.raft.Connected(node.ID) {
 		return r, err
 	}
 	var older api.Local // an older release has its clock in its status
-	err = c.n.peers.get(ctx, peer.ID, peer.HTTP, "/internal/v1/local", &older)
+	err = c.n.peers.get(ctx, node.ID, node.HTTP, "/internal/v1/local", &older)
 	return clockReading{Clock: older.Clock}, err
 }
 
-// answer answers methodClock.
+// answer answers peer.MethodClock.
 func (c *clocks) answer() ([]byte, error) {
 	return json.Marshal(clockReading{Clock: c.Own().UnixMicro(), Timestamp: c.Timestamp().UnixMicro()})
 }
@@ -197,7 +198,7 @@ func (c *clocks) awaitAgreed(ctx context.Context) {
 // awaitAgreedBriefly gives up soon: a node that reaches only some of the others must still start. Its
 // timestamps follow theirs meanwhile.
 func (c *clocks) awaitAgreedBriefly(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	ctx, cancel := context.WithTimeout(ctx, peer.CallLimit)
 	defer cancel()
 	c.awaitAgreed(ctx)
 }

@@ -128,7 +128,7 @@ func (c *clocks) confirm(w http.ResponseWriter, r *http.Request) error {
 	if c.n.catalog.Snapshot().Format < catalog.FormatGuards {
 		return web.Errorf(http.StatusConflict, "not_ready", "the time can be confirmed as soon as every node has run this version of nyala")
 	}
-	done, err := c.n.system.proposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
+	done, err := c.n.system.ProposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
 	if err == nil {
 		_, err = c.n.catalog.Await(r.Context(), done.Generation)
 	}

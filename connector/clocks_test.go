@@ -274,7 +274,7 @@ func TestFloorThatIsAheadIsLowered(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		ahead := time.Now().Add(aYear).Truncate(aDay).UnixMicro()
-		if _, err := n.system.proposeAt(t.Context(), ahead, catalog.DropRanges{Table: "events", Below: ahead}); err != nil {
+		if _, err := n.system.ProposeAt(t.Context(), ahead, catalog.DropRanges{Table: "events", Below: ahead}); err != nil {
 			t.Fatal(err)
 		}
 		c.produceAt(time.Now().UnixMilli(), time.Now().Add(-3*aDay+time.Second).UnixMilli())

@@ -48,10 +48,10 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		DeadLetterTopic:  c.DeadLetterTopic,
 		SettingsVersions: (&settingsVersions{catalog: n.catalog, connector: c.Name, life: life, rules: n.rules()}).get, Router: n.router, Sender: n.sender,
 		CreateCheckpoint: func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
-			return n.system.createCheckpoints(ctx, life, sources, starts)
+			return n.system.CreateCheckpoints(ctx, life, sources, starts)
 		},
 		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
-			return n.system.raiseCheckpoints(ctx, life, next)
+			return n.system.RaiseCheckpoints(ctx, life, next)
 		},
 		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas, ChangeTable: n.changeTable,
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason, Attempted: n.failures.attempted,
@@ -135,7 +135,7 @@ func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
 
 // countConnectors counts those that write a table, once this node's catalog has all that was committed.
 func (n *Node) countConnectors(ctx context.Context, table string) (count int, err error) {
-	view, err := readNode{n}.Barrier(ctx, n.options.Now().UnixMicro())
+	view, err := n.system.Latest(ctx)
 	if err != nil {
 		return 0, err
 	}

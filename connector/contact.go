@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 )
@@ -44,7 +44,7 @@ func (c *contact) run(ctx context.Context) {
 		if time.Since(dialled) >= cutOffAfter && c.leaveIfUnreachable(ctx) {
 			continue
 		}
-		leader, known := c.n.system.group().Leader()
+		leader, known := c.n.system.Member().Leader()
 		leads := leader == c.n.options.Node
 		if leads && !led {
 			c.lookAround(ctx) // for the silence that the last leader counted
@@ -74,7 +74,7 @@ func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
 
 // lookAround asks all other nodes, and returns the answers.
 func (c *contact) lookAround(ctx context.Context) map[string]hello {
-	answers := c.n.joiner.askOthers(ctx, callLimit)
+	answers := c.n.joiner.askOthers(ctx, peer.CallLimit)
 	for _, h := range answers {
 		c.note(h)
 	}
@@ -92,7 +92,7 @@ func (c *contact) whyCutOff(answers map[string]hello) error {
 			return fmt.Errorf("this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses", strings.Join(alive, ", "))
 		}
 	}
-	_, follows := c.n.system.group().Leader()
+	_, follows := c.n.system.Member().Leader()
 	for _, node := range c.n.data.others {
 		if !follows && answers[node].Leader == node {
 			return fmt.Errorf("this node reaches the catalog's leader %s, but is not reached by it, and leaves its partitions to others: "+
@@ -119,17 +119,4 @@ func (c *contact) note(h hello) {
 		c.removed.Store(true)
 	}
 	c.n.healer.Learn(h.Silence, h.Counted)
-}
-
-// connectedFirst puts replicas into the order in which to ask them, and keeps it otherwise.
-func connectedFirst(log *raftlog.Log, replicas []catalog.Replica) []catalog.Replica {
-	var first, last []catalog.Replica
-	for _, r := range replicas {
-		if log.Connected(r.Node) {
-			first = append(first, r)
-		} else {
-			last = append(last, r)
-		}
-	}
-	return append(first, last...)
 }

@@ -38,9 +38,6 @@ func (c controlNode) Tablet(id catalog.TabletID) *store.Tablet {
 
 // Rested implements control.Node.
 func (c controlNode) Rested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
-	if node == c.n.options.Node {
-		return c.n.replicas.rested(ids), nil
-	}
 	return c.n.replicas.askRested(ctx, node, ids)
 }
 
@@ -48,11 +45,11 @@ func (c controlNode) Rested(ctx context.Context, node string, ids []catalog.Tabl
 func (c controlNode) Nodes(ctx context.Context) control.Nodes { return c.n.nodes(ctx) }
 
 // LogTimeout implements control.Node.
-func (c controlNode) LogTimeout() time.Duration { return c.n.system.timeout() }
+func (c controlNode) LogTimeout() time.Duration { return c.n.system.Timeout() }
 
 // ProposeCommand implements control.Node.
 func (c controlNode) ProposeCommand(ctx context.Context, command catalog.Command) error {
-	_, err := c.n.system.propose(ctx, command)
+	_, err := c.n.system.Propose(ctx, command)
 	return err
 }
 

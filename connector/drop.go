@@ -50,7 +50,7 @@ func (n *Node) deleteTable(w http.ResponseWriter, r *http.Request) error {
 	if err := n.mayDrop(r.Context(), name, out.Connectors); err != nil {
 		return err
 	}
-	done, err := n.system.propose(r.Context(), catalog.DropTable{Table: name})
+	done, err := n.system.Propose(r.Context(), catalog.DropTable{Table: name})
 	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) {
 		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)
 	} else if err != nil {
@@ -109,7 +109,7 @@ func (n *Node) clearDropped(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := n.catalog.Snapshot()
 		pause := reconcileInterval
-		if left := view.Clearing(); len(left) > 0 && n.system.group().IsLeader() {
+		if left := view.Clearing(); len(left) > 0 && n.system.Leads() {
 			err := n.clear(ctx, view, left)
 			n.failures.attempted(workClearDropped, "", err)
 			if err != nil && ctx.Err() == nil {
@@ -143,7 +143,7 @@ func (n *Node) clear(ctx context.Context, view *catalog.Snapshot, left []catalog
 		}
 	}
 	for _, d := range left {
-		if _, err := n.system.propose(ctx, catalog.DropTable{Table: d.Table, Cleared: true}); err != nil {
+		if _, err := n.system.Propose(ctx, catalog.DropTable{Table: d.Table, Cleared: true}); err != nil {
 			return err
 		}
 	}

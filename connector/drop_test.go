@@ -61,7 +61,7 @@ func TestDropUnderLoad(t *testing.T) {
 					before := c.awaitConnector("n1", "app", 0)
 					c.dropNow("n1", "events")
 					c.awaitConnector("n1", "app", before.InForce().Version+1)
-					if err := c.nodes["n1"].system.raiseCheckpoints(t.Context(), before.Life, late); err == nil {
+					if err := c.nodes["n1"].system.RaiseCheckpoints(t.Context(), before.Life, late); err == nil {
 						t.Error("a checkpoint of the old connector counts for the new one")
 					}
 				}
@@ -110,7 +110,7 @@ func (c *cluster) awaitConnector(node, name string, life uint32) *catalog.Connec
 func (c *cluster) dropNow(node, table string) {
 	c.t.Helper()
 	for range 100 {
-		_, err := c.nodes[node].system.propose(context.Background(), catalog.DropTable{Table: table})
+		_, err := c.nodes[node].system.Propose(context.Background(), catalog.DropTable{Table: table})
 		if err == nil {
 			return
 		}

@@ -23,7 +23,7 @@ func (n *Node) definitionOf(spec catalog.TableSpec) string {
 // changeTable implements ingest.Options.ChangeTable. Several owners may ask at once. The first one
 // wins, and the others read their records again under its version.
 func (n *Node) changeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
-	ctx, cancel := context.WithTimeout(ctx, n.system.timeout())
+	ctx, cancel := context.WithTimeout(ctx, n.system.Timeout())
 	defer cancel()
 	for asked := false; ; {
 		view := n.catalog.Snapshot()
@@ -33,7 +33,7 @@ func (n *Node) changeTable(ctx context.Context, connector string, version uint32
 		command, err := view.PlanEvolution(connector, version, next)
 		if command != nil && !asked {
 			asked = true
-			if _, err = n.system.propose(ctx, command); err == nil {
+			if _, err = n.system.Propose(ctx, command); err == nil {
 				n.log.Info("table follows a record", "connector", connector, "schema", next.Version, "columns", changedColumns(next))
 			}
 		}

@@ -39,8 +39,7 @@ func (n *Node) writesExport(e configs.Export) bool {
 	if e.Node != "" {
 		return e.Node == n.options.Node
 	}
-	g := n.system.group()
-	return g != nil && g.IsLeader()
+	return n.system.Leads()
 }
 
 // exportStatus returns what the node that writes an export says of it.

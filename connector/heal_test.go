@@ -45,7 +45,7 @@ func (c *cluster) remove(gone catalog.Member) {
 		catalog.SetNodeState{Name: gone.Node, Incarnation: gone.Incarnation, State: catalog.NodeDraining},
 		catalog.RemoveNode{Name: gone.Node, Incarnation: gone.Incarnation},
 	} {
-		if _, err := c.nodes["n1"].system.propose(c.t.Context(), command); err != nil {
+		if _, err := c.nodes["n1"].system.Propose(c.t.Context(), command); err != nil {
 			c.t.Fatal(err)
 		}
 		c.awaitPlaced("n1", func(loads map[string]int) bool { return loads[gone.Node] == 0 })

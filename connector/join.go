@@ -16,6 +16,8 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
+	"nyala/connector/internal/system"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 )
@@ -37,7 +39,7 @@ type joiner struct {
 	data     *dataDirectory
 	catalog  *catalog.Catalog
 	raft     *raftlog.Log
-	system   *systemGroup
+	system   *system.Group
 	replicas *replicas
 	phase    *phase
 	log      *slog.Logger
@@ -71,13 +73,11 @@ func (j *joiner) startSystemGroup(ctx context.Context) error {
 		return err
 	}
 	err = wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
-		group, err := j.raft.StartGroup(raftlog.GroupID(catalog.SystemTablet), catalogMachine{j.catalog}, members)
+		err := j.system.Start(j.raft, members)
 		if err != nil { // a disk that is broken for good ends the node by itself
 			j.phase.setIfNew("system group not started: " + err.Error())
-			return err
 		}
-		j.system.member.Store(group)
-		return nil
+		return err
 	})
 	if err == nil {
 		j.phase.set("waiting for the system group")
@@ -123,11 +123,11 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 	return members, err
 }
 
-// hello answers methodHello.
+// hello answers peer.MethodHello.
 func (j *joiner) hello() hello {
 	cluster := j.raft.ClusterID()
 	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID, Created: cluster.Created}
-	if g := j.system.group(); g != nil {
+	if g := j.system.Member(); g != nil {
 		h.Leader, _ = g.Leader()
 	}
 	return h
@@ -137,21 +137,13 @@ func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
 	if node == j.self.ID {
 		return j.hello(), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	text, err := j.raft.Call(ctx, node, methodHello, []byte(j.identity.Incarnation))
-	if err != nil {
-		return h, err
-	}
-	return h, json.Unmarshal(text, &h)
+	return peer.Call[hello](ctx, j.raft, node, peer.MethodHello, []byte(j.identity.Incarnation))
 }
 
-// askOthers returns the answers of the other nodes to methodHello.
+// askOthers returns the answers of the other nodes to peer.MethodHello.
 func (j *joiner) askOthers(ctx context.Context, limit time.Duration) map[string]hello {
-	return askEach(ctx, j.data.others, limit, func(ctx context.Context, node string) (hello, bool) {
-		h, err := j.ask(ctx, node)
-		return h, err == nil
-	})
+	answers, _ := peer.AskEach(ctx, j.data.others, limit, j.ask)
+	return answers
 }
 
 // chooseCluster binds an empty data directory to the one cluster that has a leader. A cluster of an
@@ -226,10 +218,10 @@ func replaced(err error) bool { return strings.Contains(err.Error(), catalog.Nod
 // registerWith proposes the registration here if this node follows the system group, and otherwise
 // asks the others, all of which do.
 func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error {
-	ctx, cancel := context.WithTimeout(ctx, j.system.timeout())
+	ctx, cancel := context.WithTimeout(ctx, j.system.Timeout())
 	defer cancel()
-	if _, known := j.system.group().Leader(); known {
-		_, err := j.system.propose(ctx, c)
+	if _, known := j.system.Member().Leader(); known {
+		_, err := j.system.Propose(ctx, c)
 		return err
 	}
 	body, err := json.Marshal(c)
@@ -242,7 +234,7 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 		if j.asked++; node.ID == j.self.ID {
 			continue
 		}
-		if _, err = j.raft.Call(ctx, node.ID, methodRegister, body); err == nil {
+		if _, err = j.raft.Call(ctx, node.ID, peer.MethodRegister, body); err == nil {
 			return nil
 		}
 		errs = append(errs, err)

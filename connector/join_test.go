@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/store/vfs"
 )
 
@@ -18,15 +19,15 @@ import (
 func TestCallOfNodeThatIsBeingMade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := &peerCalls{node: "n3", opened: make(chan struct{})}
-		for _, method := range []uint8{methodHello, methodRegister, methodManifest} {
-			ctx, cancel := context.WithTimeout(t.Context(), callLimit)
+		for _, method := range []uint8{peer.MethodHello, peer.MethodRegister, peer.MethodManifest} {
+			ctx, cancel := context.WithTimeout(t.Context(), peer.CallLimit)
 			began := time.Now()
 			_, err := calls.answer(ctx, "n1", method, nil)
 			cancel()
 			if err == nil || !strings.Contains(err.Error(), "node n3 is starting") {
 				t.Errorf("method %d: %v, want an error that says that n3 is starting", method, err)
 			}
-			if waited := time.Since(began); waited != callLimit {
+			if waited := time.Since(began); waited != peer.CallLimit {
 				t.Errorf("method %d: answered after %s, want it to wait for the parts of the node", method, waited)
 			}
 		}
@@ -131,7 +132,7 @@ func (c *cluster) moveVote(old, new string) {
 		return true
 	}
 	command := catalog.ReplaceReplica{Tablet: catalog.SystemTablet, Old: c.nodes[old].member(), New: c.nodes[new].member()}
-	if _, err := c.nodes[new].system.propose(c.t.Context(), command); err != nil {
+	if _, err := c.nodes[new].system.Propose(c.t.Context(), command); err != nil {
 		c.t.Fatal(err)
 	}
 	for range 600 {

@@ -58,7 +58,7 @@ func (n *Node) holdHistory(ctx context.Context) {
 		if at == 0 || view.Format < catalog.FormatMembers || view.HeldBy(n.options.Node, at) > until-catalog.Micros((heldFor/2).Microseconds()) {
 			continue
 		}
-		if _, err := n.system.propose(ctx, catalog.HoldHistory{Node: n.options.Node, At: at, Until: until}); err != nil {
+		if _, err := n.system.Propose(ctx, catalog.HoldHistory{Node: n.options.Node, At: at, Until: until}); err != nil {
 			n.log.Warn("history not kept for a long read yet", "at", time.UnixMicro(int64(at)).UTC(), "error", err)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"nyala/connector/disks"
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
+	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/verify"
 	"nyala/connector/wait"
@@ -107,7 +108,7 @@ type Node struct {
 	disks      *diskRoom
 	tablets    *store.Manager
 	catalog    *catalog.Catalog
-	system     *systemGroup
+	system     *system.Group
 	joiner     *joiner
 	contact    *contact
 	clocks     *clocks
@@ -156,7 +157,7 @@ func Start(o Options) (*Node, error) {
 		ended: make(chan struct{}), replicas: newReplicas()}
 	n.clocks = newClocks(n, o.Now)
 	o.Now = n.clocks.Timestamp // nothing is stamped with the machine's clock
-	n.options.Now, n.system = o.Now, &systemGroup{now: o.Now}
+	n.options.Now = o.Now
 	n.configParts = configParts(o.Config)
 	n.longReads.times = map[int64]int{}
 	n.phase.log, n.data = n.log, newDataDirectory(&o, self, n.log)
@@ -225,9 +226,12 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return errors.Join(err, peers.Close())
 	}
+	n.system = system.New(system.Options{
+		Self: n.member(), Catalog: n.catalog, Now: o.Now, SlowestWrite: func() time.Duration { return n.raft.SlowestWrite() },
+	})
 	r := n.replicas
 	r.self, r.catalog, r.faults, r.logger, r.reached = n.member(), n.catalog, n.faults, n.log, n.reached
-	r.propose, r.background, r.logDamaged = n.system.propose, n.background, n.data.loseLog
+	r.propose, r.background, r.logDamaged = n.system.Propose, n.background, n.data.loseLog
 	n.connectors = newConnectors(o.Config.Connectors, n.catalog, n.faults, n.startConnector)
 	parts := divide(o.Config.Node.MemoryBytes)
 	n.tablets, err = store.NewManager(store.ManagerOptions{
@@ -248,19 +252,19 @@ func (n *Node) open() (err error) {
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog, system: n.system, replicas: r, phase: &n.phase, log: n.log,
 	}
-	calls := &peerCalls{node: o.Node, opened: n.opened, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n},
+	calls := &peerCalls{node: o.Node, opened: n.opened, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n: n},
 		admission: n.admission, healer: n.healer, clocks: n.clocks}
 	n.raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
-		ClusterID: n.admission.clusterID, Knows: n.admission.knows, RejectOlder: n.admission.rejectsOlder,
+		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: r.preferredLeader, Gone: n.isGone, VotesFrom: r.votesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
+		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.tablets.Budget().Await, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
 		return errors.Join(n.data.refused(err), peers.Close())
 	}
-	r.raft, n.system.raft = n.raft, n.raft
+	r.raft = n.raft
 	n.joiner.raft = n.raft
 	err = n.data.compareAges(n.raft, n.catalog, r)
 	n.disks = newDiskRoom(n)
@@ -319,7 +323,7 @@ func (n *Node) peerAddress(node string) string {
 // group returns this node's member of a Raft group, nil if it does not run here.
 func (n *Node) group(id catalog.TabletID) *raftlog.Group {
 	if id == catalog.SystemTablet {
-		return n.system.group()
+		return n.system.Member()
 	}
 	if r := n.replica(id); r != nil {
 		return r.group
@@ -328,11 +332,6 @@ func (n *Node) group(id catalog.TabletID) *raftlog.Group {
 }
 
 func (n *Node) replica(id catalog.TabletID) *replica { return n.replicas.get(id) }
-
-// isGone tells whether a node was replaced with this incarnation, or declared lost.
-func (n *Node) isGone(node, incarnation string) bool {
-	return n.catalog.Snapshot().IsGone(catalog.Member{Node: node, Incarnation: incarnation})
-}
 
 func (n *Node) member() catalog.Member {
 	return catalog.Member{Node: n.options.Node, Incarnation: n.identity.Incarnation}
@@ -344,7 +343,7 @@ func (n *Node) saveCatalog(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := n.catalog.Run(ctx, func() {
 			n.failures.attempted(workSaveCatalog, "", nil)
-			if g := n.system.group(); g != nil {
+			if g := n.system.Member(); g != nil {
 				g.Cut()
 			}
 		})
@@ -410,7 +409,7 @@ var ErrRemoved = errors.New("connector: the node was removed from the cluster")
 
 // broken says why the node cannot go on, beside a log that cannot be written.
 func (n *Node) broken() error {
-	if g := n.system.group(); g != nil && g.Err() != nil {
+	if g := n.system.Member(); g != nil && g.Err() != nil {
 		return fmt.Errorf("connector: system group: %w", g.Err())
 	}
 	if lost := n.data.logLost.Load(); lost != nil {

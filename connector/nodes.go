@@ -129,10 +129,10 @@ const electionLimit = 5 * time.Second
 // be applied twice.
 func (n *Node) changeCatalog(ctx context.Context, c catalog.Command) error {
 	var refused *catalog.RefusedError
-	done, err := n.system.propose(ctx, c)
+	done, err := n.system.Propose(ctx, c)
 	for end := time.Now().Add(electionLimit); err != nil && !errors.As(err, &refused) && ctx.Err() == nil && time.Now().Before(end); {
 		wait.Sleep(ctx, 100*time.Millisecond)
-		done, err = n.system.propose(ctx, c)
+		done, err = n.system.Propose(ctx, c)
 	}
 	if refused != nil {
 		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)

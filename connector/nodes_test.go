@@ -150,7 +150,7 @@ func TestDrainInElection(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		leader, _ := c.nodes["n1"].system.group().Leader()
+		leader, _ := c.nodes["n1"].system.Member().Leader()
 		c.kill(leader, 1)
 		if node, err := c.askNode(http.MethodPost, "n1/undrain"); err != nil || node.Draining {
 			t.Errorf("right after the end of %s: got %+v, %v", leader, node, err)

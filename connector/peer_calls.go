@@ -9,23 +9,13 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/peer"
+	"nyala/connector/internal/system"
 	"nyala/raftlog"
 	"nyala/store"
 )
 
-// The methods of small calls between nodes (raftlog.Log.Call).
-const (
-	methodHello    = 1 // asks who a node is and whether it knows a cluster
-	methodRegister = 2 // asks a member of the system group to register the caller
-	methodManifest = 3 // asks for the durable manifest of a group
-	methodRested   = 4 // asks which tablets are ready to sleep
-	methodRemains  = 5 // asks what a node has of groups that lost a majority
-	methodGoOn     = 6 // has a node go on with its catalog alone
-	methodClock    = 7 // asks for a node's clock
-	methodDialBack = 8 // has a node connect to the caller
-)
-
-// hello is a node's answer to methodHello.
+// hello is a node's answer to peer.MethodHello.
 type hello struct {
 	Identity    Identity `json:"identity"`
 	Initialised bool     `json:"initialised"`       // it has, or had, a part of the system group's log
@@ -45,7 +35,7 @@ type peerCalls struct {
 	node      string
 	opened    <-chan struct{} // closed when the parts below are there
 	joiner    *joiner
-	system    *systemGroup
+	system    *system.Group
 	catalog   *catalog.Catalog
 	replicas  *replicas
 	admission *admission
@@ -62,24 +52,24 @@ func (c *peerCalls) answer(ctx context.Context, from string, method uint8, body 
 		return nil, err
 	}
 	switch method {
-	case methodHello:
+	case peer.MethodHello:
 		h := c.joiner.hello()
 		h.Removed = c.catalog.Snapshot().IsRemoved(catalog.Member{Node: from, Incarnation: string(body)})
 		h.Silence, h.Counted = c.healer.Silence()
 		return json.Marshal(h)
-	case methodRegister:
+	case peer.MethodRegister:
 		return nil, c.register(ctx, from, body)
-	case methodDialBack:
+	case peer.MethodDialBack:
 		return c.admission.answerDialBack(ctx, from, body)
-	case methodManifest:
-		return c.giveManifest(ctx, body)
-	case methodClock:
+	case peer.MethodManifest:
+		return peer.Serve(ctx, body, c.giveManifest)
+	case peer.MethodClock:
 		return c.clocks.answer()
-	case methodRested:
-		return c.replicas.giveRested(body)
-	case methodRemains:
-		return c.recoverer.giveRemains(body)
-	case methodGoOn:
+	case peer.MethodRested:
+		return peer.Serve(ctx, body, c.replicas.giveRested)
+	case peer.MethodRemains:
+		return peer.Serve(ctx, body, c.recoverer.giveRemains)
+	case peer.MethodGoOn:
 		return nil, c.recoverer.goOnHere(ctx, body)
 	}
 	return nil, fmt.Errorf("connector: call of %s: method %d is unknown, is it a newer nyala?", from, method)
@@ -108,37 +98,13 @@ type manifestAnswer struct {
 }
 
 func askManifest(ctx context.Context, raft *raftlog.Log, node string, id raftlog.GroupID, least uint64) (a manifestAnswer, err error) {
-	body, err := json.Marshal(manifestRequest{id, least})
-	if err != nil {
-		return a, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	text, err := raft.Call(ctx, node, methodManifest, body)
-	if err != nil {
-		return a, err
-	}
-	return a, json.Unmarshal(text, &a)
+	return peer.Call[manifestAnswer](ctx, raft, node, peer.MethodManifest, manifestRequest{id, least})
 }
 
 // giveManifest answers a manifestRequest of another node. It gives only what serves reads here.
-func (c *peerCalls) giveManifest(ctx context.Context, body []byte) ([]byte, error) {
-	var q manifestRequest
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, fmt.Errorf("connector: request of a manifest: %w", err)
-	}
-	var a manifestAnswer
-	var err error
+func (c *peerCalls) giveManifest(ctx context.Context, q manifestRequest) (a manifestAnswer, err error) {
 	if q.Group == raftlog.GroupID(catalog.SystemTablet) {
-		if c.system.group() == nil {
-			return nil, fmt.Errorf("connector: the system group does not run on %s yet", c.node)
-		}
-		if c.catalog.Durable().Index < max(q.Least, 1) {
-			err = c.catalog.Save(ctx)
-		}
-		if err == nil {
-			a.Durable, a.Manifest, err = catalogMachine{c.catalog}.Manifest()
-		}
+		a.Durable, a.Manifest, err = c.system.Manifest(ctx, q.Least)
 	} else {
 		var tablet *store.Tablet
 		if tablet, err = c.replicas.open(catalog.TabletID(q.Group)); err == nil {
@@ -151,8 +117,5 @@ func (c *peerCalls) giveManifest(ctx context.Context, body []byte) ([]byte, erro
 	if err == nil && a.Durable.Index < q.Least {
 		err = fmt.Errorf("connector: group %d is durable to %d on %s, want at least %d", q.Group, a.Durable.Index, c.node, q.Least)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(a)
+	return a, err
 }

@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/internal/peer"
 	"nyala/raftlog"
 )
 
@@ -55,7 +56,7 @@ func newPeerClient(nodes []configs.ClusterNode, dial func(ctx context.Context, a
 		}}}
 	}
 	c.users = client(func(ctx context.Context, addr string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, callLimit) // then another replica is asked
+		ctx, cancel := context.WithTimeout(ctx, peer.CallLimit) // then another replica is asked
 		defer cancel()
 		return dial(ctx, addr)
 	})

@@ -137,7 +137,7 @@ func TestVerifyWhileRangeIsMade(t *testing.T) {
 			d.add(vfs.Rule{Op: vfs.OpSync, Path: "manifest*", Delay: time.Second})
 		}
 		n := c.nodes["n1"]
-		made, err := n.system.propose(t.Context(), catalog.EnsureRange{Table: "events", Value: time.Now().AddDate(0, 0, -5).UnixMicro()})
+		made, err := n.system.Propose(t.Context(), catalog.EnsureRange{Table: "events", Value: time.Now().AddDate(0, 0, -5).UnixMicro()})
 		if err == nil {
 			_, err = n.catalog.Await(t.Context(), made.Generation)
 		}

@@ -7,15 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/export"
+	"nyala/connector/internal/peer"
 	"nyala/connector/read"
 	"nyala/connector/verify"
-	"nyala/connector/wait"
-	"nyala/connector/web"
 	"nyala/store"
 )
 
@@ -28,7 +26,7 @@ func (n *Node) openReads() {
 		Node: readNode{n}, Member: n.member(), Budget: n.tablets.Budget(), Now: n.options.Now, Logger: n.log,
 		Go: n.background, Scanned: func(rows int) { n.metrics.scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
 		QueueMax: userConnections(&n.options) / 2,
-		Order:    func(replicas []catalog.Replica) []catalog.Replica { return connectedFirst(n.raft, replicas) },
+		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.raft, replicas) },
 	})
 	tables := map[string]string{}
 	for _, c := range n.options.Config.Connectors {
@@ -58,22 +56,6 @@ func (r readNode) Checkpoints() []catalog.Checkpoint { return r.n.catalog.Checkp
 // Offsets implements read.Node.
 func (r readNode) Offsets(ctx context.Context) []api.Offset { return r.n.offsets(ctx) }
 
-// Barrier implements read.Node.
-func (r readNode) Barrier(ctx context.Context, at int64) (view *catalog.Snapshot, err error) {
-	err = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
-		result, err := r.n.system.proposeAt(ctx, at, catalog.Barrier(r.n.member()))
-		if err == nil {
-			view, err = r.n.catalog.Await(ctx, result.Generation)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable",
-			"the catalog cannot be asked, which takes a majority of the nodes that vote on it: start those that are down: %v", err)
-	}
-	return view, nil
-}
-
 // Replica implements read.Node.
 func (r readNode) Replica(id catalog.TabletID) (read.Replica, bool) {
 	local := r.n.replica(id)
@@ -94,4 +76,9 @@ func (r readNode) Propose(ctx context.Context, id catalog.TabletID, entry []byte
 // Ask implements read.Node.
 func (r readNode) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
 	return r.n.peers.ask(ctx, node.Name, node.HTTP, path, query)
+}
+
+// Barrier implements read.Node.
+func (r readNode) Barrier(ctx context.Context, at int64) (*catalog.Snapshot, error) {
+	return r.n.system.Barrier(ctx, at)
 }

@@ -11,18 +11,18 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/connector/read"
 	"nyala/connector/wait"
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/offsets"
-	"nyala/offsets/assert"
 	"nyala/raftlog"
 	"nyala/store/schema"
 )
@@ -32,7 +32,10 @@ import (
 // Each step may be interrupted and repeated. If the system group lost its majority, the node with the
 // newest log of it goes on alone (goOnHere). Then one command of the catalog does the rest
 // (catalog.Recover): the nodes carry out what it says of their replicas (replicas.recoveryOf).
-type recoverer struct{ n *Node }
+type recoverer struct {
+	n          *Node
+	recovering atomic.Bool // goOnHere is under way
+}
 
 // remain is what a node has of a group.
 type remain struct {
@@ -41,7 +44,7 @@ type remain struct {
 	Ledger []catalog.Checkpoint `json:"ledger,omitempty"` // of a tablet: it has all records of its own below
 }
 
-// remains is a node's answer to methodRemains.
+// remains is a node's answer to peer.MethodRemains.
 type remains struct {
 	Member  catalog.Member              `json:"member"` // who answers
 	System  remain                      `json:"system"`
@@ -49,15 +52,11 @@ type remains struct {
 	Next    catalog.TabletID            `json:"next"`    // above all tablets that the node has anything of
 }
 
-// giveRemains answers methodRemains. The body lists tablets.
-func (r *recoverer) giveRemains(body []byte) ([]byte, error) {
-	var ids []catalog.TabletID
-	if err := json.Unmarshal(body, &ids); err != nil {
-		return nil, fmt.Errorf("connector: question for what remains: %w", err)
-	}
-	system := r.n.system.group()
+// giveRemains answers peer.MethodRemains.
+func (r *recoverer) giveRemains(_ context.Context, ids []catalog.TabletID) (remains, error) {
+	system := r.n.system.Member()
 	if system == nil {
-		return nil, fmt.Errorf("connector: node %s has not opened its catalog yet", r.n.options.Node)
+		return remains{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.n.options.Node)
 	}
 	out := remains{Member: r.n.member(), Tablets: map[catalog.TabletID]remain{}}
 	out.System.Index, out.System.Term = system.Last()
@@ -78,7 +77,7 @@ func (r *recoverer) giveRemains(body []byte) ([]byte, error) {
 			out.Tablets[id] = has
 		}
 	}
-	return json.Marshal(out)
+	return out, nil
 }
 
 // recoveryPlan is what a recovery will do.
@@ -120,7 +119,7 @@ func (r *recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	for _, s := range said {
 		p.command.NextTablet = max(p.command.NextTablet, s.Next)
 	}
-	if !hasMajority(r.n.system.group().Members(), said) {
+	if !hasMajority(r.n.system.Member().Members(), said) {
 		for _, name := range r.n.names() {
 			if s, ok := said[name]; ok && (p.Catalog == "" || s.System.newer(said[p.Catalog].System)) {
 				p.Catalog = name
@@ -153,31 +152,9 @@ func (r *recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said ma
 	for _, t := range view.Tablets {
 		ids = append(ids, t.ID)
 	}
-	question, err := json.Marshal(ids)
-	assert.That(err == nil, "connector: tablets have no JSON: %v", err)
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	said, silent = map[string]remains{}, map[string]error{}
-	for _, name := range r.n.names() {
-		all.Go(func() {
-			var out remains
-			text, err := r.n.raft.Call(ctx, name, methodRemains, question)
-			if err == nil {
-				err = json.Unmarshal(text, &out)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				silent[name] = err
-			} else {
-				said[name] = out
-			}
-		})
-	}
-	all.Wait()
-	return said, silent
+	return peer.AskEach(ctx, r.n.names(), peer.CallLimit, func(ctx context.Context, node string) (remains, error) {
+		return peer.Call[remains](ctx, r.n.raft, node, peer.MethodRemains, ids)
+	})
 }
 
 // checkLost returns the nodes that are lost: those that do not answer, or have lost their data. If some
@@ -399,16 +376,16 @@ func (r *recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) erro
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callMost)
+	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
 	defer cancel()
-	if _, err := r.n.raft.Call(ctx, plan.Catalog, methodGoOn, body); err != nil {
+	if _, err := r.n.raft.Call(ctx, plan.Catalog, peer.MethodGoOn, body); err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s does not go on with its catalog yet, try again: %v", plan.Catalog, err)
 	}
-	_, err = readNode{r.n}.Barrier(ctx, r.n.options.Now().UnixMicro())
+	_, err = r.n.system.Latest(ctx)
 	return err
 }
 
-// goOnHere answers methodGoOn: this node goes on with its catalog alone. The body is the first command
+// goOnHere answers peer.MethodGoOn: this node goes on with its catalog alone. The body is the first command
 // that the catalog gets then.
 func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
 	var command catalog.Recover
@@ -416,34 +393,17 @@ func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
 		return fmt.Errorf("connector: recovery of the catalog: %w", err)
 	}
 	n := r.n
-	if !n.system.recovering.CompareAndSwap(false, true) {
+	if !r.recovering.CompareAndSwap(false, true) {
 		return errors.New("connector: the catalog is being recovered already")
 	}
-	defer n.system.recovering.Store(false)
+	defer r.recovering.Store(false)
 	if err := r.awaitNoLeader(ctx); err != nil {
 		return err
 	}
 	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: n.member()}}
-	now := n.options.Now().UnixMicro()
-	entry, err := catalog.Encode(catalog.Micros(now), command)
-	if err != nil {
+	if err := n.system.StartAlone(ctx, n.raft, command); err != nil {
 		return err
 	}
-	id := raftlog.GroupID(catalog.SystemTablet)
-	if n.raft.Group(id) != nil { // an attempt that failed has stopped it already
-		if err := n.raft.StopGroup(id); err != nil {
-			return err
-		}
-	}
-	// The group begins behind what the file has, and the catalog takes no entry twice.
-	if err := n.catalog.Save(ctx); err != nil {
-		return err
-	}
-	group, err := n.raft.StartAlone(id, catalogMachine{n.catalog}, raftlog.Recovery{Number: uint64(now), Entries: [][]byte{entry}})
-	if err != nil {
-		return err
-	}
-	n.system.member.Store(group)
 	n.log.Warn("the catalog goes on after a majority was lost", "lost", command.Lost)
 	return nil
 }
@@ -456,7 +416,7 @@ func (r *recoverer) awaitNoLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderLapse)
 	defer cancel()
 	for ; ; wait.Sleep(ctx, 50*time.Millisecond) {
-		leader, known := r.n.system.group().Leader()
+		leader, known := r.n.system.Member().Leader()
 		if !known {
 			return nil
 		}
@@ -468,7 +428,7 @@ func (r *recoverer) awaitNoLeader(ctx context.Context) error {
 
 // carryOut has the catalog go on without what is lost, and waits until this node knows.
 func (r *recoverer) carryOut(ctx context.Context, plan *recoveryPlan) error {
-	done, err := r.n.system.propose(ctx, plan.command)
+	done, err := r.n.system.Propose(ctx, plan.command)
 	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) {
 		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)
 	} else if err != nil {

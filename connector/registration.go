@@ -25,7 +25,7 @@ func whyNotAdmitted(err error) string {
 	return notAdmitted + why
 }
 
-// register answers methodRegister.
+// register answers peer.MethodRegister.
 func (c *peerCalls) register(ctx context.Context, from string, body []byte) error {
 	var command catalog.RegisterNode
 	if err := json.Unmarshal(body, &command); err != nil {
@@ -35,13 +35,13 @@ func (c *peerCalls) register(ctx context.Context, from string, body []byte) erro
 	if view.Cluster.ID == "" {
 		return fmt.Errorf("connector: node %s has no catalog yet", c.node)
 	}
-	if !c.admission.knows(command.Name, command.Incarnation) {
+	if !c.system.Knows(command.Name, command.Incarnation) {
 		if err := c.checkNewcomer(ctx, view, command); err != nil {
 			return err
 		}
 		command.KeepQuorum = view.Format >= catalog.FormatGuards
 	}
-	_, err := c.system.propose(ctx, command)
+	_, err := c.system.Propose(ctx, command)
 	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) && (refused.Code == catalog.Conflict || refused.Code == catalog.WrongCluster) {
 		return errors.New(notAdmitted + refused.Reason)
 	}
@@ -66,7 +66,7 @@ func (c *peerCalls) checkNewcomer(ctx context.Context, view *catalog.Snapshot, c
 		return fmt.Errorf("connector: node %s cannot reach %s, which asks to join: %w", c.node, name, err)
 	case h.Identity.Incarnation != command.Incarnation:
 		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
-	case h.Initialised && command.Cluster == "" && !c.admission.knows(name, command.Incarnation): // an older release sends no id
+	case h.Initialised && command.Cluster == "" && !c.system.Knows(name, command.Incarnation): // an older release sends no id
 		return fmt.Errorf("%sit belongs to another cluster of the same name: check that the right volumes are mounted", notAdmitted)
 	}
 	return nil

@@ -22,7 +22,7 @@ const (
 func (n *Node) restoreReplays(ctx context.Context) {
 	restored := map[string]uint32{} // connector -> life
 	for ; ctx.Err() == nil; wait.Sleep(ctx, restoreEvery) {
-		if g := n.system.group(); g == nil || !g.IsLeader() {
+		if !n.system.Leads() {
 			n.faults.Clear(restoreFault)
 			continue
 		}

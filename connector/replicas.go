@@ -394,26 +394,3 @@ func (r *replicas) passedInLog(id store.ID, index uint64) (last, term uint64) {
 	}
 	return running.group.Passed(index)
 }
-
-// votesFrom is raftlog.Options.VotesFrom. A replica is deleted only after the catalog has the members
-// without it. The log of the system group is never deleted.
-func (r *replicas) votesFrom(id raftlog.GroupID) uint64 {
-	t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(id))
-	if !ok || t.ID == catalog.SystemTablet {
-		return 0
-	}
-	if own, placed := t.Replica(r.self); placed && own.Voter {
-		return 0
-	}
-	return t.MembersIndex
-}
-
-// preferredLeader names the node that should lead a tablet, "" if this node's catalog does not know
-// it.
-func (r *replicas) preferredLeader(id raftlog.GroupID) string {
-	t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(id))
-	if !ok {
-		return ""
-	}
-	return t.Leader
-}

@@ -217,7 +217,7 @@ func TestWrongClockDropsNothing(t *testing.T) {
 		c.await("n1", 1)
 		ahead := ""
 		for id, n := range c.nodes {
-			if n.system.group().IsLeader() {
+			if n.system.Member().IsLeader() {
 				ahead = id
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/ingest"
 	"nyala/raftlog"
 	"nyala/store"
@@ -77,7 +78,7 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	if value < t.Floor {
 		return fmt.Errorf("connector: table %s: %w", table, ingest.ErrRangeDropped)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.n.system.timeout())
+	ctx, cancel := context.WithTimeout(ctx, r.n.system.Timeout())
 	defer cancel()
 	ask, refused, err := view.PlanRange(t, value, catalog.Micros(r.n.clocks.Now().UnixMicro()))
 	if err != nil {
@@ -86,12 +87,11 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	if refused {
 		return fmt.Errorf("connector: table %s has its limit of %d ranges from before it was made: %w", table, t.RangesMax, ingest.ErrRangeRefused)
 	}
-	result, err := r.n.system.propose(ctx, ask)
+	_, err = r.n.system.Commit(ctx, ask)
 	var no *catalog.RefusedError
 	switch {
 	case err == nil:
-		_, err = r.n.catalog.Await(ctx, result.Generation)
-		return err
+		return nil
 	case !errors.As(err, &no):
 		return fmt.Errorf("the catalog cannot be changed, which takes a majority of the nodes that vote on it: start those that are down: %w", err)
 	case no.Code == catalog.BelowFloor:
@@ -117,7 +117,7 @@ func (n *Node) write(ctx context.Context, id catalog.TabletID, entry []byte) ([]
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog: %w", id, ingest.ErrTabletGone)
 	}
 	errs := []error{fmt.Errorf("connector: no replica of tablet %d took the entry: a majority of the nodes that have one must run", id)}
-	for _, r := range connectedFirst(n.raft, t.Replicas) {
+	for _, r := range peer.ConnectedFirst(n.raft, t.Replicas) {
 		if r.Member == n.member() {
 			continue // it is being opened
 		}

@@ -322,7 +322,7 @@ func (s *simulation) readAgain(id string, old snapshot) (map[int64]row, error) {
 func (s *simulation) checkMarks() {
 	for _, id := range s.ids() {
 		n := s.nodes[id]
-		if n == nil || n.system.group() == nil {
+		if n == nil || n.system.Member() == nil {
 			continue
 		}
 		list := catalog.CreateCheckpoints{Checkpoints: n.catalog.Checkpoints()}
@@ -330,7 +330,7 @@ func (s *simulation) checkMarks() {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
-		r, err := n.system.propose(ctx, list)
+		r, err := n.system.Propose(ctx, list)
 		cancel()
 		if err != nil {
 			continue

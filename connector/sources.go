@@ -20,9 +20,9 @@ type sourceNotes struct {
 
 // hasRead implements ingest.Options.HasRead.
 func (s sourceNotes) hasRead(ctx context.Context, topic string, id offsets.TopicID) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.n.system.timeout())
+	ctx, cancel := context.WithTimeout(ctx, s.n.system.Timeout())
 	defer cancel()
-	view, err := readNode{s.n}.Barrier(ctx, 0)
+	view, err := s.n.system.Barrier(ctx, 0)
 	if err != nil {
 		return false, err
 	}
@@ -38,9 +38,9 @@ func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
 	if k, ok := view.Connector(s.connector); !ok || k.HasRead(topic) || view.Format < catalog.FormatGuards {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.n.system.timeout())
+	ctx, cancel := context.WithTimeout(ctx, s.n.system.Timeout())
 	defer cancel()
-	_, err := s.n.system.propose(ctx, catalog.NoteTopic{Connector: s.connector, Topic: topic})
+	_, err := s.n.system.Propose(ctx, catalog.NoteTopic{Connector: s.connector, Topic: topic})
 	return err
 }
 
@@ -50,7 +50,7 @@ func (s sourceNotes) beginTruncation(ctx context.Context, source offsets.Source,
 		return math.MaxUint64, nil
 	}
 	at := catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: offset + 1}
-	r, err := s.n.system.propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at})
+	r, err := s.n.system.Propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at})
 	if err != nil {
 		return 0, err
 	}

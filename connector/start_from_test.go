@@ -102,7 +102,7 @@ func TestVerifyChecksTheStart(t *testing.T) {
 		defer c.stopAll()
 		time.Sleep(time.Second)
 		added := offsets.Source{Connector: "app", Topic: c.broker.TopicInfo("app").TopicID, Partition: 4}
-		if _, err := c.nodes["n1"].system.createCheckpoints(t.Context(), 0, []offsets.Source{added}, []int64{20}); err != nil {
+		if _, err := c.nodes["n1"].system.CreateCheckpoints(t.Context(), 0, []offsets.Source{added}, []int64{20}); err != nil {
 			t.Fatal(err)
 		}
 		c.addPartition()

@@ -95,7 +95,7 @@ func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 	}
 	out.Exports, out.Failing, out.Config = n.scheduler.Status(), n.failures.reasons(), n.configParts
 	out.Node.Reads = n.reader.Waiting()
-	if g := n.system.group(); g != nil && g.IsLeader() {
+	if n.system.Leads() {
 		out.Node.Catalog = api.CatalogLeads
 	}
 	for _, d := range n.disks.disks() {

@@ -14,17 +14,13 @@ func (n *Node) newWriteServer() *write.Server {
 	return write.New(write.Options{
 		Tables: n.options.Config.Tables, Now: n.clocks.Now,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { // Now is a time of day, not a timestamp
-			return readNode{n}.Barrier(ctx, n.options.Now().UnixMicro())
+			return n.system.Latest(ctx)
 		},
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
 		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
-			ctx, cancel := context.WithTimeout(ctx, n.system.timeout())
+			ctx, cancel := context.WithTimeout(ctx, n.system.Timeout())
 			defer cancel()
-			result, err := n.system.propose(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			return n.catalog.Await(ctx, result.Generation)
+			return n.system.Commit(ctx, c)
 		},
 		Writer: func(view *catalog.Snapshot) ingest.TableWriter {
 			return ingest.TableWriter{Router: &sameTables{n.router, view}, Write: n.writeRows, EntryRows: n.options.rows}

@@ -83,34 +83,27 @@ var checkpointRules = []rule{
 			decided.First = min(decided.First, o.mu.tracker.Low())
 		}
 		o.mu.tracker.Done(decided)`}}},
-	{"the checkpoint is what was read", []edit{
-		{"connector/system_group.go", `type systemGroup struct {`, `type systemGroup struct {
-			positionOf func(offsets.Source) int64 // how far this node has read a source`},
-		{"connector/node.go", `	r.raft, n.system.raft = n.raft, n.raft`, `$code
-		n.system.positionOf = func(s offsets.Source) int64 {
-			if running := n.connectors.all()[s.Connector]; running != nil {
+	{"the checkpoint is what was read", []edit{{"connector/connector_options.go",
+		`return n.system.RaiseCheckpoints(ctx, life, next)`, `if running := n.connectors.all()[c.Name]; $broken && running != nil {
+			read := map[offsets.Source]int64{}
+			for s, at := range next {
 				for _, p := range running.Status().Partitions {
 					if p.TopicID == s.Topic && p.Partition == s.Partition {
-						return p.Position
+						at = max(at, p.Position)
 					}
 				}
+				read[s] = at
 			}
-			return 0
-		}`},
-		{"connector/node.go", `	"nyala/ingest"
-`, `$code	"nyala/offsets"
-`},
-		{"connector/system_group.go", `for source, at := range next {`, `$code
-		if $broken {
-			at = max(at, s.positionOf(source))
-		}`}}},
+			next = read
+		}
+		$code`}}},
 	{"a checkpoint is set, not raised", []edit{{"offsets/checkpoint.go",
 		`return c.next.raise(s, next)`, `if $broken {
 			delete(c.next, s)
 		}
 		$code`}}},
-	{"an owner starts at the group's commit", []edit{{"connector/system_group.go",
-		`r, err := s.propose(ctx, c)`, `$code
+	{"an owner starts at the group's commit", []edit{{"connector/internal/system/group.go",
+		`r, err := s.Propose(ctx, c)`, `$code
 		if $broken {
 			return starts, err
 		}`}}},

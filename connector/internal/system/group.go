@@ -1,0 +1,175 @@
+package system
+
+// The system group as this node reaches it: commands to the catalog go through its log.
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
+	"nyala/connector/wait"
+	"nyala/connector/web"
+	"nyala/offsets"
+	"nyala/raftlog"
+)
+
+// Options are the dependencies of a Group.
+type Options struct {
+	Self         catalog.Member
+	Catalog      *catalog.Catalog
+	Now          func() time.Time     // the cluster's timestamp
+	SlowestWrite func() time.Duration // of the node's log, which is opened after the Group is created
+}
+
+// Group proposes commands to the catalog, wherever the group's leader is.
+type Group struct {
+	Options
+	member atomic.Pointer[raftlog.Group] // this node's; Start stores it, and StartAlone replaces it
+}
+
+// ID is the id of the system group in the log.
+const ID = raftlog.GroupID(catalog.SystemTablet)
+
+// New returns a Group that rejects commands until it is started.
+func New(o Options) *Group { return &Group{Options: o} }
+
+// Start starts this node's member. founders are the members of a new group, or nil to join one.
+func (s *Group) Start(log *raftlog.Log, founders []raftlog.Member) error {
+	g, err := log.StartGroup(ID, catalogMachine{s.Catalog}, founders)
+	if err == nil {
+		s.member.Store(g)
+	}
+	return err
+}
+
+// StartAlone restarts this node's member as the only voter, with first as its first command.
+func (s *Group) StartAlone(ctx context.Context, log *raftlog.Log, first catalog.Command) error {
+	now := s.Now().UnixMicro()
+	entry, err := catalog.Encode(catalog.Micros(now), first)
+	if err != nil {
+		return err
+	}
+	if log.Group(ID) != nil { // an attempt that failed has stopped it already
+		if err := log.StopGroup(ID); err != nil {
+			return err
+		}
+	}
+	// The group begins behind what the file has, and the catalog takes no entry twice.
+	if err := s.Catalog.Save(ctx); err != nil {
+		return err
+	}
+	g, err := log.StartAlone(ID, catalogMachine{s.Catalog}, raftlog.Recovery{Number: uint64(now), Entries: [][]byte{entry}})
+	if err == nil {
+		s.member.Store(g)
+	}
+	return err
+}
+
+// Leads reports whether this node leads the group.
+func (s *Group) Leads() bool {
+	g := s.Member()
+	return g != nil && g.IsLeader()
+}
+
+// what goes through a log writes here, on its leader and on a voter, and each may wait for another's write
+const callWrites = 8
+
+// Timeout is how long to wait for what goes through a log. It follows the speed of this node's
+// disk: a call that is given up before the disks can write is made again behind itself, and nothing
+// moves any more. It is no longer than that, so that the caller soon asks another leader.
+func (s *Group) Timeout() time.Duration {
+	return min(peer.CallLimit+callWrites*s.SlowestWrite(), peer.CallMost)
+}
+
+// Member returns this node's member of the group, nil until it runs.
+func (s *Group) Member() *raftlog.Group { return s.member.Load() }
+
+// Propose runs a command through the group's log. A refusal is a *catalog.RefusedError.
+func (s *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	return s.ProposeAt(ctx, s.Now().UnixMicro(), c)
+}
+
+// ProposeAt proposes a command that is stamped with a time, in microseconds since 1970. What later
+// commands make gets a later stamp.
+func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {
+	g := s.Member()
+	if g == nil {
+		return catalog.Result{}, fmt.Errorf("connector: command %s: the system group does not run on this node yet", c.Kind())
+	}
+	data, err := catalog.Encode(catalog.Micros(at), c)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	out, err := g.Propose(ctx, data)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	r, err := catalog.ParseResult(out)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	return r, r.Err()
+}
+
+// Commit proposes a command, and waits until this node's catalog has applied it.
+func (s *Group) Commit(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
+	result, err := s.Propose(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return s.Catalog.Await(ctx, result.Generation)
+}
+
+// Barrier returns a catalog that contains everything committed before the call. Whatever is created
+// afterwards is stamped later than at, in microseconds since 1970.
+func (s *Group) Barrier(ctx context.Context, at int64) (view *catalog.Snapshot, err error) {
+	err = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
+		result, err := s.ProposeAt(ctx, at, catalog.Barrier(s.Self))
+		if err == nil {
+			view, err = s.Catalog.Await(ctx, result.Generation)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable",
+			"the catalog cannot be asked, which takes a majority of the nodes that vote on it: start those that are down: %v", err)
+	}
+	return view, nil
+}
+
+// Latest is Barrier at the current timestamp.
+func (s *Group) Latest(ctx context.Context) (*catalog.Snapshot, error) {
+	return s.Barrier(ctx, s.Now().UnixMicro())
+}
+
+// CreateCheckpoints gives sources their first checkpoints, and returns what they are. A source that
+// has one keeps it. life is that of their connector.
+func (s *Group) CreateCheckpoints(ctx context.Context, life uint32, sources []offsets.Source, starts []int64) ([]int64, error) {
+	c := catalog.CreateCheckpoints{}
+	for i, source := range sources {
+		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, life), Next: starts[i]})
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	r, err := s.Propose(ctx, c)
+	if err == nil && len(r.Values) != len(sources) {
+		err = fmt.Errorf("connector: the catalog answered with %d checkpoints, want %d", len(r.Values), len(sources))
+	}
+	return r.Values, err
+}
+
+// RaiseCheckpoints moves the checkpoints of sources forward. None moves back.
+func (s *Group) RaiseCheckpoints(ctx context.Context, life uint32, next map[offsets.Source]int64) error {
+	c := catalog.RaiseCheckpoints{}
+	for source, at := range next {
+		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, life), Next: at})
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	_, err := s.Propose(ctx, c)
+	return err
+}
