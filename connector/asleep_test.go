@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/raftlog"
@@ -158,7 +159,7 @@ func TestVerifyAsleep(t *testing.T) {
 		if err := w.WriteRows(context.Background(), schema.DeadLettersTable, rows, batch.Insert); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := c.replayOn("n1", replayRequest{}); err != nil || got.Replayed != 30 {
+		if got, err := c.replayOn("n1", replay.Request{}); err != nil || got.Replayed != 30 {
 			t.Fatalf("replay: %+v, %v", got, err)
 		}
 		c.wantExact("n1", "events", 70)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
+	"nyala/connector/internal/replay"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -134,8 +135,8 @@ func TestReplayedUpdateOfTheKeyDeletesTheOldRow(t *testing.T) {
 		c.send(0, changeEvent(0, 1, "a"), changeEvent(5, 2, "b"), unknown(movedEvent(0, 1, 0, 3, "c")), unknown(movedEvent(5, 2, 0, 4, "d")))
 		c.awaitRead("n1", 0, 4)
 		c.changeConnector(2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
-		c.nodes["n2"].replayer.breaks.entryRows = 1
-		if r, err := c.replayOn("n2", replayRequest{}); err != nil || r.Replayed != 2 {
+		c.nodes["n2"].replayer.Breaks.EntryRows = 1
+		if r, err := c.replayOn("n2", replay.Request{}); err != nil || r.Replayed != 2 {
 			t.Fatalf("replay: %+v %v", r, err)
 		}
 		c.awaitTexts("n3", "3|c", "4|d")

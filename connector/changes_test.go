@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
+	"nyala/connector/internal/replay"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -54,7 +55,7 @@ func TestKeptValues(t *testing.T) {
 		c.awaitRead("n1", 0, 1105)
 		c.changeConnector(2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
 		time.Sleep(time.Minute + time.Second) // until verify trusts that these settings decide the replay
-		if r, err := c.replayOn("n2", replayRequest{}); err != nil || r.Replayed != 1 {
+		if r, err := c.replayOn("n2", replay.Request{}); err != nil || r.Replayed != 1 {
 			t.Fatalf("replay: %+v %v", r, err)
 		}
 		c.awaitTexts("n3", "1|a", "2|b", "3|NULL")

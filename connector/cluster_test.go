@@ -22,6 +22,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest/decode"
@@ -58,7 +59,7 @@ type cluster struct {
 	beat    time.Duration // of consumer groups; 0: the default
 	segment int64
 	timings raftlog.Timings
-	replays replayBreaks
+	replays replay.Breaks
 	shared  *vfs.Faulty // at /lake on all nodes; nil: none
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read/query"
 )
 
@@ -169,7 +170,7 @@ func TestColumnsAndReplay(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.config = refusing(c.config, true)
 		interrupt := true
-		c.replays = replayBreaks{letters: 30, after: func(_ context.Context, step string) error {
+		c.replays = replay.Breaks{Letters: 30, After: func(_ context.Context, step string) error {
 			if step == "claimed" && interrupt {
 				return errInterrupted
 			}
@@ -180,12 +181,12 @@ func TestColumnsAndReplay(t *testing.T) {
 		c.await("n1", 0)
 		c.awaitLetters("n1", 100)
 		c.changeTo(refusing(c.config, false), 2)
-		if _, err := c.replayOn("n2", replayRequest{}); err == nil {
+		if _, err := c.replayOn("n2", replay.Request{}); err == nil {
 			t.Fatal("the replay was not interrupted")
 		}
 		interrupt = false
 		c.changeTo(extended(c.config), 3)
-		got, err := c.replayOn("n3", replayRequest{})
+		got, err := c.replayOn("n3", replay.Request{})
 		if err != nil || got.Finished != 30 || got.Replayed != 70 {
 			t.Fatalf("after the change: got %+v, %v", got, err)
 		}

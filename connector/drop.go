@@ -152,7 +152,10 @@ func (n *Node) clear(ctx context.Context, view *catalog.Snapshot, left []catalog
 
 // deleteRowsOf deletes a connector's rows in a table of the system.
 func (n *Node) deleteRowsOf(ctx context.Context, table string, s *schema.Schema, connector string) error {
-	keys := names(s)[:len(s.Key)] // the key comes first in these tables
+	var keys []string
+	for _, c := range s.Columns[:len(s.Key)] { // the key comes first in these tables
+		keys = append(keys, c.Name)
+	}
 	rows, err := n.reader.Rows(ctx, table, query.Request{Columns: keys, Where: []string{"connector = '" + connector + "'"}})
 	if err != nil {
 		return err

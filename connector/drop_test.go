@@ -16,6 +16,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replay"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -192,7 +193,7 @@ func TestDropDuringReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		var dropped atomic.Bool // tablets are written side by side
-		c.replays = replayBreaks{entryRows: 11, after: func(_ context.Context, step string) error {
+		c.replays = replay.Breaks{EntryRows: 11, After: func(_ context.Context, step string) error {
 			if table, ok := c.nodes["n1"].catalog.Snapshot().Table("events"); ok && step == "entry" && c.hasRows(table) && dropped.CompareAndSwap(false, true) {
 				before := c.awaitConnector("n1", "app", 0)
 				c.dropNow("n1", "events")
@@ -205,13 +206,13 @@ func TestDropDuringReplay(t *testing.T) {
 		c.awaitTables("n1")
 		c.awaitHealthy("n1")
 		c.lettersOf("n1", 0, 100, goodEvent)
-		if _, err := c.replayOn("n1", replayRequest{}); err == nil || !strings.Contains(err.Error(), "table events was dropped meanwhile") {
+		if _, err := c.replayOn("n1", replay.Request{}); err == nil || !strings.Contains(err.Error(), "table events was dropped meanwhile") {
 			t.Errorf("got %v, want that the table was dropped", err)
 		}
 		if !dropped.Load() {
 			t.Fatal("nothing was replayed before")
 		}
-		if again, err := c.replayOn("n1", replayRequest{}); err != nil || again.Letters != 0 {
+		if again, err := c.replayOn("n1", replay.Request{}); err != nil || again.Letters != 0 {
 			t.Errorf("afterwards: %+v, %v", again, err)
 		}
 		c.await("n1", 0)

@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/control"
+	"nyala/connector/internal/replay"
 	"nyala/store/schema"
 )
 
@@ -151,7 +152,7 @@ func TestEvolveByReplay(t *testing.T) {
 		c.awaitLetters("n1", 18)
 		c.changeTo(evolving, 2)
 		for i, dry := range []bool{true, false} {
-			got, err := c.replayOn("n2", replayRequest{dry: dry})
+			got, err := c.replayOn("n2", replay.Request{Dry: dry})
 			if columns := len(c.eventsSchema("n2").Columns); err != nil || got.Replayed != 18 || columns != 7+18*i {
 				t.Fatalf("dry %t: got %+v, %v, and %d columns", dry, got, err, columns)
 			}
@@ -255,4 +256,11 @@ func TestEvolveWhileTabletsSleep(t *testing.T) {
 		c.wantExact("n1", "events", 3)
 		c.stopAll()
 	})
+}
+
+func names(s *schema.Schema) (out []string) {
+	for _, c := range s.Columns {
+		out = append(out, c.Name)
+	}
+	return out
 }

@@ -118,7 +118,7 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/tablets/{tablet}", s.getTablet)
 	handle(s.users, "POST /api/v1/tablets/{tablet}/flush", flushTablet.post(s))
 	handle(s.users, "POST /api/v1/tablets/{tablet}/compact", compactTablet.post(s))
-	handle(s.users, "POST /api/v1/dead-letters/replay", atMost(replaysMax, "replays", s.n.replayer.post))
+	handle(s.users, "POST /api/v1/dead-letters/replay", atMost(replaysMax, "replays", s.n.replayer.ServeReplay))
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
 	handle(s.users, "GET /api/v1/clock", s.n.clocks.get)
 	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.confirm)

@@ -22,6 +22,7 @@ import (
 	"nyala/connector/disks"
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
+	"nyala/connector/internal/replay"
 	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/verify"
@@ -68,7 +69,7 @@ type Options struct {
 	heartbeat    time.Duration      // of consumer groups; 0 means the default
 	openFiles    int                // of tablets; 0 means what the machine allows
 	rows         int                // of a chunk and of an entry; 0 means the defaults
-	replays      replayBreaks       // makes the steps of replays small, and interrupts them
+	replays      replay.Breaks      // makes the steps of replays small, and interrupts them
 }
 
 // diskPatience is how long a write of the log and its fsync may take. If the disk hangs longer, the
@@ -124,7 +125,7 @@ type Node struct {
 	reader   *read.Reader
 	exports  *export.Server
 	verifier *verify.Server
-	replayer *replayer
+	replayer *replay.Replayer
 
 	scheduler *lake.Scheduler // of exports
 
@@ -305,7 +306,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.contact.run)
 	n.background(n.scheduler.Run)
 	n.background(n.clearDropped)
-	n.background(n.restoreReplays)
+	n.background(n.replayer.Restore)
 	n.background(n.holdHistory)
 }
 

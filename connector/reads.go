@@ -12,6 +12,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read"
 	"nyala/connector/verify"
 	"nyala/store"
@@ -38,7 +39,11 @@ func (n *Node) openReads() {
 		Reader: n.reader, Begun: n.catalog.Begun, Connectors: n.options.Config.Connectors, Options: n.connectorOptions,
 		FS: n.options.FS, Dir: path.Join(n.self.Data, verifyDir),
 	}
-	n.replayer = newReplayer(n)
+	n.replayer = replay.New(replay.Options{
+		Node: n.options.Node, Connectors: n.options.Config.Connectors, OptionsOf: n.connectorOptions, System: n.system, Reader: n.reader,
+		Router: n.router.sameTables, WriteRows: n.writeRows, Acquire: n.acquire, Release: n.tablets.Budget().Release,
+		Faults: n.faults, Now: n.options.Now, Entropy: n.options.Entropy, Logger: n.log, Breaks: n.options.replays,
+	})
 }
 
 // readNode is the node as package read sees it.

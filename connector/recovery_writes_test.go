@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replay"
 	"nyala/store/schema"
 )
 
@@ -70,7 +71,7 @@ func TestReplayedRowsReturnAfterRecovery(t *testing.T) {
 		defer c.stopAll()
 		c.lettersOf("n1", 0, 20, goodEvent)
 		node := c.loseAfter(func(node string) {
-			if r, err := c.replayOn(node, replayRequest{}); err != nil || r.Replayed != 20 {
+			if r, err := c.replayOn(node, replay.Request{}); err != nil || r.Replayed != 20 {
 				t.Fatalf("replay: %+v, %v", r, err)
 			}
 		})
@@ -78,7 +79,7 @@ func TestReplayedRowsReturnAfterRecovery(t *testing.T) {
 		if rows, err := c.table(node, "events", "id"); len(rows) != 120 {
 			t.Errorf("got %d rows, %v, want 120", len(rows), err)
 		}
-		if r, err := c.replayOn(node, replayRequest{}); err != nil || r.Replayed+r.Finished != 0 {
+		if r, err := c.replayOn(node, replay.Request{}); err != nil || r.Replayed+r.Finished != 0 {
 			t.Errorf("another replay: %+v, %v", r, err)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/internal/replay"
 	"nyala/store/schema"
 )
 
@@ -53,7 +54,7 @@ func TestReplayAfterChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.config = refusing(c.config, true)
-		c.replays = replayBreaks{letters: 30, after: func(_ context.Context, step string) error {
+		c.replays = replay.Breaks{Letters: 30, After: func(_ context.Context, step string) error {
 			if step == "claimed" && c.config.Connectors[0].Fields == nil {
 				return errInterrupted
 			}
@@ -63,16 +64,16 @@ func TestReplayAfterChange(t *testing.T) {
 		c.produceExtra(100)
 		c.await("n1", 0)
 		c.awaitLetters("n1", 100)
-		if got, err := c.replayOn("n2", replayRequest{}); err != nil || got.Replayed != 0 || got.Refused[0].Code != "unknown_field" {
+		if got, err := c.replayOn("n2", replay.Request{}); err != nil || got.Replayed != 0 || got.Refused[0].Code != "unknown_field" {
 			t.Fatalf("before the change: got %+v, %v", got, err)
 		}
 		c.changeTo(refusing(c.config, false), 2)
-		if got, err := c.replayOn("n2", replayRequest{}); err == nil || !strings.Contains(err.Error(), errInterrupted.Error()) {
+		if got, err := c.replayOn("n2", replay.Request{}); err == nil || !strings.Contains(err.Error(), errInterrupted.Error()) {
 			t.Fatalf("a replay that is interrupted: got %+v, %v", got, err)
 		}
 		c.await("n1", 0)
 		c.changeTo(naming(c.config, "extra"), 3)
-		got, err := c.replayOn("n3", replayRequest{})
+		got, err := c.replayOn("n3", replay.Request{})
 		if err != nil || got.Finished != 30 || got.Replayed != 70 {
 			t.Fatalf("after the second change: got %+v, %v", got, err)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/wait"
@@ -83,25 +84,25 @@ func (c *cluster) awaitTables(id string) {
 }
 
 // replayOn replays on a node, with a limit of the bubble's time, and returns the last that it said.
-func (c *cluster) replayOn(id string, request replayRequest) (api.Replay, error) {
+func (c *cluster) replayOn(id string, request replay.Request) (api.Replay, error) {
 	return c.replayOf(c.nodes[id], request)
 }
 
-func (c *cluster) replayOf(n *Node, request replayRequest) (api.Replay, error) {
-	r, err := n.replayer.begin(request, func(api.Replay) error { return nil })
+func (c *cluster) replayOf(n *Node, request replay.Request) (api.Replay, error) {
+	r, err := n.replayer.Begin(request, func(api.Replay) error { return nil })
 	if err != nil {
 		return api.Replay{}, err
 	}
-	return r.runWithin(n.ctx, time.Minute)
+	return runWithin(n.ctx, r, time.Minute)
 }
 
 // runWithin replays until its end, that of ctx, which is its node's, or the limit. Hooks find the function that
 // cancels it at cancelKey.
-func (r *replay) runWithin(ctx context.Context, limit time.Duration) (api.Replay, error) {
+func runWithin(ctx context.Context, r *replay.Replay, limit time.Duration) (api.Replay, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ctx = context.WithValue(ctx, cancelKey{}, cancel)
-	last := r.runAll(ctx)
+	last := r.RunAll(ctx)
 	if last.Error != "" {
 		return last, errors.New(last.Error)
 	}
@@ -126,24 +127,24 @@ func TestReplay(t *testing.T) {
 		c.startAll()
 		c.awaitTables("n1")
 		c.lettersOf("n1", 0, 100, mixedEvent)
-		dry, err := c.replayOn("n1", replayRequest{dry: true})
+		dry, err := c.replayOn("n1", replay.Request{Dry: true})
 		if err != nil || dry.Letters != 100 || dry.Replayed != 80 || len(dry.Sample) != 100 || len(dry.Refused) != 1 {
 			t.Errorf("dry run: got %+v, %v", dry, err)
 		}
 		if rows, err := c.table("n1", schema.ReplaysTable); err != nil || len(rows) > 0 {
 			t.Errorf("a dry run wrote %q, %v", rows, err)
 		}
-		got, err := c.replayOn("n1", replayRequest{where: []string{"offset >= 10", "offset < 30"}})
+		got, err := c.replayOn("n1", replay.Request{Where: []string{"offset >= 10", "offset < 30"}})
 		if err != nil || got.Letters != 20 || got.Replayed != 16 || got.Refused[0].Letters != 4 || got.Refused[0].Code != "bad_type" {
 			t.Errorf("part: got %+v, %v", got, err)
 		}
-		if got, err = c.replayOn("n1", replayRequest{limit: 5}); err != nil || got.Letters != 5 || got.Replayed != 4 {
+		if got, err = c.replayOn("n1", replay.Request{Limit: 5}); err != nil || got.Letters != 5 || got.Replayed != 4 {
 			t.Errorf("limited: got %+v, %v", got, err)
 		}
-		if got, err = c.replayOn("n1", replayRequest{}); err != nil || got.Letters != 80 || got.Replayed != 60 {
+		if got, err = c.replayOn("n1", replay.Request{}); err != nil || got.Letters != 80 || got.Replayed != 60 {
 			t.Errorf("rest: got %+v, %v", got, err)
 		}
-		if got, err = c.replayOn("n1", replayRequest{}); err != nil || got.Letters != 20 || got.Replayed != 0 || got.Finished != 0 {
+		if got, err = c.replayOn("n1", replay.Request{}); err != nil || got.Letters != 20 || got.Replayed != 0 || got.Finished != 0 {
 			t.Errorf("again: got %+v, %v", got, err)
 		}
 		rows, err := c.table("n1", "events")
@@ -244,7 +245,7 @@ const replayedLetters = 300
 func (i *replayTest) run(seed uint64) {
 	i.c = newCluster(i.t, 3, 3, seed)
 	c := i.c
-	c.replays = replayBreaks{letters: 60, entryRows: 11, after: i.after}
+	c.replays = replay.Breaks{Letters: 60, EntryRows: 11, After: i.after}
 	c.startAll()
 	c.awaitTables("n1")
 	c.lettersOf("n1", 0, replayedLetters, mixedEvent)
@@ -255,7 +256,7 @@ func (i *replayTest) run(seed uint64) {
 	i.calm = true
 	i.Unlock()
 	for _, id := range []string{"n3", "n1"} {
-		if got, err := c.replayOn(id, replayRequest{}); err != nil || id == "n1" && (got.Replayed != 0 || got.Finished != 0) {
+		if got, err := c.replayOn(id, replay.Request{}); err != nil || id == "n1" && (got.Replayed != 0 || got.Finished != 0) {
 			i.t.Fatalf("the last replay on %s: got %+v, %v", id, got, err)
 		}
 	}
@@ -271,7 +272,7 @@ func (i *replayTest) round() {
 		n := c.nodes[id]
 		wg.Go(func() {
 			for range 3 {
-				_, _ = c.replayOf(n, replayRequest{})
+				_, _ = c.replayOf(n, replay.Request{})
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read"
 	"nyala/connector/wait"
 	"nyala/store/batch"
@@ -54,15 +55,12 @@ func (s *simulation) replaySome() {
 func (s *simulation) replayFrom(id string) {
 	p := s.replaying
 	n := s.nodes[id]
-	r, err := n.replayer.begin(replayRequest{}, func(api.Replay) error { return nil })
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	r.steps.letters, r.writer.EntryRows = 1+p.rng.IntN(20), 1+p.rng.IntN(4)
+	o := n.replayer.Options
+	o.Breaks.Letters, o.Breaks.EntryRows = 1+p.rng.IntN(20), 1+p.rng.IntN(4)
 	last, rng := p.rng.IntN(40), rand.New(rand.NewPCG(p.rng.Uint64(), 0))
 	s.note("%s replays dead letters, %d steps at most", id, last)
 	var mu sync.Mutex // entries of several tablets are sent at a time
-	r.steps.after = func(ctx context.Context, _ string) error {
+	o.Breaks.After = func(ctx context.Context, _ string) error {
 		mu.Lock()
 		last--
 		left, late := last, time.Duration(0)
@@ -76,7 +74,11 @@ func (s *simulation) replayFrom(id string) {
 		wait.Sleep(ctx, late)
 		return ctx.Err()
 	}
-	p.wg.Go(func() { _, _ = r.runWithin(n.ctx, replayLimit) })
+	r, err := replay.New(o).Begin(replay.Request{}, func(api.Replay) error { return nil })
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	p.wg.Go(func() { _, _ = runWithin(n.ctx, r, replayLimit) })
 }
 
 // replayAll replays on one node until that has come to its end, and on another, which must find
@@ -93,7 +95,7 @@ func (s *simulation) replayAll() {
 	s.replaying.wg.Wait()
 	s.note("n1 replays dead letters")
 	s.await(time.Now().Add(endLimit), func() error {
-		last, err := s.replayOn("n1", replayRequest{})
+		last, err := s.replayOn("n1", replay.Request{})
 		if err != nil {
 			return err
 		}
@@ -101,7 +103,7 @@ func (s *simulation) replayAll() {
 		return nil
 	})
 	s.await(time.Now().Add(endLimit), func() error {
-		again, err := s.replayOn("n2", replayRequest{})
+		again, err := s.replayOn("n2", replay.Request{})
 		if err == nil && (again.Replayed != 0 || again.Finished != 0) {
 			return &wrongRows{fmt.Sprintf("another replay did something: %+v", again)}
 		}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/offsets"
@@ -17,9 +18,8 @@ import (
 
 // unknownSchemas is ingest.Options.UnknownSchemas.
 func (n *Node) unknownSchemas(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	id := s.Topic[:]
 	rows, err := n.reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
-		fmt.Sprintf("topic_id = '%x-%x-%x-%x-%x'", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
+		"topic_id = '" + read.TopicID(s.Topic) + "'",
 		fmt.Sprintf("partition = %d", s.Partition), fmt.Sprintf("offset >= %d", in.First), fmt.Sprintf("offset < %d", in.Next),
 		"connector = '" + strings.ReplaceAll(s.Connector, "'", "''") + "'",
 	}})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"nyala/connector/internal/replay"
 	"nyala/tools/fakeregistry"
 )
 
@@ -77,7 +78,7 @@ func TestAvroCluster(t *testing.T) {
 		if v := c.wantExact("n3", "events", 910); v.result.DeadLetters != 10 {
 			t.Errorf("got %d dead letters, want 10", v.result.DeadLetters)
 		}
-		if r, err := c.replayOn("n1", replayRequest{}); err != nil || r.Replayed != 10 {
+		if r, err := c.replayOn("n1", replay.Request{}); err != nil || r.Replayed != 10 {
 			t.Errorf("replay: got %+v, %v", r, err)
 		}
 		c.await("n2", 920)

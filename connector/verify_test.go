@@ -20,6 +20,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replay"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/store/batch"
@@ -447,23 +448,23 @@ func TestVerifyReplays(t *testing.T) {
 		if err := w.WriteRows(context.Background(), schema.DeadLettersTable, rows, batch.Insert); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := c.replayOn("n1", replayRequest{limit: 20}); err != nil || got.Replayed != 20 {
+		if got, err := c.replayOn("n1", replay.Request{Limit: 20}); err != nil || got.Replayed != 20 {
 			t.Fatalf("replay: %+v, %v", got, err)
 		}
 		c.wantExact("n1", "events", 60)
 		interrupted := errors.New("interrupted")
-		c.nodes["n1"].replayer.breaks.after = func(_ context.Context, step string) error {
+		c.nodes["n1"].replayer.Breaks.After = func(_ context.Context, step string) error {
 			if step == "claimed" {
 				return interrupted
 			}
 			return nil
 		}
-		if _, err := c.replayOn("n1", replayRequest{}); err == nil {
+		if _, err := c.replayOn("n1", replay.Request{}); err == nil {
 			t.Fatal("the second replay was not interrupted")
 		}
 		c.wantExact("n1", "events", 60)
-		c.nodes["n1"].replayer.breaks.after = nil
-		if _, err := c.replayOn("n1", replayRequest{}); err != nil {
+		c.nodes["n1"].replayer.Breaks.After = nil
+		if _, err := c.replayOn("n1", replay.Request{}); err != nil {
 			t.Fatal(err)
 		}
 		c.wantExact("n1", "events", 70)
@@ -500,7 +501,7 @@ func TestVerifyChangedSettings(t *testing.T) {
 			t.Errorf("result %s", text(v.result))
 		}
 		time.Sleep(2 * time.Minute) // a claim soon after the change might have been decided by the older settings
-		if got, err := c.replayOn("n1", replayRequest{}); err != nil || got.Replayed != 2 {
+		if got, err := c.replayOn("n1", replay.Request{}); err != nil || got.Replayed != 2 {
 			t.Fatalf("replay: %+v, %v", got, err)
 		}
 		c.wantExact("n1", "events", 5)

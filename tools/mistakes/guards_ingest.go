@@ -27,7 +27,7 @@ func init() {
 			"ingest", "TestLostPieceIsReadAgain", `got 4 rows`},
 		guard{rule{"a resent truncation empties newer tablets", []edit{{"ingest/truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
 			"connector", "TestResentTruncationSparesLaterRows", `want both`},
-		guard{rule{"marked claims are not sent again", []edit{{"connector/replay.go", `out, err := r.reader.Rows(`, `if $broken {
+		guard{rule{"marked claims are not sent again", []edit{{"connector/internal/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
 				where = append(where, "replayed is null")
 			}
 			$code`}}},

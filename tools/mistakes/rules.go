@@ -128,14 +128,14 @@ $code`}}},
 			return entropy{rand.New(rand.NewPCG(c.seed, 0))}
 		}
 		$code`}}},
-	{"a replay marks claims before their rows are sent", []edit{{"connector/replay.go",
+	{"a replay marks claims before their rows are sent", []edit{{"connector/internal/replay/replay.go",
 		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
 			if err := r.mark(ctx, open, rows, slices.Repeat([]ingest.ClaimOutcome{ingest.ClaimSent}, len(rows))); err != nil {
 				return err
 			}
 		}
 		$code`}}},
-	{"nobody finishes what an interrupted replay claimed", []edit{{"connector/replay.go",
+	{"nobody finishes what an interrupted replay claimed", []edit{{"connector/internal/replay/replay.go",
 		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
 			rows = slices.DeleteFunc(rows, func(row int) bool { return open.run(row) != r.run })
 		}

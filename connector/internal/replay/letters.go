@@ -1,4 +1,4 @@
-package connector
+package replay
 
 // Letters that nobody has taken up; rows of nyala.replays.
 
@@ -80,12 +80,12 @@ type freshLetters struct {
 	streams []query.Stream
 }
 
-func (r *replay) letters(ctx context.Context) (*freshLetters, error) {
-	letters, err := r.reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.where, Order: query.OrderKey})
+func (r *Replay) letters(ctx context.Context) (*freshLetters, error) {
+	letters, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.Where, Order: query.OrderKey})
 	if err != nil {
 		return nil, err
 	}
-	claims, err := r.reader.Rows(ctx, schema.ReplaysTable, query.Request{Columns: letterColumns[:4], Order: query.OrderKey})
+	claims, err := r.Reader.Rows(ctx, schema.ReplaysTable, query.Request{Columns: letterColumns[:4], Order: query.OrderKey})
 	if err != nil {
 		return nil, errors.Join(err, letters.Stream.Close())
 	}
@@ -169,7 +169,7 @@ func sampleOf(f *freshLetters, table string, v *ingest.Verdict) api.ReplayLetter
 }
 
 // appendClaim appends the row of nyala.replays by which run r takes a letter up.
-func appendClaim(rows *batch.Builder, f *freshLetters, r *replay, table string, v *ingest.Verdict) {
+func appendClaim(rows *batch.Builder, f *freshLetters, r *Replay, table string, v *ingest.Verdict) {
 	k := rows.Columns
 	for i := range replayTopic {
 		k[i].AppendValue(f.letters.Value(i))
@@ -180,7 +180,7 @@ func appendClaim(rows *batch.Builder, f *freshLetters, r *replay, table string, 
 	k[replaySequence].AppendInt(r.sequence)
 	k[replayOperation].AppendBytes([]byte(operations[v.Op]))
 	k[replayRow].AppendBytes(v.Row)
-	k[replayClaimed].AppendInt(r.now().UnixMicro())
+	k[replayClaimed].AppendInt(r.Now().UnixMicro())
 	k[replayReplayed].AppendNull()
 	k[replayNote].AppendNull()
 }

@@ -1,8 +1,9 @@
-package connector
+package replay
 
 // Replay: dead letters become rows, once: judge, claim, carry out, mark.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -24,7 +27,7 @@ import (
 	"nyala/store/schema"
 )
 
-// replay puts dead letters in again: those that their connector would take today become rows of its
+// Replay puts dead letters in again: those that their connector would take today become rows of its
 // table, once, whatever is interrupted or done twice.
 //
 // It decides first, and carries out then.
@@ -50,9 +53,9 @@ import (
 // Deciding when a letter is sent, and only noting that it is being worked on, was rejected:
 // settings that change between two attempts could send one letter to two keys, and which of them
 // was applied would be a question to all tablets.
-type replay struct {
-	*replayer
-	request  replayRequest
+type Replay struct {
+	*Replayer
+	request  Request
 	run      offsets.TopicID
 	writer   *ingest.ClaimWriter
 	judges   map[string]*ingest.Judge // by connector; nil: there is none, see why
@@ -61,47 +64,46 @@ type replay struct {
 	progress api.Replay
 	sample   []api.ReplayLetter
 	report   func(api.Replay) error
-	steps    replayBreaks
 }
 
-// replayer begins the replays of a node, and has what they all need.
-type replayer struct {
-	node       string
-	connectors []configs.Connector
-	optionsOf  func(configs.Connector) (ingest.Options, error)
-	reader     *read.Reader
-	router     *router
-	writeRows  func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
-	acquire    func(ctx context.Context, bytes int64) error // takes memory for what is read
-	release    func(bytes int64)
-	now        func() time.Time
-	entropy    io.Reader
-	log        *slog.Logger
-	breaks     replayBreaks
+// Options are the dependencies of a Replayer.
+type Options struct {
+	Node       string
+	Connectors []configs.Connector
+	OptionsOf  func(configs.Connector) (ingest.Options, error)
+	System     *system.Group
+	Reader     *read.Reader
+	Router     func() ingest.Router // for the tables that exist at the time of the call
+	WriteRows  func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
+	Acquire    func(ctx context.Context, bytes int64) error // takes memory for what is read
+	Release    func(bytes int64)
+	Faults     *control.Faults
+	Now        func() time.Time
+	Entropy    io.Reader
+	Logger     *slog.Logger
+	Breaks     Breaks
 }
 
-func newReplayer(n *Node) *replayer {
-	return &replayer{
-		node: n.options.Node, connectors: n.options.Config.Connectors, optionsOf: n.connectorOptions,
-		reader: n.reader, router: n.router, writeRows: n.writeRows, acquire: n.acquire, release: n.tablets.Budget().Release,
-		now: n.options.Now, entropy: n.options.Entropy, log: n.log, breaks: n.options.replays,
-	}
-}
+// Replayer starts the replays of a node.
+type Replayer struct{ Options }
 
-// replayBreaks is how tests make the steps of replays small and interrupt them; zero values are
+// New returns a Replayer.
+func New(o Options) *Replayer { return &Replayer{o} }
+
+// Breaks is how tests make the steps of replays small and interrupt them; zero values are
 // those of users.
-type replayBreaks struct {
-	letters   int // of one step
-	entryRows int
-	after     func(ctx context.Context, step string) error // called after each step; an error ends the replay there
+type Breaks struct {
+	Letters   int // of one step
+	EntryRows int
+	After     func(ctx context.Context, step string) error // called after each step; an error ends the replay there
 }
 
-// replayRequest selects letters; the zero value is all of them.
-type replayRequest struct {
-	where []string // conditions on nyala.dead_letters
+// Request selects letters; the zero value is all of them.
+type Request struct {
+	Where []string // conditions on nyala.dead_letters
 	ours  []string // conditions on nyala.replays: whose earlier claims are carried out
-	limit int64    // letters looked at; 0: all
-	dry   bool
+	Limit int64    // letters looked at; 0: all
+	Dry   bool
 }
 
 const (
@@ -110,33 +112,30 @@ const (
 	replaySample  = 1000    // letters that a dry run lists
 )
 
-// begin makes a replay that tells report how far it is. runAll carries it out.
-func (s *replayer) begin(request replayRequest, report func(api.Replay) error) (*replay, error) {
+// Begin makes a replay that tells report how far it is. RunAll carries it out.
+func (s *Replayer) Begin(request Request, report func(api.Replay) error) (*Replay, error) {
 	r := s.newReplay(request)
 	r.report = report
-	if _, err := io.ReadFull(s.entropy, r.run[:]); err != nil {
+	if _, err := io.ReadFull(s.Entropy, r.run[:]); err != nil {
 		return nil, fmt.Errorf("connector: id of a replay: %w", err)
 	}
-	r.progress.Run, r.progress.Dry = read.TopicID(r.run), request.dry
+	r.progress.Run, r.progress.Dry = read.TopicID(r.run), request.Dry
 	return r, nil
 }
 
-func (s *replayer) newReplay(request replayRequest) *replay {
-	r := &replay{replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}, steps: s.breaks}
+func (s *Replayer) newReplay(request Request) *Replay {
+	r := &Replay{Replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}}
 	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
-	r.writer.TableWriter = ingest.TableWriter{Router: s.router.sameTables(), Write: r.write, EntryRows: r.steps.entryRows}
-	if r.steps.letters == 0 {
-		r.steps.letters = replayLetters
-	}
+	r.writer.TableWriter = ingest.TableWriter{Router: s.Router(), Write: r.write, EntryRows: s.Breaks.EntryRows}
 	return r
 }
 
 // all replays what is selected, step by step.
-func (r *replay) all(ctx context.Context) error {
-	if _, err := r.reader.Node.Barrier(ctx, r.now().UnixMicro()); err != nil { // a node whose catalog is behind would judge by older settings
+func (r *Replay) all(ctx context.Context) error {
+	if _, err := r.System.Latest(ctx); err != nil { // a node whose catalog is behind would judge by older settings
 		return err
 	}
-	if !r.request.dry {
+	if !r.request.Dry {
 		if err := r.carryOut(ctx, r.request.ours...); err != nil {
 			return err
 		}
@@ -155,11 +154,11 @@ func (r *replay) all(ctx context.Context) error {
 		}
 		if err == nil && claims.Rows() > 0 {
 			if err = r.claim(ctx, claims); err == nil {
-				err = r.carryOut(ctx, textIs("run", fmt.Sprintf("%x-%x-%x-%x-%x", r.run[:4], r.run[4:6], r.run[6:8], r.run[8:10], r.run[10:])), fmt.Sprint("sequence >= ", first))
+				err = r.carryOut(ctx, textIs("run", r.progress.Run), fmt.Sprint("sequence >= ", first))
 			}
 		}
-		r.release(held)
-		if !r.request.dry {
+		r.Release(held)
+		if !r.request.Dry {
 			r.progress.Elsewhere = r.sequence - r.progress.Replayed
 		}
 		if err != nil || !more {
@@ -173,17 +172,17 @@ func (r *replay) all(ctx context.Context) error {
 
 // step judges the next letters, and returns the claims on those that are rows, and the memory that
 // was taken for them. The error is io.EOF behind the last letter.
-func (r *replay) step(ctx context.Context, letters *freshLetters) (claims *batch.Builder, held int64, err error) {
+func (r *Replay) step(ctx context.Context, letters *freshLetters) (claims *batch.Builder, held int64, err error) {
 	claims = ingest.SystemRows(schema.Replays())
-	for seen := 0; seen < r.steps.letters && held < replayBytes; seen++ {
-		if r.request.limit > 0 && r.progress.Letters >= r.request.limit {
+	for seen := 0; seen < cmp.Or(r.Breaks.Letters, replayLetters) && held < replayBytes; seen++ {
+		if r.request.Limit > 0 && r.progress.Letters >= r.request.Limit {
 			return claims, held, io.EOF
 		}
 		if err := letters.next(); err != nil {
 			return claims, held, err
 		}
 		size := letters.bytes()
-		if err := r.acquire(ctx, size); err != nil {
+		if err := r.Acquire(ctx, size); err != nil {
 			return claims, held, err
 		}
 		held += size
@@ -196,13 +195,13 @@ func (r *replay) step(ctx context.Context, letters *freshLetters) (claims *batch
 		switch {
 		case verdict.Row == nil:
 			r.refuse(letters.connector(), &verdict)
-		case r.request.dry:
+		case r.request.Dry:
 			r.progress.Replayed++
 		default:
 			appendClaim(claims, letters, r, table, &verdict)
 			r.sequence++
 		}
-		if r.request.dry && len(r.sample) < replaySample {
+		if r.request.Dry && len(r.sample) < replaySample {
 			r.sample = append(r.sample, sampleOf(letters, table, &verdict))
 		}
 	}
@@ -210,7 +209,7 @@ func (r *replay) step(ctx context.Context, letters *freshLetters) (claims *batch
 }
 
 // judge decides on a letter, if this node knows how.
-func (r *replay) judge(ctx context.Context, connector string, l *ingest.DeadLetter) (ingest.Verdict, string, error) {
+func (r *Replay) judge(ctx context.Context, connector string, l *ingest.DeadLetter) (ingest.Verdict, string, error) {
 	j, ok := r.judges[connector]
 	if !ok {
 		var err error
@@ -222,25 +221,25 @@ func (r *replay) judge(ctx context.Context, connector string, l *ingest.DeadLett
 	if j == nil {
 		return ingest.Verdict{Stage: "connector", Code: "not_running", Reason: r.why[connector]}, "", nil
 	}
-	v, err := j.Judge(ctx, l, r.request.dry)
+	v, err := j.Judge(ctx, l, r.request.Dry)
 	return v, j.Table(), err
 }
 
 // judgeOf makes the judge of a connector. It decides by the settings in force, which are the same
 // on all nodes.
-func (s *replayer) judgeOf(name string) (*ingest.Judge, error) {
-	i := slices.IndexFunc(s.connectors, func(c configs.Connector) bool { return c.Name == name })
+func (s *Replayer) judgeOf(name string) (*ingest.Judge, error) {
+	i := slices.IndexFunc(s.Connectors, func(c configs.Connector) bool { return c.Name == name })
 	if i < 0 {
-		return nil, fmt.Errorf("connector %s is not in the configuration of node %s: who took its records can no longer be asked", name, s.node)
+		return nil, fmt.Errorf("connector %s is not in the configuration of node %s: who took its records can no longer be asked", name, s.Node)
 	}
-	o, err := s.optionsOf(s.connectors[i])
+	o, err := s.OptionsOf(s.Connectors[i])
 	if err != nil {
 		return nil, err
 	}
 	return ingest.NewJudge(o), nil
 }
 
-func (r *replay) refuse(connector string, v *ingest.Verdict) {
+func (r *Replay) refuse(connector string, v *ingest.Verdict) {
 	for i := range r.progress.Refused {
 		if f := &r.progress.Refused[i]; f.Connector == connector && f.Stage == v.Stage && f.Code == v.Code {
 			f.Letters++
@@ -251,7 +250,7 @@ func (r *replay) refuse(connector string, v *ingest.Verdict) {
 }
 
 // claim writes claims down. Those whose letter has one already change nothing.
-func (r *replay) claim(ctx context.Context, claims *batch.Builder) error {
+func (r *Replay) claim(ctx context.Context, claims *batch.Builder) error {
 	if err := r.hook(ctx, "judged"); err != nil {
 		return err
 	}
@@ -263,8 +262,8 @@ func (r *replay) claim(ctx context.Context, claims *batch.Builder) error {
 
 // carryOut sends the rows of the selected claims and marks them, in the order of the letters' keys,
 // which is that of each run's sequence too. Claims that an older release marked have no row.
-func (r *replay) carryOut(ctx context.Context, where ...string) error {
-	out, err := r.reader.Rows(ctx, schema.ReplaysTable, query.Request{
+func (r *Replay) carryOut(ctx context.Context, where ...string) error {
+	out, err := r.Reader.Rows(ctx, schema.ReplaysTable, query.Request{
 		Columns: names(schema.Replays()), Where: append([]string{"row is not null"}, where...), Order: query.OrderKey,
 	})
 	if err != nil {
@@ -286,7 +285,7 @@ func (r *replay) carryOut(ctx context.Context, where ...string) error {
 }
 
 // put sends some claims, table by table, and marks those that are not marked.
-func (r *replay) put(ctx context.Context, open *openClaims) error {
+func (r *Replay) put(ctx context.Context, open *openClaims) error {
 	for table, rows := range open.byTable() {
 		outcomes, err := r.send(ctx, table, open, rows)
 		if err != nil {
@@ -307,7 +306,7 @@ func (r *replay) put(ctx context.Context, open *openClaims) error {
 }
 
 // send has the rows of some claims on a table applied, and returns the outcome of each.
-func (r *replay) send(ctx context.Context, table string, open *openClaims, rows []int) (outcomes []ingest.ClaimOutcome, err error) {
+func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows []int) (outcomes []ingest.ClaimOutcome, err error) {
 	claims := make([]ingest.Claim, len(rows))
 	for i, row := range rows {
 		if claims[i], err = open.claim(row); err != nil {
@@ -325,15 +324,15 @@ func (r *replay) send(ctx context.Context, table string, open *openClaims, rows 
 }
 
 // mark says of claims that they are carried out. A claim whose range is gone gives up its row.
-func (r *replay) mark(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
+func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
 	marks := ingest.SystemRows(schema.Replays())
 	for i, row := range rows {
 		switch {
 		case open.marked(row):
 		case outcomes[i] == ingest.ClaimUnplaced:
-			open.appendMark(marks, row, r.now().UnixMicro(), "its range is no longer kept: there is no row")
+			open.appendMark(marks, row, r.Now().UnixMicro(), "its range is no longer kept: there is no row")
 		default:
-			open.appendMark(marks, row, r.now().UnixMicro(), "")
+			open.appendMark(marks, row, r.Now().UnixMicro(), "")
 		}
 	}
 	if marks.Rows() == 0 {
@@ -346,8 +345,8 @@ func (r *replay) mark(ctx context.Context, open *openClaims, rows []int, outcome
 }
 
 // ledger implements ingest.ClaimWriter.Ledger.
-func (s *replayer) ledger(ctx context.Context, tablet uint64) (map[offsets.Source]int64, error) {
-	entries, err := s.reader.Ledger(ctx, catalog.TabletID(tablet), 0)
+func (s *Replayer) ledger(ctx context.Context, tablet uint64) (map[offsets.Source]int64, error) {
+	entries, err := s.Reader.Ledger(ctx, catalog.TabletID(tablet), 0)
 	next := map[offsets.Source]int64{}
 	for _, e := range entries {
 		next[e.Source] = e.Next
@@ -357,8 +356,8 @@ func (s *replayer) ledger(ctx context.Context, tablet uint64) (map[offsets.Sourc
 
 // write proposes an entry. The error of an interruption leaves its fate open, as that of a lost
 // connection does.
-func (r *replay) write(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	answer, err := r.writeRows(ctx, tablet, entry)
+func (r *Replay) write(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	answer, err := r.WriteRows(ctx, tablet, entry)
 	if err == nil {
 		err = r.hook(ctx, "entry")
 	}
@@ -366,9 +365,9 @@ func (r *replay) write(ctx context.Context, tablet uint64, entry []byte) (ingest
 }
 
 // hook is where tests interrupt.
-func (r *replay) hook(ctx context.Context, step string) error {
-	if r.steps.after == nil {
+func (r *Replay) hook(ctx context.Context, step string) error {
+	if r.Breaks.After == nil {
 		return nil
 	}
-	return r.steps.after(ctx, step)
+	return r.Breaks.After(ctx, step)
 }

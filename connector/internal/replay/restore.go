@@ -1,4 +1,4 @@
-package connector
+package replay
 
 // After a recovery, replayed dead letters that a tablet lost are written again.
 
@@ -16,39 +16,39 @@ const (
 	restoreFault = "replayed dead letters of connector "
 )
 
-// restoreReplays runs on each node until it stops. A recovery gives a connector a new life, and the
+// Restore runs on each node until it stops. A recovery gives a connector a new life, and the
 // leader of the system group then applies its claims once more. Kafka's records are read again from
 // the checkpoints, but nothing else would bring these rows back.
-func (n *Node) restoreReplays(ctx context.Context) {
+func (s *Replayer) Restore(ctx context.Context) {
 	restored := map[string]uint32{} // connector -> life
 	for ; ctx.Err() == nil; wait.Sleep(ctx, restoreEvery) {
-		if !n.system.Leads() {
-			n.faults.Clear(restoreFault)
+		if !s.System.Leads() {
+			s.Faults.Clear(restoreFault)
 			continue
 		}
-		for _, k := range n.catalog.Snapshot().Connectors {
+		for _, k := range s.System.Catalog.Snapshot().Connectors {
 			if restored[k.Name] == k.Life {
 				continue
 			}
-			err := n.replayer.restore(ctx, k.Name)
+			err := s.restore(ctx, k.Name)
 			if err == nil {
 				restored[k.Name] = k.Life
 			} else if ctx.Err() == nil {
 				err = fmt.Errorf("rows that a recovery lost may be missing; this is retried: %w", err)
 			}
-			n.faults.Set(restoreFault+k.Name, err)
+			s.Faults.Set(restoreFault+k.Name, err)
 		}
 	}
 }
 
 // restore applies the claims of a connector, and claims nothing new.
-func (s *replayer) restore(ctx context.Context, connector string) error {
+func (s *Replayer) restore(ctx context.Context, connector string) error {
 	ctx, cancel := context.WithTimeout(ctx, restoreLimit)
 	defer cancel()
-	r := s.newReplay(replayRequest{})
+	r := s.newReplay(Request{})
 	err := r.carryOut(ctx, textIs("connector", connector))
 	if r.progress.Finished > 0 {
-		s.log.Info("replayed dead letters restored", "connector", connector, "rows", r.progress.Finished)
+		s.Logger.Info("replayed dead letters restored", "connector", connector, "rows", r.progress.Finished)
 	}
 	return err
 }

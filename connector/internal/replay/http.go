@@ -1,4 +1,4 @@
-package connector
+package replay
 
 // POST /api/v1/dead-letters/replay.
 
@@ -15,9 +15,9 @@ import (
 	"nyala/connector/web"
 )
 
-// post replays dead letters and streams how far it is. What fails after the first line is in
+// ServeReplay replays dead letters and streams how far it is. What fails after the first line is in
 // the last one.
-func (s *replayer) post(w http.ResponseWriter, req *http.Request) error {
+func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
 	q, err := web.Parameters(req, "connector", "topic", "partition", "from", "to", "limit", "dry_run")
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func (s *replayer) post(w http.ResponseWriter, req *http.Request) error {
 		return web.BadRequest("%v", err)
 	}
 	out := json.NewEncoder(w)
-	r, err := s.begin(request, func(p api.Replay) error {
+	r, err := s.Begin(request, func(p api.Replay) error {
 		if err := out.Encode(p); err != nil {
 			return fmt.Errorf("connector: the one who asked for the replay is gone: %w", err)
 		}
@@ -37,17 +37,17 @@ func (s *replayer) post(w http.ResponseWriter, req *http.Request) error {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	last := r.runAll(req.Context())
+	last := r.RunAll(req.Context())
 	if err := out.Encode(last); err != nil {
-		s.log.Warn("replay ended, and who asked for it is gone", "run", last.Run, "replayed", last.Replayed)
+		s.Logger.Warn("replay ended, and who asked for it is gone", "run", last.Run, "replayed", last.Replayed)
 	}
 	return nil
 }
 
-// runAll replays, and returns the last that is to be said.
-func (r *replay) runAll(ctx context.Context) api.Replay {
-	log := r.log.With("run", r.progress.Run)
-	log.Info("replay begins", "where", strings.Join(r.request.where, " and "), "dry", r.request.dry)
+// RunAll replays, and returns the last that is to be said.
+func (r *Replay) RunAll(ctx context.Context) api.Replay {
+	log := r.Logger.With("run", r.progress.Run)
+	log.Info("replay begins", "where", strings.Join(r.request.Where, " and "), "dry", r.request.Dry)
 	err := r.all(ctx)
 	last := r.progress
 	last.Sample = r.sample
@@ -66,7 +66,7 @@ func textIs(column, text string) string {
 }
 
 // parseReplay reads the selection out of a URL.
-func parseReplay(q url.Values) (r replayRequest, err error) {
+func parseReplay(q url.Values) (r Request, err error) {
 	number := func(key string, bits int) (int64, bool) {
 		text := q.Get(key)
 		if text == "" || err != nil {
@@ -79,15 +79,15 @@ func parseReplay(q url.Values) (r replayRequest, err error) {
 		return v, err == nil
 	}
 	where := func(column, op string, v int64) {
-		r.where = append(r.where, fmt.Sprintf("%s %s %d", column, op, v))
+		r.Where = append(r.Where, fmt.Sprintf("%s %s %d", column, op, v))
 	}
 	for _, column := range []string{"connector", "topic"} {
 		if text := q.Get(column); text != "" {
-			r.where = append(r.where, textIs(column, text))
+			r.Where = append(r.Where, textIs(column, text))
 		}
 	}
 	if q.Get("connector") != "" {
-		r.ours = r.where[:1:1]
+		r.ours = r.Where[:1:1]
 	}
 	if v, ok := number("partition", 32); ok {
 		where("partition", "=", v)
@@ -98,9 +98,9 @@ func parseReplay(q url.Values) (r replayRequest, err error) {
 	if v, ok := number("to", 64); ok {
 		where("offset", "<", v)
 	}
-	r.limit, _ = number("limit", 64)
+	r.Limit, _ = number("limit", 64)
 	if text := q.Get("dry_run"); text != "" && err == nil {
-		if r.dry, err = strconv.ParseBool(text); err != nil {
+		if r.Dry, err = strconv.ParseBool(text); err != nil {
 			err = fmt.Errorf("dry_run %q: want true or false", text)
 		}
 	}
