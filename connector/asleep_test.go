@@ -32,7 +32,7 @@ func (c *cluster) asleep(id string) (asleep, running int) {
 		if t.Table == table.ID && t.Asleep != nil {
 			asleep++
 		}
-		if t.Table == table.ID && n.replica(t.ID) != nil {
+		if t.Table == table.ID && n.replicas.Get(t.ID) != nil {
 			running++
 		}
 	}
@@ -203,11 +203,9 @@ func TestDamageAsleep(t *testing.T) {
 			t.Errorf("%s is still damaged, %v", damaged, err)
 		}
 		for id, n := range c.nodes {
-			n.replicas.mu.Lock()
-			if open := len(n.replicas.mu.asleep); open > 0 {
+			if open, _ := n.replicas.Counts(); open > 0 {
 				t.Errorf("node %s: the files of %d sleeping tablets are still open, and nobody reads them", id, open)
 			}
-			n.replicas.mu.Unlock()
 		}
 		c.stopAll()
 	})
@@ -224,10 +222,10 @@ func TestSleepAfterRepair(t *testing.T) {
 		c.produceAt(time.Now().AddDate(0, 0, -5).UnixMilli())
 		c.await("n2", 1)
 		table, _ := c.nodes["n2"].catalog.Snapshot().Table("events")
-		r := c.nodes["n2"].replica(table.Partitions[0].Tablets[0])
+		r := c.nodes["n2"].replicas.Get(table.Partitions[0].Tablets[0])
 		broken := store.AdvanceEntry(1)
 		broken[len(broken)-1] ^= 1
-		if r.tablet.Apply([]store.Entry{{Index: r.group.Applied() + 1, Term: 99, Data: broken}}); r.tablet.Err() == nil {
+		if r.Tablet.Apply([]store.Entry{{Index: r.Group.Applied() + 1, Term: 99, Data: broken}}); r.Tablet.Err() == nil {
 			t.Fatal("the tablet took a damaged entry")
 		}
 		c.awaitAsleep(1, 2)

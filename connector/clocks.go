@@ -155,8 +155,8 @@ func (c *clocks) count(asked string) {
 // latestStored is the latest timestamp in the catalog and in the replicas that run here.
 func (c *clocks) latestStored() int64 {
 	latest := int64(c.n.catalog.Clock())
-	for _, r := range c.n.replicas.all() {
-		latest = max(latest, r.tablet.LastTimestamp())
+	for _, r := range c.n.replicas.All() {
+		latest = max(latest, r.Tablet.LastTimestamp())
 	}
 	return latest
 }

@@ -224,7 +224,7 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 		c.produce(0, 100)
 		c.await("n1", 100)
 		for _, id := range c.eventsTable().Partitions[0].Tablets {
-			if _, err := (controlNode{c.nodes["n1"]}).ProposeEntry(t.Context(), id, store.AdvanceEntry(time.Now().Add(aYear).UnixMicro())); err != nil {
+			if _, err := c.nodes["n1"].replicas.ProposeEntry(t.Context(), id, store.AdvanceEntry(time.Now().Add(aYear).UnixMicro())); err != nil {
 				t.Fatal(err)
 			}
 		}

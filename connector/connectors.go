@@ -13,6 +13,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/replicas"
 	"nyala/ingest"
 )
 
@@ -57,7 +58,7 @@ func (s *connectors) run(ctx context.Context) {
 		}
 		select {
 		case <-view.Superseded():
-		case <-time.After(reconcileInterval):
+		case <-time.After(replicas.ReconcileInterval):
 		case <-ctx.Done():
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/disks"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 	"nyala/store"
@@ -86,9 +87,9 @@ func (d *dataDirectory) used(set *disks.Set) (bool, error) {
 // manifest has, unless the manifest came from another replica. With durability: page_cache a power
 // cut may also take the log's end, which that mode accepts.
 //
-// It tells r which tablets are here, and which of them have no files.
-func (d *dataDirectory) compareAges(raft *raftlog.Log, c *catalog.Catalog, r *replicas) error {
-	whole, err := r.disks.Scan(func(f disks.Found) error {
+// It returns the tablets whose files are here.
+func (d *dataDirectory) compareAges(raft *raftlog.Log, c *catalog.Catalog, set *disks.Set) (map[store.ID]bool, error) {
+	whole, err := set.Scan(func(f disks.Found) error {
 		next := raft.Next(raftlog.GroupID(f.ID))
 		if f.Index == 0 || next > f.Index || f.Restored || d.pageCache {
 			return nil
@@ -97,26 +98,15 @@ func (d *dataDirectory) compareAges(raft *raftlog.Log, c *catalog.Catalog, r *re
 			path.Join(d.dir, walDir), f.ID, next, f.Dir, f.Index, raftlog.ErrNotOurs))
 	})
 	if err != nil {
-		return err
-	}
-	for id := range whole {
-		r.held[catalog.TabletID(id)] = true
-	}
-	for _, id := range raft.Stored() {
-		if id != raftlog.GroupID(catalog.SystemTablet) && !whole[store.ID(id)] {
-			r.held[catalog.TabletID(id)] = true
-			if raft.Begin(id) > 1 {
-				r.mu.missing[catalog.TabletID(id)] = true // nobody else has r yet
-			}
-		}
+		return nil, err
 	}
 	// The catalog's file and its log: a file that was lost shows only here.
 	first := raft.Begin(raftlog.GroupID(catalog.SystemTablet))
 	if at := c.Durable().Index; d.catalogLost.Load() == nil && at+1 < first {
-		return d.loseCatalog(fmt.Errorf("connector: %s at 0: it has all up to %d, but the log begins at %d: the file is missing, or an older copy",
+		err = d.loseCatalog(fmt.Errorf("connector: %s at 0: it has all up to %d, but the log begins at %d: the file is missing, or an older copy",
 			path.Join(d.dir, catalogDir, catalog.File), at, first))
 	}
-	return nil
+	return whole, err
 }
 
 // loseLog remembers damage of the log that was found while the node ran, which ends the node. The
@@ -167,7 +157,7 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 	return wait.Retry(ctx, 100*time.Millisecond, time.Second, func() error {
 		var errs []error
 		for _, node := range d.others {
-			m, err := askManifest(ctx, raft, node, raftlog.GroupID(catalog.SystemTablet), least)
+			m, err := replicas.AskManifest(ctx, raft, node, raftlog.GroupID(catalog.SystemTablet), least)
 			if err == nil {
 				err = checkOwnCatalog(m, self, node)
 			}
@@ -187,7 +177,7 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 
 // checkOwnCatalog rejects the catalog of a cluster that this node is not a member of. Without its own
 // catalog the node has no cluster id that a handshake could compare.
-func checkOwnCatalog(m manifestAnswer, self Identity, from string) error {
+func checkOwnCatalog(m replicas.Manifest, self Identity, from string) error {
 	members, err := raftlog.DecodeMembers(m.Durable.Members)
 	if err == nil && !slices.ContainsFunc(members, func(m raftlog.Member) bool { return m.Node == self.Node && m.Incarnation == self.Incarnation }) {
 		err = fmt.Errorf("connector: the catalog of %s does not list this data directory", from)

@@ -239,10 +239,8 @@ func (d *damageRun) judge(what string) {
 	}
 	d.settled(what)
 	for _, id := range ids {
-		r := d.nodes[id].replicas
-		r.mu.Lock()
-		d.found["repaired"] += len(r.mu.repairs)
-		r.mu.Unlock()
+		_, repairs := d.nodes[id].replicas.Counts()
+		d.found["repaired"] += repairs
 	}
 }
 
@@ -269,7 +267,7 @@ func (d *damageRun) groups(tablets []api.Tablet) string {
 		var id catalog.TabletID
 		fmt.Sscan(tablet.ID, &id)
 		for name, n := range d.nodes {
-			g := n.group(id)
+			g := n.replicas.Group(id)
 			if g == nil || !unequal(tablet) {
 				continue
 			}
@@ -427,24 +425,24 @@ func TestFailedReplica(t *testing.T) {
 		}
 		var leader string
 		for _, n := range []string{"n1", "n2", "n3"} {
-			if d.nodes[n].replica(id).group.IsLeader() {
+			if d.nodes[n].replicas.Get(id).Group.IsLeader() {
 				leader = n
 			}
 		}
-		r := d.nodes[leader].replica(id)
+		r := d.nodes[leader].replicas.Get(id)
 		broken := store.AdvanceEntry(1)
 		broken[len(broken)-1] ^= 1
-		r.tablet.Apply([]store.Entry{{Index: r.group.Applied() + 1, Term: 99, Data: broken}})
-		if r.tablet.Err() == nil {
+		r.Tablet.Apply([]store.Entry{{Index: r.Group.Applied() + 1, Term: 99, Data: broken}})
+		if r.Tablet.Err() == nil {
 			t.Fatal("the tablet took a damaged entry")
 		}
 		time.Sleep(10 * time.Millisecond)
-		if d.nodes[leader].replicas.isLeader(store.ID(id)) {
+		if d.nodes[leader].replicas.IsLeader(store.ID(id)) {
 			t.Error("a failed replica leads")
 		}
 		d.judge("a failed replica")
 		d.more(50)
-		if again := d.nodes[leader].replica(id); again == nil || again == r || again.tablet.Err() != nil {
+		if again := d.nodes[leader].replicas.Get(id); again == nil || again == r || again.Tablet.Err() != nil {
 			t.Errorf("the replica did not come back: %+v", again)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"nyala/connector/disks"
 	"nyala/raftlog"
 	"nyala/store/vfs"
 )
@@ -46,8 +47,8 @@ type diskUse struct {
 	full bool
 }
 
-func newDiskRoom(n *Node) *diskRoom {
-	d := &diskRoom{fs: n.options.FS, data: n.self.Data, homes: n.replicas.disks.Working, limit: int64(n.options.Config.Node.DiskPercent), stats: n.raft.Stats, log: n.log}
+func newDiskRoom(n *Node, set *disks.Set) *diskRoom {
+	d := &diskRoom{fs: n.options.FS, data: n.self.Data, homes: set.Working, limit: int64(n.options.Config.Node.DiskPercent), stats: n.raft.Stats, log: n.log}
 	d.look()
 	return d
 }

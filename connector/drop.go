@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -108,7 +109,7 @@ func (n *Node) mayDrop(ctx context.Context, table string, connectors []string) e
 func (n *Node) clearDropped(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := n.catalog.Snapshot()
-		pause := reconcileInterval
+		pause := replicas.ReconcileInterval
 		if left := view.Clearing(); len(left) > 0 && n.system.Leads() {
 			err := n.clear(ctx, view, left)
 			n.failures.attempted(workClearDropped, "", err)
@@ -132,7 +133,7 @@ func (n *Node) clear(ctx context.Context, view *catalog.Snapshot, left []catalog
 	for _, d := range left {
 		for _, id := range view.TabletsHolding(schema.DeadLettersTable) {
 			entry := store.ForgetEntry(offsets.SettingsFloor{Connector: d.Connector, Version: d.Version + 1})
-			if _, err := (controlNode{n}).ProposeEntry(ctx, id, entry); err != nil {
+			if _, err := n.replicas.ProposeEntry(ctx, id, entry); err != nil {
 				return err
 			}
 		}

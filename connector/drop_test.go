@@ -222,7 +222,7 @@ func TestDropDuringReplay(t *testing.T) {
 // hasRows tells whether a tablet of a table has some.
 func (c *cluster) hasRows(table *catalog.Table) bool {
 	for _, id := range table.Partitions[0].Tablets {
-		if r := c.nodes["n1"].replica(id); r != nil && r.tablet.Status().Rows > 0 {
+		if r := c.nodes["n1"].replicas.Get(id); r != nil && r.Tablet.Status().Rows > 0 {
 			return true
 		}
 	}

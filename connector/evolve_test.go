@@ -223,7 +223,7 @@ func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
 		c.wantEvents("n1", want, "id", "count", "more")
 		table, _ := c.nodes["n1"].catalog.Snapshot().Table("events")
 		for _, id := range table.Partitions[0].Tablets {
-			if files := c.nodes["n1"].replica(id).tablet.Status().RowSets; files != 1 || table.Schema.Version != 2 {
+			if files := c.nodes["n1"].replicas.Get(id).Tablet.Status().RowSets; files != 1 || table.Schema.Version != 2 {
 				t.Errorf("tablet %d has %d files in schema version %d, want 1 and 2", id, files, table.Schema.Version)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/replicas"
 	"nyala/ingest"
 	"nyala/raftlog"
 	"nyala/store"
@@ -30,7 +31,7 @@ func failpoints() (names []string) {
 	for _, p := range control.Points() {
 		names = append(names, p.String())
 	}
-	return append(names, pointNames...)
+	return append(names, replicas.PointNames...)
 }
 
 // trap cuts a node's disk and network at the very moment at which it reaches a point. The goroutine

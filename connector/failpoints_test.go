@@ -139,7 +139,7 @@ func (s *simulation) placeOf(leads bool) string {
 		if _, ok := s.nodes[id].catalog.Snapshot().Table("events"); !ok {
 			continue
 		}
-		if leader := slices.ContainsFunc(s.tablets(id, "events"), func(t catalog.TabletID) bool { return s.nodes[id].replicas.isLeader(store.ID(t)) }); leader == leads {
+		if leader := slices.ContainsFunc(s.tablets(id, "events"), func(t catalog.TabletID) bool { return s.nodes[id].replicas.IsLeader(store.ID(t)) }); leader == leads {
 			return id
 		}
 	}

@@ -27,8 +27,8 @@ func (c *collector) collectFiles(ch chan<- prometheus.Metric, gauge func(*promet
 		dead          int64
 	}
 	tables := map[string]*sum{}
-	for _, running := range c.node.replicas.all() {
-		table, r := running.tablet.Spec().Table, l.Replicas[tabletID(running.id)]
+	for _, running := range c.node.replicas.All() {
+		table, r := running.Tablet.Spec().Table, l.Replicas[tabletID(running.ID)]
 		s := tables[table]
 		if s == nil {
 			s = &sum{}

@@ -122,8 +122,8 @@ func (s *site) addRoutes() {
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
 	handle(s.users, "GET /api/v1/clock", s.n.clocks.get)
 	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.confirm)
-	handle(s.users, "GET /api/v1/recovery", (&recoverer{n: s.n}).get)
-	handle(s.users, "POST /api/v1/recovery", (&recoverer{n: s.n}).post)
+	handle(s.users, "GET /api/v1/recovery", s.n.recoverer.get)
+	handle(s.users, "POST /api/v1/recovery", s.n.recoverer.post)
 	engines := live.New(s.n.reader, s.n.tablets)
 	engines.Clock = s.n.clocks
 	s.users.Handle(live.CatalogPath+"/", engines.Admitted(engines.Catalog()))

@@ -29,7 +29,7 @@ func TestReadFromHungDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 				table, _ := n.catalog.Snapshot().Table("events")
-				if n.replica(table.Partitions[0].Tablets[0]) != nil {
+				if n.replicas.Get(table.Partitions[0].Tablets[0]) != nil {
 					holder = id
 				}
 			}

@@ -17,6 +17,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/system"
 	"nyala/connector/wait"
 	"nyala/raftlog"
@@ -40,7 +41,7 @@ type joiner struct {
 	catalog  *catalog.Catalog
 	raft     *raftlog.Log
 	system   *system.Group
-	replicas *replicas
+	replicas *replicas.Set
 	phase    *phase
 	log      *slog.Logger
 }
@@ -190,7 +191,7 @@ func (j *joiner) register(ctx context.Context) error {
 		if err != nil {
 			if replaced(err) {
 				j.phase.setIfNew("the cluster refuses this data directory: a newer one took its place, or the node was removed")
-				j.replicas.stopAll()
+				j.replicas.StopAll()
 			} else if why := whyNotAdmitted(err); why != "" {
 				j.phase.setIfNew(why)
 			} else {

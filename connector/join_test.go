@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
 	"nyala/store/vfs"
@@ -18,11 +19,11 @@ import (
 // did.)
 func TestCallOfNodeThatIsBeingMade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		calls := &peerCalls{node: "n3", opened: make(chan struct{})}
+		n := &Node{self: configs.ClusterNode{ID: "n3"}, opened: make(chan struct{})}
 		for _, method := range []uint8{peer.MethodHello, peer.MethodRegister, peer.MethodManifest} {
 			ctx, cancel := context.WithTimeout(t.Context(), peer.CallLimit)
 			began := time.Now()
-			_, err := calls.answer(ctx, "n1", method, nil)
+			_, err := n.answerCall(ctx, "n1", method, nil)
 			cancel()
 			if err == nil || !strings.Contains(err.Error(), "node n3 is starting") {
 				t.Errorf("method %d: %v, want an error that says that n3 is starting", method, err)

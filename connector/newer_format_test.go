@@ -83,7 +83,7 @@ func TestNewerFormatIsNotDamage(t *testing.T) {
 			if err := c.tryStart("n2"); err == nil {
 				c.awaitReasonOf(c.nodes["n2"], "written by a newer nyala")
 				time.Sleep(2 * time.Second)
-				if damaged := c.nodes["n2"].replicas.damaged(); len(damaged) > 0 {
+				if damaged := c.nodes["n2"].replicas.Damaged(); len(damaged) > 0 {
 					t.Errorf("%s: taken for damage: %v", kind.file, damaged)
 				}
 				c.stop("n2")

@@ -23,6 +23,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
 	"nyala/connector/internal/replay"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/verify"
@@ -114,7 +115,7 @@ type Node struct {
 	contact    *contact
 	clocks     *clocks
 	admission  *admission
-	replicas   *replicas
+	replicas   *replicas.Set
 	connectors *connectors
 	router     *router
 	sender     *ingest.Sender
@@ -122,10 +123,11 @@ type Node struct {
 	site       *site       // answers users and other nodes
 	metrics    *metrics
 
-	reader   *read.Reader
-	exports  *export.Server
-	verifier *verify.Server
-	replayer *replay.Replayer
+	reader    *read.Reader
+	exports   *export.Server
+	verifier  *verify.Server
+	recoverer *recoverer
+	replayer  *replay.Replayer
 
 	scheduler *lake.Scheduler // of exports
 
@@ -155,7 +157,7 @@ func Start(o Options) (*Node, error) {
 		o.Now = time.Now
 	}
 	n := &Node{options: o, self: self, log: o.Logger.With("node", o.Node), opened: make(chan struct{}), ready: make(chan struct{}),
-		ended: make(chan struct{}), replicas: newReplicas()}
+		ended: make(chan struct{})}
 	n.clocks = newClocks(n, o.Now)
 	o.Now = n.clocks.Timestamp // nothing is stamped with the machine's clock
 	n.options.Now = o.Now
@@ -163,9 +165,6 @@ func Start(o Options) (*Node, error) {
 	n.longReads.times = map[int64]int{}
 	n.phase.log, n.data = n.log, newDataDirectory(&o, self, n.log)
 	n.faults = control.NewFaults(n.log)
-	n.groups = &control.Groups{Node: controlNode{n}, Name: o.Node, Faults: n.faults, Logger: n.log}
-	n.sleepers = &control.Sleepers{Node: controlNode{n}, Logger: n.log, Now: o.Now, Times: n.clocks.times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
-	n.healer = &control.Healer{Node: controlNode{n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
 		return nil, err
@@ -190,7 +189,7 @@ func Start(o Options) (*Node, error) {
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
 	n.background(n.disks.watch)
-	n.background(n.replicas.disks.Watch)
+	n.background(n.replicas.Disks.Watch)
 	n.background(n.join)
 	n.background(n.saveCatalog)
 	return n, nil
@@ -207,7 +206,7 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	owner := fmt.Sprintf("%s %s#%s", n.identity.Cluster, n.identity.Node, n.identity.Incarnation)
-	n.replicas.disks, err = disks.Open(disks.Options{FS: o.FS, Data: n.self.Data, Dirs: o.Config.Cluster.Disks[o.Node], Owner: owner, Logger: n.log})
+	homes, err := disks.Open(disks.Options{FS: o.FS, Data: n.self.Data, Dirs: o.Config.Cluster.Disks[o.Node], Owner: owner, Logger: n.log})
 	if err != nil {
 		return err
 	}
@@ -220,7 +219,7 @@ func (n *Node) open() (err error) {
 		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.self.HTTP, o.Node, err), peers.Close())
 	}
 	n.site = newSite(n, web)
-	used, err := n.data.used(n.replicas.disks)
+	used, err := n.data.used(homes)
 	if err == nil {
 		n.catalog, err = n.data.openCatalog(failpoint.ByName[catalog.Point](o.reached))
 	}
@@ -230,47 +229,47 @@ func (n *Node) open() (err error) {
 	n.system = system.New(system.Options{
 		Self: n.member(), Catalog: n.catalog, Now: o.Now, SlowestWrite: func() time.Duration { return n.raft.SlowestWrite() },
 	})
-	r := n.replicas
-	r.self, r.catalog, r.faults, r.logger, r.reached = n.member(), n.catalog, n.faults, n.log, n.reached
-	r.propose, r.background, r.logDamaged = n.system.Propose, n.background, n.data.loseLog
-	n.connectors = newConnectors(o.Config.Connectors, n.catalog, n.faults, n.startConnector)
 	parts := divide(o.Config.Node.MemoryBytes)
-	n.tablets, err = store.NewManager(store.ManagerOptions{
-		FS: vfs.NewPool(o.FS, cmp.Or(o.openFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir), Replica: o.Node, MemoryBytes: parts.rows,
-		Home: r.disks.Home, Attempted: n.failures.tabletAttempted, RefillRate: o.Config.Cluster.RepairRate,
-		KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FlushAge: o.Flush.Age, Now: o.Now,
-		Propose: r.proposeEntry, IsLeader: r.isLeader, Fetch: r.fetchFile, Manifest: r.fetchManifest, Durable: r.cutLog, Passed: r.passedInLog,
-		Merges:  func() bool { return n.catalog.Snapshot().Format >= catalog.FormatMerges },
-		Changes: func() bool { return n.catalog.Snapshot().Format >= catalog.FormatSleep },
-		Held:    func() store.Timestamp { return int64(n.catalog.Snapshot().Held(catalog.Micros(o.Now().UnixMicro()))) },
-		Merged:  n.metrics.observeMerge, Asleep: r.allAsleep, Failed: func(store.ID) { r.lookNow() }, Logger: n.log, Reached: failpoint.ByName[store.Point](o.reached),
-	})
-	if err != nil {
-		return errors.Join(err, peers.Close())
-	}
-	r.tablets, r.failures = n.tablets, &n.failures
-	n.openReads()
-	n.joiner = &joiner{
-		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog, system: n.system, replicas: r, phase: &n.phase, log: n.log,
-	}
-	calls := &peerCalls{node: o.Node, opened: n.opened, joiner: n.joiner, system: n.system, catalog: n.catalog, replicas: r, recoverer: &recoverer{n: n},
-		admission: n.admission, healer: n.healer, clocks: n.clocks}
 	n.raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: r.openFile, Requests: calls.answer, HTTP: n.site.fromPeers.take,
-		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.tablets.Budget().Await, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
+		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.site.fromPeers.take,
+		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.awaitMemory, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
 		return errors.Join(n.data.refused(err), peers.Close())
 	}
-	r.raft = n.raft
-	n.joiner.raft = n.raft
-	err = n.data.compareAges(n.raft, n.catalog, r)
-	n.disks = newDiskRoom(n)
-	r.diskFull = n.disks.reason
-	return err
+	whole, err := n.data.compareAges(n.raft, n.catalog, homes)
+	if err != nil {
+		return err
+	}
+	n.disks = newDiskRoom(n, homes)
+	n.replicas, err = replicas.Open(replicas.Options{
+		System: n.system, Log: n.raft, Disks: homes, Whole: whole, Faults: n.faults, Logger: n.log, Go: n.background,
+		LogDamaged: n.data.loseLog, DiskFull: n.disks.reason, Reached: failpoint.ByName[replicas.Point](o.reached),
+		Store: store.ManagerOptions{
+			FS: vfs.NewPool(o.FS, cmp.Or(o.openFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir),
+			MemoryBytes: parts.rows, RefillRate: o.Config.Cluster.RepairRate, KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes,
+			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.tabletAttempted, Merged: n.metrics.observeMerge, Logger: n.log,
+			Reached: failpoint.ByName[store.Point](o.reached),
+		},
+	})
+	if err != nil {
+		return err
+	}
+	n.tablets = n.replicas.Tablets
+	n.groups = &control.Groups{Node: controlNode{n.replicas, n}, Name: o.Node, Faults: n.faults, Logger: n.log}
+	n.sleepers = &control.Sleepers{Node: controlNode{n.replicas, n}, Logger: n.log, Now: o.Now, Times: n.clocks.times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
+	n.healer = &control.Healer{Node: controlNode{n.replicas, n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
+	n.connectors = newConnectors(o.Config.Connectors, n.catalog, n.faults, n.startConnector)
+	n.openReads()
+	n.recoverer = &recoverer{n: n}
+	n.joiner = &joiner{
+		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog,
+		raft: n.raft, system: n.system, replicas: n.replicas, phase: &n.phase, log: n.log,
+	}
+	return nil
 }
 
 // join joins the cluster, and starts the other parts as soon as each can run. It ends early only when
@@ -285,7 +284,7 @@ func (n *Node) join(ctx context.Context) {
 		return
 	}
 	leader := &control.Leader{
-		Node: controlNode{n}, Cluster: n.options.Config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
+		Node: controlNode{n.replicas, n}, Cluster: n.options.Config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
 		Now: n.options.Now, Times: n.clocks.times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: failpoint.ByName[control.Point](n.options.reached),
 	}
 	n.background(func(ctx context.Context) {
@@ -293,13 +292,13 @@ func (n *Node) join(ctx context.Context) {
 		leader.Run(ctx)
 	})
 	n.background(n.healer.Run)
-	n.replicas.startSaved(ctx)
+	n.replicas.StartSaved(ctx)
 	if n.joiner.register(ctx) != nil {
 		return
 	}
 	n.clocks.awaitAgreedBriefly(ctx)
 	close(n.ready)
-	n.background(n.replicas.run)
+	n.background(n.replicas.Run)
 	n.background(n.groups.Run)
 	n.background(n.sleepers.Run)
 	n.background(n.connectors.run)
@@ -320,19 +319,6 @@ func (n *Node) peerAddress(node string) string {
 	}
 	return c.Peer
 }
-
-// group returns this node's member of a Raft group, nil if it does not run here.
-func (n *Node) group(id catalog.TabletID) *raftlog.Group {
-	if id == catalog.SystemTablet {
-		return n.system.Member()
-	}
-	if r := n.replica(id); r != nil {
-		return r.group
-	}
-	return nil
-}
-
-func (n *Node) replica(id catalog.TabletID) *replica { return n.replicas.get(id) }
 
 func (n *Node) member() catalog.Member {
 	return catalog.Member{Node: n.options.Node, Incarnation: n.identity.Incarnation}
@@ -355,6 +341,10 @@ func (n *Node) saveCatalog(ctx context.Context) {
 		}
 	}
 }
+
+// Checkpoint turns all rows that the replicas of this node have applied into files, and returns
+// when that is durable here. It goes through the logs, so other replicas do the same.
+func (n *Node) Checkpoint(ctx context.Context) error { return n.replicas.Checkpoint(ctx) }
 
 // leaveLimit is how long a node that was removed may take to give back what it reads from Kafka.
 const leaveLimit = 5 * time.Second
@@ -426,7 +416,7 @@ func (n *Node) broken() error {
 		}
 	default:
 	}
-	return n.replicas.disks.Err()
+	return n.replicas.Disks.Err()
 }
 
 // stopLimit is how long a graceful stop may take before it becomes a plain one.

@@ -63,19 +63,19 @@ func (r readNode) Offsets(ctx context.Context) []api.Offset { return r.n.offsets
 
 // Replica implements read.Node.
 func (r readNode) Replica(id catalog.TabletID) (read.Replica, bool) {
-	local := r.n.replica(id)
+	local := r.n.replicas.Get(id)
 	if local == nil {
 		return read.Replica{}, false
 	}
-	return read.Replica{Tablet: local.tablet, Group: local.group}, true
+	return read.Replica{Tablet: local.Tablet, Group: local.Group}, true
 }
 
 // Asleep implements read.Node.
-func (r readNode) Asleep(id catalog.TabletID) (*store.Tablet, error) { return r.n.replicas.asleep(id) }
+func (r readNode) Asleep(id catalog.TabletID) (*store.Tablet, error) { return r.n.replicas.Asleep(id) }
 
 // Propose implements read.Node.
 func (r readNode) Propose(ctx context.Context, id catalog.TabletID, entry []byte) ([]byte, error) {
-	return r.n.write(ctx, id, entry)
+	return r.n.replicas.Propose(ctx, id, entry)
 }
 
 // Ask implements read.Node.

@@ -64,13 +64,13 @@ func (r *recoverer) giveRemains(_ context.Context, ids []catalog.TabletID) (rema
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
 	}
 	for _, id := range ids {
-		running := r.n.replica(id)
-		if running == nil || running.tablet.Err() != nil {
+		running := r.n.replicas.Get(id)
+		if running == nil || running.Tablet.Err() != nil {
 			continue
 		}
 		var has remain
-		has.Index, has.Term = running.group.Last()
-		for s, next := range running.tablet.Ledger().All() {
+		has.Index, has.Term = running.Group.Last()
+		for s, next := range running.Tablet.Ledger().All() {
 			has.Ledger = append(has.Ledger, catalog.Checkpoint{Source: s, Next: next})
 		}
 		if has.Index > 0 {

@@ -131,9 +131,9 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 	view := c.nodes[left].catalog.Snapshot()
 	for _, gone := range report.Tablets {
 		id, _ := strconv.ParseUint(gone.ID, 10, 64)
-		r := c.nodes[gone.Node].replica(catalog.TabletID(id))
+		r := c.nodes[gone.Node].replicas.Get(catalog.TabletID(id))
 		for _, want := range view.Floors(gone.Table) {
-			if r == nil || !slices.Contains(r.tablet.Ledger().Floors(), want) {
+			if r == nil || !slices.Contains(r.Tablet.Ledger().Floors(), want) {
 				t.Errorf("tablet %s on %s takes what was sent before it was recovered: want the floor %v", gone.ID, gone.Node, want)
 			}
 		}

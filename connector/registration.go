@@ -25,23 +25,23 @@ func whyNotAdmitted(err error) string {
 	return notAdmitted + why
 }
 
-// register answers peer.MethodRegister.
-func (c *peerCalls) register(ctx context.Context, from string, body []byte) error {
+// admit answers peer.MethodRegister.
+func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 	var command catalog.RegisterNode
 	if err := json.Unmarshal(body, &command); err != nil {
 		return fmt.Errorf("connector: registration of %s: %w", from, err)
 	}
-	view := c.catalog.Snapshot()
+	view := j.catalog.Snapshot()
 	if view.Cluster.ID == "" {
-		return fmt.Errorf("connector: node %s has no catalog yet", c.node)
+		return fmt.Errorf("connector: node %s has no catalog yet", j.self.ID)
 	}
-	if !c.system.Knows(command.Name, command.Incarnation) {
-		if err := c.checkNewcomer(ctx, view, command); err != nil {
+	if !j.system.Knows(command.Name, command.Incarnation) {
+		if err := j.checkNewcomer(ctx, view, command); err != nil {
 			return err
 		}
 		command.KeepQuorum = view.Format >= catalog.FormatGuards
 	}
-	_, err := c.system.Propose(ctx, command)
+	_, err := j.system.Propose(ctx, command)
 	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) && (refused.Code == catalog.Conflict || refused.Code == catalog.WrongCluster) {
 		return errors.New(notAdmitted + refused.Reason)
 	}
@@ -51,22 +51,22 @@ func (c *peerCalls) register(ctx context.Context, from string, body []byte) erro
 // checkNewcomer checks a data directory that the cluster has not seen. A registration permanently
 // evicts the node's previous directory, so that one must be silent, and the new one must answer at
 // the node's address.
-func (c *peerCalls) checkNewcomer(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
+func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
 	name := command.Name
 	old, replaces := view.Node(name)
 	if !replaces && command.Cluster != "" {
 		return nil
 	}
-	if replaces && !view.IsGone(old.Member()) && c.joiner.raft.Hears(name, old.Incarnation) {
+	if replaces && !view.IsGone(old.Member()) && j.raft.Hears(name, old.Incarnation) {
 		return fmt.Errorf("%sanother process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id", notAdmitted, name)
 	}
-	h, err := c.joiner.ask(ctx, name)
+	h, err := j.ask(ctx, name)
 	switch {
 	case err != nil:
-		return fmt.Errorf("connector: node %s cannot reach %s, which asks to join: %w", c.node, name, err)
+		return fmt.Errorf("connector: node %s cannot reach %s, which asks to join: %w", j.self.ID, name, err)
 	case h.Identity.Incarnation != command.Incarnation:
 		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
-	case h.Initialised && command.Cluster == "" && !c.system.Knows(name, command.Incarnation): // an older release sends no id
+	case h.Initialised && command.Cluster == "" && !j.system.Knows(name, command.Incarnation): // an older release sends no id
 		return fmt.Errorf("%sit belongs to another cluster of the same name: check that the right volumes are mounted", notAdmitted)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/replicas"
 	"nyala/store/vfs"
 )
 
@@ -33,7 +34,7 @@ func cutPowerInDeletion(t *testing.T, failures time.Duration) {
 		t.Fatal(err)
 	}
 	had := len(n.catalog.Snapshot().ReplicasOn(n.member()))
-	cut := c.arm(filesDeleted.String(), "n4", 0, 0)
+	cut := c.arm(replicas.FilesDeleted.String(), "n4", 0, 0)
 	defer time.AfterFunc(failures, c.disks["n4"].faulty.Add(vfs.Rule{Op: vfs.OpRename, Err: errDisk})).Stop()
 	if _, err := n.system.Propose(t.Context(), catalog.SetNodeState{Name: "n4", Incarnation: n.member().Incarnation, State: catalog.NodeDraining}); err != nil {
 		t.Fatal(err)
@@ -72,7 +73,7 @@ func TestReplicaThatCannotStartLeaves(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.awaitPlaced("n1", func(loads map[string]int) bool { return loads["n4"] == 0 })
-		time.Sleep(repairPauseMax)
+		time.Sleep(replicas.RepairPauseMax)
 		if faults, groups := c.nodes["n4"].faults.All(), c.nodes["n4"].raft.Stored(); len(faults) > 0 || len(groups) > 1 {
 			t.Errorf("n4 still has the faults %v, and the logs %v", faults, groups)
 		}

@@ -10,9 +10,7 @@ import (
 	"sync/atomic"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/peer"
 	"nyala/ingest"
-	"nyala/raftlog"
 	"nyala/store"
 )
 
@@ -106,39 +104,15 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	return err
 }
 
-// write proposes an entry to a tablet's group, wherever its leader is, and returns what applying it
-// answered.
-func (n *Node) write(ctx context.Context, id catalog.TabletID, entry []byte) ([]byte, error) {
-	if r := n.replica(id); r != nil {
-		return r.group.Propose(ctx, entry)
-	}
-	t, ok := n.catalog.Snapshot().Tablet(id)
-	if !ok {
-		return nil, fmt.Errorf("connector: tablet %d is not in the catalog: %w", id, ingest.ErrTabletGone)
-	}
-	errs := []error{fmt.Errorf("connector: no replica of tablet %d took the entry: a majority of the nodes that have one must run", id)}
-	for _, r := range peer.ConnectedFirst(n.raft, t.Replicas) {
-		if r.Member == n.member() {
-			continue // it is being opened
-		}
-		out, err := n.raft.ProposeAt(ctx, r.Node, raftlog.GroupID(id), entry)
-		if err == nil {
-			return out, nil
-		}
-		errs = append(errs, err)
-	}
-	return nil, errors.Join(errs...)
-}
-
 // writeRows is write for ingest: it reads the answer. A tablet that sleeps is woken; ingest sends the
 // entry again until it is taken.
 func (n *Node) writeRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 	if t, ok := n.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
-		if err := n.wake(ctx, t, t.Wakes); err != nil {
+		if err := n.replicas.Wake(ctx, t, t.Wakes); err != nil {
 			return ingest.Answer{}, err
 		}
 	}
-	out, err := n.write(ctx, catalog.TabletID(tablet), entry)
+	out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)
 	if err != nil {
 		if _, ok := n.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); !ok {
 			err = fmt.Errorf("%w: %w", err, ingest.ErrTabletGone)
@@ -159,7 +133,7 @@ func (n *Node) writeRows(ctx context.Context, tablet uint64, entry []byte) (inge
 		a.Status, a.Segment = ingest.Stale, int(r.Segment)
 	case store.Closed: // it was about to sleep
 		if t, ok := n.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok {
-			err = n.wake(ctx, t, uint32(r.Next))
+			err = n.replicas.Wake(ctx, t, uint32(r.Next))
 		}
 		return a, errors.Join(r.Err(), err)
 	default:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"nyala/connector/control"
+	"nyala/connector/internal/replicas"
 	"nyala/ingest"
 	"nyala/store"
 	"nyala/store/vfs"
@@ -89,7 +90,7 @@ func (c *cluster) goOn(id string) {
 // there.
 var decisions = []string{
 	ingest.Proposing.String(), ingest.CheckpointRaising.String(), ingest.CheckpointRaised.String(), store.CommitProposing.String(), store.CompactProposing.String(),
-	control.TabletRested.String(), control.TabletOpening.String(), control.RangesDropping.String(), tabletWoken.String(), logLetGo.String(), filesDeleted.String(),
+	control.TabletRested.String(), control.TabletOpening.String(), control.RangesDropping.String(), replicas.TabletWoken.String(), replicas.LogLetGo.String(), replicas.FilesDeleted.String(),
 }
 
 // hangNode has a node hang at the moment at which it has decided something. The others go on without it.

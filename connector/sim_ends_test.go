@@ -33,11 +33,11 @@ func testHungDisk(t *testing.T, flushing bool) {
 	if flushing {
 		d.add(vfs.Rule{Op: vfs.OpSync, Path: "*.parquet", Hang: d.hang})
 		for _, tb := range c.nodes["n1"].tablets.Tablets() {
-			if c.nodes["n2"].replicas.isLeader(tb.Spec().ID) { // nobody would end its flush
+			if c.nodes["n2"].replicas.IsLeader(tb.Spec().ID) { // nobody would end its flush
 				continue
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			if err := c.nodes["n1"].tablets.Flush(ctx, tb.Spec().ID); err != nil && !c.nodes["n2"].replicas.isLeader(tb.Spec().ID) {
+			if err := c.nodes["n1"].tablets.Flush(ctx, tb.Spec().ID); err != nil && !c.nodes["n2"].replicas.IsLeader(tb.Spec().ID) {
 				t.Fatal(err)
 			}
 			cancel()

@@ -137,7 +137,7 @@ func (s *simulation) moveLeaders() {
 			continue
 		}
 		for _, t := range n.catalog.Snapshot().Tablets {
-			if g := n.group(t.ID); g != nil && g.IsLeader() && s.rng.IntN(2) == 0 {
+			if g := n.replicas.Group(t.ID); g != nil && g.IsLeader() && s.rng.IntN(2) == 0 {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 				for _, m := range g.Members() {
 					if m.Node != id && m.Voter {

@@ -251,7 +251,7 @@ func (h *healing) atRest() error {
 
 func (h *healing) describeGroup(tablet catalog.TabletID) (text string) {
 	for _, id := range slices.Sorted(maps.Keys(h.nodes)) {
-		if g := h.nodes[id].group(tablet); g != nil {
+		if g := h.nodes[id].replicas.Group(tablet); g != nil {
 			text += fmt.Sprintf("\n%s: %+v of %v", id, g.Status(), g.Members())
 		}
 	}
@@ -277,7 +277,7 @@ func TestIdleCluster(t *testing.T) {
 		groups := func() (text string) {
 			for _, tablet := range c.nodes["n1"].catalog.Snapshot().Tablets {
 				for _, r := range tablet.Replicas {
-					s := c.nodes[r.Node].group(tablet.ID).Status()
+					s := c.nodes[r.Node].replicas.Group(tablet.ID).Status()
 					text += fmt.Sprintf("tablet %d on %s: members of entry %d, term %d of %s\n", tablet.ID, r.Node, tablet.MembersIndex, s.Term, s.Leader)
 				}
 			}

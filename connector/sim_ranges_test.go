@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"nyala/connector/control"
+	"nyala/connector/internal/replicas"
 	"nyala/store"
 )
 
@@ -96,9 +97,9 @@ func micros(at int64) string { return fmt.Sprint(time.UnixMicro(at).UTC()) }
 // rangePoints are the steps of merges, and of tablets that sleep, wake and go.
 var rangePoints = []string{
 	store.CompactWritten.String(), store.CompactProposing.String(),
-	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), logLetGo.String(), replicaStopped.String(),
-	tabletWoken.String(), control.TabletOpening.String(), control.TabletOpened.String(),
-	control.RangesDropping.String(), control.RangesDropped.String(), filesDeleted.String(), replicaDeleted.String(),
+	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), replicas.LogLetGo.String(), replicas.ReplicaStopped.String(),
+	replicas.TabletWoken.String(), control.TabletOpening.String(), control.TabletOpened.String(),
+	control.RangesDropping.String(), control.RangesDropped.String(), replicas.FilesDeleted.String(), replicas.ReplicaDeleted.String(),
 }
 
 // cutAtRange cuts the power of a node at one of the rangePoints, three times in a seed with ranges of a

@@ -181,7 +181,7 @@ func (s *simulation) compareMembers() error {
 			if t.Asleep != nil {
 				continue
 			}
-			group := s.nodes[m.Node].group(t.ID)
+			group := s.nodes[m.Node].replicas.Group(t.ID)
 			if group == nil {
 				return fmt.Errorf("tablet %d is awake and does not run on %s", t.ID, m.Node)
 			}
@@ -273,7 +273,7 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 func upToDate(n *Node, id catalog.TabletID, at int64) (*store.Tablet, error) {
 	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		t, ok := n.catalog.Snapshot().Tablet(id)
-		replica, err := n.replicas.open(id)
+		replica, err := n.replicas.OpenTablet(id)
 		if ok && err == nil {
 			closed, _ := replica.Closed()
 			if t.Asleep != nil && t.Asleep.Closed == closed || replica.LastTimestamp() >= at {

@@ -267,8 +267,8 @@ func (s *simulation) checkOnce() {
 		}
 		for _, id := range s.ids() {
 			for _, tablet := range s.tablets(id, table) {
-				if r := s.nodes[id].replica(tablet); r != nil {
-					if dead := r.tablet.Status().Deleted; dead > 0 {
+				if r := s.nodes[id].replicas.Get(tablet); r != nil {
+					if dead := r.Tablet.Status().Deleted; dead > 0 {
 						s.t.Fatalf("%s: %d rows of tablet %d on %s were applied twice", table, dead, tablet, id)
 					}
 				}

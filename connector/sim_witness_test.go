@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/connector/internal/replicas"
 	"nyala/offsets"
 	"nyala/store"
 	"nyala/store/vfs"
@@ -103,7 +104,7 @@ func (w *witness) Write(line []byte) (int, error) {
 
 // reached is told of the points that nodes reach, before a trap there fires.
 func (w *witness) reached(id, point string) {
-	gone := point == filesDeleted.String()
+	gone := point == replicas.FilesDeleted.String()
 	if point != "store.swapped" && point != "store.restored" && !gone {
 		return
 	}

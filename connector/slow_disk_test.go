@@ -12,7 +12,7 @@ import (
 func (c *cluster) leads(id string) (n int) {
 	node := c.nodes[id]
 	for _, t := range node.catalog.Snapshot().Tablets {
-		if g := node.group(t.ID); g != nil && g.IsLeader() {
+		if g := node.replicas.Group(t.ID); g != nil && g.IsLeader() {
 			n++
 		}
 	}

@@ -14,9 +14,9 @@ import (
 
 // running lists the replicas of events that run on a node.
 func (c *cluster) running(id string) (ids []catalog.TabletID) {
-	for _, r := range c.nodes[id].replicas.all() {
-		if r.tablet.Spec().Table == "events" {
-			ids = append(ids, r.id)
+	for _, r := range c.nodes[id].replicas.All() {
+		if r.Tablet.Spec().Table == "events" {
+			ids = append(ids, r.ID)
 		}
 	}
 	return ids
@@ -88,7 +88,7 @@ func TestStartKnownOfDropped(t *testing.T) {
 			if _, err := c.disks["n3"].Stat(fmt.Sprintf("data/n3/tablets/%d/manifest", id)); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("tablet %d was dropped, and is there: %v", id, err)
 			}
-			if c.nodes["n3"].replica(id) != nil {
+			if c.nodes["n3"].replicas.Get(id) != nil {
 				t.Errorf("tablet %d was dropped, and runs", id)
 			}
 		}

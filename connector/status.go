@@ -17,6 +17,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/export"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/read"
 	"nyala/store"
 	"nyala/store/schema"
@@ -45,9 +46,9 @@ func (n *Node) notReady() string {
 		if t.Asleep != nil {
 			continue
 		}
-		g := n.group(t.ID)
+		g := n.replicas.Group(t.ID)
 		if g == nil {
-			what := tabletFault(t.ID)
+			what := replicas.Fault(t.ID)
 			if reason := n.faults.Get(what); reason != "" {
 				return what + ": " + reason
 			}
@@ -104,7 +105,7 @@ func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 			out.Node.DiskSize += d.Total
 		}
 	}
-	out.Node.DiskFault, out.Node.Missing = n.replicas.disks.Fault(), n.replicas.missing()
+	out.Node.DiskFault, out.Node.Missing = n.replicas.Disks.Fault(), n.replicas.Missing()
 	for _, id := range n.tablets.Spares() {
 		out.Spare = append(out.Spare, uint64(id))
 	}
@@ -117,14 +118,14 @@ func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 	if excess := memoryExcess(n.options.Machine, n.options.Config.Node.MemoryBytes); excess != "" {
 		out.Node.Memory = excess
 	}
-	for id, damaged := range n.replicas.damaged() {
+	for id, damaged := range n.replicas.Damaged() {
 		out.Replicas[tabletID(id)] = damaged
 	}
 	out.Applied = map[uint64]int64{}
-	for _, r := range n.replicas.all() {
-		out.Applied[uint64(r.id)] = r.applied.Load()
-		s := r.status(n.options.Node, describe(r.tablet))
-		out.Replicas[tabletID(r.id)] = s
+	for _, r := range n.replicas.All() {
+		out.Applied[uint64(r.ID)] = r.Applied.Load()
+		s := replicaStatus(r, n.options.Node, describe(r.Tablet))
+		out.Replicas[tabletID(r.ID)] = s
 		out.Node.Replicas++
 		if s.Leader {
 			out.Node.Leaders++
@@ -133,8 +134,8 @@ func (n *Node) local(describe func(*store.Tablet) store.Status) api.Local {
 	return out
 }
 
-func (r *replica) status(node string, t store.Status) api.Replica {
-	g := r.group.Status()
+func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica {
+	g := r.Group.Status()
 	out := api.Replica{
 		Node: node, State: api.ReplicaRunning, Leader: g.State == "Leader",
 		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed, Hash: hex.EncodeToString(t.Hash[:]),

@@ -16,17 +16,17 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/connector/internal/replicas"
 	"nyala/ingest"
 	"nyala/offsets/assert"
 	"nyala/store"
 )
 
-// Background work of this package. Packages store and ingest name theirs.
+// Background work of this package. Packages store, ingest and replicas name theirs.
 const (
-	workSaveCatalog   = "save catalog"
-	workWriteRows     = "write rows"
-	workDeleteReplica = "delete replica"
-	workClearDropped  = "clear dropped"
+	workSaveCatalog  = "save catalog"
+	workWriteRows    = "write rows"
+	workClearDropped = "clear dropped"
 )
 
 // workKind says when failures of one kind of work are reported, and how.
@@ -55,10 +55,10 @@ var workKinds = map[string]workKind{
 	ingest.WorkDeadLetter: {"producing dead letters for connector", 10 * time.Second, 45 * time.Second,
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
 
-	workSaveCatalog:   {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
-	workWriteRows:     {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
-	workDeleteReplica: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
-	workClearDropped:  {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
+	workSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
+	workWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
+	replicas.WorkDelete: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
+	workClearDropped:    {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
 }
 
 // failures tracks background work whose latest attempts have all failed. A single failure is never

@@ -83,7 +83,7 @@ func (n *Node) askLeader(ctx context.Context, view *catalog.Snapshot, t *catalog
 		done.Before.Bytes, done.After.Bytes = t.Asleep.Bytes, t.Asleep.Bytes
 		return done, nil
 	}
-	if n.replicas.isLeader(store.ID(t.ID)) {
+	if n.replicas.IsLeader(store.ID(t.ID)) {
 		return n.workOn(ctx, view, t, w)
 	}
 	errs := []error{fmt.Errorf("no node leads tablet %d just now: ask again", t.ID)}
@@ -119,7 +119,7 @@ func (n *Node) askLeader(ctx context.Context, view *catalog.Snapshot, t *catalog
 // workOn does the work on this node.
 func (n *Node) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w tabletWork) (out api.TabletWork, err error) {
 	id := store.ID(t.ID)
-	if !n.replicas.isLeader(id) {
+	if !n.replicas.IsLeader(id) {
 		return out, web.Errorf(http.StatusConflict, codeNotLeader, "it does not lead tablet %d", t.ID)
 	}
 	do := n.tablets.FlushAll

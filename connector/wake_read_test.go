@@ -28,7 +28,7 @@ func TestReadAcrossWake(t *testing.T) {
 			tablet, _ := n.catalog.Snapshot().Tablet(table.Partitions[0].Tablets[0])
 			plan, err := query.Bind("events", table.Schema, query.Request{})
 			if err == nil {
-				err = n.wake(t.Context(), tablet, tablet.Wakes)
+				err = n.replicas.Wake(t.Context(), tablet, tablet.Wakes)
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -11,7 +11,7 @@ func init() {
 			"connector", "TestRequestOfOtherClusterRejectedAtHTTPAddress", `a node of another cluster got the answer`},
 		guard{rule{"an empty directory replaces one that a quorum needs", skip("connector/catalog/apply_nodes.go", `n > 0 && cmd.KeepQuorum`)},
 			"connector", "TestEmptyDirectoryCostsNoQuorum", `gives no reason with .*no quorum`},
-		guard{rule{"an empty twin evicts a node that answers", skip("connector/registration.go", `c.joiner.raft.Hears(name, old.Incarnation)`)},
+		guard{rule{"an empty twin evicts a node that answers", skip("connector/registration.go", `j.raft.Hears(name, old.Incarnation)`)},
 			"connector", "TestNewAddressEvictsNoLiveNode", `was evicted`},
 		guard{rule{"a clone is admitted beside its original", skip("raftlog/admission.go", `c.connected != 0 && c.connected != other.token()`)},
 			"connector", "TestSecondProcessEvictsNoNode", `gives no reason with .*already runs`},

@@ -10,18 +10,18 @@ var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules
 // senderRules: an acknowledgement means that this very entry is applied.
 var senderRules = []rule{
 	{"rows are acknowledged before they are applied", []edit{{"connector/router.go",
-		`out, err := n.write(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
-			go n.write(n.ctx, catalog.TabletID(tablet), entry)
+		`out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
+			go n.replicas.Propose(n.ctx, catalog.TabletID(tablet), entry)
 			return ingest.Answer{}, nil
 		}
 		$code`}}},
 	{"an entry of unknown fate counts as applied", []edit{{"connector/router.go",
-		`out, err := n.write(ctx, catalog.TabletID(tablet), entry)`, `$code
+		`out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, nil
 		}`}}},
 	{"an entry of unknown fate is given up", []edit{{"connector/router.go",
-		`out, err := n.write(ctx, catalog.TabletID(tablet), entry)`, `$code
+		`out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, context.Canceled
 		}`}}},

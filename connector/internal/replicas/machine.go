@@ -1,4 +1,4 @@
-package connector
+package replicas
 
 // A tablet as raftlog's state machine.
 

@@ -1,4 +1,4 @@
-package connector
+package replicas
 
 // This node's replicas of tablets that sleep: their group does not run, reads open their files.
 
@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
 	"nyala/ingest"
+	"nyala/internal/failpoint"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -29,42 +30,42 @@ type asleepReplica struct {
 	opened chan struct{} // closed by who opened the files, when tablet and err are there
 	tablet *store.Tablet // nil: it could not be opened
 	err    error
-	used   time.Time // when somebody asked for it last; under replicas.mu
+	used   time.Time // when somebody asked for it last; under Set.mu
 }
 
 // putToSleep stops a replica that runs although its tablet sleeps. First it lets the log forget the
 // tablet's entries: they would keep a segment of the log for as long as the tablet sleeps.
-func (r *replicas) putToSleep(running *replica) {
+func (r *Set) putToSleep(running *Replica) {
 	if running.sleepy.IsZero() {
 		running.sleepy = time.Now()
 	}
-	if err := running.tablet.Rest(); err != nil {
-		r.logger.Warn("tablet sleeps, and its manifest cannot be written yet", "tablet", running.id, "error", err)
+	if err := running.Tablet.Rest(); err != nil {
+		r.Logger.Warn("tablet sleeps, and its manifest cannot be written yet", "tablet", running.ID, "error", err)
 	}
-	running.group.Cut()
-	if r.raft.Bytes(raftlog.GroupID(running.id), 0) > 0 && time.Since(running.sleepy) < asleepAtMost {
+	running.Group.Cut()
+	if r.Log.Bytes(raftlog.GroupID(running.ID), 0) > 0 && time.Since(running.sleepy) < asleepAtMost {
 		return // run looks again soon
 	}
-	if running.told.IsZero() && running.group.IsLeader() {
-		running.group.TellFollowers()
+	if running.told.IsZero() && running.Group.IsLeader() {
+		running.Group.TellFollowers()
 		running.told = time.Now()
 	}
-	if time.Since(running.told) < reconcileInterval {
+	if time.Since(running.told) < ReconcileInterval {
 		return // the followers let go of their logs first
 	}
-	r.reached(logLetGo)
-	if err := r.stop(running.id); err != nil {
-		r.logger.Error("replica not stopped", "tablet", running.id, "error", err)
+	failpoint.Reach(r.Reached, LogLetGo)
+	if err := r.stop(running.ID); err != nil {
+		r.Logger.Error("replica not stopped", "tablet", running.ID, "error", err)
 		return
 	}
-	r.reached(replicaStopped)
-	r.noteSleeps(running.id)
-	r.logger.Info("replica sleeps", "tablet", running.id)
+	failpoint.Reach(r.Reached, ReplicaStopped)
+	r.noteSleeps(running.ID)
+	r.Logger.Info("replica sleeps", "tablet", running.ID)
 }
 
 // noteSleeps has run pass over a replica while its tablet sleeps. Its last repair would never end then, so
 // openMissing looks whether the files are whole.
-func (r *replicas) noteSleeps(id catalog.TabletID) {
+func (r *Set) noteSleeps(id catalog.TabletID) {
 	r.slept[id] = true
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,9 +74,9 @@ func (r *replicas) noteSleeps(id catalog.TabletID) {
 	}
 }
 
-// asleep opens the files of a tablet that sleeps. It returns nil if the tablet is awake or has no
+// Asleep opens the files of a tablet that sleeps. It returns nil if the tablet is awake or has no
 // replica here.
-func (r *replicas) asleep(id catalog.TabletID) (*store.Tablet, error) {
+func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) {
 	view := r.catalog.Snapshot()
 	t, ok := view.Tablet(id)
 	if !ok || t.Asleep == nil {
@@ -90,7 +91,7 @@ func (r *replicas) asleep(id catalog.TabletID) (*store.Tablet, error) {
 	r.mu.Lock()
 	if running := r.mu.running[id]; running != nil {
 		r.mu.Unlock()
-		return running.tablet, nil
+		return running.Tablet, nil
 	}
 	a, known := r.mu.asleep[id]
 	if !known {
@@ -106,7 +107,7 @@ func (r *replicas) asleep(id catalog.TabletID) (*store.Tablet, error) {
 	if !known {
 		var spec store.Spec
 		if spec, a.err = specOf(view, t); a.err == nil {
-			a.tablet, a.err = r.tablets.OpenAbove(spec, r.raft.Begin(raftlog.GroupID(id)))
+			a.tablet, a.err = r.Tablets.OpenAbove(spec, r.Log.Begin(raftlog.GroupID(id)))
 		}
 		close(a.opened)
 	}
@@ -118,22 +119,22 @@ func (r *replicas) asleep(id catalog.TabletID) (*store.Tablet, error) {
 }
 
 // allAsleep lists the tablets with a replica here that sleep, for whoever looks for damaged files.
-func (r *replicas) allAsleep() map[store.ID]func() (*store.Tablet, error) {
+func (r *Set) allAsleep() map[store.ID]func() (*store.Tablet, error) {
 	all := map[store.ID]func() (*store.Tablet, error){}
 	for _, t := range r.catalog.Snapshot().ReplicasOn(r.self) {
 		if t.Asleep != nil {
-			all[store.ID(t.ID)] = func() (*store.Tablet, error) { return r.asleep(t.ID) }
+			all[store.ID(t.ID)] = func() (*store.Tablet, error) { return r.Asleep(t.ID) }
 		}
 	}
 	return all
 }
 
-// open returns this node's replica of a tablet, whether it runs or sleeps.
-func (r *replicas) open(id catalog.TabletID) (*store.Tablet, error) {
-	if running := r.get(id); running != nil {
-		return running.tablet, nil
+// OpenTablet returns this node's replica of a tablet, whether it runs or sleeps.
+func (r *Set) OpenTablet(id catalog.TabletID) (*store.Tablet, error) {
+	if running := r.Get(id); running != nil {
+		return running.Tablet, nil
 	}
-	tablet, err := r.asleep(id)
+	tablet, err := r.Asleep(id)
 	if tablet == nil && err == nil {
 		err = notRunning(store.ID(id), r.self.Node)
 	}
@@ -142,20 +143,20 @@ func (r *replicas) open(id catalog.TabletID) (*store.Tablet, error) {
 
 // closeUnread closes the files of sleeping tablets that nobody has read for a while, and of the longest
 // unread if there are too many. Reads that have begun go on. run calls it.
-func (r *replicas) closeUnread() {
+func (r *Set) closeUnread() {
 	r.mu.Lock()
 	unread := r.unreadLocked()
 	r.mu.Unlock()
 	for _, id := range unread {
 		if a := r.takeAsleep(id); a != nil && a.tablet != nil {
-			if err := r.tablets.CloseTablet(store.ID(id)); err != nil {
-				r.logger.Warn("files of a sleeping tablet not closed", "tablet", id, "error", err)
+			if err := r.Tablets.CloseTablet(store.ID(id)); err != nil {
+				r.Logger.Warn("files of a sleeping tablet not closed", "tablet", id, "error", err)
 			}
 		}
 	}
 }
 
-func (r *replicas) unreadLocked() (unread []catalog.TabletID) {
+func (r *Set) unreadLocked() (unread []catalog.TabletID) {
 	ids := slices.Collect(maps.Keys(r.mu.asleep))
 	slices.SortFunc(ids, func(a, b catalog.TabletID) int {
 		return cmp.Or(r.mu.asleep[a].used.Compare(r.mu.asleep[b].used), cmp.Compare(a, b))
@@ -170,7 +171,7 @@ func (r *replicas) unreadLocked() (unread []catalog.TabletID) {
 
 // takeAsleep takes out a tablet that was opened for reads, so that it can run or be closed; nil: there
 // is none.
-func (r *replicas) takeAsleep(id catalog.TabletID) *asleepReplica {
+func (r *Set) takeAsleep(id catalog.TabletID) *asleepReplica {
 	r.mu.Lock()
 	a := r.mu.asleep[id]
 	delete(r.mu.asleep, id)
@@ -192,12 +193,12 @@ type restedAnswer struct {
 	Closed []uint64 `json:"closed"`
 }
 
-// giveRested answers a restedRequest.
-func (r *replicas) giveRested(_ context.Context, q restedRequest) (restedAnswer, error) {
+// GiveRested answers a restedRequest.
+func (r *Set) GiveRested(_ context.Context, q restedRequest) (restedAnswer, error) {
 	closed := make([]uint64, len(q.Tablets))
 	for i, id := range q.Tablets {
-		if running := r.get(id); running != nil {
-			if at, ok := running.tablet.Rested(); ok {
+		if running := r.Get(id); running != nil {
+			if at, ok := running.Tablet.Rested(); ok {
 				closed[i] = at
 			}
 		}
@@ -205,13 +206,13 @@ func (r *replicas) giveRested(_ context.Context, q restedRequest) (restedAnswer,
 	return restedAnswer{closed}, nil
 }
 
-// askRested asks a node which tablets are ready to sleep there.
-func (r *replicas) askRested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
+// Rested asks a node which tablets are ready to sleep there.
+func (r *Set) Rested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
 	if node == r.self.Node {
-		a, err := r.giveRested(ctx, restedRequest{ids})
+		a, err := r.GiveRested(ctx, restedRequest{ids})
 		return a.Closed, err
 	}
-	a, err := peer.Call[restedAnswer](ctx, r.raft, node, peer.MethodRested, restedRequest{ids})
+	a, err := peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
 	if err == nil && len(a.Closed) != len(ids) {
 		err = errors.New("its answer is of another length")
 	}
@@ -221,13 +222,13 @@ func (r *replicas) askRested(ctx context.Context, node string, ids []catalog.Tab
 	return a.Closed, nil
 }
 
-// wake has the catalog wake a tablet that has to take rows. wakes is how often it was woken, as far as
+// Wake has the catalog wake a tablet that has to take rows. wakes is how often it was woken, as far as
 // the caller knows.
-func (n *Node) wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error {
-	result, err := n.system.Propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
+func (r *Set) Wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error {
+	result, err := r.System.Propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
 	if err == nil {
-		n.reached(tabletWoken)
-		_, err = n.catalog.Await(ctx, result.Generation)
+		failpoint.Reach(r.Reached, TabletWoken)
+		_, err = r.catalog.Await(ctx, result.Generation)
 	}
 	if no := (*catalog.RefusedError)(nil); errors.As(err, &no) && no.Code == catalog.TabletNotFound {
 		return fmt.Errorf("%w: %w", err, ingest.ErrTabletGone)

@@ -1,4 +1,4 @@
-package connector
+package replicas
 
 // The replicas of tablets that run on this node: starts, stops and deletes them as the catalog
 // says.
@@ -17,40 +17,47 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/disks"
+	"nyala/connector/internal/system"
+	"nyala/internal/failpoint"
 	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/vfs"
 )
 
-// replica is a tablet that runs on this node.
-type replica struct {
-	id      catalog.TabletID
-	tablet  *store.Tablet
-	group   *raftlog.Group
-	applied *atomic.Int64 // bytes of entries since began
+// Replica is a tablet that runs on this node.
+type Replica struct {
+	ID      catalog.TabletID
+	Tablet  *store.Tablet
+	Group   *raftlog.Group
+	Applied *atomic.Int64 // bytes of entries since began
 	began   time.Time
 	sleepy  time.Time // since when the catalog says that the tablet sleeps; of run
 	told    time.Time // when this node, as its leader, has told the others that all is committed; of run
 }
 
-// replicas runs the replicas that the catalog places on this node. It repairs damaged ones from
+// Options are the dependencies of a Set.
+type Options struct {
+	System *system.Group
+	Log    *raftlog.Log
+	Disks  *disks.Set
+	Whole  map[store.ID]bool    // the tablets whose files were found at startup
+	Store  store.ManagerOptions // Open adds the callbacks that lead to replicas and the catalog
+	Faults *control.Faults
+	Logger *slog.Logger
+
+	Go         func(func(context.Context)) // runs a function in a goroutine that the node waits for
+	LogDamaged func(error)                 // is told of damage in the log, which ends the node
+	DiskFull   func() string               // says why a disk is full, "" if none is
+	Reached    func(Point)                 // is told of each step; tests end the node there
+}
+
+// Set runs the replicas that the catalog places on this node. It repairs damaged ones from
 // other nodes, and gives other nodes the files that they need.
-type replicas struct {
+type Set struct {
+	Options
+	Tablets *store.Manager // the caller closes it, after the log
 	self    catalog.Member
 	catalog *catalog.Catalog
-	raft    *raftlog.Log
-	tablets *store.Manager
-	disks   *disks.Set
-	faults  *control.Faults
-	logger  *slog.Logger
-
-	failures *failures
-
-	propose    func(context.Context, catalog.Command) (catalog.Result, error)
-	background func(func(context.Context)) // runs a function in a goroutine that the node waits for
-	logDamaged func(error)                 // is told of damage in the log, which ends the node
-	diskFull   func() string               // says why a disk is full, "" if none is
-	reached    func(point)                 // is told of each step; tests end the node there
 
 	look chan struct{} // holds an element when run has to look at the replicas now
 	// held are the tablets of which something may be here: they were on the disk at the start, or were placed
@@ -69,7 +76,7 @@ type replicas struct {
 
 	mu struct {
 		sync.Mutex
-		running map[catalog.TabletID]*replica
+		running map[catalog.TabletID]*Replica
 		repairs map[catalog.TabletID]*repair
 		asleep  map[catalog.TabletID]*asleepReplica // whose files are open
 		missing map[catalog.TabletID]bool           // that have a log and no files, or sleep after a repair, until they are opened
@@ -77,35 +84,65 @@ type replicas struct {
 	}
 }
 
-func newReplicas() *replicas {
-	r := &replicas{look: make(chan struct{}, 1)}
-	r.mu.running = map[catalog.TabletID]*replica{}
+// WorkDelete names the deletion of a replica for store.ManagerOptions.Attempted.
+const WorkDelete = "delete replica"
+
+// Open opens the store. It starts no replica.
+func Open(o Options) (r *Set, err error) {
+	r = &Set{Options: o, self: o.System.Self, catalog: o.System.Catalog, look: make(chan struct{}, 1)}
+	r.mu.running = map[catalog.TabletID]*Replica{}
 	r.mu.repairs = map[catalog.TabletID]*repair{}
 	r.mu.asleep = map[catalog.TabletID]*asleepReplica{}
 	r.mu.missing = map[catalog.TabletID]bool{}
 	r.held, r.slept = map[catalog.TabletID]bool{}, map[catalog.TabletID]bool{}
-	return r
+	for id := range o.Whole {
+		r.held[catalog.TabletID(id)] = true
+	}
+	for _, id := range o.Log.Stored() {
+		if id != system.ID && !o.Whole[store.ID(id)] {
+			r.held[catalog.TabletID(id)] = true
+			if o.Log.Begin(id) > 1 {
+				r.mu.missing[catalog.TabletID(id)] = true
+			}
+		}
+	}
+	s := o.Store
+	s.Replica, s.Home, s.Asleep, s.Failed = r.self.Node, o.Disks.Home, r.allAsleep, func(store.ID) { r.lookNow() }
+	s.Propose, s.IsLeader, s.Durable, s.Passed = r.proposeEntry, r.IsLeader, r.cutLog, r.passedInLog
+	s.Fetch, s.Manifest = r.fetchFile, r.fetchManifest
+	s.Merges = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatMerges }
+	s.Changes = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatSleep }
+	s.Held = func() store.Timestamp { return int64(r.catalog.Snapshot().Held(catalog.Micros(s.Now().UnixMicro()))) }
+	r.Tablets, err = store.NewManager(s)
+	return r, err
 }
 
-// reconcileInterval is how often a node tries again what failed. A change of the catalog wakes it
+// ReconcileInterval is how often a node tries again what failed. A change of the catalog wakes it
 // at once.
-const reconcileInterval = time.Second
+const ReconcileInterval = time.Second
 
-// get returns a replica, nil if it does not run here.
-func (r *replicas) get(id catalog.TabletID) *replica {
+// Get returns a replica, nil if it does not run here.
+func (r *Set) Get(id catalog.TabletID) *Replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mu.running[id]
 }
 
-// all lists the running replicas.
-func (r *replicas) all() []*replica {
+// All lists the running replicas.
+func (r *Set) All() []*Replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Collect(maps.Values(r.mu.running))
 }
 
-// startSaved starts the replicas that have a log here, by the catalog as this node last saved it.
+// Counts returns how many sleeping tablets have open files, and how many replicas were recently repaired.
+func (r *Set) Counts() (openAsleep, repairs int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.mu.asleep), len(r.mu.repairs)
+}
+
+// StartSaved starts the replicas that have a log here, by the catalog as this node last saved it.
 // What the catalog says by now is known only when the system group has a leader. The tablets need
 // not wait for that to elect their own leaders.
 //
@@ -114,31 +151,31 @@ func (r *replicas) all() []*replica {
 // is not made here. It may have been deleted after it acknowledged entries.
 //
 // run stops what the catalog no longer places here, and tries again what cannot be started.
-func (r *replicas) startSaved(ctx context.Context) {
+func (r *Set) StartSaved(ctx context.Context) {
 	view := r.catalog.Snapshot()
 	for _, t := range view.ReplicasOn(r.self) {
-		if ctx.Err() != nil || t.ID == catalog.SystemTablet || t.Asleep != nil || r.raft.Next(raftlog.GroupID(t.ID)) == 0 {
+		if ctx.Err() != nil || t.ID == catalog.SystemTablet || t.Asleep != nil || r.Log.Next(raftlog.GroupID(t.ID)) == 0 {
 			continue
 		}
 		r.held[t.ID] = true
 		if err := r.start(view, t); err != nil {
-			r.logger.Warn("replica not started yet", "tablet", t.ID, "error", err)
+			r.Logger.Warn("replica not started yet", "tablet", t.ID, "error", err)
 		}
 	}
 }
 
-// stopAll stops all replicas: the cluster has refused this node.
-func (r *replicas) stopAll() {
-	for _, running := range r.all() {
-		if err := r.stop(running.id); err != nil {
-			r.logger.Error("replica not stopped", "tablet", running.id, "error", err)
+// StopAll stops all replicas: the cluster has refused this node.
+func (r *Set) StopAll() {
+	for _, running := range r.All() {
+		if err := r.stop(running.ID); err != nil {
+			r.Logger.Error("replica not stopped", "tablet", running.ID, "error", err)
 		}
 	}
 }
 
-// run keeps the replicas as the catalog says until ctx is done. No other goroutine starts or stops
+// Run keeps the replicas as the catalog says until ctx is done. No other goroutine starts or stops
 // replicas meanwhile.
-func (r *replicas) run(ctx context.Context) {
+func (r *Set) Run(ctx context.Context) {
 	r.began, r.sparesUntil = time.Now(), time.Now() // an earlier start may have left some
 	for ctx.Err() == nil {
 		view := r.catalog.Snapshot()
@@ -151,14 +188,14 @@ func (r *replicas) run(ctx context.Context) {
 		select {
 		case <-view.Superseded():
 		case <-r.look:
-		case <-time.After(reconcileInterval):
+		case <-time.After(ReconcileInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
 // lookNow has run look at the replicas at once.
-func (r *replicas) lookNow() {
+func (r *Set) lookNow() {
 	select {
 	case r.look <- struct{}{}:
 	default:
@@ -168,7 +205,7 @@ func (r *replicas) lookNow() {
 // startPlaced starts the replicas that the catalog places here and that do not run. One whose log
 // could not be read is started again, since a disk's error may pass. One that stopped applying, or
 // cannot be opened, is repaired first.
-func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
+func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 	if r.view != view {
 		r.view, r.placed = view, view.ReplicasOn(r.self)
 	}
@@ -178,8 +215,8 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			continue
 		}
 		r.held[t.ID] = true
-		if running := r.get(t.ID); running != nil {
-			logErr, tabletErr := running.group.Err(), running.tablet.Err()
+		if running := r.Get(t.ID); running != nil {
+			logErr, tabletErr := running.Group.Err(), running.Tablet.Err()
 			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil {
 				r.forgetRepair(running)
 				if t.Asleep != nil {
@@ -187,12 +224,12 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 				}
 				continue
 			}
-			r.faults.Set(tabletFault(t.ID), errors.Join(logErr, tabletErr))
+			r.Faults.Set(Fault(t.ID), errors.Join(logErr, tabletErr))
 			if errors.Is(logErr, raftlog.ErrCorrupt) {
-				r.logDamaged(logErr)
+				r.LogDamaged(logErr)
 			}
 			if err := r.stop(t.ID); err != nil {
-				r.logger.Error("replica not stopped", "tablet", t.ID, "error", err)
+				r.Logger.Error("replica not stopped", "tablet", t.ID, "error", err)
 			}
 			if tabletErr != nil {
 				r.repair(view, t, tabletErr)
@@ -200,21 +237,21 @@ func (r *replicas) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			}
 		}
 		// After a crash the log may still have what it had let go. It runs once more for that.
-		if t.Asleep != nil && r.raft.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
+		if t.Asleep != nil && r.Log.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
 			r.noteSleeps(t.ID)
-			r.faults.Set(tabletFault(t.ID), nil) // nobody tries to start it any more
+			r.Faults.Set(Fault(t.ID), nil) // nobody tries to start it any more
 			continue
 		}
 		err := r.start(view, t)
-		r.faults.Set(tabletFault(t.ID), err)
+		r.Faults.Set(Fault(t.ID), err)
 		if errors.Is(err, store.ErrDamaged) {
 			r.repair(view, t, err)
 		}
 	}
 }
 
-// tabletFault names the fault of a replica.
-func tabletFault(id catalog.TabletID) string { return fmt.Sprintf("tablet %d", id) }
+// Fault names the fault of a replica.
+func Fault(id catalog.TabletID) string { return fmt.Sprintf("tablet %d", id) }
 
 // specOf is what the store must know of a tablet.
 func specOf(view *catalog.Snapshot, t *catalog.Tablet) (store.Spec, error) {
@@ -236,7 +273,7 @@ func specOf(view *catalog.Snapshot, t *catalog.Tablet) (store.Spec, error) {
 // start opens a tablet and its group. A tablet that was made a moment ago has no files, and its
 // group begins with the members that the catalog names. One that was lost, or comes from another
 // node, has no files either, and waits for its leader.
-func (r *replicas) start(view *catalog.Snapshot, t *catalog.Tablet) error {
+func (r *Set) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	spec, err := specOf(view, t)
 	if err != nil {
 		return err
@@ -244,10 +281,10 @@ func (r *replicas) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	var tablet *store.Tablet
 	if a := r.takeAsleep(t.ID); a != nil && a.tablet != nil { // somebody has read it while it slept
 		tablet = a.tablet
-	} else if tablet, err = r.tablets.OpenAbove(spec, r.raft.Begin(raftlog.GroupID(t.ID))); err != nil {
+	} else if tablet, err = r.Tablets.OpenAbove(spec, r.Log.Begin(raftlog.GroupID(t.ID))); err != nil {
 		return err
 	}
-	tablet.Expect(r.raft.Bytes(raftlog.GroupID(t.ID), tablet.Durable().Index+1))
+	tablet.Expect(r.Log.Bytes(raftlog.GroupID(t.ID), tablet.Durable().Index+1))
 	var founders []raftlog.Member
 	for _, m := range t.BootstrapFor(r.self) {
 		founders = append(founders, raftlog.Member{Node: m.Node, Incarnation: m.Incarnation, Voter: true})
@@ -258,31 +295,31 @@ func (r *replicas) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 		for _, f := range view.Floors(spec.Table) {
 			recovery.Entries = append(recovery.Entries, store.FenceEntry(f))
 		}
-		group, err = r.raft.StartAlone(raftlog.GroupID(t.ID), machine, *recovery)
+		group, err = r.Log.StartAlone(raftlog.GroupID(t.ID), machine, *recovery)
 	} else {
-		group, err = r.raft.StartGroup(raftlog.GroupID(t.ID), machine, founders)
+		group, err = r.Log.StartGroup(raftlog.GroupID(t.ID), machine, founders)
 	}
 	if err != nil {
-		return errors.Join(err, r.tablets.CloseTablet(store.ID(t.ID)))
+		return errors.Join(err, r.Tablets.CloseTablet(store.ID(t.ID)))
 	}
 	r.mu.Lock()
-	r.mu.running[t.ID] = &replica{id: t.ID, tablet: tablet, group: group, applied: machine.applied, began: time.Now()}
+	r.mu.running[t.ID] = &Replica{ID: t.ID, Tablet: tablet, Group: group, Applied: machine.applied, began: time.Now()}
 	r.mu.Unlock()
 	delete(r.slept, t.ID)
-	r.logger.Info("replica started", "tablet", t.ID, "table", spec.Table, "durable", tablet.Durable().Index)
+	r.Logger.Info("replica started", "tablet", t.ID, "table", spec.Table, "durable", tablet.Durable().Index)
 	return nil
 }
 
 // recoveryOf is the recovery by which this node's replica goes on alone, nil if there is none, or if it
 // was carried out.
-func (r *replicas) recoveryOf(t *catalog.Tablet) *raftlog.Recovery {
-	if t.Recovered == nil || t.Recovered.Member != r.self || t.Recovered.Number == r.raft.Recovered(raftlog.GroupID(t.ID)) {
+func (r *Set) recoveryOf(t *catalog.Tablet) *raftlog.Recovery {
+	if t.Recovered == nil || t.Recovered.Member != r.self || t.Recovered.Number == r.Log.Recovered(raftlog.GroupID(t.ID)) {
 		return nil
 	}
 	return &raftlog.Recovery{Number: t.Recovered.Number}
 }
 
-func (r *replicas) stop(id catalog.TabletID) error {
+func (r *Set) stop(id catalog.TabletID) error {
 	r.mu.Lock()
 	running := r.mu.running[id]
 	delete(r.mu.running, id)
@@ -290,11 +327,11 @@ func (r *replicas) stop(id catalog.TabletID) error {
 	if running == nil {
 		return nil
 	}
-	return errors.Join(r.raft.StopGroup(raftlog.GroupID(id)), r.tablets.CloseTablet(store.ID(id)))
+	return errors.Join(r.Log.StopGroup(raftlog.GroupID(id)), r.Tablets.CloseTablet(store.ID(id)))
 }
 
 // findUnplaced lists the replicas that are held, and that the catalog does not place here.
-func (r *replicas) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
+func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 	if r.tidy == view {
 		return nil
 	}
@@ -316,81 +353,81 @@ func (r *replicas) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 // deleteUnplaced deletes the replicas that the catalog no longer places here. This node's catalog
 // may be behind. So it stops them, and asks the system group through its log before it deletes a
 // byte.
-func (r *replicas) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
+func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	ids := r.findUnplaced(view)
 	if len(ids) == 0 {
 		return
 	}
 	for _, id := range ids {
 		if err := r.stop(id); err != nil {
-			r.logger.Error("replica not stopped", "tablet", id, "error", err)
+			r.Logger.Error("replica not stopped", "tablet", id, "error", err)
 			return
 		}
 	}
-	result, err := r.propose(ctx, catalog.AskFates{Member: r.self, Tablets: ids})
+	result, err := r.System.Propose(ctx, catalog.AskFates{Member: r.self, Tablets: ids})
 	if err != nil {
-		r.logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
+		r.Logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
 		return // run starts them again if the catalog still places them here
 	}
 	// After a crash an older catalog would take what is half deleted for damage, and have it copied again.
 	if err := r.catalog.Save(ctx); vfs.IsFull(err) { // the disk may wait for this very room
-		r.logger.Warn("catalog not saved before replicas are deleted", "error", err)
+		r.Logger.Warn("catalog not saved before replicas are deleted", "error", err)
 	} else if err != nil {
-		r.logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
+		r.Logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
 		return
 	}
 	for _, id := range result.Tablets {
 		r.takeAsleep(id)
 		err := r.dropFiles(view, id) // before its log: a manifest without a log is a sign of a log that was lost
 		if err == nil {
-			r.reached(filesDeleted)
-			err = r.raft.DropGroup(raftlog.GroupID(id))
+			failpoint.Reach(r.Reached, FilesDeleted)
+			err = r.Log.DropGroup(raftlog.GroupID(id))
 		}
-		r.failures.tabletAttempted(workDeleteReplica, store.ID(id), err)
+		r.Store.Attempted(WorkDelete, store.ID(id), err)
 		if err != nil {
-			r.logger.Error("replica not deleted", "tablet", id, "error", err)
+			r.Logger.Error("replica not deleted", "tablet", id, "error", err)
 			continue
 		}
 		r.endRepair(id)
 		delete(r.slept, id)
 		delete(r.held, id)
-		r.reached(replicaDeleted)
-		r.logger.Info("replica deleted", "tablet", id)
+		failpoint.Reach(r.Reached, ReplicaDeleted)
+		r.Logger.Info("replica deleted", "tablet", id)
 	}
 }
 
 // What the store and the log ask of each other.
 
 // proposeEntry proposes an entry to the group of a tablet that runs here.
-func (r *replicas) proposeEntry(ctx context.Context, id store.ID, entry []byte) ([]byte, error) {
-	running := r.get(catalog.TabletID(id))
+func (r *Set) proposeEntry(ctx context.Context, id store.ID, entry []byte) ([]byte, error) {
+	running := r.Get(catalog.TabletID(id))
 	if running == nil {
 		return nil, notRunning(id, r.self.Node)
 	}
-	return running.group.Propose(ctx, entry)
+	return running.Group.Propose(ctx, entry)
 }
 
 func notRunning(id store.ID, node string) error {
 	return fmt.Errorf("connector: tablet %d does not run on %s: it has no replica there, or is being opened or repaired", id, node)
 }
 
-func (r *replicas) isLeader(id store.ID) bool {
-	running := r.get(catalog.TabletID(id))
-	return running != nil && running.group.IsLeader()
+func (r *Set) IsLeader(id store.ID) bool {
+	running := r.Get(catalog.TabletID(id))
+	return running != nil && running.Group.IsLeader()
 }
 
 // cutLog removes the entries of a tablet's log that its files have.
-func (r *replicas) cutLog(id store.ID) {
-	if running := r.get(catalog.TabletID(id)); running != nil {
-		running.group.Cut()
+func (r *Set) cutLog(id store.ID) {
+	if running := r.Get(catalog.TabletID(id)); running != nil {
+		running.Group.Cut()
 	}
 }
 
 // passedInLog returns how far the log of a tablet has nothing more for it (raftlog.Group.Passed).
-func (r *replicas) passedInLog(id store.ID, index uint64) (last, term uint64) {
-	running := r.get(catalog.TabletID(id))
+func (r *Set) passedInLog(id store.ID, index uint64) (last, term uint64) {
+	running := r.Get(catalog.TabletID(id))
 	if running == nil {
 		return index, 0
 	}
-	return running.group.Passed(index)
+	return running.Group.Passed(index)
 }

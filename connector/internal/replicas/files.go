@@ -1,4 +1,4 @@
-package connector
+package replicas
 
 // The files of replicas that went with a disk, or that the node has given away.
 
@@ -19,18 +19,18 @@ const (
 
 // leaveFailedDisks stops the replicas whose disk has failed. When they are opened again they get
 // another disk, find nothing there, and are repaired.
-func (r *replicas) leaveFailedDisks() {
-	for _, lost := range r.disks.Lost() {
+func (r *Set) leaveFailedDisks() {
+	for _, lost := range r.Disks.Lost() {
 		id := catalog.TabletID(lost)
 		if r.underRepair(id) {
 			continue
 		}
 		err := r.stop(id)
-		r.disks.Forget(lost) // before the files are closed: a read opens them again at any time
+		r.Disks.Forget(lost) // before the files are closed: a read opens them again at any time
 		if a := r.takeAsleep(id); a != nil && a.tablet != nil {
-			err = r.tablets.CloseTablet(lost)
+			err = r.Tablets.CloseTablet(lost)
 		}
-		r.logger.Warn("replica went with its disk", "tablet", id, "error", err)
+		r.Logger.Warn("replica went with its disk", "tablet", id, "error", err)
 		r.mu.Lock()
 		r.mu.missing[id] = true
 		r.mu.Unlock()
@@ -39,9 +39,9 @@ func (r *replicas) leaveFailedDisks() {
 
 // openMissing opens some of the sleeping tablets that have no files, which has them repaired. Else
 // they would lack a replica until somebody reads them.
-func (r *replicas) openMissing() {
+func (r *Set) openMissing() {
 	for _, id := range r.nextMissing() {
-		if tablet, err := r.asleep(id); err == nil { // also if it is awake, or not placed here
+		if tablet, err := r.Asleep(id); err == nil { // also if it is awake, or not placed here
 			if tablet != nil {
 				r.endRepair(id)
 			}
@@ -53,7 +53,7 @@ func (r *replicas) openMissing() {
 	}
 }
 
-func (r *replicas) nextMissing() (ids []catalog.TabletID) {
+func (r *Set) nextMissing() (ids []catalog.TabletID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	free := missingAtOnce
@@ -67,8 +67,8 @@ func (r *replicas) nextMissing() (ids []catalog.TabletID) {
 	return ids[:min(len(ids), max(free, 0))]
 }
 
-// missing counts the replicas that have no files yet.
-func (r *replicas) missing() int {
+// Missing counts the replicas that have no files yet.
+func (r *Set) Missing() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.mu.missing)
@@ -76,29 +76,29 @@ func (r *replicas) missing() int {
 
 // dropFiles deletes the files of a replica that is not placed here. A node that has just returned
 // sets them aside.
-func (r *replicas) dropFiles(view *catalog.Snapshot, id catalog.TabletID) error {
-	drop := r.tablets.Drop
+func (r *Set) dropFiles(view *catalog.Snapshot, id catalog.TabletID) error {
+	drop := r.Tablets.Drop
 	node, known := view.Node(r.self.Node)
 	if _, exists := view.Tablet(id); exists && known && node.State != catalog.NodeDraining && time.Since(r.began) < returnedFor {
-		drop, r.sparesUntil = r.tablets.SetAside, time.Now().Add(spareFor)
+		drop, r.sparesUntil = r.Tablets.SetAside, time.Now().Add(spareFor)
 	}
 	if err := drop(store.ID(id)); err != nil {
 		return err
 	}
-	r.disks.Forget(store.ID(id))
+	r.Disks.Forget(store.ID(id))
 	return nil
 }
 
 // dropSpares deletes spare files when their time is over, or a disk is full.
-func (r *replicas) dropSpares() {
-	if _, reused := r.tablets.Refilled(); reused != r.reused {
+func (r *Set) dropSpares() {
+	if _, reused := r.Tablets.Refilled(); reused != r.reused {
 		r.reused, r.sparesUntil = reused, time.Now().Add(spareFor)
 	}
-	if r.sparesUntil.IsZero() || time.Now().Before(r.sparesUntil) && r.diskFull() == "" {
+	if r.sparesUntil.IsZero() || time.Now().Before(r.sparesUntil) && r.DiskFull() == "" {
 		return
 	}
 	r.sparesUntil = time.Time{}
-	if err := r.tablets.DropSpares(r.disks.Working()); err != nil {
-		r.logger.Warn("spare files not deleted", "error", err)
+	if err := r.Tablets.DropSpares(r.Disks.Working()); err != nil {
+		r.Logger.Warn("spare files not deleted", "error", err)
 	}
 }

@@ -1,4 +1,4 @@
-package connector
+package replicas
 
 // Repairs damaged replicas from other nodes, and gives these what they need for their own.
 
@@ -11,11 +11,12 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/raftlog"
 	"nyala/store"
 )
 
-// repair is the repair of a replica whose files are damaged. replicas.mu guards its fields.
+// repair is the repair of a replica whose files are damaged. Set.mu guards its fields.
 type repair struct {
 	reason   error
 	from     string // the node that gave the last file, "" as long as there is none
@@ -26,12 +27,12 @@ type repair struct {
 
 const (
 	repairPauseMin = time.Second
-	repairPauseMax = time.Minute
+	RepairPauseMax = time.Minute
 	repairHolds    = 10 * time.Minute // a replica that ran for so long after a repair is whole
 )
 
 // underRepair tells whether a replica must be left alone.
-func (r *replicas) underRepair(id catalog.TabletID) bool {
+func (r *Set) underRepair(id catalog.TabletID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.mu.repairs[id]
@@ -39,19 +40,19 @@ func (r *replicas) underRepair(id catalog.TabletID) bool {
 }
 
 // forgetRepair forgets the repair of a replica that has held.
-func (r *replicas) forgetRepair(running *replica) {
+func (r *Set) forgetRepair(running *Replica) {
 	if time.Since(running.began) < repairHolds {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.mu.repairs, running.id)
+	delete(r.mu.repairs, running.ID)
 }
 
 // endRepair forgets the repair and the fault of a replica that will not be started: it sleeps and is
 // whole, or it was deleted.
-func (r *replicas) endRepair(id catalog.TabletID) {
-	r.faults.Set(tabletFault(id), nil)
+func (r *Set) endRepair(id catalog.TabletID) {
+	r.Faults.Set(Fault(id), nil)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.mu.repairs, id)
@@ -59,10 +60,10 @@ func (r *replicas) endRepair(id catalog.TabletID) {
 
 // repair makes the files of a stopped replica whole again, in a goroutine of its own. run starts
 // the replica afterwards. Each further repair of the same replica waits longer.
-func (r *replicas) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
+func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 	spec, err := specOf(view, t)
 	if err != nil {
-		r.faults.Set(tabletFault(t.ID), err)
+		r.Faults.Set(Fault(t.ID), err)
 		return
 	}
 	r.mu.Lock()
@@ -81,28 +82,28 @@ func (r *replicas) repair(view *catalog.Snapshot, t *catalog.Tablet, reason erro
 	p.reason, p.underway, p.from = reason, true, ""
 	p.tries++
 	r.mu.Unlock()
-	r.logger.Error("replica is damaged, it is repaired", "tablet", t.ID, "try", p.tries, "error", reason)
-	r.background(func(ctx context.Context) {
-		err := r.tablets.Repair(ctx, spec, r.raft.Begin(raftlog.GroupID(t.ID)))
+	r.Logger.Error("replica is damaged, it is repaired", "tablet", t.ID, "try", p.tries, "error", reason)
+	r.Go(func(ctx context.Context) {
+		err := r.Tablets.Repair(ctx, spec, r.Log.Begin(raftlog.GroupID(t.ID)))
 		r.mu.Lock()
 		p.underway = false
 		if err != nil || p.tries > 1 {
-			p.retryAt = time.Now().Add(min(repairPauseMin<<min(p.tries-1, 10), repairPauseMax))
+			p.retryAt = time.Now().Add(min(repairPauseMin<<min(p.tries-1, 10), RepairPauseMax))
 		}
 		from := p.from
 		r.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
-			r.faults.Set(tabletFault(t.ID), err)
-			r.logger.Warn("replica not repaired yet", "tablet", t.ID, "error", err)
+			r.Faults.Set(Fault(t.ID), err)
+			r.Logger.Warn("replica not repaired yet", "tablet", t.ID, "error", err)
 		} else if err == nil {
-			r.logger.Info("replica repaired", "tablet", t.ID, "from", from)
+			r.Logger.Info("replica repaired", "tablet", t.ID, "from", from)
 		}
 		r.lookNow()
 	})
 }
 
-// damaged describes the replicas that do not run because their files are damaged.
-func (r *replicas) damaged() map[catalog.TabletID]api.Replica {
+// Damaged describes the replicas that do not run because their files are damaged.
+func (r *Set) Damaged() map[catalog.TabletID]api.Replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := map[catalog.TabletID]api.Replica{}
@@ -122,7 +123,7 @@ func (r *replicas) damaged() map[catalog.TabletID]api.Replica {
 // otherReplicas lists the other nodes that have a replica of a tablet. Each call begins with
 // another node: what one gives may be damaged. Nodes that are down come last, or each file might wait
 // for seconds.
-func (r *replicas) otherReplicas(id store.ID) ([]string, error) {
+func (r *Set) otherReplicas(id store.ID) ([]string, error) {
 	t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(id))
 	if !ok {
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog", id)
@@ -152,14 +153,14 @@ func (r *replicas) otherReplicas(id store.ID) ([]string, error) {
 }
 
 // fetchFile reads a tablet's file from offset off on, from the first other replica that has it.
-func (r *replicas) fetchFile(ctx context.Context, id store.ID, name string, off int64) (io.ReadCloser, error) {
+func (r *Set) fetchFile(ctx context.Context, id store.ID, name string, off int64) (io.ReadCloser, error) {
 	nodes, err := r.otherReplicas(id)
 	if err != nil {
 		return nil, err
 	}
 	errs := []error{fmt.Errorf("connector: tablet %d: no other replica gave file %s", id, name)}
 	for _, node := range nodes {
-		f, err := r.raft.Fetch(ctx, node, raftlog.GroupID(id), name, off)
+		f, err := r.Log.Fetch(ctx, node, raftlog.GroupID(id), name, off)
 		if err == nil {
 			r.repairedFrom(catalog.TabletID(id), node)
 			return f, nil
@@ -171,14 +172,14 @@ func (r *replicas) fetchFile(ctx context.Context, id store.ID, name string, off 
 
 // fetchManifest gets a tablet's manifest from another replica. It is durable at least up to the
 // given index.
-func (r *replicas) fetchManifest(ctx context.Context, id store.ID, least uint64) ([]byte, error) {
+func (r *Set) fetchManifest(ctx context.Context, id store.ID, least uint64) ([]byte, error) {
 	nodes, err := r.otherReplicas(id)
 	if err != nil {
 		return nil, err
 	}
 	var errs []error
 	for _, node := range nodes {
-		a, err := askManifest(ctx, r.raft, node, raftlog.GroupID(id), least)
+		a, err := AskManifest(ctx, r.Log, node, raftlog.GroupID(id), least)
 		if err == nil {
 			r.repairedFrom(catalog.TabletID(id), node)
 			return a.Manifest, nil
@@ -189,7 +190,7 @@ func (r *replicas) fetchManifest(ctx context.Context, id store.ID, least uint64)
 }
 
 // repairedFrom remembers for the status which node gives the files.
-func (r *replicas) repairedFrom(id catalog.TabletID, node string) {
+func (r *Set) repairedFrom(id catalog.TabletID, node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p := r.mu.repairs[id]; p != nil {
@@ -197,10 +198,47 @@ func (r *replicas) repairedFrom(id catalog.TabletID, node string) {
 	}
 }
 
-// openFile opens a tablet's file for another node.
-func (r *replicas) openFile(group raftlog.GroupID, name string, off int64) (io.ReadCloser, error) {
-	if _, err := r.open(catalog.TabletID(group)); err != nil {
+// OpenFile opens a tablet's file for another node.
+func (r *Set) OpenFile(group raftlog.GroupID, name string, off int64) (io.ReadCloser, error) {
+	if _, err := r.OpenTablet(catalog.TabletID(group)); err != nil {
 		return nil, err
 	}
-	return r.tablets.OpenFile(store.ID(group), name, off)
+	return r.Tablets.OpenFile(store.ID(group), name, off)
+}
+
+// manifestRequest asks a node for the manifest of a group. It must be durable at least up to an
+// index.
+type manifestRequest struct {
+	Group raftlog.GroupID `json:"group"`
+	Least uint64          `json:"least"`
+}
+
+// Manifest is the response to a manifestRequest.
+type Manifest struct {
+	Durable  raftlog.Durable `json:"durable"`
+	Manifest []byte          `json:"manifest"`
+}
+
+// AskManifest requests the manifest of a group from a node.
+func AskManifest(ctx context.Context, raft *raftlog.Log, node string, id raftlog.GroupID, least uint64) (a Manifest, err error) {
+	return peer.Call[Manifest](ctx, raft, node, peer.MethodManifest, manifestRequest{id, least})
+}
+
+// GiveManifest answers a manifestRequest of another node. It gives only what serves reads here.
+func (r *Set) GiveManifest(ctx context.Context, q manifestRequest) (a Manifest, err error) {
+	if q.Group == raftlog.GroupID(catalog.SystemTablet) {
+		a.Durable, a.Manifest, err = r.System.Manifest(ctx, q.Least)
+	} else {
+		var tablet *store.Tablet
+		if tablet, err = r.OpenTablet(catalog.TabletID(q.Group)); err == nil {
+			err = tablet.Err()
+		}
+		if err == nil {
+			a.Durable, a.Manifest, err = tabletMachine{Tablet: tablet}.Manifest()
+		}
+	}
+	if err == nil && a.Durable.Index < q.Least {
+		err = fmt.Errorf("connector: group %d is durable to %d on %s, want at least %d", q.Group, a.Durable.Index, r.self.Node, q.Least)
+	}
+	return a, err
 }
