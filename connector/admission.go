@@ -71,7 +71,7 @@ func (a *admission) meetPeers(ctx context.Context) error {
 			met = append(met, node)
 		case !errors.As(err, &r):
 		case r.Self:
-			return a.explain(r)
+			return a.n.handshakes.Explain(r)
 		case r.Objection == raftlog.OtherCluster:
 			strangers = append(strangers, r)
 		}
@@ -80,7 +80,7 @@ func (a *admission) meetPeers(ctx context.Context) error {
 		return err
 	}
 	if 2*len(strangers) > len(a.n.options.Config.Cluster.Nodes) {
-		return a.explain(strangers[0])
+		return a.n.handshakes.Explain(strangers[0])
 	}
 	if err := a.checkReleases(ctx, met); err != nil {
 		return err
@@ -100,7 +100,7 @@ func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
 	said, _ := peer.AskEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
 		all := a.n.options.Config.Cluster.Nodes
 		address := all[slices.IndexFunc(all, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
-		err = a.n.peers.get(ctx, node, address, "/internal/v1/local", &l)
+		err = a.n.peers.Get(ctx, node, address, "/internal/v1/local", &l)
 		return l, err
 	})
 	maps.DeleteFunc(said, func(_ string, l api.Local) bool { return l.Format >= catalog.FormatRecords })
@@ -127,7 +127,7 @@ func (a *admission) watchReleases(ctx context.Context) {
 func (a *admission) outdated() error {
 	for _, r := range a.n.raft.Rejections() {
 		if r.Self && r.Objection == raftlog.OlderCopy {
-			return a.explain(r)
+			return a.n.handshakes.Explain(r)
 		}
 	}
 	return nil
@@ -144,56 +144,6 @@ func (a *admission) evicted() error {
 	return a.outdated()
 }
 
-// rejection returns the last handshake with a node if it was rejected, otherwise nil.
-func (a *admission) rejection(node string) *raftlog.RejectedError {
-	for _, r := range a.n.raft.Rejections() {
-		if r.Peer.Node == node {
-			return r
-		}
-	}
-	return nil
-}
-
-// explain returns the cause of a rejection and its remedy.
-func (a *admission) explain(r *raftlog.RejectedError) error {
-	self, peer := a.n.options.Node, r.Peer.Node
-	switch {
-	case r.Objection == raftlog.OtherCluster:
-		return otherCluster(self, a.n.raft.ClusterID(), peer, r.Cluster)
-	case r.Objection == raftlog.OlderCopy && r.Self:
-		return olderCopy(self, a.n.self.Data, peer)
-	case r.Objection == raftlog.OlderCopy:
-		return olderCopy(peer, "it", self)
-	case r.Objection == raftlog.Duplicate && r.Self:
-		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: "+
-			"stop this one. A new node needs its own id and an empty directory", self, a.n.self.Data, peer)
-	case r.Objection == raftlog.Duplicate:
-		return fmt.Errorf("two processes run as %s with copies of one data directory: stop the one that was started last", peer)
-	case r.Objection == raftlog.OlderRelease:
-		return fmt.Errorf("an older nyala runs on %s, and the cluster has been upgraded: start the newer nyala there", peer)
-	}
-	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: "+
-		"if that lasts, check that its volume is mounted", peer)
-}
-
-func otherCluster(self string, own raftlog.ClusterID, peer string, other raftlog.ClusterID) error {
-	describe := func(c raftlog.ClusterID) string {
-		if c.ID == "" {
-			return "id unknown"
-		}
-		return fmt.Sprintf("id %s, created %s", c.ID, time.UnixMicro(c.Created).UTC().Format(time.RFC3339))
-	}
-	return fmt.Errorf("the data directory of %s (%s) belongs to another cluster than that of %s (%s), as after a start without volumes. "+
-		"On each node of the unwanted cluster, usually the newer one, stop nyala, mount the right volume or move the data directory away, "+
-		"and start it again", peer, describe(other), self, describe(own))
-}
-
-func olderCopy(node, dir, witness string) error {
-	return fmt.Errorf("the data directory of %[1]s is an older copy of itself, such as a restored snapshot: it lacks writes that %[3]s has seen. "+
-		"Put the current directory back, or move %[2]s away and start %[1]s again to re-replicate it. If most nodes were restored, "+
-		"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover", node, dir, witness)
-}
-
 // dialBack is a node's answer to peer.MethodDialBack.
 type dialBack struct {
 	Address string `json:"address"`         // of the caller, in the answering node's file
@@ -202,7 +152,7 @@ type dialBack struct {
 
 // answerDialBack connects to the caller at its configured address. process names the caller.
 func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
-	out := dialBack{Address: a.n.peerAddress(from)}
+	out := dialBack{Address: peer.Address(a.n.options.Config.Cluster.Nodes, from)}
 	if out.Address == "" {
 		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.n.options.Node)
 	}
@@ -242,26 +192,13 @@ func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 		strings.Join(names, ", "), a.n.self.Peer, names[0], first.Address, first.Fault)
 }
 
-// explainSilence adds to the error of a request why the node may not have answered.
-func (a *admission) explainSilence(node string, err error) error {
-	if known, ok := a.n.catalog.Snapshot().Node(node); ok && a.n.raft.Hears(node, known.Incarnation) && !a.n.raft.Connected(node) {
-		return fmt.Errorf("%w; it connects to %s but cannot be reached at %s: check its `peer` address in every node's configuration",
-			err, a.n.options.Node, a.n.peerAddress(node))
-	}
-	return err
-}
-
-// clusterHeader carries the cluster id in HTTP requests between nodes. Those to a node's http address
-// pass no handshake.
-const clusterHeader = "Nyala-Cluster-Id"
-
 // checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this node,
 // it also rejects those for a table, which would wait for a leader.
 func (a *admission) checkRequest(r *http.Request) error {
 	if why := a.held.Load(); why != nil && len(a.n.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)
 	}
-	other := r.Header.Get(clusterHeader)
+	other := r.Header.Get(peer.ClusterHeader)
 	if other == "" {
 		return nil
 	}

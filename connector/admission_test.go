@@ -15,6 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
 	"nyala/store/vfs"
 )
 
@@ -170,10 +171,9 @@ func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 		other.startAll()
 		defer other.stopAll()
 		other.awaitFormat("n1")
-		client := newPeerClient(nil, c.dial("n1"), nil)
-		defer client.close()
-		client.admission = other.nodes["n1"].admission
-		err := client.get(t.Context(), "n1", "n1:7481", "/internal/v1/local", new(api.Local))
+		client := peer.NewClient(nil, c.dial("n1"), nil, other.nodes["n1"].handshakes)
+		defer client.Close()
+		err := client.Get(t.Context(), "n1", "n1:7481", "/internal/v1/local", new(api.Local))
 		if err == nil || !strings.Contains(err.Error(), "belongs to another cluster") {
 			t.Errorf("a node of another cluster got the answer %v", err)
 		}

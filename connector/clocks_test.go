@@ -18,6 +18,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/clocks"
 	"nyala/store"
 	"nyala/store/vfs"
 )
@@ -60,7 +61,7 @@ func (c *cluster) wantTimestampsRight() {
 	c.t.Helper()
 	for id, n := range c.nodes {
 		_, at := c.count(id, 0)
-		at = max(at, n.clocks.latestStored())
+		at = max(at, n.clocks.LatestStored())
 		if off := time.Until(time.UnixMicro(at)); off.Abs() > 5*time.Second {
 			c.t.Fatalf("%s has a timestamp that is off by %s", id, off)
 		}
@@ -114,7 +115,7 @@ func TestOneWrongClockStampsNothing(t *testing.T) {
 			c.await(id, rows)
 			c.wantTimestampsRight()
 			c.clocks[id].set(0, 0)
-			time.Sleep(2 * clocksEvery)
+			time.Sleep(2 * clocks.Interval)
 		}
 		time.Sleep(70 * time.Second)
 		c.wantEnginesFresh(rows)
@@ -131,7 +132,7 @@ func TestWrongClockWhileANodeIsDown(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		for i, off := range []time.Duration{10 * time.Minute, -aYear} {
 			c.clocks["n2"].set(off, 0)
-			time.Sleep(2 * clocksEvery)
+			time.Sleep(2 * clocks.Interval)
 			c.produce(i*10, i*10+10)
 			c.await("n2", i*10+10)
 			c.wantTimestampsRight()
@@ -350,7 +351,7 @@ func TestDueRangeTakesRowsWhileANodeIsDown(t *testing.T) {
 		if rows, _ := c.count("n1", 0); rows != 1 {
 			t.Errorf("got %d rows, want the one of the range that is due", rows)
 		}
-		time.Sleep(overdueNoted)
+		time.Sleep(clocks.OverdueNoted)
 		c.wantWarning("n1", "table events: its oldest range is due and cannot be dropped")
 		c.start("n3")
 		c.await("n1", 0)

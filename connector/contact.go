@@ -98,8 +98,8 @@ func (c *contact) whyCutOff(answers map[string]hello) error {
 			return fmt.Errorf("this node reaches the catalog's leader %s, but is not reached by it, and leaves its partitions to others: "+
 				"check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
 		}
-		if r := c.n.admission.rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
-			return c.n.admission.explain(r)
+		if r := c.n.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
+			return c.n.handshakes.Explain(r)
 		}
 	}
 	return nil

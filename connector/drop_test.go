@@ -132,7 +132,7 @@ func TestDropTable(t *testing.T) {
 		c.await("n1", 300)
 		c.awaitHealthy("n1")
 		drop := func(table string) (out api.DroppedTable, err error) {
-			client := api.Client{Server: "n2:7481", HTTP: c.nodes["n2"].peers.users}
+			client := api.Client{Server: "n2:7481", HTTP: c.nodes["n2"].peers.Users}
 			res, err := client.Do(t.Context(), http.MethodDelete, "/api/v1/tables/"+table, nil, nil)
 			if err != nil {
 				return out, err

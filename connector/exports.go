@@ -126,7 +126,7 @@ func (n *Node) exportNow(ctx context.Context, e configs.Export) (done api.Export
 	if s.Node == "" {
 		return done, errors.New(s.Reason)
 	}
-	err = n.peers.post(ctx, s.Node, "/internal/v1/exports/"+hex.EncodeToString([]byte(s.To)), &done)
+	err = n.peers.Post(ctx, s.Node, "/internal/v1/exports/"+hex.EncodeToString([]byte(s.To)), &done)
 	return done, err
 }
 

@@ -160,7 +160,7 @@ func (c *cluster) interruptExport(due time.Time, kill bool, records int) {
 // exportThroughAFailure asks each node for an export, while the shared disk fails and after it.
 func (c *cluster) exportThroughAFailure(records int) {
 	post := func(id string) (done []api.Export, _ error) {
-		client := api.Client{Server: id + ":7481", HTTP: c.nodes[id].peers.users}
+		client := api.Client{Server: id + ":7481", HTTP: c.nodes[id].peers.Users}
 		res, err := client.Do(c.t.Context(), http.MethodPost, "/api/v1/exports", nil, nil)
 		if err != nil {
 			return nil, err

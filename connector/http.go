@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/conns"
@@ -109,8 +110,8 @@ func (s *site) addRoutes() {
 	handle(s.users, "GET /api/v1/tables", s.getTables)
 	handle(s.users, "GET /api/v1/tables/{table}", s.getTable)
 	handle(s.users, "DELETE /api/v1/tables/{table}", s.n.deleteTable)
-	handle(s.users, "GET /api/v1/tables/{table}/rows", s.n.clocks.withTimestamps(s.n.reader.ServeRows))
-	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.admitted(s.n.clocks.withTimestamps(s.n.exports.ServeSnapshot)))
+	handle(s.users, "GET /api/v1/tables/{table}/rows", s.n.clocks.WithTimestamps(s.n.reader.ServeRows))
+	handle(s.users, "GET /api/v1/tables/{table}/snapshot", s.admitted(s.n.clocks.WithTimestamps(s.n.exports.ServeSnapshot)))
 	handle(s.users, "GET /api/v1/tables/{table}/verify", s.n.verifier.ServeVerification)
 	writes := s.n.newWriteServer()
 	handle(s.users, "POST /api/v1/tables/{table}/rows", writes.ServeRows)
@@ -120,8 +121,8 @@ func (s *site) addRoutes() {
 	handle(s.users, "POST /api/v1/tablets/{tablet}/compact", compactTablet.post(s))
 	handle(s.users, "POST /api/v1/dead-letters/replay", atMost(replaysMax, "replays", s.n.replayer.ServeReplay))
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
-	handle(s.users, "GET /api/v1/clock", s.n.clocks.get)
-	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.confirm)
+	handle(s.users, "GET /api/v1/clock", s.n.clocks.ServeClock)
+	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.ServeConfirm)
 	handle(s.users, "GET /api/v1/recovery", s.n.recoverer.get)
 	handle(s.users, "POST /api/v1/recovery", s.n.recoverer.post)
 	engines := live.New(s.n.reader, s.n.tablets)
@@ -133,7 +134,7 @@ func (s *site) addRoutes() {
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/flush", flushTablet.postHere(s))
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/compact", compactTablet.postHere(s))
 	// The routes below are also served at the http address. A node, also one of release bf2ae78, uses it
-	// for a minute after the peer port has failed, which happens in every restart (peerClient).
+	// for a minute after the peer port has failed, which happens in every restart (peer.Client).
 	handle(s.peers, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRows)
 	handle(s.users, "GET /internal/v1/tablets/{tablet}/rows", s.n.reader.ServeTabletRowsAdmitted)
 	handle(s.peers, "GET "+live.PiecePath, engines.ServePiece)
@@ -198,3 +199,43 @@ func (s *site) getTablet(w http.ResponseWriter, r *http.Request) error {
 	}
 	return web.WriteJSON(w, tablets[i])
 }
+
+// handedConns is a net.Listener for connections that something else has accepted.
+type handedConns struct {
+	addr   net.Addr
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+func newHandedConns(addr net.Addr) *handedConns {
+	return &handedConns{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
+}
+
+// take gives a connection to Accept, or closes it if nobody accepts any more.
+func (h *handedConns) take(conn net.Conn) {
+	select {
+	case h.conns <- conn:
+	case <-h.closed:
+		conn.Close()
+	}
+}
+
+// Accept implements net.Listener.
+func (h *handedConns) Accept() (net.Conn, error) {
+	select {
+	case conn := <-h.conns:
+		return conn, nil
+	case <-h.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (h *handedConns) Close() error {
+	h.once.Do(func() { close(h.closed) })
+	return nil
+}
+
+// Addr implements net.Listener.
+func (h *handedConns) Addr() net.Addr { return h.addr }

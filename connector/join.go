@@ -166,7 +166,7 @@ func (j *joiner) chooseCluster(ctx context.Context) error {
 		case by == "":
 			chosen, by = cluster, node
 		case cluster != chosen:
-			return fmt.Errorf("%s%w", notAdmitted, otherCluster(by, chosen, node, cluster))
+			return fmt.Errorf("%s%w", notAdmitted, peer.OtherCluster(by, chosen, node, cluster))
 		}
 	}
 	if by != "" {

@@ -21,7 +21,7 @@ import (
 
 // askLive gets an object by its URI, or something of the catalog by its path.
 func (c *cluster) askLive(id, path string) ([]byte, error) {
-	client := api.Client{Server: id + ":7481", HTTP: c.nodes[id].peers.users}
+	client := api.Client{Server: id + ":7481", HTTP: c.nodes[id].peers.Users}
 	res, err := client.Do(c.t.Context(), http.MethodGet, strings.TrimPrefix(path, "s3:/"), nil, nil)
 	if err != nil {
 		return nil, err

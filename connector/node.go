@@ -22,6 +22,9 @@ import (
 	"nyala/connector/disks"
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/clustertime"
+	"nyala/connector/internal/peer"
 	"nyala/connector/internal/replay"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/system"
@@ -113,14 +116,16 @@ type Node struct {
 	system     *system.Group
 	joiner     *joiner
 	contact    *contact
-	clocks     *clocks
+	clock      *clustertime.Clock
+	clocks     *clocks.Keeper
 	admission  *admission
 	replicas   *replicas.Set
 	connectors *connectors
 	router     *router
 	sender     *ingest.Sender
-	peers      *peerClient // asks other nodes by HTTP
-	site       *site       // answers users and other nodes
+	handshakes *peer.Handshakes
+	peers      *peer.Client // asks other nodes by HTTP
+	site       *site        // answers users and other nodes
 	metrics    *metrics
 
 	reader    *read.Reader
@@ -158,8 +163,8 @@ func Start(o Options) (*Node, error) {
 	}
 	n := &Node{options: o, self: self, log: o.Logger.With("node", o.Node), opened: make(chan struct{}), ready: make(chan struct{}),
 		ended: make(chan struct{})}
-	n.clocks = newClocks(n, o.Now)
-	o.Now = n.clocks.Timestamp // nothing is stamped with the machine's clock
+	n.clock = clustertime.New(o.Now)
+	o.Now = n.clock.Timestamp // nothing is stamped with the machine's clock
 	n.options.Now = o.Now
 	n.configParts = configParts(o.Config)
 	n.longReads.times = map[int64]int{}
@@ -169,12 +174,8 @@ func Start(o Options) (*Node, error) {
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
 		return nil, err
 	}
-	n.peers = newPeerClient(o.Config.Cluster.Nodes, o.Dial, func(ctx context.Context, node string) (net.Conn, error) {
-		return n.raft.DialHTTP(ctx, node)
-	})
 	n.metrics = newMetrics(n)
 	n.contact, n.admission = &contact{n: n}, &admission{n: n}
-	n.peers.admission = n.admission
 	n.router = &router{n: n}
 	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached)}
 	n.sender = ingest.NewSender(sender)
@@ -183,7 +184,7 @@ func Start(o Options) (*Node, error) {
 		n.work.Wait() // the HTTP server gives back its address
 		return nil, errors.Join(err, n.closeParts())
 	}
-	n.clocks.start()
+	n.background(n.clocks.Run)
 	n.site.addRoutes()
 	close(n.opened)
 	n.phase.set("joining the cluster")
@@ -234,7 +235,7 @@ func (n *Node) open() (err error) {
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: peers, Dial: o.Dial, Address: n.peerAddress, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.site.fromPeers.take,
+		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) }, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.site.fromPeers.take,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.awaitMemory, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
@@ -259,8 +260,13 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.tablets = n.replicas.Tablets
+	n.handshakes = &peer.Handshakes{Self: n.self, Log: n.raft, Catalog: n.catalog}
+	n.peers = peer.NewClient(o.Config.Cluster.Nodes, o.Dial, n.raft.DialHTTP, n.handshakes)
+	n.clocks = clocks.New(n.clock, clocks.Options{
+		Nodes: o.Config.Cluster.Nodes, System: n.system, Log: n.raft, Peers: n.peers, Replicas: n.replicas, Logger: n.log,
+	})
 	n.groups = &control.Groups{Node: controlNode{n.replicas, n}, Name: o.Node, Faults: n.faults, Logger: n.log}
-	n.sleepers = &control.Sleepers{Node: controlNode{n.replicas, n}, Logger: n.log, Now: o.Now, Times: n.clocks.times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
+	n.sleepers = &control.Sleepers{Node: controlNode{n.replicas, n}, Logger: n.log, Now: o.Now, Times: n.clocks.Times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
 	n.healer = &control.Healer{Node: controlNode{n.replicas, n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.connectors = newConnectors(o.Config.Connectors, n.catalog, n.faults, n.startConnector)
 	n.openReads()
@@ -285,10 +291,10 @@ func (n *Node) join(ctx context.Context) {
 	}
 	leader := &control.Leader{
 		Node: controlNode{n.replicas, n}, Cluster: n.options.Config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
-		Now: n.options.Now, Times: n.clocks.times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: failpoint.ByName[control.Point](n.options.reached),
+		Now: n.options.Now, Times: n.clocks.Times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: failpoint.ByName[control.Point](n.options.reached),
 	}
 	n.background(func(ctx context.Context) {
-		n.clocks.awaitAgreed(ctx)
+		n.clocks.AwaitAgreed(ctx)
 		leader.Run(ctx)
 	})
 	n.background(n.healer.Run)
@@ -296,7 +302,7 @@ func (n *Node) join(ctx context.Context) {
 	if n.joiner.register(ctx) != nil {
 		return
 	}
-	n.clocks.awaitAgreedBriefly(ctx)
+	n.clocks.AwaitAgreedBriefly(ctx)
 	close(n.ready)
 	n.background(n.replicas.Run)
 	n.background(n.groups.Run)
@@ -311,14 +317,6 @@ func (n *Node) join(ctx context.Context) {
 
 // background runs f in a goroutine that Close waits for.
 func (n *Node) background(f func(ctx context.Context)) { n.work.Go(func() { f(n.ctx) }) }
-
-func (n *Node) peerAddress(node string) string {
-	c, err := nodeConfig(n.options.Config, node)
-	if err != nil {
-		return ""
-	}
-	return c.Peer
-}
 
 func (n *Node) member() catalog.Member {
 	return catalog.Member{Node: n.options.Node, Incarnation: n.identity.Incarnation}
@@ -482,7 +480,9 @@ func (n *Node) closeParts() error {
 	if n.lock != nil {
 		errs = append(errs, n.lock.Close())
 	}
-	n.peers.close()
+	if n.peers != nil {
+		n.peers.Close()
+	}
 	return errors.Join(errs...)
 }
 

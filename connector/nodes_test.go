@@ -17,7 +17,7 @@ import (
 
 // askNode sends a request about nodes to n1, as a command does.
 func (c *cluster) askNode(method, path string) (out api.Node, err error) {
-	client := api.Client{Server: "n1:7481", HTTP: c.nodes["n1"].peers.users}
+	client := api.Client{Server: "n1:7481", HTTP: c.nodes["n1"].peers.Users}
 	path, query, _ := strings.Cut(path, "?")
 	given, err := url.ParseQuery(query)
 	if err != nil {

@@ -17,7 +17,7 @@ func TestPage(t *testing.T) {
 		c.await("n1", 1234)
 		c.config.Cluster.Name = `<b>"x"&`
 		get := func(path string) (*http.Response, string) {
-			r, err := c.nodes["n1"].peers.users.Get("http://n1:7481" + path)
+			r, err := c.nodes["n1"].peers.Users.Get("http://n1:7481" + path)
 			if err != nil {
 				t.Fatal(err)
 			}

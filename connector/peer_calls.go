@@ -48,7 +48,7 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 	case peer.MethodManifest:
 		return peer.Serve(ctx, body, n.replicas.GiveManifest)
 	case peer.MethodClock:
-		return n.clocks.answer()
+		return n.clocks.Answer()
 	case peer.MethodRested:
 		return peer.Serve(ctx, body, n.replicas.GiveRested)
 	case peer.MethodRemains:

@@ -1,53 +1,13 @@
 package connector
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 
-	"nyala/configs"
 	"nyala/connector/api"
 )
-
-// TestPeerClient asks a node that answers HTTP at its peer port, and one of the first release,
-// which refuses it there.
-func TestPeerClient(t *testing.T) {
-	server := func(text string) string {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "%q", text) }))
-		t.Cleanup(s.Close)
-		return s.Listener.Addr().String()
-	}
-	peers, users := server("peer port"), server("http address")
-	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
-	}
-	refused := 0
-	c := newPeerClient([]configs.ClusterNode{{ID: "new", Peer: "10.0.0.1:7401"}, {ID: "old", Peer: "10.0.0.2:7401"}}, dial,
-		func(ctx context.Context, node string) (net.Conn, error) {
-			if node == "old" {
-				refused++
-				return nil, errors.New("connection purpose 3 is not known")
-			}
-			return dial(ctx, peers)
-		})
-	defer c.close()
-	for range 3 {
-		for node, want := range map[string]string{"new": "peer port", "old": "http address", "unlisted": "http address"} {
-			var got string
-			if err := c.get(t.Context(), node, users, "/", &got); err != nil || got != want {
-				t.Errorf("node %s: got an answer of its %q, %v, want its %s", node, got, err, want)
-			}
-		}
-	}
-	if refused != 1 {
-		t.Errorf("the peer port of the old node was tried %d times, want once a minute", refused)
-	}
-}
 
 // TestNodesAskAtPeerPort has no node answer at its http address: status and reads of other nodes'
 // tablets still work.
@@ -58,7 +18,7 @@ func TestNodesAskAtPeerPort(t *testing.T) {
 		c.produce(0, 300)
 		c.await("n1", 300)
 		for _, n := range c.nodes {
-			n.peers.users.Transport = failingTransport{}
+			n.peers.Users.Transport = failingTransport{}
 		}
 		n := c.nodes["n1"]
 		for _, node := range n.status(t.Context()).Nodes {

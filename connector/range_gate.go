@@ -17,7 +17,7 @@ func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layou
 	if t.Schema.Range == nil {
 		return l
 	}
-	at, gated := r.n.clocks.times(), *l
+	at, gated := r.n.clocks.Times(), *l
 	switch {
 	case t.FloorAhead(at):
 		gated.Floor = t.FloorAt(t.RetentionTime(at))
@@ -53,7 +53,7 @@ func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Ti
 // error says that the record has to wait for an operator or for the catalog's leader.
 func (r *router) awaitGate(ctx context.Context, table string, value int64) (*catalog.Snapshot, *catalog.Table, error) {
 	for {
-		view, at := r.n.catalog.Snapshot(), r.n.clocks.times()
+		view, at := r.n.catalog.Snapshot(), r.n.clocks.Times()
 		t, ok := view.Table(table)
 		switch {
 		case !ok:

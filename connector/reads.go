@@ -80,7 +80,7 @@ func (r readNode) Propose(ctx context.Context, id catalog.TabletID, entry []byte
 
 // Ask implements read.Node.
 func (r readNode) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	return r.n.peers.ask(ctx, node.Name, node.HTTP, path, query)
+	return r.n.peers.Ask(ctx, node.Name, node.HTTP, path, query)
 }
 
 // Barrier implements read.Node.

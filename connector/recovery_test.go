@@ -18,7 +18,7 @@ import (
 
 // recovery asks a node what was lost with others, or has it go on without them.
 func (c *cluster) recovery(node, method string, lost ...string) (out api.Recovery, err error) {
-	client := api.Client{Server: node + ":7481", HTTP: c.nodes[node].peers.users}
+	client := api.Client{Server: node + ":7481", HTTP: c.nodes[node].peers.Users}
 	q := url.Values{}
 	if len(lost) > 0 {
 		q.Set("lost", strings.Join(lost, ","))

@@ -91,7 +91,7 @@ func (h *healing) ask(event, method, path string, query url.Values) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	client := api.Client{Server: "n1:7481", HTTP: h.nodes["n1"].peers.users}
+	client := api.Client{Server: "n1:7481", HTTP: h.nodes["n1"].peers.Users}
 	answer, err := client.Do(ctx, method, "/api/v1/nodes/"+path, query, nil)
 	if err != nil {
 		return err

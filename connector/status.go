@@ -169,7 +169,7 @@ func (n *Node) nodes(ctx context.Context) control.Nodes {
 				answers[i] = n.local((*store.Tablet).Status)
 				return nil
 			}
-			if err := n.peers.get(ctx, c.ID, c.HTTP, "/internal/v1/local", &answers[i]); err != nil {
+			if err := n.peers.Get(ctx, c.ID, c.HTTP, "/internal/v1/local", &answers[i]); err != nil {
 				answers[i].Node = api.Node{ID: c.ID, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack}
 			}
 			return nil
@@ -191,7 +191,7 @@ func (n *Node) status(ctx context.Context) api.Status {
 	}
 	s.Version = n.options.Version
 	s.merge()
-	n.clocks.addToStatus(&s.Status, s.view)
+	n.clocks.AddToStatus(&s.Status, s.view)
 	return s.Status
 }
 

@@ -4,7 +4,6 @@ package connector
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -100,7 +99,7 @@ func (n *Node) askLeader(ctx context.Context, view *catalog.Snapshot, t *catalog
 		if r.Member == n.member() {
 			continue
 		}
-		err := n.peers.post(ctx, r.Node, fmt.Sprintf("/internal/v1/tablets/%d/%s", t.ID, w), &done)
+		err := n.peers.Post(ctx, r.Node, fmt.Sprintf("/internal/v1/tablets/%d/%s", t.ID, w), &done)
 		remote := (*api.RemoteError)(nil)
 		switch {
 		case err == nil:
@@ -150,25 +149,4 @@ func workOf(view *catalog.Snapshot, t *catalog.Tablet) api.TabletWork {
 
 func filesOf(f store.Files) api.Files {
 	return api.Files{DiskRowSets: f.RowSets, Bytes: f.Bytes, DeadRows: f.DeadRows}
-}
-
-// post has another node do something, and reads its JSON answer into out. Only the peer port takes
-// it.
-func (c *peerClient) post(ctx context.Context, node, path string, out any) error {
-	for _, to := range c.nodes {
-		if to.ID != node {
-			continue
-		}
-		client := api.Client{Server: to.Peer, HTTP: c.peers}
-		res, err := client.Do(ctx, http.MethodPost, path, nil, nil)
-		if err != nil {
-			return err
-		}
-		defer res.Body.Close()
-		if err := json.NewDecoder(res.Body).Decode(out); err != nil {
-			return fmt.Errorf("connector: node %s: answer of %s: %w", node, path, err)
-		}
-		return nil
-	}
-	return fmt.Errorf("connector: node %s is not in the configuration", node)
 }

@@ -1,4 +1,4 @@
-package connector
+package clocks
 
 // The node's part in the cluster's time: it compares clocks with its peers and watches stored
 // timestamps. Package clustertime has the rules.
@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -16,12 +17,14 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertime"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/system"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 )
 
 const (
-	clocksEvery = 5 * time.Second
+	Interval    = 5 * time.Second
 	clocksRetry = 100 * time.Millisecond // instead, until a quorum has answered
 )
 
@@ -31,12 +34,25 @@ type clockReading struct {
 	Timestamp int64 `json:"timestamp"` // the cluster's, as the node knows it
 }
 
-// clocks keeps a node's Clock up to date.
-type clocks struct {
+// Options are the dependencies of a Keeper.
+type Options struct {
+	Nodes    []configs.ClusterNode
+	System   *system.Group
+	Log      *raftlog.Log
+	Peers    *peer.Client
+	Replicas *replicas.Set
+	Logger   *slog.Logger
+}
+
+// Keeper keeps a node's Clock up to date.
+type Keeper struct {
+	Options
 	*clustertime.Clock
-	n      *Node
-	agreed chan struct{} // closed when the clocks of a quorum were first compared
-	mu     struct {      // order: mu, then the Clock's
+	self    string
+	catalog *catalog.Catalog
+	used    bool          // the system group had a log at startup
+	agreed  chan struct{} // closed when the clocks of a quorum were first compared
+	mu      struct {      // order: mu, then the Clock's
 		sync.Mutex
 		asked     map[string]bool                // peers that were asked since the start, with or without an answer
 		retention catalog.Micros                 // the stored retention clock
@@ -45,50 +61,44 @@ type clocks struct {
 	}
 }
 
-func newClocks(n *Node, own func() time.Time) *clocks {
-	c := &clocks{Clock: clustertime.New(own), n: n, agreed: make(chan struct{})}
+// New returns a Keeper, and resumes the clock at the catalog's time. Call it before the node joins.
+func New(clock *clustertime.Clock, o Options) *Keeper {
+	c := &Keeper{Options: o, Clock: clock, self: o.System.Self.Node, catalog: o.System.Catalog, agreed: make(chan struct{})}
+	c.used = o.Log.HasEntries(system.ID)
+	c.Resume(int64(c.catalog.Clock()))
 	c.mu.asked = map[string]bool{}
 	return c
 }
 
-// start begins to compare clocks. It is called before the node joins its cluster.
-func (c *clocks) start() {
-	used := c.n.raft.HasEntries(raftlog.GroupID(catalog.SystemTablet))
-	c.Resume(int64(c.n.catalog.Clock()))
-	c.n.background(func(ctx context.Context) {
-		// A catalog that was never saved gets its time from the log.
-		for end := time.Now().Add(peer.CallLimit); used && c.n.catalog.Clock() == 0 && ctx.Err() == nil && time.Now().Before(end); {
-			wait.Sleep(ctx, clocksRetry)
-			c.Resume(int64(c.n.catalog.Clock()))
-		}
-		c.run(ctx)
-	})
-}
-
-// run works until ctx is done.
-func (c *clocks) run(ctx context.Context) {
+// Run works until ctx is done.
+func (c *Keeper) Run(ctx context.Context) {
+	// A catalog that was never saved gets its time from the log.
+	for end := time.Now().Add(peer.CallLimit); c.used && c.catalog.Clock() == 0 && ctx.Err() == nil && time.Now().Before(end); {
+		wait.Sleep(ctx, clocksRetry)
+		c.Resume(int64(c.catalog.Clock()))
+	}
 	var peers sync.WaitGroup
 	defer peers.Wait()
-	for _, node := range c.n.options.Config.Cluster.Nodes {
-		if node.ID != c.n.options.Node {
+	for _, node := range c.Nodes {
+		if node.ID != c.self {
 			peers.Go(func() { c.compareWith(ctx, node) })
 		}
 	}
 	// A timestamp that is ahead counts one round later: the clocks may pass it meanwhile. Each round also
 	// reads the retention clock, which runs from when this node first sees its stored value.
-	for stored := int64(0); ctx.Err() == nil; wait.Sleep(ctx, clocksEvery) {
-		c.count(c.n.options.Node)
+	for stored := int64(0); ctx.Err() == nil; wait.Sleep(ctx, Interval) {
+		c.count(c.self)
 		c.Observe(stored)
-		at := c.times()
+		at := c.Times()
 		c.noteOverdue(at)
-		if stored = c.latestStored(); stored <= int64(at.Timestamp) {
+		if stored = c.LatestStored(); stored <= int64(at.Timestamp) {
 			stored = 0
 		}
 	}
 }
 
 // compareWith asks a peer for its clock until ctx is done.
-func (c *clocks) compareWith(ctx context.Context, node configs.ClusterNode) {
+func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		r, err := c.ask(ctx, node)
@@ -98,42 +108,38 @@ func (c *clocks) compareWith(ctx context.Context, node configs.ClusterNode) {
 		c.count(node.ID)
 		c.Observe(r.Timestamp)
 		if c.Agreed() {
-			wait.Sleep(ctx, clocksEvery)
+			wait.Sleep(ctx, Interval)
 		} else {
 			wait.Sleep(ctx, clocksRetry)
 		}
 	}
 }
 
-func (c *clocks) ask(ctx context.Context, node configs.ClusterNode) (r clockReading, err error) {
+func (c *Keeper) ask(ctx context.Context, node configs.ClusterNode) (r clockReading, err error) {
+	r, err = peer.Call[clockReading](ctx, c.Log, node.ID, peer.MethodClock, nil)
+	if err == nil || c.catalog.Snapshot().Format >= catalog.FormatGuards || !c.Log.Connected(node.ID) {
+		return r, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, peer.CallLimit)
 	defer cancel()
-	text, err := c.n.raft.Call(ctx, node.ID, peer.MethodClock, nil)
-	if err == nil {
-		err = json.Unmarshal(text, &r)
-		return r, err
-	}
-	if c.n.catalog.Snapshot().Format >= catalog.FormatGuards || !c.n.raft.Connected(node.ID) {
-		return r, err
-	}
 	var older api.Local // an older release has its clock in its status
-	err = c.n.peers.get(ctx, node.ID, node.HTTP, "/internal/v1/local", &older)
+	err = c.Peers.Get(ctx, node.ID, node.HTTP, "/internal/v1/local", &older)
 	return clockReading{Clock: older.Clock}, err
 }
 
-// answer answers peer.MethodClock.
-func (c *clocks) answer() ([]byte, error) {
+// Answer answers peer.MethodClock.
+func (c *Keeper) Answer() ([]byte, error) {
 	return json.Marshal(clockReading{Clock: c.Own().UnixMicro(), Timestamp: c.Timestamp().UnixMicro()})
 }
 
 // count notes that a node was asked, and decides whether the clocks that are known are a quorum: most
 // of all nodes, or, when all were asked, most of those that vote on the catalog.
-func (c *clocks) count(asked string) {
+func (c *Keeper) count(asked string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.asked[asked] = true
-	view, all := c.n.catalog.Snapshot(), c.n.options.Config.Cluster.Nodes
-	known := append(c.Voters(), c.n.options.Node)
+	view, all := c.catalog.Snapshot(), c.Nodes
+	known := append(c.Voters(), c.self)
 	voters, knownVoters := 0, 0
 	if system, ok := view.Tablet(catalog.SystemTablet); ok {
 		for _, r := range system.Replicas {
@@ -152,21 +158,21 @@ func (c *clocks) count(asked string) {
 	}
 }
 
-// latestStored is the latest timestamp in the catalog and in the replicas that run here.
-func (c *clocks) latestStored() int64 {
-	latest := int64(c.n.catalog.Clock())
-	for _, r := range c.n.replicas.All() {
+// LatestStored is the latest timestamp in the catalog and in the replicas that run here.
+func (c *Keeper) LatestStored() int64 {
+	latest := int64(c.catalog.Clock())
+	for _, r := range c.Replicas.All() {
 		latest = max(latest, r.Tablet.LastTimestamp())
 	}
 	return latest
 }
 
 // noteOverdue remembers since when ranges have waited for their drop.
-func (c *clocks) noteOverdue(at catalog.Times) {
+func (c *Keeper) noteOverdue(at catalog.Times) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	overdue := map[catalog.TabletID]time.Time{}
-	for _, t := range c.n.catalog.Snapshot().Tables {
+	for _, t := range c.catalog.Snapshot().Tables {
 		if t.Retain > 0 && len(t.Partitions) > 0 && t.Partitions[0].High <= t.Due(at) {
 			id := t.Partitions[0].Tablets[0]
 			overdue[id] = cmp.Or(c.mu.overdue[id], time.Now())
@@ -176,7 +182,7 @@ func (c *clocks) noteOverdue(at catalog.Times) {
 }
 
 // overdueFor is how long the oldest range of a table has been due.
-func (c *clocks) overdueFor(t *catalog.Table) time.Duration {
+func (c *Keeper) overdueFor(t *catalog.Table) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(t.Partitions) > 0 {
@@ -187,27 +193,27 @@ func (c *clocks) overdueFor(t *catalog.Table) time.Duration {
 	return 0
 }
 
-// awaitAgreed waits until the clocks of a quorum were compared, or ctx is done.
-func (c *clocks) awaitAgreed(ctx context.Context) {
+// AwaitAgreed waits until the clocks of a quorum were compared, or ctx is done.
+func (c *Keeper) AwaitAgreed(ctx context.Context) {
 	select {
 	case <-c.agreed:
 	case <-ctx.Done():
 	}
 }
 
-// awaitAgreedBriefly gives up soon: a node that reaches only some of the others must still start. Its
+// AwaitAgreedBriefly gives up soon: a node that reaches only some of the others must still start. Its
 // timestamps follow theirs meanwhile.
-func (c *clocks) awaitAgreedBriefly(ctx context.Context) {
+func (c *Keeper) AwaitAgreedBriefly(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, peer.CallLimit)
 	defer cancel()
-	c.awaitAgreed(ctx)
+	c.AwaitAgreed(ctx)
 }
 
-// times reads all clocks.
-func (c *clocks) times() catalog.Times {
+// Times reads all clocks.
+func (c *Keeper) Times() catalog.Times {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	view := c.n.catalog.Snapshot()
+	view := c.catalog.Snapshot()
 	if c.mu.retention != view.RetentionClock {
 		c.mu.retention, c.mu.seen = view.RetentionClock, time.Now()
 	}

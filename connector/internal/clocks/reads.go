@@ -1,4 +1,4 @@
-package connector
+package clocks
 
 // Times of day in reads, while the cluster's timestamps differ from them.
 
@@ -14,9 +14,9 @@ import (
 	"nyala/store/where"
 )
 
-// withTimestamps converts the parameters at and since of a read to timestamps where they are times of
+// WithTimestamps converts the parameters at and since of a read to timestamps where they are times of
 // day. A number is a timestamp already.
-func (c *clocks) withTimestamps(next func(http.ResponseWriter, *http.Request) error) func(http.ResponseWriter, *http.Request) error {
+func (c *Keeper) WithTimestamps(next func(http.ResponseWriter, *http.Request) error) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		values, err := url.ParseQuery(r.URL.RawQuery)
 		if err != nil {
@@ -42,7 +42,7 @@ func (c *clocks) withTimestamps(next func(http.ResponseWriter, *http.Request) er
 
 // timestampText converts a time of day to a timestamp, and returns all other text as it is. "5m ago"
 // counts from the cluster's time.
-func (c *clocks) timestampText(text string) (string, error) {
+func (c *Keeper) timestampText(text string) (string, error) {
 	t, err := where.TimeOf(text, c.Now())
 	if err != nil || t <= 0 || !query.IsTimeOfDay(text) {
 		return text, nil

@@ -1,4 +1,4 @@
-package connector
+package clocks
 
 // What operators see of the cluster's time, and how they confirm it.
 
@@ -16,7 +16,7 @@ import (
 
 const (
 	clocksNoted   = time.Minute     // timestamps and retention may differ so much from the time of day without a note
-	overdueNoted  = 5 * time.Minute // and a range may stay so long after it is due
+	OverdueNoted  = 5 * time.Minute // and a range may stay so long after it is due
 	confirmWithin = time.Hour       // of the time that the operator has seen
 )
 
@@ -26,12 +26,12 @@ func span(m catalog.Micros) time.Duration {
 
 func timeOfDay(m catalog.Micros) time.Time { return time.UnixMicro(int64(m)).UTC() }
 
-// addToStatus adds what is wrong with the cluster's time.
-func (c *clocks) addToStatus(s *api.Status, view *catalog.Snapshot) {
+// AddToStatus adds what is wrong with the cluster's time.
+func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 	if !c.Agreed() {
 		return
 	}
-	at := c.times()
+	at := c.Times()
 	now := timeOfDay(at.Now).Format(time.RFC3339)
 	warn := func(format string, args ...any) { s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...)) }
 	const remedy = "if the clocks are wrong, correct them; if they are right, run nyala clock confirm"
@@ -54,7 +54,7 @@ func (c *clocks) addToStatus(s *api.Status, view *catalog.Snapshot) {
 			s.Healthy = false
 			s.Reasons = append(s.Reasons, fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records wait: %s",
 				t.Name, t.KeptFrom(), now, remedy))
-		case c.overdueFor(t) > overdueNoted:
+		case c.overdueFor(t) > OverdueNoted:
 			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: "+
 				"its tablets need all their replicas, and checkpoints past their rows", t.Name)
 		case lag > clocksNoted:
@@ -68,9 +68,9 @@ func (c *clocks) addToStatus(s *api.Status, view *catalog.Snapshot) {
 }
 
 // describe says what confirming the time would do.
-func (c *clocks) describe(at catalog.Times) api.Clock {
+func (c *Keeper) describe(at catalog.Times) api.Clock {
 	out := api.Clock{Time: timeOfDay(at.Now), Timestamp: timeOfDay(at.Timestamp), Retention: timeOfDay(at.Retention)}
-	view := c.n.catalog.Snapshot()
+	view := c.catalog.Snapshot()
 	out.Tables = []api.ClockTable{}
 	for _, t := range view.Tables {
 		effect, due := api.ClockTable{Name: t.Name, FloorAhead: t.FloorAhead(catalog.TimesAt(at.Now))}, t.Retained(at.Now)
@@ -87,13 +87,13 @@ func (c *clocks) describe(at catalog.Times) api.Clock {
 	return out
 }
 
-// get answers GET /api/v1/clock.
-func (c *clocks) get(w http.ResponseWriter, r *http.Request) error {
+// ServeClock answers GET /api/v1/clock.
+func (c *Keeper) ServeClock(w http.ResponseWriter, r *http.Request) error {
 	values, err := web.Parameters(r, "at")
 	if err != nil {
 		return err
 	}
-	out := c.describe(c.times())
+	out := c.describe(c.Times())
 	text, err := c.timestampText(values.Get("at"))
 	if err != nil {
 		return err
@@ -104,9 +104,9 @@ func (c *clocks) get(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, out)
 }
 
-// confirm answers POST /api/v1/clock/confirm. The request names the time that the operator has
+// ServeConfirm answers POST /api/v1/clock/confirm. The request names the time that the operator has
 // checked, so a clock that jumps meanwhile is not confirmed with it.
-func (c *clocks) confirm(w http.ResponseWriter, r *http.Request) error {
+func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
 	values, err := web.Parameters(r, "time")
 	if err != nil {
 		return err
@@ -119,23 +119,23 @@ func (c *clocks) confirm(w http.ResponseWriter, r *http.Request) error {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready",
 			"this node has not compared its clock with a quorum of the nodes: start those that are down")
 	}
-	at := c.times()
+	at := c.Times()
 	if now := timeOfDay(at.Now); now.Sub(checked).Abs() > confirmWithin {
 		return web.Errorf(http.StatusConflict, "clock_differs", "the cluster's clocks show %s, not %s: nothing was confirmed",
 			now.Format(time.RFC3339), checked.UTC().Format(time.RFC3339))
 	}
 	out := c.describe(at)
-	if c.n.catalog.Snapshot().Format < catalog.FormatGuards {
+	if c.catalog.Snapshot().Format < catalog.FormatGuards {
 		return web.Errorf(http.StatusConflict, "not_ready", "the time can be confirmed as soon as every node has run this version of nyala")
 	}
-	done, err := c.n.system.ProposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
+	done, err := c.System.ProposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
 	if err == nil {
-		_, err = c.n.catalog.Await(r.Context(), done.Generation)
+		_, err = c.catalog.Await(r.Context(), done.Generation)
 	}
 	if err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the time may not be confirmed, try again: %v", err)
 	}
 	c.Observe(int64(at.Now))
-	c.n.log.Warn("time confirmed by an operator", "confirmed", out.Time, "retention_clock", out.Retention)
+	c.Logger.Warn("time confirmed by an operator", "confirmed", out.Time, "retention_clock", out.Retention)
 	return web.WriteJSON(w, out)
 }

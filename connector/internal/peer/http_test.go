@@ -1,0 +1,48 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"nyala/configs"
+)
+
+// TestPeerClient asks a node that answers HTTP at its peer port, and one of the first release,
+// which refuses it there.
+func TestPeerClient(t *testing.T) {
+	server := func(text string) string {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "%q", text) }))
+		t.Cleanup(s.Close)
+		return s.Listener.Addr().String()
+	}
+	peers, users := server("peer port"), server("http address")
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	refused := 0
+	c := NewClient([]configs.ClusterNode{{ID: "new", Peer: "10.0.0.1:7401"}, {ID: "old", Peer: "10.0.0.2:7401"}}, dial,
+		func(ctx context.Context, node string) (net.Conn, error) {
+			if node == "old" {
+				refused++
+				return nil, errors.New("connection purpose 3 is not known")
+			}
+			return dial(ctx, peers)
+		}, nil)
+	defer c.Close()
+	for range 3 {
+		for node, want := range map[string]string{"new": "peer port", "old": "http address", "unlisted": "http address"} {
+			var got string
+			if err := c.Get(t.Context(), node, users, "/", &got); err != nil || got != want {
+				t.Errorf("node %s: got an answer of its %q, %v, want its %s", node, got, err, want)
+			}
+		}
+	}
+	if refused != 1 {
+		t.Errorf("the peer port of the old node was tried %d times, want once a minute", refused)
+	}
+}
