@@ -394,3 +394,5 @@ func TestReadsFromElsewhere(t *testing.T) {
 		c.stopAll()
 	})
 }
+
+func (n *Node) status(ctx context.Context) api.Status { return n.cluster.Status(ctx) }

@@ -12,6 +12,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/internal/replay"
+	"nyala/connector/internal/status"
 	"nyala/connector/read/query"
 )
 
@@ -132,7 +133,7 @@ func TestColumnsAppended(t *testing.T) {
 			t.Errorf("an export has %+v, %v", s.Schema, err)
 		}
 		table, _ := c.nodes["n2"].catalog.Snapshot().Table("events")
-		if d := tableDetail(table).Schema.Columns; len(d) != 7 || d[5].Name != "extra" {
+		if d := status.TableDetail(table).Schema.Columns; len(d) != 7 || d[5].Name != "extra" {
 			t.Errorf("columns as listed: %v", d)
 		}
 		c.wantExact("n2", "events", 600)

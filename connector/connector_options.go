@@ -54,9 +54,9 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 			return n.system.RaiseCheckpoints(ctx, life, next)
 		},
 		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas, ChangeTable: n.changeTable,
-		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.reason, Attempted: n.failures.attempted,
+		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.Reason, Attempted: n.failures.Attempted,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
-		Freshness:    n.metrics.observeFreshness(c.Name), Logger: n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
+		Freshness:    n.metrics.ObserveFreshness(c.Name), Logger: n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
 		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
 		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
 	}
@@ -145,4 +145,12 @@ func (n *Node) countConnectors(ctx context.Context, table string) (count int, er
 		}
 	}
 	return count, nil
+}
+
+// acquire waits for a disk with room, and for memory: all that comes from Kafka takes it.
+func (n *Node) acquire(ctx context.Context, bytes int64) error {
+	if err := n.disks.Await(ctx); err != nil {
+		return err
+	}
+	return n.tablets.Budget().Acquire(ctx, bytes)
 }

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/status"
 	"nyala/ingest"
 )
 
@@ -65,9 +66,6 @@ func (s *connectors) run(ctx context.Context) {
 	s.stop(ctx) // at once, since ctx is done
 }
 
-// connectorFault begins the name of a connector's fault.
-const connectorFault = "connector "
-
 // follow brings a connector to what the catalog says.
 func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector) {
 	wanted, known := view.Connector(c.Name)
@@ -82,16 +80,16 @@ func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector) {
 	}
 	running, err := s.getOrStart(c)
 	if err != nil {
-		s.faults.Set(connectorFault+c.Name, err)
+		s.faults.Set(status.ConnectorFault+c.Name, err)
 		return
 	}
 	if running == nil {
 		return
 	}
 	if why := running.Excluded(); why != "" {
-		s.faults.Set(connectorFault+c.Name, errors.New(why))
+		s.faults.Set(status.ConnectorFault+c.Name, errors.New(why))
 	} else {
-		s.faults.Set(connectorFault+c.Name, nil)
+		s.faults.Set(status.ConnectorFault+c.Name, nil)
 	}
 	if paused := wanted.Desired == catalog.Paused; paused != running.paused {
 		running.paused = paused
@@ -145,7 +143,7 @@ func (s *connectors) abandon(ctx context.Context, why error) {
 	s.mu.Unlock()
 	var all sync.WaitGroup
 	for name, c := range running {
-		s.faults.Set(connectorFault+name, why)
+		s.faults.Set(status.ConnectorFault+name, why)
 		c.SkipDrain()
 		all.Go(func() { c.Close(ctx) })
 	}
@@ -157,6 +155,15 @@ func (s *connectors) all() map[string]*runningConnector {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.mu.running)
+}
+
+// statuses returns the status of each running connector by name.
+func (s *connectors) statuses() map[string]ingest.ConnectorStatus {
+	out := map[string]ingest.ConnectorStatus{}
+	for name, c := range s.all() {
+		out[name] = c.Status()
+	}
+	return out
 }
 
 // stop has the connectors finish what they have read, write their checkpoints and leave their

@@ -28,7 +28,7 @@ func (c controlNode) Checkpoint(s offsets.Source) (int64, bool) { return c.n.cat
 func (c controlNode) Checkpoints() []catalog.Checkpoint { return c.n.catalog.Checkpoints() }
 
 // Nodes implements control.Node.
-func (c controlNode) Nodes(ctx context.Context) control.Nodes { return c.n.nodes(ctx) }
+func (c controlNode) Nodes(ctx context.Context) control.Nodes { return c.n.cluster.Nodes(ctx) }
 
 // LogTimeout implements control.Node.
 func (c controlNode) LogTimeout() time.Duration { return c.n.system.Timeout() }

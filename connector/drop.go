@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -80,7 +81,7 @@ func (n *Node) mayDrop(ctx context.Context, table string, connectors []string) e
 	if slices.ContainsFunc(catalog.SystemTables(1), func(t catalog.TableSpec) bool { return t.Name == table }) {
 		return web.Errorf(http.StatusBadRequest, "system_table", "table %s belongs to nyala itself and cannot be dropped", table)
 	}
-	nodes := n.nodes(ctx)
+	nodes := n.cluster.Nodes(ctx)
 	var have, silent []string
 	for _, name := range nodes.Names {
 		l := nodes.Said[name]
@@ -112,7 +113,7 @@ func (n *Node) clearDropped(ctx context.Context) {
 		pause := replicas.ReconcileInterval
 		if left := view.Clearing(); len(left) > 0 && n.system.Leads() {
 			err := n.clear(ctx, view, left)
-			n.failures.attempted(workClearDropped, "", err)
+			n.failures.Attempted(status.WorkClearDropped, "", err)
 			if err != nil && ctx.Err() == nil {
 				n.log.Warn("dead letters of a dropped table not deleted yet", "error", err, "again", clearAgain)
 				pause = clearAgain

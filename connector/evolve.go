@@ -7,18 +7,8 @@ import (
 	"errors"
 
 	"nyala/connector/catalog"
-	"nyala/connector/control"
 	"nyala/store/schema"
 )
-
-// definitionOf is the fingerprint of a table in this node's file. It is the same whether or not the
-// file names what records have made of the table.
-func (n *Node) definitionOf(spec catalog.TableSpec) string {
-	if t, ok := n.catalog.Snapshot().Table(spec.Name); ok {
-		return control.DefinitionOf(t.Completed(spec.Schema))
-	}
-	return control.DefinitionOf(spec.Schema)
-}
 
 // changeTable implements ingest.Options.ChangeTable. Several owners may ask at once. The first one
 // wins, and the others read their records again under its version.

@@ -10,18 +10,14 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"slices"
-	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/control"
 	"nyala/connector/export/lake"
 	exportplace "nyala/connector/export/place"
+	"nyala/connector/internal/status"
 	"nyala/connector/web"
 )
-
-var descExportLag = describe("export_lag_seconds", "Age of the last export, told by the node that writes it.", "table", "to")
 
 func newScheduler(n *Node) *lake.Scheduler {
 	return lake.NewScheduler(lake.SchedulerOptions{
@@ -40,52 +36,6 @@ func (n *Node) writesExport(e configs.Export) bool {
 		return e.Node == n.options.Node
 	}
 	return n.system.Leads()
-}
-
-// exportStatus returns what the node that writes an export says of it.
-func exportStatus(e configs.Export, nodes control.Nodes) api.Export {
-	for _, name := range nodes.Names {
-		said := nodes.Said[name].Exports
-		if i := slices.IndexFunc(said, func(s api.Export) bool { return s.To == e.Location() }); i >= 0 {
-			return said[i]
-		}
-	}
-	writer := "the node that leads the catalog"
-	if e.Node != "" {
-		writer = "node " + e.Node
-	}
-	return api.Export{Table: e.Table, To: e.Location(), EverySeconds: e.Every.Seconds(), State: api.ExportUnassigned,
-		Reason: "no node writes it: the table must exist, and " + writer + " must run with this export in its file"}
-}
-
-// exportOverdueLimit is how long an export that fails may be overdue before the cluster is unhealthy.
-const exportOverdueLimit = time.Minute
-
-// exportOverdue returns how long ago an export became due. Exports run at multiples of their interval.
-func exportOverdue(e api.Export, every time.Duration) time.Duration {
-	lag := time.Duration(e.LagSeconds) * time.Second
-	if e.Last == nil {
-		return lag
-	}
-	last := time.UnixMicro(e.Last.Timestamp)
-	return (lag - last.Truncate(every).Add(every).Sub(last)).Round(time.Second)
-}
-
-// mergeExports adds the exports to the status. A failure is only a note at first: a short outage of a
-// bucket must not hold up a rolling restart.
-func (s *clusterStatus) mergeExports() {
-	for _, wanted := range s.config.Exports {
-		e := exportStatus(wanted, s.nodes)
-		s.Exports = append(s.Exports, e)
-		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
-			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials", e.Table, e.To, overdue, e.Reason)
-		}
-		if e.Reason != "" {
-			s.warn("export of %s to %s: %s", e.Table, e.To, e.Reason)
-		} else if e.LagSeconds > 2*e.EverySeconds {
-			s.warn("export of %s to %s is %s behind", e.Table, e.To, time.Duration(e.LagSeconds)*time.Second)
-		}
-	}
 }
 
 // postExports has the exports of the configuration written now. A request cannot name another place:
@@ -122,7 +72,7 @@ func (n *Node) exportNow(ctx context.Context, e configs.Export) (done api.Export
 	if n.writesExport(e) {
 		return n.scheduler.ExportNow(ctx, e.Location())
 	}
-	s := exportStatus(e, n.nodes(ctx))
+	s := status.Export(e, n.cluster.Nodes(ctx))
 	if s.Node == "" {
 		return done, errors.New(s.Reason)
 	}

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/api"
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/status"
 	"nyala/connector/read/query"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
@@ -177,7 +178,7 @@ func (c *cluster) exportThroughAFailure(records int) {
 	if e.Last != nil {
 		want = time.Since(time.UnixMicro(e.Last.Timestamp)).Seconds()
 	}
-	if lag := c.metric(e.Node, "nyala_export_lag_seconds"); lag <= 0 || math.Abs(lag-want) > statusLimit.Seconds()+1 {
+	if lag := c.metric(e.Node, "nyala_export_lag_seconds"); lag <= 0 || math.Abs(lag-want) > status.Timeout.Seconds()+1 {
 		c.t.Errorf("got a lag of %.0f s, want %.0f s", lag, want)
 	}
 	for id := range c.nodes {

@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/conns"
+	"nyala/connector/internal/status"
 	"nyala/connector/live"
 	"nyala/connector/web"
 	"nyala/store"
@@ -129,7 +130,7 @@ func (s *site) addRoutes() {
 	engines.Clock = s.n.clocks
 	s.users.Handle(live.CatalogPath+"/", engines.Admitted(engines.Catalog()))
 	objects := engines.Admitted(http.HandlerFunc(engines.ServeObject))
-	s.users.Handle("GET /metrics", s.n.metrics.handler())
+	s.users.Handle("GET /metrics", s.n.metrics.Handler(s.n.local))
 	handle(s.peers, "POST /internal/v1/exports/{location}", s.n.postExportHere)
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/flush", flushTablet.postHere(s))
 	handle(s.peers, "POST /internal/v1/tablets/{tablet}/compact", compactTablet.postHere(s))
@@ -157,7 +158,7 @@ func (s *site) addRoutes() {
 func getHealth(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "alive\n") }
 
 func (s *site) getReady(w http.ResponseWriter, _ *http.Request) error {
-	if reason := s.n.notReady(); reason != "" {
+	if reason := s.n.local.NotReady(); reason != "" {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", reason)
 	}
 	io.WriteString(w, "ready\n")
@@ -165,22 +166,22 @@ func (s *site) getReady(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (s *site) getStatus(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.n.status(r.Context()))
+	return web.WriteJSON(w, s.n.cluster.Status(r.Context()))
 }
 
 func (s *site) getLocal(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Has("brief") {
-		return web.WriteJSON(w, s.n.local((*store.Tablet).Brief))
+		return web.WriteJSON(w, s.n.local.Report((*store.Tablet).Brief))
 	}
-	return web.WriteJSON(w, s.n.local((*store.Tablet).Status))
+	return web.WriteJSON(w, s.n.local.Report((*store.Tablet).Status))
 }
 
 func (s *site) getOffsets(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.n.offsets(r.Context()))
+	return web.WriteJSON(w, s.n.cluster.Offsets(r.Context()))
 }
 
 func (s *site) getTables(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.n.status(r.Context()).Tables)
+	return web.WriteJSON(w, s.n.cluster.Status(r.Context()).Tables)
 }
 
 func (s *site) getTable(w http.ResponseWriter, r *http.Request) error {
@@ -188,11 +189,11 @@ func (s *site) getTable(w http.ResponseWriter, r *http.Request) error {
 	if !ok {
 		return web.NoTable(r.PathValue("table"))
 	}
-	return web.WriteJSON(w, tableDetail(t))
+	return web.WriteJSON(w, status.TableDetail(t))
 }
 
 func (s *site) getTablet(w http.ResponseWriter, r *http.Request) error {
-	tablets := s.n.status(r.Context()).Tablets
+	tablets := s.n.cluster.Status(r.Context()).Tablets
 	i := slices.IndexFunc(tablets, func(t api.Tablet) bool { return t.ID == r.PathValue("tablet") })
 	if i < 0 {
 		return noTablet(r.PathValue("tablet"))

@@ -3,6 +3,7 @@ package connector
 // Makes or finds the cluster, and registers the node.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,12 +50,23 @@ type joiner struct {
 // phase is what a node that is not ready is doing, nil at first. GET /ready shows it.
 type phase struct {
 	atomic.Pointer[string]
-	log *slog.Logger
+	ready <-chan struct{}
+	log   *slog.Logger
 }
 
 func (p *phase) set(s string) {
 	p.Store(&s)
 	p.log.Info("node phase", "phase", s)
+}
+
+// current returns the phase, or "" once ready is closed.
+func (p *phase) current() string {
+	select {
+	case <-p.ready:
+		return ""
+	default:
+		return *cmp.Or(p.Load(), new("starting"))
+	}
 }
 
 func (p *phase) setIfNew(s string) {

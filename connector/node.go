@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/disks"
@@ -24,9 +25,11 @@ import (
 	"nyala/connector/export/lake"
 	"nyala/connector/internal/clocks"
 	"nyala/connector/internal/clustertime"
+	"nyala/connector/internal/diskspace"
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/replay"
 	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/verify"
@@ -110,7 +113,7 @@ type Node struct {
 
 	data       *dataDirectory
 	raft       *raftlog.Log
-	disks      *diskRoom
+	disks      *diskspace.Monitor
 	tablets    *store.Manager
 	catalog    *catalog.Catalog
 	system     *system.Group
@@ -126,7 +129,9 @@ type Node struct {
 	handshakes *peer.Handshakes
 	peers      *peer.Client // asks other nodes by HTTP
 	site       *site        // answers users and other nodes
-	metrics    *metrics
+	metrics    *status.Metrics
+	local      *status.Local
+	cluster    *status.Cluster
 
 	reader    *read.Reader
 	exports   *export.Server
@@ -136,9 +141,8 @@ type Node struct {
 
 	scheduler *lake.Scheduler // of exports
 
-	longReads   longReads
-	failures    failures          // of background work
-	configParts map[string]string // fingerprints of the configuration file
+	longReads longReads
+	failures  status.Failures // of background work
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -166,15 +170,14 @@ func Start(o Options) (*Node, error) {
 	n.clock = clustertime.New(o.Now)
 	o.Now = n.clock.Timestamp // nothing is stamped with the machine's clock
 	n.options.Now = o.Now
-	n.configParts = configParts(o.Config)
 	n.longReads.times = map[int64]int{}
-	n.phase.log, n.data = n.log, newDataDirectory(&o, self, n.log)
+	n.phase.log, n.phase.ready, n.data = n.log, n.ready, newDataDirectory(&o, self, n.log)
 	n.faults = control.NewFaults(n.log)
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
 		return nil, err
 	}
-	n.metrics = newMetrics(n)
+	n.metrics = status.NewMetrics(o.Freshness)
 	n.contact, n.admission = &contact{n: n}, &admission{n: n}
 	n.router = &router{n: n}
 	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached)}
@@ -189,7 +192,7 @@ func Start(o Options) (*Node, error) {
 	close(n.opened)
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
-	n.background(n.disks.watch)
+	n.background(n.disks.Watch)
 	n.background(n.replicas.Disks.Watch)
 	n.background(n.join)
 	n.background(n.saveCatalog)
@@ -236,7 +239,7 @@ func (n *Node) open() (err error) {
 		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) }, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.site.fromPeers.take,
-		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.awaitMemory, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.observeSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
+		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.awaitMemory, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.ObserveSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
 		return errors.Join(n.data.refused(err), peers.Close())
@@ -245,14 +248,16 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	n.disks = newDiskRoom(n, homes)
+	n.disks = diskspace.New(diskspace.Options{
+		FS: o.FS, Data: n.self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.raft.Stats, Logger: n.log,
+	})
 	n.replicas, err = replicas.Open(replicas.Options{
 		System: n.system, Log: n.raft, Disks: homes, Whole: whole, Faults: n.faults, Logger: n.log, Go: n.background,
-		LogDamaged: n.data.loseLog, DiskFull: n.disks.reason, Reached: failpoint.ByName[replicas.Point](o.reached),
+		LogDamaged: n.data.loseLog, DiskFull: n.disks.Reason, Reached: failpoint.ByName[replicas.Point](o.reached),
 		Store: store.ManagerOptions{
 			FS: vfs.NewPool(o.FS, cmp.Or(o.openFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir),
 			MemoryBytes: parts.rows, RefillRate: o.Config.Cluster.RepairRate, KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes,
-			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.tabletAttempted, Merged: n.metrics.observeMerge, Logger: n.log,
+			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.metrics.ObserveMerge, Logger: n.log,
 			Reached: failpoint.ByName[store.Point](o.reached),
 		},
 	})
@@ -269,7 +274,17 @@ func (n *Node) open() (err error) {
 	n.sleepers = &control.Sleepers{Node: controlNode{n.replicas, n}, Logger: n.log, Now: o.Now, Times: n.clocks.Times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
 	n.healer = &control.Healer{Node: controlNode{n.replicas, n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
 	n.connectors = newConnectors(o.Config.Connectors, n.catalog, n.faults, n.startConnector)
+	n.cluster = status.NewCluster(status.ClusterOptions{
+		Node: o.Node, Version: o.Version, Config: o.Config, Wanted: n.wanted, Catalog: n.catalog, Peers: n.peers, Clocks: n.clocks,
+		Own: func() api.Local { return n.local.Report((*store.Tablet).Status) },
+	})
 	n.openReads()
+	n.local = status.NewLocal(status.LocalOptions{
+		Self: n.self, Config: o.Config, Wanted: n.wanted, Rules: n.rules(), Format: cmp.Or(o.format, catalog.NewestFormat), Machine: o.Machine,
+		Phase: n.phase.current, Connectors: n.connectors.statuses, System: n.system, Log: n.raft, Replicas: n.replicas, Space: n.disks,
+		Clocks: n.clocks, Reader: n.reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.healer,
+		Faults: n.faults, Failures: &n.failures,
+	})
 	n.recoverer = &recoverer{n: n}
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog,
@@ -327,13 +342,13 @@ func (n *Node) member() catalog.Member {
 func (n *Node) saveCatalog(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := n.catalog.Run(ctx, func() {
-			n.failures.attempted(workSaveCatalog, "", nil)
+			n.failures.Attempted(status.WorkSaveCatalog, "", nil)
 			if g := n.system.Member(); g != nil {
 				g.Cut()
 			}
 		})
 		if err != nil && ctx.Err() == nil {
-			n.failures.attempted(workSaveCatalog, "", err)
+			n.failures.Attempted(status.WorkSaveCatalog, "", err)
 			n.log.Error("catalog not saved", "error", err)
 			wait.Sleep(ctx, time.Second)
 		}
@@ -500,6 +515,3 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 
 // rules is the newest version of the decoder's rules that this node knows.
 func (n *Node) rules() decode.Rules { return cmp.Or(n.options.rules, decode.NewestRules) }
-
-// format is the newest format that this node knows.
-func (n *Node) format() int { return cmp.Or(n.options.format, catalog.NewestFormat) }

@@ -19,7 +19,7 @@ import (
 )
 
 func (s *site) getNodes(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.n.status(r.Context()).Nodes)
+	return web.WriteJSON(w, s.n.cluster.Status(r.Context()).Nodes)
 }
 
 // drainNode has a node give away what it has, and get nothing new.
@@ -28,7 +28,7 @@ func (n *Node) drainNode(w http.ResponseWriter, r *http.Request) error {
 		if node.State == catalog.NodeDraining {
 			return nil
 		}
-		if why := cannotSpare(view, n.status(ctx).Nodes, node.Name); why != "" {
+		if why := cannotSpare(view, n.cluster.Status(ctx).Nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be drained: %s", node.Name, why)
 		}
 		return n.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeDraining})
@@ -48,7 +48,7 @@ func (n *Node) undrainNode(w http.ResponseWriter, r *http.Request) error {
 // replaceNode has another node take all that a node has.
 func (n *Node) replaceNode(w http.ResponseWriter, r *http.Request) error {
 	return n.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, given url.Values) error {
-		nodes, by := n.status(ctx).Nodes, given.Get("by")
+		nodes, by := n.cluster.Status(ctx).Nodes, given.Get("by")
 		i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == by })
 		if _, ok := view.Node(by); !ok || i < 0 {
 			return noNode(nodes, by)
@@ -71,7 +71,7 @@ func (n *Node) removeNode(w http.ResponseWriter, r *http.Request) error {
 	view := n.catalog.Snapshot()
 	node, ok := view.Node(r.PathValue("node"))
 	if !ok {
-		return noNode(n.status(r.Context()).Nodes, r.PathValue("node"))
+		return noNode(n.cluster.Status(r.Context()).Nodes, r.PathValue("node"))
 	}
 	if why := cannotLose(view, node.Name); why != "" {
 		return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be removed: %s", node.Name, why)
@@ -97,12 +97,12 @@ func (n *Node) changeNode(w http.ResponseWriter, r *http.Request, change func(co
 	name, view := r.PathValue("node"), n.catalog.Snapshot()
 	node, ok := view.Node(name)
 	if !ok {
-		return noNode(n.status(r.Context()).Nodes, name)
+		return noNode(n.cluster.Status(r.Context()).Nodes, name)
 	}
 	if err := change(r.Context(), view, node, given); err != nil {
 		return err
 	}
-	nodes := n.status(r.Context()).Nodes
+	nodes := n.cluster.Status(r.Context()).Nodes
 	i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == name })
 	if i < 0 {
 		return noNode(nodes, name)

@@ -51,7 +51,7 @@ func TestDrain(t *testing.T) {
 		c.await("n1", 300)
 		c.awaitHealthy("n1")
 		leads := func(node string) bool {
-			l := c.nodes[node].local((*store.Tablet).Brief).Node
+			l := c.nodes[node].local.Report((*store.Tablet).Brief).Node
 			return l.Leaders > 0 || l.Catalog != ""
 		}
 		awaitLeads := func(node string, want bool) {

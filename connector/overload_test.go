@@ -107,7 +107,7 @@ func (w *overloaded) watch(interval time.Duration) {
 			if b.Used() > b.Limit()+b.Limit()/10+others {
 				w.t.Fatalf("%s: %d of %d bytes in use", id, b.Used(), b.Limit())
 			}
-			for _, f := range n.connectorStatus() {
+			for _, f := range n.local.ConnectorStatus() {
 				if strings.HasPrefix(f.Reason, api.PausedMemory) {
 					w.paused = true
 				} else if f.Reason != "" {

@@ -26,7 +26,7 @@ func (s *site) getPage(w http.ResponseWriter, r *http.Request) error {
 	err := pageTemplate.Execute(&out, struct {
 		api.Status
 		Node string
-	}{s.n.status(r.Context()), s.n.options.Node})
+	}{s.n.cluster.Status(r.Context()), s.n.options.Node})
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func TestRangeWaits(t *testing.T) {
 		c.await("n1", 1)
 		reader := ""
 		for id, n := range c.nodes {
-			if len(n.connectorStatus()["app"].Partitions) > 0 {
+			if len(n.local.ConnectorStatus()["app"].Partitions) > 0 {
 				reader = id
 			}
 		}

@@ -25,7 +25,7 @@ const verifyDir = "verify"
 func (n *Node) openReads() {
 	n.reader = read.New(read.Options{
 		Node: readNode{n}, Member: n.member(), Budget: n.tablets.Budget(), Now: n.options.Now, Logger: n.log,
-		Go: n.background, Scanned: func(rows int) { n.metrics.scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
+		Go: n.background, Scanned: func(rows int) { n.metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
 		QueueMax: userConnections(&n.options) / 2,
 		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.raft, replicas) },
 	})
@@ -59,7 +59,7 @@ func (r readNode) Clock() int64 { return int64(r.n.catalog.Clock()) }
 func (r readNode) Checkpoints() []catalog.Checkpoint { return r.n.catalog.Checkpoints() }
 
 // Offsets implements read.Node.
-func (r readNode) Offsets(ctx context.Context) []api.Offset { return r.n.offsets(ctx) }
+func (r readNode) Offsets(ctx context.Context) []api.Offset { return r.n.cluster.Offsets(ctx) }
 
 // Replica implements read.Node.
 func (r readNode) Replica(id catalog.TabletID) (read.Replica, bool) {

@@ -18,6 +18,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/wait"
 	"nyala/connector/web"
@@ -222,7 +223,7 @@ func hasMajority(members []raftlog.Member, said map[string]remains) bool {
 func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[string]remains) {
 	table, _ := view.TableByID(t.Table)
 	partition, _ := table.PartitionOf(t)
-	out := api.LostTablet{ID: tabletID(t.ID), Table: table.Name, Range: rangeText(table.Schema, partition), Bucket: t.Bucket, Whole: t.Asleep != nil}
+	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket, Whole: t.Asleep != nil}
 	var best remain
 	var from catalog.Member
 	for _, m := range t.Replicas {

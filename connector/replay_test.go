@@ -73,7 +73,7 @@ func (c *cluster) awaitTables(id string) {
 	for range 600 {
 		if n := c.nodes[id]; n != nil {
 			if l, err := n.router.Layout("events"); err == nil && len(l.Ranges) > 0 {
-				if _, err := n.router.Layout(schema.ReplaysTable); err == nil && n.notReady() == "" {
+				if _, err := n.router.Layout(schema.ReplaysTable); err == nil && n.local.NotReady() == "" {
 					return
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/status"
 	"nyala/ingest"
 	"nyala/store"
 )
@@ -126,7 +127,7 @@ func (n *Node) writeRows(ctx context.Context, tablet uint64, entry []byte) (inge
 	a := ingest.Answer{Timestamp: r.Timestamp, Rows: int(r.Rows), Seen: int(r.Dropped)}
 	switch r.Outcome {
 	case store.Applied:
-		n.metrics.duplicates.Add(float64(r.Dropped))
+		n.metrics.Duplicates.Add(float64(r.Dropped))
 	case store.Hole:
 		a.Status, a.Segment = ingest.Refused, int(r.Segment)
 	case store.Stale:
@@ -161,4 +162,15 @@ func (s *sameTables) Layout(table string) (*ingest.Layout, error) {
 		return nil, fmt.Errorf("connector: table %s was dropped meanwhile", table)
 	}
 	return l, err
+}
+
+// writeRowsTracked is writeRows for the sender, which retries without end.
+func (n *Node) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	answer, err := n.writeRows(ctx, tablet, entry)
+	failure := err
+	if errors.Is(err, ingest.ErrTabletGone) {
+		failure = nil
+	}
+	n.failures.TabletAttempted(status.WorkWriteRows, store.ID(tablet), failure)
+	return answer, err
 }

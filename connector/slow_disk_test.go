@@ -204,7 +204,7 @@ func TestAllDisksSlowFromTheStart(t *testing.T) {
 			begin := time.Now()
 			for checkpoints := int64(0); checkpoints < 150; time.Sleep(time.Second) {
 				checkpoints = 0
-				for _, o := range c.nodes["n1"].offsets(t.Context()) {
+				for _, o := range c.nodes["n1"].cluster.Offsets(t.Context()) {
 					checkpoints += o.Checkpoint
 				}
 				if time.Since(begin) > 3*time.Minute {

@@ -15,8 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"nyala/configs"
-	"nyala/store"
 	"nyala/store/vfs"
 )
 
@@ -252,33 +250,6 @@ func TestFailingExportIsUnhealthy(t *testing.T) {
 	})
 }
 
-func TestPassingFailuresAreNotReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var f failures
-		k, failed := workKinds[store.WorkFlush], errors.New("failed")
-		for _, step := range []struct {
-			pause   time.Duration
-			err     error
-			reasons int
-		}{
-			{0, failed, 0}, {k.after / 2, failed, 0}, {0, nil, 0}, // a success ends a streak
-			{k.after, failed, 0}, {k.expiry + 1, failed, 0}, // so does a long pause
-			{k.after, failed, 1}, {0, nil, 0},
-			{0, failed, 0}, {k.after, failed, 1},
-		} {
-			time.Sleep(step.pause)
-			f.tabletAttempted(store.WorkFlush, 7, step.err)
-			if got := f.reasons(); len(got) != step.reasons {
-				t.Errorf("after %+v: got %q", step, got)
-			}
-		}
-		time.Sleep(k.expiry + 1)
-		if got := f.reasons(); len(got) != 0 {
-			t.Errorf("work that was abandoned: got %q", got)
-		}
-	})
-}
-
 // A rolling change that removes a connector is healthy after each restart, and each state has its note.
 func TestChangedFilesAreNotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -303,38 +274,6 @@ func TestChangedFilesAreNotes(t *testing.T) {
 			oneLine(t, c.awaitHealthy("n3").Warnings, note)
 		}
 	})
-}
-
-func TestConfigPartsIgnoreWhatDiffersByMachine(t *testing.T) {
-	const file = `
-cluster: {name: c, nodes: [{id: n1, peer: 'n1:1', http: 'n1:2', data: here}]}
-node: {memory: 1GiB}
-kafka: {brokers: ['k:1'], sasl: {mechanism: PLAIN, username: u, password: secret}}
-tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 2}}]
-connectors: [{name: app, topics: [a], table: t, consumer_group: g}]
-exports: [{table: t, to: /lake, every: 1h}]`
-	parts := func(from, to string) map[string]string {
-		c, err := configs.Parse("test.yaml", []byte(strings.Replace(file, from, to, 1)), nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return configParts(c)
-	}
-	for _, edit := range [][3]string{
-		{"here", "there", ""}, {"1GiB", "2GiB", ""}, {"secret", "other", ""}, {"k:1", "l:1", "kafka.brokers"},
-		{"name: c,", "name: c, repair_after: 1h,", "cluster"}, {"buckets: 2", "buckets: 4", "table t"},
-		{"[a]", "[b]", "connector app"}, {"group: g", "group: h", "connector app"}, {"every: 1h", "every: 2h", "the export to /lake/t"},
-	} {
-		got, before := "", parts("", "")
-		for name, fingerprint := range parts(edit[0], edit[1]) {
-			if before[name] != fingerprint {
-				got += name
-			}
-		}
-		if got != edit[2] {
-			t.Errorf("%s instead of %s: got a difference in %q, want %q", edit[1], edit[0], got, edit[2])
-		}
-	}
 }
 
 func TestMemoryBeyondTheMachineIsUnhealthy(t *testing.T) {
@@ -363,7 +302,7 @@ func TestMemoryBeyondTheMachineIsUnhealthy(t *testing.T) {
 				root[name] = &fstest.MapFile{Data: []byte(content)}
 			}
 			synctest.Wait()
-			c.nodes["n1"].options.Machine = root
+			c.nodes["n1"].local.Machine = root
 			if s := c.nodes["n1"].status(t.Context()); s.Healthy != (m.want == "") || !strings.Contains(text(s.Reasons), m.want) {
 				t.Errorf("machine %q: got reasons %q, want %q", m.files, s.Reasons, m.want)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/status"
 	"nyala/connector/web"
 	"nyala/store"
 )
@@ -139,10 +140,10 @@ func (n *Node) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.Ta
 
 // workOf names a tablet of which nothing was done yet.
 func workOf(view *catalog.Snapshot, t *catalog.Tablet) api.TabletWork {
-	out := api.TabletWork{Tablet: tabletID(t.ID), Bucket: t.Bucket}
+	out := api.TabletWork{Tablet: status.TabletID(t.ID), Bucket: t.Bucket}
 	if table, ok := view.TableByID(t.Table); ok {
 		out.Table = table.Name
-		out.Range = rangeText(table.Schema, catalog.Partition{Low: t.Low, High: t.High})
+		out.Range = status.RangeText(table.Schema, catalog.Partition{Low: t.Low, High: t.High})
 	}
 	return out
 }

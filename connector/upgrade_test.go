@@ -171,7 +171,7 @@ func TestTooOldReleaseRejected(t *testing.T) {
 		u.oldFormat, u.knows["n3"] = catalog.FirstFormat, decode.FirstRules
 		u.start("n3")
 		u.start("n1")
-		u.awaitThat("a new node rejects the mix", func() bool { return strings.Contains(u.nodes["n1"].notReady(), want) })
+		u.awaitThat("a new node rejects the mix", func() bool { return strings.Contains(u.nodes["n1"].local.NotReady(), want) })
 		stop := func() {
 			for id, n := range u.nodes {
 				n.Close()

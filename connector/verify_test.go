@@ -314,7 +314,7 @@ func (c *cluster) sendKeyed(partition int32, key string, values ...string) {
 func (c *cluster) awaitRead(id string, partition int32, next int64) {
 	c.t.Helper()
 	for range 600 {
-		for _, o := range c.nodes[id].offsets(context.Background()) {
+		for _, o := range c.nodes[id].cluster.Offsets(context.Background()) {
 			if o.Partition == partition && o.Checkpoint >= next {
 				return
 			}

@@ -1,4 +1,4 @@
-package connector
+package status
 
 // What the catalog knows of each node, for the status.
 
@@ -45,7 +45,7 @@ func placedOn(view *catalog.Snapshot, said map[string]api.Local) placements {
 			if !r.Voter {
 				p.joining++
 			}
-			if running, ok := said[r.Node].Replicas[tabletID(t.ID)]; ok {
+			if running, ok := said[r.Node].Replicas[TabletID(t.ID)]; ok {
 				p.bytes += running.Bytes
 			} else if t.Asleep != nil {
 				p.bytes += t.Asleep.Bytes

@@ -1,4 +1,4 @@
-package connector
+package status
 
 // The status of the cluster, merged from what each node says of itself.
 
@@ -170,7 +170,7 @@ func replacements(what string, t *catalog.Tablet) (reasons []string) {
 // mergeTablet merges what the nodes say of a tablet's replicas. Rows and bytes are the leader's, or
 // those of the replica that has applied most.
 func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catalog.Tablet, locals map[string]api.Local) api.Tablet {
-	out := api.Tablet{ID: tabletID(t.ID), Table: table.Name, Bucket: bucket, Range: rangeText(table.Schema, p), Asleep: t.Asleep != nil}
+	out := api.Tablet{ID: TabletID(t.ID), Table: table.Name, Bucket: bucket, Range: RangeText(table.Schema, p), Asleep: t.Asleep != nil}
 	var best api.Replica
 	for _, r := range t.Replicas {
 		l, known := locals[r.Node]

@@ -1,4 +1,4 @@
-package connector
+package status
 
 // What is wrong with a connector, a sentence each.
 

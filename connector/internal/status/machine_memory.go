@@ -1,4 +1,4 @@
-package connector
+package status
 
 // How much memory the machine and its control groups allow, compared with node.memory.
 
@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 )
+
+const mib = 1 << 20
 
 // memoryExcess says why the process cannot have want bytes. It returns "" if it can, or if that is
 // unknown. root is the machine's root directory; only Linux has the files that are read.

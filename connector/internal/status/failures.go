@@ -1,4 +1,4 @@
-package connector
+package status
 
 // Background work that keeps failing: it is retried without end, so only the status can report it.
 
@@ -22,11 +22,11 @@ import (
 	"nyala/store"
 )
 
-// Background work of this package. Packages store, ingest and replicas name theirs.
+// Background work of the node. Packages store, ingest and replicas name theirs.
 const (
-	workSaveCatalog  = "save catalog"
-	workWriteRows    = "write rows"
-	workClearDropped = "clear dropped"
+	WorkSaveCatalog  = "save catalog"
+	WorkWriteRows    = "write rows"
+	WorkClearDropped = "clear dropped"
 )
 
 // workKind says when failures of one kind of work are reported, and how.
@@ -55,15 +55,15 @@ var workKinds = map[string]workKind{
 	ingest.WorkDeadLetter: {"producing dead letters for connector", 10 * time.Second, 45 * time.Second,
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
 
-	workSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
-	workWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
+	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
+	WorkWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
 	replicas.WorkDelete: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
-	workClearDropped:    {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
+	WorkClearDropped:    {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
 }
 
-// failures tracks background work whose latest attempts have all failed. A single failure is never
+// Failures tracks background work whose latest attempts have all failed. A single failure is never
 // reported: elections and restarts cause those. Any goroutine may use it.
-type failures struct {
+type Failures struct {
 	tracked atomic.Bool // streaks is not empty; successes skip the lock otherwise
 	mu      struct {
 		sync.Mutex
@@ -79,8 +79,8 @@ type streak struct {
 	err         error
 }
 
-// attempted records the outcome of an attempt. One that was cancelled ends the streak, too.
-func (f *failures) attempted(kind, subject string, err error) {
+// Attempted records the outcome of an attempt. One that was cancelled ends the streak, too.
+func (f *Failures) Attempted(kind, subject string, err error) {
 	ended := err == nil || errors.Is(err, context.Canceled)
 	if ended && !f.tracked.Load() {
 		return
@@ -105,15 +105,15 @@ func (f *failures) attempted(kind, subject string, err error) {
 	f.tracked.Store(len(f.mu.streaks) > 0)
 }
 
-// tabletAttempted is attempted for work on a tablet.
-func (f *failures) tabletAttempted(kind string, id store.ID, err error) {
+// TabletAttempted is attempted for work on a tablet.
+func (f *Failures) TabletAttempted(kind string, id store.ID, err error) {
 	if err != nil || f.tracked.Load() {
-		f.attempted(kind, strconv.FormatUint(uint64(id), 10), err)
+		f.Attempted(kind, strconv.FormatUint(uint64(id), 10), err)
 	}
 }
 
 // reasons returns one sentence for each kind of work that keeps failing, about its oldest streak.
-func (f *failures) reasons() (list []string) {
+func (f *Failures) reasons() (list []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	byKind := map[string][]workItem{}
@@ -153,15 +153,4 @@ func remedyOf(err error) string {
 		return "give the node's user permission for it"
 	}
 	return ""
-}
-
-// writeRowsTracked is writeRows for the sender, which retries without end.
-func (n *Node) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	answer, err := n.writeRows(ctx, tablet, entry)
-	failure := err
-	if errors.Is(err, ingest.ErrTabletGone) {
-		failure = nil
-	}
-	n.failures.tabletAttempted(workWriteRows, store.ID(tablet), failure)
-	return answer, err
 }

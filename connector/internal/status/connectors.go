@@ -1,4 +1,4 @@
-package connector
+package status
 
 // Connectors in the status: what this node says of its own, and what all nodes say, merged.
 
@@ -17,26 +17,29 @@ import (
 	"nyala/offsets"
 )
 
-// connectorStatus is what this node says of its connectors.
-func (n *Node) connectorStatus() map[string]api.NodeConnector {
+// ConnectorFault begins the name of a connector's fault.
+const ConnectorFault = "connector "
+
+// ConnectorStatus is what this node says of its connectors.
+func (n *Local) ConnectorStatus() map[string]api.NodeConnector {
 	out := map[string]api.NodeConnector{}
-	for what, reason := range n.faults.All() {
-		if name, ok := strings.CutPrefix(what, connectorFault); ok {
+	for what, reason := range n.Faults.All() {
+		if name, ok := strings.CutPrefix(what, ConnectorFault); ok {
 			out[name] = api.NodeConnector{State: api.ConnectorFailed, Reason: reason}
 		}
 	}
-	for name, c := range n.connectors.all() {
-		out[name] = n.describeConnector(name, c.Status())
+	for name, s := range n.Connectors() {
+		out[name] = n.describeConnector(name, s)
 	}
 	return out
 }
 
-func (n *Node) describeConnector(name string, s ingest.ConnectorStatus) api.NodeConnector {
+func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.NodeConnector {
 	feed := api.NodeConnector{State: strings.ToLower(string(s.State)), Reason: s.Reason, LagSeconds: s.LagSeconds, Filled: api.Filled(s.Filled), Late: s.Counters.Late}
 	for _, p := range s.Partitions {
 		checkpoint, _ := n.catalog.Checkpoint(offsets.Source{Connector: name, Topic: p.TopicID, Partition: p.Partition})
 		feed.Partitions = append(feed.Partitions, api.Partition{
-			Topic: p.Topic, TopicID: read.TopicID(p.TopicID), Partition: p.Partition, Node: n.options.Node,
+			Topic: p.Topic, TopicID: read.TopicID(p.TopicID), Partition: p.Partition, Node: n.Self.ID,
 			State: strings.ToLower(string(p.State)), Reason: p.Reason, Held: p.Held, Position: p.Position, Watermark: p.Watermark,
 			Checkpoint: checkpoint, End: p.HighWatermark, LagRecords: p.LagRecords, LagSeconds: p.LagSeconds, LagUnknown: p.LagUnknown,
 		})

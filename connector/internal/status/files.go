@@ -1,4 +1,4 @@
-package connector
+package status
 
 // What the status and the metrics say of the files of tablets.
 
@@ -18,7 +18,8 @@ var (
 	descWrittenAgain = describe("compaction_written_bytes_total", "Bytes of files that took the place of others.")
 )
 
-func (m *metrics) observeMerge(took time.Duration) { m.compaction.Observe(took.Seconds()) }
+// ObserveMerge records a compaction.
+func (m *Metrics) ObserveMerge(took time.Duration) { m.compaction.Observe(took.Seconds()) }
 
 // collectFiles reports the files of each table on this node.
 func (c *collector) collectFiles(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string), l api.Local) {
@@ -27,8 +28,8 @@ func (c *collector) collectFiles(ch chan<- prometheus.Metric, gauge func(*promet
 		dead          int64
 	}
 	tables := map[string]*sum{}
-	for _, running := range c.node.replicas.All() {
-		table, r := running.Tablet.Spec().Table, l.Replicas[tabletID(running.ID)]
+	for _, running := range c.node.Replicas.All() {
+		table, r := running.Tablet.Spec().Table, l.Replicas[TabletID(running.ID)]
 		s := tables[table]
 		if s == nil {
 			s = &sum{}

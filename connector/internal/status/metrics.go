@@ -1,4 +1,4 @@
-package connector
+package status
 
 // What /metrics shows.
 
@@ -17,25 +17,26 @@ import (
 	"nyala/store"
 )
 
-// metrics are what GET /metrics shows. Counters and gauges that a room keeps by itself are read
+// Metrics are what GET /metrics shows. Counters and gauges that a room keeps by itself are read
 // when they are asked for; only what is a distribution is observed as it happens.
-type metrics struct {
-	node       *Node
-	registry   *prometheus.Registry
-	duplicates prometheus.Counter
-	scanned    prometheus.Counter
-	freshness  *prometheus.HistogramVec
-	fsync      prometheus.Histogram
-	compaction prometheus.Histogram
+type Metrics struct {
+	onFreshness func(seconds float64, rows int) // may be nil
+	Registry    *prometheus.Registry
+	Duplicates  prometheus.Counter
+	Scanned     prometheus.Counter
+	freshness   *prometheus.HistogramVec
+	fsync       prometheus.Histogram
+	compaction  prometheus.Histogram
 }
 
 var fastBuckets = prometheus.ExponentialBuckets(50e-6, 2, 18) // 50 us to 6.5 s
 
-func newMetrics(n *Node) *metrics {
-	m := &metrics{node: n, registry: prometheus.NewRegistry()}
-	m.duplicates = prometheus.NewCounter(prometheus.CounterOpts{
+// NewMetrics returns the metrics of a node. onFreshness also receives each freshness observation.
+func NewMetrics(onFreshness func(seconds float64, rows int)) *Metrics {
+	m := &Metrics{onFreshness: onFreshness, Registry: prometheus.NewRegistry()}
+	m.Duplicates = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "nyala_duplicates_dropped_total", Help: "Rows that a tablet had already and dropped."})
-	m.scanned = prometheus.NewCounter(prometheus.CounterOpts{
+	m.Scanned = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "nyala_scan_rows_total", Help: "Rows given to readers."})
 	m.freshness = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "nyala_ingest_freshness_seconds", Help: "From a record's timestamp to its row being readable.",
@@ -44,29 +45,33 @@ func newMetrics(n *Node) *metrics {
 		Name: "nyala_wal_fsync_seconds", Help: "Duration of an fsync of the write-ahead log.", Buckets: fastBuckets})
 	m.compaction = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "nyala_compaction_seconds", Help: "Duration of a merge of files that this node made.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
-	m.registry.MustRegister(m.duplicates, m.scanned, m.freshness, m.fsync, m.compaction, &collector{node: n},
+	m.Registry.MustRegister(m.Duplicates, m.Scanned, m.freshness, m.fsync, m.compaction,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
 
-func (m *metrics) handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{})
+// Handler serves the metrics, including those read from local. Call it once.
+func (m *Metrics) Handler(local *Local) http.Handler {
+	m.Registry.MustRegister(&collector{local})
+	return promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{})
 }
 
-func (m *metrics) observeFreshness(connector string) func(seconds float64, rows int) {
+// ObserveFreshness returns ingest.Options.Freshness for a connector.
+func (m *Metrics) ObserveFreshness(connector string) func(seconds float64, rows int) {
 	h := m.freshness.WithLabelValues(connector)
 	return func(seconds float64, rows int) {
 		h.Observe(seconds)
-		if f := m.node.options.Freshness; f != nil {
+		if f := m.onFreshness; f != nil {
 			f(seconds, rows)
 		}
 	}
 }
 
-func (m *metrics) observeSync(took time.Duration, _ int64) { m.fsync.Observe(took.Seconds()) }
+// ObserveSync records an fsync of the log.
+func (m *Metrics) ObserveSync(took time.Duration, _ int64) { m.fsync.Observe(took.Seconds()) }
 
 // collector reads the state of the node when Prometheus asks for it.
-type collector struct{ node *Node }
+type collector struct{ node *Local }
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("nyala_"+name, help, labels, nil)
@@ -110,16 +115,13 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	n := c.node
-	if n.tablets == nil || n.disks == nil {
-		return // still opening
-	}
-	l := n.local((*store.Tablet).Brief)
+	l := n.Report((*store.Tablet).Brief)
 	states := map[string]int{api.ReplicaRunning: 0, api.ReplicaFailed: 0}
 	for _, r := range l.Replicas {
 		states[r.State]++
 	}
-	for _, t := range n.catalog.Snapshot().ReplicasOn(n.member()) {
-		if _, runs := l.Replicas[tabletID(t.ID)]; t.Asleep != nil && !runs {
+	for _, t := range n.catalog.Snapshot().ReplicasOn(n.System.Self) {
+		if _, runs := l.Replicas[TabletID(t.ID)]; t.Asleep != nil && !runs {
 			states[api.ReplicaAsleep]++
 		}
 	}
@@ -138,16 +140,16 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descMoving, float64(moving))
 	gauge(descMemoryUsed, float64(l.Node.MemoryUsed))
 	gauge(descMemoryLimit, float64(l.Node.MemoryLimit))
-	for _, d := range n.disks.disks() {
-		gauge(descDiskFree, float64(d.Free), d.name)
-		gauge(descDiskTotal, float64(d.Total), d.name)
+	for _, d := range n.Space.Disks() {
+		gauge(descDiskFree, float64(d.Free), d.Name)
+		gauge(descDiskTotal, float64(d.Total), d.Name)
 	}
 	copied, reused := n.tablets.Refilled()
 	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(copied), "nodes")
 	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(reused), "disk")
-	w := n.raft.Stats()
+	w := n.Log.Stats()
 	gauge(descWALBytes, float64(w.WAL.LogBytes))
-	gauge(descWALPinned, float64(pinned(n.raft.Pins())))
+	gauge(descWALPinned, float64(pinned(n.Log.Pins())))
 	c.collectFiles(ch, gauge, l)
 	c.collectConnectors(ch, gauge)
 }
@@ -156,12 +158,9 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 	count := func(d *prometheus.Desc, v int64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 	}
-	running := c.node.connectors.all()
-	for _, wanted := range c.node.options.Config.Connectors {
-		name, s := wanted.Name, ingest.ConnectorStatus{}
-		if r := running[name]; r != nil {
-			s = r.Status()
-		}
+	running := c.node.Connectors()
+	for _, wanted := range c.node.Config.Connectors {
+		name, s := wanted.Name, running[wanted.Name]
 		count(descRecords, s.Counters.Records, name)
 		count(descBytes, s.Counters.Bytes, name)
 		count(descRows, s.Counters.Rows, name)

@@ -1,4 +1,4 @@
-package connector
+package status
 
 // Notes about the nodes' configuration files: where they differ, and what they no longer have.
 // Rolling changes and dropping a table pass through both states, so neither is unhealthy.

@@ -1,0 +1,147 @@
+package status
+
+// Queries all nodes for their state.
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/export"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/peer"
+	"nyala/connector/read"
+	"nyala/store/schema"
+)
+
+// Timeout is how long a node may take to say how it is before it counts as down.
+const Timeout = 2 * time.Second
+
+// ClusterOptions are the dependencies of a Cluster.
+type ClusterOptions struct {
+	Node    string
+	Version string
+	Config  *configs.Config
+	Wanted  catalog.Wanted
+	Catalog *catalog.Catalog
+	Peers   *peer.Client
+	Clocks  *clocks.Keeper
+	Own     func() api.Local // this node's report
+}
+
+// Cluster reports the state of the whole cluster.
+type Cluster struct{ ClusterOptions }
+
+// NewCluster returns a Cluster.
+func NewCluster(o ClusterOptions) *Cluster { return &Cluster{o} }
+
+// Nodes asks every node of the configuration how it is; one that does not answer is down. One that was
+// removed from the cluster is none.
+func (n *Cluster) Nodes(ctx context.Context) control.Nodes {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	view := n.Catalog.Snapshot()
+	nodes := slices.DeleteFunc(slices.Clone(n.Config.Cluster.Nodes), func(c configs.ClusterNode) bool { return view.WasRemoved(c.ID) })
+	answers := make([]api.Local, len(nodes))
+	var g errgroup.Group
+	for i, c := range nodes {
+		g.Go(func() error {
+			if c.ID == n.Node {
+				answers[i] = n.Own()
+				return nil
+			}
+			if err := n.Peers.Get(ctx, c.ID, c.HTTP, "/internal/v1/local", &answers[i]); err != nil {
+				answers[i].Node = api.Node{ID: c.ID, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack}
+			}
+			return nil
+		})
+	}
+	g.Wait()
+	out := control.Nodes{Said: map[string]api.Local{}}
+	for i, c := range nodes {
+		out.Names = append(out.Names, c.ID)
+		out.Said[c.ID] = answers[i]
+	}
+	return out
+}
+
+// Status asks all nodes how they are, and merges that into the status of the cluster.
+func (n *Cluster) Status(ctx context.Context) api.Status {
+	s := clusterStatus{
+		config: n.Config, wanted: n.Wanted.Tables, view: n.Catalog.Snapshot(), nodes: n.Nodes(ctx), checkpoints: n.Catalog.Checkpoints(),
+	}
+	s.Version = n.Version
+	s.merge()
+	n.Clocks.AddToStatus(&s.Status, s.view)
+	return s.Status
+}
+
+// TabletID is a tablet's id as the status has it.
+func TabletID(id catalog.TabletID) string { return strconv.FormatUint(uint64(id), 10) }
+
+// RangeText formats the bounds of a range. It returns "" for a table without ranges.
+func RangeText(s *schema.Schema, p catalog.Partition) string {
+	if s.Range == nil {
+		return ""
+	}
+	t := s.Columns[s.Range.Column].Type
+	low := schema.AppendText([]byte("["), t, schema.Value{Int: p.Low})
+	return string(append(schema.AppendText(append(low, ", "...), t, schema.Value{Int: p.High}), ')'))
+}
+
+// Offsets lists where every source stands: its checkpoint from the catalog, the rest from the node
+// that reads it.
+func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
+	type place struct {
+		connector, topic string
+		partition        int32
+	}
+	live := map[place]api.Partition{}
+	for _, l := range n.Nodes(ctx).Said {
+		for name, c := range l.Connectors {
+			for _, p := range c.Partitions {
+				live[place{name, p.TopicID, p.Partition}] = p
+			}
+		}
+	}
+	out := []api.Offset{}
+	for _, c := range n.Catalog.Checkpoints() {
+		id := read.TopicID(c.Source.Topic)
+		o := api.Offset{Connector: c.Source.Connector, TopicID: id, Partition: c.Source.Partition, Checkpoint: c.Next, Watermark: c.Next}
+		if p, ok := live[place{o.Connector, id, o.Partition}]; ok {
+			o.Topic, o.Node, o.State, o.Reason = p.Topic, p.Node, p.State, p.Reason
+			o.Position, o.End, o.Watermark = p.Position, p.End, max(p.Watermark, c.Next)
+		}
+		out = append(out, o)
+	}
+	return out
+}
+
+// TableDetail is a table as GET /api/v1/tables/{t} shows it.
+func TableDetail(t *catalog.Table) api.TableDetail {
+	out := api.TableDetail{Name: t.Name, Schema: export.Schema(t.Schema), Replicas: t.Replicas, Buckets: t.Schema.Buckets, History: t.History.String()}
+	for _, h := range t.Schema.Hash {
+		out.Hash = append(out.Hash, t.Schema.Columns[h].Name)
+	}
+	for _, p := range t.Partitions {
+		d := api.PartitionDetail{Range: RangeText(t.Schema, p), Low: p.Low, High: p.High}
+		for _, id := range p.Tablets {
+			d.Tablets = append(d.Tablets, TabletID(id))
+		}
+		out.Partitions = append(out.Partitions, d)
+	}
+	if t.Schema.Range != nil {
+		out.RangeColumn, out.KeptFrom = t.Schema.Columns[t.Schema.Range.Column].Name, t.KeptFrom()
+	}
+	if t.Retain > 0 {
+		out.Retain = t.RetainText(t.Retain)
+	}
+	return out
+}

@@ -1,0 +1,60 @@
+package status
+
+// Scheduled exports in the status.
+
+import (
+	"slices"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/control"
+)
+
+var descExportLag = describe("export_lag_seconds", "Age of the last export, told by the node that writes it.", "table", "to")
+
+// Export returns what the node that writes an export says of it.
+func Export(e configs.Export, nodes control.Nodes) api.Export {
+	for _, name := range nodes.Names {
+		said := nodes.Said[name].Exports
+		if i := slices.IndexFunc(said, func(s api.Export) bool { return s.To == e.Location() }); i >= 0 {
+			return said[i]
+		}
+	}
+	writer := "the node that leads the catalog"
+	if e.Node != "" {
+		writer = "node " + e.Node
+	}
+	return api.Export{Table: e.Table, To: e.Location(), EverySeconds: e.Every.Seconds(), State: api.ExportUnassigned,
+		Reason: "no node writes it: the table must exist, and " + writer + " must run with this export in its file"}
+}
+
+// exportOverdueLimit is how long an export that fails may be overdue before the cluster is unhealthy.
+const exportOverdueLimit = time.Minute
+
+// exportOverdue returns how long ago an export became due. Exports run at multiples of their interval.
+func exportOverdue(e api.Export, every time.Duration) time.Duration {
+	lag := time.Duration(e.LagSeconds) * time.Second
+	if e.Last == nil {
+		return lag
+	}
+	last := time.UnixMicro(e.Last.Timestamp)
+	return (lag - last.Truncate(every).Add(every).Sub(last)).Round(time.Second)
+}
+
+// mergeExports adds the exports to the status. A failure is only a note at first: a short outage of a
+// bucket must not hold up a rolling restart.
+func (s *clusterStatus) mergeExports() {
+	for _, wanted := range s.config.Exports {
+		e := Export(wanted, s.nodes)
+		s.Exports = append(s.Exports, e)
+		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
+			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials", e.Table, e.To, overdue, e.Reason)
+		}
+		if e.Reason != "" {
+			s.warn("export of %s to %s: %s", e.Table, e.To, e.Reason)
+		} else if e.LagSeconds > 2*e.EverySeconds {
+			s.warn("export of %s to %s is %s behind", e.Table, e.To, time.Duration(e.LagSeconds)*time.Second)
+		}
+	}
+}

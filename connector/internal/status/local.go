@@ -1,0 +1,198 @@
+package status
+
+// What this node says of itself.
+
+import (
+	"encoding/hex"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/export/lake"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/diskspace"
+	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/system"
+	"nyala/connector/read"
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/raftlog"
+	"nyala/store"
+)
+
+// LocalOptions are the parts of a node that a Local reports on.
+type LocalOptions struct {
+	Self    configs.ClusterNode
+	Config  *configs.Config
+	Wanted  catalog.Wanted
+	Rules   decode.Rules // the newest version of the decoder's rules that the node knows
+	Format  int          // the newest data format that it knows
+	Machine fs.FS        // the machine's root directory; may be nil
+
+	Phase      func() string // what the node is doing before it is registered; "" afterwards
+	Connectors func() map[string]ingest.ConnectorStatus
+	System     *system.Group
+	Log        *raftlog.Log
+	Replicas   *replicas.Set
+	Space      *diskspace.Monitor
+	Clocks     *clocks.Keeper
+	Reader     *read.Reader
+	Scheduler  *lake.Scheduler
+	Sleepers   *control.Sleepers
+	Healer     *control.Healer
+	Faults     *control.Faults
+	Failures   *Failures
+}
+
+// Local reports the state of one node.
+type Local struct {
+	LocalOptions
+	catalog     *catalog.Catalog
+	tablets     *store.Manager
+	configParts map[string]string // fingerprints of the configuration file
+}
+
+// NewLocal returns a Local.
+func NewLocal(o LocalOptions) *Local {
+	return &Local{o, o.System.Catalog, o.Replicas.Tablets, configParts(o.Config)}
+}
+
+// NotReady says why this node does not serve yet, "" if it does.
+func (n *Local) NotReady() string {
+	if phase := n.Phase(); phase != "" {
+		return phase
+	}
+	view := n.catalog.Snapshot()
+	for _, spec := range n.Wanted.Tables {
+		if _, ok := view.Table(spec.Name); !ok {
+			return fmt.Sprintf("table %s is not made yet", spec.Name)
+		}
+	}
+	for _, t := range view.ReplicasOn(n.System.Self) {
+		if t.Asleep != nil {
+			continue
+		}
+		g := n.Replicas.Group(t.ID)
+		if g == nil {
+			what := replicas.Fault(t.ID)
+			if reason := n.Faults.Get(what); reason != "" {
+				return what + ": " + reason
+			}
+			return what + " is not open yet"
+		}
+		if s := g.Status(); s.Leader == "" {
+			return fmt.Sprintf("tablet %d has no leader yet", t.ID)
+		} else if s.Handled < s.Commit {
+			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Handled, s.Commit)
+		} else if g.Replaying() { // it may not have been told yet that they are committed
+			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Applied, s.Last)
+		}
+		if !g.Arrived() && slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && r.Member == n.System.Self }) {
+			return fmt.Sprintf("tablet %d gets what was written while it was away", t.ID)
+		}
+	}
+	for what, reason := range n.Faults.All() {
+		return what + ": " + reason
+	}
+	return ""
+}
+
+// Report is what this node knows of itself. describe is Status or Brief of a tablet.
+func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
+	out := api.Local{
+		Replicas: map[string]api.Replica{}, Connectors: n.ConnectorStatus(), Failures: n.Faults.All(),
+		Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{},
+		Rules: int(n.Rules), Format: n.Format, Clock: n.Clocks.Own().UnixMicro(), Awake: n.Sleepers.Awake(),
+	}
+	for _, c := range n.Wanted.Connectors {
+		out.Settings[c.Name] = control.Fingerprint(c.Settings)
+	}
+	for _, t := range n.Wanted.Tables {
+		out.Tables[t.Name], out.Copies[t.Name] = n.definitionOf(t), t.Replicas
+		if t.Retain > 0 {
+			out.Retain[t.Name] = t.Retain
+		}
+	}
+	if h := n.Healer.Status(); h != nil {
+		out.Healing = &api.Healing{Changing: h.Changing, Waits: h.Waits}
+	}
+	out.Node = api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Self.Rack}
+	if reason := n.NotReady(); reason != "" {
+		out.Node.State, out.Node.Reason = api.StateStarting, reason
+	}
+	out.Node.Disk = n.Space.Reason()
+	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that waits for room is slow, too
+		out.Node.Reason = "the disk of its log is slow: it leads nothing until writes take less than a second again"
+	}
+	out.Exports, out.Failing, out.Config = n.Scheduler.Status(), n.Failures.reasons(), n.configParts
+	out.Node.Reads = n.Reader.Waiting()
+	if n.System.Leads() {
+		out.Node.Catalog = api.CatalogLeads
+	}
+	for _, d := range n.Space.Disks() {
+		if d.Name != n.Space.WAL {
+			out.Node.DiskFree += d.Free
+			out.Node.DiskSize += d.Total
+		}
+	}
+	out.Node.DiskFault, out.Node.Missing = n.Replicas.Disks.Fault(), n.Replicas.Missing()
+	for _, id := range n.tablets.Spares() {
+		out.Spare = append(out.Spare, uint64(id))
+	}
+	budget := n.tablets.Budget()
+	out.Node.MemoryUsed, out.Node.MemoryLimit = budget.Used(), budget.Limit()
+	if u := budget.Usage(); u.Crowded {
+		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk take %d MiB of memory, node.memory of %d MiB leaves %d MiB for them: give it more, or add nodes",
+			u.Resident/mib, n.Config.Node.MemoryBytes/mib, budget.Limit()*3/4/mib)
+	}
+	if excess := memoryExcess(n.Machine, n.Config.Node.MemoryBytes); excess != "" {
+		out.Node.Memory = excess
+	}
+	for id, damaged := range n.Replicas.Damaged() {
+		out.Replicas[TabletID(id)] = damaged
+	}
+	out.Applied = map[uint64]int64{}
+	for _, r := range n.Replicas.All() {
+		out.Applied[uint64(r.ID)] = r.Applied.Load()
+		s := replicaStatus(r, n.Self.ID, describe(r.Tablet))
+		out.Replicas[TabletID(r.ID)] = s
+		out.Node.Replicas++
+		if s.Leader {
+			out.Node.Leaders++
+		}
+	}
+	return out
+}
+
+func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica {
+	g := r.Group.Status()
+	out := api.Replica{
+		Node: node, State: api.ReplicaRunning, Leader: g.State == "Leader",
+		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed, Hash: hex.EncodeToString(t.Hash[:]),
+		Rows: t.Rows, Bytes: t.Bytes, DiskRowSets: t.RowSets, Height: t.Height, DeadRows: t.Deleted, DeadBytes: t.DeadBytes, MergesBehind: t.Behind,
+	}
+	switch {
+	case t.Failed != nil:
+		out.State, out.Reason = api.ReplicaFailed, t.Failed.Error()
+	case t.Damage != nil:
+		out.State, out.Reason = api.ReplicaDamaged, "a file is copied from another replica: "+t.Damage.Error()
+	case t.Fault != nil:
+		out.Reason = t.Fault.Error()
+	case t.Differs != nil:
+		out.Reason = t.Differs.Error()
+	}
+	return out
+}
+
+// definitionOf is the fingerprint of a table in this node's file. It is the same whether or not the
+// file names what records have made of the table.
+func (n *Local) definitionOf(spec catalog.TableSpec) string {
+	if t, ok := n.catalog.Snapshot().Table(spec.Name); ok {
+		return control.DefinitionOf(t.Completed(spec.Schema))
+	}
+	return control.DefinitionOf(spec.Schema)
+}

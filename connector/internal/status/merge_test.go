@@ -1,0 +1,169 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/store/schema"
+)
+
+// A node that lost its disk is back under another incarnation, which votes already; its old self
+// still votes, too, until it is removed. Four votes of which one is never given bear no further
+// failure, so the cluster is not healthy yet.
+func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
+	for name, tablet := range map[string]catalog.TabletID{"tablet 7": 7, "system group": catalog.SystemTablet} {
+		replicas := func(leaving bool) (out []catalog.Replica) {
+			for _, m := range []catalog.Member{{Node: "n1", Incarnation: "a"}, {Node: "n2", Incarnation: "new"}, {Node: "n3", Incarnation: "c"}} {
+				out = append(out, catalog.Replica{Member: m, Voter: true})
+			}
+			if leaving {
+				out = append(out, catalog.Replica{Member: catalog.Member{Node: "n2", Incarnation: "old"}, Voter: true, Leaving: true})
+			}
+			return out
+		}
+		for _, leaving := range []bool{false, true} {
+			table := &catalog.Table{TableSpec: catalog.TableSpec{Name: "events", Replicas: 3, Schema: &schema.Schema{}}, Partitions: []catalog.Partition{{Tablets: []catalog.TabletID{7}}}}
+			view := &catalog.Snapshot{Tables: []*catalog.Table{table}}
+			for _, id := range []catalog.TabletID{catalog.SystemTablet, 7} {
+				view.Tablets = append(view.Tablets, &catalog.Tablet{ID: id, Replicas: replicas(leaving && id == tablet)})
+			}
+			locals := map[string]api.Local{}
+			for _, node := range []string{"n1", "n2", "n3"} {
+				locals[node] = api.Local{Node: api.Node{ID: node, State: api.StateUp}, Replicas: map[string]api.Replica{
+					"7": {Node: node, State: api.ReplicaRunning, Leader: node == "n1"},
+				}}
+			}
+			s := clusterStatus{config: &configs.Config{}, view: view, nodes: control.Nodes{Names: []string{"n1", "n2", "n3"}, Said: locals}}
+			s.mergeTables()
+			if got := slices.ContainsFunc(s.Reasons, func(r string) bool { return strings.HasPrefix(r, name) }); got != leaving || len(s.Reasons) > 1 {
+				t.Errorf("%s, leaving %v: reasons %q", name, leaving, s.Reasons)
+			}
+		}
+	}
+}
+
+// merged is a connector of three nodes, put together as the status does it.
+func merged(feeds ...api.NodeConnector) *mergedConnector {
+	m := &mergedConnector{Connector: api.Connector{Name: "app", Table: "events", State: api.ConnectorRunning}, group: "nyala-app", absent: map[string]string{}}
+	for i, f := range feeds {
+		if slices.Index(api.ConnectorStates, f.State) > slices.Index(api.ConnectorStates, m.State) {
+			m.State, m.Reason = f.State, f.Reason
+		}
+		m.add([]string{"n1", "n2", "n3"}[i], f)
+	}
+	return m
+}
+
+func TestRefusedRecordsInTheStatus(t *testing.T) {
+	feed := func(records int64, refused ...int64) api.NodeConnector {
+		f := api.NodeConnector{State: api.ConnectorRunning, Recent: api.Recent{Records: records}}
+		for i, n := range refused {
+			f.Recent.Refused += n
+			f.Recent.Refusals = append(f.Recent.Refusals, api.Refusal{Stage: "decode", Reason: []string{"bad_type", "bad_syntax"}[i], Records: n, Example: []string{"bad_type: column a", "bad_syntax"}[i]})
+		}
+		return f
+	}
+	for _, c := range []struct {
+		feeds     []api.NodeConnector
+		unhealthy bool
+		want      string
+	}{
+		{[]api.NodeConnector{feed(1000), feed(500)}, false, ""},
+		{[]api.NodeConnector{feed(1000, 1), feed(500)}, false, "1 of 1500 records of the last 5 minutes was refused for bad_type: column a. To see them: nyala dead-letters list"},
+		{[]api.NodeConnector{feed(10, 1)}, false, "1 of 10 records"},
+		{[]api.NodeConnector{feed(1, 1)}, true, "1 of 1 records"},
+		{[]api.NodeConnector{feed(100, 1), feed(100, 4, 9)}, true, "14 of 200 records of the last 5 minutes were refused, 9 of them for bad_syntax."},
+		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false, "10 of 200 records of the last 5 minutes were refused for bad_type: column a."},
+	} {
+		m := merged(c.feeds...)
+		reasons, hints := m.reasons(), m.hints()
+		if c.unhealthy {
+			reasons, hints = hints, reasons
+		}
+		if len(reasons) != 0 {
+			t.Errorf("%s: got %q as well", c.want, reasons)
+		}
+		if c.want == "" {
+			continue
+		}
+		oneLine(t, hints, c.want)
+	}
+}
+
+func TestColumnsWithoutValuesInTheStatus(t *testing.T) {
+	feed := func(rows int64, empty ...string) api.NodeConnector {
+		return api.NodeConnector{State: api.ConnectorRunning, Filled: api.Filled{Rows: rows, Empty: empty}}
+	}
+	oneLine(t, merged(feed(600, "url", "value"), feed(0), feed(500, "url")).hints(), "column url of events had no value in any of the last 1100 records", "`fields`")
+	for _, m := range []*mergedConnector{merged(feed(900, "url")), merged(feed(9000, "url"), feed(9000, "value"))} {
+		if h := m.hints(); len(h) != 0 {
+			t.Errorf("got %q", h)
+		}
+	}
+}
+
+// Nodes ask Kafka at different times, and a partition moves in between: who reads it is right.
+func TestUnreadPartitionsInTheStatus(t *testing.T) {
+	own := func(p int32) api.Partition {
+		return api.Partition{Topic: "app", TopicID: "t", Partition: p, State: api.ConnectorRunning, LagRecords: 5, LagSeconds: 2, End: 10}
+	}
+	lost := func(p int32, end int64, reader string) api.Partition {
+		u := unreadPartition("app", "t", p, 4, end)
+		u.LagRecords, u.LagSeconds, u.Reader = end-4, 60, reader
+		return u
+	}
+	console := "client console-consumer at 10.0.0.9"
+	m := merged(
+		api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(0)}, Unread: []api.Partition{lost(1, 10, ""), lost(2, 10, console), lost(3, 10, console)}},
+		api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(1)}, Unread: []api.Partition{lost(2, 20, console), lost(3, 10, console)}},
+	)
+	m.addUnread(nil)
+	m.sum()
+	if m.LagRecords != 5+5+16+6 || m.LagSeconds != 60 || m.LagUnknown || len(m.Partitions) != 4 {
+		t.Errorf("got %+v", m.Connector)
+	}
+	oneLine(t, m.reasons(), "partitions 2, 3 of app are read by another consumer of its group nyala-app, "+console, "stop that one")
+
+	m = merged(api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(0)}})
+	m.addUnread([]api.Partition{unreadPartition("", "t", 0, 3, -1), unreadPartition("", "t", 1, 3, -1), unreadPartition("", "deleted", 0, 3, -1)})
+	m.sum()
+	if len(m.Partitions) != 2 || !m.LagUnknown || m.LagRecords != 6 {
+		t.Errorf("got %+v", m.Connector)
+	}
+	oneLine(t, m.reasons(), "partition 1 of app is read by no node just now")
+}
+
+func oneLine(t *testing.T, list []string, want ...string) {
+	t.Helper()
+	if len(list) != 1 {
+		t.Errorf("got %q, want one that has %q", list, want)
+		return
+	}
+	for _, w := range want {
+		if !strings.Contains(list[0], w) {
+			t.Errorf("got %q, want %q", list[0], w)
+		}
+	}
+}
+
+// TestMergesBehindInTheStatus: what the leader of a tablet says counts, once for a table.
+func TestMergesBehindInTheStatus(t *testing.T) {
+	var b mergesBehind
+	add := func(id, leaderSays string) {
+		b.add(&api.Tablet{ID: id, Replicas: []api.Replica{{Node: "n1", MergesBehind: "it waits for files"}, {Node: "n2", Leader: true, MergesBehind: leaderSays}}})
+	}
+	add("4", "")
+	if got := b.text(); got != "" {
+		t.Errorf("got %q, want nothing", got)
+	}
+	add("5", "the disk is full")
+	add("6", "so is this one")
+	if got, want := b.text(), "merging its files is behind in tablet 5 on n2: the disk is full; and in 1 more"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
