@@ -396,3 +396,11 @@ func TestReadsFromElsewhere(t *testing.T) {
 }
 
 func (n *Node) status(ctx context.Context) api.Status { return n.cluster.Status(ctx) }
+
+// names lists the nodes of the configuration.
+func (n *Node) names() (names []string) {
+	for _, c := range n.options.Config.Cluster.Nodes {
+		names = append(names, c.ID)
+	}
+	return names
+}

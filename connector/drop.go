@@ -4,7 +4,6 @@ package connector
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -53,10 +53,8 @@ func (n *Node) deleteTable(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	done, err := n.system.Propose(r.Context(), catalog.DropTable{Table: name})
-	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) {
-		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)
-	} else if err != nil {
-		return err
+	if err != nil {
+		return system.AsConflict(err)
 	}
 	n.log.Info("table dropped", "table", name, "tablets", out.Tablets, "connectors", out.Connectors)
 	ctx, cancel := context.WithTimeout(r.Context(), clearLimit)

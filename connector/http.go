@@ -124,8 +124,8 @@ func (s *site) addRoutes() {
 	handle(s.users, "POST /api/v1/exports", s.n.postExports)
 	handle(s.users, "GET /api/v1/clock", s.n.clocks.ServeClock)
 	handle(s.users, "POST /api/v1/clock/confirm", s.n.clocks.ServeConfirm)
-	handle(s.users, "GET /api/v1/recovery", s.n.recoverer.get)
-	handle(s.users, "POST /api/v1/recovery", s.n.recoverer.post)
+	handle(s.users, "GET /api/v1/recovery", s.n.recoverer.ServePlan)
+	handle(s.users, "POST /api/v1/recovery", s.n.recoverer.ServeRecover)
 	engines := live.New(s.n.reader, s.n.tablets)
 	engines.Clock = s.n.clocks
 	s.users.Handle(live.CatalogPath+"/", engines.Admitted(engines.Catalog()))

@@ -27,6 +27,7 @@ import (
 	"nyala/connector/internal/clustertime"
 	"nyala/connector/internal/diskspace"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/recovery"
 	"nyala/connector/internal/replay"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
@@ -136,7 +137,7 @@ type Node struct {
 	reader    *read.Reader
 	exports   *export.Server
 	verifier  *verify.Server
-	recoverer *recoverer
+	recoverer *recovery.Recoverer
 	replayer  *replay.Replayer
 
 	scheduler *lake.Scheduler // of exports
@@ -285,7 +286,9 @@ func (n *Node) open() (err error) {
 		Clocks: n.clocks, Reader: n.reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.healer,
 		Faults: n.faults, Failures: &n.failures,
 	})
-	n.recoverer = &recoverer{n: n}
+	n.recoverer = recovery.New(recovery.Options{
+		Config: o.Config, OptionsOf: n.connectorOptions, System: n.system, Log: n.raft, Replicas: n.replicas, Logger: n.log,
+	})
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog,
 		raft: n.raft, system: n.system, replicas: n.replicas, phase: &n.phase, log: n.log,

@@ -14,6 +14,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/system"
 	"nyala/connector/wait"
 	"nyala/connector/web"
 )
@@ -134,10 +135,8 @@ func (n *Node) changeCatalog(ctx context.Context, c catalog.Command) error {
 		wait.Sleep(ctx, 100*time.Millisecond)
 		done, err = n.system.Propose(ctx, c)
 	}
-	if refused != nil {
-		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)
-	} else if err != nil {
-		return err
+	if err != nil {
+		return system.AsConflict(err)
 	}
 	n.log.Info("a user changes the nodes", "command", c.Kind(), "what", c)
 	_, err = n.catalog.Await(ctx, done.Generation)

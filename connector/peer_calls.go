@@ -52,9 +52,9 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 	case peer.MethodRested:
 		return peer.Serve(ctx, body, n.replicas.GiveRested)
 	case peer.MethodRemains:
-		return peer.Serve(ctx, body, n.recoverer.giveRemains)
+		return peer.Serve(ctx, body, n.recoverer.GiveRemains)
 	case peer.MethodGoOn:
-		return nil, n.recoverer.goOnHere(ctx, body)
+		return nil, n.recoverer.GoOnHere(ctx, body)
 	}
 	return nil, fmt.Errorf("connector: call of %s: method %d is unknown, is it a newer nyala?", from, method)
 }

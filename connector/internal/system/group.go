@@ -4,6 +4,7 @@ package system
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync/atomic"
@@ -122,6 +123,14 @@ func (s *Group) Commit(ctx context.Context, c catalog.Command) (*catalog.Snapsho
 		return nil, err
 	}
 	return s.Catalog.Await(ctx, result.Generation)
+}
+
+// AsConflict converts a rejected command to an HTTP error, and returns any other error as it is.
+func AsConflict(err error) error {
+	if rejected, ok := errors.AsType[*catalog.RefusedError](err); ok {
+		return web.Errorf(http.StatusConflict, rejected.Code.String(), "%s", rejected.Reason)
+	}
+	return err
 }
 
 // Barrier returns a catalog that contains everything committed before the call. Whatever is created

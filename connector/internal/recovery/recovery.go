@@ -1,4 +1,4 @@
-package connector
+package recovery
 
 // Goes on after a majority of replicas is lost for good.
 
@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,7 +19,9 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/wait"
 	"nyala/connector/web"
@@ -28,14 +31,35 @@ import (
 	"nyala/store/schema"
 )
 
-// recoverer finds out what machines took with them that are lost for good, and has the rest go on.
+// Options are the dependencies of a Recoverer.
+type Options struct {
+	Config    *configs.Config
+	OptionsOf func(configs.Connector) (ingest.Options, error)
+	System    *system.Group
+	Log       *raftlog.Log
+	Replicas  *replicas.Set
+	Logger    *slog.Logger
+}
+
+// Recoverer finds out what machines took with them that are lost for good, and has the rest go on.
 //
 // Each step may be interrupted and repeated. If the system group lost its majority, the node with the
-// newest log of it goes on alone (goOnHere). Then one command of the catalog does the rest
-// (catalog.Recover): the nodes carry out what it says of their replicas (replicas.recoveryOf).
-type recoverer struct {
-	n          *Node
-	recovering atomic.Bool // goOnHere is under way
+// newest log of it goes on alone (GoOnHere). Then one command of the catalog does the rest
+// (catalog.Recover): the nodes carry out what it says of their replicas (package replicas).
+type Recoverer struct {
+	Options
+	catalog    *catalog.Catalog
+	nodes      []string    // of the configuration
+	recovering atomic.Bool // GoOnHere is under way
+}
+
+// New returns a Recoverer.
+func New(o Options) *Recoverer {
+	r := &Recoverer{Options: o, catalog: o.System.Catalog}
+	for _, c := range o.Config.Cluster.Nodes {
+		r.nodes = append(r.nodes, c.ID)
+	}
+	return r
 }
 
 // remain is what a node has of a group.
@@ -53,19 +77,19 @@ type remains struct {
 	Next    catalog.TabletID            `json:"next"`    // above all tablets that the node has anything of
 }
 
-// giveRemains answers peer.MethodRemains.
-func (r *recoverer) giveRemains(_ context.Context, ids []catalog.TabletID) (remains, error) {
-	system := r.n.system.Member()
+// GiveRemains answers peer.MethodRemains.
+func (r *Recoverer) GiveRemains(_ context.Context, ids []catalog.TabletID) (remains, error) {
+	system := r.System.Member()
 	if system == nil {
-		return remains{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.n.options.Node)
+		return remains{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.System.Self.Node)
 	}
-	out := remains{Member: r.n.member(), Tablets: map[catalog.TabletID]remain{}}
+	out := remains{Member: r.System.Self, Tablets: map[catalog.TabletID]remain{}}
 	out.System.Index, out.System.Term = system.Last()
-	for _, id := range r.n.raft.Stored() {
+	for _, id := range r.Log.Stored() {
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
 	}
 	for _, id := range ids {
-		running := r.n.replicas.Get(id)
+		running := r.Replicas.Get(id)
 		if running == nil || running.Tablet.Err() != nil {
 			continue
 		}
@@ -101,8 +125,8 @@ func (t *leftTablet) holds(k *catalog.Connector) bool {
 
 // plan finds out what the lost nodes took with them. Without names these are the nodes that do not
 // answer.
-func (r *recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
-	view := r.n.catalog.Snapshot()
+func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
+	view := r.catalog.Snapshot()
 	if view.Format < catalog.FormatMembers {
 		return nil, web.Errorf(http.StatusConflict, "not_ready", "a recovery needs that every node has run this version of nyala, and the cluster has not noted that")
 	}
@@ -120,8 +144,8 @@ func (r *recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	for _, s := range said {
 		p.command.NextTablet = max(p.command.NextTablet, s.Next)
 	}
-	if !hasMajority(r.n.system.Member().Members(), said) {
-		for _, name := range r.n.names() {
+	if !hasMajority(r.System.Member().Members(), said) {
+		for _, name := range r.nodes {
 			if s, ok := said[name]; ok && (p.Catalog == "" || s.System.newer(said[p.Catalog].System)) {
 				p.Catalog = name
 			}
@@ -132,7 +156,7 @@ func (r *recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 			p.add(view, t, said)
 		}
 	}
-	checkpoints := r.n.catalog.Checkpoints()
+	checkpoints := r.catalog.Checkpoints()
 	for _, k := range view.Connectors {
 		if fallen := p.fall(k, checkpoints); fallen != nil {
 			p.command.Connectors = append(p.command.Connectors, *fallen)
@@ -148,13 +172,13 @@ func (m remain) newer(o remain) bool {
 }
 
 // askAll asks all nodes what they have. silent says why some did not answer.
-func (r *recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said map[string]remains, silent map[string]error) {
+func (r *Recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said map[string]remains, silent map[string]error) {
 	ids := []catalog.TabletID{}
 	for _, t := range view.Tablets {
 		ids = append(ids, t.ID)
 	}
-	return peer.AskEach(ctx, r.n.names(), peer.CallLimit, func(ctx context.Context, node string) (remains, error) {
-		return peer.Call[remains](ctx, r.n.raft, node, peer.MethodRemains, ids)
+	return peer.AskEach(ctx, r.nodes, peer.CallLimit, func(ctx context.Context, node string) (remains, error) {
+		return peer.Call[remains](ctx, r.Log, node, peer.MethodRemains, ids)
 	})
 }
 
@@ -187,14 +211,6 @@ func checkLost(view *catalog.Snapshot, said map[string]remains, silent map[strin
 
 // runs tells whether a member answered: a node that lost its data is another one.
 func runs(said map[string]remains, m catalog.Member) bool { return said[m.Node].Member == m }
-
-// names lists the nodes of the configuration.
-func (n *Node) names() (names []string) {
-	for _, c := range n.options.Config.Cluster.Nodes {
-		names = append(names, c.ID)
-	}
-	return names
-}
 
 // raftMembers are the replicas of a tablet that vote.
 func raftMembers(t *catalog.Tablet) (members []raftlog.Member) {
@@ -273,12 +289,12 @@ func (p *recoveryPlan) fall(k *catalog.Connector, checkpoints []catalog.Checkpoi
 
 // missing lists the records of a connector that some tablets may lack, and asks Kafka which of them it
 // still has.
-func (r *recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, from []catalog.Position) []api.MissingRecord {
+func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, from []catalog.Position) []api.MissingRecord {
 	var sources []ingest.RereadSource
 	for _, p := range from {
 		source := offsets.Source{Connector: k.Name, Topic: p.Topic, Partition: p.Partition}
-		checkpoint, _ := r.n.catalog.Checkpoint(source)
-		begun, _ := r.n.catalog.Begun(source)
+		checkpoint, _ := r.catalog.Checkpoint(source)
+		begun, _ := r.catalog.Begun(source)
 		if first := max(p.Next, begun); first < checkpoint {
 			sources = append(sources, ingest.RereadSource{Source: source, Wanted: offsets.Range{First: first, Next: checkpoint}})
 		}
@@ -305,14 +321,14 @@ func (r *recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *cata
 }
 
 // askKafka fills in what Kafka has of the sources of a connector.
-func (r *recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
-	configured := r.n.options.Config.Connectors
+func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
+	configured := r.Config.Connectors
 	i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name })
 	table, ok := view.Table(k.Table)
 	if i < 0 || !ok {
 		return nil, fmt.Errorf("connector %s is not in the configuration file", k.Name)
 	}
-	options, err := r.n.connectorOptions(configured[i])
+	options, err := r.OptionsOf(configured[i])
 	if err != nil {
 		return nil, err
 	}
@@ -324,8 +340,8 @@ func (r *recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *cat
 	return kafka.Sources(), nil
 }
 
-// get answers what a recovery would do.
-func (r *recoverer) get(w http.ResponseWriter, req *http.Request) error {
+// ServePlan answers what a recovery would do.
+func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
 	plan, err := r.asked(req)
 	if err != nil {
 		return err
@@ -333,7 +349,7 @@ func (r *recoverer) get(w http.ResponseWriter, req *http.Request) error {
 	return web.WriteJSON(w, plan.Recovery)
 }
 
-func (r *recoverer) asked(req *http.Request) (*recoveryPlan, error) {
+func (r *Recoverer) asked(req *http.Request) (*recoveryPlan, error) {
 	q, err := web.Parameters(req, "lost")
 	if err != nil {
 		return nil, err
@@ -345,8 +361,8 @@ func (r *recoverer) asked(req *http.Request) (*recoveryPlan, error) {
 	return r.plan(req.Context(), lost)
 }
 
-// post carries a recovery out. The lost nodes must be named.
-func (r *recoverer) post(w http.ResponseWriter, req *http.Request) error {
+// ServeRecover carries a recovery out. The lost nodes must be named.
+func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error {
 	if req.URL.Query().Get("lost") == "" {
 		return web.BadRequest("name the nodes that are lost for good: lost=n2,n3")
 	}
@@ -372,28 +388,27 @@ func (r *recoverer) post(w http.ResponseWriter, req *http.Request) error {
 }
 
 // recoverCatalog has the node with the newest catalog go on with it, and waits until it leads.
-func (r *recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) error {
+func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) error {
 	body, err := json.Marshal(catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet})
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
 	defer cancel()
-	if _, err := r.n.raft.Call(ctx, plan.Catalog, peer.MethodGoOn, body); err != nil {
+	if _, err := r.Log.Call(ctx, plan.Catalog, peer.MethodGoOn, body); err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s does not go on with its catalog yet, try again: %v", plan.Catalog, err)
 	}
-	_, err = r.n.system.Latest(ctx)
+	_, err = r.System.Latest(ctx)
 	return err
 }
 
-// goOnHere answers peer.MethodGoOn: this node goes on with its catalog alone. The body is the first command
+// GoOnHere answers peer.MethodGoOn: this node goes on with its catalog alone. The body is the first command
 // that the catalog gets then.
-func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
+func (r *Recoverer) GoOnHere(ctx context.Context, body []byte) error {
 	var command catalog.Recover
 	if err := json.Unmarshal(body, &command); err != nil {
 		return fmt.Errorf("connector: recovery of the catalog: %w", err)
 	}
-	n := r.n
 	if !r.recovering.CompareAndSwap(false, true) {
 		return errors.New("connector: the catalog is being recovered already")
 	}
@@ -401,11 +416,11 @@ func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
 	if err := r.awaitNoLeader(ctx); err != nil {
 		return err
 	}
-	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: n.member()}}
-	if err := n.system.StartAlone(ctx, n.raft, command); err != nil {
+	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: r.System.Self}}
+	if err := r.System.StartAlone(ctx, r.Log, command); err != nil {
 		return err
 	}
-	n.log.Warn("the catalog goes on after a majority was lost", "lost", command.Lost)
+	r.Logger.Warn("the catalog goes on after a majority was lost", "lost", command.Lost)
 	return nil
 }
 
@@ -413,11 +428,11 @@ func (r *recoverer) goOnHere(ctx context.Context, body []byte) error {
 const leaderLapse = 10 * time.Second
 
 // awaitNoLeader refuses if the system group keeps a leader.
-func (r *recoverer) awaitNoLeader(ctx context.Context) error {
+func (r *Recoverer) awaitNoLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderLapse)
 	defer cancel()
 	for ; ; wait.Sleep(ctx, 50*time.Millisecond) {
-		leader, known := r.n.system.Member().Leader()
+		leader, known := r.System.Member().Leader()
 		if !known {
 			return nil
 		}
@@ -428,14 +443,12 @@ func (r *recoverer) awaitNoLeader(ctx context.Context) error {
 }
 
 // carryOut has the catalog go on without what is lost, and waits until this node knows.
-func (r *recoverer) carryOut(ctx context.Context, plan *recoveryPlan) error {
-	done, err := r.n.system.Propose(ctx, plan.command)
-	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) {
-		return web.Errorf(http.StatusConflict, refused.Code.String(), "%s", refused.Reason)
-	} else if err != nil {
-		return err
+func (r *Recoverer) carryOut(ctx context.Context, plan *recoveryPlan) error {
+	done, err := r.System.Propose(ctx, plan.command)
+	if err != nil {
+		return system.AsConflict(err)
 	}
-	r.n.log.Warn("tablets go on after a majority was lost", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
-	_, err = r.n.catalog.Await(ctx, done.Generation)
+	r.Logger.Warn("tablets go on after a majority was lost", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
+	_, err = r.catalog.Await(ctx, done.Generation)
 	return err
 }
