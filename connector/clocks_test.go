@@ -48,7 +48,7 @@ func (c *cluster) eventsTable() *catalog.Table {
 // askSite sends a request to a node's routes.
 func (c *cluster) askSite(id, method, target string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	c.nodes[id].site.users.ServeHTTP(w, httptest.NewRequestWithContext(c.t.Context(), method, target, nil))
+	c.nodes[id].routes.Users().ServeHTTP(w, httptest.NewRequestWithContext(c.t.Context(), method, target, nil))
 	return w
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"nyala/connector/internal/conns"
+	"nyala/connector/internal/routes"
 	"nyala/store/vfs"
 )
 
@@ -206,7 +207,7 @@ func TestIdleConnectionsAreBoundedAndClosed(t *testing.T) {
 		c.config.Node.MemoryBytes = 64 * mib
 		c.startAll()
 		defer c.stopAll()
-		limit := userConnections(&c.nodes["n1"].options)
+		limit := routes.UserConnections(c.nodes["n1"].options.Config.Node.MemoryBytes)
 		var idle []net.Conn
 		for range limit + 20 {
 			conn := c.sendGet("/health")
@@ -308,7 +309,7 @@ func TestReplaysAndVerificationsWaitThenAreRejected(t *testing.T) {
 		defer close(resume)
 		c.disks["n1"].add(vfs.Rule{Op: vfs.OpRead, Path: "*.parquet", Hang: resume})
 		var last net.Conn
-		for range replaysMax + 1 {
+		for range routes.ReplaysMax + 1 {
 			last = c.sendRaw("POST /api/v1/dead-letters/replay?dry_run=true HTTP/1.1\r\nHost: n1\r\n\r\n")
 			time.Sleep(time.Second)
 		}

@@ -30,8 +30,10 @@ import (
 	"nyala/connector/internal/recovery"
 	"nyala/connector/internal/replay"
 	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/routes"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
+	"nyala/connector/live"
 	"nyala/connector/read"
 	"nyala/connector/verify"
 	"nyala/connector/wait"
@@ -128,8 +130,9 @@ type Node struct {
 	router     *router
 	sender     *ingest.Sender
 	handshakes *peer.Handshakes
-	peers      *peer.Client // asks other nodes by HTTP
-	site       *site        // answers users and other nodes
+	peers      *peer.Client   // asks other nodes by HTTP
+	server     *routes.Server // answers users and other nodes
+	routes     *routes.Routes
 	metrics    *status.Metrics
 	local      *status.Local
 	cluster    *status.Cluster
@@ -189,7 +192,7 @@ func Start(o Options) (*Node, error) {
 		return nil, errors.Join(err, n.closeParts())
 	}
 	n.background(n.clocks.Run)
-	n.site.addRoutes()
+	n.server.Serve(n.routes)
 	close(n.opened)
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
@@ -223,7 +226,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.self.HTTP, o.Node, err), peers.Close())
 	}
-	n.site = newSite(n, web)
+	n.server = routes.Listen(n.ctx, &n.work, web, routes.UserConnections(o.Config.Node.MemoryBytes), n.log)
 	used, err := n.data.used(homes)
 	if err == nil {
 		n.catalog, err = n.data.openCatalog(failpoint.ByName[catalog.Point](o.reached))
@@ -239,7 +242,7 @@ func (n *Node) open() (err error) {
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) }, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.site.fromPeers.take,
+		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) }, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.awaitMemory, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.ObserveSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
@@ -288,6 +291,14 @@ func (n *Node) open() (err error) {
 	})
 	n.recoverer = recovery.New(recovery.Options{
 		Config: o.Config, OptionsOf: n.connectorOptions, System: n.system, Log: n.raft, Replicas: n.replicas, Logger: n.log,
+	})
+	engines := live.New(n.reader, n.tablets)
+	engines.Clock = n.clock
+	n.routes = routes.New(routes.Options{
+		Config: o.Config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.system, Replicas: n.replicas,
+		Peers: n.peers, Clocks: n.clocks, Local: n.local, Cluster: n.cluster, Metrics: n.metrics.Handler(n.local), Reader: n.reader,
+		Writer: n.newWriteServer(), Engines: engines, Snapshots: n.exports, Scheduler: n.scheduler, Verifier: n.verifier,
+		Replayer: n.replayer, Recoverer: n.recoverer, Logger: n.log,
 	})
 	n.joiner = &joiner{
 		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog,
@@ -486,9 +497,6 @@ func (n *Node) Close() error {
 
 func (n *Node) closeParts() error {
 	var errs []error
-	if n.site != nil {
-		errs = append(errs, n.site.close())
-	}
 	if n.raft != nil {
 		errs = append(errs, n.raft.Close())
 	}

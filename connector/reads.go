@@ -3,16 +3,22 @@ package connector
 // What reads ask of this node: the interface read.Node.
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
+	"os"
 	"path"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/export"
+	"nyala/connector/export/lake"
+	exportplace "nyala/connector/export/place"
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/replay"
+	"nyala/connector/internal/routes"
 	"nyala/connector/read"
 	"nyala/connector/verify"
 	"nyala/store"
@@ -26,7 +32,7 @@ func (n *Node) openReads() {
 	n.reader = read.New(read.Options{
 		Node: readNode{n}, Member: n.member(), Budget: n.tablets.Budget(), Now: n.options.Now, Logger: n.log,
 		Go: n.background, Scanned: func(rows int) { n.metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
-		QueueMax: userConnections(&n.options) / 2,
+		QueueMax: routes.UserConnections(n.options.Config.Node.MemoryBytes) / 2,
 		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.raft, replicas) },
 	})
 	tables := map[string]string{}
@@ -86,4 +92,23 @@ func (r readNode) Ask(ctx context.Context, node *catalog.Node, path string, quer
 // Barrier implements read.Node.
 func (r readNode) Barrier(ctx context.Context, at int64) (*catalog.Snapshot, error) {
 	return r.n.system.Barrier(ctx, at)
+}
+
+func newScheduler(n *Node) *lake.Scheduler {
+	return lake.NewScheduler(lake.SchedulerOptions{
+		Exports: n.options.Config.Exports, Node: n.options.Node, Source: n.exports, Mine: n.writesExport,
+		Places: exportplace.Options{FS: cmp.Or(n.options.ExportFS, n.options.FS), Env: os.LookupEnv}, Now: n.options.Now, Logger: n.log,
+	})
+}
+
+// writesExport tells whether an export is this node's. Two nodes may think so for a while: package
+// lake allows that.
+func (n *Node) writesExport(e configs.Export) bool {
+	if _, made := n.catalog.Snapshot().Table(e.Table); !made {
+		return false
+	}
+	if e.Node != "" {
+		return e.Node == n.options.Node
+	}
+	return n.system.Leads()
 }

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/catalog"
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/routes"
 	"nyala/connector/read/query"
 	"nyala/tools/exported"
 )
@@ -112,15 +113,15 @@ func (s *simulation) checkSpace() {
 	table, _ := s.nodes["n1"].catalog.Snapshot().Table(ordersTable)
 	today, _ := table.Partition(changeDay(0).UnixMicro())
 	tablet := today.Tablets[0]
-	work := func(w tabletWork) (api.TabletWork, error) {
+	work := func(w routes.Work) (api.TabletWork, error) {
 		n := s.nodes["n1"]
 		view := n.catalog.Snapshot()
 		t, _ := view.Tablet(tablet)
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		return n.askLeader(ctx, view, t, w)
+		return n.routes.AskLeader(ctx, view, t, w)
 	}
-	s.await(time.Now().Add(endLimit), func() error { _, err := work(flushTablet); return err })
+	s.await(time.Now().Add(endLimit), func() error { _, err := work(routes.Flush); return err })
 	for shard := range orderShards {
 		s.truncateOrders(shard)
 	}
@@ -128,11 +129,11 @@ func (s *simulation) checkSpace() {
 	time.Sleep(ordersHistory)
 	s.await(time.Now().Add(endLimit), func() error {
 		time.Sleep(10 * time.Second)
-		_, err := work(flushTablet)
+		_, err := work(routes.Flush)
 		if err != nil {
 			return err
 		}
-		if done, err := work(compactTablet); err != nil || done.After.Bytes > 0 {
+		if done, err := work(routes.Compact); err != nil || done.After.Bytes > 0 {
 			return errors.Join(fmt.Errorf("space is not reclaimed: tablet %d has no row, and %+v", tablet, done.After), err)
 		}
 		return nil

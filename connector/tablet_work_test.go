@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/routes"
 )
 
 // TestTabletWork: any node has the leader flush a tablet and merge its files, and the other replicas
@@ -17,13 +18,13 @@ func TestTabletWork(t *testing.T) {
 		c.flush.Age = time.Hour
 		c.startAll()
 		defer c.stopAll()
-		work := func(node string, w tabletWork) (all []api.TabletWork) {
+		work := func(node string, w routes.Work) (all []api.TabletWork) {
 			t.Helper()
 			view := c.nodes[node].catalog.Snapshot()
 			table, _ := view.Table("events")
 			for _, id := range table.Partitions[0].Tablets {
 				tablet, _ := view.Tablet(id)
-				done, err := c.nodes[node].askLeader(context.Background(), view, tablet, w)
+				done, err := c.nodes[node].routes.AskLeader(context.Background(), view, tablet, w)
 				if err != nil {
 					t.Fatalf("%s: %s of %d: %v", node, w, id, err)
 				}
@@ -34,14 +35,14 @@ func TestTabletWork(t *testing.T) {
 		for i := range 3 {
 			c.produce(100*i, 100*(i+1))
 			c.await("n1", 100*(i+1))
-			for _, done := range work("n2", flushTablet) {
+			for _, done := range work("n2", routes.Flush) {
 				if !done.Done || done.After.DiskRowSets != i+1 || done.Table != "events" {
 					t.Errorf("flush %d: %+v", i, done)
 				}
 			}
 		}
 		for _, node := range []string{"n3", "n1"} {
-			for _, done := range work(node, compactTablet) {
+			for _, done := range work(node, routes.Compact) {
 				if done.Done != (node == "n3") || done.After.DiskRowSets != 1 || done.Node == "" {
 					t.Errorf("merge asked on %s: %+v", node, done)
 				}

@@ -43,7 +43,7 @@ func init() {
 				defer func() { <-s.places }()
 			}`}}},
 			"connector", "TestStalledUploadsBlockNoWrite", `beside stalled uploads`},
-		guard{rule{"pages of other sites may change things", []edit{{"connector/http_limits.go", `return protection.Handler(next)`,
+		guard{rule{"pages of other sites may change things", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
 			"if $broken {\nreturn next\n}\n$code"}}},
 			"connector", "TestOtherSitesChangeNothing", `with Sec-Fetch-Site: cross-site: got`},
 		guard{rule{"messages repeat secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},

@@ -1,4 +1,4 @@
-package connector
+package routes
 
 // Flushes and merges of a tablet's files that a user asks for.
 
@@ -17,74 +17,52 @@ import (
 	"nyala/store"
 )
 
-// tabletWork is something that the leader of a tablet does with its files. It is the last part of
+// Work is something that the leader of a tablet does with its files. It is the last part of
 // the routes' paths.
-type tabletWork string
+type Work string
 
+// The kinds of Work.
 const (
-	flushTablet   tabletWork = "flush"
-	compactTablet tabletWork = "compact"
+	Flush   Work = "flush"
+	Compact Work = "compact"
 )
 
 const codeNotLeader = "not_leader" // of a node that was asked for work that the leader does
 
-// post has the tablet's leader do the work, whichever node that is.
-func (w tabletWork) post(s *site) func(http.ResponseWriter, *http.Request) error {
+// postWork applies do to the tablet that a request names.
+func (s *Routes) postWork(w Work, do func(context.Context, *catalog.Snapshot, *catalog.Tablet, Work) (api.TabletWork, error)) route {
 	return func(out http.ResponseWriter, r *http.Request) error {
-		view, t, err := s.tabletOf(r)
-		if err != nil {
+		if _, err := web.Parameters(r); err != nil {
 			return err
 		}
-		done, err := s.n.askLeader(r.Context(), view, t, w)
+		view := s.catalog.Snapshot()
+		id, err := strconv.ParseUint(r.PathValue("tablet"), 10, 64)
+		t, ok := view.Tablet(catalog.TabletID(id))
+		if !ok || err != nil {
+			return noTablet(r.PathValue("tablet"))
+		}
+		done, err := do(r.Context(), view, t, w)
 		if err != nil {
 			return err
 		}
 		return web.WriteJSON(out, done)
 	}
-}
-
-// postHere does the work if this node leads the tablet. Other nodes ask it.
-func (w tabletWork) postHere(s *site) func(http.ResponseWriter, *http.Request) error {
-	return func(out http.ResponseWriter, r *http.Request) error {
-		view, t, err := s.tabletOf(r)
-		if err != nil {
-			return err
-		}
-		done, err := s.n.workOn(r.Context(), view, t, w)
-		if err != nil {
-			return err
-		}
-		return web.WriteJSON(out, done)
-	}
-}
-
-// tabletOf finds the tablet that a request names.
-func (s *site) tabletOf(r *http.Request) (*catalog.Snapshot, *catalog.Tablet, error) {
-	if _, err := web.Parameters(r); err != nil {
-		return nil, nil, err
-	}
-	view := s.n.catalog.Snapshot()
-	id, err := strconv.ParseUint(r.PathValue("tablet"), 10, 64)
-	if t, ok := view.Tablet(catalog.TabletID(id)); ok && err == nil {
-		return view, t, nil
-	}
-	return nil, nil, noTablet(r.PathValue("tablet"))
 }
 
 func noTablet(id string) error {
 	return web.Errorf(http.StatusNotFound, "tablet_not_found", "there is no tablet %q; GET /api/v1/status lists them", id)
 }
 
-// askLeader does the work here if this node leads the tablet. Otherwise it asks the nodes that have
+// AskLeader does the work here if this node leads the tablet. Otherwise it asks the nodes that have
 // a replica, one after the other.
-func (n *Node) askLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w tabletWork) (done api.TabletWork, err error) {
+func (s *Routes) AskLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
 	if t.Asleep != nil { // its files were merged before, and nobody writes it
 		done = workOf(view, t)
 		done.Before.Bytes, done.After.Bytes = t.Asleep.Bytes, t.Asleep.Bytes
 		return done, nil
 	}
-	if n.replicas.IsLeader(store.ID(t.ID)) {
-		return n.workOn(ctx, view, t, w)
+	if s.Replicas.IsLeader(store.ID(t.ID)) {
+		return s.workOn(ctx, view, t, w)
 	}
 	errs := []error{fmt.Errorf("no node leads tablet %d just now: ask again", t.ID)}
 	replicas := slices.Clone(t.Replicas)
@@ -97,10 +75,10 @@ func (n *Node) askLeader(ctx context.Context, view *catalog.Snapshot, t *catalog
 		return 0
 	})
 	for _, r := range replicas {
-		if r.Member == n.member() {
+		if r.Member == s.self {
 			continue
 		}
-		err := n.peers.Post(ctx, r.Node, fmt.Sprintf("/internal/v1/tablets/%d/%s", t.ID, w), &done)
+		err := s.Peers.Post(ctx, r.Node, fmt.Sprintf("/internal/v1/tablets/%d/%s", t.ID, w), &done)
 		remote := (*api.RemoteError)(nil)
 		switch {
 		case err == nil:
@@ -117,14 +95,14 @@ func (n *Node) askLeader(ctx context.Context, view *catalog.Snapshot, t *catalog
 }
 
 // workOn does the work on this node.
-func (n *Node) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w tabletWork) (out api.TabletWork, err error) {
+func (s *Routes) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (out api.TabletWork, err error) {
 	id := store.ID(t.ID)
-	if !n.replicas.IsLeader(id) {
+	if !s.Replicas.IsLeader(id) {
 		return out, web.Errorf(http.StatusConflict, codeNotLeader, "it does not lead tablet %d", t.ID)
 	}
-	do := n.tablets.FlushAll
-	if w == compactTablet {
-		do = n.tablets.CompactAll
+	do := s.Replicas.Tablets.FlushAll
+	if w == Compact {
+		do = s.Replicas.Tablets.CompactAll
 	}
 	change, err := do(ctx, id)
 	if errors.Is(err, store.ErrNoRoom) {
@@ -133,7 +111,7 @@ func (n *Node) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.Ta
 		return out, err
 	}
 	out = workOf(view, t)
-	out.Node, out.Done = n.options.Node, change.Done
+	out.Node, out.Done = s.self.Node, change.Done
 	out.Before, out.After = filesOf(change.Before), filesOf(change.After)
 	return out, nil
 }

@@ -1,4 +1,4 @@
-package connector
+package routes
 
 // GET /: the page for browsers, in page.html.
 
@@ -21,12 +21,12 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"co
 
 // getPage is what a browser shows at the address of a node: how the cluster is, and links to more.
 // It has no scripts.
-func (s *site) getPage(w http.ResponseWriter, r *http.Request) error {
+func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
 	var out bytes.Buffer
 	err := pageTemplate.Execute(&out, struct {
 		api.Status
 		Node string
-	}{s.n.cluster.Status(r.Context()), s.n.options.Node})
+	}{s.Cluster.Status(r.Context()), s.self.Node})
 	if err != nil {
 		return err
 	}
@@ -56,4 +56,4 @@ func grouped(n any) string {
 	return s
 }
 
-func mebibytes(bytes int64) string { return strconv.FormatFloat(float64(bytes)/mib, 'f', 1, 64) }
+func mebibytes(bytes int64) string { return strconv.FormatFloat(float64(bytes)/(1<<20), 'f', 1, 64) }

@@ -1,4 +1,4 @@
-package connector
+package routes
 
 // Lists the nodes, drains them, takes them back, replaces and removes them.
 
@@ -19,37 +19,37 @@ import (
 	"nyala/connector/web"
 )
 
-func (s *site) getNodes(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.n.cluster.Status(r.Context()).Nodes)
+func (s *Routes) getNodes(w http.ResponseWriter, r *http.Request) error {
+	return web.WriteJSON(w, s.Cluster.Status(r.Context()).Nodes)
 }
 
 // drainNode has a node give away what it has, and get nothing new.
-func (n *Node) drainNode(w http.ResponseWriter, r *http.Request) error {
-	return n.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
+func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
+	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
 		if node.State == catalog.NodeDraining {
 			return nil
 		}
-		if why := cannotSpare(view, n.cluster.Status(ctx).Nodes, node.Name); why != "" {
+		if why := cannotSpare(view, s.Cluster.Status(ctx).Nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be drained: %s", node.Name, why)
 		}
-		return n.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeDraining})
+		return s.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeDraining})
 	})
 }
 
 // undrainNode takes a node back that was drained.
-func (n *Node) undrainNode(w http.ResponseWriter, r *http.Request) error {
-	return n.changeNode(w, r, func(ctx context.Context, _ *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
+func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
+	return s.changeNode(w, r, func(ctx context.Context, _ *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
 		if node.State != catalog.NodeDraining {
 			return nil
 		}
-		return n.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeUp})
+		return s.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeUp})
 	})
 }
 
 // replaceNode has another node take all that a node has.
-func (n *Node) replaceNode(w http.ResponseWriter, r *http.Request) error {
-	return n.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, given url.Values) error {
-		nodes, by := n.cluster.Status(ctx).Nodes, given.Get("by")
+func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
+	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, given url.Values) error {
+		nodes, by := s.Cluster.Status(ctx).Nodes, given.Get("by")
 		i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == by })
 		if _, ok := view.Node(by); !ok || i < 0 {
 			return noNode(nodes, by)
@@ -60,19 +60,19 @@ func (n *Node) replaceNode(w http.ResponseWriter, r *http.Request) error {
 		if why := cannotSpare(view, nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be replaced: %s", node.Name, why)
 		}
-		return n.changeCatalog(ctx, catalog.ReplaceNode{Name: node.Name, Incarnation: node.Incarnation, By: by})
+		return s.changeCatalog(ctx, catalog.ReplaceNode{Name: node.Name, Incarnation: node.Incarnation, By: by})
 	}, "by")
 }
 
 // removeNode takes a node that has nothing any more out of the cluster for good.
-func (n *Node) removeNode(w http.ResponseWriter, r *http.Request) error {
+func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	if _, err := web.Parameters(r); err != nil {
 		return err
 	}
-	view := n.catalog.Snapshot()
+	view := s.catalog.Snapshot()
 	node, ok := view.Node(r.PathValue("node"))
 	if !ok {
-		return noNode(n.cluster.Status(r.Context()).Nodes, r.PathValue("node"))
+		return noNode(s.Cluster.Status(r.Context()).Nodes, r.PathValue("node"))
 	}
 	if why := cannotLose(view, node.Name); why != "" {
 		return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be removed: %s", node.Name, why)
@@ -82,28 +82,28 @@ func (n *Node) removeNode(w http.ResponseWriter, r *http.Request) error {
 			return web.Errorf(http.StatusConflict, "node_in_use", "node %s still has replicas, or a vote on the catalog: drain it first", node.Name)
 		}
 	}
-	err := n.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation})
-	if err != nil && !n.catalog.Snapshot().IsRemoved(node.Member()) { // a second try finds no such node
+	err := s.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation})
+	if err != nil && !s.catalog.Snapshot().IsRemoved(node.Member()) { // a second try finds no such node
 		return err
 	}
 	return web.WriteJSON(w, api.RemovedNode{ID: node.Name})
 }
 
 // changeNode changes the node that a request names, and answers how it is then.
-func (n *Node) changeNode(w http.ResponseWriter, r *http.Request, change func(context.Context, *catalog.Snapshot, *catalog.Node, url.Values) error, parameters ...string) error {
+func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, change func(context.Context, *catalog.Snapshot, *catalog.Node, url.Values) error, parameters ...string) error {
 	given, err := web.Parameters(r, parameters...)
 	if err != nil {
 		return err
 	}
-	name, view := r.PathValue("node"), n.catalog.Snapshot()
+	name, view := r.PathValue("node"), s.catalog.Snapshot()
 	node, ok := view.Node(name)
 	if !ok {
-		return noNode(n.cluster.Status(r.Context()).Nodes, name)
+		return noNode(s.Cluster.Status(r.Context()).Nodes, name)
 	}
 	if err := change(r.Context(), view, node, given); err != nil {
 		return err
 	}
-	nodes := n.cluster.Status(r.Context()).Nodes
+	nodes := s.Cluster.Status(r.Context()).Nodes
 	i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == name })
 	if i < 0 {
 		return noNode(nodes, name)
@@ -128,18 +128,18 @@ const electionLimit = 5 * time.Second
 
 // changeCatalog carries out a command of a user, and waits until this node's catalog has it. The command may
 // be applied twice.
-func (n *Node) changeCatalog(ctx context.Context, c catalog.Command) error {
+func (s *Routes) changeCatalog(ctx context.Context, c catalog.Command) error {
 	var refused *catalog.RefusedError
-	done, err := n.system.Propose(ctx, c)
+	done, err := s.System.Propose(ctx, c)
 	for end := time.Now().Add(electionLimit); err != nil && !errors.As(err, &refused) && ctx.Err() == nil && time.Now().Before(end); {
 		wait.Sleep(ctx, 100*time.Millisecond)
-		done, err = n.system.Propose(ctx, c)
+		done, err = s.System.Propose(ctx, c)
 	}
 	if err != nil {
 		return system.AsConflict(err)
 	}
-	n.log.Info("a user changes the nodes", "command", c.Kind(), "what", c)
-	_, err = n.catalog.Await(ctx, done.Generation)
+	s.Logger.Info("a user changes the nodes", "command", c.Kind(), "what", c)
+	_, err = s.catalog.Await(ctx, done.Generation)
 	return err
 }
 

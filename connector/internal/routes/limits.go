@@ -1,4 +1,4 @@
-package connector
+package routes
 
 // Limits of the HTTP routes. Package conns has those of connections, and package read those of rows.
 
@@ -16,22 +16,22 @@ const (
 	// one takes.
 	connectionBytes = 128 << 10
 	answerBytes     = 256 << 10 // about the memory of a snapshot, or of a piece of an object
-	replaysMax      = 2         // at once on a node: each holds two reads in key order
+	ReplaysMax      = 2         // at once on a node: each holds two reads in key order
 )
 
 // route answers a request, or returns the error to answer with.
 type route = func(http.ResponseWriter, *http.Request) error
 
-// userConnections is how many connections the http address serves at once. Users get a quarter of the
+// UserConnections is how many connections the http address serves at once. Users get a quarter of the
 // file descriptors, tablets half, and the rest is for the log, the peers and Kafka.
-func userConnections(o *Options) int {
-	return max(2, min(vfs.FileLimit()/4, int(o.Config.Node.MemoryBytes/connectionBytes)))
+func UserConnections(memoryBytes int64) int {
+	return max(2, min(vfs.FileLimit()/4, int(memoryBytes/connectionBytes)))
 }
 
 // admitted makes a route take its memory from the budget.
-func (s *site) admitted(next route) route {
+func (s *Routes) admitted(next route) route {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		release, err := s.n.reader.Admit(r.Context(), answerBytes)
+		release, err := s.Reader.Admit(r.Context(), answerBytes)
 		if err != nil {
 			return err
 		}
@@ -57,10 +57,10 @@ func atMost(n int, what string, next route) route {
 }
 
 // sameOrigin rejects requests that change something and that a browser sends for another site's page.
-func (s *site) sameOrigin(next http.Handler) http.Handler {
+func (s *Server) sameOrigin(next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		web.WriteError(w, r, s.n.log, web.Errorf(http.StatusForbidden, "from_browser",
+		web.WriteError(w, r, s.log, web.Errorf(http.StatusForbidden, "from_browser",
 			"a page of another site may not send %s requests: use a program, without the headers Origin and Sec-Fetch-Site", r.Method))
 	}))
 	return protection.Handler(next)

@@ -1,0 +1,71 @@
+package routes
+
+// Runs scheduled exports on request.
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/internal/status"
+	"nyala/connector/web"
+)
+
+// postExports has the exports of the configuration written now. A request cannot name another place:
+// it would write with the node's keys.
+func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
+	values, err := web.Parameters(r, "table")
+	if err != nil {
+		return err
+	}
+	if r.ContentLength != 0 {
+		return web.BadRequest("the request has a body, want none: it runs the exports of the configuration, all or those of ?table=NAME")
+	}
+	var done []api.Export
+	var failed []error
+	for _, e := range s.Config.Exports {
+		if values.Has("table") && values.Get("table") != e.Table {
+			continue
+		}
+		one, err := s.exportNow(r.Context(), e)
+		if done = append(done, one); err != nil {
+			failed = append(failed, fmt.Errorf("export of %s to %s: %w", e.Table, e.Location(), err))
+		}
+	}
+	if len(failed) > 0 {
+		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", errors.Join(failed...))
+	}
+	if len(done) == 0 {
+		return web.Errorf(http.StatusNotFound, "export_not_found", "the configuration has no such export: nyala status lists those of its section exports")
+	}
+	return web.WriteJSON(w, done)
+}
+
+func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Export, err error) {
+	if s.WritesExport(e) {
+		return s.Scheduler.ExportNow(ctx, e.Location())
+	}
+	said := status.Export(e, s.Cluster.Nodes(ctx))
+	if said.Node == "" {
+		return done, errors.New(said.Reason)
+	}
+	err = s.Peers.Post(ctx, said.Node, "/internal/v1/exports/"+hex.EncodeToString([]byte(said.To)), &done)
+	return done, err
+}
+
+// postExportHere answers exportNow of other nodes.
+func (s *Routes) postExportHere(w http.ResponseWriter, r *http.Request) error {
+	location, err := hex.DecodeString(r.PathValue("location"))
+	if err != nil {
+		return web.BadRequest("location: %v", err)
+	}
+	done, err := s.Scheduler.ExportNow(r.Context(), string(location))
+	if err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", err)
+	}
+	return web.WriteJSON(w, done)
+}
