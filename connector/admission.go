@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -33,7 +34,16 @@ const probeLimit = time.Second
 // meets all peers that are up, and starts no group while one of them objects. It waits instead of
 // exiting, because the others may be the ones with the wrong directories.
 type admission struct {
-	n      *Node
+	self       configs.ClusterNode
+	nodes      []configs.ClusterNode // of the configuration
+	others     []string              // their ids, without this node's
+	catalog    *catalog.Catalog
+	raft       *raftlog.Log
+	handshakes *peer.Handshakes
+	peers      *peer.Client
+	phase      *phase
+	log        *slog.Logger
+
 	passed atomic.Bool            // await sets it
 	held   atomic.Pointer[string] // why await waits; nil if it does not
 	mixed  atomic.Pointer[error]  // watchReleases sets it
@@ -49,11 +59,11 @@ func (a *admission) await(ctx context.Context) error {
 		if err == nil {
 			a.held.Store(nil)
 			a.passed.Store(true)
-			a.n.raft.Announce()
+			a.raft.Announce()
 		} else if why, said := err.Error(), a.held.Load(); (said == nil || *said != why) && ctx.Err() == nil {
 			a.held.Store(&why)
-			a.n.phase.set(why)
-			a.n.log.Error("node does not join", "reason", err)
+			a.phase.set(why)
+			a.log.Error("node does not join", "reason", err)
 		}
 		return err
 	})
@@ -63,15 +73,15 @@ func (a *admission) await(ctx context.Context) error {
 func (a *admission) meetPeers(ctx context.Context) error {
 	var strangers []*raftlog.RejectedError
 	var met []string
-	_, failed := peer.AskEach(ctx, a.n.data.others, probeLimit, a.n.raft.Probe)
-	for _, node := range a.n.data.others {
+	_, failed := peer.AskEach(ctx, a.others, probeLimit, a.raft.Probe)
+	for _, node := range a.others {
 		var r *raftlog.RejectedError
 		switch err := failed[node]; {
 		case err == nil:
 			met = append(met, node)
 		case !errors.As(err, &r):
 		case r.Self:
-			return a.n.handshakes.Explain(r)
+			return a.handshakes.Explain(r)
 		case r.Objection == raftlog.OtherCluster:
 			strangers = append(strangers, r)
 		}
@@ -79,8 +89,8 @@ func (a *admission) meetPeers(ctx context.Context) error {
 	if err := a.outdated(); err != nil { // the peer that knew may have stopped since
 		return err
 	}
-	if 2*len(strangers) > len(a.n.options.Config.Cluster.Nodes) {
-		return a.n.handshakes.Explain(strangers[0])
+	if 2*len(strangers) > len(a.nodes) {
+		return a.handshakes.Explain(strangers[0])
 	}
 	if err := a.checkReleases(ctx, met); err != nil {
 		return err
@@ -94,13 +104,12 @@ func (a *admission) meetPeers(ctx context.Context) error {
 // checkReleases returns an error if one of the nodes runs a release that supports no rolling upgrade
 // to this one. The handshake cannot tell such a release from the previous one.
 func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
-	if a.n.catalog.Snapshot().Format >= catalog.FormatRecords {
+	if a.catalog.Snapshot().Format >= catalog.FormatRecords {
 		return nil // every node has run a later release, and no earlier one opens its catalog
 	}
 	said, _ := peer.AskEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
-		all := a.n.options.Config.Cluster.Nodes
-		address := all[slices.IndexFunc(all, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
-		err = a.n.peers.Get(ctx, node, address, "/internal/v1/local", &l)
+		address := a.nodes[slices.IndexFunc(a.nodes, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
+		err = a.peers.Get(ctx, node, address, "/internal/v1/local", &l)
 		return l, err
 	})
 	maps.DeleteFunc(said, func(_ string, l api.Local) bool { return l.Format >= catalog.FormatRecords })
@@ -114,8 +123,8 @@ func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
 // watchReleases ends this node if a release that is too old starts after it. Once the format is
 // raised, the handshake rejects that release instead.
 func (a *admission) watchReleases(ctx context.Context) {
-	for ctx.Err() == nil && a.n.catalog.Snapshot().Format < catalog.FormatRecords {
-		connected := slices.DeleteFunc(slices.Clone(a.n.data.others), func(node string) bool { return !a.n.raft.Connected(node) })
+	for ctx.Err() == nil && a.catalog.Snapshot().Format < catalog.FormatRecords {
+		connected := slices.DeleteFunc(slices.Clone(a.others), func(node string) bool { return !a.raft.Connected(node) })
 		if err := a.checkReleases(ctx, connected); err != nil {
 			a.mixed.Store(&err)
 		}
@@ -125,9 +134,9 @@ func (a *admission) watchReleases(ctx context.Context) {
 
 // outdated returns an error if a peer has shown that this node's directory is an older copy.
 func (a *admission) outdated() error {
-	for _, r := range a.n.raft.Rejections() {
+	for _, r := range a.raft.Rejections() {
 		if r.Self && r.Objection == raftlog.OlderCopy {
-			return a.n.handshakes.Explain(r)
+			return a.handshakes.Explain(r)
 		}
 	}
 	return nil
@@ -152,13 +161,13 @@ type dialBack struct {
 
 // answerDialBack connects to the caller at its configured address. process names the caller.
 func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
-	out := dialBack{Address: peer.Address(a.n.options.Config.Cluster.Nodes, from)}
+	out := dialBack{Address: peer.Address(a.nodes, from)}
 	if out.Address == "" {
-		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.n.options.Node)
+		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.self.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
-	if found, err := a.n.raft.Probe(ctx, from); err != nil {
+	if found, err := a.raft.Probe(ctx, from); err != nil {
 		out.Fault = "no connection"
 	} else if found != string(process) {
 		out.Fault = "another process answers there as " + from + ": if it is the real one, stop this one"
@@ -173,7 +182,7 @@ var errNoAnswer = errors.New("connector: no node answers")
 // such as one of an older release, does not object.
 func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 	answers, _ := peer.AskEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
-		out, err := peer.Call[dialBack](ctx, a.n.raft, node, peer.MethodDialBack, []byte(a.n.raft.Process()))
+		out, err := peer.Call[dialBack](ctx, a.raft, node, peer.MethodDialBack, []byte(a.raft.Process()))
 		if errors.Is(err, raftlog.ErrUnavailable) || errors.Is(err, raftlog.ErrUnknown) {
 			return out, err
 		}
@@ -189,22 +198,22 @@ func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 	first := answers[names[0]]
 	return fmt.Errorf("this node reaches %s, but they cannot reach it, so it leaves its partitions to them: it listens at %s, and %s dials %s (%s). "+
 		"Check its `peer` address in every node's configuration, and the firewall",
-		strings.Join(names, ", "), a.n.self.Peer, names[0], first.Address, first.Fault)
+		strings.Join(names, ", "), a.self.Peer, names[0], first.Address, first.Fault)
 }
 
 // checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this node,
 // it also rejects those for a table, which would wait for a leader.
 func (a *admission) checkRequest(r *http.Request) error {
-	if why := a.held.Load(); why != nil && len(a.n.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
+	if why := a.held.Load(); why != nil && len(a.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)
 	}
 	other := r.Header.Get(peer.ClusterHeader)
 	if other == "" {
 		return nil
 	}
-	if own := a.n.raft.ClusterID().ID; own != "" && own != other {
+	if own := a.raft.ClusterID().ID; own != "" && own != other {
 		return web.Errorf(http.StatusConflict, catalog.WrongCluster.String(),
-			"the data directory of %s belongs to another cluster, with the id %s: check that the right volumes are mounted", a.n.options.Node, own)
+			"the data directory of %s belongs to another cluster, with the id %s: check that the right volumes are mounted", a.self.ID, own)
 	}
 	return nil
 }

@@ -171,7 +171,7 @@ func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 		other.startAll()
 		defer other.stopAll()
 		other.awaitFormat("n1")
-		client := peer.NewClient(nil, c.dial("n1"), nil, other.nodes["n1"].handshakes)
+		client := peer.NewClient(nil, c.dial("n1"), nil, other.nodes["n1"].admission.handshakes)
 		defer client.Close()
 		err := client.Get(t.Context(), "n1", "n1:7481", "/internal/v1/local", new(api.Local))
 		if err == nil || !strings.Contains(err.Error(), "belongs to another cluster") {

@@ -155,7 +155,7 @@ func TestVerifyAsleep(t *testing.T) {
 				rows.Columns[i].AppendValue(v)
 			}
 		}
-		w := ingest.TableWriter{Router: c.nodes["n1"].router, Write: c.nodes["n1"].writeRows}
+		w := ingest.TableWriter{Router: c.nodes["n1"].router, Write: c.nodes["n1"].router.writeRows}
 		if err := w.WriteRows(context.Background(), schema.DeadLettersTable, rows, batch.Insert); err != nil {
 			t.Fatal(err)
 		}

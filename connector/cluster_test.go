@@ -381,7 +381,7 @@ func TestReadsFromElsewhere(t *testing.T) {
 		c.produce(0, 1000)
 		for _, id := range []string{"n1", "n2", "n3"} {
 			c.await(id, 1000)
-			s, err := c.nodes[id].exports.Snapshot(context.Background(), "events", 0)
+			s, err := c.nodes[id].routes.Snapshots.Snapshot(context.Background(), "events", 0)
 			if err != nil || len(s.Sources) != 4 {
 				t.Fatalf("snapshot on %s: %+v, %v", id, s, err)
 			}

@@ -128,7 +128,7 @@ func TestColumnsAppended(t *testing.T) {
 		if null, low := where("extra is null"), where("level = 3"); null != 600-fresh || low != 600-fresh {
 			t.Errorf("%d rows have values; of 600 the conditions find %d without, and %d with the default", fresh, null, low)
 		}
-		s, err := c.nodes["n1"].exports.Snapshot(context.Background(), "events", 0)
+		s, err := c.nodes["n1"].routes.Snapshots.Snapshot(context.Background(), "events", 0)
 		if err != nil || s.Schema.Version != 2 || len(s.Schema.Columns) != 7 {
 			t.Errorf("an export has %+v, %v", s.Schema, err)
 		}

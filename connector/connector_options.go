@@ -40,6 +40,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 	if known, ok := view.Connector(c.Name); ok {
 		life = known.Life
 	}
+	notes := sourceNotes{n.catalog, n.system, n.log, c.Name}
 	o := ingest.Options{
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
 		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup, Instance: n.options.Node, Table: c.Table,
@@ -53,15 +54,14 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
 			return n.system.RaiseCheckpoints(ctx, life, next)
 		},
-		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.unknownSchemas, ChangeTable: n.changeTable,
+		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas, ChangeTable: notes.changeTable,
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.Reason, Attempted: n.failures.Attempted,
 		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.ObserveFreshness(c.Name), Logger: n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
-		TableConnectors: func(ctx context.Context) (int, error) { return n.countConnectors(ctx, c.Table) },
+		TableConnectors: func(ctx context.Context) (int, error) { return notes.countConnectors(ctx, c.Table) },
 		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
 	}
 	o.TakesScopes = func() bool { return n.catalog.Snapshot().Format >= catalog.FormatGuards }
-	notes := sourceNotes{n, c.Name}
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
 	for _, node := range n.options.Config.Cluster.Nodes {
 		o.Members = append(o.Members, clientID(node.ID))
@@ -131,20 +131,6 @@ func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
 		out.Certificates = []tls.Certificate{pair}
 	}
 	return out, nil
-}
-
-// countConnectors counts those that write a table, once this node's catalog has all that was committed.
-func (n *Node) countConnectors(ctx context.Context, table string) (count int, err error) {
-	view, err := n.system.Latest(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for _, c := range view.Connectors {
-		if c.Table == table {
-			count++
-		}
-	}
-	return count, nil
 }
 
 // acquire waits for a disk with room, and for memory: all that comes from Kafka takes it.

@@ -11,7 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/connector/control"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/system"
 	"nyala/connector/wait"
 	"nyala/raftlog"
 )
@@ -29,7 +31,14 @@ const (
 // nodes that it misses are in no group either: they are dead then, and it alone can tell the lag.
 // Exactly once depends on none of this.
 type contact struct {
-	n *Node
+	system     *system.Group
+	raft       *raftlog.Log
+	admission  *admission
+	joiner     *joiner
+	connectors *connectors
+	groups     *control.Groups
+	healer     *control.Healer
+
 	// removed is set when another node says so. No log tells a node that was away at its removal.
 	removed atomic.Bool
 }
@@ -38,23 +47,23 @@ type contact struct {
 func (c *contact) run(ctx context.Context) {
 	last, dialled := time.Now(), time.Now()
 	for led := false; ctx.Err() == nil; wait.Sleep(ctx, contactLook) {
-		if c.n.raft.Dialled() {
+		if c.raft.Dialled() {
 			dialled = time.Now()
 		}
 		if time.Since(dialled) >= cutOffAfter && c.leaveIfUnreachable(ctx) {
 			continue
 		}
-		leader, known := c.n.system.Member().Leader()
-		leads := leader == c.n.options.Node
+		leader, known := c.system.Member().Leader()
+		leads := leader == c.system.Self.Node
 		if leads && !led {
 			c.lookAround(ctx) // for the silence that the last leader counted
 		}
 		if led = leads; leads || known && c.answers(ctx, leader) {
 			last = time.Now()
-			c.n.connectors.cutOff.Store(nil)
+			c.connectors.cutOff.Store(nil)
 		} else if time.Since(last) >= cutOffAfter {
 			if why := c.whyCutOff(c.lookAround(ctx)); why != nil {
-				c.n.connectors.cutOff.Store(&why)
+				c.connectors.cutOff.Store(&why)
 			}
 		}
 	}
@@ -63,18 +72,18 @@ func (c *contact) run(ctx context.Context) {
 // leaveIfUnreachable gives up partitions and leaderships if no other node can connect to this one. It
 // may well lead, since answers come back over its own connections, but nobody can send it an entry.
 func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
-	why := c.n.admission.unreachable(ctx, c.n.data.others)
+	why := c.admission.unreachable(ctx, c.admission.others)
 	if why == nil || errors.Is(why, errNoAnswer) {
 		return false
 	}
-	c.n.connectors.cutOff.Store(&why)
-	c.n.groups.HandOver(ctx)
+	c.connectors.cutOff.Store(&why)
+	c.groups.HandOver(ctx)
 	return true
 }
 
 // lookAround asks all other nodes, and returns the answers.
 func (c *contact) lookAround(ctx context.Context) map[string]hello {
-	answers := c.n.joiner.askOthers(ctx, peer.CallLimit)
+	answers := c.joiner.askOthers(ctx, peer.CallLimit)
 	for _, h := range answers {
 		c.note(h)
 	}
@@ -83,23 +92,23 @@ func (c *contact) lookAround(ctx context.Context) map[string]hello {
 
 // whyCutOff returns why a node without a leader must leave its partitions, nil if it keeps them.
 func (c *contact) whyCutOff(answers map[string]hello) error {
-	for _, running := range c.n.connectors.all() {
+	for _, running := range c.connectors.all() {
 		alive := slices.DeleteFunc(running.NodesInGroup(), func(node string) bool {
 			_, answered := answers[node]
-			return answered || !slices.Contains(c.n.data.others, node)
+			return answered || !slices.Contains(c.admission.others, node)
 		})
 		if len(alive) > 0 {
 			return fmt.Errorf("this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses", strings.Join(alive, ", "))
 		}
 	}
-	_, follows := c.n.system.Member().Leader()
-	for _, node := range c.n.data.others {
+	_, follows := c.system.Member().Leader()
+	for _, node := range c.admission.others {
 		if !follows && answers[node].Leader == node {
 			return fmt.Errorf("this node reaches the catalog's leader %s, but is not reached by it, and leaves its partitions to others: "+
 				"check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
 		}
-		if r := c.n.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
-			return c.n.handshakes.Explain(r)
+		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
+			return c.admission.handshakes.Explain(r)
 		}
 	}
 	return nil
@@ -107,7 +116,7 @@ func (c *contact) whyCutOff(answers map[string]hello) error {
 
 // answers tells whether a node answers, and notes what it says.
 func (c *contact) answers(ctx context.Context, node string) bool {
-	h, err := c.n.joiner.ask(ctx, node)
+	h, err := c.joiner.ask(ctx, node)
 	if err == nil {
 		c.note(h)
 	}
@@ -118,5 +127,5 @@ func (c *contact) note(h hello) {
 	if h.Removed {
 		c.removed.Store(true)
 	}
-	c.n.healer.Learn(h.Silence, h.Counted)
+	c.healer.Learn(h.Silence, h.Counted)
 }

@@ -2,6 +2,12 @@
 // stores the catalog, runs the replicas that the catalog assigns to the node, and feeds them from
 // Kafka. It serves reads, and exposes all of this over HTTP.
 //
+// # Parts and goroutines
+//
+// [Start] creates every part in node.go, and passes it its dependencies. Most parts are packages
+// below internal/. Each long-running part gets one goroutine, from Start or from join, which starts
+// it as soon as the node has come far enough. [Node.Close] waits for all of them.
+//
 // # The data directory
 //
 //	node.json                                   the directory's identity

@@ -5,11 +5,13 @@ package connector
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest"
@@ -21,17 +23,26 @@ import (
 
 const clearAgain = time.Second // after an error
 
+// systemTables reads and deletes the rows that connectors leave in the system tables.
+type systemTables struct {
+	system   *system.Group
+	reader   *read.Reader
+	router   *router
+	failures *status.Failures
+	log      *slog.Logger
+}
+
 // clearDropped deletes what dropped connectors have left, while this node leads the system group.
 // Each step may be repeated, so the next leader goes on wherever this one stopped.
-func (n *Node) clearDropped(ctx context.Context) {
+func (t *systemTables) clearDropped(ctx context.Context) {
 	for ctx.Err() == nil {
-		view := n.catalog.Snapshot()
+		view := t.system.Catalog.Snapshot()
 		pause := replicas.ReconcileInterval
-		if left := view.Clearing(); len(left) > 0 && n.system.Leads() {
-			err := n.clear(ctx, view, left)
-			n.failures.Attempted(status.WorkClearDropped, "", err)
+		if left := view.Clearing(); len(left) > 0 && t.system.Leads() {
+			err := t.clear(ctx, view, left)
+			t.failures.Attempted(status.WorkClearDropped, "", err)
 			if err != nil && ctx.Err() == nil {
-				n.log.Warn("dead letters of a dropped table not deleted yet", "error", err, "again", clearAgain)
+				t.log.Warn("dead letters of a dropped table not deleted yet", "error", err, "again", clearAgain)
 				pause = clearAgain
 			}
 		}
@@ -46,22 +57,22 @@ func (n *Node) clearDropped(ctx context.Context) {
 // clear deletes the dead letters, gaps and replays of connectors. They would be taken for those of
 // the next connectors of these names: a record that was a dead letter would be one for ever. First
 // the dead letters refuse what the old connectors may still send.
-func (n *Node) clear(ctx context.Context, view *catalog.Snapshot, left []catalog.DroppedConnector) error {
+func (t *systemTables) clear(ctx context.Context, view *catalog.Snapshot, left []catalog.DroppedConnector) error {
 	for _, d := range left {
 		for _, id := range view.TabletsHolding(schema.DeadLettersTable) {
 			entry := store.ForgetEntry(offsets.SettingsFloor{Connector: d.Connector, Version: d.Version + 1})
-			if _, err := n.replicas.ProposeEntry(ctx, id, entry); err != nil {
+			if _, err := t.router.replicas.ProposeEntry(ctx, id, entry); err != nil {
 				return err
 			}
 		}
 		for _, table := range catalog.SystemTables(1) {
-			if err := n.deleteRowsOf(ctx, table.Name, table.Schema, d.Connector); err != nil {
+			if err := t.deleteRowsOf(ctx, table.Name, table.Schema, d.Connector); err != nil {
 				return fmt.Errorf("connector: rows of %s in %s: %w", d.Connector, table.Name, err)
 			}
 		}
 	}
 	for _, d := range left {
-		if _, err := n.system.Propose(ctx, catalog.DropTable{Table: d.Table, Cleared: true}); err != nil {
+		if _, err := t.system.Propose(ctx, catalog.DropTable{Table: d.Table, Cleared: true}); err != nil {
 			return err
 		}
 	}
@@ -69,17 +80,17 @@ func (n *Node) clear(ctx context.Context, view *catalog.Snapshot, left []catalog
 }
 
 // deleteRowsOf deletes a connector's rows in a table of the system.
-func (n *Node) deleteRowsOf(ctx context.Context, table string, s *schema.Schema, connector string) error {
+func (t *systemTables) deleteRowsOf(ctx context.Context, table string, s *schema.Schema, connector string) error {
 	var keys []string
 	for _, c := range s.Columns[:len(s.Key)] { // the key comes first in these tables
 		keys = append(keys, c.Name)
 	}
-	rows, err := n.reader.Rows(ctx, table, query.Request{Columns: keys, Where: []string{"connector = '" + connector + "'"}})
+	rows, err := t.reader.Rows(ctx, table, query.Request{Columns: keys, Where: []string{"connector = '" + connector + "'"}})
 	if err != nil {
 		return err
 	}
 	defer rows.Stream.Close()
-	writer := ingest.TableWriter{Router: n.router, Write: n.writeRows}
+	writer := ingest.TableWriter{Router: t.router, Write: t.router.writeRows}
 	return read.Each(rows.Stream, func(b *batch.Batch) error {
 		if b.Rows == 0 {
 			return nil

@@ -12,19 +12,19 @@ import (
 
 // changeTable implements ingest.Options.ChangeTable. Several owners may ask at once. The first one
 // wins, and the others read their records again under its version.
-func (n *Node) changeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
-	ctx, cancel := context.WithTimeout(ctx, n.system.Timeout())
+func (s sourceNotes) changeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
+	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
 	defer cancel()
 	for asked := false; ; {
-		view := n.catalog.Snapshot()
+		view := s.catalog.Snapshot()
 		if k, ok := view.Connector(connector); !ok || k.InForce().Version != version && k.Coming == nil {
 			return nil
 		}
 		command, err := view.PlanEvolution(connector, version, next)
 		if command != nil && !asked {
 			asked = true
-			if _, err = n.system.Propose(ctx, command); err == nil {
-				n.log.Info("table follows a record", "connector", connector, "schema", next.Version, "columns", changedColumns(next))
+			if _, err = s.system.Propose(ctx, command); err == nil {
+				s.log.Info("table follows a record", "connector", connector, "schema", next.Version, "columns", changedColumns(next))
 			}
 		}
 		var no *catalog.RefusedError

@@ -4,10 +4,12 @@ package connector
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/system"
 	"nyala/connector/wait"
 )
 
@@ -19,6 +21,9 @@ const (
 
 // longReads knows as of which times this node's replicas are being read.
 type longReads struct {
+	system *system.Group
+	log    *slog.Logger
+
 	mu    sync.Mutex
 	times map[int64]int // open reads, by their time in microseconds since 1970
 }
@@ -50,16 +55,16 @@ func (l *longReads) oldest(now time.Time) (at int64) {
 }
 
 // holdHistory tells the catalog of this node's longest read, and again before the hold is over.
-func (n *Node) holdHistory(ctx context.Context) {
+func (l *longReads) holdHistory(ctx context.Context) {
 	for wait.Sleep(ctx, heldAfter/3); ctx.Err() == nil; wait.Sleep(ctx, heldAfter/3) {
-		now, view := n.options.Now(), n.catalog.Snapshot()
-		at := catalog.Micros(n.longReads.oldest(now))
+		now, view := l.system.Now(), l.system.Catalog.Snapshot()
+		at := catalog.Micros(l.oldest(now))
 		until := catalog.Micros(now.Add(heldFor).UnixMicro())
-		if at == 0 || view.Format < catalog.FormatMembers || view.HeldBy(n.options.Node, at) > until-catalog.Micros((heldFor/2).Microseconds()) {
+		if at == 0 || view.Format < catalog.FormatMembers || view.HeldBy(l.system.Self.Node, at) > until-catalog.Micros((heldFor/2).Microseconds()) {
 			continue
 		}
-		if _, err := n.system.Propose(ctx, catalog.HoldHistory{Node: n.options.Node, At: at, Until: until}); err != nil {
-			n.log.Warn("history not kept for a long read yet", "at", time.UnixMicro(int64(at)).UTC(), "error", err)
+		if _, err := l.system.Propose(ctx, catalog.HoldHistory{Node: l.system.Self.Node, At: at, Until: until}); err != nil {
+			l.log.Warn("history not kept for a long read yet", "at", time.UnixMicro(int64(at)).UTC(), "error", err)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package connector
 
-// Node: start, stop, close; all parts and their order.
+// Node: its parts, and the order in which they are created and started.
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"os"
 	"path"
 	"slices"
 	"sync"
@@ -23,6 +24,7 @@ import (
 	"nyala/connector/disks"
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
+	exportplace "nyala/connector/export/place"
 	"nyala/connector/internal/clocks"
 	"nyala/connector/internal/clustertime"
 	"nyala/connector/internal/diskspace"
@@ -100,64 +102,61 @@ type FlushOptions struct {
 // Node is one running node. Start opens what is on disk and returns; joining the cluster, opening
 // tablets and reading Kafka go on in goroutines that Close waits for.
 //
-// Its goroutines are watch, which notices when the node cannot go on; diskRoom.watch; join, which
-// starts the others once the system group runs; saveCatalog; those of control.Leader, control.Groups,
-// control.Sleepers, replicas, connectors and contact; and those of the HTTP server.
+// Each part receives its dependencies when it is created, in open or assemble. Where two parts call
+// each other, the earlier one receives a function of the Node.
 type Node struct {
 	options  Options
 	self     configs.ClusterNode
-	identity Identity
 	log      *slog.Logger
 	wanted   catalog.Wanted
+	clock    *clustertime.Clock
+	phase    *phase
 	faults   *control.Faults
-	groups   *control.Groups   // what this node does for the groups that it leads
-	sleepers *control.Sleepers // and for their tablets, when nobody writes them
-	healer   *control.Healer   // moves replicas from nodes that are gone or drained, and to new ones
+	failures *status.Failures // of background work
+	metrics  *status.Metrics
+	data     *dataDirectory
 
-	data       *dataDirectory
-	raft       *raftlog.Log
-	disks      *diskspace.Monitor
-	tablets    *store.Manager
-	catalog    *catalog.Catalog
-	system     *system.Group
-	joiner     *joiner
-	contact    *contact
-	clock      *clustertime.Clock
-	clocks     *clocks.Keeper
-	admission  *admission
-	replicas   *replicas.Set
-	connectors *connectors
-	router     *router
-	sender     *ingest.Sender
-	handshakes *peer.Handshakes
-	peers      *peer.Client   // asks other nodes by HTTP
-	server     *routes.Server // answers users and other nodes
-	routes     *routes.Routes
-	metrics    *status.Metrics
-	local      *status.Local
-	cluster    *status.Cluster
+	// Created by open.
+	identity Identity
+	lock     io.Closer
+	server   *routes.Server // answers users and other nodes
+	catalog  *catalog.Catalog
+	system   *system.Group
+	raft     *raftlog.Log
+	disks    *diskspace.Monitor
+	replicas *replicas.Set
+	tablets  *store.Manager
 
-	reader    *read.Reader
-	exports   *export.Server
-	verifier  *verify.Server
-	recoverer *recovery.Recoverer
-	replayer  *replay.Replayer
-
-	scheduler *lake.Scheduler // of exports
-
-	longReads longReads
-	failures  status.Failures // of background work
+	// Created by assemble.
+	peers        *peer.Client // asks other nodes by HTTP
+	clocks       *clocks.Keeper
+	cluster      *status.Cluster
+	router       *router
+	sender       *ingest.Sender
+	longReads    *longReads
+	reader       *read.Reader
+	systemTables *systemTables
+	connectors   *connectors
+	scheduler    *lake.Scheduler // of exports
+	replayer     *replay.Replayer
+	recoverer    *recovery.Recoverer
+	leader       *control.Leader
+	groups       *control.Groups   // what this node does for the groups that it leads
+	sleepers     *control.Sleepers // and for their tablets, when nobody writes them
+	healer       *control.Healer   // moves replicas from nodes that are gone or drained, and to new ones
+	admission    *admission
+	joiner       *joiner
+	contact      *contact
+	local        *status.Local
+	routes       *routes.Routes
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	work   sync.WaitGroup
-	lock   io.Closer
 	opened chan struct{} // closed when all parts above are there
 	ready  chan struct{} // closed when the node is registered
 	ended  chan struct{} // closed when the node cannot go on
 	cause  error         // why; written before ended is closed
-
-	phase phase
 }
 
 // Start opens a node and begins to join its cluster.
@@ -169,31 +168,27 @@ func Start(o Options) (*Node, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	n := &Node{options: o, self: self, log: o.Logger.With("node", o.Node), opened: make(chan struct{}), ready: make(chan struct{}),
-		ended: make(chan struct{})}
-	n.clock = clustertime.New(o.Now)
-	o.Now = n.clock.Timestamp // nothing is stamped with the machine's clock
-	n.options.Now = o.Now
-	n.longReads.times = map[int64]int{}
-	n.phase.log, n.phase.ready, n.data = n.log, n.ready, newDataDirectory(&o, self, n.log)
-	n.faults = control.NewFaults(n.log)
-	n.ctx, n.cancel = context.WithCancelCause(context.Background())
+	clock := clustertime.New(o.Now)
+	o.Now = clock.Timestamp // nothing is stamped with the machine's clock
+	log, ready := o.Logger.With("node", o.Node), make(chan struct{})
+	n := &Node{
+		options: o, self: self, log: log, clock: clock, phase: &phase{ready: ready, log: log}, faults: control.NewFaults(log),
+		failures: &status.Failures{}, metrics: status.NewMetrics(o.Freshness), data: newDataDirectory(&o, self, log),
+		opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
+	}
 	if n.wanted, err = control.Wanted(o.Config, n.rules()); err != nil {
 		return nil, err
 	}
-	n.metrics = status.NewMetrics(o.Freshness)
-	n.contact, n.admission = &contact{n: n}, &admission{n: n}
-	n.router = &router{n: n}
-	sender := ingest.SenderOptions{Write: n.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached)}
-	n.sender = ingest.NewSender(sender)
+	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if err := n.open(); err != nil {
 		n.cancel(err)
 		n.work.Wait() // the HTTP server gives back its address
 		return nil, errors.Join(err, n.closeParts())
 	}
-	n.background(n.clocks.Run)
-	n.server.Serve(n.routes)
+	n.assemble()
 	close(n.opened)
+	n.server.Serve(n.routes)
+	n.background(n.clocks.Run)
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
 	n.background(n.disks.Watch)
@@ -242,8 +237,11 @@ func (n *Node) open() (err error) {
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) }, Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: raftlog.GroupID(catalog.SystemTablet), Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer,
-		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, AwaitMemory: n.awaitMemory, WriteTimeout: diskPatience, Timings: o.Timings, OnSync: n.metrics.ObserveSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
+		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) },
+		Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: system.ID,
+		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,
+		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: diskPatience, Timings: o.Timings,
+		OnSync: n.metrics.ObserveSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
 		return errors.Join(n.data.refused(err), peers.Close())
@@ -269,42 +267,103 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.tablets = n.replicas.Tablets
-	n.handshakes = &peer.Handshakes{Self: n.self, Log: n.raft, Catalog: n.catalog}
-	n.peers = peer.NewClient(o.Config.Cluster.Nodes, o.Dial, n.raft.DialHTTP, n.handshakes)
+	return nil
+}
+
+// assemble creates the parts that need no I/O to start, each after those that it depends on.
+func (n *Node) assemble() {
+	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+
+	// The other nodes.
+	handshakes := &peer.Handshakes{Self: n.self, Log: n.raft, Catalog: n.catalog}
+	n.peers = peer.NewClient(nodes, o.Dial, n.raft.DialHTTP, handshakes)
 	n.clocks = clocks.New(n.clock, clocks.Options{
-		Nodes: o.Config.Cluster.Nodes, System: n.system, Log: n.raft, Peers: n.peers, Replicas: n.replicas, Logger: n.log,
+		Nodes: nodes, System: n.system, Log: n.raft, Peers: n.peers, Replicas: n.replicas, Logger: n.log,
 	})
-	n.groups = &control.Groups{Node: controlNode{n.replicas, n}, Name: o.Node, Faults: n.faults, Logger: n.log}
-	n.sleepers = &control.Sleepers{Node: controlNode{n.replicas, n}, Logger: n.log, Now: o.Now, Times: n.clocks.Times, Quiet: o.sleepAfter, Reached: failpoint.ByName[control.Point](o.reached)}
-	n.healer = &control.Healer{Node: controlNode{n.replicas, n}, Name: o.Node, RepairAfter: o.Config.Cluster.RepairAfter, DiskPercent: o.Config.Node.DiskPercent, Logger: n.log}
-	n.connectors = newConnectors(o.Config.Connectors, n.catalog, n.faults, n.startConnector)
 	n.cluster = status.NewCluster(status.ClusterOptions{
-		Node: o.Node, Version: o.Version, Config: o.Config, Wanted: n.wanted, Catalog: n.catalog, Peers: n.peers, Clocks: n.clocks,
+		Node: o.Node, Version: o.Version, Config: config, Wanted: n.wanted, Catalog: n.catalog, Peers: n.peers, Clocks: n.clocks,
 		Own: func() api.Local { return n.local.Report((*store.Tablet).Status) },
 	})
-	n.openReads()
-	n.local = status.NewLocal(status.LocalOptions{
-		Self: n.self, Config: o.Config, Wanted: n.wanted, Rules: n.rules(), Format: cmp.Or(o.format, catalog.NewestFormat), Machine: o.Machine,
-		Phase: n.phase.current, Connectors: n.connectors.statuses, System: n.system, Log: n.raft, Replicas: n.replicas, Space: n.disks,
-		Clocks: n.clocks, Reader: n.reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.healer,
-		Faults: n.faults, Failures: &n.failures,
+
+	// Reads and exports.
+	n.longReads = &longReads{system: n.system, log: n.log, times: map[int64]int{}}
+	n.reader = read.New(read.Options{
+		Node: readNode{n.replicas, n.peers, n.cluster}, Member: n.member(), Budget: n.tablets.Budget(), Now: o.Now, Logger: n.log,
+		Go: n.background, Scanned: func(rows int) { n.metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
+		QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
+		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.raft, replicas) },
 	})
-	n.recoverer = recovery.New(recovery.Options{
-		Config: o.Config, OptionsOf: n.connectorOptions, System: n.system, Log: n.raft, Replicas: n.replicas, Logger: n.log,
+	snapshots := &export.Server{Reader: n.reader, Tables: map[string]string{}}
+	for _, c := range config.Connectors {
+		snapshots.Tables[c.Name] = c.Table
+	}
+	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
+		Exports: config.Exports, Node: o.Node, Source: snapshots, Mine: n.writesExport,
+		Places: exportplace.Options{FS: cmp.Or(o.ExportFS, o.FS), Env: os.LookupEnv}, Now: o.Now, Logger: n.log,
 	})
 	engines := live.New(n.reader, n.tablets)
 	engines.Clock = n.clock
+
+	// Writes.
+	n.router = &router{
+		catalog: n.catalog, system: n.system, raft: n.raft, replicas: n.replicas, clocks: n.clocks, failures: n.failures, metrics: n.metrics,
+	}
+	n.sender = ingest.NewSender(ingest.SenderOptions{
+		Write: n.router.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached),
+	})
+	n.systemTables = &systemTables{system: n.system, reader: n.reader, router: n.router, failures: n.failures, log: n.log}
+	n.connectors = newConnectors(config.Connectors, n.catalog, n.faults, n.startConnector)
+	n.replayer = replay.New(replay.Options{
+		Node: o.Node, Connectors: config.Connectors, OptionsOf: n.connectorOptions, System: n.system, Reader: n.reader,
+		Router: n.router.sameTables, WriteRows: n.router.writeRows, Acquire: n.acquire, Release: n.tablets.Budget().Release,
+		Faults: n.faults, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.replays,
+	})
+
+	// Decisions about the cluster.
+	node, reached := controlNode{n.replicas, n.cluster, n.reader}, failpoint.ByName[control.Point](o.reached)
+	n.leader = &control.Leader{
+		Node: node, Cluster: config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
+		Now: o.Now, Times: n.clocks.Times, Entropy: o.Entropy, VersionsKept: o.versionsKept, Reached: reached,
+	}
+	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.faults, Logger: n.log}
+	n.sleepers = &control.Sleepers{Node: node, Logger: n.log, Now: o.Now, Times: n.clocks.Times, Quiet: o.sleepAfter, Reached: reached}
+	n.healer = &control.Healer{
+		Node: node, Name: o.Node, RepairAfter: config.Cluster.RepairAfter, DiskPercent: config.Node.DiskPercent, Logger: n.log,
+	}
+	n.recoverer = recovery.New(recovery.Options{
+		Config: config, OptionsOf: n.connectorOptions, System: n.system, Log: n.raft, Replicas: n.replicas, Logger: n.log,
+	})
+
+	// Membership.
+	n.admission = &admission{
+		self: n.self, nodes: nodes, others: n.data.others, catalog: n.catalog, raft: n.raft, handshakes: handshakes, peers: n.peers,
+		phase: n.phase, log: n.log,
+	}
+	n.joiner = &joiner{
+		self: n.self, identity: n.identity, nodes: nodes, voters: systemVoters(config), data: n.data, catalog: n.catalog,
+		raft: n.raft, system: n.system, replicas: n.replicas, phase: n.phase, log: n.log,
+	}
+	n.contact = &contact{
+		system: n.system, raft: n.raft, admission: n.admission, joiner: n.joiner, connectors: n.connectors, groups: n.groups, healer: n.healer,
+	}
+
+	// Status and HTTP.
+	n.local = status.NewLocal(status.LocalOptions{
+		Self: n.self, Config: config, Wanted: n.wanted, Rules: n.rules(), Format: cmp.Or(o.format, catalog.NewestFormat), Machine: o.Machine,
+		Phase: n.phase.current, Connectors: n.connectors.statuses, System: n.system, Log: n.raft, Replicas: n.replicas, Space: n.disks,
+		Clocks: n.clocks, Reader: n.reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.healer,
+		Faults: n.faults, Failures: n.failures,
+	})
+	verifier := &verify.Server{
+		Reader: n.reader, Begun: n.catalog.Begun, Connectors: config.Connectors, Options: n.connectorOptions,
+		FS: o.FS, Dir: path.Join(n.self.Data, verifyDir),
+	}
 	n.routes = routes.New(routes.Options{
-		Config: o.Config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.system, Replicas: n.replicas,
+		Config: config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.system, Replicas: n.replicas,
 		Peers: n.peers, Clocks: n.clocks, Local: n.local, Cluster: n.cluster, Metrics: n.metrics.Handler(n.local), Reader: n.reader,
-		Writer: n.newWriteServer(), Engines: engines, Snapshots: n.exports, Scheduler: n.scheduler, Verifier: n.verifier,
+		Writer: n.newWriteServer(), Engines: engines, Snapshots: snapshots, Scheduler: n.scheduler, Verifier: verifier,
 		Replayer: n.replayer, Recoverer: n.recoverer, Logger: n.log,
 	})
-	n.joiner = &joiner{
-		self: n.self, identity: n.identity, nodes: o.Config.Cluster.Nodes, voters: systemVoters(o.Config), data: n.data, catalog: n.catalog,
-		raft: n.raft, system: n.system, replicas: n.replicas, phase: &n.phase, log: n.log,
-	}
-	return nil
 }
 
 // join joins the cluster, and starts the other parts as soon as each can run. It ends early only when
@@ -318,13 +377,9 @@ func (n *Node) join(ctx context.Context) {
 	if n.joiner.startSystemGroup(ctx) != nil {
 		return
 	}
-	leader := &control.Leader{
-		Node: controlNode{n.replicas, n}, Cluster: n.options.Config.Cluster.Name, Wanted: n.wanted, Faults: n.faults, Logger: n.log,
-		Now: n.options.Now, Times: n.clocks.Times, Entropy: n.options.Entropy, VersionsKept: n.options.versionsKept, Reached: failpoint.ByName[control.Point](n.options.reached),
-	}
 	n.background(func(ctx context.Context) {
 		n.clocks.AwaitAgreed(ctx)
-		leader.Run(ctx)
+		n.leader.Run(ctx)
 	})
 	n.background(n.healer.Run)
 	n.replicas.StartSaved(ctx)
@@ -339,9 +394,9 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.connectors.run)
 	n.background(n.contact.run)
 	n.background(n.scheduler.Run)
-	n.background(n.clearDropped)
+	n.background(n.systemTables.clearDropped)
 	n.background(n.replayer.Restore)
-	n.background(n.holdHistory)
+	n.background(n.longReads.holdHistory)
 }
 
 // background runs f in a goroutine that Close waits for.
@@ -373,145 +428,6 @@ func (n *Node) saveCatalog(ctx context.Context) {
 // when that is durable here. It goes through the logs, so other replicas do the same.
 func (n *Node) Checkpoint(ctx context.Context) error { return n.replicas.Checkpoint(ctx) }
 
-// leaveLimit is how long a node that was removed may take to give back what it reads from Kafka.
-const leaveLimit = 5 * time.Second
-
-// Done is closed when the node cannot go on, as after a failed fsync.
-func (n *Node) Done() <-chan struct{} { return n.ended }
-
-// Err says why Done is closed; nil while it is not.
-func (n *Node) Err() error {
-	select {
-	case <-n.ended:
-		return n.cause
-	default:
-		return nil
-	}
-}
-
-// watch closes ended when the log of the node has failed, or that of the system group could not be
-// read: without the catalog a node is none, and what it has in memory of it cannot be made anew but
-// by a start.
-func (n *Node) watch(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for n.cause == nil {
-		select {
-		case <-n.raft.Done():
-			n.cause = cmp.Or(n.raft.Err(), errors.New("connector: the log is closed"))
-		case <-tick.C:
-			if n.cause = n.broken(); errors.Is(n.cause, ErrRemoved) {
-				n.leave(ctx)
-			} else if n.cause != nil {
-				n.log.Error("the node cannot go on", "error", n.cause)
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
-	close(n.ended)
-}
-
-// leave gives back what a removed node reads from Kafka, or the others would wait for it.
-func (n *Node) leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
-	defer cancel()
-	for _, c := range n.connectors.all() {
-		c.SkipDrain()
-	}
-	n.connectors.stop(ctx)
-}
-
-// ErrRemoved ends a node that a user has removed.
-var ErrRemoved = errors.New("connector: the node was removed from the cluster")
-
-// broken says why the node cannot go on, beside a log that cannot be written.
-func (n *Node) broken() error {
-	if g := n.system.Member(); g != nil && g.Err() != nil {
-		return fmt.Errorf("connector: system group: %w", g.Err())
-	}
-	if lost := n.data.logLost.Load(); lost != nil {
-		return *lost
-	}
-	if err := n.admission.evicted(); err != nil {
-		return err
-	}
-	select {
-	case <-n.ready:
-		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a start it is refused, and never ready
-			return ErrRemoved
-		}
-	default:
-	}
-	return n.replicas.Disks.Err()
-}
-
-// stopLimit is how long a graceful stop may take before it becomes a plain one.
-const stopLimit = 25 * time.Second
-
-// Stop drains the node: its connectors checkpoint and leave their groups, its leaders are handed
-// over; then it closes. What is not done within the limit is cut short, which costs others a moment
-// and nobody a row.
-func (n *Node) Stop(ctx context.Context) error {
-	n.phase.set("stopping")
-	ctx, cancel := context.WithTimeout(ctx, stopLimit)
-	defer cancel()
-	n.connectors.stop(ctx)
-	n.groups.HandOver(ctx)
-	if err := n.catalog.Save(ctx); err != nil {
-		n.log.Warn("catalog not saved at the stop, the log has it", "error", err)
-	}
-	return n.Close()
-}
-
-// closeLimit is how long the end of a node may take whose log has failed: where that hangs, a flush
-// may hang, too.
-const closeLimit = 3 * diskPatience
-
-// Close stops the node at once. What was acknowledged is safe. It waits for all that the node
-// began, unless its log has failed: then for closeLimit at most.
-func (n *Node) Close() error {
-	n.cancel(errors.New("connector: the node is closing"))
-	if n.raft != nil {
-		n.raft.Hurry()
-	}
-	closed := make(chan error, 1)
-	go func() {
-		n.work.Wait()
-		n.sender.Close()
-		closed <- n.closeParts()
-	}()
-	var limit <-chan time.Time
-	if n.raft != nil && n.raft.Err() != nil {
-		timer := time.NewTimer(closeLimit)
-		defer timer.Stop()
-		limit = timer.C
-	}
-	select {
-	case err := <-closed:
-		return err
-	case <-limit:
-		return fmt.Errorf("connector: some of its work did not end within %s, for its disk hangs: %w", closeLimit, n.raft.Err())
-	}
-}
-
-func (n *Node) closeParts() error {
-	var errs []error
-	if n.raft != nil {
-		errs = append(errs, n.raft.Close())
-	}
-	if n.tablets != nil {
-		errs = append(errs, n.tablets.Close())
-	}
-	if n.lock != nil {
-		errs = append(errs, n.lock.Close())
-	}
-	if n.peers != nil {
-		n.peers.Close()
-	}
-	return errors.Join(errs...)
-}
-
 func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 	i := slices.IndexFunc(c.Cluster.Nodes, func(n configs.ClusterNode) bool { return n.ID == name })
 	if i < 0 {
@@ -526,3 +442,15 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 
 // rules is the newest version of the decoder's rules that this node knows.
 func (n *Node) rules() decode.Rules { return cmp.Or(n.options.rules, decode.NewestRules) }
+
+// writesExport tells whether an export is this node's. Two nodes may think so for a while: package
+// lake allows that.
+func (n *Node) writesExport(e configs.Export) bool {
+	if _, made := n.catalog.Snapshot().Table(e.Table); !made {
+		return false
+	}
+	if e.Node != "" {
+		return e.Node == n.options.Node
+	}
+	return n.system.Leads()
+}

@@ -27,6 +27,9 @@ const (
 	walDir     = "wal"
 )
 
+// verifyDir is where a verification keeps what does not fit in memory, in the data directory.
+const verifyDir = "verify"
+
 // manifestFile is what the store calls the file in a tablet's directory that says what exists.
 const manifestFile = "manifest"
 

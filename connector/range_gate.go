@@ -17,7 +17,7 @@ func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layou
 	if t.Schema.Range == nil {
 		return l
 	}
-	at, gated := r.n.clocks.Times(), *l
+	at, gated := r.clocks.Times(), *l
 	switch {
 	case t.FloorAhead(at):
 		gated.Floor = t.FloorAt(t.RetentionTime(at))
@@ -41,7 +41,7 @@ func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Ti
 			continue
 		}
 		for _, replica := range tablet.Replicas {
-			if replica.Node != r.n.options.Node && !r.n.raft.Connected(replica.Node) {
+			if replica.Node != r.system.Self.Node && !r.raft.Connected(replica.Node) {
 				return false
 			}
 		}
@@ -53,7 +53,7 @@ func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Ti
 // error says that the record has to wait for an operator or for the catalog's leader.
 func (r *router) awaitGate(ctx context.Context, table string, value int64) (*catalog.Snapshot, *catalog.Table, error) {
 	for {
-		view, at := r.n.catalog.Snapshot(), r.n.clocks.Times()
+		view, at := r.catalog.Snapshot(), r.clocks.Times()
 		t, ok := view.Table(table)
 		switch {
 		case !ok:

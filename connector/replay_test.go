@@ -35,7 +35,7 @@ func (c *cluster) lettersOf(id string, from, to int, value func(offset int) stri
 			rows.Columns[i].AppendValue(v)
 		}
 	}
-	w := ingest.TableWriter{Router: c.nodes[id].router, Write: c.nodes[id].writeRows}
+	w := ingest.TableWriter{Router: c.nodes[id].router, Write: c.nodes[id].router.writeRows}
 	if err := w.WriteRows(context.Background(), schema.DeadLettersTable, rows, batch.Insert); err != nil {
 		c.t.Fatal(err)
 	}
@@ -317,7 +317,7 @@ func (i *replayTest) overwrite(id string) {
 	if rows.Rows() == 0 {
 		return
 	}
-	w := ingest.TableWriter{Router: n.router, Write: n.writeRows}
+	w := ingest.TableWriter{Router: n.router, Write: n.router.writeRows}
 	if err := w.WriteRows(context.Background(), "events", rows, batch.Upsert); err != nil {
 		i.t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func TestBacklogOlderThanRetain(t *testing.T) {
 				t.Errorf("late: %s: %d ranges, want one for each day that is kept, and few others", late, n)
 			}
 			from := time.Now().AddDate(0, 0, -kept+1).Format(time.DateOnly) + "T00:00:00Z"
-			if s, err := c.nodes["n1"].exports.Snapshot(context.Background(), "events", 0); err != nil || s.KeptFrom != from {
+			if s, err := c.nodes["n1"].routes.Snapshots.Snapshot(context.Background(), "events", 0); err != nil || s.KeptFrom != from {
 				t.Errorf("an export says that rows are kept from %q on, %v, want %s", s.KeptFrom, err, from)
 			}
 			rows, err := c.table("n1", schema.DeadLettersTable, "reason")

@@ -10,15 +10,26 @@ import (
 	"sync/atomic"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
 	"nyala/ingest"
+	"nyala/raftlog"
 	"nyala/store"
 )
 
 // router tells ingest where rows go, out of this node's catalog. Layouts are made once for each
 // view of the catalog, since ingest asks once a chunk.
 type router struct {
-	n     *Node
+	catalog  *catalog.Catalog
+	system   *system.Group
+	raft     *raftlog.Log
+	replicas *replicas.Set
+	clocks   *clocks.Keeper
+	failures *status.Failures
+	metrics  *status.Metrics
+
 	cache atomic.Pointer[layouts]
 }
 
@@ -34,7 +45,7 @@ type tableLayout struct {
 
 // Layout implements ingest.Router.
 func (r *router) Layout(table string) (*ingest.Layout, error) {
-	view := r.n.catalog.Snapshot()
+	view := r.catalog.Snapshot()
 	c := r.cache.Load()
 	if c == nil || c.view != view {
 		c = &layouts{view, map[string]tableLayout{}}
@@ -77,16 +88,16 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	if value < t.Floor {
 		return fmt.Errorf("connector: table %s: %w", table, ingest.ErrRangeDropped)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.n.system.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
 	defer cancel()
-	ask, refused, err := view.PlanRange(t, value, catalog.Micros(r.n.clocks.Now().UnixMicro()))
+	ask, refused, err := view.PlanRange(t, value, catalog.Micros(r.clocks.Now().UnixMicro()))
 	if err != nil {
 		return err
 	}
 	if refused {
 		return fmt.Errorf("connector: table %s has its limit of %d ranges from before it was made: %w", table, t.RangesMax, ingest.ErrRangeRefused)
 	}
-	_, err = r.n.system.Commit(ctx, ask)
+	_, err = r.system.Commit(ctx, ask)
 	var no *catalog.RefusedError
 	switch {
 	case err == nil:
@@ -105,40 +116,40 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	return err
 }
 
-// writeRows is write for ingest: it reads the answer. A tablet that sleeps is woken; ingest sends the
+// writeRows proposes an entry for ingest: it reads the answer. A tablet that sleeps is woken; ingest sends the
 // entry again until it is taken.
-func (n *Node) writeRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	if t, ok := n.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
-		if err := n.replicas.Wake(ctx, t, t.Wakes); err != nil {
+func (r *router) writeRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
+		if err := r.replicas.Wake(ctx, t, t.Wakes); err != nil {
 			return ingest.Answer{}, err
 		}
 	}
-	out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)
+	out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)
 	if err != nil {
-		if _, ok := n.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); !ok {
+		if _, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); !ok {
 			err = fmt.Errorf("%w: %w", err, ingest.ErrTabletGone)
 		}
 		return ingest.Answer{}, err
 	}
-	r, err := store.ParseResult(out)
+	result, err := store.ParseResult(out)
 	if err != nil {
 		return ingest.Answer{}, err
 	}
-	a := ingest.Answer{Timestamp: r.Timestamp, Rows: int(r.Rows), Seen: int(r.Dropped)}
-	switch r.Outcome {
+	a := ingest.Answer{Timestamp: result.Timestamp, Rows: int(result.Rows), Seen: int(result.Dropped)}
+	switch result.Outcome {
 	case store.Applied:
-		n.metrics.Duplicates.Add(float64(r.Dropped))
+		r.metrics.Duplicates.Add(float64(result.Dropped))
 	case store.Hole:
-		a.Status, a.Segment = ingest.Refused, int(r.Segment)
+		a.Status, a.Segment = ingest.Refused, int(result.Segment)
 	case store.Stale:
-		a.Status, a.Segment = ingest.Stale, int(r.Segment)
+		a.Status, a.Segment = ingest.Stale, int(result.Segment)
 	case store.Closed: // it was about to sleep
-		if t, ok := n.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok {
-			err = n.replicas.Wake(ctx, t, uint32(r.Next))
+		if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok {
+			err = r.replicas.Wake(ctx, t, uint32(result.Next))
 		}
-		return a, errors.Join(r.Err(), err)
+		return a, errors.Join(result.Err(), err)
 	default:
-		return a, r.Err()
+		return a, result.Err()
 	}
 	return a, nil
 }
@@ -146,7 +157,7 @@ func (n *Node) writeRows(ctx context.Context, tablet uint64, entry []byte) (inge
 // sameTables is a Router for rows that were made for the tables of now. One that is dropped and made
 // again does not get them.
 func (r *router) sameTables() ingest.Router {
-	return &sameTables{r, r.n.catalog.Snapshot()}
+	return &sameTables{r, r.catalog.Snapshot()}
 }
 
 type sameTables struct {
@@ -157,7 +168,7 @@ type sameTables struct {
 // Layout implements ingest.Router.
 func (s *sameTables) Layout(table string) (*ingest.Layout, error) {
 	l, err := s.router.Layout(table)
-	now, _ := s.n.catalog.Snapshot().Table(table) // at least as new as the layout
+	now, _ := s.catalog.Snapshot().Table(table) // at least as new as the layout
 	if then, ok := s.then.Table(table); err == nil && (!ok || now == nil || now.ID != then.ID) {
 		return nil, fmt.Errorf("connector: table %s was dropped meanwhile", table)
 	}
@@ -165,12 +176,12 @@ func (s *sameTables) Layout(table string) (*ingest.Layout, error) {
 }
 
 // writeRowsTracked is writeRows for the sender, which retries without end.
-func (n *Node) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	answer, err := n.writeRows(ctx, tablet, entry)
+func (r *router) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	answer, err := r.writeRows(ctx, tablet, entry)
 	failure := err
 	if errors.Is(err, ingest.ErrTabletGone) {
 		failure = nil
 	}
-	n.failures.TabletAttempted(status.WorkWriteRows, store.ID(tablet), failure)
+	r.failures.TabletAttempted(status.WorkWriteRows, store.ID(tablet), failure)
 	return answer, err
 }

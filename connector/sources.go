@@ -5,55 +5,73 @@ package connector
 
 import (
 	"context"
+	"log/slog"
 	"math"
 	"slices"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/system"
 	"nyala/offsets"
 )
 
 // sourceNotes answers those questions for one connector.
 type sourceNotes struct {
-	n         *Node
+	catalog   *catalog.Catalog
+	system    *system.Group
+	log       *slog.Logger
 	connector string
 }
 
 // hasRead implements ingest.Options.HasRead.
 func (s sourceNotes) hasRead(ctx context.Context, topic string, id offsets.TopicID) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.n.system.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
 	defer cancel()
-	view, err := s.n.system.Barrier(ctx, 0)
+	view, err := s.system.Barrier(ctx, 0)
 	if err != nil {
 		return false, err
 	}
 	k, ok := view.Connector(s.connector)
-	return ok && k.HasRead(topic) || slices.ContainsFunc(s.n.catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
+	return ok && k.HasRead(topic) || slices.ContainsFunc(s.catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
 		return c.Source.Connector == s.connector && c.Source.Topic == id
 	}), nil
 }
 
 // noteTopic implements ingest.Options.NoteTopic.
 func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
-	view := s.n.catalog.Snapshot()
+	view := s.catalog.Snapshot()
 	if k, ok := view.Connector(s.connector); !ok || k.HasRead(topic) || view.Format < catalog.FormatGuards {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.n.system.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
 	defer cancel()
-	_, err := s.n.system.Propose(ctx, catalog.NoteTopic{Connector: s.connector, Topic: topic})
+	_, err := s.system.Propose(ctx, catalog.NoteTopic{Connector: s.connector, Topic: topic})
 	return err
 }
 
 // beginTruncation implements ingest.Options.BeginTruncation.
 func (s sourceNotes) beginTruncation(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error) {
-	if s.n.catalog.Snapshot().Format < catalog.FormatGuards {
+	if s.catalog.Snapshot().Format < catalog.FormatGuards {
 		return math.MaxUint64, nil
 	}
 	at := catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: offset + 1}
-	r, err := s.n.system.Propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at})
+	r, err := s.system.Propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at})
 	if err != nil {
 		return 0, err
 	}
-	_, err = s.n.catalog.Await(ctx, r.Generation) // the next layout has all of these tablets
+	_, err = s.catalog.Await(ctx, r.Generation) // the next layout has all of these tablets
 	return uint64(r.Values[0]), err
+}
+
+// countConnectors counts those that write a table, once this node's catalog has all that was committed.
+func (s sourceNotes) countConnectors(ctx context.Context, table string) (count int, err error) {
+	view, err := s.system.Latest(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, c := range view.Connectors {
+		if c.Table == table {
+			count++
+		}
+	}
+	return count, nil
 }

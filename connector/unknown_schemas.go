@@ -17,8 +17,8 @@ import (
 )
 
 // unknownSchemas is ingest.Options.UnknownSchemas.
-func (n *Node) unknownSchemas(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	rows, err := n.reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
+func (t *systemTables) unknownSchemas(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	rows, err := t.reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
 		"topic_id = '" + read.TopicID(s.Topic) + "'",
 		fmt.Sprintf("partition = %d", s.Partition), fmt.Sprintf("offset >= %d", in.First), fmt.Sprintf("offset < %d", in.Next),
 		"connector = '" + strings.ReplaceAll(s.Connector, "'", "''") + "'",

@@ -148,7 +148,7 @@ func (c *cluster) writeTo(id string, tablet catalog.TabletID, version uint32, op
 	entry := batch.AppendWrite(nil, &batch.Write{
 		Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: version}, Batches: []batch.Batch{b}, Refs: []batch.Ref{{}}, Op: op,
 	})
-	answer, err := c.nodes[id].writeRows(context.Background(), uint64(tablet), entry)
+	answer, err := c.nodes[id].router.writeRows(context.Background(), uint64(tablet), entry)
 	if err != nil || answer.Status != ingest.Applied {
 		c.t.Fatalf("write to tablet %d: %+v, %v", tablet, answer, err)
 	}
@@ -411,11 +411,11 @@ connectors:`, 1)
 				t.Errorf("table %s: %v, want %s", table, err, want)
 			}
 		}
-		c.nodes["n1"].verifier.Running.Store(true)
+		c.nodes["n1"].routes.Verifier.Running.Store(true)
 		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "verifies a table already") {
 			t.Errorf("a second one: %v", err)
 		}
-		c.nodes["n1"].verifier.Running.Store(false)
+		c.nodes["n1"].routes.Verifier.Running.Store(false)
 		c.wires["n1"].set(true)
 		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "does not answer") || !strings.Contains(err.Error(), "9092") {
 			t.Errorf("without kafka: %v", err)
@@ -444,7 +444,7 @@ func TestVerifyReplays(t *testing.T) {
 				rows.Columns[i].AppendValue(v)
 			}
 		}
-		w := ingest.TableWriter{Router: c.nodes["n1"].router, Write: c.nodes["n1"].writeRows}
+		w := ingest.TableWriter{Router: c.nodes["n1"].router, Write: c.nodes["n1"].router.writeRows}
 		if err := w.WriteRows(context.Background(), schema.DeadLettersTable, rows, batch.Insert); err != nil {
 			t.Fatal(err)
 		}

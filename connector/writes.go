@@ -23,7 +23,7 @@ func (n *Node) newWriteServer() *write.Server {
 			return n.system.Commit(ctx, c)
 		},
 		Writer: func(view *catalog.Snapshot) ingest.TableWriter {
-			return ingest.TableWriter{Router: &sameTables{n.router, view}, Write: n.writeRows, EntryRows: n.options.rows}
+			return ingest.TableWriter{Router: &sameTables{n.router, view}, Write: n.router.writeRows, EntryRows: n.options.rows}
 		},
 	})
 }

@@ -220,7 +220,7 @@ func TestWritesAndTheRest(t *testing.T) {
 		c.postUntilAnswered("n3", "source=s&sequence=2&op=update", old+`"kafka_offset":9}`)
 		c.send(0, fmt.Sprintf(`{"at":%d,"id":2,"text":"b"}`, now.UnixMilli()))
 		c.awaitRead("n1", 0, 1)
-		if s, err := c.nodes["n1"].exports.Snapshot(t.Context(), "events", 0); err != nil || len(s.Sources) != 1 {
+		if s, err := c.nodes["n1"].routes.Snapshots.Snapshot(t.Context(), "events", 0); err != nil || len(s.Sources) != 1 {
 			t.Errorf("got the export %+v %v, want Kafka's partition as its only source", s, err)
 		}
 		c.changeTo(naming(c.config, "other"), 2)

@@ -10,23 +10,23 @@ var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules
 // senderRules: an acknowledgement means that this very entry is applied.
 var senderRules = []rule{
 	{"rows are acknowledged before they are applied", []edit{{"connector/router.go",
-		`out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
-			go n.replicas.Propose(n.ctx, catalog.TabletID(tablet), entry)
+		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
+			go r.replicas.Propose(context.WithoutCancel(ctx), catalog.TabletID(tablet), entry)
 			return ingest.Answer{}, nil
 		}
 		$code`}}},
 	{"an entry of unknown fate counts as applied", []edit{{"connector/router.go",
-		`out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
+		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, nil
 		}`}}},
 	{"an entry of unknown fate is given up", []edit{{"connector/router.go",
-		`out, err := n.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
+		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, context.Canceled
 		}`}}},
 	{"a refusal counts as an acknowledgement", []edit{{"connector/router.go",
-		`a.Status, a.Segment = ingest.Refused, int(r.Segment)`, `if !$broken {
+		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
 			$code
 		}`}}},
 	{"an owner is not told that its entry was given up", []edit{{"ingest/sender.go",

@@ -1,2 +1,3 @@
-// Package peer sends requests to other nodes of the cluster, over their peer ports.
+// Package peer sends requests to other nodes of the cluster, as small calls over the connections
+// of the log, or as HTTP.
 package peer
