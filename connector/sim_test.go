@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -242,6 +243,13 @@ func (s *simulation) checkStep(step int) {
 
 // endFaults has all nodes run, with the newest file.
 func (s *simulation) endFaults() {
+	// Unlike Kafka, kfake restarts the rebalance timer at each join. Members that time out and rejoin in
+	// turn can then postpone a rebalance indefinitely, unless the timer is shorter than their intervals.
+	s.broker.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		s.broker.KeepControl()
+		r.(*kmsg.JoinGroupRequest).RebalanceTimeoutMillis = 5000
+		return nil, nil, false
+	})
 	s.healAll()
 	time.Sleep(2 * time.Second)
 	s.healAll() // a node asks itself every second whether it can go on, and no supervisor looks after it from here on
