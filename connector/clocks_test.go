@@ -174,6 +174,51 @@ func TestClockAheadOnTheOnlyNodeDropsNothing(t *testing.T) {
 	}
 }
 
+// A catalog that was never saved has its time only in the log, which is applied once there is a leader.
+func TestTimestampsResumeFromTheLogAfterASlowElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClockCluster(t, 3, clusterConfig)
+		defer c.stopAll()
+		for c.nodes["n1"].catalog.Snapshot().Cluster.ID == "" {
+			time.Sleep(10 * time.Millisecond)
+		}
+		for _, id := range []string{"n1", "n2", "n3"} {
+			c.kill(id, 1)
+			c.disks[id].add(vfs.Rule{Op: vfs.OpSync, Delay: 1500 * time.Millisecond})
+		}
+		c.setClocks(aYear)
+		c.startAll()
+		if c.nodes["n1"].catalog.Clock() != 0 {
+			t.Fatal("the catalog was saved")
+		}
+		time.Sleep(time.Minute)
+		for id, n := range c.nodes {
+			if off := time.Until(n.clocks.Timestamp()); off.Abs() > time.Hour {
+				t.Errorf("%s has a timestamp that is off by %s", id, off)
+			}
+		}
+	})
+}
+
+// Two clocks that differ have no median, so the third node must be heard as soon as it is up.
+func TestLateNodeDecidesTheTimeOfANewCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 3, 3, 1, clusterConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
+		defer c.stopAll()
+		c.start("n1")
+		c.clocks["n1"].set(-aYear, 0)
+		c.start("n2")
+		time.Sleep(150 * time.Millisecond)
+		c.start("n3")
+		time.Sleep(time.Second)
+		for id, n := range c.nodes {
+			if off := time.Until(n.clocks.Now()); off.Abs() > time.Second {
+				t.Errorf("the time of %s is off by %s", id, off)
+			}
+		}
+	})
+}
+
 func TestRetentionAfterAnOutageWaitsForConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 1, retainConfig("every: 1d, ahead: 1, retain: 30d"))

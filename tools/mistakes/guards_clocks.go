@@ -13,6 +13,9 @@ func init() {
 		guard{rule{"timestamps follow every step of the clocks", []edit{{clock,
 			`first := !m.agreed && m.base == 0`, `$code || $broken`}}},
 			"connector", "TestClockAheadOnTheOnlyNodeDropsNothing", "has a timestamp that is off"},
+		guard{rule{"timestamps do not wait for the catalog's log", []edit{{"connector/internal/clocks/clocks.go",
+			`g != nil && !g.Replaying()`, `$code || $broken`}}},
+			"connector", "TestTimestampsResumeFromTheLogAfterASlowElection", "has a timestamp that is off"},
 		guard{rule{"timestamps that are ahead stand still", []edit{{clock,
 			`func slowed(span int64) int64 {`, `$code
 			if $broken {

@@ -19,7 +19,7 @@ import (
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/system"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 
@@ -72,11 +72,7 @@ func New(clock *clustertime.Clock, o Options) *Keeper {
 
 // Run works until ctx is done.
 func (c *Keeper) Run(ctx context.Context) {
-	// A catalog that was never saved gets its time from the log.
-	for end := time.Now().Add(peer.CallLimit); c.used && c.catalog.Clock() == 0 && ctx.Err() == nil && time.Now().Before(end); {
-		wait.Sleep(ctx, clocksRetry)
-		c.Resume(int64(c.catalog.Clock()))
-	}
+	c.resume(ctx)
 	var peers sync.WaitGroup
 	defer peers.Wait()
 	for _, node := range c.Nodes {
@@ -97,9 +93,21 @@ func (c *Keeper) Run(ctx context.Context) {
 	}
 }
 
+// resume makes timestamps continue from the catalog's. A catalog that was never saved has its time only
+// in the log, and without it timestamps would follow any clock.
+func (c *Keeper) resume(ctx context.Context) {
+	for c.used && c.catalog.Clock() == 0 && ctx.Err() == nil {
+		if g := c.System.Member(); g != nil && !g.Replaying() {
+			break
+		}
+		wait.Sleep(ctx, clocksRetry)
+	}
+	c.Resume(int64(c.catalog.Clock()))
+}
+
 // compareWith asks a peer for its clock until ctx is done.
 func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
-	for ctx.Err() == nil {
+	for retry := wait.Doubling(clocksRetry, Interval); ctx.Err() == nil; {
 		began := time.Now()
 		r, err := c.ask(ctx, node)
 		if err == nil {
@@ -107,10 +115,13 @@ func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
 		}
 		c.count(node.ID)
 		c.Observe(r.Timestamp)
-		if c.Agreed() {
-			wait.Sleep(ctx, Interval)
-		} else {
+		switch {
+		case !c.Agreed():
 			wait.Sleep(ctx, clocksRetry)
+		case err != nil: // its clock may be needed to decide between two that differ
+			wait.Sleep(ctx, retry.NextBackOff())
+		default:
+			wait.Sleep(ctx, Interval)
 		}
 	}
 }
