@@ -11,20 +11,20 @@ import (
 	"nyala/store/vfs"
 )
 
-// A scan of what was written after another gives the newest version of each key that changed
-// between them, once, wherever it is by now.
+// An incremental scan returns the newest version of each key that changed since the previous scan,
+// exactly once, wherever it is stored.
 func TestScanAfter(t *testing.T) {
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 6))
 		s := newSingle(t, vfs.NewMem())
-		birth, value, times := map[int64]int64{}, map[int64]int64{}, []int64{0}
+		insertTime, value, times := map[int64]int64{}, map[int64]int64{}, []int64{0}
 		for range 30 {
 			p, op := randomPairs(rng, 1+rng.IntN(40), 100), []batch.Op{batch.Upsert, batch.Upsert, batch.Delete}[rng.IntN(3)]
 			at := s.mu.last + 1
 			s.apply(pairs(op, p...), at)
 			for k := 0; k < len(p); k += 2 {
-				if birth[p[k]], value[p[k]] = at, p[k+1]; op == batch.Delete {
-					delete(birth, p[k])
+				if insertTime[p[k]], value[p[k]] = at, p[k+1]; op == batch.Delete {
+					delete(insertTime, p[k])
 				}
 			}
 			if times = append(times, at); rng.IntN(4) == 0 {
@@ -33,7 +33,7 @@ func TestScanAfter(t *testing.T) {
 		}
 		after := times[rng.IntN(len(times))]
 		want := map[int64]int64{}
-		for k, at := range birth {
+		for k, at := range insertTime {
 			if at > after {
 				want[k] = value[k]
 			}

@@ -1,6 +1,6 @@
 package store
 
-// Carries out log entries, deterministically and in memory.
+// Applies log entries, deterministically and in memory.
 
 import (
 	"errors"
@@ -15,23 +15,23 @@ import (
 	"nyala/store/rowset"
 )
 
-// scratch is memory that Apply uses again.
+// scratch holds buffers that Apply reuses.
 type scratch struct {
 	hashes []uint64
 	older  []storedRow
-	lists  []*deathList
+	lists  []*deletionList
 	floors []int64
 	hits   []rowset.Hit
-	found  []bool    // keys of which older has the newest version
-	skip   []bool    // keys that need not be looked for in a rowset; mayHave fills it
-	ranges keyRanges // of the entry's keys
-	listed keyRanges // of the DiskRowSets whose keys are in the directory
-	sum    uint64    // keeps the compiler from dropping loads that only warm the cache
+	found  []bool    // by key: older holds its newest version
+	skip   []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
+	ranges keyRanges // ranges of the entry's keys
+	listed keyRanges // ranges of the DiskRowSets that are in the key directory
+	sum    uint64    // keeps the compiler from eliminating loads that only prefetch
 
-	resident int64 // bytes that an Apply has added to DiskRowSets
+	resident int64 // bytes that the current Apply has added to DiskRowSets
 }
 
-// storedRow names a row outside of the MemRowSet. The zero value is none.
+// storedRow identifies a row outside the active MemRowSet. The zero value means no row.
 type storedRow struct {
 	frozen *frozenRowSet
 	disk   *diskRowSet
@@ -39,14 +39,14 @@ type storedRow struct {
 }
 
 // Stamp sets the timestamp of an entry that this node is about to propose. The leader calls it in
-// log order. Data that is no entry of ours stays as it is.
+// log order. Data that is not a tablet entry is left unchanged.
 func (t *Tablet) Stamp(data []byte) {
 	if len(data) < batch.HeaderSize {
 		return
 	}
 	now := t.manager.options.Now().UnixMicro()
 	if batch.Kind(data[4]) == batch.KindAdvance {
-		now = 0 // it goes as far as its reader asks: so all tablets of a read are there at the same time
+		now = 0 // advance only to the requested time, so all tablets of a read reach the same one
 	}
 	now = max(now, t.LastTimestamp()+1)
 	for {
@@ -58,9 +58,9 @@ func (t *Tablet) Stamp(data []byte) {
 	}
 }
 
-// Apply carries out committed entries in their order and returns an encoded Result for each. The
-// results depend on the state and the entries alone. Apply touches memory only, unless keys were
-// evicted (evict.go) or rows in files are updated in part (partial.go): it reads those.
+// Apply applies committed entries in order and returns an encoded Result for each. The results
+// depend only on the state and the entries. Apply performs no I/O, except to read evicted keys
+// (evict.go) and the stored values of partially updated rows (partial.go).
 func (t *Tablet) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	buf := make([]byte, 0, len(entries)*resultBytes)
@@ -75,7 +75,7 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 		results[i] = buf[at:len(buf):len(buf)]
 		freezes, commits = freezes || len(t.mu.frozen) != frozen, commits || len(t.mu.waiting) != waiting
 	}
-	t.mu.Lock() // others copy the state meanwhile
+	t.mu.Lock() // other goroutines copy the state concurrently
 	t.mu.resident += t.scratch.resident
 	if t.readers.Load() > 0 {
 		t.notifyLocked()
@@ -91,7 +91,7 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	}
 	if commits {
 		t.manager.reached(CommitApplied)
-		t.overtake()
+		t.cancelProposal()
 	}
 	if wake {
 		t.wake()
@@ -155,26 +155,26 @@ func (t *Tablet) apply(e Entry) Result {
 	return r
 }
 
-// fail stops the tablet. What this replica holds in memory, or was given, is not what the log says,
-// so it must not answer reads. The other replicas go on.
+// fail stops the tablet. This replica's memory or input no longer matches the log, so it must not
+// serve reads. The other replicas are unaffected.
 func (t *Tablet) fail(r Result, err error) Result {
 	t.log.Error("tablet failed", "index", r.Index, "error", err)
 	t.mu.Lock()
 	t.mu.failed = fmt.Errorf("store: tablet %d: entry %d: %w", t.spec.ID, r.Index, err)
 	t.notifyLocked()
 	t.mu.Unlock()
-	t.tellFailed()
+	t.reportFailure()
 	r.Outcome = Failed
 	return r
 }
 
-func (t *Tablet) tellFailed() {
+func (t *Tablet) reportFailure() {
 	if t.manager.options.Failed != nil {
 		t.manager.options.Failed(t.spec.ID)
 	}
 }
 
-// aligned returns data at an address that is a multiple of 8, as views of columns need.
+// aligned returns data at an 8-byte aligned address, as column views require.
 func aligned(data []byte) []byte {
 	if uintptr(unsafe.Pointer(unsafe.SliceData(data)))&7 == 0 {
 		return data
@@ -192,7 +192,7 @@ func (t *Tablet) advanceLocked(body []byte, r Result) Result {
 	return r
 }
 
-// fenceLocked makes the ledger refuse what a connector decided under older settings versions.
+// fenceLocked makes the ledger reject a connector's entries with older settings versions.
 func (t *Tablet) fenceLocked(body []byte, r Result) Result {
 	f, forget, err := parseFence(body)
 	if err != nil {
@@ -206,13 +206,13 @@ func (t *Tablet) fenceLocked(body []byte, r Result) Result {
 	return r
 }
 
-// schemaLocked appends columns to the table, or widens some.
+// schemaLocked appends or widens columns.
 func (t *Tablet) schemaLocked(body []byte, r Result) Result {
 	s := &t.mu.state
 	next, err := parseSchema(body)
 	switch {
 	case err == nil && next.Version <= s.schema.Version && s.schema.At(next.Version).Equal(next):
-		// a second copy of the command
+		// The command is a duplicate.
 	case err != nil || next.Follows(s.schema) != nil:
 		r.Outcome = Malformed
 	default:
@@ -221,8 +221,8 @@ func (t *Tablet) schemaLocked(body []byte, r Result) Result {
 	return r
 }
 
-// freezeLocked ends the MemRowSet, and fresh takes its place. The manifest of the frozen one is the
-// state as of this entry, so it is written down now.
+// freezeLocked freezes the MemRowSet and replaces it with fresh. The flush's manifest must describe
+// the state as of this entry, so that state is captured now.
 func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, r Result) Result {
 	s := &t.mu.state
 	c, err := parseFreeze(body)
@@ -230,7 +230,7 @@ func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, r Result) Result {
 	case err != nil:
 		r.Outcome = Malformed
 		return r
-	case c.after != s.lastFreeze: // two saw the same reason at once
+	case c.after != s.lastFreeze: // two Freezes were proposed concurrently
 		r.Outcome = Superseded
 		return r
 	}
@@ -242,13 +242,12 @@ func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, r Result) Result {
 	return r
 }
 
-// commitLocked queues a Commit for the tablet's goroutine. Flushes are committed in the order of
-// their Freezes. A Commit of another than the oldest Freeze comes from an earlier leader and is
-// ignored.
+// commitLocked queues a Commit for the tablet's goroutine. Flushes are committed in Freeze order. A
+// Commit for any but the oldest pending Freeze comes from an earlier leader, and is ignored.
 func (t *Tablet) commitLocked(body []byte, r Result) Result {
 	s := &t.mu.state
 	if r.Index <= s.committed {
-		return r // carried out before the restart
+		return r // already executed before the restart
 	}
 	c, err := parseCommit(body)
 	switch {
@@ -263,14 +262,14 @@ func (t *Tablet) commitLocked(body []byte, r Result) Result {
 	return r
 }
 
-// applyEntry carries out a Write, whole or not at all. If one of its segments would leave a hole,
-// or it does not fit the table, only the time changes.
+// applyEntry applies a Write atomically. If a segment would leave a gap, or the entry does not
+// match the table, only the tablet's timestamp changes.
 func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	s := &t.mu.state
 	p, err := batch.ParseWrite(data)
 	if err != nil {
 		if _, _, broken := batch.Open(data); broken != nil {
-			return t.fail(r, broken) // the bytes were damaged on this node: other replicas may have whole ones
+			return t.fail(r, broken) // corrupted on this node; other replicas may have an intact copy
 		}
 	} else {
 		r.Timestamp = max(p.Header.Timestamp, s.last+1)
@@ -278,7 +277,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	switch {
 	case err != nil:
 		r.Outcome, r.Timestamp = Malformed, s.last+1
-	case s.closed != 0: // before its columns count: the tablet gets new ones when it is opened
+	case s.closed != 0: // checked before the columns, because the schema is updated on reopening
 		r.Outcome, r.Next = Closed, int64(s.wakes)
 	case !t.fits(p):
 		r.Outcome = Malformed
@@ -313,9 +312,9 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	return r
 }
 
-// fits tells whether the columns of an entry are those of the table, without nulls where there must
-// be none. The entry may be of an older version of the schema: a dead letter that is replayed keeps
-// the row that was decided first.
+// fits reports whether an entry's columns match the table's and respect their nullability. The
+// entry may use an older schema version, because a replayed dead letter keeps the row that was
+// decided first.
 func (t *Tablet) fits(p *batch.Parsed) bool {
 	if len(p.Segments) > 0 && p.Segment == nil && !p.Noted && p.Batch.Rows > 0 {
 		return false
@@ -347,14 +346,14 @@ func (t *Tablet) fits(p *batch.Parsed) bool {
 	return true
 }
 
-// checkSegments refuses entries of older settings versions and entries that would leave a hole. For
-// each segment it finds the offset below which its rows were seen.
+// checkSegments rejects an entry that has an old settings version or would leave a gap. For each
+// segment, it records the offset below which rows are duplicates.
 func (t *Tablet) checkSegments(p *batch.Parsed, r Result) Result {
 	ledger := t.mu.ledger
 	t.scratch.floors = t.scratch.floors[:0]
 	for i, g := range p.Segments {
 		for _, o := range p.Segments[:i] {
-			if o.Source == g.Source { // rare: what the first one brings counts for the second
+			if o.Source == g.Source { // rare: check the second segment as if the first were applied
 				ledger = ledger.Clone()
 				ledger.Advance(o)
 			}
@@ -379,18 +378,18 @@ func (t *Tablet) checkSegments(p *batch.Parsed, r Result) Result {
 	return r
 }
 
-// rowsAhead guesses how many more rows the log has for the first MemRowSet after a start, by the
-// size of the present entry. Memory that grows while the log is applied again is touched for the
-// first time twice, which costs as much as applying the rows.
+// rowsAhead estimates, from the size of the current entry, how many rows the log still holds for
+// the first MemRowSet after a start. Growing the MemRowSet during replay would fault in its memory
+// twice, which costs as much as applying the rows.
 func (t *Tablet) rowsAhead(rows, bytes int) int {
 	ahead := min(t.ahead, t.manager.options.FlushBytes)
 	t.ahead = 0
 	return int(ahead * int64(rows) / int64(bytes))
 }
 
-// write takes the rows of a checked entry into the MemRowSet and marks the rows that they replace
-// as dead. It looks rows up as of the entry's own timestamp, one after the other: for upserts of
-// one key the last wins, for inserts the first.
+// write adds the rows of a validated entry to the MemRowSet, and marks the rows that they replace
+// as deleted. Rows are looked up one by one, as of the entry's own timestamp, so the last upsert of
+// a key wins, and the first insert.
 func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m, n := t.mu.mem, p.Batch.Rows
 	if p.Truncates() {
@@ -420,7 +419,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	for i, h := range x.hashes {
 		row := base + uint32(i)
 		if p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]] {
-			m.deaths.set(row, ts)
+			m.deletions.set(row, ts)
 			r.Dropped++
 			continue
 		}
@@ -433,7 +432,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		}
 		op := p.Op(i)
 		if op == batch.Insert && alive || op == batch.Update && !alive {
-			m.deaths.set(row, ts)
+			m.deletions.set(row, ts)
 			continue
 		}
 		if alive {
@@ -441,13 +440,13 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 				partial.note(i, old, x.older)
 			}
 			if old != 0 {
-				m.deaths.set(old-1, ts)
+				m.deletions.set(old-1, ts)
 			} else {
-				t.kill(x.older[i], ts, m.keys.At(int(row)))
+				t.deleteRow(x.older[i], ts, m.keys.At(int(row)))
 			}
 		}
 		if op == batch.Delete {
-			m.deaths.set(row, ts)
+			m.deletions.set(row, ts)
 			if alive {
 				r.Rows++
 			}

@@ -20,7 +20,7 @@ func eventSchema() *schema.Schema {
 	}}
 }
 
-// eventEntries makes entries of 64 interleaved tenants whose times jitter, or of random keys.
+// eventEntries returns entries for 64 interleaved tenants with jittered times, or with random keys.
 func eventEntries(s *schema.Schema, rows, per int, random bool) (entries []Entry) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	keys := batch.NewKeys(s)
@@ -64,7 +64,7 @@ func benchTablet(tb testing.TB, s *schema.Schema) *Tablet {
 	return t
 }
 
-// BenchmarkApply is the cost of a row from the log into the MemRowSet: parse, index, publish.
+// BenchmarkApply measures the cost per row of parsing, indexing and publishing an entry.
 func BenchmarkApply(b *testing.B) {
 	s := eventSchema()
 	const rows, per = 1 << 20, 4096
@@ -96,7 +96,7 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkApplyOverDisk is the same with DiskRowSets that have none of the keys.
+// BenchmarkApplyOverDisk is BenchmarkApply with DiskRowSets that contain none of the keys.
 func BenchmarkApplyOverDisk(b *testing.B) {
 	s := eventSchema()
 	const rows, per = 1 << 18, 4096
@@ -105,13 +105,13 @@ func BenchmarkApplyOverDisk(b *testing.B) {
 		t := benchTablet(b, s)
 		for k := range 4 {
 			t.Apply(numbered(t, all[k*rows/per:(k+1)*rows/per]))
-			installNow(b, t)
+			flushNow(b, t)
 		}
 		b.Run("keys="+keys, func(b *testing.B) { applyFresh(b, t, rows, all[4*rows/per:]) })
 	}
 }
 
-// numbered gives entries the indexes that come next.
+// numbered assigns the tablet's next log indexes to entries.
 func numbered(t *Tablet, entries []Entry) []Entry {
 	for k := range entries {
 		entries[k].Index = t.mu.applied + 1 + uint64(k)
@@ -119,7 +119,7 @@ func numbered(t *Tablet, entries []Entry) []Entry {
 	return entries
 }
 
-// applyFresh measures entries of so many rows, each time into an empty MemRowSet.
+// applyFresh measures applying the entries to an empty MemRowSet.
 func applyFresh(b *testing.B, t *Tablet, rows int, entries []Entry) {
 	for b.Loop() {
 		b.StopTimer()
@@ -132,8 +132,8 @@ func applyFresh(b *testing.B, t *Tablet, rows int, entries []Entry) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*rows), "ns/row")
 }
 
-// installNow freezes, encodes and installs, with commands at the next indexes.
-func installNow(tb testing.TB, t *Tablet) {
+// installNow freezes, encodes and commits, with commands at the next indexes.
+func flushNow(tb testing.TB, t *Tablet) {
 	tb.Helper()
 	index := t.mu.applied
 	apply := func(data []byte) {
@@ -150,12 +150,12 @@ func installNow(tb testing.TB, t *Tablet) {
 		tb.Fatal(err)
 	}
 	apply(t.commitOf(f).entry())
-	if err := t.carryOut(context.Background(), t.mu.waiting[0], t.mu.generation); err != nil {
+	if err := t.executeCommit(context.Background(), t.mu.waiting[0], t.mu.generation); err != nil {
 		tb.Fatal(err)
 	}
 }
 
-// BenchmarkFlush is the cost of a row from the MemRowSet into the files, and of the sort alone.
+// BenchmarkFlush measures the cost per row of a flush, and of its sort alone.
 func BenchmarkFlush(b *testing.B) {
 	s := eventSchema()
 	const rows, per = 1 << 19, 4096

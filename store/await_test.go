@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestAwaitTimestamp: a reader goes on at the moment at which its time is applied.
+// A waiting reader resumes as soon as its timestamp is applied.
 func TestAwaitTimestamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, began := newSingle(t, vfs.NewMem()), time.Now()

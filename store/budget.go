@@ -1,6 +1,6 @@
 package store
 
-// Budget: the memory that rows and ingest share.
+// The memory budget that stored rows and ingestion share.
 
 import (
 	"context"
@@ -9,35 +9,35 @@ import (
 	"nyala/offsets/assert"
 )
 
-// Budget is the memory that a node holds because of rows: MemRowSets, the keys, filters and deaths
-// of DiskRowSets, and what ingest takes for rows on their way. Acquire waits when it is used up;
-// that is the node's back-pressure.
+// Budget accounts for the memory that a node uses for rows: MemRowSets; the keys, filters and
+// deletion vectors of DiskRowSets; and rows in flight in package ingest. Acquire blocks when the
+// budget is exhausted, which provides the node's backpressure.
 //
-// The engine never waits, or nothing would be flushed. It adds what Apply keeps, and takes away
-// what a flush frees. So no holder waits for another one: acquired memory becomes rows and is
-// released, rows become files, and writing files needs no budget.
+// The engine never blocks on the budget, or nothing could be flushed. It adds what Apply retains,
+// and subtracts what a flush frees. No holder therefore waits for another: acquired memory turns
+// into rows and is released, rows turn into files, and writing files needs no budget.
 //
-// Reads in key order hold memory for as long as their clients take (Lend). The lender bounds it. It
-// is counted here and leaves alone the quarter that is reserved for work.
+// Ordered reads hold memory for as long as their clients take (Lend). The caller bounds that
+// memory. It is counted here, and stays out of the quarter that is reserved for work.
 //
-// A flush cannot free the memory of DiskRowSets. Above a share of the limit they give up
-// their keys (evict.go), which are most of it. If the rest grows beyond three quarters of the
-// limit, the reserved quarter stays and the limit is exceeded, because a node that stops would help
-// nobody. Usage.Crowded says so.
+// A flush cannot free the memory of DiskRowSets. Most of it is keys, which are evicted above a
+// share of the limit (evict.go). If the remainder exceeds three quarters of the limit, the reserved
+// quarter stays available and the limit is exceeded, which is better than stalling the node.
+// Usage.Crowded reports this.
 type Budget struct {
 	limit    int64
-	pressure chan struct{} // a token when rows should be flushed
+	pressure chan struct{} // signalled when rows should be flushed
 	mu       struct {
 		sync.Mutex
-		rows     int64     // MemRowSets, also those on their way to disk
-		resident int64     // of DiskRowSets
-		acquired int64     // by Acquire
-		lent     int64     // to reads, by Lend
+		rows     int64     // MemRowSets, including frozen ones
+		resident int64     // held by DiskRowSets
+		acquired int64     // granted by Acquire
+		lent     int64     // lent to reads
 		waiters  []*waiter // in order of arrival
 	}
-	released struct { // wakes those who wait in Await
+	released struct { // wakes the callers of Await
 		sync.Mutex
-		changed chan struct{} // closed and replaced when memory was given back
+		changed chan struct{} // closed and replaced when memory is released
 	}
 }
 
@@ -47,15 +47,15 @@ type waiter struct {
 }
 
 const (
-	// The largest MemRowSets are flushed when rows take more than this share of what is not
-	// resident: before anybody has to wait. Three quarters make larger files, but were no faster.
+	// The largest MemRowSets are flushed when rows exceed this share of the non-resident memory,
+	// before any caller has to wait. Three quarters produced larger files, but was no faster.
 	pressureShare = 0.6
-	// A request of more than limit/largeShare is large: it may have to be granted alone.
+	// A request of more than limit/largeShare is large, and may have to be granted on its own.
 	largeShare = 4
-	// Rows of less than limit/idleShare are not flushed for those who wait: the files would be
-	// tiny.
+	// Waiting requests do not trigger a flush while rows use less than limit/idleShare, because the
+	// files would be tiny.
 	idleShare = 8
-	// limit/workShare is reserved for work, however much DiskRowSets take.
+	// limit/workShare is reserved for work, regardless of how much DiskRowSets use.
 	workShare = 4
 )
 
@@ -65,10 +65,10 @@ func newBudget(limit int64) *Budget {
 	return b
 }
 
-// Limit is the number of bytes that Acquire grants at most.
+// Limit returns the maximum number of bytes that Acquire grants.
 func (b *Budget) Limit() int64 { return b.limit }
 
-// Used is the number of bytes held now. The engine's part or one large request may bring it over
+// Used returns the number of bytes in use. The engine or a single large request may push it over
 // the limit.
 func (b *Budget) Used() int64 {
 	b.mu.Lock()
@@ -76,17 +76,17 @@ func (b *Budget) Used() int64 {
 	return b.usedLocked()
 }
 
-// Usage is what the bytes in use are held for.
+// Usage breaks down the bytes in use.
 type Usage struct {
 	Rows     int64 // in MemRowSets
-	Resident int64 // keys, filters and deaths of DiskRowSets
-	Acquired int64 // on their way to be rows
+	Resident int64 // keys, filters and deletion vectors of DiskRowSets
+	Acquired int64 // rows in flight
 	Lent     int64 // held by reads
-	Waiting  int   // requests that wait for memory
+	Waiting  int   // number of blocked requests
 	Crowded  bool  // DiskRowSets leave less than a quarter of the limit
 }
 
-// Usage tells how the memory is used.
+// Usage returns the current memory usage.
 func (b *Budget) Usage() Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,14 +95,16 @@ func (b *Budget) Usage() Usage {
 
 func (b *Budget) usedLocked() int64 { return b.mu.rows + b.mu.resident + b.mu.acquired + b.mu.lent }
 
-// fixedLocked is the memory that no flush can free.
+// fixedLocked returns the memory that no flush can free.
 func (b *Budget) fixedLocked() int64 { return b.mu.resident + b.mu.lent }
 
-// limitLocked is the limit, or more where DiskRowSets and reads would leave too little for work.
+// limitLocked returns the effective limit, which is raised if DiskRowSets and reads would leave too
+// little for work.
 func (b *Budget) limitLocked() int64 { return max(b.limit, b.fixedLocked()+b.limit/workShare) }
 
-// Acquire takes n bytes as soon as they fit, in order of arrival. A large request that may never
-// fit is granted alone: when nothing else is acquired and most rows are flushed.
+// Acquire blocks until n bytes are available, and serves requests in FIFO order. A large request
+// that might never fit is granted on its own, once nothing else is acquired and most rows are
+// flushed.
 func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	b.mu.Lock()
 	if len(b.mu.waiters) == 0 && b.fitsLocked(n) {
@@ -113,7 +115,7 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	w := &waiter{n, make(chan struct{})}
 	b.mu.waiters = append(b.mu.waiters, w)
 	b.mu.Unlock()
-	b.press()
+	b.signalPressure()
 	select {
 	case <-w.ready:
 		return nil
@@ -128,64 +130,64 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 			return ctx.Err()
 		}
 	}
-	b.mu.acquired -= n // granted while ctx ended
+	b.mu.acquired -= n // granted just as ctx ended
 	b.grantLocked()
 	return ctx.Err()
 }
 
-// Release gives back what Acquire took.
+// Release returns bytes that Acquire granted.
 func (b *Budget) Release(n int64) {
 	b.mu.Lock()
 	b.mu.acquired -= n
 	assert.That(b.mu.acquired >= 0, "store: budget: %d bytes acquired", b.mu.acquired)
 	b.grantLocked()
 	b.mu.Unlock()
-	b.gaveBack()
+	b.notifyReleased()
 }
 
-// Lend counts n bytes that a read holds from now on, or gives back if n is negative. It never
-// waits.
+// Lend accounts for n bytes that a read now holds, or releases them if n is negative. It never
+// blocks.
 func (b *Budget) Lend(n int64) {
 	b.mu.Lock()
 	b.mu.lent += n
 	assert.That(b.mu.lent >= 0, "store: budget: %d bytes lent", b.mu.lent)
 	b.grantLocked()
-	pressed := b.pressedLocked()
+	underPressure := b.underPressureLocked()
 	b.mu.Unlock()
-	if pressed {
-		b.press()
+	if underPressure {
+		b.signalPressure()
 	}
 	if n < 0 {
-		b.gaveBack()
+		b.notifyReleased()
 	}
 }
 
-// hasRoom tells whether n bytes more would leave alone what is reserved for work.
-func (b *Budget) hasRoom(n int64) bool {
+// canReserve reports whether n more bytes fit without using the share reserved for work.
+func (b *Budget) canReserve(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.usedLocked()+n <= b.limit-b.limit/workShare
 }
 
-// usage is what a tablet holds of the budget.
+// usage is a tablet's share of the budget.
 type usage struct{ rows, resident int64 }
 
 func (u usage) minus(o usage) usage { return usage{u.rows - o.rows, u.resident - o.resident} }
 
-// add takes or gives bytes without waiting.
+// add adjusts the usage without blocking.
 func (b *Budget) add(u usage) {
 	b.mu.Lock()
 	b.mu.rows += u.rows
 	b.mu.resident += u.resident
 	assert.That(b.mu.rows >= 0 && b.mu.resident >= 0, "store: budget: %d bytes of rows, %d resident", b.mu.rows, b.mu.resident)
 	b.grantLocked()
-	pressed := b.pressedLocked()
+	underPressure := b.underPressureLocked()
 	b.mu.Unlock()
-	if pressed {
-		b.press()
+	if underPressure {
+		b.signalPressure()
 	}
 	if u.rows+u.resident < 0 {
-		b.gaveBack()
+		b.notifyReleased()
 	}
 }
 
@@ -205,8 +207,8 @@ func (b *Budget) grantLocked() {
 	}
 }
 
-// Await waits until less than the limit is in use, or ctx is done. It is for entries that a leader
-// sends: they can be slowed down, but must not be refused.
+// Await blocks until usage is within the limit or ctx is done. It throttles the entries that a
+// leader sends, which may be delayed but must not be rejected.
 func (b *Budget) Await(ctx context.Context) error {
 	for {
 		b.released.Lock()
@@ -218,7 +220,7 @@ func (b *Budget) Await(ctx context.Context) error {
 		if !over {
 			return nil
 		}
-		b.press()
+		b.signalPressure()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -227,29 +229,29 @@ func (b *Budget) Await(ctx context.Context) error {
 	}
 }
 
-// gaveBack wakes those in Await.
-func (b *Budget) gaveBack() {
+// notifyReleased wakes the callers of Await.
+func (b *Budget) notifyReleased() {
 	b.released.Lock()
 	defer b.released.Unlock()
 	close(b.released.changed)
 	b.released.changed = make(chan struct{})
 }
 
-func (b *Budget) press() {
+func (b *Budget) signalPressure() {
 	select {
 	case b.pressure <- struct{}{}:
 	default:
 	}
 }
 
-// pressed tells whether rows should be flushed now.
-func (b *Budget) pressed() bool {
+// underPressure reports whether rows should be flushed now.
+func (b *Budget) underPressure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.pressedLocked()
+	return b.underPressureLocked()
 }
 
-func (b *Budget) pressedLocked() bool {
+func (b *Budget) underPressureLocked() bool {
 	if len(b.mu.waiters) > 0 && b.mu.rows > b.limit/idleShare {
 		return true
 	}

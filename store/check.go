@@ -1,6 +1,6 @@
 package store
 
-// Verifies the files of a stopped node; prints manifests.
+// Verifies the files of a stopped node, and prints manifests.
 
 import (
 	"errors"
@@ -15,9 +15,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// Check reads every byte that counts of a stopped node's tablets, whose directories are in dir, and
-// returns what is wrong: nothing if all is whole. Files that no manifest names are garbage, not a
-// fault.
+// Check reads all referenced files of a stopped node's tablets in dir, and returns the problems
+// that it finds. Files that no manifest lists are garbage, and are not reported.
 func Check(fsys vfs.FS, dir string) (problems []error) {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -29,7 +28,7 @@ func Check(fsys vfs.FS, dir string) (problems []error) {
 	for _, name := range names {
 		id, err := strconv.ParseUint(name, 10, 64)
 		if err != nil {
-			continue // not ours
+			continue // not a tablet directory
 		}
 		for _, p := range checkTablet(fsys, path.Join(dir, name), id) {
 			problems = append(problems, fmt.Errorf("tablet %s: %w", name, p))
@@ -41,14 +40,14 @@ func Check(fsys vfs.FS, dir string) (problems []error) {
 func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 	_, m, err := readManifest(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // being made, or being dropped
+		return nil // being created or dropped
 	}
 	if err != nil {
 		return []error{err}
 	}
 	var problems []error
 	if m.tablet != id {
-		problems = append(problems, fmt.Errorf("store: manifest of tablet %d", m.tablet))
+		problems = append(problems, fmt.Errorf("store: the manifest belongs to tablet %d", m.tablet))
 	}
 	for _, r := range m.rowsets {
 		if err := checkRowSet(fsys, dir, r); err != nil {
@@ -81,15 +80,15 @@ func checkRowSet(fsys vfs.FS, dir string, r manifestRowSet) error {
 		return err
 	}
 	defer d.release()
-	for _, k := range r.deaths {
-		if birth := d.Birth(int(k.row)); k.at <= birth {
-			return fmt.Errorf("store: rowset %d: row %d was born at %d and died at %d: %w", r.id, k.row, birth, k.at, rowset.ErrCorrupt)
+	for _, k := range r.deletions {
+		if insertTime := d.Birth(int(k.row)); k.at <= insertTime {
+			return fmt.Errorf("store: rowset %d: row %d was inserted at %d but deleted at %d: %w", r.id, k.row, insertTime, k.at, rowset.ErrCorrupt)
 		}
 	}
 	return nil
 }
 
-// DumpManifestFile prints the manifest of every record of a file, for `nyala dump manifest`.
+// DumpManifestFile prints the manifest as of each record of a file, for `nyala dump manifest`.
 func DumpManifestFile(fsys vfs.FS, name string, w io.Writer) error {
 	b, err := vfs.ReadFile(fsys, name)
 	if err != nil {

@@ -1,6 +1,6 @@
 package store
 
-// The bodies of most commands; Validate and DumpEntry.
+// Encoding of most commands, and Validate and DumpEntry.
 
 import (
 	"encoding/binary"
@@ -12,42 +12,43 @@ import (
 	"nyala/store/schema"
 )
 
-// Timestamp is a hybrid time: microseconds since 1970 UTC, made unique within a tablet by adding 1.
+// Timestamp is a hybrid time in microseconds since the Unix epoch. It is incremented as needed to
+// be unique within a tablet.
 type Timestamp = int64
 
-// Commands of the tablet engine are log entries with the header of package batch. Their bodies, all
-// integers little endian:
+// Commands are log entries with the header of package batch. Their bodies follow, with
+// little-endian integers:
 //
-//	Freeze   8 horizon: rows dead by then may be left out, reads below are refused from here on
-//	         8 index of the newest Freeze that the proposer knew: a second one is superseded
+//	Freeze   8 horizon: rows dead by then may be dropped, and earlier reads are rejected
+//	         8 index of the proposer's newest Freeze; if that is outdated, this one is superseded
 //	Commit   8 index of the Freeze
-//	         8, 8, 8 checksums of what the added rowset was made from: entries, deaths, the tablet's state (encode_or_copy.go)
+//	         8, 8, 8 checksums of the entries, deletions and tablet state (encode_or_copy.go)
 //	         4 rowsets removed   4 rowsets added
-//	         8 id of a removed rowset, each
-//	         8 id, 8 rows, then for the Parquet file and the keys file: 8 size, 32 hash; each added rowset
-//	Compact  8 horizon: rows dead by then are left out
+//	         each removed rowset: 8 id
+//	         each added rowset: 8 id, 8 rows, and for the Parquet and key files: 8 size, 32 hash
+//	Compact  8 horizon: rows dead by then are dropped
 //	         4 rowsets removed   4 rowsets added
-//	         8 id of a removed rowset, each; the added one, as in a Commit, with id 0: the entry's index becomes its id
+//	         the rowsets, as in a Commit; the added one has id 0, and gets the entry's index
 //	Advance  8 timestamp that the tablet must reach
-//	Fence    4 settings version: entries of the connector with an older one are refused from here on
+//	Fence    4 settings version: the connector's entries with an older one are rejected
 //	         4 length, name of the connector
-//	         1 if the connector was dropped: a 1
-//	Schema   the table's next schema, as text: the columns so far, and new ones behind
-//	Close    4 number of the tablet's last Open: Writes are refused from here on (sleep.go)
-//	Open     4 number: above that of the last Open, Writes are taken again
+//	         1 the value 1, only if the connector was dropped
+//	Schema   the table's next schema, as text: the existing columns, followed by new ones
+//	Close    4 number of the tablet's last Open; later Writes are rejected (sleep.go)
+//	Open     4 number, above that of the last Open; Writes are accepted again
 //	         8 timestamp that the tablet must reach
 //
 // The body of a Write is described in package batch.
 
-// file is the size and the hash of a file, as a manifest and a Commit name it.
+// file is the size and hash by which a manifest or a Commit identifies a file.
 type file struct {
 	size int64
 	hash rowset.Hash
 }
 
-// added is a DiskRowSet as a Commit or a manifest names it.
+// added describes a DiskRowSet in a Commit or a manifest.
 type added struct {
-	id      uint64 // index of the Freeze or of the Compact that it came from
+	id      uint64 // index of the Freeze or Compact that created it
 	rows    uint64
 	parquet file
 	keys    file
@@ -57,7 +58,7 @@ func (a added) names() [2]string { return [2]string{parquetName(a.id), keysName(
 func (a added) files() [2]file   { return [2]file{a.parquet, a.keys} }
 func (a added) fileBytes() int64 { return a.parquet.size + a.keys.size }
 
-// String says all that replicas must agree on. Of the hashes it has the beginning.
+// String formats everything that replicas must agree on, with abbreviated hashes.
 func (a added) String() string {
 	return fmt.Sprintf("%d rows %d parquet %d %.8s keys %d %.8s", a.id, a.rows, a.parquet.size, a.parquet.hash, a.keys.size, a.keys.hash)
 }
@@ -78,11 +79,11 @@ type commitCommand struct {
 	added   []added
 }
 
-// compactCommand says that DiskRowSets become one.
+// compactCommand replaces several DiskRowSets with one.
 type compactCommand struct {
-	horizon Timestamp // rows that were dead by then are left out
+	horizon Timestamp // rows that were dead at this time are dropped
 	removed []uint64
-	added   []added // one, or none if no row was left
+	added   []added // one, or none if no rows remain
 }
 
 func command(kind batch.Kind, body []byte) []byte {
@@ -91,41 +92,40 @@ func command(kind batch.Kind, body []byte) []byte {
 	return e
 }
 
-// AdvanceEntry is a command that raises a tablet's last timestamp to at least to. A read at to then
-// gives the same answer on every replica, for ever.
+// AdvanceEntry returns a command that raises a tablet's last timestamp to at least to. From then
+// on, a read at to always returns the same result on every replica.
 func AdvanceEntry(to Timestamp) []byte {
 	return command(batch.KindAdvance, binary.LittleEndian.AppendUint64(nil, uint64(to)))
 }
 
-// FenceEntry is a command that makes a tablet refuse, for ever, what a connector decided under a
-// settings version older than f's. On a replica that has reached the command's timestamp, the
-// ledger says how far the older versions came.
+// FenceEntry returns a command that makes a tablet permanently reject a connector's entries with a
+// settings version older than f's. Once a replica has reached the command's timestamp, its ledger
+// shows how far the older versions got.
 func FenceEntry(f offsets.SettingsFloor) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, f.Version)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.Connector)))
 	return command(batch.KindFence, append(b, f.Connector...))
 }
 
-// ForgetEntry is a FenceEntry for a connector that was dropped. The ledger also forgets how far its
-// sources came, so that one with the same name can read them again. A second copy changes nothing.
+// ForgetEntry returns a FenceEntry for a dropped connector. It also removes the connector's ledger
+// positions, so that a new connector with the same name can reread its sources. It is idempotent.
 func ForgetEntry(f offsets.SettingsFloor) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, f.Version)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.Connector)))
 	return command(batch.KindFence, append(append(b, f.Connector...), forgets))
 }
 
-// NoteEntry is an entry without rows. It says that the tablet has all records of some sources up to the
-// ends of their segments.
+// NoteEntry returns an entry without rows. It records that the tablet has all records of the
+// segments' sources, up to the end of each segment.
 func NoteEntry(segments []offsets.Segment) []byte {
 	return batch.AppendWrite(nil, &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Segments: segments, Noted: true})
 }
 
-// forgets ends the body of a fence that also forgets.
+// forgets is the trailing byte that turns a Fence into a ForgetEntry.
 const forgets = 1
 
-// SchemaEntry is a command that gives a tablet the columns that s appends to its schema. Rows may
-// have them from this entry on. In rows of an older version they have their defaults, or null. A
-// second copy changes nothing.
+// SchemaEntry returns a command that adds the new columns of s to a tablet. Later entries may use
+// them, and in rows of older versions they read as their default or null. It is idempotent.
 func SchemaEntry(s *schema.Schema) []byte { return command(batch.KindSchema, s.Text()) }
 
 func (c freezeCommand) entry() []byte {
@@ -135,7 +135,7 @@ func (c freezeCommand) entry() []byte {
 
 func (c commitCommand) entry() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, c.freeze)
-	for _, s := range []uint64{c.sums.entries, c.sums.deaths, c.sums.before} {
+	for _, s := range []uint64{c.sums.entries, c.sums.deletions, c.sums.before} {
 		b = binary.LittleEndian.AppendUint64(b, s)
 	}
 	return command(batch.KindCommit, appendReplaced(b, c.removed, c.added))
@@ -146,7 +146,7 @@ func (c compactCommand) entry() []byte {
 	return command(batch.KindCompact, appendReplaced(b, c.removed, c.added))
 }
 
-// appendReplaced appends which rowsets go and which come.
+// appendReplaced encodes the removed and added rowsets.
 func appendReplaced(b []byte, removed []uint64, fresh []added) []byte {
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(removed)))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(fresh)))
@@ -171,8 +171,8 @@ func appendAdded(b []byte, a added) []byte {
 
 const addedBytes = 16 + 2*(8+len(rowset.Hash{}))
 
-// reader takes fields off the front of bytes. After the first shortage all reads give zero, and err
-// is set.
+// reader consumes fields from the front of a byte slice. After the first short read, err is set and
+// all reads return zero.
 type reader struct {
 	b   []byte
 	err error
@@ -181,7 +181,7 @@ type reader struct {
 func (r *reader) take(n int) []byte {
 	if n < 0 || n > len(r.b) || r.err != nil {
 		if r.err == nil {
-			r.err = fmt.Errorf("want %d bytes more, got %d", n, len(r.b))
+			r.err = fmt.Errorf("want %d more bytes, got %d", n, len(r.b))
 		}
 		return make([]byte, max(0, min(n, 64)))
 	}
@@ -193,8 +193,8 @@ func (r *reader) take(n int) []byte {
 func (r *reader) u32() uint32 { return binary.LittleEndian.Uint32(r.take(4)) }
 func (r *reader) u64() uint64 { return binary.LittleEndian.Uint64(r.take(8)) }
 
-// count reads the number of items of at least size bytes each. A number that the bytes cannot hold
-// is an error, so damaged bytes cannot ask for much memory.
+// count reads the number of items that follow, each of at least size bytes. A count that exceeds
+// the remaining input is an error, so corrupt input cannot cause a large allocation.
 func (r *reader) count(size int) int {
 	n := int64(r.u32())
 	if r.err == nil && n*int64(size) > int64(len(r.b)) {
@@ -234,7 +234,7 @@ func (r *reader) added() (a added) {
 
 func (r *reader) end(what string) error {
 	if r.err == nil && len(r.b) > 0 {
-		r.err = fmt.Errorf("%d bytes too many", len(r.b))
+		r.err = fmt.Errorf("%d trailing bytes", len(r.b))
 	}
 	if r.err != nil {
 		return fmt.Errorf("store: %s: %w: %w", what, r.err, batch.ErrCorrupt)
@@ -263,7 +263,7 @@ func parseCompact(body []byte) (c compactCommand, err error) {
 	return c, r.end("compact command")
 }
 
-// replaced reads what appendReplaced wrote.
+// replaced decodes the output of appendReplaced.
 func (r *reader) replaced() (gone []uint64, fresh []added) {
 	removed := int64(r.u32())
 	n := r.count(addedBytes)
@@ -293,7 +293,7 @@ func parseFence(body []byte) (f offsets.SettingsFloor, forget bool, err error) {
 		r.b = nil
 	}
 	if r.err == nil && (f.Version == 0 || f.Connector == "" || len(f.Connector) > offsets.MaxConnector) {
-		r.err = fmt.Errorf("connector's name of %d bytes, settings version %d", len(f.Connector), f.Version)
+		r.err = fmt.Errorf("connector name of %d bytes, settings version %d", len(f.Connector), f.Version)
 	}
 	return f, forget, r.end("fence command")
 }
@@ -306,8 +306,9 @@ func parseSchema(body []byte) (*schema.Schema, error) {
 	return s, nil
 }
 
-// Validate checks an entry as far as that is possible without a tablet. Whoever takes entries from
-// outside calls it before it proposes them, for an entry with a wrong checksum stops every replica.
+// Validate checks an entry as far as possible without a tablet. Entries from other processes must
+// be validated before they are proposed, because an entry with a wrong checksum stops every
+// replica.
 func Validate(entry []byte) error {
 	h, body, err := batch.Open(entry)
 	if err != nil {
@@ -333,12 +334,12 @@ func Validate(entry []byte) error {
 	case batch.KindOpen:
 		_, err = parseOpen(body)
 	default:
-		err = fmt.Errorf("store: entry of kind %s is no log entry: %w", h.Kind, batch.ErrCorrupt)
+		err = fmt.Errorf("store: kind %s is not valid in a log entry: %w", h.Kind, batch.ErrCorrupt)
 	}
 	return err
 }
 
-// DumpEntry says in a few words what a log entry is, for `nyala dump`.
+// DumpEntry summarizes a log entry for `nyala dump`.
 func DumpEntry(entry []byte) string {
 	h, body, err := batch.Open(entry)
 	if err != nil {
@@ -371,7 +372,7 @@ func DumpEntry(entry []byte) string {
 		if err != nil {
 			return err.Error()
 		}
-		head += fmt.Sprintf(" of freeze %d entries %016x deaths %016x before %016x removed %v", c.freeze, c.sums.entries, c.sums.deaths, c.sums.before, c.removed)
+		head += fmt.Sprintf(" of freeze %d entries %016x deletions %016x before %016x removed %v", c.freeze, c.sums.entries, c.sums.deletions, c.sums.before, c.removed)
 		for _, a := range c.added {
 			head += " added " + a.String()
 		}

@@ -1,6 +1,6 @@
 package store
 
-// Files get their names, the manifest names them, memory is swapped.
+// Commits a flush: renames its files, updates the manifest, and swaps the in-memory state.
 
 import (
 	"context"
@@ -12,11 +12,11 @@ import (
 	"nyala/store/rowset"
 )
 
-// carryOut does what the oldest waiting Commit says. The order never changes: files written and
-// synced, their names synced, the manifest appended and synced, memory swapped, the log told that
-// it may be cut. If a step before the swap fails, nothing has changed for anybody, and all of it is
-// tried again.
-func (t *Tablet) carryOut(ctx context.Context, w waitingCommit, generation int) error {
+// executeCommit executes the oldest waiting Commit, always in this order: write and sync the files,
+// rename them and sync the directory, append and sync the manifest, swap the in-memory state, and
+// allow the log to be truncated. If a step before the swap fails, nothing visible has changed, and
+// all steps are retried.
+func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation int) error {
 	t.mu.RLock()
 	i := slices.IndexFunc(t.mu.frozen, func(f *frozenRowSet) bool { return f.freeze == w.freeze })
 	var f *frozenRowSet
@@ -29,9 +29,9 @@ func (t *Tablet) carryOut(ctx context.Context, w waitingCommit, generation int) 
 		return nil
 	}
 	if w.compact != nil {
-		return t.carryOutCompact(ctx, w, generation)
+		return t.executeCompact(ctx, w, generation)
 	}
-	assert.That(f != nil, "store: tablet %d: commit of freeze %d, which no frozen MemRowSet has", t.spec.ID, w.freeze)
+	assert.That(f != nil, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, w.freeze)
 	t.compare(f, &w)
 	files, err := t.obtain(ctx, f, &w)
 	if err != nil {
@@ -39,7 +39,7 @@ func (t *Tablet) carryOut(ctx context.Context, w waitingCommit, generation int) 
 	}
 	done, err := t.commitFlush(f, w, generation, files)
 	if err != nil && unusable(err) {
-		f.encoded, f.copied = nil, false // the files are gone or damaged: they are made again
+		f.encoded, f.copied = nil, false // the files are missing or damaged, so recreate them
 	}
 	if err != nil || !done {
 		return err
@@ -52,13 +52,13 @@ func (t *Tablet) carryOut(ctx context.Context, w waitingCommit, generation int) 
 	return nil
 }
 
-// tempName is the name of file i of a rowset (0 Parquet, 1 keys) before it counts.
+// tempName returns the name of file i of a rowset (0 Parquet, 1 keys) before it is committed.
 func tempName(id uint64, suffix string, i int) string {
 	return baseName(id) + suffix + [2]string{rowset.ParquetSuffix, rowset.KeysSuffix}[i]
 }
 
-// commitFlush gives the files their names, and puts them into the manifest and into memory. done is
-// false if a Restore has replaced the tablet's state meanwhile.
+// commitFlush renames the files, and adds them to the manifest and the in-memory state. done is
+// false if a concurrent Restore has replaced the state.
 func (t *Tablet) commitFlush(f *frozenRowSet, w waitingCommit, generation int, files obtained) (done bool, err error) {
 	t.lockDisk()
 	defer t.unlockDisk()
@@ -76,9 +76,9 @@ func (t *Tablet) commitFlush(f *frozenRowSet, w waitingCommit, generation int, f
 		disks = append(slices.Clip(disks), fresh)
 	}
 	t.lockTurn()
-	late := f.late // most deaths; swap takes the rest, while Apply waits
+	late := f.late // most deletions; swap handles the rest while Apply is blocked
 	t.unlockTurn()
-	if err := t.buryLate(f, fresh, late, files.rowOf); err != nil {
+	if err := t.applyLateDeletions(f, fresh, late, files.rowOf); err != nil {
 		fresh.release()
 		return false, err
 	}
@@ -95,15 +95,16 @@ func (t *Tablet) commitFlush(f *frozenRowSet, w waitingCommit, generation int, f
 	return true, err
 }
 
-// adopt gives the files their final names and opens them, with the deaths up to the Freeze.
+// adopt renames the files to their final names, opens them, and applies the deletions up to the
+// Freeze.
 func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, error) {
 	d, err := t.nameAndOpen(a, [2]string{tempName(a.id, files.suffix, 0), tempName(a.id, files.suffix, 1)})
 	if err != nil {
 		return nil, err
 	}
 	d.ranges.divide(f.batches)
-	f.deaths.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
-		if e := f.bury(d, death{row, at}, files.rowOf); e != nil {
+	f.deletions.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
+		if e := f.markDeleted(d, deletion{row, at}, files.rowOf); e != nil {
 			err = e
 		}
 	})
@@ -114,25 +115,25 @@ func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, e
 	return d, nil
 }
 
-// nameAndOpen gives the files of a DiskRowSet their final names, durably, and opens it.
+// nameAndOpen durably renames the files of a DiskRowSet to their final names, and opens it.
 func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) {
 	t.manager.reached(Renaming)
 	for i, name := range a.names() {
 		temp := path.Join(t.dir, temporary[i])
 		final := path.Join(t.dir, name)
-		t.manager.leaving.keep(final)
+		t.manager.obsolete.keep(final)
 		if _, err := t.fs.Stat(temp); err != nil {
 			if size, err := t.fs.Stat(final); err == nil && size == a.files()[i].size {
-				continue // renamed by an attempt before
+				continue // renamed by an earlier attempt
 			}
 		}
 		if err := t.fs.Rename(temp, final); err != nil {
-			return nil, fmt.Errorf("store: name files: %w", err)
+			return nil, fmt.Errorf("store: rename files: %w", err)
 		}
 	}
 	t.manager.reached(Renamed)
 	if err := t.fs.SyncDir(t.dir); err != nil {
-		return nil, fmt.Errorf("store: name files: %w", err)
+		return nil, fmt.Errorf("store: rename files: %w", err)
 	}
 	t.manager.reached(DirectorySynced)
 	d, err := openDisk(t.fs, t.dir, manifestRowSet{added: a})
@@ -143,56 +144,56 @@ func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) 
 	return d, nil
 }
 
-// bury marks a row of f as dead in the DiskRowSet d. rowOf says which row of the file it is, if
-// this replica has encoded or sorted the rows. Otherwise its key and its birth tell. A row that
-// died in the entry that brought it is in no file, and is left out: the row that replaced it has
-// the same key and birth.
-func (f *frozenRowSet) bury(d *diskRowSet, k death, rowOf []uint32) error {
+// markDeleted marks a row of f as deleted in the DiskRowSet d. If this replica has encoded or
+// sorted the rows, rowOf maps it to its row in the file. Otherwise it is found by key and insert
+// time. A row deleted by the entry that inserted it is not in the file, and must be skipped: its
+// replacement has the same key and insert time.
+func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) error {
 	if rowOf != nil {
 		if row := rowOf[k.row]; row != noRow {
-			d.deaths.set(row, k.at)
+			d.deletions.set(row, k.at)
 		}
 		return nil
 	}
-	birth := f.birth(k.row)
-	if k.at == birth {
+	insertTime := f.insertTime(k.row)
+	if k.at == insertTime {
 		return nil
 	}
 	row, n, err := d.Lookup(f.keys.At(int(k.row)))
 	for i := row; i < row+n; i++ {
-		if d.Birth(i) == birth {
-			d.deaths.set(uint32(i), k.at)
+		if d.Birth(i) == insertTime {
+			d.deletions.set(uint32(i), k.at)
 		}
 	}
 	return err
 }
 
-// buryLate marks the rows that died since the Freeze in the DiskRowSet that replaces f.
-func (t *Tablet) buryLate(f *frozenRowSet, fresh *diskRowSet, late []death, rowOf []uint32) error {
+// applyLateDeletions applies the deletions since the Freeze to the DiskRowSet that replaces f.
+func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *diskRowSet, late []deletion, rowOf []uint32) error {
 	if fresh == nil {
 		return nil
 	}
 	for _, k := range late {
-		if err := f.bury(fresh, k, rowOf); err != nil {
+		if err := f.markDeleted(fresh, k, rowOf); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// replacement is what changes in the tablet's state when a flush is committed.
+// replacement is the change to the tablet's state when a flush is committed.
 type replacement struct {
-	fresh *diskRowSet // nil: no row was left
+	fresh *diskRowSet // nil if no rows remain
 	disks []*diskRowSet
 	saved *manifest
 }
 
-// swap puts the DiskRowSet in the place of the frozen MemRowSet. Of the late deaths the first
-// buried ones are carried over already; the others follow here, while nothing is applied.
-func (t *Tablet) swap(f *frozenRowSet, w waitingCommit, r replacement, rowOf []uint32, buried int) error {
+// swap replaces the frozen MemRowSet with the DiskRowSet. carried is the number of late deletions
+// that are already applied. The rest are applied here, while Apply is blocked.
+func (t *Tablet) swap(f *frozenRowSet, w waitingCommit, r replacement, rowOf []uint32, carried int) error {
 	t.lockTurn()
 	defer t.unlockTurn()
-	err := t.buryLate(f, r.fresh, f.late[buried:], rowOf)
+	err := t.applyLateDeletions(f, r.fresh, f.late[carried:], rowOf)
 	s := &t.mu.state
 	before := s.usage()
 	t.mu.Lock()
@@ -201,14 +202,14 @@ func (t *Tablet) swap(f *frozenRowSet, w waitingCommit, r replacement, rowOf []u
 	s.disks, s.committed, s.durable, s.saved = r.disks, w.index, r.saved.durable, r.saved
 	s.resident = residentBytes(r.disks) + s.directory.bytes()
 	if err != nil {
-		s.failed = fmt.Errorf("store: tablet %d: commit at %d: deaths not carried over to rowset %d: %w", t.spec.ID, w.index, w.freeze, err)
+		s.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over to rowset %d: %w", t.spec.ID, w.index, w.freeze, err)
 	}
 	t.notifyLocked()
 	t.mu.Unlock()
 	t.manager.budget.add(s.usage().minus(before))
 	f.release()
 	if err != nil {
-		t.tellFailed()
+		t.reportFailure()
 	}
 	return err
 }

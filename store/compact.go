@@ -1,6 +1,6 @@
 package store
 
-// Makes one DiskRowSet of several, and proposes it.
+// Compacts several DiskRowSets into one, and proposes the result.
 
 import (
 	"context"
@@ -15,54 +15,53 @@ import (
 	"nyala/store/vfs"
 )
 
-// A compaction makes one DiskRowSet of several: a tablet has fewer files, a lookup asks fewer of
-// them, and the space of dead rows comes back. It is a flush whose rows come from files. The leader
-// makes the files, one compaction at a time on a node, and proposes a Compact that names them. Each
-// replica carries it out (compact_commit.go).
+// A compaction combines several DiskRowSets into one. This reduces the number of files, speeds up
+// lookups, and reclaims the space of dead rows. It works like a flush whose input is files. The
+// leader writes the files, one compaction at a time per node, and proposes a Compact that
+// identifies them. Each replica then executes it (compact_commit.go).
 //
-// These rules keep all replicas the same:
+// These rules keep the replicas identical:
 //
-//   - Rows are left out if they were dead at the horizon of the last flush that was committed, and
-//     the command names that horizon. A later one looks as good, for no reader may look below it.
-//     But an entry that is applied again after a restart may find such a row alive.
-//   - A Compact is superseded unless the log says that all its DiskRowSets are there. Two leaders
-//     may compact the same ones. The files on a replica's disk would be the wrong judge: it may
-//     still copy what the log has.
-//   - It does not move the durable index. The manifest has the deaths up to that index, as after a
-//     flush.
+//   - Rows are dropped if they were dead at the horizon of the last committed flush, which the
+//     command records. A later horizon seems equally safe, because no reader may read below it. But
+//     an entry that is replayed after a restart may need to find such a row alive.
+//   - A Compact is superseded unless all its inputs exist according to the log, because two leaders
+//     may compact the same ones. A replica's disk cannot decide this: the replica may still be
+//     copying files that the log already lists.
+//   - A Compact does not advance the durable index. The manifest contains the deletions up to that
+//     index, as after a flush.
 const (
-	// compactedName begins the names of the files that the leader has made.
+	// compactedName is the base name of the files that the leader writes.
 	compactedName = "compacted"
-	// A compaction that failed is not tried again on this node for compactAgain.
-	compactAgain = time.Minute
+	// compactRetryDelay is how long this node waits before it retries a failed compaction.
+	compactRetryDelay = time.Minute
 )
 
-// compactFiles compacts the tablets that this node leads, one after the other. Manager.run waits
-// for it.
+// compactFiles compacts the tablets that this node leads, one at a time. Manager.run waits for it.
 func (m *Manager) compactFiles(ctx context.Context) {
-	var pace mergePace
-	w := merger{step: func() { pace.step(ctx) }}
+	var pace compactPacer
+	w := compactor{step: func() { pace.step(ctx) }}
 	failed := map[ID]time.Time{}
 	for wait.Sleep(ctx, tick); ctx.Err() == nil; wait.Sleep(ctx, tick) {
 		for t := m.nextCompaction(failed); t != nil && ctx.Err() == nil; t = m.nextCompaction(failed) {
-			pace = newMergePace(t)
+			pace = newCompactPacer(t)
 			done, err := t.compactOnce(ctx, &w)
 			t.setCompactFault(err)
 			t.attempted(WorkCompact, err)
 			if err != nil && ctx.Err() == nil {
-				t.log.Warn("compaction failed", "error", err, "again", compactAgain)
+				t.log.Warn("compaction failed", "error", err, "again", compactRetryDelay)
 				failed[t.spec.ID] = time.Now()
 			}
 			if !done {
 				break
 			}
 		}
-		w.writer = nil // its buffers are some MiB
+		w.writer = nil // its buffers take several MiB
 	}
 }
 
-// nextCompaction is the tablet with the most DiskRowSets among those that have something to
-// compact, nil if there is none.
+// nextCompaction returns the tablet with the most DiskRowSets among those that are due for
+// compaction, or nil.
 func (m *Manager) nextCompaction(failed map[ID]time.Time) *Tablet {
 	if !m.options.Merges() {
 		return nil
@@ -74,7 +73,7 @@ func (m *Manager) nextCompaction(failed map[ID]time.Time) *Tablet {
 		if hasFailed && t.compactFault.Load() != nil && !t.leads() {
 			t.attempted(WorkCompact, nil) // the new leader compacts it
 		}
-		if hasFailed && time.Since(at) < compactAgain {
+		if hasFailed && time.Since(at) < compactRetryDelay {
 			continue
 		}
 		if n := len(t.diskRowSets()); n > most && t.leads() && len(t.dueCompaction()) > 0 {
@@ -90,23 +89,23 @@ func (t *Tablet) diskRowSets() []*diskRowSet {
 	return t.mu.disks
 }
 
-// dueCompaction are the DiskRowSets that should become one now. There are none while Commits wait,
-// while files are damaged, and while memory or the disk is short.
+// dueCompaction returns the DiskRowSets to compact now. It returns none while Commits are waiting,
+// files are damaged, or memory or disk space is short.
 func (t *Tablet) dueCompaction() []*diskRowSet {
 	s := t.stateNow()
 	if s.failed != nil || len(s.waiting) > 0 || len(s.damagedFiles) > 0 {
 		return nil
 	}
 	disks := pickCompaction(s.disks, s.saved.horizon, t.isFinal(&s))
-	if len(disks) == 0 || !t.hasRoomFor(disks) {
+	if len(disks) == 0 || !t.hasCapacityFor(disks) {
 		return nil
 	}
 	return disks
 }
 
-// hasRoomFor tells whether there is memory for a compaction of disks, and twice their size free on
-// the disk: old and new files are there side by side, and flushes need room, too.
-func (t *Tablet) hasRoomFor(disks []*diskRowSet) bool {
+// hasCapacityFor reports whether there is enough memory to compact disks, and twice their size in
+// free disk space. The old and new files coexist, and flushes need space too.
+func (t *Tablet) hasCapacityFor(disks []*diskRowSet) bool {
 	size := int64(0)
 	for _, d := range disks {
 		size += d.fileBytes()
@@ -116,18 +115,19 @@ func (t *Tablet) hasRoomFor(disks []*diskRowSet) bool {
 	return t.hasMemoryFor(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*size)
 }
 
-// hasMemoryFor tells whether a merge may take n bytes. Fresh rows come first, until the tablet has
-// too many files: on a small node they may fill the memory for ever. Then they are flushed to make room.
+// hasMemoryFor reports whether a compaction may use n bytes. New rows have priority, but on a small
+// node they may fill the memory indefinitely. Once the tablet has too many files, the compaction
+// runs anyway, and rows are flushed to free memory.
 func (t *Tablet) hasMemoryFor(n int64) bool {
 	m := t.manager
 	if t.smallFiles() > compactBehind {
 		u := m.budget.Usage()
-		return m.hasRoom(n - u.Rows - u.Acquired)
+		return m.canReserve(n - u.Rows - u.Acquired)
 	}
-	return !m.budget.pressed() && m.hasRoom(n)
+	return !m.budget.underPressure() && m.canReserve(n)
 }
 
-// isFinal tells whether the tablet takes no rows, or nobody has written to it for a while.
+// isFinal reports whether the tablet is closed or has had no writes for finalAfter.
 func (t *Tablet) isFinal(s *state) bool {
 	if s.closed != 0 {
 		return true
@@ -137,19 +137,19 @@ func (t *Tablet) isFinal(s *state) bool {
 	}
 	newest := Timestamp(0)
 	for _, d := range s.disks {
-		_, born := d.Births()
-		newest = max(newest, born)
+		_, inserted := d.Births()
+		newest = max(newest, inserted)
 	}
 	return t.manager.options.Now().UnixMicro()-newest > finalAfter.Microseconds()
 }
 
-// compactOnce makes the files of one compaction, and proposes it. If that fails, they stay: the
-// Compact may be in the log. done is false if it did nothing.
-func (t *Tablet) compactOnce(ctx context.Context, w *merger) (done bool, err error) {
-	if err := t.manager.lockMerges(ctx); err != nil {
+// compactOnce writes the files of one compaction and proposes it. If the proposal fails, the files
+// are kept, because the Compact may be in the log. done is false if there was nothing to do.
+func (t *Tablet) compactOnce(ctx context.Context, w *compactor) (done bool, err error) {
+	if err := t.manager.lockCompactions(ctx); err != nil {
 		return false, err
 	}
-	defer t.manager.unlockMerges()
+	defer t.manager.unlockCompactions()
 	disks := t.dueCompaction()
 	if len(disks) == 0 {
 		return false, nil
@@ -158,8 +158,9 @@ func (t *Tablet) compactOnce(ctx context.Context, w *merger) (done bool, err err
 	return err == nil, err
 }
 
-// compactThese makes one DiskRowSet of disks, and proposes it. The result is that of the Compact.
-func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *merger) (r Result, err error) {
+// compactThese compacts disks into one DiskRowSet, proposes it, and returns the result of the
+// Compact.
+func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *compactor) (r Result, err error) {
 	c, err := t.compact(ctx, disks, w)
 	if err != nil || c == nil {
 		return r, err
@@ -168,23 +169,23 @@ func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *merge
 	return t.propose(ctx, c.entry())
 }
 
-// lockMerges waits until no other compaction runs on the node.
-func (m *Manager) lockMerges(ctx context.Context) error {
+// lockCompactions waits until no other compaction runs on the node.
+func (m *Manager) lockCompactions(ctx context.Context) error {
 	select {
-	case m.merges <- struct{}{}:
+	case m.compactionSlot <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (m *Manager) unlockMerges() { <-m.merges }
+func (m *Manager) unlockCompactions() { <-m.compactionSlot }
 
-// compact makes one DiskRowSet of disks, under a temporary name. It returns nil if the tablet's
-// state was replaced meanwhile.
-func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *merger) (*compactCommand, error) {
+// compact writes disks as one DiskRowSet under a temporary name. It returns nil if the tablet's
+// state was replaced concurrently.
+func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor) (*compactCommand, error) {
 	t.lockDisk()
-	t.merged = nil // its files are written over
+	t.compacted = nil // its files are about to be overwritten
 	t.unlockDisk()
 	c := &compactCommand{}
 	t.mu.RLock()
@@ -211,15 +212,16 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *merger) (*
 		rows, size = rows+d.rows, size+d.fileBytes()
 	}
 	t.lockDisk()
-	t.merged = c
+	t.compacted = c
 	t.unlockDisk()
 	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", rows, "bytes", size, "added", c.added, "took", time.Since(begin))
 	return c, nil
 }
 
-// mergeFiles writes and syncs the files of a DiskRowSet with the rows of others, and reads them
-// back: they are about to replace all copies. It returns none if no row is left.
-func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, horizon Timestamp, name string, w *merger) ([]added, error) {
+// mergeFiles writes and syncs one DiskRowSet with the rows of disks. It reads the files back to
+// verify them, because they are about to replace all other copies. It returns nothing if no rows
+// remain.
+func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, horizon Timestamp, name string, w *compactor) ([]added, error) {
 	begin := time.Now()
 	inputs, newest := mergeInputs(disks, horizon)
 	writer, err := w.writerFor(newest)
@@ -241,7 +243,7 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, horizon Ti
 		return nil, fmt.Errorf("store: compaction: %w", err)
 	}
 	if err := rowset.VerifyInSteps(t.fs, base, w.step); err != nil {
-		return nil, fmt.Errorf("store: compaction: what was written reads back wrong: %w", err)
+		return nil, fmt.Errorf("store: compaction: the written files failed verification: %w", err)
 	}
 	t.manager.reached(CompactWritten)
 	if t.manager.options.Merged != nil {
@@ -251,13 +253,13 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, horizon Ti
 		keys: file{written.Keys.Size, written.Keys.Hash}}}, nil
 }
 
-// merger has the buffers for making one DiskRowSet of several. It belongs to one goroutine.
-type merger struct {
+// compactor holds the buffers for a compaction. It is not safe for concurrent use.
+type compactor struct {
 	writer *rowset.Writer
-	step   rowset.Step // nil: it does not rest
+	step   rowset.Step // nil disables pacing
 }
 
-func (w *merger) writerFor(s *schema.Schema) (*rowset.Writer, error) {
+func (w *compactor) writerFor(s *schema.Schema) (*rowset.Writer, error) {
 	if w.writer != nil {
 		return w.writer, w.writer.SetSchema(s)
 	}
@@ -266,13 +268,14 @@ func (w *merger) writerFor(s *schema.Schema) (*rowset.Writer, error) {
 	return w.writer, err
 }
 
-// mergeInputs are the rowsets without the rows that were dead at the horizon, and the newest of
-// their schemas. The tablet's present schema may be newer on one replica than on another.
+// mergeInputs returns the rowsets, excluding the rows that were dead at the horizon, and the newest
+// of their schemas. The tablet's current schema cannot be used, because it may differ between
+// replicas.
 func mergeInputs(disks []*diskRowSet, horizon Timestamp) (inputs []rowset.Input, newest *schema.Schema) {
 	for _, d := range disks {
 		inputs = append(inputs, rowset.Input{RowSet: d.RowSet, LeftOut: func(row uint32) bool {
-			died := d.deaths.at(row)
-			return died != 0 && died <= horizon
+			deleted := d.deletions.at(row)
+			return deleted != 0 && deleted <= horizon
 		}})
 		if s := d.Schema(); newest == nil || s.Version > newest.Version {
 			newest = s

@@ -9,8 +9,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestCompactionBehind: a tablet says that its small files are not merged, and why, as soon as they
-// are too many and too old.
+// A tablet reports that compaction is behind, and why, as soon as it has too many old small files.
 func TestCompactionBehind(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := newSingle(t, fsys)
@@ -29,9 +28,9 @@ func TestCompactionBehind(t *testing.T) {
 	}
 	want("with young files", "")
 	now = now.Add(behindAfter + time.Second)
-	want("later", "65 small files are older than 10 minutes: rows come faster")
+	want("later", "65 small files are older than 10 minutes: rows arrive faster")
 	fsys.SetTotal(1)
-	want("on a full disk", "no room")
-	s.manager.options.Merges = func() bool { return false } // the status says which node is too old
+	want("on a full disk", "not enough disk space")
+	s.manager.options.Merges = func() bool { return false } // the status already names the outdated node
 	want("while a node cannot merge", "")
 }

@@ -1,6 +1,6 @@
 package store
 
-// A replica carries out a Compact: files get their names, deaths follow their rows.
+// Executes a Compact on a replica: renames the files and carries the deletions over.
 
 import (
 	"context"
@@ -12,20 +12,20 @@ import (
 	"nyala/store/rowset"
 )
 
-// lateDeath is a row of a DiskRowSet that died while a compaction carried over the deaths of its
-// rows. The key says which row of the new DiskRowSet it is: of several versions of a key only one
+// lateDeletion is a row that was deleted while a compaction was carrying over its rowset's
+// deletions. The key identifies the row in the new DiskRowSet, because only one version of a key
 // was alive.
-type lateDeath struct {
+type lateDeletion struct {
 	key []byte
 	at  Timestamp
 }
 
-// compactLocked queues a Compact for the tablet's goroutine, if the log says that all its rowsets
-// are there.
+// compactLocked queues a Compact for the tablet's goroutine, if all its inputs exist according to
+// the log.
 func (t *Tablet) compactLocked(body []byte, r Result) Result {
 	s := &t.mu.state
 	if r.Index <= s.committed {
-		return r // carried out before the restart
+		return r // already executed before the restart
 	}
 	c, err := parseCompact(body)
 	switch {
@@ -42,7 +42,7 @@ func (t *Tablet) compactLocked(body []byte, r Result) Result {
 	return r
 }
 
-// haveRowSets tells whether all these rowsets are there once everything that waits is carried out.
+// haveRowSets reports whether all these rowsets will exist once the waiting commands are executed.
 func (s *state) haveRowSets(ids []uint64) bool {
 	there := map[uint64]bool{}
 	for _, d := range s.disks {
@@ -64,15 +64,15 @@ func (s *state) haveRowSets(ids []uint64) bool {
 		if !there[id] {
 			return false
 		}
-		delete(there, id) // a rowset that is named twice is not there twice
+		delete(there, id) // reject a rowset that is listed twice
 	}
 	return true
 }
 
-// carryOutCompact does what a Compact says, in the order of carryOut: files written and synced,
-// their names synced, the manifest synced, memory swapped. If a step before the swap fails, nothing
-// has changed for anybody, and all of it is tried again.
-func (t *Tablet) carryOutCompact(ctx context.Context, w waitingCommit, generation int) error {
+// executeCompact executes a Compact in the same order as executeCommit: write and sync the files,
+// rename them and sync the directory, sync the manifest, and swap the in-memory state. If a step
+// before the swap fails, nothing visible has changed, and all steps are retried.
+func (t *Tablet) executeCompact(ctx context.Context, w waitingCommit, generation int) error {
 	disks := t.holdRowSets(w.compact.removed, generation)
 	if disks == nil {
 		return nil
@@ -87,8 +87,8 @@ func (t *Tablet) carryOutCompact(ctx context.Context, w waitingCommit, generatio
 	t.mu.RLock()
 	same, saved := t.mu.generation == generation, *t.mu.saved
 	t.mu.RUnlock()
-	if !same || names == leadersNames && !t.hasMergedLocked(w.compact) {
-		return nil // again: this node has just begun another compaction
+	if !same || names == compactedNames && !t.hasCompactedLocked(w.compact) {
+		return nil // retry, because this node has just started another compaction
 	}
 	var fresh *diskRowSet
 	if len(w.compact.added) > 0 {
@@ -96,8 +96,8 @@ func (t *Tablet) carryOutCompact(ctx context.Context, w waitingCommit, generatio
 			return err
 		}
 	}
-	t.follow(disks, true)
-	buried, err := t.carryDeaths(ctx, disks, fresh, w.compact.horizon)
+	t.trackDeletions(disks, true)
+	carried, err := t.carryDeletions(ctx, disks, fresh, w.compact.horizon)
 	after := slices.DeleteFunc(slices.Clone(t.diskRowSets()), func(d *diskRowSet) bool { return slices.Contains(disks, d) })
 	if fresh != nil {
 		after = append(after, fresh)
@@ -107,18 +107,18 @@ func (t *Tablet) carryOutCompact(ctx context.Context, w waitingCommit, generatio
 		err = t.manifest.add(&saved, after)
 	}
 	if err != nil {
-		t.follow(disks, false)
+		t.trackDeletions(disks, false)
 		if fresh != nil {
 			fresh.release()
 		}
 		return err
 	}
-	t.merged = nil
-	return t.swapCompacted(w, disks, fresh, after, &saved, buried)
+	t.compacted = nil
+	return t.swapCompacted(w, disks, fresh, after, &saved, carried)
 }
 
-// holdRowSets returns the DiskRowSets of these ids, which stay open until the caller releases them;
-// nil if a Restore has replaced the state of that generation.
+// holdRowSets returns the DiskRowSets with these ids, which the caller must release. It returns nil
+// if a Restore has replaced that generation of the state.
 func (t *Tablet) holdRowSets(ids []uint64, generation int) (out []*diskRowSet) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -127,16 +127,16 @@ func (t *Tablet) holdRowSets(ids []uint64, generation int) (out []*diskRowSet) {
 	}
 	for _, id := range ids {
 		i := slices.IndexFunc(t.mu.disks, func(d *diskRowSet) bool { return d.id == id })
-		assert.That(i >= 0, "store: tablet %d: rowset %d is to be compacted, and is not there", t.spec.ID, id)
+		assert.That(i >= 0, "store: tablet %d: compaction input %d does not exist", t.spec.ID, id)
 		t.mu.disks[i].refs.Add(1)
 		out = append(out, t.mu.disks[i])
 	}
 	return out
 }
 
-// obtainCompacted makes sure that the files of a Compact are here, and returns their temporary
-// names. The leader has made them. The others copy them. A replica makes them itself if it cannot
-// copy them in time, and one time in checkEvery, to compare.
+// obtainCompacted ensures that the files of a Compact are on this node, and returns their temporary
+// names. The leader has written them, and the other replicas copy them. A replica writes them
+// itself if it cannot copy them in time, and once in checkEvery compactions to compare them.
 func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, disks []*diskRowSet) (names [2]string, err error) {
 	if len(w.compact.added) == 0 {
 		return names, nil
@@ -145,19 +145,19 @@ func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, disks []*
 	made := [2]string{tempName(a.id, flushSuffix, 0), tempName(a.id, flushSuffix, 1)}
 	copied := [2]string{tempName(a.id, fetchSuffix, 0), tempName(a.id, fetchSuffix, 1)}
 	t.lockDisk()
-	merged := t.hasMergedLocked(w.compact)
+	merged := t.hasCompactedLocked(w.compact)
 	t.unlockDisk()
 	if merged {
-		return leadersNames, nil
+		return compactedNames, nil
 	}
-	alone, step := t.manager.options.Fetch == nil, t.followPace(ctx)
+	alone, step := t.manager.options.Fetch == nil, t.followerPace(ctx)
 	if !alone && !t.checks(w.index) && t.copyFiles(ctx, w.index, a, step) {
 		return copied, nil
 	}
 	if ctx.Err() != nil {
 		return names, ctx.Err()
 	}
-	own, err := t.mergeFiles(ctx, disks, w.compact.horizon, baseName(a.id)+flushSuffix, &merger{step: step})
+	own, err := t.mergeFiles(ctx, disks, w.compact.horizon, baseName(a.id)+flushSuffix, &compactor{step: step})
 	if err != nil {
 		return names, err
 	}
@@ -179,12 +179,13 @@ func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, disks []*
 	return copied, nil
 }
 
-// leadersNames are the temporary names of the files that this node made to propose them.
-var leadersNames = [2]string{compactedName + rowset.ParquetSuffix, compactedName + rowset.KeysSuffix}
+// compactedNames are the temporary names of the files that this node wrote for a proposal.
+var compactedNames = [2]string{compactedName + rowset.ParquetSuffix, compactedName + rowset.KeysSuffix}
 
-// hasMergedLocked tells whether the files under leadersNames are those of c. The caller holds disk.
-func (t *Tablet) hasMergedLocked(c *compactCommand) bool {
-	m := t.merged
+// hasCompactedLocked reports whether the files under compactedNames belong to c. The caller holds
+// disk.
+func (t *Tablet) hasCompactedLocked(c *compactCommand) bool {
+	m := t.compacted
 	if m == nil || m.horizon != c.horizon || !slices.Equal(m.removed, c.removed) || len(m.added) != len(c.added) {
 		return false
 	}
@@ -196,32 +197,32 @@ func (t *Tablet) hasMergedLocked(c *compactCommand) bool {
 	return true
 }
 
-// follow has Apply list which rows of disks die from now on, or stop doing so.
-func (t *Tablet) follow(disks []*diskRowSet, on bool) {
+// trackDeletions starts or stops recording the rows of disks that Apply deletes.
+func (t *Tablet) trackDeletions(disks []*diskRowSet, on bool) {
 	t.lockTurn()
 	defer t.unlockTurn()
 	for _, d := range disks {
-		d.leaving, d.late, d.truncated = on, nil, 0
+		d.compacting, d.late, d.truncated = on, nil, 0
 	}
 }
 
-// carryDeaths marks the dead rows of disks in the DiskRowSet that replaces them. Both have the same
-// rows in the same order, but for those that were left out. Rows that die meanwhile are carried
-// over by their keys. buried is how many of these are done, by rowset; the few that are left follow
-// while nothing is applied.
-func (t *Tablet) carryDeaths(ctx context.Context, disks []*diskRowSet, fresh *diskRowSet, horizon Timestamp) (buried []int, err error) {
+// carryDeletions copies the deletions of disks to the DiskRowSet that replaces them. Both have the
+// same rows in the same order, except for the dropped ones. Concurrent deletions are carried over
+// by key. carried counts those that are done, per rowset. The few that remain are applied later,
+// while Apply is blocked.
+func (t *Tablet) carryDeletions(ctx context.Context, disks []*diskRowSet, fresh *diskRowSet, horizon Timestamp) (carried []int, err error) {
 	rows, dead := uint64(0), int64(0)
 	for _, d := range disks {
-		rows, dead = rows+d.rows, dead+d.deaths.count.Load()
+		rows, dead = rows+d.rows, dead+d.deletions.count.Load()
 	}
-	if fresh == nil || dead == 0 && rows == fresh.rows { // no need to go over all keys
+	if fresh == nil || dead == 0 && rows == fresh.rows { // no need to iterate over all keys
 		return make([]int, len(disks)), nil
 	}
 	inputs, _ := mergeInputs(disks, horizon)
 	row := uint32(0)
 	err = rowset.Order(ctx, inputs, func(input int, from uint32) error {
-		if at := disks[input].deaths.at(from); at != 0 {
-			fresh.deaths.set(row, at)
+		if at := disks[input].deletions.at(from); at != 0 {
+			fresh.deletions.set(row, at)
 		}
 		row++
 		return nil
@@ -236,48 +237,47 @@ func (t *Tablet) carryDeaths(ctx context.Context, disks []*diskRowSet, fresh *di
 		t.lockTurn()
 		late := d.late
 		t.unlockTurn()
-		if err := fresh.buryKeys(late); err != nil {
+		if err := fresh.markKeysDeleted(late); err != nil {
 			return nil, err
 		}
-		buried = append(buried, len(late))
+		carried = append(carried, len(late))
 	}
-	return buried, nil
+	return carried, nil
 }
 
-// buryKeys marks the living row of each key as dead. There is none if it was marked before.
-func (d *diskRowSet) buryKeys(late []lateDeath) error {
+// markKeysDeleted marks the live row of each key as deleted, unless it is already marked.
+func (d *diskRowSet) markKeysDeleted(late []lateDeletion) error {
 	for _, k := range late {
 		row, n, err := d.Lookup(k.key)
 		if err != nil {
 			return err
 		}
 		for i := row; i < row+n; i++ {
-			if !d.deaths.has(uint32(i)) {
-				d.deaths.set(uint32(i), k.at)
+			if !d.deletions.has(uint32(i)) {
+				d.deletions.set(uint32(i), k.at)
 			}
 		}
 	}
 	return nil
 }
 
-// swapCompacted puts the new DiskRowSet in the place of the others. The caller has written the
-// manifest.
-func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *diskRowSet, after []*diskRowSet, saved *manifest, buried []int) error {
+// swapCompacted replaces the inputs with the new DiskRowSet. The caller has written the manifest.
+func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *diskRowSet, after []*diskRowSet, saved *manifest, carried []int) error {
 	t.lockTurn()
 	var err error
-	asked := int64(0)
+	lookups := int64(0)
 	for i, d := range disks {
 		if fresh != nil && err == nil {
-			err = fresh.buryKeys(d.late[buried[i]:])
+			err = fresh.markKeysDeleted(d.late[carried[i]:])
 		}
-		d.leaving, d.late = false, nil
-		asked += d.asked.Load()
+		d.compacting, d.late = false, nil
+		lookups += d.lookups.Load()
 	}
-	if at := disks[0].truncated; at != 0 && fresh != nil { // after all deaths by key, which were earlier
-		fresh.deaths.setAll(uint32(fresh.rows), at)
+	if at := disks[0].truncated; at != 0 && fresh != nil { // after the deletions by key, which happened earlier
+		fresh.deletions.setAll(uint32(fresh.rows), at)
 	}
-	if fresh != nil { // it is asked as they were, and so listed and kept in memory as they were
-		fresh.asked.Store(asked)
+	if fresh != nil { // inherit the lookup count, which drives indexing and eviction
+		fresh.lookups.Store(lookups)
 	}
 	s := &t.mu.state
 	before := s.usage()
@@ -289,7 +289,7 @@ func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *disk
 	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return slices.Contains(disks, f.disk) })
 	s.resident = residentBytes(after) + directory.bytes()
 	if err != nil {
-		s.failed = fmt.Errorf("store: tablet %d: compaction at %d: deaths not carried over: %w", t.spec.ID, w.index, err)
+		s.failed = fmt.Errorf("store: tablet %d: compaction at %d: cannot carry deletions over: %w", t.spec.ID, w.index, err)
 	}
 	t.notifyLocked()
 	t.mu.Unlock()
@@ -297,14 +297,14 @@ func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *disk
 	t.unlockTurn()
 	t.manager.budget.add(used.minus(before))
 	if fresh != nil {
-		t.manager.again.Add(fresh.fileBytes())
+		t.manager.compactedBytes.Add(fresh.fileBytes())
 	}
 	for _, d := range disks {
-		t.removeWithLast(d)
+		t.removeWhenUnused(d)
 	}
 	t.manager.reached(Swapped)
 	if err != nil {
-		t.tellFailed()
+		t.reportFailure()
 	}
 	t.log.Info("compaction committed", "index", w.index, "removed", w.compact.removed, "rowsets", len(after))
 	return err

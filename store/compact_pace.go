@@ -1,6 +1,6 @@
 package store
 
-// How a merge leaves processor and disk to fresh rows.
+// Paces compactions, so that ingestion has priority on CPU and disk.
 
 import (
 	"context"
@@ -11,34 +11,35 @@ import (
 )
 
 const (
-	// A merge works for mergeSlice at a time: a commit may have to wait for as long.
-	mergeSlice = 2 * time.Millisecond
-	// Then it rests for mergeRest times as long, and for busyRest times while a flush is encoded or
-	// rows queue.
-	mergeRest, busyRest = 3, 30
-	// No rest is longer than restLimit. A slice may have waited for a disk or for another merge.
-	restLimit = 250 * time.Millisecond
-	// An entry has the rows that came while the one before was on its way. From queuedBytes on they
-	// came faster than the cluster takes them. Every replica sees that, on any machine, and a connector
-	// that stands still with a lag does not count. Such entries come in bursts, so each holds for
-	// queuedFor.
+	// A compaction works for compactSlice at a time, which is how long it may delay a commit.
+	compactSlice = 2 * time.Millisecond
+	// It then pauses for normalPause times as long, or busyPause times as long while a flush is
+	// being encoded or rows are queuing.
+	normalPause, busyPause = 3, 30
+	// pauseLimit caps a pause, because a slice may include time spent waiting for the disk or for
+	// another compaction.
+	pauseLimit = 250 * time.Millisecond
+	// An entry holds the rows that arrived while the previous entry was in flight, so an entry of
+	// queuedBytes or more means that rows are queuing. Every replica can observe this on any
+	// machine, and a stalled connector with lag does not trigger it. Such entries come in bursts,
+	// so each counts for queuedFor.
 	queuedBytes, queuedFor = 128 << 10, 250 * time.Millisecond
 )
 
-// mergePace paces one merge of a tablet.
-type mergePace struct {
+// compactPacer paces one compaction of a tablet.
+type compactPacer struct {
 	tablet *Tablet
-	since  time.Time // the last rest
-	large  int64     // Manager.largeEntries then
-	queued time.Time // when that was last seen to rise
+	since  time.Time // end of the last pause
+	large  int64     // last observed value of Manager.largeEntries
+	queued time.Time // when that value last increased
 }
 
-func newMergePace(t *Tablet) mergePace {
-	return mergePace{tablet: t, since: time.Now(), large: t.manager.largeEntries.Load()}
+func newCompactPacer(t *Tablet) compactPacer {
+	return compactPacer{tablet: t, since: time.Now(), large: t.manager.largeEntries.Load()}
 }
 
-// busy tells whether fresh rows need the node's processors.
-func (p *mergePace) busy() bool {
+// busy reports whether ingestion needs the node's CPUs.
+func (p *compactPacer) busy() bool {
 	m := p.tablet.manager
 	if n := m.largeEntries.Load(); n != p.large {
 		p.large, p.queued = n, time.Now()
@@ -46,21 +47,21 @@ func (p *mergePace) busy() bool {
 	return len(m.workers) < cap(m.workers) || time.Since(p.queued) < queuedFor
 }
 
-// step rests if a slice is over.
-func (p *mergePace) step(ctx context.Context) {
+// step pauses if the current slice is used up.
+func (p *compactPacer) step(ctx context.Context) {
 	worked := time.Since(p.since)
-	if worked < mergeSlice {
+	if worked < compactSlice {
 		return
 	}
-	wait.Sleep(ctx, restAfter(worked, p.tablet.smallFiles(), p.busy()))
+	wait.Sleep(ctx, pauseAfter(worked, p.tablet.smallFiles(), p.busy()))
 	p.since = time.Now()
 }
 
-// followPace returns the step for a replica that copies the files of a Compact, or makes them to
-// compare. The tablet's flushes queue behind that. So it rests only while none waits, and only in
-// the first half of copyLimit.
-func (t *Tablet) followPace(ctx context.Context) func() {
-	p := newMergePace(t)
+// followerPace returns the pacing step for a replica that copies the files of a Compact, or writes
+// them for comparison. The tablet's flushes have to wait for that work, so it pauses only while
+// none is waiting, and only during the first half of copyLimit.
+func (t *Tablet) followerPace(ctx context.Context) func() {
+	p := newCompactPacer(t)
 	end := p.since.Add(copyLimit / 2)
 	return func() {
 		t.mu.RLock()
@@ -72,7 +73,7 @@ func (t *Tablet) followPace(ctx context.Context) func() {
 	}
 }
 
-// pacedReader takes a step before each read.
+// pacedReader calls step before each read.
 type pacedReader struct {
 	io.ReadCloser
 	step func()
@@ -83,13 +84,14 @@ func (r pacedReader) Read(b []byte) (int, error) {
 	return r.ReadCloser.Read(b)
 }
 
-// restAfter is how long a merge rests in a tablet with so many small DiskRowSets. From half of
-// compactBehind on it rests less with each, so it takes the time that it needs to keep up.
-func restAfter(worked time.Duration, small int, busy bool) time.Duration {
-	full := mergeRest * worked
+// pauseAfter returns how long a compaction pauses, given the tablet's number of small DiskRowSets.
+// Above half of compactBehind, each further rowset shortens the pause, so that compaction gets the
+// time it needs to keep up.
+func pauseAfter(worked time.Duration, small int, busy bool) time.Duration {
+	full := normalPause * worked
 	if busy {
-		full = busyRest * worked
+		full = busyPause * worked
 	}
 	const half = compactBehind / 2
-	return min(full, restLimit) * time.Duration(min(max(compactBehind-small, 0), half)) / half
+	return min(full, pauseLimit) * time.Duration(min(max(compactBehind-small, 0), half)) / half
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-func TestRestOfMerge(t *testing.T) {
+func TestCompactionPacing(t *testing.T) {
 	const ms = time.Millisecond
 	tablet, _ := evictTablet(t, 1, 100)
 	synctest.Test(t, func(t *testing.T) {
-		pace := newMergePace(tablet)
+		pace := newCompactPacer(tablet)
 		step := func() { pace.step(t.Context()) }
 		check := func(what string, worked, want time.Duration) {
 			t.Helper()
@@ -44,7 +44,7 @@ func TestRestOfMerge(t *testing.T) {
 		check("it is behind", 2*ms, 0)
 		tablet.mu.disks = one
 
-		step = tablet.followPace(t.Context())
+		step = tablet.followerPace(t.Context())
 		tablet.mu.waiting = make([]waitingCommit, 2)
 		check("a follower's flush waits", 2*ms, 0)
 		tablet.mu.waiting = nil

@@ -1,6 +1,6 @@
 package store
 
-// Which DiskRowSets of a tablet become one, and when.
+// The compaction policy: which DiskRowSets to compact, and when.
 
 import (
 	"cmp"
@@ -9,29 +9,31 @@ import (
 	"time"
 )
 
-// A tablet would have a DiskRowSet more with every flush, and the space of dead rows would never
-// come back. So fanIn rowsets of one size become one of the next. Every row is written again once
-// for each size, which is three times at most if a flush has 1 MiB. From 128 MiB on only rowsets with
-// keys in common are worth it, because a lookup has to ask all of these.
+// Without compaction, every flush would add a DiskRowSet, and the space of dead rows would never be
+// reclaimed. Compaction is size-tiered: fanIn rowsets of one level become one of the next. Each row
+// is rewritten once per level, so at most three times if a flush writes 1 MiB. From 128 MiB up,
+// only rowsets with overlapping keys are worth compacting, because a lookup must search all of
+// those.
 const (
 	fanIn        = 8
 	levels       = 3         // below 8, 64 and 512 MiB
-	overlapBytes = 128 << 20 // from here on only keys in common are a reason
-	compactedMax = 512 << 20 // and from here on only dead rows are
-	deadShare    = 0.35      // of a rowset's rows, from which it is written again alone
-	finalAfter   = time.Hour // without a fresh row: what is left of small rowsets becomes one, for there will be no others
+	overlapBytes = 128 << 20 // from this size, compact only for overlapping keys
+	compactedMax = 512 << 20 // from this size, compact only for dead rows
+	deadShare    = 0.35      // share of dead rows at which a rowset is rewritten on its own
+	finalAfter   = time.Hour // after this long without writes, the remaining small rowsets are combined
 )
 
-// candidate is what the choice needs to know of a DiskRowSet.
+// candidate is what the policy needs to know about a DiskRowSet.
 type candidate struct {
 	*diskRowSet
 	bytes  int64
-	lo, hi int64 // values of the key column that tells the rowsets apart best; equal for all if there is none
+	lo, hi int64 // range of the key column that best separates the rowsets; equal for all if there is none
 }
 
-// pickCompaction chooses what is compacted next: the lowest level that has enough rowsets, there
-// the neighbours; or one that has many dead rows; nil if nothing pays. In a final tablet all small
-// ones become one. Rows that were dead at the horizon are left out of the new rowset.
+// pickCompaction selects the next inputs: neighbouring rowsets of the lowest level that has enough
+// of them, or else one rowset with many dead rows. It returns nil if no compaction is worthwhile.
+// In a final tablet, all small rowsets are combined. Rows that were dead at the horizon are dropped
+// from the output.
 func pickCompaction(disks []*diskRowSet, horizon Timestamp, final bool) []*diskRowSet {
 	all := candidates(disks)
 	for level := range levels {
@@ -72,9 +74,9 @@ func pickCompaction(disks []*diskRowSet, horizon Timestamp, final bool) []*diskR
 	return nil
 }
 
-// withoutLargest leaves out each rowset that is larger than all smaller ones together, but keeps two.
-// The lowest level has sizes from a few bytes on. Without this a quiet stream would have its whole
-// tablet written again for every seven flushes, 50 times a day.
+// withoutLargest excludes each rowset that is larger than all smaller ones combined, but keeps at
+// least two. Sizes in the lowest level start at a few bytes. Without this rule, a slow stream would
+// rewrite its entire tablet every seven flushes, 50 times a day.
 func withoutLargest(disks []*diskRowSet) []*diskRowSet {
 	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
 	var sum, most int64
@@ -87,7 +89,7 @@ func withoutLargest(disks []*diskRowSet) []*diskRowSet {
 	return slices.DeleteFunc(disks, func(d *diskRowSet) bool { return d.fileBytes() > most })
 }
 
-// candidates are the rowsets in the order of the column that tells them apart best.
+// candidates returns the rowsets, sorted by the key column that best separates them.
 func candidates(disks []*diskRowSet) []candidate {
 	all := make([]candidate, len(disks))
 	for i, d := range disks {
@@ -109,8 +111,8 @@ func candidates(disks []*diskRowSet) []candidate {
 	return all
 }
 
-// sharedRange is how much of a key column's range one rowset covers on average: 1 if each has all
-// of it.
+// sharedRange returns the average fraction of a key column's range that one rowset covers. It is 1
+// if each covers all of it.
 func sharedRange(disks []*diskRowSet, column int) float64 {
 	lo, hi, sum := disks[0].ranges[column].lo, disks[0].ranges[column].hi, 0.0
 	for _, d := range disks {
@@ -125,22 +127,20 @@ func sharedRange(disks []*diskRowSet, column int) float64 {
 
 func (c candidate) level() int { return (bits.Len64(uint64(c.bytes>>20)) - 1) / 3 }
 
-// overlaps tells whether the narrower of two rowsets has half of its range or more in common with
-// the other one.
+// overlaps reports whether at least half of the narrower rowset's range lies within the other's.
 func (c candidate) overlaps(o candidate) bool {
 	common := float64(min(c.hi, o.hi)) - float64(max(c.lo, o.lo))
 	return common >= min(float64(c.hi)-float64(c.lo), float64(o.hi)-float64(o.lo))/2
 }
 
-// deadAt tells whether so many rows were dead at the horizon that the rowset should be written
-// again.
+// deadAt reports whether enough rows were dead at the horizon to justify rewriting the rowset.
 func (d *diskRowSet) deadAt(horizon Timestamp) bool {
 	enough := int64(deadShare*float64(d.rows)) + 1
-	return d.deaths.count.Load() >= enough && d.diedBy(horizon) >= enough
+	return d.deletions.count.Load() >= enough && d.deletedBy(horizon) >= enough
 }
 
-// diedBy counts the rows that were dead at the horizon.
-func (d *diskRowSet) diedBy(horizon Timestamp) (n int64) {
-	d.deaths.each(uint32(d.rows), horizon, func(uint32, Timestamp) { n++ })
+// deletedBy counts the rows that were dead at the horizon.
+func (d *diskRowSet) deletedBy(horizon Timestamp) (n int64) {
+	d.deletions.each(uint32(d.rows), horizon, func(uint32, Timestamp) { n++ })
 	return n
 }

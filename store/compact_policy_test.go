@@ -7,22 +7,23 @@ import (
 	"testing"
 )
 
-// tabletLife is a tablet's life: flushes of one size that are compacted as soon as something is due.
+// tabletLife simulates a tablet with flushes of one size, which are compacted as soon as they are
+// due.
 type tabletLife struct {
 	flushMiB int
 	flushes  int
-	keysMiB  int // of all rows if each key is there once; 0: every key is new, and keys rise with time
-	smaller  int // the files have only 1/2^smaller of all these sizes
+	keysMiB  int // total size with one row per key; 0 means that all keys are new and increase with time
+	smaller  int // scales all file sizes by 1/2^smaller
 
 	rng     *rand.Rand
 	disks   []*diskRowSet
 	next    uint64
-	written int64 // MiB, by compactions
-	files   int   // at most
+	written int64 // MiB written by compactions
+	files   int   // maximum
 	height  int
 }
 
-const rowsPerMiB = 64 // a death is a row: enough of them for shares
+const rowsPerMiB = 64 // enough rows to compute shares of dead rows
 
 func (l *tabletLife) add(mib int, lo, hi int64) {
 	l.next++
@@ -38,9 +39,9 @@ func (l *tabletLife) run() {
 		lo, hi := int64(i)*1000, int64(i)*1000+1500 // some rows come late
 		if l.keysMiB > 0 {
 			lo, hi = 0, 1_000_000
-			for range l.flushMiB * rowsPerMiB { // each key that is written again kills a row
+			for range l.flushMiB * rowsPerMiB { // each overwritten key deletes a row
 				if at := l.rng.IntN(l.keysMiB * rowsPerMiB); at < l.living() {
-					l.kill(at)
+					l.deleteRow(at)
 				}
 			}
 		}
@@ -59,21 +60,21 @@ func (l *tabletLife) run() {
 
 func (l *tabletLife) living() (n int) {
 	for _, d := range l.disks {
-		n += int(d.rows) - int(d.deaths.count.Load())
+		n += int(d.rows) - int(d.deletions.count.Load())
 	}
 	return n
 }
 
-// kill has the living row number at die.
-func (l *tabletLife) kill(at int) {
+// deleteRow deletes the live row with number at.
+func (l *tabletLife) deleteRow(at int) {
 	for _, d := range l.disks {
-		n := int(d.rows) - int(d.deaths.count.Load())
+		n := int(d.rows) - int(d.deletions.count.Load())
 		if at >= n {
 			at -= n
 			continue
 		}
 		for row := uint32(l.rng.IntN(int(d.rows))); ; row = (row + 1) % uint32(d.rows) {
-			if d.deaths.set(row, 1) {
+			if d.deletions.set(row, 1) {
 				return
 			}
 		}
@@ -83,7 +84,7 @@ func (l *tabletLife) kill(at int) {
 func (l *tabletLife) compact(picked []*diskRowSet) {
 	rows, lo, hi := 0, picked[0].ranges[0].lo, picked[0].ranges[0].hi
 	for _, d := range picked {
-		rows += int(d.rows) - int(d.deaths.count.Load())
+		rows += int(d.rows) - int(d.deletions.count.Load())
 		lo, hi = min(lo, d.ranges[0].lo), max(hi, d.ranges[0].hi)
 	}
 	l.disks = slices.DeleteFunc(l.disks, func(d *diskRowSet) bool { return slices.Contains(picked, d) })
@@ -93,7 +94,7 @@ func (l *tabletLife) compact(picked []*diskRowSet) {
 	}
 }
 
-// overlap is the most rowsets that have one key in their ranges.
+// overlap returns the maximum number of rowsets whose ranges contain the same key.
 func (l *tabletLife) overlap() (most int) {
 	for _, d := range l.disks {
 		n := 0
@@ -107,8 +108,7 @@ func (l *tabletLife) overlap() (most int) {
 	return most
 }
 
-// TestCompactionPolicy holds how many files a tablet has, how many of them a lookup asks, and how
-// often a row is written again.
+// TestCompactionPolicy pins a tablet's file count, height and write amplification.
 func TestCompactionPolicy(t *testing.T) {
 	for name, c := range map[string]struct {
 		life          tabletLife

@@ -13,8 +13,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestCompaction: files that are flushed again and again become few, on all replicas alike, while
-// rows are written over. The leader makes them, and the others copy most of them.
+// Repeated flushes are compacted into few files, identically on all replicas, while rows are
+// overwritten. The leader writes the files, and the followers copy most of them.
 func TestCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour, Merges: func() bool { return true }})
@@ -42,21 +42,21 @@ func TestCompaction(t *testing.T) {
 			made += int(g.points[i][CompactWritten].Load())
 		}
 		if at := int(g.points[0][CompactWritten].Load()); at < flushes/fanIn || made > 2*at {
-			t.Errorf("the leader made %d compactions, and all %d", at, made)
+			t.Errorf("the leader wrote %d compactions, and all replicas %d", at, made)
 		}
-		time.Sleep(2 * time.Hour) // nobody writes any more
+		time.Sleep(2 * time.Hour) // writes stop
 		synctest.Wait()
 		for i, tb := range g.tablets {
 			if s := tb.Status(); s.RowSets != 1 || s.Rows != flushes+7 {
-				t.Errorf("replica %d of a tablet that nobody writes: %d rowsets, %d rows", i, s.RowSets, s.Rows)
+				t.Errorf("replica %d of an idle tablet: %d rowsets, %d rows", i, s.RowSets, s.Rows)
 			}
 		}
 	})
 }
 
-// TestWrittenOver: rows that were written over 20 times take little more space than at first, once their
-// history has ended. TestCompactionPolicy holds what merges write for that.
-func TestWrittenOver(t *testing.T) {
+// Rows that were overwritten 20 times take little more space than at first, once the old versions
+// have left the history. TestCompactionPolicy pins the write amplification.
+func TestOverwrittenRowsAreReclaimed(t *testing.T) {
 	const rows, times, flushes = 4000, 20, 60
 	for name, key := range map[string]func(rng *rand.Rand, n int64) int64{
 		"in turn":   func(_ *rand.Rand, n int64) int64 { return n % rows },
@@ -83,7 +83,7 @@ func TestWrittenOver(t *testing.T) {
 					time.Sleep(2 * time.Minute)
 					flush(rows*times/flushes, key)
 				}
-				time.Sleep(time.Hour + 3*idleQuiet) // the history, and until the tablet looks
+				time.Sleep(time.Hour + 3*idleQuiet) // the history, plus the time until the idle check
 				synctest.Wait()
 				s := g.tablets[0].Status()
 				if s.Rows != rows || s.FilesSize > live*16/10 {
@@ -95,8 +95,8 @@ func TestWrittenOver(t *testing.T) {
 	}
 }
 
-// TestCompactWhatDied: a rowset whose rows are dead for all readers goes, with its files.
-func TestCompactWhatDied(t *testing.T) {
+// A rowset whose rows are dead for all readers is dropped, with its files.
+func TestCompactionDropsDeadRowSet(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	s.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)
 	s.flush(0)
@@ -105,7 +105,7 @@ func TestCompactWhatDied(t *testing.T) {
 	if due := s.dueCompaction(); len(due) != 1 {
 		t.Fatalf("due: %v", due)
 	}
-	c, err := s.compact(t.Context(), s.dueCompaction(), &merger{})
+	c, err := s.compact(t.Context(), s.dueCompaction(), &compactor{})
 	if err != nil || len(c.added) != 0 {
 		t.Fatalf("got %v %v", c, err)
 	}
@@ -121,15 +121,14 @@ func TestCompactWhatDied(t *testing.T) {
 	}
 }
 
-// TestRowsDieWhileCompacted: deaths from before, during and after the pass over the keys are those
-// of the new rowset.
-func TestRowsDieWhileCompacted(t *testing.T) {
+// Deletions before, during and after the pass over the keys all reach the new rowset.
+func TestDeletionsDuringCompaction(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	for k := range int64(4) {
 		s.apply(pairs(batch.Upsert, k, k, 10+k, k), 0)
 		s.flush(0)
 	}
-	c, err := s.compact(t.Context(), s.mu.disks, &merger{})
+	c, err := s.compact(t.Context(), s.mu.disks, &compactor{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +136,7 @@ func TestRowsDieWhileCompacted(t *testing.T) {
 	s.apply(pairs(batch.Delete, 0, 0), 0)
 	disks := s.mu.disks
 	s.manager.options.Reached = func(p Point) {
-		if p == ManifestAppending { // the deaths have been carried over
+		if p == ManifestAppending { // the deletions have been carried over
 			s.apply(pairs(batch.Delete, 11, 0, 13, 0), 0)
 		}
 	}
@@ -148,14 +147,14 @@ func TestRowsDieWhileCompacted(t *testing.T) {
 		t.Fatalf("%d rowsets", len(s.mu.disks))
 	}
 	s.want(0, "1=1 2=2 3=3 10=0 12=2 ")
-	if n := s.mu.disks[0].deaths.count.Load(); n != 3 {
+	if n := s.mu.disks[0].deletions.count.Load(); n != 3 {
 		t.Errorf("%d rows of the new rowset are dead, want 3", n)
 	}
 }
 
-// TestCompactWithoutTheFiles: a replica that has no file of a Compact, and gets none, makes it of
-// its own rowsets. The leader may have died behind its proposal.
-func TestCompactWithoutTheFiles(t *testing.T) {
+// A replica that cannot copy the files of a Compact builds them from its own rowsets. The leader
+// may have crashed after its proposal.
+func TestCompactIsRebuiltLocally(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
 		for k := range int64(3) {
@@ -164,12 +163,12 @@ func TestCompactWithoutTheFiles(t *testing.T) {
 				s.flush(0)
 			}
 		}
-		c, err := a.compact(t.Context(), a.mu.disks, &merger{})
+		c, err := a.compact(t.Context(), a.mu.disks, &compactor{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		b.manager.options.Fetch = func(context.Context, ID, string, int64) (io.ReadCloser, error) {
-			return nil, errors.New("nobody is there")
+			return nil, errors.New("no peer is reachable")
 		}
 		for _, s := range []*single{a, b} {
 			s.apply(c.entry(), 1000)
@@ -184,8 +183,8 @@ func TestCompactWithoutTheFiles(t *testing.T) {
 	})
 }
 
-// TestDirectoryAfterCompaction: keys of rowsets that are gone are not looked for, and the others are
-// listed again when half of a table is gone.
+// Removed rowsets are no longer searched. The others are listed again once half of a table's
+// rowsets are removed.
 func TestDirectoryAfterCompaction(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	s.manager.listAtLeast, s.manager.listAlways = 1, true
@@ -207,7 +206,7 @@ func TestDirectoryAfterCompaction(t *testing.T) {
 		}
 	}
 	list()
-	c, err := s.compact(t.Context(), s.mu.disks[:5], &merger{})
+	c, err := s.compact(t.Context(), s.mu.disks[:5], &compactor{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,9 +227,8 @@ func TestDirectoryAfterCompaction(t *testing.T) {
 	s.want(0, "0=0 1=1 2=2 3=3 4=4 5=5 6=6 7=7 ")
 }
 
-// TestCopyOfCompacted: a replica that lags behind does not wait for files that the others have
-// compacted meanwhile.
-func TestCopyOfCompacted(t *testing.T) {
+// A lagging replica does not wait for files that the others have already compacted.
+func TestCopyDoesNotWaitForCompactedFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
 		b.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
@@ -253,7 +251,7 @@ func TestCopyOfCompacted(t *testing.T) {
 			add(freezeCommand{after: a.mu.lastFreeze}.entry())
 			add(a.commitOf(a.mu.frozen[0]).entry())
 		}
-		c, err := a.compact(t.Context(), a.mu.disks, &merger{})
+		c, err := a.compact(t.Context(), a.mu.disks, &compactor{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -274,8 +272,8 @@ func TestCopyOfCompacted(t *testing.T) {
 	})
 }
 
-// TestNoRoomToCompact: nothing is compacted while memory or the disk is short.
-func TestNoRoomToCompact(t *testing.T) {
+// Nothing is compacted while memory or disk space is short.
+func TestCompactionWaitsForCapacity(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := newSingle(t, fsys)
 	for k := range int64(fanIn) {
@@ -288,7 +286,7 @@ func TestNoRoomToCompact(t *testing.T) {
 			t.Errorf("%s: %d rowsets are due, want %d", when, got, want)
 		}
 	}
-	due(fanIn, "with room")
+	due(fanIn, "with capacity")
 	most := s.manager.budget.Limit()
 	s.manager.budget.Lend(most)
 	due(0, "while reads take all memory")
@@ -296,11 +294,11 @@ func TestNoRoomToCompact(t *testing.T) {
 	fsys.SetTotal(1)
 	due(0, "on a full disk")
 	fsys.SetTotal(1 << 40)
-	due(fanIn, "with room again")
+	due(fanIn, "with capacity again")
 }
 
-// TestCompactInBacklog: fresh rows fill the memory for as long as a backlog lasts. A merge waits for
-// them only until its tablet has many files.
+// New rows fill the memory for the duration of a backlog. A compaction yields to them only until
+// its tablet has many files.
 func TestCompactInBacklog(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	budget := s.manager.budget

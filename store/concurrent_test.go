@@ -16,9 +16,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestScansWhileApplying: every entry gives all keys the same new value, so a scan at any time must
-// find each key once and all of one value, whatever is frozen, encoded and installed at that
-// moment.
+// Every entry sets all keys to the same new value. A scan must therefore find each key once, all
+// with one value, regardless of concurrent freezes, encodes and commits.
 func TestScansWhileApplying(t *testing.T) {
 	const keys, writes, flushes = 100, 200, 4
 	var tablet *Tablet

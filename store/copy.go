@@ -1,6 +1,6 @@
 package store
 
-// Files from and for another replica; Prepare and Restore.
+// Copies files between replicas, and implements Prepare and Restore.
 
 import (
 	"context"
@@ -14,11 +14,12 @@ import (
 	"nyala/store/vfs"
 )
 
-// fetchSuffix ends the base name of files that come from another replica and do not count yet.
+// fetchSuffix ends the base name of files that were copied from another replica and are not
+// committed yet.
 const fetchSuffix = ".fetch"
 
-// fetchAttempts is how often a file is requested, each time from where it broke off, before the
-// caller gets an error.
+// fetchAttempts is the number of attempts to fetch a file. Each resumes where the previous one
+// stopped.
 const fetchAttempts = 5
 
 // download copies a file of another replica to a temporary name, checks its size and hash, and
@@ -66,8 +67,7 @@ func fetchInto(ctx context.Context, f vfs.File, fetch Fetcher, name string, want
 	return errors.Join(errs...)
 }
 
-// fetchFrom copies from off on, up to size, and returns the number of bytes that it has written and
-// hashed.
+// fetchFrom copies the bytes from off to size, and returns how many it has written and hashed.
 func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off, size int64, hasher *rowset.Hasher) (n int64, err error) {
 	in, err := fetch(ctx, name, off)
 	if err != nil {
@@ -77,7 +77,7 @@ func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off,
 	block := rowset.TakeBlock()
 	defer rowset.ReturnBlock(block)
 	for {
-		buf := block[:min(int64(len(block)), size-off-n+1)] // a byte more shows that too much comes
+		buf := block[:min(int64(len(block)), size-off-n+1)] // one extra byte detects an oversized response
 		k, err := io.ReadFull(in, buf)
 		if err == io.ErrUnexpectedEOF {
 			err = io.EOF
@@ -103,8 +103,8 @@ func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off,
 	}
 }
 
-// Prepare fetches the files of a manifest that this replica lacks, for a later Restore. No reader
-// sees a change. The files are kept until a Restore succeeds or the tablet is closed.
+// Prepare fetches the files of a manifest that this replica lacks, for a later Restore. It has no
+// effect on readers. The files are kept until a Restore succeeds or the tablet is closed.
 func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err error) {
 	defer func() { t.attempted(WorkCopy, err) }()
 	m, err := t.parseOwn(body)
@@ -134,18 +134,18 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 	return nil
 }
 
-// preparedName depends on the content, so the files of two manifests never have the same name.
+// preparedName includes the content hash, so that the files of two manifests never collide.
 func preparedName(name string, f file) string { return name + "." + f.hash.String()[:16] + fetchSuffix }
 
 func (t *Tablet) parseOwn(body []byte) (*manifest, error) {
 	m, err := parseManifest(body)
 	if err == nil && m.tablet != uint64(t.spec.ID) {
-		err = fmt.Errorf("store: tablet %d: the manifest is that of tablet %d", t.spec.ID, m.tablet)
+		err = fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.tablet)
 	}
 	return m, err
 }
 
-// durableFiles are the files that the durable manifest names.
+// durableFiles returns the files that the durable manifest lists.
 func (t *Tablet) durableFiles() map[string]file {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -158,10 +158,10 @@ func (t *Tablet) durableFiles() map[string]file {
 	return out
 }
 
-// Restore replaces the tablet by what a manifest of another replica says, durably. Prepare has
-// fetched the files. The manifest must not end before the one that is here. It may lack compactions
-// that were carried out here: the log brings them again. To refuse it could stop the tablet, for a new
-// leader may need this replica before it can carry them out itself.
+// Restore durably replaces the tablet's state with another replica's manifest, whose files Prepare
+// has fetched. The manifest must not be older than the local one. It may lack compactions that were
+// executed here, which the log then repeats. Rejecting such a manifest could stall the tablet,
+// because a new leader may need this replica before it can execute them itself.
 func (t *Tablet) Restore(d Durable, body []byte) error {
 	m, err := t.parseOwn(body)
 	if err != nil {
@@ -173,7 +173,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	t.lockDisk()
 	defer t.unlockDisk()
 	if now := t.Durable().Index; m.durable.Index < now {
-		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least that of this replica, %d", t.spec.ID, m.durable.Index, now)
+		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d", t.spec.ID, m.durable.Index, now)
 	}
 	t.manager.replaced.forget(t.spec.ID)
 	have, need := t.durableFiles(), m.files()
@@ -184,7 +184,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		if t.prepared[name] != want {
 			return fmt.Errorf("store: tablet %d: restore: %s is missing: Prepare must fetch it first", t.spec.ID, name)
 		}
-		t.manager.leaving.keep(path.Join(t.dir, name))
+		t.manager.obsolete.keep(path.Join(t.dir, name))
 		if err := t.fs.Rename(path.Join(t.dir, preparedName(name, want)), path.Join(t.dir, name)); err != nil {
 			return fmt.Errorf("store: restore: %w", err)
 		}
@@ -208,50 +208,50 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	return nil
 }
 
-// replace swaps the whole state. Files that the new one does not need are deleted when no scan
-// reads them any more.
+// replace swaps the entire state. Files that the new state does not need are deleted once no scan
+// uses them.
 func (t *Tablet) replace(fresh *state, need map[string]file) {
-	for name, f := range t.prepared { // of a manifest that never came
+	for name, f := range t.prepared { // left from a manifest that was never restored
 		t.remove(preparedName(name, f))
 	}
 	clear(t.prepared)
 	t.lockTurn()
-	t.mu.Lock() // for all of it: a fault is noted without the turn
+	t.mu.Lock() // also for the read, because errors are recorded without holding turn
 	old := t.mu.state
 	fresh.generation = old.generation + 1
 	t.mu.state = *fresh
 	t.notifyLocked()
 	t.mu.Unlock()
-	change := fresh.usage().minus(old.usage()) // before Apply goes on with them
+	change := fresh.usage().minus(old.usage()) // before Apply can modify the new state
 	t.unlockTurn()
 	t.manager.budget.add(change)
 	for _, d := range old.disks {
 		if _, kept := need[parquetName(d.id)]; kept {
 			d.release()
 		} else {
-			t.removeWithLast(d)
+			t.removeWhenUnused(d)
 		}
 	}
 	t.log.Info("tablet restored", "index", fresh.durable.Index, "rowsets", len(fresh.disks))
-	t.overtake()
+	t.cancelProposal()
 	t.wake()
 }
 
-// remove deletes a file that no manifest names. If that fails, the next open deletes it.
+// remove deletes a file that no manifest lists. If that fails, the next open deletes it.
 func (t *Tablet) remove(name string) {
 	if err := t.fs.Remove(path.Join(t.dir, name)); err != nil {
 		t.log.Warn("file not removed", "file", name, "error", err)
 	}
 }
 
-// OpenFile reads a file of the durable manifest from offset off on, for another replica.
+// OpenFile opens a file of the durable manifest at offset off, for another replica.
 func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	f, ok := t.durableFiles()[name]
 	if id := idOf(name); !ok && id != 0 && id <= t.Durable().Index {
 		return nil, fmt.Errorf("store: tablet %d: file %s %s", t.spec.ID, name, compactedText)
 	}
 	if !ok {
-		return nil, fmt.Errorf("store: tablet %d: the manifest names no file %q", t.spec.ID, name)
+		return nil, fmt.Errorf("store: tablet %d: file %q is not in the manifest", t.spec.ID, name)
 	}
 	if off < 0 || off > f.size {
 		return nil, fmt.Errorf("store: tablet %d: file %s: got offset %d, want at most its size, %d", t.spec.ID, name, off, f.size)
@@ -259,13 +259,13 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	return openFrom(t.fs, path.Join(t.dir, name), off, f.size)
 }
 
-// compactedText is in the error for a file whose rows are in another one by now. Another node sees
-// the text alone.
+// compactedText is part of the error for a file that a compaction has replaced. Other nodes match
+// this text, so it must not change.
 const compactedText = "was compacted into another one"
 
 func isCompacted(err error) bool { return strings.Contains(err.Error(), compactedText) }
 
-// idOf is the rowset that a file belongs to, 0 if it is none of a rowset's.
+// idOf returns the id of the rowset that a file belongs to, or 0 for any other file.
 func idOf(name string) (id uint64) {
 	fmt.Sscanf(name, "%d.", &id)
 	return id

@@ -1,7 +1,7 @@
 package store
 
-// Damaged files of a running tablet: scans read another replica's bytes until the file is copied.
-// All files are read once a day.
+// Handles damaged files of an open tablet. Reads use another replica until the file is recopied. A
+// scrubber reads all files once a day.
 
 import (
 	"context"
@@ -18,20 +18,19 @@ import (
 	"nyala/store/vfs"
 )
 
-// ErrDamaged is in every error that says that a tablet's files are damaged: bytes that changed, a
-// file that is missing or cannot be read, a manifest older than the log allows. Manager.Repair
-// mends it if another replica has the files.
+// ErrDamaged is wrapped by every error that reports damage to a tablet's files: corrupt bytes, a
+// missing or unreadable file, or a manifest that is older than the log allows. Manager.Repair fixes
+// the damage if another replica has the files.
 var ErrDamaged = errors.New("damaged")
 
-// damageError is an ErrDamaged with the text of its cause alone, which names the file and the
-// offset.
+// damageError wraps ErrDamaged but prints only its cause, which names the file and offset.
 type damageError struct{ cause error }
 
 func (e *damageError) Error() string   { return e.cause.Error() }
 func (e *damageError) Unwrap() []error { return []error{ErrDamaged, e.cause} }
 
-// damaged marks err as damage, unless it says only that the process has too many files open, or that
-// a later release wrote the file.
+// damaged marks err as damage, unless the process is out of file descriptors or a newer release
+// wrote the file.
 func damaged(err error) error {
 	if err == nil || errors.Is(err, ErrDamaged) || vfs.OutOfFiles(err) || errors.Is(err, vfs.ErrNewerFormat) {
 		return err
@@ -40,28 +39,26 @@ func damaged(err error) error {
 }
 
 const (
-	otherCopyTimeout = 5 * time.Second  // for bytes of another replica that a scan or a lookup waits for
-	copyAgainPause   = 5 * time.Second  // before a copy that failed is tried again
-	copyAgainTimeout = 10 * time.Minute // for the copy of one file
+	otherCopyTimeout = 5 * time.Second  // for a scan's or lookup's read from another replica
+	recopyDelay      = 5 * time.Second  // before a failed copy is retried
+	recopyTimeout    = 10 * time.Minute // for copying one file
 
-	scrubFirst    = 10 * time.Minute // after the start, which has other work
-	scrubInterval = 24 * time.Hour   // in which every file is read once
-	scrubRest     = 20               // the pause after each read of 1 MiB, as a multiple of the time that it took
+	scrubFirst    = 10 * time.Minute // delay after startup, when the node is busy
+	scrubInterval = 24 * time.Hour   // each file is read once per interval
+	scrubRest     = 20               // pause after each 1 MiB read, as a multiple of its duration
 	scrubRestMin  = 50 * time.Millisecond
-	mendLimit     = 10 * time.Minute // that a sleeping tablet stays open for its damaged files
+	repairLimit   = 10 * time.Minute // how long a sleeping tablet stays open to repair its files
 )
 
-// damagedFile is a damaged file of a running tablet. Reads get its bytes from another replica until
-// it is copied.
+// damagedFile is a damaged file of an open tablet. Reads use another replica until it is recopied.
 type damagedFile struct {
-	disk  *diskRowSet
-	file  int // 0 Parquet, 1 keys
-	cause error
-	again time.Time // when its copy is tried next
+	disk    *diskRowSet
+	file    int // 0 Parquet, 1 keys
+	cause   error
+	retryAt time.Time // time of the next attempt to copy it
 }
 
-// guard makes scans of d and lookups in it read the bytes of another replica where a file is
-// damaged.
+// guard makes scans and lookups of d fall back to another replica for the damaged parts of a file.
 func (t *Tablet) guard(d *diskRowSet) {
 	if t.manager.options.Fetch == nil {
 		return
@@ -84,7 +81,7 @@ func (t *Tablet) guard(d *diskRowSet) {
 	d.RowSet.SetOtherCopies(other(0), other(1))
 }
 
-// noteDamage notes that a file of d is damaged, and wakes the tablet's goroutine to copy it.
+// noteDamage records that a file of d is damaged, and wakes the tablet's goroutine to recopy it.
 func (t *Tablet) noteDamage(d *diskRowSet, file int, cause error) {
 	t.mu.Lock()
 	known := !slices.Contains(t.mu.disks, d) || slices.ContainsFunc(t.mu.damagedFiles, func(f *damagedFile) bool { return f.disk == d && f.file == file })
@@ -102,7 +99,7 @@ func (t *Tablet) noteDamage(d *diskRowSet, file int, cause error) {
 func (t *Tablet) repairOne(ctx context.Context) (done bool) {
 	now := time.Now()
 	t.mu.RLock()
-	i := slices.IndexFunc(t.mu.damagedFiles, func(f *damagedFile) bool { return !now.Before(f.again) })
+	i := slices.IndexFunc(t.mu.damagedFiles, func(f *damagedFile) bool { return !now.Before(f.retryAt) })
 	var f *damagedFile
 	if i >= 0 {
 		f = t.mu.damagedFiles[i]
@@ -111,12 +108,12 @@ func (t *Tablet) repairOne(ctx context.Context) (done bool) {
 	if f == nil {
 		return false
 	}
-	err := t.copyAgain(ctx, f.disk, f.file)
+	err := t.recopy(ctx, f.disk, f.file)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
-		f.again = now.Add(copyAgainPause)
-		t.log.Warn("damaged file not copied yet", "file", f.disk.names()[f.file], "error", err, "again", copyAgainPause)
+		f.retryAt = now.Add(recopyDelay)
+		t.log.Warn("damaged file not copied yet", "file", f.disk.names()[f.file], "error", err, "again", recopyDelay)
 		return false
 	}
 	t.mu.damagedFiles = slices.DeleteFunc(slices.Clone(t.mu.damagedFiles), func(o *damagedFile) bool { return o == f })
@@ -125,19 +122,18 @@ func (t *Tablet) repairOne(ctx context.Context) (done bool) {
 	return true
 }
 
-// copyAgain replaces a file of d by a copy of another replica's. The manifest says what its content
-// must be.
-func (t *Tablet) copyAgain(ctx context.Context, d *diskRowSet, file int) error {
+// recopy replaces a file of d with another replica's copy, verified against the manifest.
+func (t *Tablet) recopy(ctx context.Context, d *diskRowSet, file int) error {
 	if t.manager.options.Fetch == nil {
 		return fmt.Errorf("store: tablet %d: file %s is damaged, and there is no other replica to copy it from", t.spec.ID, d.names()[file])
 	}
-	ctx, cancel := context.WithTimeout(ctx, copyAgainTimeout)
+	ctx, cancel := context.WithTimeout(ctx, recopyTimeout)
 	defer cancel()
 	fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
 		return t.manager.options.Fetch(ctx, t.spec.ID, name, off)
 	}
 	name, want := d.names()[file], d.files()[file]
-	temp := name + mendSuffix
+	temp := name + repairSuffix
 	if err := download(ctx, t.fs, fetch, name, want, path.Join(t.dir, temp)); err != nil {
 		return err
 	}
@@ -159,7 +155,7 @@ func (t *Tablet) copyAgain(ctx context.Context, d *diskRowSet, file int) error {
 	return d.RenewParquet(t.fs)
 }
 
-// damage is why a file of the tablet is damaged, or nil.
+// damage returns the error of the tablet's first damaged file, or nil.
 func (s *state) damage() error {
 	if len(s.damagedFiles) == 0 {
 		return nil
@@ -167,12 +163,12 @@ func (s *state) damage() error {
 	return s.damagedFiles[0].cause
 }
 
-// unusable tells whether an error means that a file is missing or damaged, so that another try
-// would fail, too.
+// unusable reports whether err means that a file is missing or damaged, so that a retry would also
+// fail.
 func unusable(err error) bool { return errors.Is(err, rowset.ErrCorrupt) || isMissing(err) }
 
-// scrub reads every file of every tablet once in an interval, also of those that sleep, and has damaged
-// ones copied. It reads one file at a time, with pauses. Manager.run waits for it.
+// scrub reads every file of every tablet, including sleeping ones, once per interval, and triggers
+// the repair of damaged files. It reads one file at a time, with pauses. Manager.run waits for it.
 func (m *Manager) scrub(ctx context.Context) {
 	wait.Sleep(ctx, scrubFirst)
 	for ctx.Err() == nil {
@@ -189,33 +185,33 @@ func (m *Manager) scrub(ctx context.Context) {
 	}
 }
 
-// scrubAsleep does so for a tablet that sleeps. It is closed when nobody asks for it for a while, so
-// this asks until all is read, and what was damaged is mended.
+// scrubAsleep scrubs a sleeping tablet. Such a tablet is closed when it is unused for a while, so
+// scrubAsleep keeps opening it until all files are read and repaired.
 func scrubAsleep(ctx context.Context, open func() (*Tablet, error)) error {
 	t, err := open()
 	if err != nil || t == nil {
 		return err
 	}
-	asking, done := context.WithCancel(ctx)
-	var asked sync.WaitGroup
-	asked.Go(func() {
-		for wait.Sleep(asking, askAgain); asking.Err() == nil; wait.Sleep(asking, askAgain) {
+	keepOpen, done := context.WithCancel(ctx)
+	var keeper sync.WaitGroup
+	keeper.Go(func() {
+		for wait.Sleep(keepOpen, keepOpenInterval); keepOpen.Err() == nil; wait.Sleep(keepOpen, keepOpenInterval) {
 			if _, err := open(); err != nil {
-				return // it is said when it is opened the next time
+				return // the next open reports the error
 			}
 		}
 	})
 	t.scrub(ctx)
-	for end := time.Now().Add(mendLimit); ctx.Err() == nil && t.Status().Damage != nil && time.Now().Before(end); {
+	for end := time.Now().Add(repairLimit); ctx.Err() == nil && t.Status().Damage != nil && time.Now().Before(end); {
 		wait.Sleep(ctx, tick)
 	}
 	done()
-	asked.Wait()
+	keeper.Wait()
 	return nil
 }
 
-// askAgain is how often a tablet that sleeps is asked for while its files are read.
-const askAgain = 10 * time.Second
+// keepOpenInterval is how often a sleeping tablet is touched while it is scrubbed.
+const keepOpenInterval = 10 * time.Second
 
 func (t *Tablet) scrub(ctx context.Context) {
 	for _, d := range t.diskRowSets() {
@@ -232,7 +228,7 @@ func (t *Tablet) scrubOne(ctx context.Context, d *diskRowSet, i int) {
 	}
 }
 
-// pacedFS opens files that are read slowly.
+// pacedFS opens files whose reads are throttled.
 type pacedFS struct {
 	vfs.FS
 	ctx context.Context
@@ -246,7 +242,7 @@ func (p pacedFS) Open(name string) (vfs.File, error) {
 	return &pacedFile{f, p.ctx}, nil
 }
 
-// pacedFile rests after each read for scrubRest times as long as it took.
+// pacedFile pauses after each read for scrubRest times its duration.
 type pacedFile struct {
 	vfs.File
 	ctx context.Context

@@ -20,11 +20,11 @@ import (
 	"nyala/store/vfs"
 )
 
-// damageKinds are the ways in which a file can be wrong. older is what the same file held before,
-// or what another of its kind holds.
+// damageKinds lists the ways to damage a file. older is the file's previous content, or that of
+// another file of its kind.
 var damageKinds = []struct {
 	name string
-	do   func(rng *rand.Rand, data, older []byte) []byte // nil: the file is gone
+	do   func(rng *rand.Rand, data, older []byte) []byte // returns nil to delete the file
 }{
 	{"flipped bit", func(rng *rand.Rand, data, _ []byte) []byte {
 		data[rng.IntN(len(data))] ^= 1 << rng.IntN(8)
@@ -47,19 +47,19 @@ var damageKinds = []struct {
 	}},
 }
 
-// worn is a tablet with two rowsets and deaths, as files, with what each file held before or what
-// its like holds.
-type worn struct {
+// damageFixture holds the files of a tablet with two rowsets and deletions, and an older or similar
+// content for each file.
+type damageFixture struct {
 	good         *single
 	files, older map[string][]byte
-	first        uint64 // of a log that was cut as far as it may be
+	first        uint64 // first index of a fully truncated log
 }
 
 const wornRows = "1=100 2=2 4=4 5=5 6=6 7=7 "
 
-func newWorn(t *testing.T) *worn {
+func newDamageFixture(t *testing.T) *damageFixture {
 	mem := vfs.NewMem()
-	w := &worn{good: newSingle(t, mem), files: map[string][]byte{}, older: map[string][]byte{}}
+	w := &damageFixture{good: newSingle(t, mem), files: map[string][]byte{}, older: map[string][]byte{}}
 	read := func(name string) []byte {
 		data, err := vfs.ReadFile(mem, path.Join(w.good.dir, name))
 		if err != nil {
@@ -89,8 +89,8 @@ func newWorn(t *testing.T) *worn {
 	return w
 }
 
-// disk is the files with one changed.
-func (w *worn) disk(t *testing.T, name string, data []byte) *vfs.Mem {
+// disk returns a file system with the files, one of them replaced.
+func (w *damageFixture) disk(t *testing.T, name string, data []byte) *vfs.Mem {
 	m := vfs.NewMem()
 	if err := vfs.MakeDir(m, w.good.dir); err != nil {
 		t.Fatal(err)
@@ -113,7 +113,7 @@ func (w *worn) disk(t *testing.T, name string, data []byte) *vfs.Mem {
 	return m
 }
 
-func (w *worn) manager(t *testing.T, m *vfs.Mem, alone bool) *Manager {
+func (w *damageFixture) manager(t *testing.T, m *vfs.Mem, alone bool) *Manager {
 	o := ManagerOptions{FS: m, Dir: path.Dir(w.good.dir), FlushBytes: 1 << 40}
 	if !alone {
 		o.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
@@ -134,12 +134,12 @@ func (w *worn) manager(t *testing.T, m *vfs.Mem, alone bool) *Manager {
 
 var namedOffset = regexp.MustCompile(` at \d+|(missing|not exist|bytes of hash)`)
 
-// TestDamage is the matrix of a tablet's files and what may happen to them, while the log has
-// nothing that the files have: Check names what counts; Open refuses it by file, or scans give an
-// error, never other rows; with a peer they give the right rows at once; and a repair makes the
-// very files again.
+// TestDamage applies each kind of damage to each file of a tablet whose log is truncated. Check
+// must report the damage that matters. Open must reject the file by name, or scans must fail rather
+// than return wrong rows. With a peer, scans must return the right rows immediately, and a repair
+// must restore identical files.
 func TestDamage(t *testing.T) {
-	w := newWorn(t)
+	w := newDamageFixture(t)
 	if got := w.good.rows(ScanOptions{Ordered: true}); got != wornRows {
 		t.Fatal(got)
 	}
@@ -161,14 +161,14 @@ func TestDamage(t *testing.T) {
 		}
 	}
 	t.Log(found)
-	for _, what := range []string{"checked", "refused", "scan failed", "healed"} {
+	for _, what := range []string{"checked", "rejected", "scan failed", "healed"} {
 		if found[what] < enough {
 			t.Errorf("%s: only %d times", what, found[what])
 		}
 	}
 }
 
-func (w *worn) one(t *testing.T, name, kind string, bad []byte, found map[string]int) {
+func (w *damageFixture) one(t *testing.T, name, kind string, bad []byte, found map[string]int) {
 	what := fmt.Sprintf("%s of %s", kind, name)
 	spec := w.good.Spec()
 	problems := Check(w.disk(t, name, bad), path.Dir(w.good.dir))
@@ -182,7 +182,7 @@ func (w *worn) one(t *testing.T, name, kind string, bad []byte, found map[string
 	tablet, err := m.OpenAbove(spec, w.first)
 	switch {
 	case err != nil:
-		found["refused"]++
+		found["rejected"]++
 		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), name) || !namedOffset.MatchString(err.Error()) {
 			t.Fatalf("%s: Open says %v", what, err)
 		}
@@ -226,9 +226,9 @@ func (w *worn) one(t *testing.T, name, kind string, bad []byte, found map[string
 	}
 }
 
-// heal scans the damaged tablet with a peer: the rows are right the first time, and the file is
-// whole when the tablet has worked.
-func (w *worn) heal(t *testing.T, what, name string, bad []byte, found map[string]int) {
+// heal scans the damaged tablet with a peer. The first scan must be correct, and the file must be
+// intact after the tablet's background work.
+func (w *damageFixture) heal(t *testing.T, what, name string, bad []byte, found map[string]int) {
 	mem := w.disk(t, name, bad)
 	m := w.manager(t, mem, false)
 	tablet, err := m.load(w.good.Spec(), w.first)
@@ -245,13 +245,13 @@ func (w *worn) heal(t *testing.T, what, name string, bad []byte, found map[strin
 	}
 	found["healed"]++
 	if _, err := tablet.step(t.Context()); err != nil || tablet.Status().Damage != nil {
-		t.Fatalf("%s: not mended: %v, %v", what, err, tablet.Status().Damage)
+		t.Fatalf("%s: not repaired: %v, %v", what, err, tablet.Status().Damage)
 	}
 	if data, err := vfs.ReadFile(mem, path.Join(w.good.dir, name)); err != nil || !bytes.Equal(data, w.files[name]) {
 		t.Fatalf("%s: the copy differs, %v", what, err)
 	}
 	if got, err := tabletRows(tablet, true); err != nil || got != wornRows || tablet.Status().Damage != nil {
-		t.Fatalf("%s: after it was mended: got %s, %v", what, got, err)
+		t.Fatalf("%s: after the repair: got %s, %v", what, got, err)
 	}
 }
 
@@ -282,10 +282,10 @@ func sorted(rows string) string {
 	return strings.Join(s, " ") + " "
 }
 
-// TestManifestLost: without a manifest a tablet is new only if the log has all of it. Nothing is
-// deleted otherwise.
+// A tablet without a manifest counts as new only if its log is complete. Otherwise nothing is
+// deleted.
 func TestManifestLost(t *testing.T) {
-	w := newWorn(t)
+	w := newDamageFixture(t)
 	mem := w.disk(t, "manifest", nil)
 	m := w.manager(t, mem, true)
 	if _, err := m.OpenAbove(w.good.Spec(), 2); !errors.Is(err, ErrDamaged) {
@@ -304,8 +304,7 @@ func TestManifestLost(t *testing.T) {
 	}
 }
 
-// TestFlushFileLost: a file that was encoded and is gone or damaged before its Install is written
-// again.
+// An encoded file that is lost or damaged before its Commit is written again.
 func TestFlushFileLost(t *testing.T) {
 	for _, suffix := range []string{".parquet", ".keys"} {
 		for _, lost := range []bool{true, false} {
@@ -317,7 +316,7 @@ func TestFlushFileLost(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := s.mu.frozen[0]
-			install := s.commitOf(f)
+			commit := s.commitOf(f)
 			name := path.Join(s.dir, baseName(f.freeze)+flushSuffix+suffix)
 			if lost {
 				if err := mem.Remove(name); err != nil {
@@ -328,7 +327,7 @@ func TestFlushFileLost(t *testing.T) {
 			} else if _, err := h.Write([]byte("rubbish")); err != nil {
 				t.Fatal(err)
 			}
-			s.apply(install.entry(), 0)
+			s.apply(commit.entry(), 0)
 			for range 3 {
 				_ = s.work()
 			}
@@ -340,7 +339,7 @@ func TestFlushFileLost(t *testing.T) {
 	}
 }
 
-// TestScrub: files that nobody reads are read once a day, and what is damaged is copied.
+// Unused files are read once a day, and damaged ones are recopied.
 func TestScrub(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushBytes: 1 << 30, FlushAge: time.Hour})

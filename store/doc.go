@@ -84,7 +84,7 @@
 //  1. Manager.mu or Tablet.disk
 //  2. Tablet.turn
 //  3. Tablet.mu
-//  4. Budget.mu, replacedRowSets.mu, leavingFiles.mu or memoryPool.mu
+//  4. Budget.mu, replacedRowSets.mu, obsoleteFiles.mu or memoryPool.mu
 //
 // disk and turn are channels. disk is held across I/O; turn is held across I/O only to read evicted
 // keys. The tablet's goroutine acquires a worker or a slot in Manager.copies before any lock, and

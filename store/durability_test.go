@@ -16,9 +16,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestOrderOfCalls pins what is durable before what: files written and synced, named, the directory
-// synced, the manifest appended and synced. Sizes are left out: they are the business of package
-// rowset.
+// TestOrderOfCalls pins the durability order: write and sync the files, rename them, sync the
+// directory, then append and sync the manifest. Sizes are omitted, because package rowset
+// determines them.
 func TestOrderOfCalls(t *testing.T) {
 	rec := vfs.NewRecorder(vfs.NewMem())
 	calls := func() string {
@@ -104,8 +104,8 @@ sync d/3/manifest
 	}
 }
 
-// TestFaultyDisk: work whose files or manifest could not be made durable is done again, and nothing
-// is told to be durable before.
+// If the files or the manifest cannot be made durable, the work is retried, and nothing is reported
+// as durable until it succeeds.
 func TestFaultyDisk(t *testing.T) {
 	broken := errors.New("broken disk")
 	for _, rule := range []vfs.Rule{
@@ -152,9 +152,9 @@ func TestFaultyDisk(t *testing.T) {
 	}
 }
 
-// TestOtherBytes: a replica whose flush came out differently takes the files of the others, and
-// finds the rows that died meanwhile by their keys.
-func TestOtherBytes(t *testing.T) {
+// A replica whose flush differs adopts the others' files, and finds concurrently deleted rows by
+// key.
+func TestDivergentFlushAdoptsLeaderFiles(t *testing.T) {
 	a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
 	both := func(data []byte) {
 		for _, s := range []*single{a, b} {
@@ -168,7 +168,7 @@ func TestOtherBytes(t *testing.T) {
 	both(freezeCommand{}.entry())
 	both(pairs(batch.Upsert, 1, 6))
 	both(pairs(batch.Delete, 3, 0))
-	other := b.mu.frozen[0] // made as if the rows that died after the Freeze had died before it
+	other := b.mu.frozen[0] // encode as if the deletions after the Freeze had preceded it
 	settled := other.manifest
 	other.manifest.timestamp, other.manifest.horizon = math.MaxInt64, math.MaxInt64
 	if err := errors.Join(a.work(), b.work()); err != nil {
@@ -181,7 +181,7 @@ func TestOtherBytes(t *testing.T) {
 	cut := 0
 	b.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
 		in, err := a.OpenFile(name, off)
-		if cut++; cut%2 == 1 && err == nil { // every other stream breaks off
+		if cut++; cut%2 == 1 && err == nil { // every other stream is interrupted
 			return struct {
 				io.Reader
 				io.Closer
@@ -205,9 +205,9 @@ func TestOtherBytes(t *testing.T) {
 	}
 }
 
-// TestOtherRelease: a replica whose compression gives other bytes for the same rows takes the
-// leader's files, and is no other replica.
-func TestOtherRelease(t *testing.T) {
+// A replica that compresses the same rows to different bytes adopts the leader's files, and does
+// not count as divergent.
+func TestDifferentCompressionIsNotDivergence(t *testing.T) {
 	a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
 	w, err := b.manager.takeWorker(t.Context())
 	if err != nil {
@@ -296,8 +296,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestManifestFileGrows: a long file is replaced by one of one record, and a torn tail is left out
-// and replaced.
+// A long manifest file is rewritten as one record. A torn tail is ignored and replaced.
 func TestManifestFileGrows(t *testing.T) {
 	mem := vfs.NewMem()
 	if err := mem.MkdirAll("d"); err != nil {

@@ -1,7 +1,7 @@
 package store
 
-// One replica encodes the files of a flush, the others copy them; a replica that differs is
-// noticed.
+// One replica encodes the files of a flush, and the others copy them. Divergent replicas are
+// detected.
 
 import (
 	"context"
@@ -17,47 +17,48 @@ import (
 	"nyala/store/rowset"
 )
 
-// The files of a flush are the same on every replica, and to sort, encode and compress rows costs
-// several times as much as to copy a file. So the leader encodes after the Freeze. The others wait
-// for the Commit, copy the files that it names from any replica that has them, and check them
-// against its hashes. No replica depends on another one for this: it encodes itself when it leads,
-// and when it could not copy for copyLimit.
+// The files of a flush are identical on every replica, and sorting, encoding and compressing rows
+// costs several times as much as copying a file. So only the leader encodes after the Freeze. The
+// others wait for the Commit, copy its files from any replica that has them, and verify their
+// hashes. No replica depends on another for this: it encodes the files itself if it becomes the
+// leader, or cannot copy them within copyLimit.
 //
-// A replica that only copies would not notice that its rows differ from the leader's. So a Commit
-// has checksums of what its files were made from (sums). And each replica encodes one flush in
-// checkEvery itself, which finds what the checksums cannot: rows that changed in memory, and an
-// encoder that is not deterministic.
+// A replica that only copies would not notice that its rows differ from the leader's. A Commit
+// therefore carries checksums of the flush's inputs (sums). In addition, each replica encodes one
+// flush in checkEvery itself. This detects what the checksums cannot: rows corrupted in memory, and
+// a nondeterministic encoder.
 const (
 	checkEvery   = 16
 	copyLimit    = 10 * time.Second
-	copyBytesMin = 16 << 20              // a second, beyond copyLimit
-	copyPauseMin = 25 * time.Millisecond // after a refusal: the leader is about to give the files their names
+	copyBytesMin = 16 << 20              // per second; extends copyLimit
+	copyPauseMin = 25 * time.Millisecond // after a failed fetch; the leader is about to rename the files
 	copyPauseMax = time.Second
 )
 
-// copiesMax bounds the flushes that are copied at once: each has buffers of some MiB.
+// copiesMax limits the number of flushes being copied at once, because each uses several MiB of
+// buffers.
 const copiesMax = 4
 
-// checks tells whether this replica encodes a flush only to compare it with the leader's files. The
-// replicas choose different flushes. If they are on one machine, its processors would otherwise
-// encode them all at once, and fresh rows would wait.
+// checks reports whether this replica encodes a flush just to compare it with the leader's files.
+// Each replica checks different flushes. Otherwise replicas that share a machine would all encode
+// at once, and delay new rows.
 func (t *Tablet) checks(freeze uint64) bool {
 	b := binary.LittleEndian.AppendUint64([]byte(t.manager.options.Replica), uint64(t.spec.ID))
 	return xxhash.Sum64(binary.LittleEndian.AppendUint64(b, freeze))%checkEvery == 0
 }
 
-// encodes tells whether this replica makes the files of f itself.
+// encodes reports whether this replica writes the files of f itself.
 func (t *Tablet) encodes(f *frozenRowSet) bool {
 	return f.copyFailed || t.manager.options.Fetch == nil || t.leads() || t.checks(f.freeze)
 }
 
-// obtained says where the files of a Commit are on this node.
+// obtained locates the files of a Commit on this node.
 type obtained struct {
-	suffix string   // of their temporary names
-	rowOf  []uint32 // by row of the MemRowSet: its row in the file, or noRow; nil: to be looked up by key
+	suffix string   // suffix of their temporary names
+	rowOf  []uint32 // maps MemRowSet rows to file rows or noRow; if nil, rows are looked up by key
 }
 
-// obtain encodes or copies the files that w names, under temporary names.
+// obtain encodes or copies the files of w, under temporary names.
 func (t *Tablet) obtain(ctx context.Context, f *frozenRowSet, w *waitingCommit) (o obtained, err error) {
 	if len(w.added) == 0 {
 		return o, nil
@@ -90,8 +91,8 @@ func (t *Tablet) obtain(ctx context.Context, f *frozenRowSet, w *waitingCommit) 
 	return obtained{fetchSuffix, rowOf}, err
 }
 
-// sameRows tells whether the files that were encoded here have the rows of those that were copied.
-// During an upgrade the leader may be of another release, which compresses to other bytes.
+// sameRows reports whether the locally encoded files contain the same rows as the copied ones.
+// During an upgrade, the leader may run another release whose compression produces different bytes.
 func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
 	if len(f.encoded.added) != 1 {
 		return false
@@ -105,11 +106,12 @@ func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
 	return same
 }
 
-// copyFiles copies the files of a new DiskRowSet from a replica that has them, and tells whether
-// they are here, complete and synced. If not, it leaves none. The entry at index names them.
+// copyFiles copies the files of the DiskRowSet that the entry at index adds. It reports whether
+// they are complete and synced, and removes them if not.
 //
-// Once it has waited in vain, it does not try for the jobs that queued up behind. Their leader may
-// be gone with its files. Then all replicas would wait for each other, copyLimit for each job.
+// After one timeout, it does not try to copy for the jobs that are already queued. Their leader may
+// have been lost with its files, and all replicas would then wait for each other for copyLimit per
+// job.
 func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func()) bool {
 	if index <= t.noCopiesTo {
 		return false
@@ -142,7 +144,7 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 			break
 		}
 		if ctx.Err() != nil || isCompacted(err) {
-			t.log.Warn("files not copied, they are made here", "job", a.id, "took", time.Since(begin), "error", err)
+			t.log.Warn("files not copied, encoding them locally", "job", a.id, "took", time.Since(begin), "error", err)
 			t.manager.reached(CopyFailed)
 			t.removeCopies(a)
 			if ctx.Err() != nil {
@@ -150,14 +152,14 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 			}
 			return false
 		}
-		wait.Sleep(ctx, pauses.NextBackOff()) // also when this node's disk fails
+		wait.Sleep(ctx, pauses.NextBackOff()) // also back off if the local disk fails
 	}
 	t.log.Info("files copied", "job", a.id, "rows", a.rows, "bytes", a.fileBytes(), "took", time.Since(begin))
 	t.manager.reached(Copied)
 	return true
 }
 
-// removeCopies deletes files that were not copied completely.
+// removeCopies deletes incompletely copied files.
 func (t *Tablet) removeCopies(a added) {
 	for i := range a.names() {
 		name := tempName(a.id, fetchSuffix, i)
@@ -185,15 +187,15 @@ func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a added) e
 	return nil
 }
 
-// Rows are sorted if more than one in lookupsPerSort has died: that is cheaper than so many
-// lookups.
+// If more than one row in lookupsPerSort is dead, sorting the rows is cheaper than looking up the
+// dead ones.
 const lookupsPerSort = 16
 
-// rowsOf says which row of a copied file each row of f is. To sort the rows here gives the same
-// numbers as encoding, but pays only if many rows have died. If not, it returns nil, and the rows
-// are found by their keys.
+// rowsOf maps each row of f to its row in a copied file. Sorting the rows locally yields the same
+// numbers as encoding, but is worthwhile only if many rows are dead. Otherwise it returns nil, and
+// rows are looked up by key.
 func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32, error) {
-	if !f.same || f.deaths.count.Load()*lookupsPerSort < int64(f.rows) {
+	if !f.same || f.deletions.count.Load()*lookupsPerSort < int64(f.rows) {
 		return nil, nil
 	}
 	w, err := t.manager.takeWorker(ctx)
@@ -208,15 +210,15 @@ func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32
 	return rowOf, nil
 }
 
-// sums are checksums of what the files of a flush were made from. Two replicas that have applied
-// the same log have the same.
+// sums are checksums of the inputs of a flush. They are equal on replicas that have applied the
+// same log.
 type sums struct {
-	entries uint64 // of the checksums, places and births of the batches in the MemRowSet
-	deaths  uint64 // of when its rows died, up to the Freeze
-	before  uint64 // of the tablet as of the Freeze, without its rows
+	entries   uint64 // covers the checksums, positions and insert times of the MemRowSet's batches
+	deletions uint64 // covers its rows' delete times, up to the Freeze
+	before    uint64 // of the tablet as of the Freeze, without its rows
 }
 
-// sumsOf computes the checksums for the Commit of f, but not before.
+// sumsOf computes the checksums for the Commit of f, except for sums.before.
 func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 	var buf [24]byte
 	le := binary.LittleEndian
@@ -224,31 +226,33 @@ func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 	for _, b := range f.batches {
 		le.PutUint32(buf[:], b.first)
 		le.PutUint32(buf[4:], b.sum)
-		le.PutUint64(buf[8:], uint64(b.birth))
+		le.PutUint64(buf[8:], uint64(b.insertTime))
 		le.PutUint64(buf[16:], uint64(b.rows.Rows))
 		h.Write(buf[:])
 	}
 	s := sums{entries: h.Sum64()}
 	h.Reset()
-	f.deaths.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
+	f.deletions.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
 		le.PutUint32(buf[:], row)
 		le.PutUint64(buf[4:], uint64(at))
 		h.Write(buf[:12])
 	})
-	s.deaths = h.Sum64()
+	s.deletions = h.Sum64()
 	return s
 }
 
-// frozenMark is the upper half of sums.before where the lower half is a checksum of the tablet as
-// of the Freeze.
+// frozenMark in the upper half of sums.before means that the lower half is a checksum of the tablet
+// as of the Freeze.
 const frozenMark = 0x5a46_6e41
 
-// frozenSum is a checksum of ledger, time, horizon, members and columns as of the Freeze.
+// frozenSum returns a checksum of the ledger, timestamp, horizon, membership and schema as of the
+// Freeze.
 func frozenSum(f *frozenRowSet) uint64 {
 	return frozenMark<<32 | xxhash.Sum64(f.manifest.appendTo(nil, nil))>>32
 }
 
-// commitOf is the Commit of the files that this replica has encoded, if it is the next one.
+// commitOf returns the Commit for the files that this replica has encoded. f must be the next flush
+// to commit.
 func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
 	s := t.sumsOf(f)
 	s.before = frozenSum(f)
@@ -265,19 +269,19 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) {
 	if got.before = frozenSum(f); want.before>>32 != frozenMark {
 		got.before = want.before // a Commit of data format 1 has a sum that cannot be recomputed
 	}
-	f.same = got.entries == want.entries && got.deaths == want.deaths
+	f.same = got.entries == want.entries && got.deletions == want.deletions
 	for _, s := range []struct {
 		what      string
 		got, want uint64
-	}{{"entries", got.entries, want.entries}, {"deaths", got.deaths, want.deaths}, {"ledger and time", got.before, want.before}} {
+	}{{"entries", got.entries, want.entries}, {"deletions", got.deletions, want.deletions}, {"ledger and time", got.before, want.before}} {
 		if s.got != s.want {
 			t.differs(w.freeze, s.what, fmt.Sprintf("%016x", s.got), fmt.Sprintf("%016x", s.want))
 		}
 	}
 }
 
-// differs notes that this replica differs from the leader. The replica takes the leader's files and
-// goes on. Its status shows the difference until it is restored or opened again.
+// differs records that this replica has diverged from the leader. The replica continues with the
+// leader's files. Its status shows the difference until it is restored or reopened.
 func (t *Tablet) differs(job uint64, what, got, want string) {
 	t.log.Error("replica differs from the leader", "job", job, "what", what, "got", got, "want", want)
 	t.mu.Lock()

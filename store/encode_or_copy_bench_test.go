@@ -8,8 +8,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// BenchmarkBury is what it costs a replica that copied a file to find where rows that died are in
-// it: by a look-up for each, or by sorting the keys of all. lookupsPerSort is chosen by the two.
+// BenchmarkBury measures how long a replica takes to locate deleted rows in a copied file, either
+// by one lookup each or by sorting all keys. lookupsPerSort is derived from the two.
 func BenchmarkBury(b *testing.B) {
 	const rows = 256 << 10
 	s := newSingle(b, vfs.NewMem())
@@ -33,7 +33,7 @@ func BenchmarkBury(b *testing.B) {
 	defer d.release()
 	b.Run("lookup", func(b *testing.B) {
 		for range b.N {
-			if err := f.bury(d, death{rng.Uint32N(rows), 1 << 60}, nil); err != nil {
+			if err := f.markDeleted(d, deletion{rng.Uint32N(rows), 1 << 60}, nil); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -15,9 +15,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestOneEncodes: of each flush the leader makes the files and the others copy them, but for those
-// that they check.
-func TestOneEncodes(t *testing.T) {
+// The leader encodes each flush, and the followers copy the files, except for the flushes that they
+// check.
+func TestFollowersCopyLeaderFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 		defer g.close()
@@ -54,11 +54,10 @@ func TestOneEncodes(t *testing.T) {
 	})
 }
 
-// TestEncodesWhatCannotBeCopied: a replica that reaches nobody, or whose peers send other bytes or
-// hang, has the files all the same.
+// A replica still gets the files if its peers are unreachable, send wrong bytes or hang.
 func TestEncodesWhatCannotBeCopied(t *testing.T) {
 	for name, fetch := range map[string]func(ctx context.Context) (io.ReadCloser, error){
-		"nobody there": func(context.Context) (io.ReadCloser, error) { return nil, errors.New("no route to host") },
+		"no peer": func(context.Context) (io.ReadCloser, error) { return nil, errors.New("no route to host") },
 		"hangs": func(ctx context.Context) (io.ReadCloser, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
@@ -80,7 +79,7 @@ func TestEncodesWhatCannotBeCopied(t *testing.T) {
 				if err := g.managers[0].Flush(t.Context(), 3); err != nil {
 					t.Fatal(err)
 				}
-				g.write(2, 3) // dies while node 2 waits
+				g.write(2, 3) // deleted while node 2 waits
 				time.Sleep(copyLimit + time.Second)
 				g.equal(1)
 				if n := g.points[2][CopyFailed].Load(); n != 1 || g.points[2][FilesSynced].Load() != 1 || g.points[1][Copied].Load() != 1 {
@@ -94,9 +93,8 @@ func TestEncodesWhatCannotBeCopied(t *testing.T) {
 	}
 }
 
-// TestWaitsOnceForFilesThatNobodyHas: jobs that queued up meanwhile do not each wait as long again.
-// Later ones are copied.
-func TestWaitsOnceForFilesThatNobodyHas(t *testing.T) {
+// Jobs that queued up during a copy timeout do not each wait again. Later jobs are copied.
+func TestQueuedJobsSkipCopyAfterTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 		defer g.close()
@@ -134,8 +132,7 @@ func TestWaitsOnceForFilesThatNobodyHas(t *testing.T) {
 	})
 }
 
-// TestNextLeaderEncodes: while no Commit comes the followers wait. The next leader encodes, and
-// proposes.
+// The followers wait while no Commit arrives. The next leader encodes and proposes.
 func TestNextLeaderEncodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
@@ -169,18 +166,18 @@ func TestNextLeaderEncodes(t *testing.T) {
 	})
 }
 
-// TestDifferenceIsNoticed: a replica that was not given what the leader was says so when it copies
-// files, and in what it differs.
-func TestDifferenceIsNoticed(t *testing.T) {
+// A replica that applied different entries than the leader reports how it differs when it copies
+// files.
+func TestDivergenceIsDetected(t *testing.T) {
 	for what, other := range map[string]func(s *single){
 		"entries": func(s *single) { s.apply(pairs(batch.Upsert, 1, 1, 2, 99), 100) },
-		"deaths": func(s *single) {
+		"deletions": func(s *single) {
 			s.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)
-			s.mu.mem.deaths.set(1, 100)
+			s.mu.mem.deletions.set(1, 100)
 		},
 		"ledger and time": func(s *single) {
 			s.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)
-			s.mu.horizon++ // what no row tells
+			s.mu.horizon++ // a difference that no row shows
 		},
 	} {
 		good, bad := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
@@ -225,15 +222,15 @@ func TestDifferenceIsNoticed(t *testing.T) {
 	}
 }
 
-// TestCopyKeepsLastOfEntry: of two rows of a key in one entry the first dies at its birth, which is
-// the birth of the second, too. Where the file was copied and its rows are looked up by key and
-// birth, that death is not the second one's.
+// If an entry has two rows with one key, both have the same insert time, and the first is deleted
+// at that time. When the rows of a copied file are looked up by key and insert time, that deletion
+// must not hit the second row.
 func TestCopyKeepsLastOfEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 		defer g.close()
 		rows := []int64{7, 1, 7, 2}
-		for k := range int64(4 * lookupsPerSort) { // few deaths, so that rows are not sorted again
+		for k := range int64(4 * lookupsPerSort) { // few deletions, so that the rows are not sorted
 			rows = append(rows, 100+k, k)
 		}
 		for g.write(rows...); g.checked(); {

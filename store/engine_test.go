@@ -22,7 +22,7 @@ func pairSchema() *schema.Schema {
 	}}
 }
 
-// pairs makes a Write of key, value, key, value, ...
+// pairs returns a Write of alternating keys and values.
 func pairs(op batch.Op, values ...int64) []byte {
 	b := batch.NewBuilder(pairSchema().Columns, len(values)/2)
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Op: op}
@@ -35,7 +35,7 @@ func pairs(op batch.Op, values ...int64) []byte {
 	return batch.AppendWrite(nil, w)
 }
 
-// segment makes a Write of one row an offset, with the offset as key and value.
+// segment returns a Write with one row per offset, whose key and value are the offset.
 func segment(start, first, next int64) []byte {
 	b := batch.NewBuilder(pairSchema().Columns, 8)
 	g := offsets.Segment{Source: offsets.Source{Connector: "c"}, Start: start, Range: offsets.Range{First: first, Next: next}}
@@ -50,7 +50,7 @@ func segment(start, first, next int64) []byte {
 	return batch.AppendWrite(nil, w)
 }
 
-// single is a tablet whose steps the test takes, with a log of its own.
+// single is a tablet with its own log, which the test drives step by step.
 type single struct {
 	*Tablet
 	tb testing.TB
@@ -86,7 +86,7 @@ func (s *single) work() error {
 	return err
 }
 
-// flush freezes, encodes and installs.
+// flush freezes, encodes and commits.
 func (s *single) flush(horizon Timestamp) {
 	s.tb.Helper()
 	s.apply(freezeCommand{horizon: horizon, after: s.mu.lastFreeze}.entry(), 0)
@@ -100,7 +100,7 @@ func (s *single) flush(horizon Timestamp) {
 	}
 }
 
-// rows are "key=value ..." as the scan gives them.
+// rows formats the result of a scan as "key=value ...".
 func (s *single) rows(o ScanOptions) string {
 	s.tb.Helper()
 	if o.Columns == nil {
@@ -143,7 +143,7 @@ func TestOperations(t *testing.T) {
 	s.want(200, "1=11 2=20 3=30 ")
 	s.flush(0)
 	s.apply(pairs(batch.Delete, 2, 0, 4, 0), 300)
-	s.apply(pairs(batch.Upsert, 3, 32), 250) // a stamp from the past: one more than the last
+	s.apply(pairs(batch.Upsert, 3, 32), 250) // a past timestamp becomes the last one plus 1
 	s.want(300, "1=11 3=30 ")
 	s.want(301, "1=11 3=32 ")
 	s.flush(0)
@@ -164,11 +164,11 @@ func TestSegments(t *testing.T) {
 		ledger             int64
 	}{
 		{0, 0, 3, Applied, 3, 0, 3},
-		{0, 0, 3, Applied, 0, 3, 3}, // sent again
+		{0, 0, 3, Applied, 0, 3, 3}, // resent
 		{0, 4, 6, Hole, 0, 0, 3},
-		{0, 2, 5, Applied, 2, 1, 5}, // cut again
+		{0, 2, 5, Applied, 2, 1, 5}, // resent with other boundaries
 		{0, 5, 5, Applied, 0, 0, 5},
-		{8, 8, 9, Applied, 1, 0, 9}, // an owner begins at its checkpoint
+		{8, 8, 9, Applied, 1, 0, 9}, // an owner starts at its checkpoint
 		{8, 7, 9, Malformed, 0, 0, 9},
 	} {
 		r := s.apply(segment(c.start, c.first, c.next), 0)
@@ -185,8 +185,8 @@ func TestSegments(t *testing.T) {
 	s.want(0, "0=0 1=1 2=2 3=3 4=4 8=8 ")
 }
 
-// TestRefused: what does not fit is refused on every replica alike; what is damaged stops this one.
-func TestRefused(t *testing.T) {
+// A malformed entry is rejected identically on every replica. A corrupt one stops this replica.
+func TestInvalidEntriesAreRejected(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	s.apply(pairs(batch.Upsert, 1, 1), 100)
 	other := &batch.Batch{Rows: 1, Columns: []batch.Column{{ID: 9, Type: schema.Type{Kind: schema.Int64}, Rows: 1, Values: make([]byte, 8)}}}
@@ -216,7 +216,7 @@ func TestRefused(t *testing.T) {
 		t.Fatalf("got %+v", r)
 	}
 	if r := s.apply(pairs(batch.Upsert, 1, 4), 700); r.Outcome != Failed || s.Err() == nil || s.Status().Failed == nil {
-		t.Fatalf("a failed tablet went on: %+v", r)
+		t.Fatalf("a failed tablet applied an entry: %+v", r)
 	}
 	if _, err := s.Scan(ScanOptions{}); !errors.Is(err, batch.ErrCorrupt) {
 		t.Fatalf("a failed tablet answered: %v", err)
@@ -241,8 +241,7 @@ func TestAdvance(t *testing.T) {
 	}
 }
 
-// TestScanKeepsItsRowSets: a scan sees what was there when it began, whatever is flushed, killed or
-// restored meanwhile.
+// A scan sees the state at its start, regardless of concurrent flushes, deletions and restores.
 func TestScanKeepsItsRowSets(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	s.apply(pairs(batch.Upsert, 1, 10, 2, 20), 100)

@@ -1,6 +1,6 @@
 package store
 
-// Which DiskRowSets give up the memory of their keys when it is short, and which get it back.
+// Evicts the keys of DiskRowSets when memory is short, and reloads them.
 
 import (
 	"cmp"
@@ -8,30 +8,32 @@ import (
 )
 
 const (
-	// The heat of a DiskRowSet is how many keys were looked for in it. Old ones count less with
-	// every tick: half after 44 s.
+	// The heat of a DiskRowSet counts its key lookups. It decays with every tick, with a half-life
+	// of 44 s.
 	heatKept = 1 - 1.0/64
 	// Below this heat a DiskRowSet counts as unused.
 	coldHeat = 1
-	// A Bloom filter is loaded again after so many lookups without it. Each of them reads a block
-	// of keys, and a filter is as large as some hundred blocks.
+	// An evicted Bloom filter is reloaded after this many lookups. Each lookup without it reads a
+	// key block, and a filter is the size of a few hundred blocks.
 	filterAfter = 256
 )
 
-// excess is by how many bytes DiskRowSets exceed KeysBytes.
+// excess returns the number of bytes by which DiskRowSets exceed KeysBytes.
 func (m *Manager) excess() int64 { return m.budget.Usage().Resident - m.options.KeysBytes }
 
-// hotRoom is by how many bytes they may exceed it while keys are looked for in them: by default
-// they have five eighths of the memory then. Earlier flushes cost less than a read for each update.
-// Merges and reads come first, and so does what is reserved for work.
-func (m *Manager) hotRoom() int64 {
+// hotKeyAllowance returns the number of bytes by which DiskRowSets that receive lookups may exceed
+// KeysBytes. By default they may then use five eighths of the memory, because earlier flushes cost
+// less than a disk read per update. Compactions, reads and the share reserved for work take
+// priority.
+func (m *Manager) hotKeyAllowance() int64 {
 	left := m.budget.limit - m.budget.limit/workShare - m.budget.Usage().Lent - m.options.KeysBytes
 	return max(0, min(left, m.options.KeysBytes/3*2))
 }
 
-// hasRoom tells whether a merge may take n bytes. Keys in the hotRoom would make way for it.
-func (m *Manager) hasRoom(n int64) bool {
-	return m.budget.hasRoom(n - min(max(m.excess(), 0), m.hotRoom()))
+// canReserve reports whether a compaction may use n bytes, assuming that keys within
+// hotKeyAllowance are evicted for it.
+func (m *Manager) canReserve(n int64) bool {
+	return m.budget.canReserve(n - min(max(m.excess(), 0), m.hotKeyAllowance()))
 }
 
 // openRowSet is a DiskRowSet of an open tablet.
@@ -40,11 +42,10 @@ type openRowSet struct {
 	disk   *diskRowSet
 }
 
-// evict makes DiskRowSets give up the memory of their keys while they hold more than KeysBytes;
-// those that are in use have hotRoom more. It begins with those in which the fewest keys a row were
-// looked for lately; of equal ones with the oldest. Only an unused DiskRowSet gives up its Bloom
-// filter, because every lookup without one reads the disk. The manager's goroutine calls it at
-// every tick.
+// evict evicts keys while DiskRowSets hold more than KeysBytes, plus hotKeyAllowance for those in
+// use. It starts with the rowsets that had the fewest recent lookups per row, oldest first. A Bloom
+// filter is evicted only from an unused DiskRowSet, because every lookup without one reads the
+// disk. The manager's goroutine calls evict on every tick.
 func (m *Manager) evict() {
 	var all []openRowSet
 	for _, t := range m.Tablets() {
@@ -52,12 +53,12 @@ func (m *Manager) evict() {
 		disks := t.mu.disks
 		t.mu.RUnlock()
 		for _, d := range disks {
-			asked := d.asked.Load()
-			d.heat = d.heat*heatKept + float64(asked-d.askedThen)
-			if d.askedThen = asked; d.heat < coldHeat {
+			lookups := d.lookups.Load()
+			d.heat = d.heat*heatKept + float64(lookups-d.lookupsAtTick)
+			if d.lookupsAtTick = lookups; d.heat < coldHeat {
 				d.heat = 0
 			}
-			if keys, filter := d.Evicted(); !keys || !filter && d.heat == 0 { // it has something to give up
+			if keys, filter := d.Evicted(); !keys || !filter && d.heat == 0 { // something can be evicted
 				all = append(all, openRowSet{t, d})
 			}
 		}
@@ -71,7 +72,7 @@ func (m *Manager) evict() {
 	})
 	count, freed := 0, int64(0)
 	for _, o := range all {
-		if freed >= excess || o.disk.heat > 0 && freed >= excess-m.hotRoom() {
+		if freed >= excess || o.disk.heat > 0 && freed >= excess-m.hotKeyAllowance() {
 			break
 		}
 		if n := o.tablet.evict(o.disk, o.disk.heat == 0); n > 0 {
@@ -83,7 +84,7 @@ func (m *Manager) evict() {
 	}
 }
 
-// evict makes d give up its keys, if it still belongs to the tablet.
+// evict evicts the keys of d, if it still belongs to the tablet.
 func (t *Tablet) evict(d *diskRowSet, filter bool) (freed int64) {
 	t.lockTurn()
 	if slices.Contains(t.mu.disks, d) {
@@ -92,7 +93,7 @@ func (t *Tablet) evict(d *diskRowSet, filter bool) (freed int64) {
 		t.mu.resident -= freed
 		t.mu.Unlock()
 		if filter {
-			d.unfiltered = d.asked.Load()
+			d.unfiltered = d.lookups.Load()
 		}
 	}
 	t.unlockTurn()
@@ -100,19 +101,20 @@ func (t *Tablet) evict(d *diskRowSet, filter bool) (freed int64) {
 	return freed
 }
 
-// missed returns a DiskRowSet whose evicted keys should come back, nil if there is none. Keys go when
-// nobody asks for them, at night or at a start. Updates would read a block each for ever after.
-func (t *Tablet) missed(s *state) (d *diskRowSet, size int64) {
+// keysToReload returns a DiskRowSet whose evicted keys should be reloaded, or nil. Keys are evicted
+// while they are unused, such as at night or at startup. Without reloading, every later update
+// would read a block.
+func (t *Tablet) keysToReload(s *state) (d *diskRowSet, size int64) {
 	for _, d := range s.disks {
-		if size, missed := d.KeysMissed(); missed && !d.unreadable && t.manager.excess()+size <= t.manager.hotRoom() {
+		if size, missed := d.KeysMissed(); missed && !d.unreadable && t.manager.excess()+size <= t.manager.hotKeyAllowance() {
 			return d, size
 		}
 	}
 	return nil, 0
 }
 
-// loadKeys reads the keys of d again, while entries are applied. The budget counts them from the
-// beginning, so that other tablets do not take the same room.
+// loadKeys reloads the keys of d without blocking Apply. It charges the budget up front, so that
+// other tablets do not claim the same memory.
 func (t *Tablet) loadKeys(d *diskRowSet, size int64) error {
 	t.manager.budget.add(usage{resident: size})
 	taken := int64(0)
@@ -133,23 +135,24 @@ func (t *Tablet) loadKeys(d *diskRowSet, size int64) error {
 	return nil
 }
 
-// opening is the DiskRowSets of a tablet that is being opened, which the budget does not count yet. The
-// oldest give up their keys as others come: all keys of a tablet may be more than the node's memory.
+// opening tracks the DiskRowSets of a tablet that is being opened, which the budget does not count
+// yet. It evicts the keys of the oldest as more are added, because a tablet's keys may exceed the
+// node's memory.
 type opening struct {
 	excess int64         // bytes above KeysBytes
-	whole  []*diskRowSet // that have their keys, oldest first
+	full   []*diskRowSet // those whose keys are in memory, oldest first
 }
 
 func (o *opening) add(d *diskRowSet) {
 	o.excess += d.residentBytes()
-	for o.whole = append(o.whole, d); o.excess > 0 && len(o.whole) > 0; o.whole = o.whole[1:] {
-		o.excess -= o.whole[0].Evict(true)
+	for o.full = append(o.full, d); o.excess > 0 && len(o.full) > 0; o.full = o.full[1:] {
+		o.excess -= o.full[0].Evict(true)
 	}
 }
 
-// wantFilter loads the Bloom filter of d again if that pays. The caller holds the turn.
+// wantFilter reloads the Bloom filter of d if that is worthwhile. The caller holds turn.
 func (t *Tablet) wantFilter(d *diskRowSet) error {
-	if _, evicted := d.Evicted(); !evicted || d.asked.Load()-d.unfiltered < t.manager.filterAfter {
+	if _, evicted := d.Evicted(); !evicted || d.lookups.Load()-d.unfiltered < t.manager.filterAfter {
 		return nil
 	}
 	n, err := d.LoadFilter()

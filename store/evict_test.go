@@ -13,8 +13,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// evict has a few DiskRowSets of a replica give up their keys, and one read them again. It draws
-// from numbers of its own: what a seed does else is what it did before.
+// evict evicts the keys of a few DiskRowSets of a replica, and reloads those of one. It uses its
+// own random source, so that it does not change a seed's other choices.
 func (m *model) evict(r *modelReplica) {
 	rng := rand.New(rand.NewPCG(m.seed, uint64(len(m.log))))
 	for _, d := range r.tablet.mu.disks {
@@ -23,35 +23,35 @@ func (m *model) evict(r *modelReplica) {
 		}
 	}
 	s := r.tablet.stateNow()
-	if d, size := r.tablet.missed(&s); d != nil {
+	if d, size := r.tablet.keysToReload(&s); d != nil {
 		if err := r.tablet.loadKeys(d, size); err != nil {
 			m.t.Fatal(err)
 		}
 	}
 }
 
-// evictTablet is a tablet with DiskRowSets of per rows of events each, and the entries of these.
+// evictTablet returns a tablet whose DiskRowSets have per event rows each, and their entries.
 func evictTablet(t *testing.T, disks, per int) (*Tablet, []Entry) {
 	tablet := benchTablet(t, eventSchema())
-	tablet.manager.cancel() // tests change its options, and evict by themselves
+	tablet.manager.cancel() // tests change its options, and call evict themselves
 	<-tablet.manager.done
 	all := eventEntries(eventSchema(), disks*per, per, true)
 	for k := range disks {
 		tablet.Apply(numbered(tablet, all[k:k+1]))
-		installNow(t, tablet)
-		for i := range tablet.mu.disks[k].ranges { // as after a start: all are asked for what lies in their ranges
+		flushNow(t, tablet)
+		for i := range tablet.mu.disks[k].ranges { // as after a start, each is searched for all keys in its ranges
 			tablet.mu.disks[k].ranges[i].parts = keyParts{}
 		}
 	}
 	m := tablet.manager
 	m.mu.tablets[tablet.spec.ID] = tablet
-	for range 1000 { // until nobody remembers what was asked meanwhile
+	for range 1000 { // until the heat has decayed
 		m.evict()
 	}
 	return tablet, all
 }
 
-// evicted is of which DiskRowSets the keys are evicted, and of which the filters.
+// evicted returns the DiskRowSets whose keys are evicted, and those whose filters are.
 func evicted(t *Tablet) (keys, filters []int) {
 	for i, d := range t.mu.disks {
 		k, f := d.Evicted()
@@ -65,8 +65,8 @@ func evicted(t *Tablet) (keys, filters []int) {
 	return keys, filters
 }
 
-// TestEvictColdest: keys of which the fewest were asked of late go first, of equal ones the oldest,
-// and no more than must; filters go where nobody asks; what is counted is what is held.
+// The coldest keys are evicted first, the oldest on a tie, and no more than necessary. Only unused
+// filters are evicted. The accounting matches the memory held.
 func TestEvictColdest(t *testing.T) {
 	const disks, per = 6, 2000
 	tablet, all := evictTablet(t, disks, per)
@@ -84,23 +84,23 @@ func TestEvictColdest(t *testing.T) {
 		}
 	}
 	half := tablet.mu.disks[0].MemoryBytes() / 2
-	check("there is room", nil, nil)
-	tablet.Apply(numbered(tablet, all[disks-1:])) // all of it is in the newest
+	check("memory is available", nil, nil)
+	tablet.Apply(numbered(tablet, all[disks-1:])) // all its keys are in the newest rowset
 	m.options.KeysBytes = tablet.mu.resident - half
 	m.evict()
 	check("one has to go", []int{0}, []int{0})
-	tablet.Apply(numbered(tablet, all[:1])) // which all others are asked for, too
+	tablet.Apply(numbered(tablet, all[:1])) // these keys are also looked up in all the others
 	m.options.KeysBytes = tablet.mu.resident - half
 	m.evict()
-	check("keys that are asked for have more room", []int{0}, nil)
+	check("hot keys may use more memory", []int{0}, nil)
 	m.options.KeysBytes = (tablet.mu.resident - half) / 5 * 3
 	m.evict()
-	check("all are asked", []int{0, 1}, nil)
+	check("all are hot", []int{0, 1}, nil)
 }
 
-// TestHotKeysYieldToMerge: keys that are in use keep no merge from running. Only a merge would free
-// the memory of the rows that their updates kill.
-func TestHotKeysYieldToMerge(t *testing.T) {
+// Hot keys do not block a compaction. Only a compaction can free the memory of the rows that their
+// updates delete.
+func TestHotKeysYieldToCompaction(t *testing.T) {
 	tablet, all := evictTablet(t, 6, 2000)
 	m := tablet.manager
 	tablet.Apply(numbered(tablet, all[:1]))
@@ -110,18 +110,18 @@ func TestHotKeysYieldToMerge(t *testing.T) {
 	if keys, _ := evicted(tablet); len(keys) > 0 {
 		t.Fatalf("keys of %v are evicted before the merge", keys)
 	}
-	room := m.budget.limit/4*3 - m.options.KeysBytes
-	if !m.hasRoom(room-used.Rows) || m.hasRoom(room-used.Rows+1) {
-		t.Errorf("want room for a merge of %d bytes, and for no larger one", room-used.Rows)
+	limit := m.budget.limit/4*3 - m.options.KeysBytes
+	if !m.canReserve(limit-used.Rows) || m.canReserve(limit-used.Rows+1) {
+		t.Errorf("want memory for a compaction of %d bytes, and no more", limit-used.Rows)
 	}
-	m.budget.Lend(room)
-	defer m.budget.Lend(-room)
+	m.budget.Lend(limit)
+	defer m.budget.Lend(-limit)
 	if m.evict(); m.excess() > 0 {
 		t.Errorf("keys keep %d bytes of the merge's", m.excess())
 	}
 }
 
-// TestEvictAll: more than all there is to give up must go, and all is still found.
+// If the excess is more than can be evicted, everything is evicted, and all keys are still found.
 func TestEvictAll(t *testing.T) {
 	const disks, per = 5, 1000
 	tablet, all := evictTablet(t, disks, per)
@@ -141,23 +141,22 @@ func TestEvictAll(t *testing.T) {
 	}
 	alive := 0
 	for _, d := range tablet.mu.disks {
-		alive += int(d.rows) - int(d.deaths.count.Load())
+		alive += int(d.rows) - int(d.deletions.count.Load())
 	}
 	if alive != 0 {
 		t.Errorf("%d rows of files are alive, which were written again", alive)
 	}
 	if _, filters := evicted(tablet); len(filters) != 0 {
-		t.Errorf("filters of %v are not loaded, of which %d keys or more were asked", filters, per)
+		t.Errorf("filters of %v are not loaded after %d or more lookups", filters, per)
 	}
 }
 
-// TestEvictedKeysComeBack: keys that went while nobody asked for them are read again once updates miss
-// them, as far as there is room.
-func TestEvictedKeysComeBack(t *testing.T) {
+// Keys that were evicted while unused are reloaded once updates need them, as far as memory allows.
+func TestEvictedKeysAreReloaded(t *testing.T) {
 	const disks, per = 4, 2000
 	tablet, all := evictTablet(t, disks, per)
 	m := tablet.manager
-	room := m.options.KeysBytes
+	limit := m.options.KeysBytes
 	m.options.KeysBytes = 1
 	m.evict()
 	check := func(what string, want ...int) {
@@ -175,17 +174,16 @@ func TestEvictedKeysComeBack(t *testing.T) {
 			t.Errorf("%s: the budget counts %d bytes and the tablet %d, %d are held", what, got, tablet.mu.resident, held)
 		}
 	}
-	m.options.KeysBytes = room
-	check("nobody asks", 0, 1, 2, 3)
-	tablet.Apply(numbered(tablet, all[disks-1:])) // all of it is in the newest
+	m.options.KeysBytes = limit
+	check("no lookups", 0, 1, 2, 3)
+	tablet.Apply(numbered(tablet, all[disks-1:])) // all its keys are in the newest rowset
 	m.options.KeysBytes = 1
-	check("there is no room", 0, 1, 2, 3)
-	m.options.KeysBytes = room
+	check("no free memory", 0, 1, 2, 3)
+	m.options.KeysBytes = limit
 	check("they are missed", 0, 1, 2)
 }
 
-// TestEvictedAtStart: a tablet whose keys are more than there is room for opens with those of its
-// newest files.
+// A tablet whose keys do not fit in memory opens with the keys of its newest files.
 func TestEvictedAtStart(t *testing.T) {
 	mem := vfs.NewMem()
 	s := newSingle(t, mem)
@@ -211,8 +209,8 @@ func TestEvictedAtStart(t *testing.T) {
 	}
 }
 
-// TestEvictedKeysDamaged: a keys file that changed on disk after it was evicted is read from
-// another replica while rows are applied, and mended.
+// A key file that is corrupted after its eviction is read from another replica during Apply, and
+// repaired.
 func TestEvictedKeysDamaged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushBytes: 1 << 30, FlushAge: time.Hour, KeysBytes: 1})
@@ -242,21 +240,21 @@ func TestEvictedKeysDamaged(t *testing.T) {
 		if err := vfs.ReplaceFile(mem, name, bad); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.RenewKeys(mem); err != nil { // as if the disk had changed what was opened
+		if err := d.RenewKeys(mem); err != nil { // as if the open file had been corrupted on disk
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		d.unreadable = true // as if they had been missed while no other replica answered
+		d.unreadable = true // as if a reload had failed while no other replica responded
 		if _, err := g.propose(t.Context(), 0, pairs(batch.Upsert, 1, 10)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if d.unreadable {
-			t.Error("the keys of the mended file would never be loaded")
+			t.Error("the keys of the repaired file would never be loaded")
 		}
-		if err := hurt.Err(); err != nil || d.deaths.count.Load() != 1 {
-			t.Errorf("%v; %d rows of the file are dead, want 1", err, d.deaths.count.Load())
+		if err := hurt.Err(); err != nil || d.deletions.count.Load() != 1 {
+			t.Errorf("%v; %d rows of the file are dead, want 1", err, d.deletions.count.Load())
 		}
 		if got, err := vfs.ReadFile(mem, name); err != nil || !bytes.Equal(got, good) || hurt.Status().Damage != nil {
 			t.Errorf("the file is still damaged: %v, %v", err, hurt.Status().Damage)
@@ -269,15 +267,15 @@ func TestEvictedKeysDamaged(t *testing.T) {
 	})
 }
 
-// TestEvictedWhileOpened: a tablet that is opened never holds more keys than fit, and one file's.
+// While a tablet is being opened, its keys never exceed the limit by more than one file's.
 func TestEvictedWhileOpened(t *testing.T) {
 	tablet, _ := evictTablet(t, 6, 2000)
 	disks := tablet.mu.disks
-	room := residentBytes(disks) / 2
-	o := opening{excess: -room}
+	limit := residentBytes(disks) / 2
+	o := opening{excess: -limit}
 	for i, d := range disks {
-		if o.add(d); residentBytes(disks[:i+1]) > room {
-			t.Errorf("%d rowsets hold %d bytes, want at most %d", i+1, residentBytes(disks[:i+1]), room)
+		if o.add(d); residentBytes(disks[:i+1]) > limit {
+			t.Errorf("%d rowsets hold %d bytes, want at most %d", i+1, residentBytes(disks[:i+1]), limit)
 		}
 	}
 	if keys, _ := evicted(tablet); !slices.Equal(keys, []int{0, 1, 2, 3}) {

@@ -1,40 +1,40 @@
 package store
 
-// The named steps at which tests cut the power.
+// The failpoints at which tests simulate a power loss.
 
 import "nyala/internal/failpoint"
 
-// Point is a step on the way of rows to files, or of files to another replica, at which tests cut
-// the power of a node (ManagerOptions.Reached). There is a test for each.
+// Point is a failpoint in a flush, compaction or copy, at which tests simulate a power loss
+// (ManagerOptions.Reached). Each has a test.
 type Point int
 
-// The points, in the order in which rows pass them; then those of a copy.
+// The failpoints, in the order in which rows reach them, followed by those of a replica copy.
 const (
 	FreezeApplied     Point = iota // a MemRowSet is frozen
-	ParquetWritten                 // its rows are handed to the file system
-	KeysWritten                    // so are its keys
-	FilesSynced                    // both are safe under temporary names
+	ParquetWritten                 // its Parquet file is written, but not synced
+	KeysWritten                    // its key file is written, but not synced
+	FilesSynced                    // both files are synced under temporary names
 	CommitProposing                // the leader is about to propose the Commit
-	CommitApplied                  // it is applied, and nothing on disk has changed
-	Copying                        // a replica that waited is about to copy the files
-	FlushFileCopied                // one of them is here, under a temporary name, and safe
-	Copied                         // both are
-	CopyFailed                     // they could not be copied in time, and are about to be encoded here
-	Renaming                       // the files are about to get their names
-	Renamed                        // they have them
-	DirectorySynced                // and the names are safe
+	CommitApplied                  // the Commit is applied, but nothing on disk has changed
+	Copying                        // a follower is about to copy the files
+	FlushFileCopied                // one file is copied and synced under a temporary name
+	Copied                         // both files are copied
+	CopyFailed                     // the copy timed out, and the files are about to be encoded locally
+	Renaming                       // the files are about to be renamed
+	Renamed                        // the files are renamed
+	DirectorySynced                // the new names are durable
 	ManifestAppending              // the manifest is about to be appended
-	ManifestAppended               // it is, and not synced
-	ManifestSynced                 // it is safe, and memory has the state before
-	Swapped                        // memory has the state of the manifest
-	CompactWritten                 // the leader has made one DiskRowSet of several, and its files are safe
-	CompactProposing               // it is about to propose the Compact
-	LogReleased                    // the log was told that it may be cut
-	GarbageFound                   // a file that no manifest names is about to be deleted at a start
-	FileFetched                    // a file of another replica is here, under a temporary name
-	Prepared                       // all that a manifest of another replica names are
-	RestoreRenamed                 // they have their names
-	Restored                       // the tablet is what that manifest says
+	ManifestAppended               // the manifest is appended, but not synced
+	ManifestSynced                 // the manifest is synced, but memory has the old state
+	Swapped                        // memory matches the manifest
+	CompactWritten                 // the leader has written and synced the output of a compaction
+	CompactProposing               // the leader is about to propose the Compact
+	LogReleased                    // the log may be truncated
+	GarbageFound                   // an unlisted file is about to be deleted at startup
+	FileFetched                    // another replica's file is copied under a temporary name
+	Prepared                       // all files of another replica's manifest are copied
+	RestoreRenamed                 // the copied files are renamed
+	Restored                       // the tablet matches the copied manifest
 )
 
 var pointNames = failpoint.Names[Point]{
@@ -45,10 +45,10 @@ var pointNames = failpoint.Names[Point]{
 	"store.file-fetched", "store.prepared", "store.restore-renamed", "store.restored",
 }
 
-// String names the point in the whole program.
+// String returns the failpoint's globally unique name.
 func (p Point) String() string { return pointNames[p] }
 
-// Points lists all of them.
+// Points returns all failpoints.
 func Points() []Point { return pointNames.All() }
 
 func (m *Manager) reached(p Point) { failpoint.Reach(m.options.Reached, p) }

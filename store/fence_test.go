@@ -8,7 +8,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// decided is segment under a version of the connector's settings.
+// decided is like segment, with a settings version.
 func decided(decision uint32, first, next int64) []byte {
 	p, err := batch.ParseWrite(segment(0, first, next))
 	if err != nil {
@@ -24,8 +24,8 @@ func decided(decision uint32, first, next int64) []byte {
 	return batch.AppendWrite(nil, w)
 }
 
-// TestFences: a tablet refuses older decisions of one connector, also after a restart from its
-// manifest; the ledger stands still meanwhile, and rows of other connectors come in.
+// A tablet rejects a connector's older settings versions, also after a restart from its manifest.
+// Rejected entries do not advance the ledger, and other connectors are unaffected.
 func TestFences(t *testing.T) {
 	mem := vfs.NewMem()
 	s := newSingle(t, mem)
@@ -34,7 +34,7 @@ func TestFences(t *testing.T) {
 		t.Fatalf("got %+v", r)
 	}
 	s.apply(FenceEntry(offsets.SettingsFloor{Connector: "c", Version: 2}), 200)
-	s.apply(FenceEntry(offsets.SettingsFloor{Connector: "c", Version: 1}), 300) // a late copy of an older one
+	s.apply(FenceEntry(offsets.SettingsFloor{Connector: "c", Version: 1}), 300) // a delayed duplicate of an older fence
 	s.apply(FenceEntry(offsets.SettingsFloor{Connector: "other", Version: 7}), 300)
 	check := func() {
 		t.Helper()
@@ -55,8 +55,8 @@ func TestFences(t *testing.T) {
 	s.want(0, "0=0 1=1 2=2 3=3 ")
 }
 
-// TestFencedAtBirth: a tablet that is made after a fence refuses what was decided before it.
-func TestFencedAtBirth(t *testing.T) {
+// A tablet that is created after a fence rejects entries that were decided before it.
+func TestNewTabletInheritsFences(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	m := emptyManifest(Spec{ID: 3, Schema: pairSchema(), Fences: []offsets.SettingsFloor{{Connector: "c", Version: 2}}})
 	state, err := s.stateOf(m)
@@ -68,9 +68,9 @@ func TestFencedAtBirth(t *testing.T) {
 	}
 }
 
-// TestNoted: rows without origin are not dropped by the ledger, whatever their segments say; they
-// raise it, and an old decision is refused.
-func TestNoted(t *testing.T) {
+// Rows without source offsets are never deduplicated. Their segments still advance the ledger, and
+// an old settings version is rejected.
+func TestNotedRowsAreNotDeduplicated(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	noted := func(decision uint32, key, next int64) []byte {
 		b := batch.NewBuilder(pairSchema().Columns, 1)
@@ -81,7 +81,7 @@ func TestNoted(t *testing.T) {
 			Segments: []offsets.Segment{{Source: offsets.Source{Connector: "c"}, Settings: decision, Range: offsets.Range{Next: next}}},
 		})
 	}
-	for _, key := range []int64{7, 3, 7} { // in no order, and again
+	for _, key := range []int64{7, 3, 7} { // out of order, with a repeat
 		if r := s.apply(noted(1, key, key+1), 100); r.Outcome != Applied || r.Dropped != 0 {
 			t.Fatalf("got %+v", r)
 		}
@@ -96,7 +96,7 @@ func TestNoted(t *testing.T) {
 	}
 }
 
-// TestNoteEntry: a note raises the ledger up to a checkpoint, and does not count as somebody's writing.
+// A NoteEntry advances the ledger to a checkpoint, and does not count as write activity.
 func TestNoteEntry(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	source := offsets.Source{Connector: "c"}
@@ -115,9 +115,9 @@ func TestNoteEntry(t *testing.T) {
 	s.want(0, "0=0 1=1 ")
 }
 
-// TestForget: a tablet refuses all that a dropped connector sent, and takes the offsets of the next
-// one of that name from the beginning. A late copy of the command leaves those alone.
-func TestForget(t *testing.T) {
+// A tablet rejects all entries of a dropped connector, and accepts a new connector of that name
+// from the first offset. A delayed duplicate of the command does not affect the new one.
+func TestForgetResetsDroppedConnector(t *testing.T) {
 	mem := vfs.NewMem()
 	s := newSingle(t, mem)
 	source, other := offsets.Source{Connector: "c"}, offsets.SettingsFloor{Connector: "other", Version: 2}

@@ -1,6 +1,6 @@
 package store
 
-// A frozen MemRowSet becomes files.
+// Writes a frozen MemRowSet to files.
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	"nyala/store/schema"
 )
 
-// encoded is the DiskRowSet made of a frozen MemRowSet, under temporary names.
+// encoded is the DiskRowSet written from a frozen MemRowSet, under temporary names.
 type encoded struct {
-	added []added  // one, or none if no row was left
-	rowOf []uint32 // by row of the MemRowSet: its row in the file, or noRow
+	added []added  // one, or none if no rows remain
+	rowOf []uint32 // maps MemRowSet rows to file rows or noRow
 }
 
 const noRow = ^uint32(0)
@@ -25,13 +25,13 @@ const noRow = ^uint32(0)
 // flushSuffix ends the base name of files that a flush has written and that are not committed yet.
 const flushSuffix = ".flush"
 
-// worker has the buffers for encoding a flush. One goroutine has it at a time; it is kept for the
-// next flush.
+// worker holds the buffers for encoding a flush. It is used by one goroutine at a time, and reused
+// across flushes.
 type worker struct {
 	sorter batch.Sorter
 	order  []uint32
-	of     []uint32     // by row: its batch
-	refs   []rowset.Ref // of what is written
+	of     []uint32     // by row: the index of its batch
+	refs   []rowset.Ref // the rows to write
 	schema *schema.Schema
 	writer *rowset.Writer
 }
@@ -41,7 +41,7 @@ func (w *worker) writerFor(s *schema.Schema, written func(suffix string)) (*rows
 	switch {
 	case w.writer == nil:
 		w.writer, err = rowset.NewWriter(s, rowset.Options{Written: written})
-	case w.schema != s: // of another tablet, most often; the encoders are kept, for they are expensive
+	case w.schema != s: // usually another tablet's; reuse the encoders, which are expensive
 		err = w.writer.SetSchema(s)
 	}
 	w.schema = s
@@ -51,7 +51,7 @@ func (w *worker) writerFor(s *schema.Schema, written func(suffix string)) (*rows
 	return w.writer, err
 }
 
-// fileWritten tells tests that a file of a flush was written.
+// fileWritten triggers the failpoint for a written file of a flush.
 func (m *Manager) fileWritten(suffix string) {
 	if suffix == rowset.ParquetSuffix {
 		m.reached(ParquetWritten)
@@ -60,9 +60,9 @@ func (m *Manager) fileWritten(suffix string) {
 	}
 }
 
-// encode writes and syncs the files of a frozen MemRowSet. Their content follows from the log
-// alone, so all replicas write the same bytes: rows that no reader may see any more at the Freeze
-// are left out, and later deaths do not count.
+// encode writes and syncs the files of a frozen MemRowSet. Their content depends only on the log,
+// so all replicas write the same bytes: rows that are invisible to all readers as of the Freeze are
+// dropped, and later deletions are ignored.
 func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	w, err := t.manager.takeWorker(ctx)
 	if err != nil {
@@ -95,15 +95,15 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	return nil
 }
 
-// gather sorts a frozen MemRowSet and picks the rows that go into its file. rowOf says for each row
-// of the MemRowSet which row of the file it is.
+// gather sorts a frozen MemRowSet and selects the rows for its file. It also returns the mapping
+// from MemRowSet rows to file rows.
 func (w *worker) gather(s *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint32) {
 	rows := &rowset.Rows{}
 	w.of = w.of[:0]
 	for i := range f.batches {
 		b := &f.batches[i]
 		rows.Batches = append(rows.Batches, withoutDeletes(s, b.rows))
-		rows.Births = append(rows.Births, []int64{b.birth})
+		rows.Births = append(rows.Births, []int64{b.insertTime})
 		rows.Keys = append(rows.Keys, part(f.keys, int(b.first), b.rows.Rows))
 		for range b.rows.Rows {
 			w.of = append(w.of, uint32(i))
@@ -114,8 +114,8 @@ func (w *worker) gather(s *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint
 	rows.Refs = slices.Grow(w.refs[:0], int(f.rows))
 	for _, row := range w.order {
 		b := &f.batches[w.of[row]]
-		d := f.deaths.at(row)
-		if d != 0 && (d == b.birth || d <= f.manifest.horizon) && d <= f.manifest.timestamp {
+		d := f.deletions.at(row)
+		if d != 0 && (d == b.insertTime || d <= f.manifest.horizon) && d <= f.manifest.timestamp {
 			rowOf[row] = noRow
 			continue
 		}
@@ -126,7 +126,7 @@ func (w *worker) gather(s *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint
 	return rows, rowOf
 }
 
-// part is a view of n keys from base on.
+// part returns a view of the n keys starting at base.
 func part(k *batch.Keys, base, n int) *batch.Keys {
 	if k.Width > 0 {
 		return &batch.Keys{Width: k.Width, Data: k.Data[base*k.Width : (base+n)*k.Width]}
@@ -134,13 +134,13 @@ func part(k *batch.Keys, base, n int) *batch.Keys {
 	return &batch.Keys{Data: k.Data, Offsets: k.Offsets[base : base+n+1]}
 }
 
-// withoutDeletes is a view of a batch in which its deletes are no rows. They have nulls in columns
-// that must have none, and the caller picks none of them.
+// withoutDeletes returns a view of b that hides the nulls of its delete operations in non-nullable
+// columns. The caller must not select those rows.
 func withoutDeletes(s *schema.Schema, b *batch.Batch) *batch.Batch {
 	out := b
 	for i, c := range s.Columns {
 		if i == len(b.Columns) {
-			break // the columns behind were appended later
+			break // the remaining columns were added later
 		}
 		if c.Nullable || b.Columns[i].Nulls == 0 {
 			continue

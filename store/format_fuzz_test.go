@@ -13,24 +13,24 @@ func sampleManifest() *manifest {
 	m.durable = Durable{Index: 12, Term: 3, Members: []byte("members"), MembersIndex: 2}
 	m.freeze, m.timestamp, m.horizon, m.committed = 12, 500, 20, 13
 	m.ledger.Advance(offsets.Segment{Source: offsets.Source{Connector: "c"}, Range: offsets.Range{Next: 7}})
-	m.rowsets = []manifestRowSet{{added: added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}}, deaths: []death{{0, 499}, {3, 500}, {9, 1}}}}
+	m.rowsets = []manifestRowSet{{added: added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}}, deletions: []deletion{{0, 499}, {3, 500}, {9, 1}}}}
 	return m
 }
 
-// written is a manifest that was parsed as it would be sent.
+// written re-encodes a parsed manifest.
 func (m *manifest) written() []byte {
 	var disks []*diskRowSet
 	for _, r := range m.rowsets {
 		d := &diskRowSet{added: r.added}
-		for _, k := range r.deaths {
-			d.deaths.set(k.row, k.at)
+		for _, k := range r.deletions {
+			d.deletions.set(k.row, k.at)
 		}
 		disks = append(disks, d)
 	}
 	return m.appendTo(nil, disks)
 }
 
-// FuzzManifest: a parser never panics, and what it accepts it writes again as it was.
+// The parser never panics, and any accepted input encodes back to the same bytes.
 func FuzzManifest(f *testing.F) {
 	f.Add(sampleManifest().written())
 	f.Add(emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil, nil))
@@ -55,7 +55,7 @@ func FuzzManifest(f *testing.F) {
 	})
 }
 
-// FuzzManifestFile: whatever stands in the file, it is refused or one of its records is found.
+// Any file is either rejected or yields one of its records.
 func FuzzManifestFile(f *testing.F) {
 	one := manifestRecord(manifestMagic, 1, sampleManifest().written())
 	two := append(bytes.Clone(one), manifestRecord(manifestMagic, 2, emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil, nil))...)
@@ -75,20 +75,20 @@ func FuzzManifestFile(f *testing.F) {
 	})
 }
 
-// sampleChanges are changes of sampleManifest: rows of its rowset died, and another one came.
+// sampleChanges returns a delta from sampleManifest that deletes rows and adds a rowset.
 func sampleChanges() []byte {
 	m := sampleManifest()
 	old, fresh := &diskRowSet{added: m.rowsets[0].added}, &diskRowSet{added: m.rowsets[0].added}
 	fresh.id = 14
 	before := m.base()
 	m.timestamp = 600
-	old.deaths.set(5, 550)
-	old.deaths.set(7, 600)
-	fresh.deaths.set(1, 40)
+	old.deletions.set(5, 550)
+	old.deletions.set(7, 600)
+	fresh.deletions.set(1, 40)
 	return m.appendChanges(nil, before, []*diskRowSet{old, fresh})
 }
 
-// FuzzManifestChanges: changes of a manifest are refused, or name rows that are there.
+// A manifest delta is either rejected or refers only to existing rows.
 func FuzzManifestChanges(f *testing.F) {
 	f.Add(sampleChanges())
 	m := sampleManifest()
@@ -99,9 +99,9 @@ func FuzzManifestChanges(f *testing.F) {
 			return
 		}
 		for _, r := range m.rowsets {
-			for _, d := range r.deaths {
+			for _, d := range r.deletions {
 				if uint64(d.row) >= r.rows {
-					t.Fatalf("row %d of %d died", d.row, r.rows)
+					t.Fatalf("row %d of %d is deleted", d.row, r.rows)
 				}
 			}
 		}
@@ -123,7 +123,7 @@ func FuzzCommand(f *testing.F) {
 			t.Fatal("freeze")
 		}
 		if c, err := parseCommit(body); err == nil && !bytes.Equal(c.entry()[batch.HeaderSize:], body) {
-			t.Fatal("install")
+			t.Fatal("commit")
 		}
 		if to, err := parseAdvance(body); err == nil && !bytes.Equal(AdvanceEntry(to)[batch.HeaderSize:], body) {
 			t.Fatal("advance")
@@ -155,8 +155,8 @@ func (m *manifest) addedOnes() (out []added) {
 	return out
 }
 
-// TestCorruptManifestFile: damage before a whole record is refused; damage of the last record,
-// which may be torn, is not one.
+// Damage that precedes an intact record is corruption. Damage to the last record counts as a torn
+// write.
 func TestCorruptManifestFile(t *testing.T) {
 	body, changes := sampleManifest().written(), sampleChanges()
 	b := manifestRecord(manifestMagic, 1, body)

@@ -1,6 +1,6 @@
 package store
 
-// Copies picked rows of several batches into a new one.
+// Copies selected rows of several batches into a new batch.
 
 import (
 	"slices"
@@ -9,8 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// slackBytes is how much zeroed room stands behind a gathered buffer: readers may go over the end
-// in words.
+// slackBytes is the zeroed padding after a gathered buffer. Word-sized reads may run past the end.
 const slackBytes = 64
 
 // gather copies the given columns of rows of several batches into a new batch.

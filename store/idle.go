@@ -1,6 +1,6 @@
 package store
 
-// An idle tablet writes its manifest without a flush, so that the log can let go of it.
+// Writes an idle tablet's manifest without a flush, so that its log can be truncated.
 
 import (
 	"context"
@@ -8,29 +8,29 @@ import (
 	"time"
 )
 
-// A tablet with nothing in memory has all of its rows on disk, up to the last entry. Only its
-// manifest ends earlier: after a flush, the log still has the Freeze and the Commit. They would
-// keep a whole segment of the node's log for as long as nobody writes, and one more flush would
-// leave two more entries. So the tablet writes its manifest as of the last entry.
+// A tablet with no rows in memory has all its rows on disk, up to the last entry. Its manifest ends
+// earlier, though: after a flush, the log still holds the Freeze and the Commit. These would pin a
+// segment of the node's log until the next write, and another flush would just leave two more
+// entries. The tablet therefore writes its manifest as of the last entry.
 //
-// Each replica does so by itself, at a time of its own, and proposes nothing. The others need not
-// know: a manifest is the state at some entry, whoever writes it. Three things must not depend on
-// where it ends, because they are compared between replicas: which Freeze is the newest
-// (manifest.freeze), the checksum in a Commit (sums.before), and what the log still brings.
+// Each replica does this independently, without a proposal, because a manifest is just the state at
+// some entry. Three things are compared between replicas, and so must not depend on where the
+// manifest ends: the newest Freeze (manifest.freeze), the checksum in a Commit (sums.before), and
+// the effect of the remaining log.
 const (
-	idleQuiet = time.Minute      // without any entry, at least
-	idleMost  = 20 * time.Minute // in spite of entries, which bring no rows: reads leave some
+	idleQuiet = time.Minute      // minimum time without an entry
+	idleMost  = 20 * time.Minute // maximum wait, because reads keep adding entries without rows
 )
 
-// idle says when the tablet is to look whether its manifest can follow the log.
+// idle schedules the checks for whether the manifest can be advanced to the end of the log.
 type idle struct {
-	applied uint64    // the last entry when the tablet looked at its age
-	quiet   time.Time // since when that is the last one
-	looked  time.Time // when it looked whether it is idle
+	applied uint64    // the last applied entry at the previous call of due
+	quiet   time.Time // when that entry was first seen
+	looked  time.Time // time of the last check
 }
 
-// due tells whether it is time to look, given the last entry applied, and how long to wait for
-// another one.
+// due reports whether a check is due, given the last applied entry and how long to wait for
+// another.
 func (i *idle) due(applied uint64, wait time.Duration, now time.Time) bool {
 	if i.looked.IsZero() {
 		i.looked = now
@@ -45,12 +45,12 @@ func (i *idle) due(applied uint64, wait time.Duration, now time.Time) bool {
 	return true
 }
 
-// whenIdle writes the manifest as of the last entry, if the tablet has been idle. The leader also
-// ends the history of many dead rows, so that a compaction can leave them out.
-func (t *Tablet) whenIdle(ctx context.Context, s *state, now time.Time) error {
+// maintainIdle writes the manifest as of the last entry if the tablet has been idle. If many dead
+// rows have expired, the leader also advances the horizon so that a compaction can drop them.
+func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) error {
 	last := s.applied
 	if s.closed > s.durable.Index {
-		last = s.closed // the entries of reads must not keep a closed tablet from sleeping
+		last = s.closed // entries from reads must not keep a closed tablet awake
 	}
 	if !t.idle.due(last, t.quietFor(s), now) || !t.manager.options.Merges() {
 		return nil
@@ -59,22 +59,22 @@ func (t *Tablet) whenIdle(ctx context.Context, s *state, now time.Time) error {
 	if saved && t.manager.options.Durable != nil {
 		t.manager.options.Durable(t.spec.ID)
 	}
-	if err != nil || !t.leads() || !s.onDisk() || !t.hasPastDeaths(s) {
+	if err != nil || !t.leads() || !s.onDisk() || !t.hasExpiredDeletions(s) {
 		return err
 	}
 	return t.proposeOwn(ctx, t.freezeEntry(s))
 }
 
-// hasPastDeaths tells whether a DiskRowSet should be written again for its dead rows, but only a
-// Freeze can say that no reader may ask for them any more.
-func (t *Tablet) hasPastDeaths(s *state) bool {
+// hasExpiredDeletions reports whether a DiskRowSet would be due for a rewrite once a Freeze
+// advances the horizon past its deletions.
+func (t *Tablet) hasExpiredDeletions(s *state) bool {
 	horizon := t.horizonNow()
 	return slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.deadAt(horizon) && !d.deadAt(s.saved.horizon) })
 }
 
-// saveIdle makes the tablet durable up to the last entry, and to those behind it that no tablet is
-// given, such as a new leader's first. It does nothing if there are rows in memory, or a flush is
-// under way.
+// saveIdle makes the tablet durable up to its last entry, including any later entries that tablets
+// never see, such as a new leader's no-op. It does nothing if there are rows in memory or a flush
+// is in progress.
 func (t *Tablet) saveIdle() (saved bool, err error) {
 	t.mu.RLock()
 	last, term := t.mu.applied, t.mu.term
@@ -88,7 +88,7 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	t.lockDisk()
 	defer t.unlockDisk()
 	t.lockTurn()
-	t.mu.RLock() // damage is noted without the turn
+	t.mu.RLock() // damage is recorded without holding turn
 	s := t.mu.state
 	t.mu.RUnlock()
 	if s.applied != applied || last <= s.durable.Index || !s.onDisk() {
@@ -113,12 +113,12 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	return true, nil
 }
 
-// savedIdle tells whether the manifest is of an idle tablet, here or where it was copied from. Then all
-// nodes know such manifests, whatever this node's catalog has heard.
+// savedIdle reports whether the manifest was written by an idle tablet, here or on the replica that
+// it was copied from. If so, all nodes support such manifests, even if this node's catalog lags.
 func (s *state) savedIdle() bool { return s.saved.freeze != s.saved.durable.Index }
 
-// onDisk tells whether the files have all rows of s, and no flush is under way. s may be a copy: so it
-// counts batches, and not the rows of a MemRowSet that Apply goes on with.
+// onDisk reports whether all rows of s are in files and no flush is in progress. s may be a copy,
+// so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
 func (s *state) onDisk() bool {
 	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0
 }

@@ -11,9 +11,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestIdle: a tablet without rows in memory is durable up to the end of its log, on each replica,
-// and leaves nothing in the log for that.
-func TestIdle(t *testing.T) {
+// A tablet without rows in memory becomes durable up to the end of its log on each replica, without
+// adding log entries.
+func TestIdleTabletBecomesDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{Merges: func() bool { return true }})
 		defer g.close()
@@ -46,21 +46,21 @@ func TestIdle(t *testing.T) {
 		if n := written() - before; n != 0 {
 			t.Errorf("%d manifests were written in a day without an entry", n)
 		}
-		for range 3600 { // somebody reads
+		for range 3600 { // continuous reads
 			if _, err := g.propose(context.Background(), 0, AdvanceEntry(0)); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 		}
 		if n := written() - before; n < 2 || n > 3 {
-			t.Errorf("%d manifests were written while somebody read for an hour, want one each %v", n, idleMost)
+			t.Errorf("%d manifests were written during an hour of reads, want one every %v", n, idleMost)
 		}
 		time.Sleep(3 * time.Minute)
 		want("after many reads", 3603)
 	})
 }
 
-// TestIdleInAnOlderCluster: nodes of the first release cannot read a manifest that no Freeze led to.
+// Nodes with data format 1 cannot read an idle manifest, so none is written.
 func TestIdleInAnOlderCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{Merges: func() bool { return false }})
@@ -76,8 +76,8 @@ func TestIdleInAnOlderCluster(t *testing.T) {
 	})
 }
 
-// TestCommitOfFirstFormat: the log of release 9e26a73 has Commits whose third checksum is of another
-// kind. They are no difference between replicas, but a wrong checksum of the present kind is.
+// A log of data format 1 has Commits with a different kind of third checksum. These do not count as
+// divergence, but a wrong checksum of the current kind does.
 func TestCommitOfFirstFormat(t *testing.T) {
 	for before, differs := range map[uint64]bool{0: false, 0x1234_5678_9abc_def0: false, frozenMark << 32: true} {
 		s := newSingle(t, vfs.NewMem())
@@ -98,9 +98,9 @@ func TestCommitOfFirstFormat(t *testing.T) {
 	}
 }
 
-// TestLeaderLearnsOfMergesLate: a leader's catalog may lag behind its tablet, which has a manifest of
-// the newer kind already, or a Compact on its way. No replica differs for that.
-func TestLeaderLearnsOfMergesLate(t *testing.T) {
+// A leader's catalog may lag behind its tablet, which may already have an idle manifest or a
+// pending Compact. This must not be reported as divergence.
+func TestLaggingCatalogIsNotDivergence(t *testing.T) {
 	for _, idle := range []bool{true, false} {
 		a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
 		a.manager.options.Merges = func() bool { return false }
@@ -129,7 +129,7 @@ func TestLeaderLearnsOfMergesLate(t *testing.T) {
 			var c *compactCommand
 			for _, s := range []*single{a, b} {
 				var err error
-				if c, err = s.compact(t.Context(), s.mu.disks, &merger{}); err != nil {
+				if c, err = s.compact(t.Context(), s.mu.disks, &compactor{}); err != nil {
 					t.Fatal(err)
 				}
 			}

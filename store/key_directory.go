@@ -1,6 +1,6 @@
 package store
 
-// Finds the DiskRowSets that may have a key by one lookup for all of them.
+// The key directory, which finds the DiskRowSets that may contain a key with a single lookup.
 
 import (
 	"math/bits"
@@ -10,46 +10,46 @@ import (
 	"nyala/store/batch"
 )
 
-// keyDirectory says which DiskRowSets of a tablet may have a key. Without it a fresh key asks the
-// Bloom filter of every DiskRowSet: a cache miss each, and one in eighty passes in vain. So writes
-// would become slower with every stored row. With it a key costs one cache miss for each table, and
-// every table holds as many keys as all before it.
+// keyDirectory maps a key to the DiskRowSets of a tablet that may contain it. Without it, each new
+// key probes the Bloom filter of every DiskRowSet, at one cache miss each and with one false
+// positive in eighty, so writes would slow down as the tablet grows. With it, a key costs one cache
+// miss per table, and each table holds as many keys as all earlier ones combined.
 //
-// It only rules DiskRowSets out that cannot have a key. A DiskRowSet counts as listed once all its
-// keys are in it; the others are asked by their filters. So it can be filled while rows are
-// written, and is not filled when memory is short.
+// It has no false negatives. A DiskRowSet counts as listed once all its keys are in the directory,
+// and the others are checked through their filters. The directory can therefore be filled during
+// writes, and left incomplete when memory is short.
 //
-// Whoever uses it holds the tablet's turn.
+// Users must hold the tablet's turn.
 type keyDirectory struct {
 	tables []*keyTable
 }
 
-// keyTable is a hash table of 16-bit slots with linear probing. The upper tagBits of a slot are
-// from the key's hash, the others are the number of a group of DiskRowSets; 0 is an empty slot. The
-// keys themselves are in the DiskRowSets. About one in sixty keys that are not stored is looked up
-// in one of them in vain. Chucky (Dayan, Twitto: SIGMOD 2021) has a cuckoo filter in this place.
+// keyTable is a hash table of 16-bit slots with linear probing. A slot's upper tagBits come from
+// the key's hash, and the rest is the number of a group of DiskRowSets. Zero marks an empty slot.
+// The keys themselves stay in the DiskRowSets. About one in sixty absent keys is a false positive.
+// Chucky (Dayan, Twitto: SIGMOD 2021) uses a cuckoo filter for the same purpose.
 type keyTable struct {
 	slots    []uint16
 	capacity int // in keys
 	used     int
-	next     int // the group that the next DiskRowSet comes to
+	next     int // the group that the next DiskRowSet joins
 	group    [groups][]*diskRowSet
-	joined   int              // DiskRowSets that ever came to a group
-	asked    [groups][]uint32 // keys that may be in this group; scratch
+	joined   int              // number of DiskRowSets that ever joined a group
+	matches  [groups][]uint32 // scratch: the keys that may be in each group
 }
 
 const (
 	tagBits   = 9
 	groupBits = 16 - tagBits
-	groups    = 1<<groupBits - 1 // 0 would make a slot look empty
+	groups    = 1<<groupBits - 1 // group number 0 could be confused with an empty slot
 
-	tableLoad        = 0.75    // keys a slot: a key that is not there passes 8 others on average
-	tableCapacityMin = 1 << 12 // of the smallest table
-	listAtLeast      = 4       // DiskRowSets that are not listed are asked by their filters; as many as that cost little
-	listRows         = 1 << 15 // and the filters of fewer rows are in the processor's caches, while a table would be large for them
+	tableLoad        = 0.75    // load factor; an absent key passes 8 others on average
+	tableCapacityMin = 1 << 12 // capacity of the smallest table
+	listAtLeast      = 4       // minimum number of DiskRowSets; probing fewer filters is cheap
+	listRows         = 1 << 15 // minimum number of rows; smaller filters fit in the CPU cache, and a table would be oversized
 
-	listBlocks = 4  // blocks of keys that are listed while no entry is applied
-	probeGroup = 64 // keys whose slots are loaded before one is looked at: their cache misses overlap
+	listBlocks = 4  // key blocks that are listed at a time, while Apply is blocked
+	probeGroup = 64 // keys whose slots are prefetched together, so that their cache misses overlap
 	slotBytes  = 2
 )
 
@@ -60,7 +60,7 @@ func newKeyTable(capacity int) *keyTable {
 	return t
 }
 
-// bytes is the memory that the directory holds.
+// bytes returns the directory's memory use.
 func (d *keyDirectory) bytes() (n int64) {
 	if d == nil {
 		return 0
@@ -71,7 +71,7 @@ func (d *keyDirectory) bytes() (n int64) {
 	return n
 }
 
-// keys is how many keys are in it.
+// keys returns the number of keys in the directory.
 func (d *keyDirectory) keys() (n int) {
 	for _, t := range d.tables {
 		n += t.used
@@ -79,8 +79,7 @@ func (d *keyDirectory) keys() (n int) {
 	return n
 }
 
-// tableFor returns the table that has room for the keys of a DiskRowSet, or nil if a new one is
-// needed.
+// tableFor returns a table with capacity for rows more keys, or nil if a new one is needed.
 func (d *keyDirectory) tableFor(rows int) *keyTable {
 	if d == nil || len(d.tables) == 0 {
 		return nil
@@ -91,13 +90,13 @@ func (d *keyDirectory) tableFor(rows int) *keyTable {
 	return nil
 }
 
-// homeSlot is the slot where the search for a hash begins, and the tag of its slots.
+// homeSlot returns the slot at which probing for a hash starts, and the hash's tag.
 func (t *keyTable) homeSlot(h uint64) (at int, tag uint16) {
 	hi, lo := bits.Mul64(h, uint64(len(t.slots)))
 	return int(hi), uint16(lo >> (64 - tagBits))
 }
 
-// join picks the group of a DiskRowSet whose keys are to be added.
+// join assigns a DiskRowSet to a group, before its keys are added.
 func (t *keyTable) join(d *diskRowSet) (number uint16) {
 	t.group[t.next] = append(t.group[t.next], d)
 	t.joined++
@@ -106,9 +105,9 @@ func (t *keyTable) join(d *diskRowSet) (number uint16) {
 	return number
 }
 
-// add puts keys of a group into the table.
+// add inserts keys of a group into the table.
 func (t *keyTable) add(hashes []uint64, number uint16) {
-	assert.That(t.used+len(hashes) < len(t.slots), "store: key table: got %d more keys than the %d that it has, want all to fit into %d slots", len(hashes), t.used, len(t.slots))
+	assert.That(t.used+len(hashes) < len(t.slots), "store: key table: cannot add %d keys to %d in %d slots", len(hashes), t.used, len(t.slots))
 	for _, h := range hashes {
 		at, tag := t.homeSlot(h)
 		for t.slots[at] != 0 {
@@ -121,8 +120,8 @@ func (t *keyTable) add(hashes []uint64, number uint16) {
 	t.used += len(hashes)
 }
 
-// ask fills asked with the keys that may be in each group, but for those that skip marks.
-func (t *keyTable) ask(hashes []uint64, skip []bool) (sum uint64) {
+// probeAll fills matches with the keys that may be in each group, ignoring those marked in skip.
+func (t *keyTable) probeAll(hashes []uint64, skip []bool) (sum uint64) {
 	var at [probeGroup]int
 	var tag [probeGroup]uint16
 	for from := 0; from < len(hashes); from += probeGroup {
@@ -140,7 +139,7 @@ func (t *keyTable) ask(hashes []uint64, skip []bool) (sum uint64) {
 	return sum
 }
 
-// probe notes the groups that key may be in.
+// probe records the groups that may contain key.
 func (t *keyTable) probe(at int, tag uint16, key uint32) {
 	for {
 		s := t.slots[at]
@@ -149,8 +148,8 @@ func (t *keyTable) probe(at int, tag uint16, key uint32) {
 		}
 		if s>>groupBits == tag {
 			g := s&groups - 1
-			if a := t.asked[g]; len(a) == 0 || a[len(a)-1] != key { // a key may be there several times
-				t.asked[g] = append(a, key)
+			if a := t.matches[g]; len(a) == 0 || a[len(a)-1] != key { // a key may occur several times
+				t.matches[g] = append(a, key)
 			}
 		}
 		if at++; at == len(t.slots) {
@@ -159,8 +158,8 @@ func (t *keyTable) probe(at int, tag uint16, key uint32) {
 	}
 }
 
-// findListed looks up in the listed DiskRowSets the keys that no newer rowset had. Their order does
-// not matter, for only one version of a key is alive.
+// findListed searches the listed DiskRowSets for the keys that no newer rowset contains. The order
+// does not matter, because only one version of a key is alive.
 func (t *Tablet) findListed(b *batch.Batch, keys *batch.Keys) error {
 	x, d := &t.scratch, t.mu.directory
 	if d == nil {
@@ -176,19 +175,19 @@ func (t *Tablet) findListed(b *batch.Batch, keys *batch.Keys) error {
 		return nil
 	}
 	for _, table := range d.tables {
-		x.sum += table.ask(x.hashes, x.skip)
-		for g, asked := range table.asked {
-			if len(asked) == 0 {
+		x.sum += table.probeAll(x.hashes, x.skip)
+		for g, matches := range table.matches {
+			if len(matches) == 0 {
 				continue
 			}
-			table.asked[g] = asked[:0]
+			table.matches[g] = matches[:0]
 			for _, disk := range table.group[g] {
 				if !disk.listed {
 					continue
 				}
-				disk.asked.Add(int64(len(asked)))
+				disk.lookups.Add(int64(len(matches)))
 				var err error
-				if x.hits, err = disk.LookupSome(keys, x.hashes, asked, x.hits[:0]); err != nil {
+				if x.hits, err = disk.LookupSome(keys, x.hashes, matches, x.hits[:0]); err != nil {
 					return err
 				}
 				for _, h := range x.hits {
@@ -200,35 +199,34 @@ func (t *Tablet) findListed(b *batch.Batch, keys *batch.Keys) error {
 	return nil
 }
 
-// unlisted returns the DiskRowSet to be listed next. It is nil if there are too few to make it
-// worth while, or memory is short: half of the hotRoom is left to the keys themselves.
+// unlisted returns the next DiskRowSet to list. It returns nil if there are too few to be
+// worthwhile, or if memory is short: half of hotKeyAllowance is left for the keys themselves.
 //
-// To list a key costs about as much as to ask two filters. So a DiskRowSet is listed when its
-// filter was asked for as many keys as it has. If fresh keys are beyond its ranges (keyRanges),
-// that never happens.
+// Listing a key costs about as much as two filter probes. A DiskRowSet is therefore listed once it
+// has had as many lookups as it has keys. That never happens if new keys lie outside its keyRanges.
 func (t *Tablet) unlisted(s *state) *diskRowSet {
 	var first *diskRowSet
 	n, rows := 0, 0
 	for _, d := range s.disks {
 		if !d.listing {
 			n, rows = n+1, rows+d.Rows()
-			if first == nil && (d.asked.Load() >= int64(d.Rows()) || t.manager.listAlways) {
+			if first == nil && (d.lookups.Load() >= int64(d.Rows()) || t.manager.listAlways) {
 				first = d
 			}
 		}
 	}
 	few := s.directory == nil && (n < t.manager.listAtLeast || rows < listRows && !t.manager.listAlways)
-	if first == nil || few || t.manager.excess() > t.manager.hotRoom()/2 {
+	if first == nil || few || t.manager.excess() > t.manager.hotKeyAllowance()/2 {
 		return nil
 	}
 	return first
 }
 
-// list puts the keys of a DiskRowSet into the directory, a few at a time, because entries wait
-// meanwhile. If a Restore has made another directory, it stops.
+// list adds the keys of a DiskRowSet to the directory, a few at a time because it blocks Apply. It
+// stops if a Restore replaces the directory.
 func (t *Tablet) list(s *state, d *diskRowSet) error {
-	d.listing = true // also if it fails: it would only fail again
-	fresh := t.tableToBe(s, d)
+	d.listing = true // even on failure, which would only repeat
+	fresh := t.allocTable(s, d)
 	var table *keyTable
 	var number uint16
 	var hashes []uint64
@@ -257,9 +255,9 @@ func (t *Tablet) list(s *state, d *diskRowSet) error {
 	return nil
 }
 
-// tableToBe makes a table for the keys of d, unless there is one with room. Large ones take a
-// while, so the caller does not hold the turn.
-func (t *Tablet) tableToBe(s *state, d *diskRowSet) *keyTable {
+// allocTable allocates a table for the keys of d, unless an existing one has capacity. This is slow
+// for large tables, so the caller does not hold turn.
+func (t *Tablet) allocTable(s *state, d *diskRowSet) *keyTable {
 	if s.directory.tableFor(d.Rows()) != nil {
 		return nil
 	}
@@ -275,8 +273,8 @@ func (t *Tablet) tableToBe(s *state, d *diskRowSet) *keyTable {
 	return newKeyTable(max(listed, waiting+waiting/2))
 }
 
-// joinTable returns the table for the keys of d, and adds it to the directory if it is fresh. The
-// caller holds the turn.
+// joinTable returns the table for the keys of d. If fresh is not nil, it is added to the directory
+// and used. The caller holds turn.
 func (t *Tablet) joinTable(fresh *keyTable, d *diskRowSet) *keyTable {
 	if fresh == nil {
 		return t.mu.directory.tableFor(d.Rows())
@@ -295,9 +293,9 @@ func (t *Tablet) joinTable(fresh *keyTable, d *diskRowSet) *keyTable {
 	return fresh
 }
 
-// without returns the directory without DiskRowSets that are gone. Their slots stay, so a table goes
-// when half of its DiskRowSets are gone. Those that are left are listed again. The caller holds the
-// turn, and is the tablet's goroutine.
+// without returns the directory without the removed DiskRowSets. Their slots remain, so a table is
+// dropped once half of its DiskRowSets are removed, and the rest are listed again. It runs on the
+// tablet's goroutine, with turn held.
 func (d *keyDirectory) without(gone []*diskRowSet) *keyDirectory {
 	if d == nil {
 		return nil

@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// TestKeyTable fills a table with the keys of more DiskRowSets than it has groups: each key is
-// asked for in the group of its DiskRowSet, those that are left out are not, and few that are not
-// there are asked for anywhere.
+// TestKeyTable fills a table with more DiskRowSets than it has groups. Each key must match its
+// rowset's group, skipped keys must not match, and few absent keys may match.
 func TestKeyTable(t *testing.T) {
 	const disks, rows = 300, 100
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -34,29 +33,29 @@ func TestKeyTable(t *testing.T) {
 	for i := range skip {
 		skip[i] = i%10 == 3
 	}
-	table.ask(all, skip)
+	table.probeAll(all, skip)
 	for i, h := range all {
-		if got := slices.Contains(table.asked[number[h]-1], uint32(i)); got == skip[i] {
-			t.Fatalf("key %d: asked for in its group: %v", i, got)
+		if got := slices.Contains(table.matches[number[h]-1], uint32(i)); got == skip[i] {
+			t.Fatalf("key %d: matches its group: %v", i, got)
 		}
 	}
-	clear(table.asked[:])
+	clear(table.matches[:])
 	absent := make([]uint64, 100_000)
 	for i := range absent {
 		absent[i] = rng.Uint64()
 	}
-	table.ask(absent, make([]bool, len(absent)))
+	table.probeAll(absent, make([]bool, len(absent)))
 	vain := 0
-	for _, a := range table.asked {
+	for _, a := range table.matches {
 		vain += len(a)
 	}
 	if vain > len(absent)/30 {
-		t.Errorf("%d of %d keys that are not there were asked for", vain, len(absent))
+		t.Errorf("%d of %d absent keys are false positives", vain, len(absent))
 	}
 }
 
-// TestKeysListed lets a tablet list the keys of its DiskRowSets while it goes on: memory is
-// counted, and what is written again dies in its file.
+// TestKeysListed lists the keys of a tablet's DiskRowSets during writes. The memory must be
+// accounted for, and overwritten rows must be marked deleted in their files.
 func TestKeysListed(t *testing.T) {
 	s := eventSchema()
 	tablet := benchTablet(t, s)
@@ -69,7 +68,7 @@ func TestKeysListed(t *testing.T) {
 	}
 	for k := range 10 {
 		tablet.Apply([]Entry{next(all[2*k])})
-		installNow(t, tablet)
+		flushNow(t, tablet)
 		for range 2 {
 			if d := tablet.unlisted(&tablet.mu.state); d != nil {
 				if err := tablet.list(&tablet.mu.state, d); err != nil {
@@ -98,36 +97,36 @@ func TestKeysListed(t *testing.T) {
 	}
 	alive := 0
 	for _, d := range tablet.mu.disks {
-		alive += int(d.rows) - int(d.deaths.count.Load())
+		alive += int(d.rows) - int(d.deletions.count.Load())
 	}
 	if alive != 0 {
 		t.Errorf("%d rows of files are alive, which were written again", alive)
 	}
 }
 
-// TestListedWhenAsked: keys are listed of DiskRowSets that were asked for as many, which those that
-// no fresh key can be in are not.
-func TestListedWhenAsked(t *testing.T) {
+// A DiskRowSet is listed once it has had as many lookups as it has keys. One whose ranges exclude
+// all new keys is never listed.
+func TestListedAfterEnoughLookups(t *testing.T) {
 	s := eventSchema()
 	tablet := benchTablet(t, s)
 	const per, disks = 8192, 5
 	all := eventEntries(s, (disks+1)*per, per, false)
 	for k := range disks {
 		tablet.Apply(numbered(tablet, all[k:k+1]))
-		installNow(t, tablet)
+		flushNow(t, tablet)
 	}
 	tablet.Apply(numbered(tablet, all[disks:]))
 	if d := tablet.unlisted(&tablet.mu.state); d != nil {
-		t.Errorf("rowset %d is to be listed, of which %d keys were asked", d.id, d.asked.Load())
+		t.Errorf("rowset %d is due to be listed after %d lookups", d.id, d.lookups.Load())
 	}
 	tablet.Apply(numbered(tablet, all[2:3]))
 	if d := tablet.unlisted(&tablet.mu.state); d != tablet.mu.disks[2] {
-		t.Errorf("rowset %v is to be listed, want that of which all keys were asked", d)
+		t.Errorf("rowset %v is due to be listed, want the one with a lookup for every key", d)
 	}
 }
 
-// BenchmarkFreshKeys is what a fresh key costs by the number of DiskRowSets, by their filters and
-// by the directory.
+// BenchmarkFreshKeys measures the cost of a new key by number of DiskRowSets, with filters and with
+// the directory.
 func BenchmarkFreshKeys(b *testing.B) {
 	s := eventSchema()
 	const rows, per = 1 << 16, 4096
@@ -136,7 +135,7 @@ func BenchmarkFreshKeys(b *testing.B) {
 		all := eventEntries(s, (disks+1)*rows, per, true)
 		for k := range disks {
 			t.Apply(numbered(t, all[k*rows/per:(k+1)*rows/per]))
-			installNow(b, t)
+			flushNow(b, t)
 		}
 		rest := all[disks*rows/per:]
 		t.manager.listAlways = true

@@ -1,6 +1,6 @@
 package store
 
-// Primary key -> newest row of a MemRowSet, an open-addressing table.
+// An open-addressing table from primary key to the newest row of a MemRowSet.
 
 import (
 	"bytes"
@@ -9,23 +9,23 @@ import (
 	"nyala/store/batch"
 )
 
-// keyIndex maps a primary key to the newest row of a MemRowSet that has it. It is an
-// open-addressing table of 8-byte slots: the upper half of the key's hash, then the row's number
-// plus one. The keys lie in the MemRowSet, by row number.
+// keyIndex maps a primary key to its newest row in a MemRowSet. It is an open-addressing table of
+// 8-byte slots, each holding the upper half of the key's hash and the row number plus one. The keys
+// themselves are stored in the MemRowSet, by row number.
 //
-// The home slot of a key follows from the top bits of its hash. These are in the slot, so growing
-// reads the old table and writes the new one from front to back, and touches no key. Trees of any
-// kind cost 4 to 40 times as much for keys that do not come in order.
+// A key's home slot is derived from the top bits of its hash. The slot contains those bits, so
+// growing the table is a sequential pass that reads no keys. For unordered keys, any kind of tree
+// costs 4 to 40 times as much.
 type keyIndex struct {
 	slots []uint64
-	pool  *memoryPool // where slots come from and go to; nil: the heap
-	shift uint        // place = hash >> shift
+	pool  *memoryPool // allocates the slots; nil means the heap
+	shift uint        // home slot = hash >> shift
 	used  int
 }
 
 const indexSlotsMin = 1 << 10
 
-// newKeyIndex makes an index with room for rows keys.
+// newKeyIndex returns an index with capacity for rows keys.
 func newKeyIndex(rows int, s *memoryPool) keyIndex {
 	n := max(indexSlotsMin, 1<<bits.Len(uint(rows+rows/3)))
 	x := keyIndex{shift: uint(64 - bits.Len(uint(n-1))), pool: s}
@@ -33,7 +33,7 @@ func newKeyIndex(rows int, s *memoryPool) keyIndex {
 	return x
 }
 
-// empty returns n slots that hold nothing.
+// empty returns n empty slots.
 func (x *keyIndex) empty(n int) []uint64 {
 	slots, fresh := x.pool.take(n)
 	if fresh {
@@ -44,13 +44,13 @@ func (x *keyIndex) empty(n int) []uint64 {
 	return slots
 }
 
-// release gives the memory back. The index must not be used any more.
+// release returns the memory to the pool. The index must not be used afterwards.
 func (x *keyIndex) release() {
-	x.pool.give(x.slots)
+	x.pool.put(x.slots)
 	x.slots = nil
 }
 
-// reserve makes room for n more keys.
+// reserve ensures capacity for n more keys.
 func (x *keyIndex) reserve(n int) {
 	size := len(x.slots)
 	for (x.used+n)*4 > size*3 {
@@ -61,7 +61,7 @@ func (x *keyIndex) reserve(n int) {
 	}
 }
 
-// grow makes it size slots, 2^n times as many as it has.
+// grow resizes the table to size slots, which must be a larger power of two.
 func (x *keyIndex) grow(size int) {
 	old := x.slots
 	x.slots = x.empty(size)
@@ -77,11 +77,11 @@ func (x *keyIndex) grow(size int) {
 		}
 		x.slots[at] = s
 	}
-	x.pool.give(old)
+	x.pool.put(old)
 }
 
-// touch reads the slots of all hashes. If that is done for a whole batch first, the cache misses of
-// its keys overlap. The sum keeps the compiler from dropping the reads.
+// touch prefetches the slots of all hashes, so that the cache misses of a batch overlap. The sum
+// keeps the compiler from eliminating the loads.
 func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
 	for _, h := range hashes {
 		sum += x.slots[h>>x.shift]
@@ -89,7 +89,7 @@ func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
 	return sum
 }
 
-// touchSome is touch without those that skip leaves out.
+// touchSome is like touch, but ignores the hashes marked in skip.
 func (x *keyIndex) touchSome(hashes []uint64, skip []bool) (sum uint64) {
 	for i, h := range hashes {
 		if !skip[i] {
@@ -99,10 +99,10 @@ func (x *keyIndex) touchSome(hashes []uint64, skip []bool) (sum uint64) {
 	return sum
 }
 
-const fingerprint = 0xffffffff00000000 // the part of a slot that is of the hash
+const fingerprint = 0xffffffff00000000 // mask for the hash bits of a slot
 
-// find returns the slot of key, whose hash is h, and the row there plus one; or the empty slot
-// where it belongs, and 0.
+// find looks up key, whose hash is h. It returns the key's slot and its row plus one, or the empty
+// slot for it and 0.
 func (x *keyIndex) find(keys *batch.Keys, h uint64, key []byte) (slot uint64, row1 uint32) {
 	mask := uint64(len(x.slots) - 1)
 	for at := h >> x.shift; ; at = (at + 1) & mask {
@@ -116,7 +116,7 @@ func (x *keyIndex) find(keys *batch.Keys, h uint64, key []byte) (slot uint64, ro
 	}
 }
 
-// put makes row the newest of its key, whose slot find returned.
+// put records row as the newest version of its key, in the slot that find returned.
 func (x *keyIndex) put(slot, h uint64, row uint32) {
 	if x.slots[slot] == 0 {
 		x.used++

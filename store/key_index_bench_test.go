@@ -10,8 +10,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// BenchmarkKeyIndex is one key of a new row: its hash, its place in a table of a full MemRowSet,
-// its slot.
+// BenchmarkKeyIndex measures hashing, finding and inserting a new key in the index of a full
+// MemRowSet.
 func BenchmarkKeyIndex(b *testing.B) {
 	s := eventSchema()
 	const rows, per = 1 << 18, 4096
@@ -43,8 +43,8 @@ func BenchmarkKeyIndex(b *testing.B) {
 
 var upsertRows = flag.Int("upsert.rows", 1<<17, "rows of each DiskRowSet in BenchmarkUpsertStored; a multiple of 4096")
 
-// BenchmarkUpsertStored is the cost of a row that takes the place of one in a file: entries of
-// random keys out of eight DiskRowSets. With -upsert.rows 1048576 their keys are in no cache.
+// BenchmarkUpsertStored measures replacing a row that is in a file, with random keys from eight
+// DiskRowSets. With -upsert.rows 1048576, the keys do not fit in any CPU cache.
 func BenchmarkUpsertStored(b *testing.B) {
 	s := eventSchema()
 	const sets, per = 8, 4096
@@ -62,7 +62,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 	for k, e := range all {
 		t.Apply([]Entry{{Index: t.mu.applied + 1, Term: 1, Data: e.Data}})
 		if (k+1)%(rows/per) == 0 {
-			installNow(b, t)
+			flushNow(b, t)
 		}
 	}
 	entries := pickEntries(b, all, 1<<16, per)
@@ -72,7 +72,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 		t.mu.mem.release()
 		t.mu.mem, t.mu.batches = newMemRowSet(s, len(entries)*per, &t.manager.pool), nil
 		for _, d := range t.mu.disks {
-			d.deaths = deaths{} // the rows live again
+			d.deletions = deletions{} // undelete the rows
 		}
 		for k := range entries {
 			entries[k].Index = t.mu.applied + 1 + uint64(k)
@@ -80,14 +80,14 @@ func BenchmarkUpsertStored(b *testing.B) {
 		b.StartTimer()
 		t.Apply(entries)
 		n += len(entries) * per
-		if got := t.mu.disks[0].deaths.count.Load(); got == 0 {
+		if got := t.mu.disks[0].deletions.count.Load(); got == 0 {
 			b.Fatal("nothing was found")
 		}
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(n), "ns/row")
 }
 
-// pickEntries makes upserts of rows that entries have, in the order of their keys.
+// pickEntries returns upserts, in key order, of rows from the given entries.
 func pickEntries(tb testing.TB, from []Entry, rows, per int) (entries []Entry) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	var batches []batch.Batch

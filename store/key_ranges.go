@@ -1,6 +1,6 @@
 package store
 
-// The least and the greatest keys of a rowset: no lookup is needed for keys beyond them.
+// The minimum and maximum key values of a rowset. Keys outside them need no lookup.
 
 import (
 	"math"
@@ -11,31 +11,30 @@ import (
 	"nyala/store/schema"
 )
 
-// keyRanges has the least and the greatest value of each key column that is a number of four or
-// eight bytes, for the keys of a rowset. Most streams have a time or a counter in their keys. Fresh
-// rows are then above all that is stored, and need no lookup: a comparison in the processor's
-// caches is enough, while a Bloom filter, a directory or an index costs a cache miss a row. The
-// values are Parquet's bounds of pages, which scans use in the same way (small materialized
-// aggregates, Moerkotte: VLDB 1998).
+// keyRanges holds a rowset's minimum and maximum for each key column that is a 4- or 8-byte number.
+// Most streams have a time or a counter in their keys, so new rows lie above all stored ones and
+// need no lookup. One comparison of cached values suffices, whereas a Bloom filter, directory or
+// index costs a cache miss per row. The values are Parquet's page bounds, which scans use in the
+// same way (small materialized aggregates, Moerkotte: VLDB 1998).
 type keyRanges []keyRange
 
 type keyRange struct {
-	column int // of the schema
+	column int // position in the schema
 	lo, hi int64
 	parts  keyParts
 }
 
-// keyParts divides a range into parts of equal width, and has a bit for each part with keys. When
-// Kafka partitions are read at different speeds, a rowset has a gap as wide as one is ahead of the
-// other, and the fresh rows of the slower one are in the gap.
+// keyParts divides a range into parts of equal width, with one bit for each part that contains
+// keys. When Kafka partitions are read at different speeds, a rowset has a gap as wide as the lag
+// between them, and the slower partition's new rows fall into that gap.
 type keyParts struct {
-	bits  []uint64 // nil: there may be keys in all of them
+	bits  []uint64 // nil if every part may contain keys
 	shift uint     // a part is 1<<shift wide
 }
 
-const partsLog = 12 // there are 1<<partsLog parts at most, half a KiB
+const partsLog = 12 // at most 1<<partsLog parts, which take 512 bytes
 
-// newKeyRanges makes the ranges of a rowset without rows.
+// newKeyRanges returns the ranges of an empty rowset.
 func newKeyRanges(s *schema.Schema) (r keyRanges) {
 	for _, k := range s.Key {
 		if t := s.Columns[k].Type; t.Integral() && t.Width() >= 4 {
@@ -45,7 +44,7 @@ func newKeyRanges(s *schema.Schema) (r keyRanges) {
 	return r
 }
 
-// rangesOfDisk are those of a DiskRowSet.
+// rangesOfDisk returns the ranges of a DiskRowSet.
 func rangesOfDisk(d *rowset.RowSet) keyRanges {
 	r := newKeyRanges(d.Schema())
 	for i := range r {
@@ -54,8 +53,8 @@ func rangesOfDisk(d *rowset.RowSet) keyRanges {
 	return r
 }
 
-// divide notes in which parts of the ranges there are rows. batches must have all rows of the
-// DiskRowSet, and may have more.
+// divide records which parts of the ranges contain rows. batches must include all rows of the
+// DiskRowSet, and may include others.
 func (r keyRanges) divide(batches []memBatch) {
 	for i := range r {
 		k := &r[i]
@@ -78,7 +77,7 @@ func (r keyRanges) divide(batches []memBatch) {
 	}
 }
 
-// full tells whether there are keys in all parts of a range of this width.
+// full reports whether every part of a range of this width contains keys.
 func (p *keyParts) full(width uint64) bool {
 	n := uint64(0)
 	for _, w := range p.bits {
@@ -90,15 +89,15 @@ func (p *keyParts) full(width uint64) bool {
 func takeParts[T int32 | int64](k *keyRange, values []T) {
 	width := uint64(k.hi) - uint64(k.lo)
 	for _, v := range values {
-		if at := uint64(int64(v)) - uint64(k.lo); at <= width { // not a row that was left out of the file
+		if at := uint64(int64(v)) - uint64(k.lo); at <= width { // skip rows that were dropped from the file
 			part := at >> k.parts.shift
 			k.parts.bits[part/64] |= 1 << (part % 64)
 		}
 	}
 }
 
-// someIn tells whether there may be keys from lo to hi.
-func (k *keyRange) someIn(lo, hi int64) bool {
+// mayOverlap reports whether there may be keys in [lo, hi].
+func (k *keyRange) mayOverlap(lo, hi int64) bool {
 	if hi < k.lo || lo > k.hi {
 		return false
 	}
@@ -123,14 +122,14 @@ func (k *keyRange) someIn(lo, hi int64) bool {
 	return false
 }
 
-// reset makes r the ranges of no rows.
+// reset empties the ranges.
 func (r keyRanges) reset() {
 	for i := range r {
 		r[i].lo, r[i].hi = math.MaxInt64, math.MinInt64
 	}
 }
 
-// take widens r by the rows of a batch, which has at least one.
+// take extends r to cover a non-empty batch.
 func (r keyRanges) take(b *batch.Batch) {
 	for i := range r {
 		k := &r[i]
@@ -150,18 +149,18 @@ func widened[T int32 | int64](lo, hi int64, values []T) (int64, int64) {
 	return min(lo, int64(least)), max(hi, int64(most))
 }
 
-// join widens r by o.
+// join extends r to cover o.
 func (r keyRanges) join(o keyRanges) {
 	for i := range r {
 		r[i].lo, r[i].hi, r[i].parts = min(r[i].lo, o[i].lo), max(r[i].hi, o[i].hi), keyParts{}
 	}
 }
 
-// leaveOut adds to skip the rows of b that cannot be in r; of has the ranges of b. It returns
-// false, and leaves skip alone, if that is all of them.
-func (r keyRanges) leaveOut(b *batch.Batch, of keyRanges, skip []bool) (some bool) {
+// exclude marks in skip the rows of b that cannot be in r, given the ranges of b in of. If that is
+// all rows, it returns false and leaves skip unchanged.
+func (r keyRanges) exclude(b *batch.Batch, of keyRanges, skip []bool) (some bool) {
 	for i := range r {
-		if !r[i].someIn(of[i].lo, of[i].hi) {
+		if !r[i].mayOverlap(of[i].lo, of[i].hi) {
 			return false
 		}
 	}
@@ -191,10 +190,10 @@ func skipOutside[T int32 | int64](values []T, k *keyRange, skip []bool) {
 	}
 }
 
-// mayHave fills scratch.skip with the keys of b that need no lookup in rowsets of ranges r, and
-// those that are found already. It tells whether any key is left.
+// mayHave marks in scratch.skip the keys of b that are already found or lie outside r. It reports
+// whether any key may still need a lookup.
 func (t *Tablet) mayHave(r keyRanges, b *batch.Batch) bool {
 	x := &t.scratch
 	x.skip = append(x.skip[:0], x.found...)
-	return r.leaveOut(b, x.ranges, x.skip)
+	return r.exclude(b, x.ranges, x.skip)
 }

@@ -11,7 +11,7 @@ import (
 	"nyala/store/schema"
 )
 
-// TestKeyRanges holds what ranges leave out against a comparison of each row with each.
+// TestKeyRanges checks the rows that ranges exclude against a brute-force comparison.
 func TestKeyRanges(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{1, 2, 0}, Buckets: 1, Columns: []schema.Column{
 		{ID: 1, Name: "text", Type: schema.Type{Kind: schema.String}},
@@ -39,7 +39,7 @@ func TestKeyRanges(t *testing.T) {
 		have.join(more)
 		of.take(build(fresh))
 		skip := make([]bool, len(fresh))
-		some := have.leaveOut(build(fresh), of, skip)
+		some := have.exclude(build(fresh), of, skip)
 		for i, f := range fresh {
 			in := true
 			for c := range f {
@@ -59,8 +59,8 @@ func TestKeyRanges(t *testing.T) {
 	})
 }
 
-// TestKeyParts: of rows that lie in some parts of a range, none is left out that may be there, and
-// an entry between them is as a whole.
+// If rows occupy only some parts of a range, no row that may be present is excluded, and an entry
+// that lies between those parts is excluded entirely.
 func TestKeyParts(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}}}}
 	build := func(ids []int64) *batch.Batch {
@@ -86,13 +86,13 @@ func TestKeyParts(t *testing.T) {
 		}
 		have.divide(batches)
 		skip := make([]bool, len(fresh))
-		some := have.leaveOut(build(fresh), of, skip)
+		some := have.exclude(build(fresh), of, skip)
 		for i, f := range fresh {
 			if slices.Contains(old, f) && some && skip[i] {
 				r.Fatalf("row %d is left out of %v", f, old)
 			}
 		}
-		inside, near := false, false // of the entry, and of parts that it touches
+		inside, near := false, false // within the entry, and within the parts that it touches
 		for _, o := range append(slices.Clone(old), left...) {
 			if o < have[0].lo || o > have[0].hi {
 				continue

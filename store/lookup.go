@@ -1,6 +1,6 @@
 package store
 
-// Finds the older version of a key in frozen MemRowSets and DiskRowSets.
+// Finds the previous version of a key in frozen MemRowSets and DiskRowSets.
 
 import (
 	"bytes"
@@ -10,39 +10,40 @@ import (
 	"nyala/store/batch"
 )
 
-// alive tells whether the row is there and not dead as of t.
+// alive reports whether the row exists and is not deleted as of t.
 func (p *storedRow) alive(t Timestamp) bool {
 	switch {
 	case p.frozen != nil:
 		return p.frozen.alive(p.row, t)
 	case p.disk != nil:
-		d := p.disk.deaths.at(p.row)
+		d := p.disk.deletions.at(p.row)
 		return d == 0 || d > t
 	}
 	return false
 }
 
-// kill marks a row as dead. It is also listed as a late death if its rowset is about to be replaced
-// by another one: a frozen MemRowSet always is, a DiskRowSet while it is compacted.
-func (t *Tablet) kill(p storedRow, ts Timestamp, key []byte) {
+// deleteRow marks a row as deleted. If its rowset is about to be replaced, it also records a late
+// deletion. That always applies to a frozen MemRowSet, and to a DiskRowSet while it is being
+// compacted.
+func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 	if p.frozen != nil {
-		if p.frozen.deaths.set(p.row, ts) {
-			p.frozen.late = append(p.frozen.late, death{p.row, ts})
+		if p.frozen.deletions.set(p.row, ts) {
+			p.frozen.late = append(p.frozen.late, deletion{p.row, ts})
 		}
 		return
 	}
-	before := p.disk.deaths.bytes.Load()
-	p.disk.deaths.set(p.row, ts)
-	if p.disk.leaving {
-		p.disk.late = append(p.disk.late, lateDeath{bytes.Clone(key), ts})
+	before := p.disk.deletions.bytes.Load()
+	p.disk.deletions.set(p.row, ts)
+	if p.disk.compacting {
+		p.disk.late = append(p.disk.late, lateDeletion{bytes.Clone(key), ts})
 	}
-	t.scratch.resident += p.disk.deaths.bytes.Load() - before
+	t.scratch.resident += p.disk.deletions.bytes.Load() - before
 }
 
-// findOlder finds the newest version of each key of b outside of the MemRowSet, and puts it into
-// scratch.older; that stays empty if there is no other rowset. keys has those of b from base on.
-// The index of a frozen MemRowSet has the newest version of a key; if that is dead, so are all
-// older ones. A DiskRowSet may have several versions of a key, one behind the other.
+// findOlder stores in scratch.older the newest version of each key of b outside the active
+// MemRowSet. The slice stays empty if there are no other rowsets. The keys of b start at base in
+// keys. A frozen MemRowSet's index holds the newest version of a key, and if that is dead, so are
+// all older ones. A DiskRowSet may hold several adjacent versions of a key.
 func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys, base int) error {
 	x, s := &t.scratch, &t.mu.state
 	if x.ranges == nil {
@@ -74,17 +75,17 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys, base int) error {
 		}
 	}
 	err := t.findOnDisk(b, part(keys, base, n))
-	x.touchDeaths()
+	x.prefetchDeletions()
 	return err
 }
 
-// touchDeaths loads the memory to which the deaths of the older rows will be written. Here the cache
-// misses overlap; kill would wait for one after the other.
-func (x *scratch) touchDeaths() {
+// prefetchDeletions loads the memory that deleting the older rows will write to. The cache misses
+// overlap here, whereas deleteRow would incur them one by one.
+func (x *scratch) prefetchDeletions() {
 	x.lists = x.lists[:0]
 	for _, p := range x.older {
 		if p.disk != nil {
-			x.lists = append(x.lists, p.disk.deaths.listOf(p.row))
+			x.lists = append(x.lists, p.disk.deletions.listOf(p.row))
 		}
 	}
 	for _, l := range x.lists {
@@ -97,7 +98,7 @@ func (x *scratch) touchDeaths() {
 	}
 }
 
-// findOnDisk looks up the keys that no frozen MemRowSet had, from the newest DiskRowSet to the
+// findOnDisk looks up the keys that no frozen MemRowSet contains, from the newest DiskRowSet to the
 // oldest.
 func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
 	x, s := &t.scratch, &t.mu.state
@@ -124,7 +125,7 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
 		if left == 0 {
 			continue
 		}
-		d.asked.Add(left)
+		d.lookups.Add(left)
 		if err := t.wantFilter(d); err != nil {
 			return err
 		}
@@ -148,8 +149,8 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
 	return nil
 }
 
-// checkSkipped looks up in d the keys that the lookup skips there: those beyond its ranges, and all
-// of them if the directory says that d has none. It runs with the build tag invariants.
+// checkSkipped asserts that d has no live row for the keys whose lookup is skipped: those outside
+// its ranges, and those that the directory did not find. It runs under the invariants build tag.
 func (t *Tablet) checkSkipped(d *diskRowSet, b *batch.Batch, keys *batch.Keys) {
 	x := &t.scratch
 	some := t.mayHave(d.ranges, b)
@@ -159,9 +160,9 @@ func (t *Tablet) checkSkipped(d *diskRowSet, b *batch.Batch, keys *batch.Keys) {
 			continue
 		}
 		row, n, _ := d.Lookup(keys.At(i))
-		assert.That(n == 0 || !outside, "store: tablet %d: rowset %d has a key at row %d, which is beyond its ranges", t.spec.ID, d.id, row)
+		assert.That(n == 0 || !outside, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges", t.spec.ID, d.id, row)
 		for k := row; k < row+n; k++ {
-			assert.That(d.deaths.has(uint32(k)), "store: tablet %d: rowset %d has a key at row %d, which the directory does not know", t.spec.ID, d.id, k)
+			assert.That(d.deletions.has(uint32(k)), "store: tablet %d: rowset %d: the key at row %d is missing from the directory", t.spec.ID, d.id, k)
 		}
 	}
 }
@@ -181,7 +182,7 @@ func (t *Tablet) findEach(d *diskRowSet, keys *batch.Keys) error {
 	return nil
 }
 
-// left is how many keys are still to be looked up.
+// left returns the number of keys that still need a lookup.
 func (x *scratch) left() (n int64) {
 	for _, skip := range x.skip {
 		if !skip {
@@ -191,10 +192,10 @@ func (x *scratch) left() (n int64) {
 	return n
 }
 
-// take notes which of the rows [row, row+count) of d is alive. Only one version of a key can be.
+// take records which of the rows [row, row+count) of d is alive. At most one version of a key is.
 func (x *scratch) take(key int, d *diskRowSet, row, count uint32) {
 	for k := row; k < row+count; k++ {
-		if !d.deaths.has(k) {
+		if !d.deletions.has(k) {
 			x.older[key], x.found[key] = storedRow{disk: d, row: k}, true
 		}
 	}

@@ -1,6 +1,7 @@
 package store
 
-// The tablet's goroutine: encodes or copies flushes, commits them, proposes Freezes and Commits.
+// The tablet's goroutine, which encodes, copies and commits flushes, and proposes Freezes and
+// Commits.
 
 import (
 	"context"
@@ -13,19 +14,19 @@ import (
 	"nyala/store/schema"
 )
 
-// Failed work is tried again after a pause that doubles from retryMin to retryMax. There is no last
-// attempt: the disk may be full for hours, and the log keeps what is not in files yet.
+// Failed work is retried with exponential backoff from retryMin to retryMax. Retries never stop:
+// the disk may be full for hours, and the log retains everything that is not in files yet.
 const (
 	retryMin = 100 * time.Millisecond
 	retryMax = 30 * time.Second
 )
 
-// proposeTimeout ends the wait for a leader that cannot commit. The tablet proposes again later.
+// proposeTimeout bounds the wait for a leader that cannot commit. The tablet proposes again later.
 const proposeTimeout = 10 * time.Second
 
-// run is the tablet's goroutine. It encodes frozen MemRowSets, or copies the files that the leader
-// has encoded, and carries out Commits in log order. Where this replica leads, it proposes Freezes
-// and Commits. Manager.CloseTablet waits for it.
+// run is the tablet's goroutine. It encodes frozen MemRowSets or copies the leader's files, and
+// executes Commits in log order. On the leader, it also proposes Freezes and Commits.
+// Manager.CloseTablet waits for it.
 func (t *Tablet) run(ctx context.Context) {
 	defer close(t.done)
 	defer t.attempted(WorkFlush, nil)
@@ -59,7 +60,7 @@ func (t *Tablet) setFault(err error) {
 	t.mu.fault = err
 }
 
-// step does one piece of work. more says that there may be another one.
+// step does one unit of work. more reports whether there may be another.
 func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	s := t.stateNow()
 	if s.failed != nil {
@@ -69,7 +70,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		return true, nil
 	}
 	if len(s.waiting) > 0 {
-		return true, t.carryOut(ctx, s.waiting[0], s.generation)
+		return true, t.executeCommit(ctx, s.waiting[0], s.generation)
 	}
 	for _, f := range s.frozen {
 		if f.encoded == nil && t.encodes(f) {
@@ -83,11 +84,11 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if d := t.unlisted(&s); d != nil {
 		return true, t.list(&s, d)
 	}
-	if d, size := t.missed(&s); d != nil {
+	if d, size := t.keysToReload(&s); d != nil {
 		return true, t.loadKeys(d, size)
 	}
 	now := time.Now()
-	if err := t.whenIdle(ctx, &s, now); err != nil {
+	if err := t.maintainIdle(ctx, &s, now); err != nil {
 		return false, err
 	}
 	if s.writes == 0 || s.lastFreeze != t.age.freeze || t.age.since.IsZero() {
@@ -103,27 +104,26 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 }
 
-// full tells whether the MemRowSet should be flushed for its size or its age.
+// full reports whether the MemRowSet is large or old enough to flush.
 func (t *Tablet) full(s *state, age time.Duration) bool {
 	return age >= t.manager.options.FlushAge || s.mem.full() || s.closed != 0
 }
 
-// nextFlush is the size at which the MemRowSet that follows m is full. Tablets that begin to fill
-// at the same moment, and fill equally fast, would all be encoded at the same moment, again and
-// again, while fresh rows wait for a processor. So the first MemRowSet after a start, or after a
-// flush by age, is full at a size of the tablet's own. The later ones are full at FlushBytes and
-// keep that distance. All replicas find the same sizes, whoever leads next.
+// nextFlush returns the flush threshold of the MemRowSet that follows m. Tablets that start filling
+// together at the same rate would always be encoded at the same time, starving new rows of CPU. So
+// the first MemRowSet after a start, or after a flush by age, has a threshold specific to the
+// tablet. Later ones use FlushBytes, which preserves the stagger. All replicas compute the same
+// thresholds, so a change of leader has no effect.
 func (t *Tablet) nextFlush(m *memRowSet) int64 {
 	most := t.manager.options.FlushBytes
-	if m.full() || t.manager.budget.pressed() { // those that are flushed for memory come one after the other anyway
+	if m.full() || t.manager.budget.underPressure() { // flushes under memory pressure are already staggered
 		return most
 	}
 	return firstFlush(t.spec.ID, most)
 }
 
-// firstFlush spreads tablets evenly between an eighth of FlushBytes and all of it. Their ids mostly
-// follow each other, so it takes multiples of the golden ratio (Knuth, The Art of Computer
-// Programming, 6.4).
+// firstFlush spreads the thresholds of tablets evenly between most/8 and most. Tablet ids are
+// mostly consecutive, so it uses Fibonacci hashing (Knuth, The Art of Computer Programming, 6.4).
 func firstFlush(id ID, most int64) int64 {
 	share, _ := bits.Mul64(uint64(most-most/8), uint64(id)*0x9E3779B97F4A7C15)
 	return most/8 + int64(share)
@@ -134,12 +134,12 @@ func (t *Tablet) leads() bool {
 	return o.IsLeader != nil && o.IsLeader(t.spec.ID)
 }
 
-// freezeEntry is a Freeze of the state s.
+// freezeEntry returns a Freeze command for the state s.
 func (t *Tablet) freezeEntry(s *state) []byte {
 	return freezeCommand{horizon: t.horizonNow(), after: s.lastFreeze}.entry()
 }
 
-// horizonNow is the time up to which the history of the tablet may end now.
+// horizonNow returns the time up to which the tablet's history may be discarded now.
 func (t *Tablet) horizonNow() Timestamp {
 	o := &t.manager.options
 	horizon := o.Now().Add(-max(t.spec.History, schema.HistoryMin)).UnixMicro()
@@ -149,14 +149,14 @@ func (t *Tablet) horizonNow() Timestamp {
 	return horizon
 }
 
-// proposeOwn proposes for the tablet's goroutine, which has other work. It gives the proposal up as
-// soon as there is a Commit to carry out, or a Restore has changed the state. Otherwise an old
-// leader would wait for its proposal while its successor's Commit waits for it.
+// proposeOwn proposes an entry from the tablet's goroutine. It abandons the proposal as soon as a
+// Commit needs executing or a Restore replaces the state. Otherwise a deposed leader would block on
+// its proposal while its successor's Commit waits.
 func (t *Tablet) proposeOwn(ctx context.Context, entry []byte) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	t.overtaken.Store(&cancel)
-	defer t.overtaken.Store(nil)
+	t.proposalCancel.Store(&cancel)
+	defer t.proposalCancel.Store(nil)
 	t.mu.RLock()
 	generation, waiting := t.mu.generation, len(t.mu.waiting)
 	t.mu.RUnlock()
@@ -172,16 +172,16 @@ func (t *Tablet) proposeOwn(ctx context.Context, entry []byte) error {
 	return err
 }
 
-// overtake ends the proposal that proposeOwn waits for.
-func (t *Tablet) overtake() {
-	if cancel := t.overtaken.Load(); cancel != nil {
+// cancelProposal cancels the proposal that proposeOwn is waiting for.
+func (t *Tablet) cancelProposal() {
+	if cancel := t.proposalCancel.Load(); cancel != nil {
 		(*cancel)()
 	}
 }
 
 func (t *Tablet) propose(ctx context.Context, entry []byte) (Result, error) {
 	if t.manager.options.Propose == nil {
-		return Result{}, fmt.Errorf("store: tablet %d: nothing can be proposed: the store was opened without a log", t.spec.ID)
+		return Result{}, fmt.Errorf("store: tablet %d: cannot propose: the store was opened without a log", t.spec.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()

@@ -1,6 +1,6 @@
 package store
 
-// Manager: all tablets of a node, workers, flushes when memory is short.
+// The Manager, which owns a node's tablets and flush workers, and flushes under memory pressure.
 
 import (
 	"context"
@@ -22,46 +22,54 @@ import (
 	"nyala/store/vfs"
 )
 
-// ManagerOptions say how the tablets of a node are kept.
+// ManagerOptions configures a Manager.
 type ManagerOptions struct {
 	FS          vfs.FS
-	Dir         string           // each tablet has a directory below
-	Home        func(ID) string  // or below this one, which stays the same while it has files; nil: Dir
-	RefillRate  int64            // bytes a second that new and damaged replicas copy together; 0: no limit
-	Replica     string           // the node's name: it decides which flushes this replica encodes to compare them
-	MemoryBytes int64            // of the Budget; 0 means 1 GiB
-	KeysBytes   int64            // of it: above that unused DiskRowSets give up their keys; 0 means three eighths
-	FlushBytes  int64            // a MemRowSet of this size is flushed; 0 means 64 MiB, at most an eighth of MemoryBytes
-	FlushAge    time.Duration    // or of this age, so that the log can be cut; 0 means 2 minutes
-	Workers     int              // flushes that are encoded at once; 0 means half of the processors
-	Now         func() time.Time // what is stamped on entries: it may jump; ages are measured without it. nil means time.Now
+	Dir         string           // parent of the tablets' directories
+	Home        func(ID) string  // overrides Dir for a tablet; must not change while the tablet has files
+	RefillRate  int64            // total bytes per second that new and damaged replicas may copy; 0 means no limit
+	Replica     string           // the node's name, which determines the flushes that it encodes for comparison
+	MemoryBytes int64            // limit of the Budget; 0 means 1 GiB
+	KeysBytes   int64            // part of MemoryBytes above which unused keys are evicted; 0 means three eighths
+	FlushBytes  int64            // MemRowSet size that triggers a flush; 0 means 64 MiB, at most MemoryBytes/8
+	FlushAge    time.Duration    // MemRowSet age that triggers a flush, to truncate the log; 0 means 2 minutes
+	Workers     int              // number of flushes encoded concurrently; 0 means half of the CPUs
+	Now         func() time.Time // clock for timestamps, not for ages, so it may jump; nil means time.Now
 
-	Propose  func(ctx context.Context, id ID, entry []byte) ([]byte, error) // through the tablet's log; answers what Apply returned
+	// Propose proposes an entry to the tablet's log, and returns the result of Apply.
+	Propose  func(ctx context.Context, id ID, entry []byte) ([]byte, error)
 	IsLeader func(id ID) bool
-	Fetch    func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error) // from any healthy peer
-	Manifest func(ctx context.Context, id ID, least uint64) ([]byte, error)                  // of a healthy peer whose durable index is at least this
-	Durable  func(id ID)                                                                     // called when a flush is committed: the log may be cut
-	Failed   func(id ID)                                                                     // called when a tablet has stopped applying; must be quick
-	Passed   func(id ID, index uint64) (last, term uint64)                                   // the last entry of the log such that the tablet is given none between index and it, and its term; nil: the log has nothing but what it is given
-	Merged   func(took time.Duration)                                                        // called when this node has merged files; must be quick
-	Merges   func() bool                                                                     // whether all nodes of the cluster know merges, and manifests without a Freeze; nil: they do
-	Changes  func() bool                                                                     // whether all nodes of the cluster know manifest files with changes (manifest_changes.go); nil: they do
-	Held     func() Timestamp                                                                // the earliest time that a long read needs, 0 if there is none; nil: there never is
-	Asleep   func() map[ID]func() (*Tablet, error)                                           // tablets that sleep, and how to open them; nil: none does
-	Logger   *slog.Logger
-	Reached  func(Point) // called at each step; only tests set it
+	// Fetch reads a file from any healthy peer.
+	Fetch func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error)
+	// Manifest returns the manifest of a healthy peer whose durable index has reached least.
+	Manifest func(ctx context.Context, id ID, least uint64) ([]byte, error)
+	// Passed extends index over the following log entries that the tablet never sees, and returns
+	// the last of them with its term. It is nil if the tablet sees every entry.
+	Passed func(id ID, index uint64) (last, term uint64)
+	// Asleep returns a function to open each sleeping tablet. It may be nil.
+	Asleep func() map[ID]func() (*Tablet, error)
 
-	// Attempted is told how each attempt at background work ended (work.go). It must be quick, and may be nil.
+	Durable func(id ID)              // called when a flush is committed, so the log may be truncated
+	Failed  func(id ID)              // called when a tablet stops applying entries; must not block
+	Merged  func(took time.Duration) // called when this node has written a compaction; must not block
+	Merges  func() bool              // reports whether all nodes support compaction and idle manifests; nil means true
+	Changes func() bool              // reports whether all nodes support manifest deltas (manifest_changes.go); nil means true
+	Held    func() Timestamp         // returns the earliest time that a long read needs, or 0; may be nil
+	Logger  *slog.Logger
+	Reached func(Point) // called at each failpoint; only tests set it
+
+	// Attempted receives the outcome of each attempt at background work (work.go). It must not
+	// block, and may be nil.
 	Attempted func(work string, id ID, err error)
 }
 
-// fill checks the options and sets those that are zero to their defaults.
+// fill validates the options and applies the defaults.
 func (o *ManagerOptions) fill() error {
 	if o.FS == nil || o.Dir == "" {
-		return errors.New("store: options without a file system or a directory")
+		return errors.New("store: options need a file system and a directory")
 	}
 	if o.MemoryBytes < 0 || o.KeysBytes < 0 || o.FlushBytes < 0 || o.FlushAge < 0 || o.Workers < 0 {
-		return fmt.Errorf("store: got %d bytes of memory, %d of them for keys, flushes at %d bytes or %s, %d workers: want no negative number", o.MemoryBytes, o.KeysBytes, o.FlushBytes, o.FlushAge, o.Workers)
+		return fmt.Errorf("store: options must not be negative: got MemoryBytes %d, KeysBytes %d, FlushBytes %d, FlushAge %s, Workers %d", o.MemoryBytes, o.KeysBytes, o.FlushBytes, o.FlushAge, o.Workers)
 	}
 	if o.MemoryBytes == 0 {
 		o.MemoryBytes = 1 << 30
@@ -76,7 +84,7 @@ func (o *ManagerOptions) fill() error {
 		o.FlushAge = 2 * time.Minute
 	}
 	if o.Workers == 0 {
-		o.Workers = max(1, runtime.GOMAXPROCS(0)/2) // fewer make fresh rows readable sooner, but cost up to 9 % of the throughput
+		o.Workers = max(1, runtime.GOMAXPROCS(0)/2) // fewer workers lower the write latency, but cost up to 9 % of throughput
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -102,44 +110,44 @@ func (o *ManagerOptions) fill() error {
 	return nil
 }
 
-// Manager owns the tablets of a node: their memory budget, the workers that encode flushes, and the
-// choice of what is flushed when memory is short. It has one goroutine that ticks and one that
-// scrubs; each open tablet has its own. Close waits for all.
+// Manager owns a node's tablets, their memory budget and the workers that encode flushes. It
+// chooses what to flush when memory is short. It runs goroutines for ticks, scrubbing and
+// compaction, and each open tablet has one more. Close waits for all of them.
 type Manager struct {
-	options ManagerOptions
-	budget  *Budget
-	workers chan *worker  // as many as may encode at once
-	copies  chan struct{} // and flushes that are being copied
-	merges  chan struct{} // holds an element while files are merged: one compaction at a time
-	again   atomic.Int64  // bytes of DiskRowSets that took the place of others
-	copied  atomic.Int64  // bytes that refill got from other nodes
-	reused  atomic.Int64  // and from spare files
-	cancel  context.CancelFunc
-	done    chan struct{}
-	mu      struct {
+	options        ManagerOptions
+	budget         *Budget
+	workers        chan *worker  // idle workers; limits concurrent encoding
+	copies         chan struct{} // semaphore for flushes that are being copied
+	compactionSlot chan struct{} // semaphore that allows one compaction at a time
+	compactedBytes atomic.Int64  // bytes of DiskRowSets produced by compactions
+	copied         atomic.Int64  // bytes that refill copied from other nodes
+	reused         atomic.Int64  // bytes that refill took from spare files
+	cancel         context.CancelFunc
+	done           chan struct{}
+	mu             struct {
 		sync.Mutex
-		tablets  map[ID]*Tablet // nil: being opened
+		tablets  map[ID]*Tablet // nil while the tablet is being opened
 		closed   bool
 		spares   map[ID]string // directories of spare files
-		refillAt time.Time     // when what refill has copied is within the rate
+		refillAt time.Time     // when the bytes copied by refill will be within the rate limit
 	}
 	pool        memoryPool
 	replaced    replacedRowSets
-	leaving     leavingFiles
-	listAtLeast int   // DiskRowSets of a tablet before their keys are listed (keyDirectory)
-	listAlways  bool  // also those of which little was asked; only tests set it
-	filterAfter int64 // keys that are looked for without a Bloom filter before it is loaded again
+	obsolete    obsoleteFiles
+	listAtLeast int   // number of DiskRowSets at which a tablet gets a keyDirectory
+	listAlways  bool  // also list DiskRowSets with few lookups; only tests set it
+	filterAfter int64 // number of lookups after which an evicted Bloom filter is reloaded
 
-	largeEntries atomic.Int64 // applied so far, of queuedBytes or more; merges make way while it rises
+	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
 }
 
-// tick is how often tablets look at their age.
+// tick is how often tablets check their age.
 const tick = time.Second
 
-// pressurePause is the least time between two searches for the largest MemRowSet.
+// pressurePause is the minimum interval between searches for the largest MemRowSet.
 const pressurePause = 2 * time.Millisecond
 
-// NewManager makes a Manager without tablets.
+// NewManager returns a Manager with no open tablets.
 func NewManager(o ManagerOptions) (*Manager, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
@@ -148,7 +156,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 		return nil, fmt.Errorf("store: %w", err)
 	}
 	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
-		copies: make(chan struct{}, copiesMax), merges: make(chan struct{}, 1), done: make(chan struct{}), listAtLeast: listAtLeast, filterAfter: filterAfter}
+		copies: make(chan struct{}, copiesMax), compactionSlot: make(chan struct{}, 1), done: make(chan struct{}), listAtLeast: listAtLeast, filterAfter: filterAfter}
 	for range o.Workers {
 		m.workers <- &worker{}
 	}
@@ -161,25 +169,25 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	return m, nil
 }
 
-// WrittenAgain is how many bytes of files the tablets of this node have written in the place of
-// others since the start, or copied.
-func (m *Manager) WrittenAgain() int64 { return m.again.Load() }
+// WrittenAgain returns the bytes of compaction output that this node has written or copied since it
+// started.
+func (m *Manager) WrittenAgain() int64 { return m.compactedBytes.Load() }
 
-// Budget is the memory that MemRowSets and ingest share.
+// Budget returns the memory budget that MemRowSets and ingestion share.
 func (m *Manager) Budget() *Budget { return m.budget }
 
 func (m *Manager) dirOf(id ID) string {
 	return path.Join(m.options.Home(id), strconv.FormatUint(uint64(id), 10))
 }
 
-// Open makes a tablet, or restarts one from its manifest; the log above Durable().Index must be
-// applied again. Files that the manifest does not name are deleted.
+// Open creates a tablet, or reopens one from its manifest. The caller must then replay the log
+// after Durable().Index. Files that the manifest does not list are deleted.
 func (m *Manager) Open(spec Spec) (*Tablet, error) { return m.OpenAbove(spec, 0) }
 
-// OpenAbove is Open for a tablet whose log on this node begins with the entry first; 0 means that
-// it never had any. A tablet without a manifest is made only if the log has all its entries;
-// otherwise the manifest was lost. If the error is ErrDamaged, Repair may help, and nothing was
-// deleted.
+// OpenAbove is like Open for a tablet whose local log starts at index first, which is 0 if the log
+// never had entries. A tablet without a manifest is created only if its log is complete, because
+// otherwise the manifest was lost. If the error is ErrDamaged, nothing was deleted, and Repair may
+// help.
 func (m *Manager) OpenAbove(spec Spec, first uint64) (*Tablet, error) {
 	if err := spec.Schema.Validate(); err != nil {
 		return nil, err
@@ -192,7 +200,7 @@ func (m *Manager) OpenAbove(spec Spec, first uint64) (*Tablet, error) {
 	}
 	m.mu.Unlock()
 	if taken {
-		return nil, fmt.Errorf("store: tablet %d cannot be opened: it is open already, or the store is closed", spec.ID)
+		return nil, fmt.Errorf("store: tablet %d cannot be opened: it is already open, or the store is closed", spec.ID)
 	}
 	t, err := m.load(spec, first)
 	m.mu.Lock()
@@ -216,7 +224,7 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	}
 	switch {
 	case isMissing(err) && first > 1:
-		return nil, damaged(fmt.Errorf("store: %s is missing, and the log cannot replace it: it begins at %d, want 1", path.Join(dir, manifestName), first))
+		return nil, damaged(fmt.Errorf("store: %s is missing and cannot be rebuilt: the log starts at %d, want 1", path.Join(dir, manifestName), first))
 	case isMissing(err):
 		if err := vfs.MakeDir(fsys, dir); err != nil {
 			return nil, fmt.Errorf("store: %w", err)
@@ -244,21 +252,21 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	return t, nil
 }
 
-// Tablet finds an open tablet, nil if there is none.
+// Tablet returns the open tablet with this id, or nil.
 func (m *Manager) Tablet(id ID) *Tablet {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.mu.tablets[id]
 }
 
-// Tablets lists the open tablets by id.
+// Tablets returns the open tablets, sorted by id.
 func (m *Manager) Tablets() []*Tablet {
 	out := m.openTablets()
 	slices.SortFunc(out, func(a, b *Tablet) int { return int(int64(a.spec.ID) - int64(b.spec.ID)) })
 	return out
 }
 
-// openTablets are the open tablets, in no order.
+// openTablets returns the open tablets, unsorted.
 func (m *Manager) openTablets() []*Tablet {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -271,8 +279,8 @@ func (m *Manager) openTablets() []*Tablet {
 	return out
 }
 
-// CloseTablet stops a tablet and keeps its files. Nobody may call its Apply any more. It is no
-// error if the tablet is not open.
+// CloseTablet stops a tablet and keeps its files. Apply must not be called on it afterwards.
+// CloseTablet does nothing if the tablet is not open.
 func (m *Manager) CloseTablet(id ID) error {
 	m.mu.Lock()
 	t := m.mu.tablets[id]
@@ -284,7 +292,7 @@ func (m *Manager) CloseTablet(id ID) error {
 	return t.close()
 }
 
-// close ends the tablet's goroutine and releases files and memory. Open scans go on.
+// close stops the tablet's goroutine, and releases its files and memory. Open scans remain valid.
 func (t *Tablet) close() error {
 	t.cancel()
 	<-t.done
@@ -314,7 +322,7 @@ func (m *Manager) Drop(id ID) error {
 	return RemoveDirectory(m.options.FS, m.dirOf(id))
 }
 
-// RemoveDirectory deletes the directory of a tablet that is not open, the manifest first.
+// RemoveDirectory deletes the directory of a tablet that is not open, starting with the manifest.
 func RemoveDirectory(fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -355,7 +363,7 @@ func (m *Manager) Close() error {
 	return errors.Join(errs...)
 }
 
-// OpenFile reads a file of a tablet from offset off on, for another replica.
+// OpenFile opens a tablet's file at offset off, for another replica.
 func (m *Manager) OpenFile(id ID, name string, off int64) (io.ReadCloser, error) {
 	t := m.Tablet(id)
 	if t == nil {
@@ -364,7 +372,7 @@ func (m *Manager) OpenFile(id ID, name string, off int64) (io.ReadCloser, error)
 	return t.OpenFile(name, off)
 }
 
-// run wakes the tablets at every tick, so that they see their age, and frees memory.
+// run wakes the tablets on every tick so that they check their age, and frees memory.
 func (m *Manager) run(ctx context.Context) {
 	defer close(m.done)
 	var background sync.WaitGroup
@@ -378,11 +386,11 @@ func (m *Manager) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-m.budget.pressure:
-			m.relieve()
-			wait.Sleep(ctx, pressurePause) // each entry may bring a token, thousands a second
+			m.relievePressure()
+			wait.Sleep(ctx, pressurePause) // every entry may signal, thousands of times a second
 		case <-timer.C:
-			if m.budget.pressed() {
-				m.relieve()
+			if m.budget.underPressure() {
+				m.relievePressure()
 			}
 			for _, t := range m.Tablets() {
 				t.wake()
@@ -393,9 +401,9 @@ func (m *Manager) run(ctx context.Context) {
 	}
 }
 
-// relieve freezes the largest MemRowSet, unless as many flushes are under way as there are workers.
-// Any replica may do so, for the memory is that of its node.
-func (m *Manager) relieve() {
+// relievePressure freezes the largest MemRowSet, unless there are already as many flushes in
+// progress as workers. Followers may do this too, because the memory is local to their node.
+func (m *Manager) relievePressure() {
 	var largest *Tablet
 	var most int64
 	busy := 0
@@ -404,7 +412,7 @@ func (m *Manager) relieve() {
 		size, frozen, writes, fault := t.mu.mem.bytes.Load(), len(t.mu.frozen), t.mu.writes, t.mu.fault
 		t.mu.RUnlock()
 		switch {
-		case fault != nil: // its goroutine tries again later, and cannot flush now
+		case fault != nil: // its goroutine is backing off, and cannot flush now
 		case frozen > 0:
 			busy++
 		case writes > 0 && (size > most || size == most && size > 0 && t.spec.ID < largest.spec.ID):
@@ -418,8 +426,8 @@ func (m *Manager) relieve() {
 	largest.wake()
 }
 
-// Flush flushes a tablet through its log, and returns when this replica has the files. Any replica
-// may ask.
+// Flush flushes a tablet through its log, and waits until this replica has the files. It may be
+// called on any replica.
 func (m *Manager) Flush(ctx context.Context, id ID) error {
 	t := m.Tablet(id)
 	if t == nil {
@@ -433,13 +441,13 @@ func (m *Manager) Flush(ctx context.Context, id ID) error {
 	return t.awaitDurable(ctx, r.Index)
 }
 
-// awaitDurable returns when the files have reached the Freeze at index, or an earlier one that
-// superseded it.
+// awaitDurable waits until the tablet is durable up to the Freeze at index, or an earlier Freeze
+// that superseded it.
 func (t *Tablet) awaitDurable(ctx context.Context, index uint64) error {
 	return t.awaitState(ctx, func(s *state) bool { return s.applied >= index && s.durable.Index >= min(index, s.lastFreeze) })
 }
 
-// awaitState returns when the state is as reached says, or when the tablet has failed.
+// awaitState waits until reached returns true or the tablet fails.
 func (t *Tablet) awaitState(ctx context.Context, reached func(*state) bool) error {
 	for {
 		t.mu.RLock()
@@ -460,11 +468,11 @@ func (t *Tablet) awaitState(ctx context.Context, reached func(*state) bool) erro
 	}
 }
 
-// nextMemRowSet makes the MemRowSet that follows one of so many rows. It gets memory for as many
-// rows at once, because growing is expensive. When memory is short it gets none, for then it will
-// stay small.
+// nextMemRowSet creates the successor of a MemRowSet with this many rows. It preallocates for a
+// similar number, because growing is expensive. Under memory pressure it does not, because the
+// MemRowSet will stay small.
 func (m *Manager) nextMemRowSet(s *schema.Schema, rows int) *memRowSet {
-	if m.budget.pressed() {
+	if m.budget.underPressure() {
 		return newMemRowSet(s, 0, &m.pool)
 	}
 	return newMemRowSet(s, rows+rows/8, &m.pool)

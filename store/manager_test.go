@@ -16,13 +16,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// group is three replicas of tablet 3 on three nodes, and a log that commits at once: the seam that
-// raftlog fills.
+// group is three replicas of tablet 3 on three nodes. A log that commits immediately stands in for
+// raftlog.
 type group struct {
 	tb       testing.TB
 	managers [3]*Manager
 	tablets  [3]*Tablet
-	turn     chan struct{} // guards what follows
+	turn     chan struct{} // guards the following fields
 	leader   int
 	hang     chan struct{} // proposals wait for it, if not nil
 	log      []Entry
@@ -69,7 +69,7 @@ func newGroup(tb testing.TB, o ManagerOptions) *group {
 	return g
 }
 
-// checked tells whether a follower would encode the flush of the next entry.
+// checked reports whether a follower would encode the flush of the next entry.
 func (g *group) checked() bool {
 	next := uint64(len(g.log) + 1)
 	return g.tablets[1].checks(next) || g.tablets[2].checks(next)
@@ -126,10 +126,10 @@ func (g *group) write(values ...int64) Result {
 	return r
 }
 
-// equal waits until all replicas have installed as much and compares them.
+// equal waits until all replicas have committed this many rowsets, and compares them.
 func (g *group) equal(rowsets int) {
 	g.tb.Helper()
-	time.Sleep(time.Second) // of copies that were asked for too early
+	time.Sleep(time.Second) // backoff of copies that started too early
 	synctest.Wait()
 	first := g.tablets[0].Status()
 	g.turn <- struct{}{}
@@ -139,7 +139,7 @@ func (g *group) equal(rowsets int) {
 		if s.Hash != first.Hash || s.Durable != first.Durable || s.Rows != first.Rows || s.RowSets != rowsets || s.Frozen != 0 || s.Fault != nil {
 			g.tb.Fatalf("replica %d: %+v\nreplica 0: %+v", i, s, first)
 		}
-		if g.durable[i] < rowsets { // idle tablets tell it, too
+		if g.durable[i] < rowsets { // idle tablets report it too
 			g.tb.Fatalf("replica %d told %d times how far it is durable, want %d", i, g.durable[i], rowsets)
 		}
 	}
@@ -168,9 +168,8 @@ func TestFlushBySizeAndAge(t *testing.T) {
 	})
 }
 
-// TestFlushesTakeTurns: tablets that begin to fill in the same moment are not full in the same
-// moment, and keep that distance.
-func TestFlushesTakeTurns(t *testing.T) {
+// Tablets that start filling together flush at different times, and stay staggered.
+func TestFlushesAreStaggered(t *testing.T) {
 	const most = 1 << 20
 	for _, n := range []int{4, 16, 64} {
 		var at []int64
@@ -236,7 +235,7 @@ func TestFlush(t *testing.T) {
 		g := newGroup(t, ManagerOptions{})
 		defer g.close()
 		r := g.write(1, 1)
-		if err := g.managers[2].Flush(t.Context(), 3); err != nil { // a follower asks
+		if err := g.managers[2].Flush(t.Context(), 3); err != nil { // on a follower
 			t.Fatal(err)
 		}
 		if d := g.tablets[2].Durable(); d.Index <= r.Index {
@@ -249,9 +248,8 @@ func TestFlush(t *testing.T) {
 	})
 }
 
-// TestNewLeaderInstalls: a Freeze whose leader is gone is installed by the next one; an Install
-// that comes twice does nothing.
-func TestNewLeaderInstalls(t *testing.T) {
+// The next leader commits a Freeze whose leader was lost. A duplicate Commit has no effect.
+func TestNewLeaderCommitsPendingFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 		defer g.close()
@@ -273,13 +271,12 @@ func TestNewLeaderInstalls(t *testing.T) {
 		<-g.turn
 		time.Sleep(2 * time.Second) // the tick of node 1
 		g.equal(1)
-		close(hang) // and the old leader's proposal comes after all
+		close(hang) // the old leader's proposal finally arrives
 		g.equal(1)
 	})
 }
 
-// TestBackPressure: who wants memory waits until the largest MemRowSet is flushed, which nobody
-// else asked for.
+// A blocked request for memory triggers a flush of the largest MemRowSet, and waits for it.
 func TestBackPressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{MemoryBytes: 400_000, FlushBytes: 1 << 30, FlushAge: time.Hour})
@@ -328,7 +325,7 @@ func TestBudgetIsFair(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		get(ctx, "gives up", 20)
-		get(t.Context(), "large", 500) // never fits: it is let in alone
+		get(t.Context(), "large", 500) // never fits, so it is granted on its own
 		get(t.Context(), "small", 5)
 		if len(order) != 0 {
 			t.Fatal(order)
@@ -338,7 +335,7 @@ func TestBudgetIsFair(t *testing.T) {
 		b.add(usage{rows: 13})
 		b.Release(90)
 		synctest.Wait()
-		if len(order) != 0 || !b.pressed() {
+		if len(order) != 0 || !b.underPressure() {
 			t.Fatal(order, "with rows that can be flushed")
 		}
 		b.add(usage{rows: -1})
@@ -354,8 +351,7 @@ func TestBudgetIsFair(t *testing.T) {
 	})
 }
 
-// TestBudgetBesideDiskRowSets: what DiskRowSets keep in memory counts, and leaves a quarter for
-// work whatever it is.
+// The memory of DiskRowSets is counted, but a quarter of the limit always remains for work.
 func TestBudgetBesideDiskRowSets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget(100)
@@ -363,14 +359,14 @@ func TestBudgetBesideDiskRowSets(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := b.Acquire(ctx, 31); !errors.Is(err, context.DeadlineExceeded) {
-			// More than a quarter, but rows could make room only for as much as is left.
+			// The request exceeds a quarter, but flushing rows can free no more than what is left.
 			if err != nil || b.Used() != 101 {
 				t.Fatal(err, b.Used())
 			}
 			b.Release(31)
 		}
 		b.add(usage{rows: 19})
-		if !b.pressed() {
+		if !b.underPressure() {
 			t.Fatal("rows have more than their share of what is left")
 		}
 		b.add(usage{rows: -19, resident: 130})
@@ -384,7 +380,7 @@ func TestBudgetBesideDiskRowSets(t *testing.T) {
 	})
 }
 
-// TestBudgetAwait: who cannot be refused waits until there is room again.
+// Await blocks until memory is available again.
 func TestBudgetAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget(100)
@@ -407,12 +403,12 @@ func TestBudgetAwait(t *testing.T) {
 		b.add(usage{rows: -10})
 		synctest.Wait()
 		if !through {
-			t.Fatal("there is room")
+			t.Fatal("memory is available")
 		}
 	})
 }
 
-// TestCloseDuringWork: closing does not wait for a leader, nor for a scan; dropping leaves nothing.
+// Closing waits for neither a leader nor a scan. Dropping leaves no files.
 func TestCloseDuringWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Second})
@@ -471,7 +467,7 @@ func TestDrop(t *testing.T) {
 	})
 }
 
-// TestOneNodeHangs: a tablet whose disk hangs neither installs nor stops applying and answering.
+// A tablet whose disk hangs commits no flush, but keeps applying entries and serving reads.
 func TestOneNodeHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()

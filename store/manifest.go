@@ -1,6 +1,6 @@
 package store
 
-// A manifest: everything that a tablet is at one log index.
+// The manifest, which is the complete state of a tablet at one log index.
 
 import (
 	"encoding/binary"
@@ -15,42 +15,44 @@ import (
 	"nyala/store/vfs"
 )
 
-// Durable is how far a tablet is on disk: entries at or below Index are in its manifest.
+// Durable is the position up to which a tablet is on disk. Its manifest includes all entries up to
+// Index.
 type Durable struct {
 	Index, Term  uint64
 	Members      []byte // the newest membership entry as of Index, opaque
 	MembersIndex uint64
 }
 
-// manifest says everything that a tablet is as of one log index, beside the content of the files
-// that it names. It is self-contained: it is what a lagging replica is given. The tablet's own file
-// has it, too, but mostly as changes since the one before (manifest_changes.go).
+// manifest is the complete state of a tablet at one log index, apart from the contents of the files
+// that it lists. It is self-contained, so it can be sent to a lagging replica. The tablet's own
+// manifest file mostly stores it as a delta from the previous one (manifest_changes.go).
 //
-// Its deletion vectors are those of all rowsets up to exactly the durable index, never later and
-// never of some rowsets only: the log above that index is applied again to it, and finds each row
-// in the state in which it was found the first time. Deaths from above the index would hide rows
-// from replayed inserts.
+// Its deletion vectors cover all rowsets, up to exactly the durable index. Replaying the log after
+// that index then finds each row in the same state as the first time. Later deletions would hide
+// rows from replayed inserts.
 //
-//	1  version: 4 if the tablet was closed or opened, else 3 if no Freeze is at the durable index, else 2 if there is a schema, else 1
+//	1  version: 4 if the tablet was closed or opened, else 3 if no Freeze is at the durable index,
+//	   else 2 if there is a schema, else 1
 //	3  zero
 //	8  tablet
 //	4  schema version
-//	   from version 2 on: 4  length, schema; from version 3 on the length is 0 if no columns were appended since the tablet was made
+//	   from version 2 on: 4  length, schema; from version 3 on, the length is 0 for the initial schema
 //	   from version 3 on: 8  index of the newest Freeze
-//	   in version 4: 8  index of the Close behind which the tablet takes no rows, or 0    4  number of the last Open
+//	   in version 4: 8  index of the Close in effect, or 0    4  number of the last Open
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
 //	8  history horizon as of the durable index
-//	8  index of the newest Commit carried out
+//	8  index of the last executed Commit
 //	8  index of the membership entry    4  length, members
 //	4  length, ledger (package offsets) as of the durable index
 //	4  rowsets, each:
 //	     as in a Commit: 8 id, 8 rows, two files of 8 size, 32 hash
-//	     4  deaths, each: uvarint rows since the one before (plus one; the first from -1), uvarint durable timestamp - death
+//	     4  deletions, each: uvarint row minus the previous row (initially -1),
+//	        uvarint durable timestamp minus delete time
 type manifest struct {
 	tablet    uint64
 	schema    uint32
-	changed   *schema.Schema // nil: the one that the tablet was made with
+	changed   *schema.Schema // nil if the tablet still has its initial schema
 	durable   Durable
 	freeze    uint64 // index of the newest Freeze: the durable index, unless the tablet was idle (idle.go)
 	timestamp Timestamp
@@ -63,10 +65,10 @@ type manifest struct {
 
 type manifestRowSet struct {
 	added
-	deaths []death // in row order, unless they were read from several records of a file
+	deletions []deletion // in row order, unless read from several manifest records
 }
 
-type death struct {
+type deletion struct {
 	row uint32
 	at  Timestamp
 }
@@ -78,8 +80,8 @@ const (
 	manifestVersionSleep  = 4
 )
 
-// manifestOf is the tablet as of the last entry of s, which has the timestamp at. The rowsets, and
-// the newest Commit carried out, are not in it.
+// manifestOf returns the manifest as of the last entry of s, whose timestamp is at. It omits the
+// rowsets and the index of the last executed Commit.
 func (t *Tablet) manifestOf(s *state, at Timestamp) manifest {
 	return manifest{
 		tablet: uint64(t.spec.ID), schema: s.schema.Version, changed: t.changed(s.schema),
@@ -94,29 +96,29 @@ func (m *manifest) withoutRowsets() *manifest {
 	return &out
 }
 
-// manifestBody is the durable manifest's content. It is made anew each time: the deaths of a large
-// tablet take megabytes.
+// manifestBody encodes the durable manifest. The result is not cached, because the deletions of a
+// large tablet take megabytes.
 func (s *state) manifestBody() []byte { return s.saved.appendTo(nil, s.disks) }
 
-// rowSetsBytes is about what a manifest takes for these rowsets.
+// rowSetsBytes estimates the encoded size of these rowsets in a manifest.
 func rowSetsBytes(disks []*diskRowSet) int {
 	size := 4
 	for _, d := range disks {
-		size += addedBytes + 4 + deathBytes*int(d.deaths.count.Load())
+		size += addedBytes + 4 + deletionBytes*int(d.deletions.count.Load())
 	}
 	return size
 }
 
-// appendTo appends m with the rowsets disks and their deaths up to m's timestamp.
+// appendTo encodes m with the rowsets disks and their deletions up to m's timestamp.
 func (m *manifest) appendTo(b []byte, disks []*diskRowSet) []byte {
 	b = binary.LittleEndian.AppendUint32(slices.Grow(m.appendHead(b), rowSetsBytes(disks)), uint32(len(disks)))
 	for _, d := range disks {
-		b, _ = m.appendDeaths(appendAdded(b, d.added), d, math.MinInt64)
+		b, _ = m.appendDeletions(appendAdded(b, d.added), d, math.MinInt64)
 	}
 	return b
 }
 
-// appendHead appends m up to its rowsets.
+// appendHead encodes the part of m that precedes its rowsets.
 func (m *manifest) appendHead(b []byte) []byte {
 	le := binary.LittleEndian
 	version := byte(manifestVersion)
@@ -159,17 +161,18 @@ func (m *manifest) appendHead(b []byte) []byte {
 	return append(b, ledger...)
 }
 
-// deathBytes is what a death takes in a manifest if rows live for days. There may be millions: the
-// bytes are made in place.
-const deathBytes = 7
+// deletionBytes is the encoded size of a deletion if rows live for days. There may be millions, so
+// the buffer is sized in advance.
+const deletionBytes = 7
 
-// appendDeaths appends the deaths in d after since and up to m's timestamp, and says how many.
-func (m *manifest) appendDeaths(b []byte, d *diskRowSet, since Timestamp) ([]byte, uint32) {
+// appendDeletions encodes the deletions of d after since and up to m's timestamp, and returns their
+// count.
+func (m *manifest) appendDeletions(b []byte, d *diskRowSet, since Timestamp) ([]byte, uint32) {
 	at, n, last := len(b), uint32(0), -1
 	b = append(b, 0, 0, 0, 0)
-	d.deaths.between(0, d.added.rows, since, m.timestamp, func(row uint32, died Timestamp) {
+	d.deletions.between(0, d.added.rows, since, m.timestamp, func(row uint32, deleted Timestamp) {
 		b = binary.AppendUvarint(b, uint64(int(row)-last))
-		b = binary.AppendUvarint(b, uint64(m.timestamp-died))
+		b = binary.AppendUvarint(b, uint64(m.timestamp-deleted))
 		n, last = n+1, int(row)
 	})
 	binary.LittleEndian.PutUint32(b[at:], n)
@@ -185,17 +188,17 @@ func parseManifest(b []byte) (*manifest, error) {
 	n := r.count(addedBytes + 4)
 	for i := 0; i < n && r.err == nil; i++ {
 		s := manifestRowSet{added: r.added()}
-		r.deaths(&s, m.timestamp)
+		r.deletions(&s, m.timestamp)
 		m.rowsets = append(m.rowsets, s)
 	}
 	return m, r.end("manifest")
 }
 
-// head reads what appendHead wrote.
+// head decodes the output of appendHead.
 func (r *reader) head() (*manifest, error) {
 	head := r.take(4)
 	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionSleep) {
-		why := vfs.ErrNewerFormat // the checksum of its record holds
+		why := vfs.ErrNewerFormat // the record's checksum is valid
 		if head[0] < manifestVersion {
 			why = batch.ErrCorrupt
 		}
@@ -242,23 +245,23 @@ func (r *reader) schema(m *manifest, optional bool) {
 	}
 }
 
-// deaths reads what appendDeaths wrote, and adds it to those of s.
-func (r *reader) deaths(s *manifestRowSet, until Timestamp) {
+// deletions decodes the output of appendDeletions, and adds it to s.
+func (r *reader) deletions(s *manifestRowSet, until Timestamp) {
 	n := r.count(2)
-	s.deaths = slices.Grow(s.deaths, n)
+	s.deletions = slices.Grow(s.deletions, n)
 	row := int64(-1)
 	for i := 0; i < n && r.err == nil; i++ {
 		step, ago := r.uvarint(), r.uvarint()
 		if step == 0 || step > s.rows || row+int64(step) >= int64(s.rows) {
-			r.err = fmt.Errorf("rowset %d: death of row %d + %d of %d", s.id, row, step, s.rows)
+			r.err = fmt.Errorf("rowset %d: deletion of row %d + %d of %d", s.id, row, step, s.rows)
 			return
 		}
 		row += int64(step)
-		s.deaths = append(s.deaths, death{uint32(row), until - int64(ago)})
+		s.deletions = append(s.deletions, deletion{uint32(row), until - int64(ago)})
 	}
 }
 
-// files are those that the manifest names, with their sizes and hashes.
+// files returns the files that the manifest lists, with their sizes and hashes.
 func (m *manifest) files() map[string]file {
 	out := map[string]file{}
 	for _, r := range m.rowsets {
@@ -278,7 +281,7 @@ func DumpManifest(b []byte) string {
 	return m.String()
 }
 
-// String has a line for each thing that a manifest says, but only the number of deaths.
+// String formats the manifest with one item per line. Deletions are only counted.
 func (m *manifest) String() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "tablet %d schema %d\n", m.tablet, m.schema)
@@ -305,7 +308,7 @@ func (m *manifest) String() string {
 	}
 	for _, r := range m.rowsets {
 		fmt.Fprintf(&s, "rowset %d rows %d dead %d parquet %d %s keys %d %s\n",
-			r.id, r.rows, len(r.deaths), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
+			r.id, r.rows, len(r.deletions), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
 	}
 	return s.String()
 }

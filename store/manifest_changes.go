@@ -1,6 +1,6 @@
 package store
 
-// A manifest told as what changed since the one before it in the file.
+// Manifest deltas, which encode a manifest as changes to the previous one in the file.
 
 import (
 	"encoding/binary"
@@ -11,30 +11,30 @@ import (
 	"nyala/store/batch"
 )
 
-// manifestVersionChanges is the version of a record of changes, out of the way of those of whole
-// manifests. A release that does not know it refuses it as too new. A record with another magic it
-// would take for a torn one, and go back to an older manifest.
+// manifestVersionChanges is the version of a delta record, chosen well above those of full
+// manifests. An older release rejects it as too new. Using a different magic instead would make
+// that release treat the record as torn, and fall back to an older manifest.
 //
 //	1  version: 100    3  zero
 //	   the manifest up to its rowsets (manifest.go)
-//	4  rowsets that left    4  rowsets that came    then both as in a Compact, with the ids
-//	4  rowsets in which rows died, in their order in the manifest, each:
+//	4  rowsets removed    4  rowsets added    then both as in a Compact, with the ids
+//	4  rowsets with new deletions, in manifest order, each:
 //	     8  id
-//	     4  deaths since the record before, as in a manifest
+//	     4  deletions since the previous record, as in a manifest
 //
-// Only a tablet's own file has such records. Other replicas get whole manifests.
+// Deltas occur only in a tablet's own file. Other replicas receive full manifests.
 const manifestVersionChanges = 100
 
 func isChanges(body []byte) bool { return len(body) > 0 && body[0] == manifestVersionChanges }
 
-// manifestBase is what must be known of a manifest to tell the next one as changes. Its rowsets have
-// all deaths up to its timestamp, so those that are missing came later.
+// manifestBase is the part of a manifest that is needed to encode the next one as a delta. Its
+// rowsets include all deletions up to its timestamp, so the delta needs only later ones.
 type manifestBase struct {
 	timestamp Timestamp
 	rowsets   []uint64 // ids
 }
 
-// base is the manifestBase of a manifest with its rowsets.
+// base returns the manifestBase of a manifest that includes its rowsets.
 func (m *manifest) base() manifestBase {
 	out := manifestBase{timestamp: m.timestamp}
 	for _, r := range m.rowsets {
@@ -43,7 +43,7 @@ func (m *manifest) base() manifestBase {
 	return out
 }
 
-// baseOf is the manifestBase of m with the rowsets disks.
+// baseOf returns the manifestBase of m with the rowsets disks.
 func baseOf(m *manifest, disks []*diskRowSet) manifestBase {
 	out := manifestBase{timestamp: m.timestamp}
 	for _, d := range disks {
@@ -52,11 +52,11 @@ func baseOf(m *manifest, disks []*diskRowSet) manifestBase {
 	return out
 }
 
-// appendChanges appends what makes m with the rowsets disks of the manifest before.
+// appendChanges encodes the delta from before to m with the rowsets disks.
 func (m *manifest) appendChanges(b []byte, before manifestBase, disks []*diskRowSet) []byte {
 	le := binary.LittleEndian
 	b = m.appendHead(append(b, manifestVersionChanges, 0, 0, 0))
-	kept := 0 // rowsets keep their order, and new ones stand behind them
+	kept := 0 // rowsets keep their order, and new ones come last
 	var gone []uint64
 	for _, id := range before.rowsets {
 		if kept < len(disks) && disks[kept].id == id {
@@ -77,7 +77,7 @@ func (m *manifest) appendChanges(b []byte, before manifestBase, disks []*diskRow
 		if i >= kept {
 			since = math.MinInt64
 		}
-		if more, died := m.appendDeaths(le.AppendUint64(b, d.id), d, since); died > 0 {
+		if more, deleted := m.appendDeletions(le.AppendUint64(b, d.id), d, since); deleted > 0 {
 			b = more
 			n++
 		}
@@ -86,14 +86,14 @@ func (m *manifest) appendChanges(b []byte, before manifestBase, disks []*diskRow
 	return b
 }
 
-// next is the manifest that a record says, whole or as changes of m, the one before. m must not be
-// used any more.
+// next decodes a record, which is either a full manifest or a delta from m. m must not be used
+// afterwards.
 func (m *manifest) next(body []byte) (*manifest, error) {
 	if !isChanges(body) {
 		return parseManifest(body)
 	}
 	if m == nil {
-		return nil, fmt.Errorf("store: manifest: got changes, want the manifest that they refer to in front: %w", batch.ErrCorrupt)
+		return nil, fmt.Errorf("store: manifest: got a delta without a preceding manifest: %w", batch.ErrCorrupt)
 	}
 	r := &reader{b: body}
 	r.take(4)
@@ -108,21 +108,21 @@ func (m *manifest) next(body []byte) (*manifest, error) {
 			i++
 		}
 		if i == len(out.rowsets) {
-			r.err = fmt.Errorf("deaths in rowset %d, which is missing or not in order", id)
+			r.err = fmt.Errorf("deletions in rowset %d, which is missing or out of order", id)
 			break
 		}
-		r.deaths(&out.rowsets[i], out.timestamp)
+		r.deletions(&out.rowsets[i], out.timestamp)
 	}
 	return out, r.end("manifest")
 }
 
-// changedRowSets takes away those of rowsets that left, and adds those that came.
+// changedRowSets applies a delta's removals and additions to rowsets.
 func (r *reader) changedRowSets(rowsets []manifestRowSet) []manifestRowSet {
 	gone, fresh := r.replaced()
 	for _, id := range gone {
 		i := slices.IndexFunc(rowsets, func(s manifestRowSet) bool { return s.id == id })
 		if i < 0 {
-			r.err = fmt.Errorf("rowset %d left, and was not there", id)
+			r.err = fmt.Errorf("removed rowset %d does not exist", id)
 			return nil
 		}
 		rowsets = slices.Delete(rowsets, i, i+1)

@@ -15,7 +15,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// changingTablet is what a manifest is made of, and changes at random.
+// changingTablet holds the inputs of a manifest, and changes them randomly.
 type changingTablet struct {
 	rng   *rand.Rand
 	m     manifest
@@ -35,17 +35,17 @@ func (c *changingTablet) rowset() *diskRowSet {
 	return d
 }
 
-func (c *changingTablet) die(most int) {
+func (c *changingTablet) deleteRows(most int) {
 	for range c.rng.IntN(most) * min(1, len(c.disks)) {
 		c.now += c.rng.Int64N(3)
 		d := c.disks[c.rng.IntN(len(c.disks))]
-		d.deaths.set(uint32(c.rng.Uint64N(d.rows)), c.now)
+		d.deletions.set(uint32(c.rng.Uint64N(d.rows)), c.now)
 	}
 }
 
-// change lets rows die, rowsets come and go, and the manifest follow, though not to the end.
+// change deletes rows, adds and removes rowsets, and advances the manifest, but not all the way.
 func (c *changingTablet) change() {
-	c.die(1 << c.rng.IntN(12))
+	c.deleteRows(1 << c.rng.IntN(12))
 	c.now++
 	c.m.timestamp = c.now
 	c.m.durable.Index++
@@ -60,20 +60,20 @@ func (c *changingTablet) change() {
 		c.disks = slices.DeleteFunc(c.disks, func(*diskRowSet) bool { return c.rng.IntN(2) == 0 })
 		merged := c.rowset()
 		for range c.rng.IntN(200) {
-			merged.deaths.set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
+			merged.deletions.set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
 		}
 		c.disks = append(c.disks, merged)
 	}
-	c.die(100)
+	c.deleteRows(100)
 }
 
 func (c *changingTablet) body() []byte { return c.m.appendTo(nil, c.disks) }
 
-// TestManifestChanges: after each crash, in the middle of writing or not, a file of changes says the
-// same as one of whole manifests would.
+// After any crash, even during a write, a file of deltas yields the same manifest as a file of full
+// manifests would.
 func TestManifestChanges(t *testing.T) {
 	broken := errors.New("broken disk")
-	changes, wholes := 0, 0
+	changes, fulls := 0, 0
 	for seed := range uint64(25) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		c := newChangingTablet(rng)
@@ -83,12 +83,12 @@ func TestManifestChanges(t *testing.T) {
 		}
 		faulty := vfs.NewFaulty(mem)
 		f := &manifestFile{fs: faulty, name: "d/manifest", reached: func(Point) {}, changes: func() bool { return true }}
-		var perhaps [][]byte // what the file may say: what was added last, and what could not be since
+		var perhaps [][]byte // acceptable results: the last successful add, and the failed ones since
 		for step := range 40 {
 			c.change()
-			mend := func() {}
+			repairFiles := func() {}
 			if step > 0 && rng.IntN(6) == 0 {
-				mend = faulty.Add(vfs.Rule{After: rng.IntN(7), Err: broken, Short: rng.IntN(3000)})
+				repairFiles = faulty.Add(vfs.Rule{After: rng.IntN(7), Err: broken, Short: rng.IntN(3000)})
 			}
 			size := f.size
 			var err error
@@ -102,13 +102,13 @@ func TestManifestChanges(t *testing.T) {
 			} else {
 				err = f.add(&c.m, c.disks)
 			}
-			mend()
+			repairFiles()
 			if err == nil {
 				perhaps = nil
 				if f.size > size && size > 0 {
 					changes++
 				} else {
-					wholes++
+					fulls++
 				}
 			}
 			perhaps = append(perhaps, c.body())
@@ -116,7 +116,7 @@ func TestManifestChanges(t *testing.T) {
 				continue
 			}
 			if err != nil && rng.IntN(2) == 0 {
-				continue // and tries again
+				continue // retry
 			}
 			mem = mem.Crash(rng, []float64{0, 0.5, 1}[rng.IntN(3)])
 			faulty = vfs.NewFaulty(mem)
@@ -132,13 +132,12 @@ func TestManifestChanges(t *testing.T) {
 			perhaps = [][]byte{got}
 		}
 	}
-	if changes < 200 || wholes < 50 {
-		t.Errorf("%d records of changes, %d of whole manifests", changes, wholes)
+	if changes < 200 || fulls < 50 {
+		t.Errorf("%d deltas, %d full manifests", changes, fulls)
 	}
 }
 
-// TestManifestOfAnOlderCluster: a node writes whole manifests for as long as it may have to go back
-// to the release before, which refuses changes.
+// A node writes full manifests while it may still be rolled back to a release that rejects deltas.
 func TestManifestOfAnOlderCluster(t *testing.T) {
 	for _, known := range []bool{false, true} {
 		mem := vfs.NewMem()
@@ -153,20 +152,19 @@ func TestManifestOfAnOlderCluster(t *testing.T) {
 			t.Fatalf("changes known: %v: %d records are needed for %s %v", known, len(last.bodies), m, err)
 		}
 		if _, err := parseManifest(last.bodies[len(last.bodies)-1]); known && !strings.Contains(fmt.Sprint(err), "version 100, want at most 4") {
-			t.Errorf("as a whole manifest: %v", err)
+			t.Errorf("as a full manifest: %v", err)
 		}
 	}
 }
 
-// TestManifestAfterMerges: a file that has listed many dead rows is written anew when their rowsets are
-// gone.
-func TestManifestAfterMerges(t *testing.T) {
+// A manifest file that listed many dead rows is rewritten once their rowsets are removed.
+func TestManifestShrinksAfterCompaction(t *testing.T) {
 	c := newChangingTablet(rand.New(rand.NewPCG(1, 5)))
 	mem := vfs.NewMem()
 	f := &manifestFile{fs: mem, name: "manifest", reached: func(Point) {}, changes: func() bool { return true }}
 	for range 40 {
 		c.disks = append(c.disks, c.rowset())
-		c.die(20000)
+		c.deleteRows(20000)
 		c.m.timestamp = c.now
 		if err := f.add(&c.m, c.disks); err != nil {
 			t.Fatal(err)

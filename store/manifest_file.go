@@ -1,6 +1,6 @@
 package store
 
-// The file of manifests: appended, synced, replaced when it is long.
+// The manifest file, which is appended to and synced, and rewritten when it grows too long.
 
 import (
 	"encoding/binary"
@@ -15,34 +15,35 @@ import (
 
 const manifestName = "manifest"
 
-// manifestFile is a tablet's file of manifests: records one behind the other, each on 8 bytes. The
-// last one counts, with those that it refers to.
+// manifestFile is a tablet's manifest file: a sequence of 8-byte aligned records. The last record
+// is current, together with those that it builds on.
 //
-//	 0  8  magic "NYMANIF1", or "NYMANIR1": from another replica, and so perhaps ahead of this one's log
-//	 8  8  sequence number, one more than that of the record before
+//	 0  8  magic "NYMANIF1", or "NYMANIR1" if from another replica (may be ahead of the local log)
+//	 8  8  sequence number, the previous record's plus one
 //	16  4  length of the body
 //	20  4  CRC32C of bytes 0 to 20 and the body
-//	24     body: a manifest (manifest.go), or what changed since the record before (manifest_changes.go); zeros to 8 bytes
+//	24     body: a manifest (manifest.go) or a delta (manifest_changes.go), zero-padded to 8 bytes
 //
-// A record is appended and synced before the next one is written, so only the last one may be torn:
-// it was never relied upon and is left out. Damage before a whole record is corruption. After an
-// error of any kind nothing is appended any more: the next record goes into a new file, which
-// replaces this one.
+// Each record is synced before the next is written, so only the last one can be torn. A torn record
+// was never relied on, and is ignored. Damage that precedes an intact record is corruption. After
+// any error, nothing more is appended: the next record is written to a new file, which replaces
+// this one.
 //
-// The first record is a whole manifest. The others are changes, for a manifest lists all dead rows,
-// millions in a large tablet. A start reads the whole file. So a whole manifest replaces a file that
-// grew too long, and that of a closed tablet: most tablets of an old table are closed.
+// The first record is a full manifest. The others are deltas, because a manifest lists all dead
+// rows, and a large tablet has millions. Startup reads the entire file, so it is rewritten as one
+// full manifest when it grows too long. It is also rewritten when the tablet is closed, as most
+// tablets of an old table are.
 type manifestFile struct {
 	fs     vfs.FS
 	name   string
-	file   vfs.File // nil: the next record replaces the file
+	file   vfs.File // if nil, the next record replaces the file
 	size   int64
 	seq    uint64
-	whole  int64        // size of the newest record that is a whole manifest
-	before manifestBase // what the next changes refer to: the newest record
+	full   int64        // size of the newest full manifest record
+	before manifestBase // the newest record, on which the next delta builds
 
 	reached  func(Point)
-	changes  func() bool // whether changes may be written; else each record is a whole manifest
+	changes  func() bool // reports whether deltas may be written instead of full manifests
 	restored bool        // the newest record came from another replica
 }
 
@@ -50,7 +51,7 @@ const (
 	manifestMagic  = "NYMANIF1"
 	restoredMagic  = "NYMANIR1"
 	manifestHeader = 24
-	manifestGrowth = 32 << 10 // a file is replaced when it is longer than this and manifestTimes whole manifests
+	manifestGrowth = 32 << 10 // a file is rewritten once it exceeds both this and manifestTimes full manifests
 	manifestTimes  = 4
 )
 
@@ -65,7 +66,7 @@ func manifestRecord(magic string, seq uint64, body []byte) []byte {
 	return append(b, make([]byte, -len(b)&7)...)
 }
 
-// parseManifestRecord returns the record that b begins with, nil if there is none.
+// parseManifestRecord returns the record at the start of b. body is nil if there is no valid one.
 func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
 	if len(b) < manifestHeader || string(b[:8]) != manifestMagic && string(b[:8]) != restoredMagic {
 		return 0, nil, 0
@@ -81,18 +82,18 @@ func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
 	return binary.LittleEndian.Uint64(b[8:]), body, min((manifestHeader+n+7)&^7, len(b))
 }
 
-// lastManifest is what a manifest file ends with.
+// lastManifest is the final state of a manifest file.
 type lastManifest struct {
 	seq      uint64
-	bodies   [][]byte // the newest whole manifest, and the changes behind it
-	at, end  int      // of the last record
-	torn     bool     // there is something behind it
+	bodies   [][]byte // the newest full manifest and the deltas after it
+	at, end  int      // byte range of the last record
+	torn     bool     // bytes follow the last record
 	restored bool
 }
 
-// readManifests returns the last record of a manifest file. What is behind it was never relied
-// upon, or would be whole: a torn write is left out, and the log above the record that counts makes
-// good what is missing.
+// readManifests returns the last intact record of a manifest file. Any bytes after it are a torn
+// write that was never relied on. They are ignored, and replaying the log restores what they
+// contained.
 func readManifests(b []byte) (last lastManifest, err error) {
 	for last.end < len(b) {
 		s, found, n := parseManifestRecord(b[last.end:])
@@ -112,13 +113,13 @@ func readManifests(b []byte) (last lastManifest, err error) {
 		}
 	}
 	if last.bodies == nil {
-		return last, fmt.Errorf("store: manifest file of %d bytes: no whole record at 0: %w", len(b), batch.ErrCorrupt)
+		return last, fmt.Errorf("store: manifest file of %d bytes: no intact record at 0: %w", len(b), batch.ErrCorrupt)
 	}
 	return last, nil
 }
 
-// readLast reads what a tablet's manifest file ends with; a missing one is an error that wraps
-// fs.ErrNotExist.
+// readLast reads the final state of a tablet's manifest file. If the file is missing, the error
+// wraps fs.ErrNotExist.
 func readLast(fsys vfs.FS, dir string) (last lastManifest, err error) {
 	name := path.Join(dir, manifestName)
 	b, err := vfs.ReadFile(fsys, name)
@@ -142,7 +143,7 @@ func readManifest(fsys vfs.FS, dir string) (last lastManifest, m *manifest, err 
 	return last, m, nil
 }
 
-// head is the newest manifest without its rowsets.
+// head returns the newest manifest without its rowsets.
 func (l *lastManifest) head() (*manifest, error) {
 	r := &reader{b: l.bodies[len(l.bodies)-1]}
 	if isChanges(r.b) {
@@ -160,13 +161,13 @@ func (l *lastManifest) manifest() (m *manifest, err error) {
 	return m, nil
 }
 
-// openManifest is readManifest for a tablet that will write the file again.
+// openManifest is like readManifest, but also opens the file for appending.
 func openManifest(fsys vfs.FS, dir string) (*manifestFile, *manifest, error) {
 	last, m, err := readManifest(fsys, dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	f := &manifestFile{fs: fsys, name: path.Join(dir, manifestName), seq: last.seq, size: int64(last.end), whole: int64(len(last.bodies[0])),
+	f := &manifestFile{fs: fsys, name: path.Join(dir, manifestName), seq: last.seq, size: int64(last.end), full: int64(len(last.bodies[0])),
 		before: m.base(), restored: last.restored}
 	if !last.torn {
 		if f.file, err = fsys.OpenFile(f.name); err != nil {
@@ -176,12 +177,13 @@ func openManifest(fsys vfs.FS, dir string) (*manifestFile, *manifest, error) {
 	return f, m, nil
 }
 
-// add makes m, with these rowsets and their deaths up to m's timestamp, the newest manifest, durably.
+// add durably writes m as the newest manifest, with these rowsets and their deletions up to m's
+// timestamp.
 func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
-	whole := min(f.whole, int64(rowSetsBytes(disks))) // merges end the lists of dead rows
-	anew := f.file == nil || f.size > max(manifestGrowth, manifestTimes*whole) || m.closed != 0
+	full := min(f.full, int64(rowSetsBytes(disks))) // compactions shrink the lists of dead rows
+	rewrite := f.file == nil || f.size > max(manifestGrowth, manifestTimes*full) || m.closed != 0
 	var body []byte
-	all := anew || !f.changes()
+	all := rewrite || !f.changes()
 	if all {
 		body = m.appendTo(nil, disks)
 	} else {
@@ -189,7 +191,7 @@ func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
 	}
 	record := manifestRecord(manifestMagic, f.seq+1, body)
 	before := baseOf(m, disks)
-	if anew {
+	if rewrite {
 		return f.replace(record, before)
 	}
 	f.reached(ManifestAppending)
@@ -206,21 +208,21 @@ func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
 	f.size += int64(len(record))
 	f.seq++
 	if f.before = before; all {
-		f.whole = int64(len(record))
+		f.full = int64(len(record))
 	}
 	f.reached(ManifestSynced)
 	f.restored = false
 	return nil
 }
 
-// restore makes m, which another replica gave as body, the only manifest, durably.
+// restore durably replaces the file with m, which another replica sent as body.
 func (f *manifestFile) restore(m *manifest, body []byte) error {
 	err := f.replace(manifestRecord(restoredMagic, f.seq+1, body), m.base())
 	f.restored = f.restored || err == nil
 	return err
 }
 
-// replace writes a new file of one record, which is a whole manifest.
+// replace writes a new file whose only record is a full manifest.
 func (f *manifestFile) replace(record []byte, before manifestBase) error {
 	err := f.close()
 	if err == nil {
@@ -229,7 +231,7 @@ func (f *manifestFile) replace(record []byte, before manifestBase) error {
 	if err != nil {
 		return fmt.Errorf("store: manifest %s: %w", f.name, err)
 	}
-	f.size, f.whole, f.before, f.restored = int64(len(record)), int64(len(record)), before, false
+	f.size, f.full, f.before, f.restored = int64(len(record)), int64(len(record)), before, false
 	f.seq++
 	if f.file, err = f.fs.OpenFile(f.name); err != nil {
 		f.file = nil // the record is durable; the next one replaces the file again

@@ -1,6 +1,6 @@
 package store
 
-// Memory of flushed MemRowSets for the next ones.
+// Recycles the memory of flushed MemRowSets.
 
 import (
 	"math/bits"
@@ -10,28 +10,28 @@ import (
 	"nyala/offsets/assert"
 )
 
-// memoryPool keeps the memory of flushed MemRowSets for the next ones: key indexes and encoded
-// keys, in pieces of 2^n words. Used memory costs a tenth of fresh memory, for which the kernel
-// makes each page, and it does not wake the garbage collector.
+// memoryPool recycles the key indexes and encoded keys of flushed MemRowSets, in pieces of 2^n
+// words. Recycled memory costs a tenth as much as new memory, whose pages the kernel must fault in,
+// and it does not trigger garbage collection.
 //
-// Only the owner may give a piece back, and nobody else may still use it. The keys and the index of
-// a MemRowSet are known to Apply and to the flush alone; scans read batches and deaths. With the
-// build tag invariants a piece is overwritten when it is given back, so that a late reader shows.
+// Only its owner may return a piece, and only when it is no longer in use. Only Apply and the flush
+// use a MemRowSet's keys and index; scans read its batches and deletions. Under the invariants
+// build tag, returned pieces are overwritten to expose any use after free.
 //
-// The Budget does not count this memory, but its limit is a small part of the Budget's. It is kept
-// when memory is short, because it is needed most then. A sync.Pool would lose it at every second
-// collection, long before the next MemRowSet needs it.
+// The Budget does not count this memory, but the pool's limit is a small fraction of it. The pool
+// is kept under memory pressure, when it is needed most. A sync.Pool would drop the pieces after
+// two collections, long before the next MemRowSet needs them.
 type memoryPool struct {
 	limit int64 // bytes
 	mu    struct {
 		sync.Mutex
-		free  [64][][]uint64 // by the logarithm of their words
+		free  [64][][]uint64 // indexed by log2 of the size in words
 		bytes int64
 	}
 }
 
-// take returns a piece of 2^n words, at least as many as asked for. They are zero only if fresh is
-// true. A nil pool makes all pieces anew.
+// take returns a piece of 2^n words that has at least the requested size. It is zeroed only if
+// fresh is true. A nil pool always allocates.
 func (p *memoryPool) take(words int) (piece []uint64, fresh bool) {
 	n := bits.Len(uint(words - 1))
 	if p == nil {
@@ -51,8 +51,8 @@ func (p *memoryPool) take(words int) (piece []uint64, fresh bool) {
 	return make([]uint64, 1<<n), true
 }
 
-// give keeps a piece that take returned, unless the pool is full.
-func (p *memoryPool) give(piece []uint64) {
+// put returns a piece from take to the pool, unless the pool is full.
+func (p *memoryPool) put(piece []uint64) {
 	if p == nil || len(piece) < poolWordsMin {
 		return
 	}
@@ -72,18 +72,17 @@ func (p *memoryPool) give(piece []uint64) {
 }
 
 const (
-	// The pool keeps at most budget/poolShare. Tablets flush one after the other, so that is
-	// enough.
+	// The pool keeps at most budget/poolShare, which suffices because flushes are staggered.
 	poolShare = 8
-	// Smaller pieces are not kept: they are not worth the lock.
+	// Smaller pieces are not worth the lock, and are not pooled.
 	poolWordsMin = 1 << 10
 )
 
-// writePages writes to each page of fresh memory that will be used in no order. A page that is read
-// first is mapped to the page of zeros, and made at its first write, which interrupts all
-// processors that run the process. That costs twice as much as a write at once.
+// writePages prefaults new memory that will be accessed randomly. A page that is read first is
+// mapped to the zero page and copied on its first write, which interrupts every CPU that runs the
+// process. That costs twice as much as writing to it first.
 func writePages[word uint16 | uint64](fresh []word) {
-	const pageBytes = 4096 // or more; then some of these writes change nothing
+	const pageBytes = 4096 // if pages are larger, some of the writes are redundant
 	for i := 0; i < len(fresh); i += pageBytes / int(unsafe.Sizeof(fresh[0])) {
 		fresh[i] = 0
 	}

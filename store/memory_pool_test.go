@@ -2,8 +2,8 @@ package store
 
 import "testing"
 
-// TestSpare: what was given comes back, of its own size only, and no more is kept than allowed.
-func TestSpare(t *testing.T) {
+// Returned pieces are reused only for their own size, and the pool stays within its limit.
+func TestMemoryPoolReusesPieces(t *testing.T) {
 	s := &memoryPool{limit: 3 * 8 << 10}
 	a, fresh := s.take(1000)
 	if len(a) != 1024 || !fresh {
@@ -14,9 +14,9 @@ func TestSpare(t *testing.T) {
 	if len(c) != 2048 {
 		t.Fatalf("%d words", len(c))
 	}
-	s.give(a)
-	s.give(c)
-	s.give(b) // too much
+	s.put(a)
+	s.put(c)
+	s.put(b) // over the limit
 	if s.mu.bytes != 3*8<<10 {
 		t.Fatalf("%d bytes are kept", s.mu.bytes)
 	}
@@ -29,7 +29,7 @@ func TestSpare(t *testing.T) {
 	if _, fresh := s.take(2000); fresh || s.mu.bytes != 0 {
 		t.Fatalf("fresh %v, %d bytes are kept", fresh, s.mu.bytes)
 	}
-	s.give(make([]uint64, 8)) // not worth it
+	s.put(make([]uint64, 8)) // too small to pool
 	if s.mu.bytes != 0 {
 		t.Fatalf("%d bytes are kept", s.mu.bytes)
 	}

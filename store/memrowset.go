@@ -1,6 +1,6 @@
 package store
 
-// Rows in memory: the batches of the log, and an index.
+// The MemRowSet: the batches of the log, kept in memory with an index.
 
 import (
 	"math"
@@ -15,47 +15,49 @@ import (
 	"nyala/store/schema"
 )
 
-// rowsMax is how many rows a rowset can number.
+// rowsMax is the maximum number of rows in a rowset.
 const rowsMax = math.MaxUint32 - 1
 
-// memBatch is the rows of one Write as they came: the columns alias the entry.
+// memBatch holds the rows of one Write. Its columns alias the entry.
 type memBatch struct {
-	rows  *batch.Batch
-	first uint32 // number of its row 0 in the MemRowSet
-	birth Timestamp
-	sum   uint32 // the entry's checksum
+	rows       *batch.Batch
+	first      uint32 // number of its first row in the MemRowSet
+	insertTime Timestamp
+	sum        uint32 // the entry's checksum
 }
 
-// memRowSet holds rows in memory: the batches of the log as they came, and an index from each
-// primary key to its newest row. The rows of a batch were all born at its timestamp.
+// memRowSet holds rows in memory: the unmodified batches of the log, and an index from each primary
+// key to its newest row. All rows of a batch have the batch's timestamp as their insert time.
 //
-// Each row of a batch has a number, even a delete, a row that the ledger had seen, or a second
-// insert. Such a row dies when it is born, so no reader sees it. In this way the columns are never
-// copied before the flush, which leaves those rows out.
+// Every row of a batch gets a number, including deletes, duplicates and inserts of existing keys.
+// Such a row is deleted at its insert time, so no reader sees it. This avoids copying the columns
+// before the flush, which drops those rows.
 //
-// Only Apply changes it, until it is frozen; after that only rows die. Readers copy the slice
-// header of batches under Tablet.mu, and what it shows never changes.
+// Only Apply modifies it. Once it is frozen, rows can only be deleted. Readers copy the slice
+// header of batches under Tablet.mu, and the elements that it covers never change.
 type memRowSet struct {
-	// lookups is held while keys and index change, and never while a disk is asked. Only scans read under it.
+	// lookups guards keys and index against scans, which hold it for reading. It is never held
+	// across I/O.
 	lookups sync.RWMutex
 
-	batches []memBatch
-	keys    *batch.Keys // of all rows, by number
-	piece   []uint64    // that the keys are in, if all have one length
-	pool    *memoryPool
-	index   keyIndex
-	ranges  keyRanges // of keys
-	deaths  deaths
-	rows    uint32
-	bytes   atomic.Int64 // memory that its rows take, roughly
-	base    int64        // memory that it took before it had rows
-	flushAt int64        // bytes of rows at which it is full; the tablet sets it
+	batches   []memBatch
+	keys      *batch.Keys // keys of all rows, by row number
+	piece     []uint64    // backing memory of fixed-width keys
+	pool      *memoryPool
+	index     keyIndex
+	ranges    keyRanges // ranges of the keys
+	deletions deletions
+	rows      uint32
+	bytes     atomic.Int64 // approximate memory of its rows
+	base      int64        // memory that it used while empty
+	flushAt   int64        // flush threshold for bytes; set by the tablet
 }
 
-// full tells that it should be flushed for its size.
+// full reports whether m has reached its flush threshold.
 func (m *memRowSet) full() bool { return m.bytes.Load() >= m.flushAt }
 
-// newMemRowSet makes one with room for hint rows, in memory from a pool, which may be nil.
+// newMemRowSet returns a MemRowSet with capacity for hint rows, allocated from a pool, which may be
+// nil.
 func newMemRowSet(s *schema.Schema, hint int, from *memoryPool) *memRowSet {
 	m := &memRowSet{keys: batch.NewKeys(s), index: newKeyIndex(hint, from), ranges: newKeyRanges(s), pool: from, flushAt: math.MaxInt64}
 	if w := m.keys.Width; w > 0 && hint > 0 {
@@ -65,7 +67,7 @@ func newMemRowSet(s *schema.Schema, hint int, from *memoryPool) *memRowSet {
 	return m
 }
 
-// reserve makes room for n more rows. The memory doubles, so a row is moved about once.
+// reserve ensures capacity for n more rows. The capacity doubles, so each row is moved about once.
 func (m *memRowSet) reserve(n int) {
 	if need := len(m.keys.Data) + n*m.keys.Width; cap(m.keys.Data) < need {
 		m.growKeys(need)
@@ -73,55 +75,57 @@ func (m *memRowSet) reserve(n int) {
 	m.index.reserve(n)
 }
 
-// growKeys moves keys of one length into a piece of at least so many bytes. Keys of different
-// lengths grow as slices do.
+// growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
+// grow by append.
 func (m *memRowSet) growKeys(bytes int) {
 	old := m.piece
 	m.piece, _ = m.pool.take((bytes + 7) / 8)
 	data := batch.BytesOf(m.piece)
 	m.keys.Data = data[:copy(data, m.keys.Data)]
-	m.pool.give(old)
+	m.pool.put(old)
 }
 
-// release gives the memory of the index and the keys back. Lookups are over; scans go on with the
-// batches.
+// release returns the index and keys to the pool. Lookups are no longer possible, but scans can
+// still read the batches.
 func (m *memRowSet) release() {
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
 	m.index.release()
 	if m.piece != nil {
 		m.keys.Data = nil
-		m.pool.give(m.piece)
+		m.pool.put(m.piece)
 		m.piece = nil
 	}
 }
 
-// batchOf returns the position of the batch that has the row.
+// batchOf returns the index of the batch that contains row.
 func batchOf(batches []memBatch, row uint32) int {
 	return sort.Search(len(batches), func(i int) bool { return batches[i].first > row }) - 1
 }
 
-// birth of a row.
-func (m *memRowSet) birth(row uint32) Timestamp { return m.batches[batchOf(m.batches, row)].birth }
+// insertTime returns the insert time of row.
+func (m *memRowSet) insertTime(row uint32) Timestamp {
+	return m.batches[batchOf(m.batches, row)].insertTime
+}
 
-// alive tells whether a row that was born is not dead as of t.
+// alive reports whether an inserted row is not yet deleted as of t.
 func (m *memRowSet) alive(row uint32, t Timestamp) bool {
-	d := m.deaths.at(row)
+	d := m.deletions.at(row)
 	return d == 0 || d > t
 }
 
-// find returns the newest row that has the key, plus one, or 0.
+// find returns the newest row with the key plus one, or 0 if there is none.
 func (m *memRowSet) find(h uint64, key []byte) uint32 {
 	_, row1 := m.index.find(m.keys, h, key)
 	return row1
 }
 
-// batchesWith returns those of a scan's batches that may have the row of a key as of a time. Any goroutine
-// may call it.
+// batchesWith returns those of a scan's batches that may contain the row for key as of at. It is
+// safe for concurrent use.
 func (m *memRowSet) batchesWith(key []byte, at Timestamp, all []memBatch) []memBatch {
 	m.lookups.RLock()
 	defer m.lookups.RUnlock()
-	if len(all) == 0 || m.index.slots == nil { // it is released
+	if len(all) == 0 || m.index.slots == nil { // the index has been released
 		return all
 	}
 	row1 := m.find(xxhash.Sum64(key), key)
@@ -129,19 +133,19 @@ func (m *memRowSet) batchesWith(key []byte, at Timestamp, all []memBatch) []memB
 		return nil
 	}
 	i := batchOf(all, row1-1)
-	if b := &all[i]; b.birth <= at && row1 <= b.first+uint32(b.rows.Rows) {
-		return all[i : i+1] // older rows of the key were dead when this one was born
+	if b := &all[i]; b.insertTime <= at && row1 <= b.first+uint32(b.rows.Rows) {
+		return all[i : i+1] // older versions were dead by this row's insert time
 	}
 	return all
 }
 
-// footprint is the memory of m without the entries.
+// footprint returns the memory of m, excluding the entries.
 func (m *memRowSet) footprint() int64 {
-	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)) + m.deaths.bytes.Load()
+	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)) + m.deletions.bytes.Load()
 }
 
-// entryBytes is the memory of an entry that is kept for its rows: its bytes, and what describes
-// them, which is most of it in a small entry.
+// entryBytes returns the memory of a retained entry: its bytes plus its parsed metadata, which
+// dominates in a small entry.
 func entryBytes(data []byte, b *batch.Batch) int64 {
 	const parsed = 512
 	return int64(cap(data)) + parsed + int64(len(b.Columns))*int64(unsafe.Sizeof(batch.Column{}))

@@ -1,6 +1,6 @@
 package store
 
-// Scans in the order of the primary key: a merge of all rowsets.
+// Ordered scans, which merge all rowsets by primary key.
 
 import (
 	"bytes"
@@ -12,46 +12,46 @@ import (
 	"nyala/store/schema"
 )
 
-// merge gives the rows of a tablet in the order of their encoded primary keys. A row that is alive
-// is in one rowset only, so no two are equal.
+// merge yields a tablet's rows in the order of their encoded primary keys. A live row is in only
+// one rowset, so there are no ties.
 //
-// Each rowset is a run, which stands at its next row. A run is loaded when the order reaches it.
-// The least key of a DiskRowSet is known, so its file is opened late, or not at all if the reader
-// stops before. If keys begin with a time, few files are open at once. If not, all files of a
-// tablet overlap, and there may be thousands; then plan divides the memory among the runs.
+// Each rowset is a run, positioned at its next row, and is loaded only when the merge reaches it. A
+// DiskRowSet's minimum key is known, so its file is opened late, or never if the reader stops
+// early. If keys start with a time, few files are open at once. Otherwise all of a tablet's files
+// overlap, possibly thousands, and plan divides the memory among the runs.
 type merge struct {
 	columns []schema.Column
 	heads   runs
-	rows    int   // of a batch at most
-	bytes   int64 // of a batch, about
+	rows    int   // maximum rows per batch
+	bytes   int64 // approximate maximum size of a batch
 }
 
-// mergeRows is the most rows of a merged batch.
+// mergeRows is the maximum number of rows in a merged batch.
 const mergeRows = 4096
 
-// run is the rows of one rowset in order. It holds some of them, and its feed loads the next.
+// run is the sorted rows of one rowset. It buffers some of them, and its feed loads more.
 type run struct {
-	head    []byte // key of the row that it stands at; where that is not loaded, a key that is not above it
+	head    []byte // key of the current row, or a lower bound if that row is not loaded
 	batches []*batch.Batch
 	refs    []batch.Ref // nil: rows 0, 1, ... of batches[0]
-	order   []uint32    // of refs; nil: as they are
+	order   []uint32    // sort order of refs; nil if they are already sorted
 	keys    *batch.Keys
 	at      int
 	rows    int
-	rowSize int64 // bytes of a row, on average
+	rowSize int64 // average bytes per row
 
-	last      *batch.Batch // that next took a row of
+	last      *batch.Batch // the batch from which next last took a row
 	lastIndex uint32
 	feed      feed
 }
 
-// feed is where a run's rows come from.
+// feed supplies the rows of a run.
 type feed interface {
-	load(r *run) error // replaces the rows of r by the next ones, at least one, or io.EOF
+	load(r *run) error // replaces the rows of r with at least one new row, or returns io.EOF
 	close()
 }
 
-// position is the place of the next row in keys and refs.
+// position returns the index of the current row in keys and refs.
 func (r *run) position() int {
 	if r.order != nil {
 		return int(r.order[r.at])
@@ -59,7 +59,7 @@ func (r *run) position() int {
 	return r.at
 }
 
-// row is the batch and row that the run stands at.
+// row returns the batch and number of the current row.
 func (r *run) row() (*batch.Batch, uint32) {
 	if r.refs == nil {
 		return r.batches[0], uint32(r.at)
@@ -68,14 +68,14 @@ func (r *run) row() (*batch.Batch, uint32) {
 	return r.batches[k.Batch], k.Row
 }
 
-// step goes to the next row. Behind the last one that is loaded, head stays as it is.
+// step advances to the next row. After the last loaded row, head is left unchanged.
 func (r *run) step() {
 	if r.at++; r.at < r.rows {
 		r.head = r.keys.At(r.position())
 	}
 }
 
-// load replaces the rows, which are used up, by the next ones.
+// load replaces the exhausted rows with the next ones.
 func (r *run) load() error {
 	err := r.feed.load(r)
 	if err == nil {
@@ -85,7 +85,7 @@ func (r *run) load() error {
 	return err
 }
 
-// order makes s give its rows by key, and hold no more than about memory bytes for that.
+// order makes s return rows in key order, using at most about memory bytes.
 func (s *Scanner) order(sc *schema.Schema, memory int64, limit int64) {
 	s.fetch = slices.Clone(s.columns)
 	key := &schema.Schema{}
@@ -110,11 +110,11 @@ func (s *Scanner) order(sc *schema.Schema, memory int64, limit int64) {
 		f := &diskFeed{s: s, disk: d, limit: limit, bytes: p.diskBytes}
 		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(key), head: least})
 	}
-	s.mems, s.disks = nil, nil // the runs close them
+	s.mems, s.disks = nil, nil // now owned by the runs
 	heap.Init(&s.merge.heads)
 }
 
-// next returns up to m.rows rows, at least one, or io.EOF.
+// next returns between one and m.rows rows, or io.EOF.
 func (m *merge) next() (*batch.Batch, error) {
 	var batches []*batch.Batch
 	var refs []batch.Ref
@@ -160,7 +160,7 @@ func (m *merge) close() {
 	m.heads = nil
 }
 
-// runs is a heap of runs by the key that each stands at.
+// runs is a min-heap of runs, ordered by their current keys.
 type runs []*run
 
 func (h runs) Len() int           { return len(h) }

@@ -1,6 +1,6 @@
 package store
 
-// Where the rows of a merge come from, and how its memory is divided.
+// The row sources of an ordered scan, and the division of its memory.
 
 import (
 	"bytes"
@@ -11,26 +11,25 @@ import (
 	"nyala/store/rowset"
 )
 
-// MergeBytes is the memory of a scan in key order, unless its options say otherwise.
+// MergeBytes is the default memory limit of an ordered scan.
 const MergeBytes = 64 << 20
 
-// mergePlan divides the memory of a merge: half of it for files, a quarter for the order of rows in
-// MemRowSets, a sixteenth for each batch that is returned. The rest is for the file that is being
-// read.
+// mergePlan divides the memory of a merge: half for files, a quarter for sorting MemRowSets, and a
+// sixteenth for each returned batch. The rest is for the file that is being read.
 type mergePlan struct {
-	diskBytes  int64 // of rows that the run of a file keeps, which is then closed until it needs more; 0: files stay open
-	memBytes   int64 // of what orders the rows of a MemRowSet
+	diskBytes  int64 // rows that a run buffers while its file is closed; 0 keeps files open
+	memBytes   int64 // for sorting the rows of one MemRowSet
 	batchRows  int
 	batchBytes int64
 }
 
-// plan finds out how many files the merge reads at once, at most. If there is memory to keep them
-// all open, each page is decoded once. If not, each run keeps some decoded rows only, and opens its
-// file again for more. Pages are then decoded several times: about as often as these files together
-// are larger than the memory.
+// plan determines the maximum number of files that the merge reads at once. If there is memory to
+// keep them all open, each page is decoded once. Otherwise each run buffers some decoded rows, and
+// reopens its file for more. Pages are then decoded repeatedly, roughly by the ratio of these
+// files' total size to the memory.
 //
-// The alternatives are worse. To keep all rows has no bound. To sort by way of files on disk would
-// write a whole table for a reader of its first ten rows.
+// The alternatives are worse. Buffering all rows needs unbounded memory. An external sort would
+// write out an entire table for a reader that wants ten rows.
 func (s *Scanner) plan(memory, limit int64) mergePlan {
 	if memory == 0 {
 		memory = MergeBytes
@@ -49,8 +48,8 @@ func (s *Scanner) plan(memory, limit int64) mergePlan {
 	return p
 }
 
-// overlap is the greatest number of rowsets whose key bounds have a key in common: so many a lookup
-// of one key may have to ask.
+// overlap returns the maximum number of rowsets whose key bounds contain the same key, which is the
+// most that a lookup may have to search.
 func overlap(disks []*diskRowSet) (most int) {
 	least, greatest := make([][]byte, len(disks)), make([][]byte, len(disks))
 	for i, d := range disks {
@@ -68,18 +67,18 @@ func overlap(disks []*diskRowSet) (most int) {
 	return most
 }
 
-// diskFeed reads a DiskRowSet, which comes in order.
+// diskFeed reads a DiskRowSet, which is already sorted.
 type diskFeed struct {
 	s     *Scanner
 	disk  *diskRowSet
-	scan  *rowset.Scan // nil: the file is closed
-	bytes int64        // of rows that the run keeps while it is; 0: it stays open
-	limit int64        // rows that the reader of the merge wants; 0: all
-	next  int          // number of the row to go on from
+	scan  *rowset.Scan // nil while the file is closed
+	bytes int64        // rows that the run buffers while the file is closed; 0 keeps it open
+	limit int64        // number of rows that the reader wants; 0 means all
+	next  int          // number of the next row to read
 }
 
 func (f *diskFeed) load(r *run) error {
-	r.batches, r.rows = nil, 0 // they go before others come
+	r.batches, r.rows = nil, 0 // release them before loading more
 	r.keys.Reset()
 	b, err := f.read()
 	if err != nil {
@@ -110,12 +109,12 @@ func (f *diskFeed) read() (*batch.Batch, error) {
 	return &c.Batch, nil
 }
 
-// pausedRows is the least number of rows that are read at once from a file that is closed in
-// between. A page has more, and it costs little to take them out of it.
+// pausedRows is the minimum number of rows to read each time a file is reopened. A page holds more
+// than that, and extracting them is cheap.
 const pausedRows = 256
 
-// readPart opens the file for as many rows as the run may keep, and closes it again. It aims at
-// three quarters of them by the mean size of a row, and takes fewer if rows are larger.
+// readPart opens the file, reads as many rows as the run may buffer, and closes it. It aims for
+// three quarters of the buffer at the mean row size, and takes fewer rows if they are larger.
 func (f *diskFeed) readPart() (*batch.Batch, error) {
 	least, _ := f.disk.Bounds()
 	key := int64(len(least))
@@ -163,21 +162,21 @@ func (f *diskFeed) close() {
 	f.disk.release()
 }
 
-// memFeed chooses and sorts rows of a MemRowSet, which lie in the order of their arrival. The rows
-// stay where they are; it holds their keys and places. If these take too much memory, it goes over
-// all rows once for each part of the order.
+// memFeed selects and sorts the rows of a MemRowSet, which are stored in arrival order. It holds
+// only their keys and positions. If these exceed its memory, it makes one pass over all rows for
+// each part of the key range.
 type memFeed struct {
 	s      *Scanner
 	mem    memView
-	bytes  int64          // for keys, places and order
-	views  []*batch.Batch // of mem.batches, as the merge wants them; nil: not used yet
+	bytes  int64          // memory limit for keys, positions and order
+	views  []*batch.Batch // mem.batches projected to the scan's columns; nil until used
 	sorter batch.Sorter
-	last   []byte // greatest key that was loaded; nil: none
+	last   []byte // greatest key loaded so far, or nil
 	done   bool
 }
 
-// sortBytes is the memory of a row beside its key: its Ref, its place in the order, and two words
-// of the sorter.
+// sortBytes is the memory per row apart from its key: its Ref, its position in the order, and two
+// words in the sorter.
 const sortBytes = 8 + 4 + 16
 
 func (f *memFeed) load(r *run) error {
@@ -187,13 +186,13 @@ func (f *memFeed) load(r *run) error {
 	if f.views == nil {
 		f.views = make([]*batch.Batch, len(f.mem.batches))
 	}
-	var below []byte     // rows from this key on are for later; nil: none are
-	var rows, size int64 // of the batches
+	var below []byte     // rows from this key on are left for a later pass; nil if none are
+	var rows, size int64 // totals of the batches
 	r.keys.Reset()
 	r.refs = r.refs[:0]
 	for i := range f.mem.batches {
 		b := &f.mem.batches[i]
-		if f.s.choose(b, f.mem.deaths) == 0 {
+		if f.s.choose(b, f.mem.deletions) == 0 {
 			continue
 		}
 		if f.views[i] == nil {
@@ -225,10 +224,10 @@ func (f *memFeed) load(r *run) error {
 	return nil
 }
 
-// held is the memory that the rows of r take in this feed.
+// held returns the memory that the rows of r use in this feed.
 func (f *memFeed) held(r *run) int64 { return int64(len(r.keys.Data) + len(r.refs)*sortBytes) }
 
-// cut keeps the lower half of the rows in r, and returns the least key of the others.
+// cut keeps the lower half of the rows in r, and returns the smallest key of the rest.
 func (f *memFeed) cut(r *run) []byte {
 	order := f.sorter.Sort(r.keys, nil)
 	half := len(order) / 2

@@ -14,7 +14,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// heldBytes is what the runs of an ordered scan hold now.
+// heldBytes returns the memory that the runs of an ordered scan hold.
 func heldBytes(s *Scanner) (total int64) {
 	for _, r := range s.merge.heads {
 		total += int64(len(r.keys.Data) + len(r.refs)*sortBytes)
@@ -30,9 +30,8 @@ func heldBytes(s *Scanner) (total int64) {
 	return total
 }
 
-// A read in key order of a tablet whose files all overlap holds what it was given, however many
-// there are.
-func TestMergeHoldsWhatItWasGiven(t *testing.T) {
+// An ordered scan stays within its memory limit, regardless of how many files overlap.
+func TestMergeRespectsMemoryLimit(t *testing.T) {
 	const files, rows = 120, 400
 	s, rng := newSingle(t, vfs.NewMem()), rand.New(rand.NewPCG(1, 1))
 	for range files {
@@ -64,7 +63,7 @@ func TestMergeHoldsWhatItWasGiven(t *testing.T) {
 	}
 }
 
-// randomPairs are n keys below most, each once, with values.
+// randomPairs returns n distinct keys below most, with values.
 func randomPairs(rng *rand.Rand, n int, most int64) (out []int64) {
 	keys := map[int64]bool{}
 	for len(keys) < n {
@@ -83,7 +82,7 @@ func randomPairs(rng *rand.Rand, n int, most int64) (out []int64) {
 	})
 }
 
-// Whatever memory and limit it has, a merge gives what a sort of all rows gives.
+// With any memory and row limit, a merge returns the same as sorting all rows.
 func TestMergeIsASort(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { mergeIsASort(t, rand.New(rand.NewPCG(seed, 5))) })
@@ -97,7 +96,7 @@ func mergeIsASort(t *testing.T, rng *rand.Rand) {
 		for range 1 + rng.IntN(3) {
 			p := randomPairs(rng, 1+rng.IntN(min(300, int(space/2))), space)
 			for k := 0; k < len(p); k += 2 {
-				p[k] += i * drift // keys that rise with time, or that overlap
+				p[k] += i * drift // keys either increase with time or overlap
 			}
 			s.apply(pairs([]batch.Op{batch.Upsert, batch.Upsert, batch.Delete}[rng.IntN(3)], p...), s.mu.last+1)
 		}
@@ -122,7 +121,7 @@ func mergeIsASort(t *testing.T, rng *rand.Rand) {
 	}
 }
 
-// collect gives pairs of value and key; the value is 0 where it is not asked for.
+// collect returns pairs of value and key. The value is 0 if the scan does not select it.
 func collect(t *testing.T, tablet *Tablet, o ScanOptions) (out [][2]int64) {
 	t.Helper()
 	sc, err := tablet.Scan(o)

@@ -16,7 +16,7 @@ import (
 func (m *model) visible(at Timestamp, columns int, where *modelWhere) string {
 	var out []string
 	for _, v := range m.versions {
-		if v.birth <= at && (v.death == 0 || v.death > at) && where.holds(v) {
+		if v.insertTime <= at && (v.deletion == 0 || v.deletion > at) && where.holds(v) {
 			text := fmt.Sprint(v.writerOf(2).value)
 			if v.writerOf(2).value%3 == 0 {
 				text = "NULL"
@@ -33,7 +33,7 @@ func (m *model) check(r *modelReplica) {
 		return
 	}
 	h := m.at[r.applied-1]
-	defer m.checkParts(r, h) // last: a scan says more plainly what is wrong
+	defer m.checkParts(r, h) // last, because a scan produces clearer failures
 	var lowest Timestamp = 995
 	for at := max(h.horizon, lowest); at <= h.last; at++ {
 		ordered := m.rng.IntN(2) == 0
@@ -101,8 +101,8 @@ func modelText(next func() (*batch.Batch, error), ordered bool) (string, error) 
 	return fmt.Sprint(out), nil
 }
 
-// checkDurable compares what the log is cut by with the log, and the manifest with the others of that
-// index.
+// checkDurable checks the durable position against the log, and the manifest against other
+// replicas' manifests at that index.
 func (m *model) checkDurable(r *modelReplica) {
 	d := r.tablet.Durable()
 	want := Durable{Index: d.Index}

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// compact has a replica make one DiskRowSet of some that it has.
+// compact makes a replica compact some of its DiskRowSets.
 func (m *model) compact(r *modelReplica) {
 	disks := slices.Clone(r.tablet.mu.disks)
 	m.rng.Shuffle(len(disks), func(i, j int) { disks[i], disks[j] = disks[j], disks[i] })
 	if len(disks) == 0 || len(m.compacts) > 3 {
 		return
 	}
-	c, err := r.tablet.compact(context.Background(), disks[:1+m.rng.IntN(len(disks))], &merger{})
+	c, err := r.tablet.compact(context.Background(), disks[:1+m.rng.IntN(len(disks))], &compactor{})
 	if err != nil || c == nil {
 		m.failf("compact: %v %w", c, err)
 		return
@@ -20,7 +20,7 @@ func (m *model) compact(r *modelReplica) {
 	m.compacts = append(m.compacts, c)
 }
 
-// proposeCompact appends what a replica has compacted, perhaps much later, and sometimes twice.
+// proposeCompact appends a replica's Compact to the log, possibly much later, and sometimes twice.
 func (m *model) proposeCompact() {
 	if len(m.compacts) == 0 {
 		return

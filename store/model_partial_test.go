@@ -5,7 +5,7 @@ import (
 	"nyala/store/batch"
 )
 
-// writerOf is the version that wrote what v has in the column at a position.
+// writerOf returns the version that wrote v's value in a column.
 func (v version) writerOf(column int) version {
 	if w, ok := v.kept[column]; ok {
 		return w
@@ -13,7 +13,7 @@ func (v version) writerOf(column int) version {
 	return v
 }
 
-// keptOf is what r takes from the version that it replaces.
+// keptOf returns the columns that r keeps from the version that it replaces.
 func (r modelRow) keptOf(old version) map[int]version {
 	kept := map[int]version{}
 	for column := range 3 + extraMax {
@@ -33,7 +33,7 @@ func (r modelRow) mark(b *batch.Builder) {
 	}
 }
 
-// truncate appends a truncation. Most are of a record that the ledger has seen, or leave a hole.
+// truncate appends a truncation. Most are duplicates or would leave a gap.
 func (m *model) truncate() {
 	stamp, h := m.tick()
 	source := offsets.Source{Connector: "a"}
@@ -48,7 +48,7 @@ func (m *model) truncate() {
 		h.dropped = 1
 	default:
 		for _, v := range m.live {
-			m.versions[v].death = h.last
+			m.versions[v].deletion = h.last
 		}
 		clear(m.live)
 		h.ledger[source]++

@@ -16,10 +16,10 @@ func modelSchemas() []*schema.Schema {
 	}
 }
 
-// Columns are appended to the model's table, among all else. Writers of every version go on
-// writing.
+// The model appends columns to its table between other operations. Writers of every schema version
+// keep writing.
 
-// extraMax is how many columns are appended at most.
+// extraMax is the maximum number of appended columns.
 const extraMax = 4
 
 var extraColumns = [3]schema.Column{
@@ -28,7 +28,7 @@ var extraColumns = [3]schema.Column{
 	{Type: schema.Type{Kind: schema.String}, Nullable: true, Default: &schema.Value{Bytes: []byte("d")}},
 }
 
-// appended is s with one more column, the k-th that comes.
+// appended returns s with the k-th extra column added.
 func appended(s *schema.Schema, k int) *schema.Schema {
 	c := extraColumns[k%3]
 	out := *s
@@ -47,7 +47,7 @@ func extraIDs(n int) (ids []schema.ColumnID) {
 	return ids
 }
 
-// extra is what a writer that knows column k writes into it.
+// extra returns the value that a writer puts in extra column k.
 func extra(k int, value int64, gone bool) schema.Value {
 	switch {
 	case gone, k%3 != 1 && value%2 == 0:
@@ -60,7 +60,7 @@ func extra(k int, value int64, gone bool) schema.Value {
 	return schema.Value{Int: value}
 }
 
-// read is what column k of a row reads as.
+// read returns the value of extra column k as a reader sees it.
 func (v version) read(k int) schema.Value {
 	if v = v.writerOf(3 + k); k < v.schema {
 		return extra(k, v.value, false)
@@ -78,7 +78,7 @@ func extras(v version, n int) (text string) {
 	return text
 }
 
-// modelWhere is a predicate on an appended column, or on the key; nil holds for all rows.
+// modelWhere is a predicate on an appended column or on the key. A nil one matches all rows.
 type modelWhere struct {
 	key    string
 	column int
@@ -100,7 +100,7 @@ func (w *modelWhere) holds(v version) bool {
 	return schema.Compare(extraColumns[w.column%3].Type, got, w.value) == 0
 }
 
-// where is a predicate on one of the n appended columns or on the key, or none.
+// where picks a predicate on one of the n appended columns or on the key, or none.
 func (m *model) where(n int) (*modelWhere, []rowset.Predicate) {
 	if len(m.versions) > 0 && m.rng.IntN(3) == 0 {
 		key := m.versions[m.rng.IntN(len(m.versions))].key
@@ -125,15 +125,15 @@ func (m *model) where(n int) (*modelWhere, []rowset.Predicate) {
 	return w, []rowset.Predicate{p}
 }
 
-// schemaChange appends a column; sometimes it is a second copy, or none that may follow.
+// schemaChange appends a column. Sometimes the command is a duplicate or invalid.
 func (m *model) schemaChange() {
 	stamp, h := m.tick()
 	next := appended(m.schemas[h.schema], h.schema)
 	switch k := m.rng.IntN(8); {
 	case h.schema == extraMax || k == 0:
-		next = m.schemas[m.rng.IntN(h.schema+1)] // one that was carried out, or the one that the tablet was made with
+		next = m.schemas[m.rng.IntN(h.schema+1)] // an already applied schema, or the initial one
 	case k == 1:
-		next, h.outcome = appended(next, h.schema+1), Malformed // a version is left out
+		next, h.outcome = appended(next, h.schema+1), Malformed // skip a version
 	case k == 2:
 		next.Columns = slices.Clone(next.Columns)
 		next.Columns[1].Nullable, h.outcome = true, Malformed
@@ -152,5 +152,5 @@ func (m *model) writer(h *history) int {
 	return m.rng.IntN(h.schema + 1)
 }
 
-// columns are those that a writer who knows n appended ones writes.
+// columns returns the columns of a writer that knows n appended ones.
 func (m *model) columns(n int) []schema.Column { return m.schemas[n].Columns }

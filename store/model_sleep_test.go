@@ -1,6 +1,6 @@
 package store
 
-// openness appends a Close or an Open, often one that comes too late.
+// openness appends a Close or an Open, which is often stale.
 func (m *model) openness() {
 	stamp, h := m.tick()
 	number := max(1, h.wakes+uint32(m.rng.IntN(3))) - 1

@@ -20,21 +20,20 @@ import (
 	"nyala/store/vfs"
 )
 
-// The model test: one log of random commands, applied by three replicas that lag, crash, put
-// Installs off, and are restored from each other; and by a model that is a plain list of versions.
-// After every few steps each replica must answer every timestamp that it may be asked for as the
-// model does, stand where the model's ledger stood at that entry, and have the bytes of every other
-// replica's files.
+// The model test generates one log of random commands. Three replicas apply it while they lag,
+// crash, delay Commits and are restored from each other. The model, a plain list of row versions,
+// applies it too. Every few steps, each replica must match the model at every readable timestamp,
+// have the model's ledger for its entry, and have the same file contents as the other replicas.
 
 type version struct {
-	key          string
-	value        int64
-	schema       int // how many columns had been appended for its writer
-	birth, death Timestamp
-	kept         map[int]version // by position of a column: the version that wrote its value
+	key                  string
+	value                int64
+	schema               int // number of appended columns that its writer knew
+	insertTime, deletion Timestamp
+	kept                 map[int]version // by column position: the version that wrote the value
 }
 
-// history is what the log has said up to an entry.
+// history is the expected state as of an entry.
 type history struct {
 	last, horizon Timestamp
 	ledger        map[offsets.Source]int64
@@ -49,9 +48,9 @@ type model struct {
 	t         testing.TB
 	seed      uint64
 	rng       *rand.Rand
-	schema    *schema.Schema   // that the tablet was made with
-	schemas   []*schema.Schema // that and all after it
-	log       []Entry          // index i+1
+	schema    *schema.Schema   // the tablet's initial schema
+	schemas   []*schema.Schema // the initial schema and all later ones
+	log       []Entry          // log[i] has index i+1
 	at        []history
 	versions  []version
 	live      map[string]int
@@ -59,10 +58,10 @@ type model struct {
 	values    int64
 	freezes   []uint64
 	pending   []uint64
-	rowsets   map[uint64]bool   // that there are by the log
-	compacts  []*compactCommand // made by a replica, and not in the log yet
+	rowsets   map[uint64]bool   // the rowsets that exist according to the log
+	compacts  []*compactCommand // written by a replica, but not in the log yet
 	files     map[string]rowset.Hash
-	manifests map[[2]uint64][]byte // by durable index and that of the last Commit or Compact
+	manifests map[[2]uint64][]byte // by durable index and index of the last Commit or Compact
 	replicas  []*modelReplica
 	encoder   rowset.Encoder
 	fault     error
@@ -95,7 +94,7 @@ func (m *model) failf(format string, args ...any) {
 	}
 }
 
-// open starts a replica from its disk; its goroutine is not run: the test takes its steps.
+// open starts a replica from its disk. The test drives it instead of its goroutine.
 func (m *model) open(r *modelReplica) {
 	var err error
 	if r.manager != nil {
@@ -150,7 +149,7 @@ func (m *model) append(data []byte, stamp Timestamp, h history) {
 	m.at = append(m.at, h)
 }
 
-// tick picks the stamp of the next entry: clocks may stand still or go back.
+// tick picks the timestamp of the next entry. Clocks may stall or run backwards.
 func (m *model) tick() (stamp Timestamp, h history) {
 	m.clock += int64(m.rng.IntN(4)) - 1
 	h = m.history()
@@ -167,7 +166,7 @@ type modelRow struct {
 	segment uint16
 	delta   uint32
 	schema  int
-	keeps   int // a bit for each position of a column that keeps what the row has
+	keeps   int // one bit for each column that keeps its old value
 }
 
 func (m *model) write() {
@@ -178,18 +177,18 @@ func (m *model) write() {
 	sources := []offsets.Source{{Connector: "a"}, {Connector: "a", Partition: 1}}
 	m.rng.Shuffle(2, func(i, j int) { sources[i], sources[j] = sources[j], sources[i] })
 	floors := []int64{}
-	for i := range m.rng.IntN(3) { // none: rows without origin
+	for i := range m.rng.IntN(3) { // without segments, rows have no source offsets
 		at := h.ledger[sources[i]]
 		first := max(0, at+int64(m.rng.IntN(8))-6)
 		g := offsets.Segment{Source: sources[i], Range: offsets.Range{First: first, Next: first + int64(m.rng.IntN(7))}}
-		if i == 1 && m.rng.IntN(6) == 0 { // a second segment of the same source: the first one counts for it
+		if i == 1 && m.rng.IntN(6) == 0 { // a second segment of the same source, checked as if the first were applied
 			before := w.Segments[0]
 			at = max(floors[0], before.Next)
 			g.Source, g.First = before.Source, before.First+int64(m.rng.IntN(5))
 			g.Next = g.First + int64(m.rng.IntN(7))
 		}
 		if m.rng.IntN(20) == 0 {
-			g.Start = g.First // a new owner begins here: no hole
+			g.Start = g.First // a new owner starts here, so there is no gap
 		}
 		if g.First > max(at, g.Start) {
 			h.outcome = Hole
@@ -235,7 +234,7 @@ func (m *model) row(under int, segment uint16, delta uint32) modelRow {
 	return modelRow{keeps: keeps, key: string(rune('a' + m.rng.IntN(9))), value: m.values, op: op, segment: segment, delta: delta, schema: under}
 }
 
-// truth is the semantics of a row, in one line each.
+// truth defines the semantics of each row operation.
 func (m *model) truth(r modelRow, h *history) {
 	old, alive := m.live[r.key]
 	if r.op == batch.Insert && alive || (r.op == batch.Delete || r.op == batch.Update) && !alive {
@@ -243,12 +242,12 @@ func (m *model) truth(r modelRow, h *history) {
 	}
 	h.rows++
 	if alive {
-		m.versions[old].death = h.last
+		m.versions[old].deletion = h.last
 		delete(m.live, r.key)
 	}
 	if r.op != batch.Delete {
 		m.live[r.key] = len(m.versions)
-		m.versions = append(m.versions, version{key: r.key, value: r.value, schema: r.schema, birth: h.last})
+		m.versions = append(m.versions, version{key: r.key, value: r.value, schema: r.schema, insertTime: h.last})
 		if alive {
 			m.versions[len(m.versions)-1].kept = r.keptOf(m.versions[old])
 		}
@@ -311,8 +310,8 @@ func (m *model) freeze() {
 	m.append(freezeCommand{horizon: horizon, after: after}.entry(), stamp, h)
 }
 
-// propose appends an Install of what a replica has encoded, as a leader would; sometimes of one
-// that is installed already.
+// propose appends a Commit for a replica's encoded flush, as a leader would. Sometimes the flush is
+// already committed.
 func (m *model) propose(r *modelReplica) {
 	frozen := r.tablet.mu.frozen
 	for _, i := range m.rng.Perm(len(frozen)) {
@@ -336,7 +335,7 @@ func (m *model) propose(r *modelReplica) {
 	}
 }
 
-// membership is an entry without a time.
+// membership appends a membership entry, which has no timestamp.
 func (m *model) membership() {
 	h := m.history()
 	h.outcome, h.rows, h.dropped = Applied, 0, 0
@@ -344,7 +343,7 @@ func (m *model) membership() {
 	m.log[len(m.log)-1].Membership = true
 }
 
-// noop is an entry that no tablet is given.
+// noop appends an entry that tablets never see.
 func (m *model) noop() {
 	h := m.history()
 	h.outcome, h.rows, h.dropped = Applied, 0, 0
@@ -387,7 +386,7 @@ func (m *model) step(r *modelReplica) {
 				return f, nil
 			}
 		}
-		return nil, errors.New("no replica has it: it " + compactedText) // so that nobody waits for it
+		return nil, errors.New("no replica has it: it " + compactedText) // so that the replica does not wait for it
 	}
 	m.chooseEncoder(r)
 	if _, err := r.tablet.step(context.Background()); err != nil {
@@ -403,8 +402,8 @@ func (m *model) step(r *modelReplica) {
 	}
 }
 
-// chooseEncoder settles whether the replica encodes what is frozen or waits to copy it. It cannot
-// copy what nobody has installed.
+// chooseEncoder decides whether the replica encodes a frozen MemRowSet or waits to copy it. It can
+// copy only what another replica has committed.
 func (m *model) chooseEncoder(r *modelReplica) {
 	for _, f := range r.tablet.mu.frozen {
 		there := slices.ContainsFunc(m.replicas, func(o *modelReplica) bool { _, ok := o.tablet.durableFiles()[parquetName(f.freeze)]; return ok })
@@ -449,7 +448,7 @@ func (m *model) restore(r, from *modelReplica) {
 	r.applied, r.durable = d.Index, d.Index
 }
 
-// run plays steps and returns the first thing that went wrong.
+// run executes steps and returns the first failure.
 func (m *model) run(steps int) error {
 	for i := 0; i < steps && m.fault == nil; i++ {
 		r := m.replicas[m.rng.IntN(3)]
@@ -509,8 +508,8 @@ func (m *model) run(steps int) error {
 	return m.fault
 }
 
-// flushAll ends the log with flushes of all that is in memory. A replica that has nothing there is
-// idle then, and its manifest can follow the log to its end.
+// flushAll ends the log with flushes of all rows in memory. A replica is then idle, and its
+// manifest can advance to the end of the log.
 func (m *model) flushAll(r *modelReplica) {
 	for flushed := len(m.freezes) + 1; m.fault == nil && (len(m.freezes) < flushed || len(m.pending) > 0); {
 		if len(m.freezes) < flushed {

@@ -10,9 +10,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestTooManyOpenFiles: a tablet that cannot be opened because the process has no descriptor left is not damaged.
+// Running out of file descriptors while opening a tablet does not count as damage.
 func TestTooManyOpenFiles(t *testing.T) {
-	w := newWorn(t)
+	w := newDamageFixture(t)
 	disk := vfs.NewFaulty(w.disk(t, "", nil))
 	m, err := NewManager(ManagerOptions{FS: disk, Dir: path.Dir(w.good.dir), FlushBytes: 1 << 40})
 	if err != nil {
@@ -23,7 +23,7 @@ func TestTooManyOpenFiles(t *testing.T) {
 		remove := disk.Add(vfs.Rule{Path: file, Err: &fs.PathError{Op: "open", Path: file, Err: syscall.EMFILE}})
 		_, err := m.OpenAbove(w.good.Spec(), w.first)
 		if !vfs.OutOfFiles(err) || errors.Is(err, ErrDamaged) {
-			t.Errorf("%s: got %v, want an error that is no damage", file, err)
+			t.Errorf("%s: got %v, want an error other than ErrDamaged", file, err)
 		}
 		remove()
 	}

@@ -1,6 +1,6 @@
 package store
 
-// Partial rows become whole ones, with values of the rows that they replace.
+// Completes partial rows with values from the rows that they replace.
 
 import (
 	"fmt"
@@ -12,38 +12,39 @@ import (
 	"nyala/store/schema"
 )
 
-// completion makes whole rows of the partial ones of an entry. The MemRowSet gets these in place of
-// the entry's, so scans, flushes and compactions know whole rows only. Deltas beside the rows, as
-// Kudu has them, would spare the read. But then no other program could read the files as they are.
+// completion turns the partial rows of an entry into complete ones. These replace the entry's rows
+// in the MemRowSet, so scans, flushes and compactions see only complete rows. Storing deltas, as
+// Kudu does, would avoid the read, but other programs could then not read the files directly.
 //
-// The row that a partial one replaces is alive as of the entry. So every replica has it, whether in
-// memory or in a file, and also when the log is applied again: a manifest has no later deaths, and
-// a compaction leaves out only rows that died before the last flush.
+// The row that a partial row replaces is alive as of the entry, so every replica has it, in memory
+// or in a file. This also holds during log replay: a manifest contains no later deletions, and a
+// compaction drops only rows that were deleted before the last flush.
 type completion struct {
 	entry    *batch.Parsed
 	mem      *memRowSet
-	own      memBatch        // the entry in mem
-	columns  []schema.Column // the tablet's; the entry may lack the last ones
-	replaced []replacedRow   // by row of the entry
+	own      memBatch        // the entry's batch in mem
+	columns  []schema.Column // the tablet's columns; the entry may lack the last ones
+	replaced []replacedRow   // indexed by row of the entry
 }
 
-// replacedRow is the row that one of an entry has replaced. The zero value is none.
+// replacedRow is the row that a row of an entry replaced. The zero value means none.
 type replacedRow struct {
-	inMem uint32 // its number in the MemRowSet plus one; 0: it is older
+	inMem uint32 // its number in the MemRowSet plus one, or 0 if it is in an older rowset
 	older storedRow
 }
 
-// cell is where a value is.
+// cell locates a value.
 type cell struct {
 	rows *batch.Batch
 	row  int
 }
 
-// completedBytes is the size at which a batch of completed rows ends. A small entry may keep more
-// text than the offsets of one batch can count.
+// completedBytes is the size at which a batch of completed rows is split. A small entry may keep
+// more text than one batch's offsets can address.
 const completedBytes = 4 << 20
 
-// beginCompletion is for the entry that was just added to the MemRowSet; nil: its rows are whole.
+// beginCompletion starts completing the entry that was just added to the MemRowSet. It returns nil
+// if the entry has no partial rows.
 func (t *Tablet) beginCompletion(p *batch.Parsed) *completion {
 	if !p.Partial() {
 		return nil
@@ -52,15 +53,15 @@ func (t *Tablet) beginCompletion(p *batch.Parsed) *completion {
 	return &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], columns: t.mu.schema.Columns, replaced: make([]replacedRow, p.Batch.Rows)}
 }
 
-// note says which row one of the entry replaces: inMem, or else the one that older has for it.
+// note records the row that a row of the entry replaces: inMem if it is set, otherwise older[row].
 func (c *completion) note(row int, inMem uint32, older []storedRow) {
 	if c.replaced[row].inMem = inMem; inMem == 0 {
 		c.replaced[row].older = older[row]
 	}
 }
 
-// keeps tells whether a row of the entry keeps a column. An update keeps those that its writer did
-// not know.
+// keeps reports whether a row of the entry keeps a column's old value. An update keeps the columns
+// that its writer did not know.
 func (c *completion) keeps(row, column int) bool {
 	if column >= len(c.entry.Batch.Columns) {
 		return c.entry.Op(row) == batch.Update
@@ -68,13 +69,13 @@ func (c *completion) keeps(row, column int) bool {
 	return c.entry.Batch.Columns[column].IsKept(row)
 }
 
-// finish puts the whole rows into the MemRowSet. No reader has seen the entry's own yet.
+// finish puts the completed rows into the MemRowSet. No reader has seen the partial ones yet.
 func (c *completion) finish() error {
 	read, err := c.readDisks()
 	if err != nil {
 		return err
 	}
-	var whole []memBatch
+	var full []memBatch
 	n, next := c.entry.Batch.Rows, c.own
 	rows := batch.NewBuilder(c.columns, n)
 	for row := range n {
@@ -91,19 +92,20 @@ func (c *completion) finish() error {
 			return err
 		}
 		next.rows = &p.Batch
-		whole = append(whole, next)
+		full = append(full, next)
 		next.first += uint32(view.Rows)
 		c.mem.bytes.Add(entryBytes(data, next.rows))
 		rows.Reset()
 	}
-	c.mem.batches = append(c.mem.batches[:len(c.mem.batches)-1], whole...)
+	c.mem.batches = append(c.mem.batches[:len(c.mem.batches)-1], full...)
 	return nil
 }
 
 // find follows a kept cell back to the row that has its value.
 func (c *completion) find(row, column int, read map[storedRow]cell) cell {
-	// Nobody sees a row that died in its own entry. So many updates of one key cost one copy.
-	seen := !c.mem.deaths.has(c.own.first + uint32(row))
+	// A row that its own entry deletes is never visible, so many updates of one key cost only one
+	// copy.
+	seen := !c.mem.deletions.has(c.own.first + uint32(row))
 	for seen && c.keeps(row, column) && c.replaced[row] != (replacedRow{}) {
 		switch r := c.replaced[row]; {
 		case r.inMem > c.own.first:
@@ -124,7 +126,7 @@ func (m *memRowSet) cell(row uint32) cell {
 	return cell{b.rows, int(row - b.first)}
 }
 
-// value is what the row has in a column, which may be newer than the row.
+// value returns the row's value in a column, which may have been added after the row was written.
 func (c cell) value(column *schema.Column) schema.Value {
 	if k := c.rows.Column(column.ID); k != nil {
 		return k.Value(c.row)
@@ -135,7 +137,7 @@ func (c cell) value(column *schema.Column) schema.Value {
 	return schema.Null
 }
 
-// readDisks reads the kept columns of the replaced rows that are in files, each page once.
+// readDisks reads the kept columns of the replaced rows that are in files. It reads each page once.
 func (c *completion) readDisks() (map[storedRow]cell, error) {
 	wanted := map[*diskRowSet][]uint32{}
 	kept := make([]bool, len(c.columns))
@@ -160,13 +162,13 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 	for d, rows := range wanted {
 		slices.Sort(rows)
 		if err := d.readRows(rows, columns, read); err != nil {
-			return nil, fmt.Errorf("rowset %d: rows that are updated in part: %w", d.id, err)
+			return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
 		}
 	}
 	return read, nil
 }
 
-// readRows reads the rows of these numbers, which ascend, whether they are dead or not.
+// readRows reads the rows with these ascending numbers, including dead ones.
 func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, into map[storedRow]cell) error {
 	scan, err := d.RowSet.Scan(rowset.ScanOptions{
 		Columns: columns, First: int(rows[0]), Next: int(rows[len(rows)-1]) + 1,

@@ -11,7 +11,7 @@ import (
 	"nyala/store/schema"
 )
 
-// textEntry writes the keys from 0 to n of the model's table. Without text it keeps that column.
+// textEntry writes the keys 0 to n of the model's table. If text is nil, the rows keep that column.
 func textEntry(s *schema.Schema, n int, value int64, text func(key int) []byte) []byte {
 	b := batch.NewBuilder(s.Columns, n)
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: 1}}
@@ -30,7 +30,7 @@ func textEntry(s *schema.Schema, n int, value int64, text func(key int) []byte) 
 	return batch.AppendWrite(nil, w)
 }
 
-// numberedModel is a model whose keys are numbers, and one of its replicas.
+// numberedModel returns a model with numeric keys, and one of its replicas.
 func numberedModel(t *testing.T) (*model, *modelReplica) {
 	m := newModel(t, 1)
 	t.Cleanup(m.close)
@@ -39,7 +39,7 @@ func numberedModel(t *testing.T) (*model, *modelReplica) {
 	return m, m.replicas[0]
 }
 
-// put applies an entry of so many rows, and returns its time.
+// put applies an entry with this many rows, and returns its timestamp.
 func (m *model) put(r *modelReplica, entry []byte, rows int) Timestamp {
 	stamp, h := m.tick()
 	h.rows = uint32(rows)
@@ -58,7 +58,7 @@ func (m *model) putInFiles(r *modelReplica) {
 	}
 }
 
-// TestKeptTextsOutgrowABatch has a small entry keep many pages of a file.
+// A small entry keeps values that span many pages of a file.
 func TestKeptTextsOutgrowABatch(t *testing.T) {
 	const rows = 10_000
 	text := func(key int) []byte { return bytes.Repeat([]byte{'a' + byte(key%23)}, 400+key%101) }
@@ -91,8 +91,8 @@ func TestKeptTextsOutgrowABatch(t *testing.T) {
 	}
 }
 
-// TestTruncationWhileCompacting: rows die after a compaction has carried over the deaths, and before
-// it swaps. A second handle of the file stands for the compacted one.
+// Rows are deleted after a compaction has carried the deletions over, but before it swaps. A second
+// handle of the file stands in for the compaction's output.
 func TestTruncationWhileCompacting(t *testing.T) {
 	m, r := numberedModel(t)
 	m.put(r, textEntry(m.schema, 2, 1, nil), 2)
@@ -102,15 +102,15 @@ func TestTruncationWhileCompacting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tablet.follow(disks, true)
-	buried, err := tablet.carryDeaths(context.Background(), disks, fresh, 0)
+	tablet.trackDeletions(disks, true)
+	carried, err := tablet.carryDeletions(context.Background(), disks, fresh, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := [2]Timestamp{m.put(r, textEntry(m.schema, 1, 2, nil), 1), m.put(r, truncation(offsets.Source{Connector: "a"}, 0), 0)}
 	m.put(r, truncation(offsets.Source{Connector: "a"}, 1), 0)
-	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, buried)
-	if got := [2]Timestamp{fresh.deaths.at(0), fresh.deaths.at(1)}; got != want || err != nil || m.fault != nil {
-		t.Errorf("got deaths at %v, want %v: %v %v", got, want, err, m.fault)
+	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, carried)
+	if got := [2]Timestamp{fresh.deletions.at(0), fresh.deletions.at(1)}; got != want || err != nil || m.fault != nil {
+		t.Errorf("got deletions at %v, want %v: %v %v", got, want, err, m.fault)
 	}
 }

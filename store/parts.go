@@ -1,6 +1,6 @@
 package store
 
-// A tablet at an instant as Parquet files, and the rows in them that a reader must not see.
+// Presents a tablet snapshot as Parquet files, with the rows that readers must skip.
 
 import (
 	"bytes"
@@ -17,40 +17,40 @@ import (
 	"nyala/store/schema"
 )
 
-// ErrNoPart says that this replica does not have a part, or not any more.
+// ErrNoPart means that this replica does not have a part, or no longer has it.
 var ErrNoPart = errors.New("the replica does not have these rows")
 
 // A run ends with the entry that brings it to runRows or runBytes. Only the last run of a MemRowSet
-// grows, so only that one is encoded again for the next instant.
+// grows, so only that one is re-encoded for the next snapshot.
 const (
 	runRows    = 32 << 10
 	runBytes   = 4 << 20
-	runRowsMax = 1 << 20 // more than any entry adds to runRows
+	runRowsMax = 1 << 20 // more than runRows plus the rows of any entry
 )
 
-// PartID names a Part on all replicas of its tablet.
+// PartID identifies a Part on all replicas of its tablet.
 type PartID struct {
-	RowSet, Hash uint64    // of a DiskRowSet: its id, and the beginning of its Parquet file's hash
-	First, Last  Timestamp // of a run: the births of its first and last entry
+	RowSet, Hash uint64    // for a DiskRowSet: its id, and a prefix of its Parquet file's hash
+	First, Last  Timestamp // for a run: the timestamps of its first and last entries
 }
 
-// Part is rows of a tablet that other engines read as one file. It is a DiskRowSet, or a run: the
-// rows of some entries in a row, in the order of (birth, key), dead ones included.
+// Part is a set of rows that other engines read as one file. It is either a DiskRowSet or a run. A
+// run holds the rows of consecutive entries, including dead rows, sorted by insert time and key.
 //
-// A run is named by births and not by its MemRowSet. So a replica that has flushed it, or merged it,
-// or was restarted, finds the same rows and makes the same file, as long as none of them died before
-// the tablet's history begins.
+// A run is identified by insert times rather than by its MemRowSet. A replica that has since
+// flushed, compacted or restarted therefore finds the same rows and produces the same file, as long
+// as none of them was deleted before the tablet's horizon.
 //
-// A Part belongs to one goroutine, which closes it.
+// A Part is not safe for concurrent use, and must be closed.
 type Part struct {
 	ID      PartID
-	mem     memView        // of a run in memory
-	schema  *schema.Schema // with mem: says what the key is
-	disk    *diskRowSet    // else
-	flushed []uint32       // of a run on disk: its rows there
+	mem     memView        // set for a run in memory
+	schema  *schema.Schema // set with mem; defines the key
+	disk    *diskRowSet    // set otherwise
+	flushed []uint32       // for a run on disk: its row numbers there
 }
 
-// Parts lists the parts that have all rows as of a time.
+// Parts returns the parts that together contain all rows as of at.
 func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	var s Scanner
 	columns, err := t.snapshot(&s, at)
@@ -65,9 +65,9 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 		parts = append(parts, &Part{ID: d.partID(), disk: d})
 	}
 	for _, m := range s.mems {
-		for left := m.bornIn(0, s.at).batches; len(left) > 0; {
+		for left := m.insertedIn(0, s.at).batches; len(left) > 0; {
 			n := runLength(left)
-			parts = append(parts, &Part{ID: PartID{First: left[0].birth, Last: left[n-1].birth}, mem: memView{left[:n], m.deaths}, schema: columns})
+			parts = append(parts, &Part{ID: PartID{First: left[0].insertTime, Last: left[n-1].insertTime}, mem: memView{left[:n], m.deletions}, schema: columns})
 			left = left[n:]
 		}
 	}
@@ -78,10 +78,10 @@ func (d *diskRowSet) partID() PartID {
 	return PartID{RowSet: d.id, Hash: binary.BigEndian.Uint64(d.parquet.hash[:])}
 }
 
-// runLength is how many of the batches make the next run.
+// runLength returns the number of batches in the next run.
 func runLength(batches []memBatch) (n int) {
 	for rows, bytes := 0, 0; n < len(batches); n++ {
-		if (rows >= runRows || bytes >= runBytes) && batches[n].birth != batches[n-1].birth { // an entry may be several batches
+		if (rows >= runRows || bytes >= runBytes) && batches[n].insertTime != batches[n-1].insertTime { // an entry may span several batches
 			break
 		}
 		b := batches[n].rows
@@ -93,30 +93,30 @@ func runLength(batches []memBatch) (n int) {
 	return n
 }
 
-// bornIn is the batches of m that were born from first to last.
-func (m memView) bornIn(first, last Timestamp) memView {
-	for len(m.batches) > 0 && m.batches[0].birth < first {
+// insertedIn returns the batches of m with insert times in [first, last].
+func (m memView) insertedIn(first, last Timestamp) memView {
+	for len(m.batches) > 0 && m.batches[0].insertTime < first {
 		m.batches = m.batches[1:]
 	}
-	for n := len(m.batches); n > 0 && m.batches[n-1].birth > last; n-- {
+	for n := len(m.batches); n > 0 && m.batches[n-1].insertTime > last; n-- {
 		m.batches = m.batches[:n-1]
 	}
 	return m
 }
 
-// rows lists the rows that were ever alive.
+// rows iterates over the rows that were ever visible.
 func (m memView) rows(yield func(batch.Ref) bool) {
 	for i, b := range m.batches {
 		for row := range uint32(b.rows.Rows) {
-			if m.deaths.at(b.first+row) != b.birth && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
+			if m.deletions.at(b.first+row) != b.insertTime && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
 				return
 			}
 		}
 	}
 }
 
-// inOrder lists the rows of a run in memory as its file has them. Senders sort their entries by key,
-// but a tablet takes any order.
+// inOrder returns the rows of an in-memory run in file order. Senders sort their entries by key,
+// but a tablet accepts any order.
 func (p *Part) inOrder() []batch.Ref {
 	if p.disk != nil {
 		return nil
@@ -128,13 +128,13 @@ func (p *Part) inOrder() []batch.Ref {
 		keys.Append(b.rows, 0, b.rows.Rows)
 	}
 	return slices.SortedFunc(p.mem.rows, func(a, b batch.Ref) int {
-		return cmp.Or(cmp.Compare(batches[a.Batch].birth, batches[b.Batch].birth),
+		return cmp.Or(cmp.Compare(batches[a.Batch].insertTime, batches[b.Batch].insertTime),
 			bytes.Compare(keys.At(starts[a.Batch]+int(a.Row)), keys.At(starts[b.Batch]+int(b.Row))))
 	})
 }
 
-// Part finds a part that Parts has listed, on this replica or another. A run may lack rows that are
-// older than the history: the caller compares the file with the one that it expects.
+// Part finds a part that Parts returned on this or another replica. A run may lack rows that have
+// left the history, so the caller must compare the file with the expected one.
 func (t *Tablet) Part(id PartID) (*Part, error) {
 	var s Scanner
 	columns, err := t.snapshot(&s, 0)
@@ -154,7 +154,7 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 		return nil, missing
 	}
 	for _, m := range s.mems {
-		if m = m.bornIn(id.First, id.Last); len(m.batches) > 0 {
+		if m = m.insertedIn(id.First, id.Last); len(m.batches) > 0 {
 			return &Part{ID: id, mem: m, schema: columns}, nil
 		}
 	}
@@ -171,14 +171,15 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 	return nil, missing
 }
 
-// Close lets go of the part's files.
+// Close releases the part's files.
 func (p *Part) Close() {
 	if p.disk != nil {
 		p.disk.release()
 	}
 }
 
-// Rows is the number of rows in the part's file. A run of deletes has none, and no file.
+// Rows returns the number of rows in the part's file. A run of only deletes has no rows and no
+// file.
 func (p *Part) Rows() (n int) {
 	if p.ID.RowSet != 0 {
 		return p.disk.Rows()
@@ -189,7 +190,7 @@ func (p *Part) Rows() (n int) {
 	return n + len(p.flushed)
 }
 
-// Stored is how many bytes at the beginning of the file are read by ReadStored.
+// Stored returns the length of the file's prefix that ReadStored serves.
 func (p *Part) Stored() int64 {
 	if p.ID.RowSet == 0 {
 		return 0
@@ -197,10 +198,10 @@ func (p *Part) Stored() int64 {
 	return p.disk.PagesEnd()
 }
 
-// ReadStored fills b with bytes of the file, below Stored.
+// ReadStored fills b from the file at off. The range must lie below Stored.
 func (p *Part) ReadStored(b []byte, off int64) error { return p.disk.ReadPages(b, off) }
 
-// Serve makes the rest of the file, for a table of the schema s.
+// Serve generates the rest of the file, for a table with schema s.
 func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error) {
 	if p.ID.RowSet != 0 {
 		return e.RowSet(p.disk.RowSet, s)
@@ -246,46 +247,46 @@ func (p *Part) serveFlushed(e *rowset.Encoder, s *schema.Schema) (rowset.Served,
 	}
 }
 
-// HiddenSince returns a time from which Hidden stays the same up to at; 0 if no row is hidden at at.
-// It is for parts that Parts(at) has listed.
+// HiddenSince returns a time from which Hidden is unchanged up to at, or 0 if no row is hidden at
+// that time. The part must come from Parts(at).
 func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
-	note := func(_ uint32, died Timestamp) { since = max(since, died) }
+	note := func(_ uint32, deleted Timestamp) { since = max(since, deleted) }
 	if p.disk == nil {
 		last := p.mem.batches[len(p.mem.batches)-1]
-		p.mem.deaths.span(uint64(p.mem.batches[0].first), uint64(last.first)+uint64(last.rows.Rows), at, note)
+		p.mem.deletions.span(uint64(p.mem.batches[0].first), uint64(last.first)+uint64(last.rows.Rows), at, note)
 		return since
 	}
 	_, youngest := p.disk.Births()
 	if youngest > at {
 		return at
 	}
-	if p.disk.deaths.each(uint32(p.disk.rows), at, note); since == 0 {
+	if p.disk.deletions.each(uint32(p.disk.rows), at, note); since == 0 {
 		return 0
 	}
 	return max(since, youngest)
 }
 
-// Hidden lists the positions in the part's file whose rows are dead at a time, or in a DiskRowSet not
-// born yet. They ascend.
+// Hidden returns the ascending file positions of the rows that are invisible as of at: dead rows
+// and, in a DiskRowSet, rows inserted later.
 func (p *Part) Hidden(at Timestamp) (hidden []uint32, err error) {
 	if p.ID.RowSet != 0 {
 		hidden, err = p.disk.BornIn(at+1, math.MaxInt64, false)
-		p.disk.deaths.each(uint32(p.disk.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
+		p.disk.deletions.each(uint32(p.disk.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
 		slices.Sort(hidden)
 		return hidden, err
 	}
 	position := uint32(0)
-	next := func(died Timestamp) {
-		if died != 0 && died <= at {
+	next := func(deleted Timestamp) {
+		if deleted != 0 && deleted <= at {
 			hidden = append(hidden, position)
 		}
 		position++
 	}
 	for _, ref := range p.inOrder() {
-		next(p.mem.deaths.at(p.mem.batches[ref.Batch].first + ref.Row))
+		next(p.mem.deletions.at(p.mem.batches[ref.Batch].first + ref.Row))
 	}
 	for _, row := range p.flushed {
-		next(p.disk.deaths.at(row))
+		next(p.disk.deletions.at(row))
 	}
 	return hidden, nil
 }

@@ -17,7 +17,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// fileOf returns the file of a part. It reads the pages in pieces that begin and end anywhere.
+// fileOf returns the file of a part. It reads the pages in unaligned pieces.
 func fileOf(e *rowset.Encoder, p *Part, s *schema.Schema) ([]byte, error) {
 	served, err := p.Serve(e, s)
 	out := make([]byte, p.Stored())
@@ -27,7 +27,7 @@ func fileOf(e *rowset.Encoder, p *Part, s *schema.Schema) ([]byte, error) {
 	return append(out, served.Tail...), err
 }
 
-// readFile reads a file as an engine does: it knows no defaults.
+// readFile reads a file as an engine does, without applying defaults.
 func readFile(file []byte, hidden []uint32, s *schema.Schema, ids []schema.ColumnID) (out []*batch.Batch, err error) {
 	fs := vfs.NewMem()
 	if err := vfs.ReplaceFile(fs, "f", file); err != nil {
@@ -38,7 +38,7 @@ func readFile(file []byte, hidden []uint32, s *schema.Schema, ids []schema.Colum
 		return nil, err
 	}
 	defer f.Close()
-	var gone deaths
+	var gone deletions
 	for _, row := range hidden {
 		gone.set(row, 1)
 	}
@@ -100,7 +100,8 @@ func (m *model) checkParts(r *modelReplica, h history) {
 	}
 }
 
-// checkRunElsewhere wants the same file of a run from each replica, also from one that has flushed it.
+// checkRunElsewhere checks that every replica serves the same file for a run, even after flushing
+// it.
 func (m *model) checkRunElsewhere(id PartID, s *schema.Schema, at Timestamp, file []byte, hidden []uint32) {
 	for _, r := range m.replicas {
 		if id.RowSet != 0 || r.tablet.LastTimestamp() < at || r.tablet.Horizon() > id.First || r.tablet.Schema().Version > s.Version {
@@ -137,7 +138,7 @@ func (m *model) checkPositions(r *modelReplica, at Timestamp) {
 func TestPositionsAreExactAtEachGrain(t *testing.T) {
 	var tablet Tablet
 	tablet.mu.ledger = &offsets.Ledger{}
-	const step, writes = 250_000, 4 * 3 * 3600 // each has ten offsets, and a row at the fourth
+	const step, writes = 250_000, 4 * 3 * 3600 // each write covers ten offsets, with a row at the fourth
 	for i := range int64(writes) {
 		g := offsets.Segment{Range: offsets.Range{First: 10 * i, Next: 10*i + 10}}
 		tablet.mu.progress.note(&batch.Parsed{Segments: []offsets.Segment{g}, Segment: []uint16{0}, Delta: []uint32{3}}, tablet.mu.ledger, (i+1)*step)

@@ -1,6 +1,6 @@
 package store
 
-// Where the sources of a tablet stood at earlier times.
+// Tracks the past positions of a tablet's sources.
 
 import (
 	"math"
@@ -11,32 +11,31 @@ import (
 	"nyala/store/batch"
 )
 
-// progress remembers how the ledger rose: by the second for a minute, by the minute for an hour, then
-// by the hour. It is in memory only and decides nothing in Apply. It is read and changed under
-// Tablet.mu.
+// progress records the ledger's history: per second for a minute, per minute for an hour, and per
+// hour after that. It is kept only in memory, and does not affect Apply. Tablet.mu guards it.
 type progress struct {
-	since Timestamp // of the manifest that the replica began with; what was before is not known
+	since Timestamp // timestamp of the replica's initial manifest; nothing earlier is known
 	steps map[offsets.Source][]progressStep
 }
 
-// progressStep is the Writes of a source in a span of time.
+// progressStep summarizes a source's Writes in a span of time.
 type progressStep struct {
 	first, last Timestamp
-	ledger      int64 // before them
-	least       int64 // neither they nor later Writes have a record below it
+	ledger      int64 // ledger position before these Writes
+	least       int64 // lower bound of the offsets in these and all later Writes
 }
 
-// progressStepsMax bounds the steps of a source: about three days.
+// progressStepsMax limits the steps per source, to about three days.
 const progressStepsMax = 192
 
-// Position says which records of a source a tablet had at a time.
+// Position describes which records of a source a tablet had at some time.
 type Position struct {
 	Source      offsets.Source
-	NothingFrom int64 // it had none from here on
-	LaterFrom   int64 // none below was applied after that time; math.MaxInt64 if none at all was
+	NothingFrom int64 // it had no records from this offset on
+	LaterFrom   int64 // no record below this offset was applied later; math.MaxInt64 if none was at all
 }
 
-// Grain is how far apart the times are of which Positions is exact, when they are of that age.
+// Grain returns the spacing of the times of this age for which Positions is exact.
 func Grain(age time.Duration) time.Duration {
 	switch {
 	case age <= time.Minute:
@@ -47,12 +46,12 @@ func Grain(age time.Duration) time.Duration {
 	return time.Hour
 }
 
-// sameGrain tells whether no multiple of the grain lies in [a, b).
+// sameGrain reports whether no multiple of grain lies in [a, b).
 func sameGrain(a, b Timestamp, grain time.Duration) bool {
 	return (a-1)/grain.Microseconds() == (b-1)/grain.Microseconds()
 }
 
-// note is told of a Write before the ledger advances.
+// note records a Write. It must be called before the ledger advances.
 func (p *progress) note(w *batch.Parsed, ledger *offsets.Ledger, at Timestamp) {
 	var least []int64
 	for i, g := range w.Segments {
@@ -74,8 +73,8 @@ func (p *progress) note(w *batch.Parsed, ledger *offsets.Ledger, at Timestamp) {
 	}
 }
 
-// leastOffsets returns for each segment an offset below which it has no record for this tablet. In a
-// tablet that gets few rows that is far above the segment's beginning.
+// leastOffsets returns, for each segment, a lower bound of the offsets of its records in this
+// tablet. If the tablet receives few rows, the bound is far above the segment's start.
 func leastOffsets(w *batch.Parsed) []int64 {
 	least := make([]int64, len(w.Segments))
 	for i, g := range w.Segments {
@@ -89,7 +88,7 @@ func leastOffsets(w *batch.Parsed) []int64 {
 	return least
 }
 
-// joinOldSteps joins neighbours that have come to lie in one grain.
+// joinOldSteps coalesces neighbouring steps that now fall into the same grain.
 func joinOldSteps(steps []progressStep, now Timestamp) []progressStep {
 	out := steps[:0]
 	for i, s := range steps {
@@ -103,7 +102,7 @@ func joinOldSteps(steps []progressStep, now Timestamp) []progressStep {
 	return out
 }
 
-// Positions says where each source stood at a time. The bounds always hold. They are exact at the
+// Positions returns each source's position as of at. The bounds are always valid, and are exact at
 // multiples of Grain since the replica was opened.
 func (t *Tablet) Positions(at Timestamp) (out []Position) {
 	t.mu.RLock()

@@ -1,6 +1,6 @@
 package store
 
-// Fills a new or damaged replica, no faster than ManagerOptions.RefillRate.
+// Copies files to a new or damaged replica, limited by ManagerOptions.RefillRate.
 
 import (
 	"context"
@@ -10,12 +10,12 @@ import (
 	"nyala/internal/wait"
 )
 
-// Refilled is how many bytes the new, lagging and damaged replicas of this node got since the start:
-// from other nodes, and from spare files.
+// Refilled returns the bytes that this node's new, lagging and damaged replicas have copied from
+// other nodes and reused from spare files since it started.
 func (m *Manager) Refilled() (copied, reused int64) { return m.copied.Load(), m.reused.Load() }
 
-// refill is download for a replica that lacks many files. Flushes and merges are copied without a
-// limit, for ingestion waits for them.
+// refill is a rate-limited download, for a replica that lacks many files. Copies of flushes and
+// compactions are not limited, because ingestion waits for them.
 func (m *Manager) refill(ctx context.Context, id ID, fetch Fetcher, name string, want file, temp string) error {
 	if m.takeSpare(ctx, id, name, want, temp) {
 		return nil
@@ -29,14 +29,14 @@ func (m *Manager) refill(ctx context.Context, id ID, fetch Fetcher, name string,
 	}, name, want, temp)
 }
 
-// limitedReader waits after each read until all copies of the node together are within the rate.
+// limitedReader pauses after each read, to keep the node's total copy rate within the limit.
 type limitedReader struct {
 	io.ReadCloser
 	ctx     context.Context
 	manager *Manager
 }
 
-// refillBurst is how much unused time a copy may make up for.
+// refillBurst is how much unused time a copy may catch up on.
 const refillBurst = 100 * time.Millisecond
 
 func (r *limitedReader) Read(b []byte) (int, error) {

@@ -13,7 +13,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestRefill copies three files at once. One has a good spare, one a damaged one.
+// TestRefill copies three files at once. One has an intact spare, and one a damaged spare.
 func TestRefill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 3 << 20

@@ -1,6 +1,6 @@
 package store
 
-// Makes the files of a tablet that is not open whole again, from other replicas.
+// Repairs the files of a tablet that is not open, using other replicas.
 
 import (
 	"context"
@@ -17,27 +17,26 @@ import (
 	"nyala/store/vfs"
 )
 
-// mendSuffix ends the name of a file that a repair fetches. The file is garbage until it is
+// repairSuffix ends the name of a file that a repair fetches. The file is garbage until it is
 // renamed.
-const mendSuffix = ".mend"
+const repairSuffix = ".mend"
 
 func isMissing(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// Repair fetches the files of a tablet that is not open from other replicas, where they are missing
-// or damaged. If the manifest is damaged, or no replica has the files that it names, another
-// replica's manifest takes its place. Repair changes nothing if nothing is wrong. Open can be tried
-// again after it.
+// Repair fetches the missing or damaged files of a tablet that is not open from other replicas. If
+// the manifest is damaged, or no replica has the files that it lists, another replica's manifest
+// replaces it. Repair leaves an intact tablet unchanged. Open can be retried afterwards.
 //
-// first is the first entry that the log has on this node, as in OpenAbove. No manifest is taken
-// that ends before it, so the tablet never loses what it has acknowledged. The log and its votes
-// stay as they are. A manifest may be ahead of the log, for all that it says is committed.
+// first is the first index of the local log, as in OpenAbove. A manifest that ends before it is
+// never accepted, so the tablet never loses acknowledged writes. The log and its votes are not
+// changed. A manifest may be ahead of the log, because everything in it is committed.
 func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
 	m.replaced.forget(spec.ID)
 	dir := m.dirOf(spec.ID)
 	file, own, err := openManifest(m.options.FS, dir)
 	if err == nil {
 		if err = checkManifest(own, spec.ID, first); err == nil {
-			err = m.mend(ctx, spec.ID, dir, own)
+			err = m.repairFiles(ctx, spec.ID, dir, own)
 		}
 		err = errors.Join(err, file.close())
 	}
@@ -58,23 +57,24 @@ func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
 	return m.adoptManifest(ctx, spec, dir, body, least)
 }
 
-// checkManifest says why a manifest cannot be that of this tablet, whose log begins at first.
+// checkManifest verifies that a manifest belongs to this tablet and reaches its log, which starts
+// at first.
 func checkManifest(m *manifest, id ID, first uint64) error {
 	switch {
 	case m.tablet != uint64(id):
-		return fmt.Errorf("store: tablet %d: the manifest is of tablet %d: %w", id, m.tablet, batch.ErrCorrupt)
+		return fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d: %w", id, m.tablet, batch.ErrCorrupt)
 	case m.durable.Index+1 < first:
-		return fmt.Errorf("store: tablet %d: the manifest ends at index %d, want at least %d, where the log begins: it is an old copy, or its end is lost: %w", id, m.durable.Index, first-1, batch.ErrCorrupt)
+		return fmt.Errorf("store: tablet %d: the manifest ends at index %d, want at least %d, where the log begins: it is an old copy or truncated: %w", id, m.durable.Index, first-1, batch.ErrCorrupt)
 	}
 	return nil
 }
 
-// mend fetches the files of a manifest that are missing or damaged.
-func (m *Manager) mend(ctx context.Context, id ID, dir string, of *manifest) error {
+// repairFiles fetches the files of a manifest that are missing or damaged.
+func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manifest) error {
 	changed := false
 	files := of.files()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		m.leaving.keep(path.Join(dir, name))
+		m.obsolete.keep(path.Join(dir, name))
 		why := verifyFile(m.options.FS, path.Join(dir, name), files[name])
 		if why == nil {
 			continue
@@ -82,11 +82,11 @@ func (m *Manager) mend(ctx context.Context, id ID, dir string, of *manifest) err
 		if m.options.Fetch == nil {
 			return why
 		}
-		m.options.Logger.Warn("file is copied from another replica", "tablet", uint64(id), "file", path.Join(dir, name), "reason", why)
+		m.options.Logger.Warn("copying a file from another replica", "tablet", uint64(id), "file", path.Join(dir, name), "reason", why)
 		fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
 			return m.options.Fetch(ctx, id, name, off)
 		}
-		temp := path.Join(dir, name+mendSuffix)
+		temp := path.Join(dir, name+repairSuffix)
 		if err := m.refill(ctx, id, fetch, name, files[name], temp); err != nil {
 			return errors.Join(why, err)
 		}
@@ -104,7 +104,7 @@ func (m *Manager) mend(ctx context.Context, id ID, dir string, of *manifest) err
 	return nil
 }
 
-// verifyFile reads a whole file and says what is wrong with it.
+// verifyFile reads a file and checks its size and hash.
 func verifyFile(fsys vfs.FS, name string, want file) error {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -120,8 +120,8 @@ func verifyFile(fsys vfs.FS, name string, want file) error {
 	return nil
 }
 
-// adoptManifest makes a tablet that is not open what another replica's manifest says. Restore does
-// so with an open one.
+// adoptManifest installs another replica's manifest in a tablet that is not open. Restore does the
+// same for an open one.
 func (m *Manager) adoptManifest(ctx context.Context, spec Spec, dir string, body []byte, least uint64) error {
 	from, err := parseManifest(body)
 	if err != nil {
@@ -133,26 +133,25 @@ func (m *Manager) adoptManifest(ctx context.Context, spec Spec, dir string, body
 	if err := vfs.MakeDir(m.options.FS, dir); err != nil {
 		return fmt.Errorf("store: repair: %w", err)
 	}
-	if err := m.mend(ctx, spec.ID, dir, from); err != nil {
+	if err := m.repairFiles(ctx, spec.ID, dir, from); err != nil {
 		return err
 	}
 	f := &manifestFile{fs: m.options.FS, name: path.Join(dir, manifestName)}
 	if err := f.restore(from, body); err != nil {
 		return err
 	}
-	m.options.Logger.Warn("manifest is another replica's", "tablet", uint64(spec.ID), "index", from.durable.Index)
+	m.options.Logger.Warn("adopted another replica's manifest", "tablet", uint64(spec.ID), "index", from.durable.Index)
 	return f.close()
 }
 
-// Extent is how far a tablet's manifest is durable, for tools and for comparing it with the log.
+// Extent is the durable index of a tablet's manifest, for tools and for comparison with the log.
 type Extent struct {
 	ID       ID
 	Index    uint64
 	Restored bool // it came from another replica and may be ahead of the log
 }
 
-// Extents reads the manifests of all tablets in dir. Tablets whose manifest cannot be read are left
-// out.
+// Extents reads the manifests of all tablets in dir. It skips tablets whose manifest is unreadable.
 func Extents(fsys vfs.FS, dir string) ([]Extent, error) {
 	ids, err := Directories(fsys, dir)
 	if isMissing(err) {

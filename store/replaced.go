@@ -1,6 +1,6 @@
 package store
 
-// DiskRowSets that a compaction has replaced stay for engines that were given their names.
+// Retains DiskRowSets that a compaction has replaced, for engines that may still read them.
 
 import (
 	"maps"
@@ -11,15 +11,15 @@ import (
 	"nyala/store/vfs"
 )
 
-// replacedFreeShare: replaced files go at once when less than a tenth of the disk is free.
+// Replaced files are deleted immediately if less than 1/replacedFreeShare of the disk is free.
 const replacedFreeShare = 10
 
-// replacedRowSets holds a reference to each such DiskRowSet. They belong to the Manager, because a
-// tablet is closed right after its last compaction when it falls asleep. No manifest names them, so a
-// restart deletes them.
+// replacedRowSets holds a reference to each retained DiskRowSet. The Manager owns it, because a
+// tablet that goes to sleep is closed right after its last compaction. No manifest lists these
+// files, so a restart deletes them.
 type replacedRowSets struct {
 	mu     sync.Mutex
-	wanted map[string]time.Time // until when, by table
+	wanted map[string]time.Time // retention deadline, by table
 	kept   []replacedRowSet
 }
 
@@ -29,7 +29,8 @@ type replacedRowSet struct {
 	until  time.Time
 }
 
-// KeepFiles keeps the DiskRowSets of a table readable as Parts for so long, even if they are replaced.
+// KeepFiles keeps a table's DiskRowSets readable as Parts for the duration d, even if they are
+// replaced.
 func (m *Manager) KeepFiles(table string, d time.Duration) {
 	r := &m.replaced
 	r.mu.Lock()
@@ -40,7 +41,7 @@ func (m *Manager) KeepFiles(table string, d time.Duration) {
 	r.wanted[table] = time.Now().Add(d)
 }
 
-// add keeps DiskRowSets that are being replaced, if somebody has asked for that.
+// add retains DiskRowSets that are being replaced, if KeepFiles was called for their table.
 func (r *replacedRowSets) add(of *Spec, disks []*diskRowSet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +53,7 @@ func (r *replacedRowSets) add(of *Spec, disks []*diskRowSet) {
 	}
 }
 
-// hold returns those of a tablet. The caller releases them.
+// hold returns a tablet's retained DiskRowSets. The caller must release them.
 func (r *replacedRowSets) hold(tablet ID) (disks []*diskRowSet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,7 +66,8 @@ func (r *replacedRowSets) hold(tablet ID) (disks []*diskRowSet) {
 	return disks
 }
 
-// withFiles adds the files of a tablet's replaced DiskRowSets to those that are no garbage.
+// withFiles adds the files of a tablet's retained DiskRowSets to files, so that they are not
+// deleted as garbage.
 func (r *replacedRowSets) withFiles(tablet ID, files map[string]file) map[string]file {
 	for _, d := range r.hold(tablet) {
 		for i, name := range d.names() {
@@ -76,7 +78,7 @@ func (r *replacedRowSets) withFiles(tablet ID, files map[string]file) map[string
 	return files
 }
 
-// drop lets go of those for which over is true, and returns the others.
+// drop releases the rowsets for which over returns true, and returns the others.
 func (r *replacedRowSets) drop(over func(replacedRowSet) bool) []replacedRowSet {
 	var gone []*diskRowSet
 	r.mu.Lock()
@@ -93,13 +95,13 @@ func (r *replacedRowSets) drop(over func(replacedRowSet) bool) []replacedRowSet 
 	return left
 }
 
-// forget lets go of those of a tablet. Whoever takes over another replica's manifest does so first:
-// it may name the same files.
+// forget releases a tablet's retained rowsets. Call it before adopting another replica's manifest,
+// which may list the same files.
 func (r *replacedRowSets) forget(tablet ID) {
 	r.drop(func(k replacedRowSet) bool { return k.tablet == tablet })
 }
 
-// expireReplaced lets go of those whose time is over, and of the keys of the others. The Manager's
+// expireReplaced releases the expired rowsets, and evicts the keys of the others. The Manager's
 // goroutine calls it.
 func (m *Manager) expireReplaced() {
 	r, now := &m.replaced, time.Now()

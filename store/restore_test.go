@@ -14,13 +14,13 @@ func peerOf(s *single) Fetcher {
 	return func(_ context.Context, name string, off int64) (io.ReadCloser, error) { return s.OpenFile(name, off) }
 }
 
-// TestRestoreHeals: a replica that stopped, and whose file of the same name has other bytes than
-// the others', is whole again after a Restore; a scan that began before goes on.
-func TestRestoreHeals(t *testing.T) {
+// A Restore repairs a failed replica, even if one of its files has the same name as the others' but
+// different content. A scan that started earlier continues.
+func TestRestoreRepairsFailedReplica(t *testing.T) {
 	mem := vfs.NewMem()
 	good, bad := newSingle(t, vfs.NewMem()), newSingle(t, mem)
 	good.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)
-	bad.apply(pairs(batch.Upsert, 1, 1, 2, 99, 3, 3), 100) // not what the log said
+	bad.apply(pairs(batch.Upsert, 1, 1, 2, 99, 3, 3), 100) // differs from the log
 	good.flush(0)
 	bad.flush(0)
 	good.apply(pairs(batch.Upsert, 1, 5), 200)
@@ -74,8 +74,8 @@ func TestRestoreHeals(t *testing.T) {
 	}
 }
 
-// TestRestoreRefuses what is not this tablet's, or not what raft announced.
-func TestRestoreRefuses(t *testing.T) {
+// Restore rejects a manifest of another tablet, or one that differs from what Raft announced.
+func TestRestoreRejectsWrongManifest(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	m := emptyManifest(Spec{ID: 4, Schema: pairSchema()})
 	if err := s.Restore(Durable{}, m.appendTo(nil, nil)); err == nil {
@@ -97,9 +97,9 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 }
 
-// TestRestoreUndoesCompaction: a manifest of a later index may be from before this replica's last
-// compaction. Files come back then, and again when the log brings the compaction. A scan that held
-// them when they left does not delete them.
+// A manifest with a later index may predate this replica's last compaction. The inputs then return,
+// and so does the output when the log repeats the compaction. A scan that pinned them when they
+// became obsolete must not delete them.
 func TestRestoreUndoesCompaction(t *testing.T) {
 	mem := vfs.NewMem()
 	leader, ahead := newSingle(t, vfs.NewMem()), newSingle(t, mem)
@@ -127,7 +127,7 @@ func TestRestoreUndoesCompaction(t *testing.T) {
 			t.Fatal(p)
 		}
 	}
-	c, err := ahead.compact(t.Context(), ahead.mu.disks, &merger{})
+	c, err := ahead.compact(t.Context(), ahead.mu.disks, &compactor{})
 	must(err)
 	ofSources := scan()
 	ahead.apply(c.entry(), 0)

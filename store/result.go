@@ -1,6 +1,6 @@
 package store
 
-// What apply answers for an entry, and its bytes.
+// The result of applying an entry, and its encoding.
 
 import (
 	"encoding/binary"
@@ -8,38 +8,38 @@ import (
 	"fmt"
 )
 
-// Outcome says what became of an entry. The numbers travel between nodes.
+// Outcome is the result code of an entry. Its values are part of the protocol between nodes.
 type Outcome uint8
 
 // The outcomes. Only Applied is an acknowledgement.
 const (
-	Applied    Outcome = 1 // the entry was carried out
-	Hole       Outcome = 2 // a segment begins above what is known to be there: nothing of the entry was applied
-	Malformed  Outcome = 3 // the entry does not fit the table or is not one that a sender makes: nothing was applied
-	Stale      Outcome = 4 // the entry was decided under a settings version that is no longer taken: nothing was applied
-	Superseded Outcome = 5 // a Freeze or Commit that came too late: there is nothing to do
-	Failed     Outcome = 6 // this replica has stopped applying; others have not
-	Closed     Outcome = 7 // the tablet takes no rows until it is woken: nothing was applied
+	Applied    Outcome = 1 // the entry was applied
+	Hole       Outcome = 2 // rejected: a segment would leave a gap
+	Malformed  Outcome = 3 // rejected: the entry is invalid or does not match the table
+	Stale      Outcome = 4 // rejected: the entry was decided under an old settings version
+	Superseded Outcome = 5 // a Freeze or Commit arrived too late, and has no effect
+	Failed     Outcome = 6 // this replica has stopped applying entries; the others have not
+	Closed     Outcome = 7 // rejected: the tablet accepts no rows until it is woken
 )
 
 // Errors that Result.Err wraps.
 var (
 	ErrHole      = errors.New("a segment would leave a hole")
 	ErrMalformed = errors.New("malformed entry")
-	ErrStale     = errors.New("stale decision")
+	ErrStale     = errors.New("stale settings version")
 	ErrFailed    = errors.New("tablet has failed")
-	ErrClosed    = errors.New("tablet takes no rows until it is woken")
+	ErrClosed    = errors.New("tablet accepts no rows until it is woken")
 )
 
 // Result is what Apply returns for an entry.
 type Result struct {
 	Outcome   Outcome
-	Index     uint64    // of the entry in the log
-	Timestamp Timestamp // effective: births and deaths of the entry's rows
+	Index     uint64    // log index of the entry
+	Timestamp Timestamp // effective timestamp of the entry's inserts and deletes
 	Rows      uint32    // rows that took effect
-	Dropped   uint32    // rows that the ledger had seen
-	Segment   uint32    // Hole, Stale: position of the refused segment
-	Next      int64     // Hole: where the ledger stands for its source. Closed: the number of the tablet's last Open
+	Dropped   uint32    // rows discarded as duplicates
+	Segment   uint32    // for Hole and Stale: index of the rejected segment
+	Next      int64     // for Hole: the source's ledger position; for Closed: the number of the last Open
 }
 
 const resultBytes = 41
@@ -57,7 +57,7 @@ func (r Result) Append(b []byte) []byte {
 	return append(b, 0, 0, 0, 0)
 }
 
-// ParseResult reads what Append wrote.
+// ParseResult decodes the output of Append.
 func ParseResult(b []byte) (Result, error) {
 	if len(b) != resultBytes || b[0] < byte(Applied) || b[0] > byte(Closed) {
 		return Result{}, fmt.Errorf("store: result of %d bytes, want %d", len(b), resultBytes)
@@ -68,8 +68,7 @@ func ParseResult(b []byte) (Result, error) {
 	return out, nil
 }
 
-// Err is nil if the entry was applied (or there was nothing left to do), else what its sender must
-// know.
+// Err returns nil if the entry was applied or superseded, and otherwise the error for its sender.
 func (r Result) Err() error {
 	switch r.Outcome {
 	case Applied, Superseded:

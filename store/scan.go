@@ -1,6 +1,6 @@
 package store
 
-// Scanner: a tablet's rows at a timestamp, as columns.
+// The Scanner, which reads a tablet's rows at a timestamp, as columns.
 
 import (
 	"errors"
@@ -16,57 +16,58 @@ import (
 	"nyala/store/schema"
 )
 
-// Errors of Scan that a caller acts upon.
+// Errors of Scan that callers handle.
 var (
-	ErrNotYet = errors.New("the tablet has not reached that time") // propose an AdvanceEntry, then try again
+	ErrNotYet = errors.New("the tablet has not reached that time") // propose an AdvanceEntry, then retry
 	ErrTooOld = errors.New("the history does not reach back that far")
 )
 
-// ScanOptions say what a scan returns.
+// ScanOptions selects what a scan returns.
 type ScanOptions struct {
-	At      Timestamp          // rows born at or before it and not dead by then; 0: as of the last entry applied
-	After   Timestamp          // only rows born after it: what was written since another scan; 0: all
-	Columns []schema.ColumnID  // in this order; none: rows are counted only, and batches have no columns
-	Where   []rowset.Predicate // all of which must hold
-	Ordered bool               // by primary key; else in any order
-	Limit   int64              // how many rows the caller will take, so that an ordered scan reads less; 0: all
-	Memory  int64              // bytes that an ordered scan may hold, about; 0: MergeBytes
-	// Schema is the table's as the reader knows it; nil: the tablet's. A replica that lags behind
-	// may not have the newest columns yet. No row there has a value in them, so all have the
-	// default, or null. A reader from before a column was widened gets the type that it knows.
+	At      Timestamp          // read as of this time; 0 means the last applied entry
+	After   Timestamp          // only rows inserted after this time, for incremental scans; 0 means all
+	Columns []schema.ColumnID  // in this order; if empty, batches carry only a row count
+	Where   []rowset.Predicate // all must hold
+	Ordered bool               // sort by primary key; otherwise the order is unspecified
+	Limit   int64              // hint that lets an ordered scan read less; 0 means all rows
+	Memory  int64              // approximate memory limit of an ordered scan; 0 means MergeBytes
+	// Schema is the table's schema as the reader knows it, or nil for the tablet's. A lagging
+	// replica may not have the newest columns yet. None of its rows has a value in them, so they
+	// read as their default or null. A reader whose schema predates the widening of a column gets
+	// the narrow type.
 	Schema *schema.Schema
 }
 
-// Scanner gives the rows of a tablet at one timestamp. It keeps the rowsets that it began with,
-// whatever is flushed or replaced meanwhile, and holds no lock. It belongs to one goroutine.
+// Scanner returns the rows of a tablet at one timestamp. It pins the rowsets that it started with,
+// even if they are flushed or replaced, and holds no lock. It is not safe for concurrent use.
 type Scanner struct {
-	at      Timestamp
-	after   Timestamp
-	columns []schema.Column
-	asked   []schema.Column // columns, in the types that the reader knows
-	fetch   []schema.Column // columns, and the key's where the order needs them
-	filter  *rowset.Filter
-	key     []byte // encoded, if the predicates name one primary key: rowsets know where it is
-	mems    []memView
-	indexes []*memRowSet // of mems, until the scan begins
-	disks   []*diskRowSet
-	scan    *rowset.Scan // of disks[0]
-	merge   *merge       // when ordered
-	counts  bool         // all rows, and nothing of them
-	closed  bool
-	steps   atomic.Int64
+	at        Timestamp
+	after     Timestamp
+	columns   []schema.Column
+	requested []schema.Column // columns, with the types in the reader's schema
+	fetch     []schema.Column // columns, plus the key columns for an ordered scan
+	filter    *rowset.Filter
+	key       []byte // the encoded primary key, if the predicates select exactly one
+	mems      []memView
+	indexes   []*memRowSet // the MemRowSets of mems, until the scan starts
+	disks     []*diskRowSet
+	scan      *rowset.Scan // scan of disks[0]
+	merge     *merge       // set for an ordered scan
+	counts    bool         // the scan only counts all rows
+	closed    bool
+	steps     atomic.Int64
 
 	selection []uint64
 	refs      []batch.Ref
 }
 
-// memView is a MemRowSet as of when the scan began.
+// memView is a MemRowSet as of the start of the scan.
 type memView struct {
-	batches []memBatch
-	deaths  *deaths
+	batches   []memBatch
+	deletions *deletions
 }
 
-// Scan begins a scan; the caller closes it.
+// Scan starts a scan, which the caller must close.
 func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	s := &Scanner{after: o.After}
 	if s.after == 0 {
@@ -88,36 +89,36 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 		}
 	}
 	s.indexes = nil
-	if o.Ordered && s.key == nil { // else there is one row at most
+	if o.Ordered && s.key == nil { // a key lookup returns at most one row
 		s.order(table, o.Memory, o.Limit)
 	}
 	return s, nil
 }
 
-// bind finds the columns and predicates of a scan in the table.
+// bind resolves the columns and predicates of a scan against the table's schema.
 func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	for _, id := range o.Columns {
 		i := table.PositionOf(id)
 		if i < 0 {
-			return fmt.Errorf("scan of column id %d, which its table does not have", id)
+			return fmt.Errorf("scan of column id %d, which the table does not have", id)
 		}
 		c := table.Columns[i]
 		s.columns = append(s.columns, c)
 		if o.Schema != nil && c.Widened > o.Schema.Version {
 			c = c.Narrow()
 		}
-		s.asked = append(s.asked, c)
+		s.requested = append(s.requested, c)
 	}
 	s.fetch = s.columns
 	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
 	if s.filter, err = rowset.NewFilter(o.Where, table.Columns); err != nil {
 		return err
 	}
-	s.key = wholeKey(table, o.Where)
+	s.key = fullKey(table, o.Where)
 	return nil
 }
 
-// snapshot takes the rowsets as they are, and returns a schema that is as new as all of them.
+// snapshot pins the current rowsets, and returns a schema that is at least as new as all of them.
 func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -132,10 +133,10 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	case s.at < t.mu.horizon:
 		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w", t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
-	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deaths})
+	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions})
 	s.indexes = append(s.indexes, t.mu.mem)
 	for _, f := range t.mu.frozen {
-		s.mems = append(s.mems, memView{f.batches, &f.deaths})
+		s.mems = append(s.mems, memView{f.batches, &f.deletions})
 		s.indexes = append(s.indexes, f.memRowSet)
 	}
 	s.disks = slices.Clone(t.mu.disks)
@@ -145,17 +146,18 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	return t.mu.schema, nil
 }
 
-// At is the timestamp of the scan.
+// At returns the timestamp of the scan.
 func (s *Scanner) At() Timestamp { return s.at }
 
-// Steps grows while the scan gets on, whether it finds rows or not. Any goroutine may call it.
+// Steps increases as the scan makes progress, even if it finds no rows. It is safe for concurrent
+// use.
 func (s *Scanner) Steps() int64 { return s.steps.Load() }
 
-// Columns are those of the batches that Next returns.
-func (s *Scanner) Columns() []schema.Column { return s.asked }
+// Columns returns the columns of the batches that Next returns.
+func (s *Scanner) Columns() []schema.Column { return s.requested }
 
-// Next returns rows, at least one, or io.EOF. The batch is the caller's; it may look into log
-// entries and must not be changed.
+// Next returns at least one row, or io.EOF. The caller may keep the batch but must not modify it,
+// because it may alias log entries.
 func (s *Scanner) Next() (*batch.Batch, error) {
 	b, err := s.next()
 	if err != nil {
@@ -164,18 +166,18 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 	if s.counts {
 		return s.countOn(b)
 	}
-	for i := range s.asked {
-		c := &s.asked[i]
+	for i := range s.requested {
+		c := &s.requested[i]
 		if !b.Columns[i].Fits(c.Type) {
-			return nil, fmt.Errorf("store: column %s became %s while it was read: read again", c.Name, c.Type.Wide())
+			return nil, fmt.Errorf("store: column %s was widened to %s during the read: retry", c.Name, c.Type.Wide())
 		}
 		b.Columns[i] = *b.Columns[i].As(c.Type)
 	}
 	return b, nil
 }
 
-// A batch of a count sums up to countBatches others, until it has countRows. To hand a batch on
-// costs more than to count its rows.
+// A counting scan sums up to countBatches batches, or countRows rows, into one. Returning a batch
+// costs more than counting its rows.
 const countBatches, countRows = 64, 1 << 16
 
 // countOn adds the rows of the next batches to b.
@@ -208,7 +210,7 @@ func (s *Scanner) next() (*batch.Batch, error) {
 		}
 		b := &m.batches[0]
 		m.batches = m.batches[1:]
-		if out := s.project(b, m.deaths); out != nil {
+		if out := s.project(b, m.deletions); out != nil {
 			return out, nil
 		}
 	}
@@ -270,12 +272,12 @@ func (s *Scanner) Close() error {
 	return nil
 }
 
-// scanDisk scans the part of d that First, Next and Rows of o say.
+// scanDisk scans the part of d that o.First, o.Next and o.Rows select.
 func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, error) {
 	o.Columns, o.Where, o.At, o.After = s.fetch, s.filter, s.at, s.after
 	o.Mask = func(first int, selection []uint64) {
 		s.steps.Add(1)
-		d.deaths.mask(first, selection, s.at)
+		d.deletions.mask(first, selection, s.at)
 	}
 	scan, err := d.RowSet.Scan(o)
 	if err != nil {
@@ -284,9 +286,9 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, e
 	return scan, nil
 }
 
-// wholeKey is the encoded primary key that the predicates name, nil if they do not name one. A row
-// that has it must still fulfil them all.
-func wholeKey(table *schema.Schema, where []rowset.Predicate) (key []byte) {
+// fullKey returns the encoded primary key that the predicates select, or nil if they do not fix
+// every key column. A row with that key must still satisfy all predicates.
+func fullKey(table *schema.Schema, where []rowset.Predicate) (key []byte) {
 	for _, position := range table.Key {
 		c := &table.Columns[position]
 		i := slices.IndexFunc(where, func(p rowset.Predicate) bool { return p.Column == c.ID && p.Op == rowset.Equal })
@@ -298,11 +300,11 @@ func wholeKey(table *schema.Schema, where []rowset.Predicate) (key []byte) {
 	return key
 }
 
-// choose fills s.selection with the rows of b that the scan sees and that fulfil its predicates,
-// and returns their number.
-func (s *Scanner) choose(b *memBatch, dead *deaths) (n int) {
+// choose fills s.selection with the visible rows of b that satisfy the predicates, and returns
+// their number.
+func (s *Scanner) choose(b *memBatch, dead *deletions) (n int) {
 	s.steps.Add(1)
-	if b.birth > s.at || b.birth <= s.after {
+	if b.insertTime > s.at || b.insertTime <= s.after {
 		return 0
 	}
 	words := (b.rows.Rows + 63) / 64
@@ -321,9 +323,9 @@ func (s *Scanner) choose(b *memBatch, dead *deaths) (n int) {
 	return n
 }
 
-// project returns the wanted columns of the wanted rows of b, nil if there are none. If all rows
-// are wanted, it does not copy the columns.
-func (s *Scanner) project(b *memBatch, dead *deaths) *batch.Batch {
+// project returns the requested columns of the selected rows of b, or nil if there are none. If all
+// rows are selected, it does not copy the columns.
+func (s *Scanner) project(b *memBatch, dead *deletions) *batch.Batch {
 	n := s.choose(b, dead)
 	switch {
 	case n == 0:
@@ -337,7 +339,7 @@ func (s *Scanner) project(b *memBatch, dead *deaths) *batch.Batch {
 	return gather(s.columns, []*batch.Batch{rowset.Fill(b.rows, s.columns)}, s.refs)
 }
 
-// appendSelected appends a Ref to each selected row of batch number at.
+// appendSelected appends a Ref for each selected row of the batch with index at.
 func appendSelected(refs []batch.Ref, selection []uint64, at uint32) []batch.Ref {
 	for i, w := range selection {
 		for ; w != 0; w &= w - 1 {

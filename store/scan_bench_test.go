@@ -10,8 +10,8 @@ import (
 	"nyala/store/schema"
 )
 
-// BenchmarkScan is the cost of a row of a tablet, by where it is: in its MemRowSet, in the order of
-// arrival, or in a DiskRowSet.
+// BenchmarkScan measures the cost per row of scanning a MemRowSet, in arrival order, and a
+// DiskRowSet.
 func BenchmarkScan(b *testing.B) {
 	s := eventSchema()
 	const rows, per = 1 << 18, 4096
@@ -42,11 +42,11 @@ func BenchmarkScan(b *testing.B) {
 		b.Run("ordered", func(b *testing.B) { scan(b, ScanOptions{Columns: []schema.ColumnID{4}, Ordered: true}) })
 	}
 	b.Run("memory", all)
-	installNow(b, t)
+	flushNow(b, t)
 	b.Run("disk", all)
 }
 
-// BenchmarkKeyInMemory is the cost of one row by its key, among rows that are not flushed.
+// BenchmarkKeyInMemory measures reading one unflushed row by key.
 func BenchmarkKeyInMemory(b *testing.B) {
 	s := eventSchema()
 	t := benchTablet(b, s)
@@ -67,7 +67,7 @@ func BenchmarkKeyInMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkMerge is the cost of a row in key order of files that all have the same range of keys.
+// BenchmarkMerge measures the cost per row of an ordered scan over fully overlapping files.
 func BenchmarkMerge(b *testing.B) {
 	s := eventSchema()
 	for _, c := range []struct {
@@ -84,7 +84,7 @@ func BenchmarkMerge(b *testing.B) {
 				if r, err := ParseResult(t.Apply([]Entry{e})[0]); err != nil || r.Outcome != Applied {
 					b.Fatalf("entry %d: %+v, %v", i, r, err)
 				}
-				installNow(b, t)
+				flushNow(b, t)
 			}
 			b.ReportAllocs()
 			for b.Loop() {

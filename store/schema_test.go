@@ -11,8 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// triple is a Write of one row under version 2 of pairSchema, with a value in the column that it
-// adds.
+// triple returns a one-row Write for version 2 of pairSchema, with a value in the added column.
 func triple(version uint32, k, v, extra int64) []byte {
 	b := batch.NewBuilder(appended(pairSchema(), 1).Columns, 1)
 	for i, x := range []int64{k, v, extra} {
@@ -23,9 +22,8 @@ func triple(version uint32, k, v, extra int64) []byte {
 	})
 }
 
-// TestColumnAppended: rows of both versions side by side in memory, in one file and in files of
-// either version; after a restart from the manifest and by a replay of the log; what does not fit
-// is refused.
+// Rows of two schema versions coexist in memory, in one file and in files of either version. They
+// survive a restart from the manifest and a log replay. Entries that do not match are rejected.
 func TestColumnAppended(t *testing.T) {
 	mem := vfs.NewMem()
 	s := newSingle(t, mem)
@@ -37,7 +35,7 @@ func TestColumnAppended(t *testing.T) {
 		t.Fatalf("a row ahead of the table: got %+v", r)
 	}
 	for _, where := range [][]rowset.Predicate{nil, {{Column: extraID(1), Op: rowset.Equal, Values: []schema.Value{{Int: 42}}}}} {
-		// A reader that knows of columns that are still on the way here.
+		// The reader knows columns that have not reached this replica yet.
 		early := ScanOptions{Columns: []schema.ColumnID{1, extraID(1)}, Ordered: true, Where: where, Schema: next}
 		if got := s.rows(early); got != "1=42 2=42 " {
 			t.Errorf("before the columns came: got %q", got)
@@ -49,7 +47,7 @@ func TestColumnAppended(t *testing.T) {
 		}
 	}
 	s.apply(triple(2, 3, 3, 7), 400)
-	s.apply(pairs(batch.Upsert, 4, 4), 410) // a row of an older version that comes late
+	s.apply(pairs(batch.Upsert, 4, 4), 410) // a late row of an older version
 	if r := s.apply(triple(1, 9, 9, 9), 420); r.Outcome != Malformed {
 		t.Fatalf("a row that has a column which its version has not: got %+v", r)
 	}
@@ -88,7 +86,7 @@ func TestColumnAppended(t *testing.T) {
 	check(s)
 }
 
-// TestForeignSchema: a manifest whose columns do not go on from the tablet's is not taken.
+// A manifest whose schema does not extend the tablet's is rejected.
 func TestForeignSchema(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	m := emptyManifest(s.Spec())

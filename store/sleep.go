@@ -1,6 +1,6 @@
 package store
 
-// Close and Open: a tablet that nobody writes takes no rows until it is woken.
+// The Close and Open commands, which stop an idle tablet from accepting rows until it is woken.
 
 import (
 	"encoding/binary"
@@ -13,15 +13,16 @@ import (
 	"nyala/store/batch"
 )
 
-// A tablet that nobody writes any more sleeps: its Raft group stops, and the catalog says which rows
-// it has (connector/catalog/sleep.go). Behind a Close the tablet's log refuses Writes, so nodes that
-// have not heard of it yet do no harm. An Open takes them again. Both carry how often the catalog has
-// woken the tablet, so an old one that arrives late changes nothing.
+// A tablet that no longer receives writes sleeps: its Raft group stops, and the catalog records
+// which rows it has (connector/catalog/sleep.go). After a Close, the tablet rejects Writes, so
+// nodes that have not heard of it yet do no harm. After an Open, it accepts them again. Both
+// commands carry the number of times that the catalog has woken the tablet, so a delayed one has no
+// effect.
 
-// openness says whether a tablet takes rows, by its log.
+// openness records whether a tablet accepts rows, according to its log.
 type openness struct {
-	closed uint64 // index of the Close behind which it takes none; 0: it takes rows
-	wakes  uint32 // the number of the last Open, 0: there was none
+	closed uint64 // index of the Close that is in effect, or 0 if the tablet is open
+	wakes  uint32 // number of the last Open, or 0
 }
 
 type closeCommand struct{ wakes uint32 }
@@ -31,14 +32,15 @@ type openCommand struct {
 	time  Timestamp
 }
 
-// CloseEntry is a command that makes a tablet refuse Writes. wakes is the number of its last Open.
+// CloseEntry returns a command that makes a tablet reject Writes. wakes is the number of its last
+// Open.
 func CloseEntry(wakes uint32) []byte {
 	return command(batch.KindClose, binary.LittleEndian.AppendUint32(nil, wakes))
 }
 
-// OpenEntry is a command that makes a closed tablet take Writes again. wakes is how often the
-// catalog has woken it, time the catalog's clock then. Whoever read the tablet while it slept was
-// promised that no row will be added up to that time.
+// OpenEntry returns a command that makes a closed tablet accept Writes again. wakes is the number
+// of times that the catalog has woken it, and time is the catalog's clock at the last one. Readers
+// of the sleeping tablet rely on no row being added at or before that time.
 func OpenEntry(wakes uint32, time Timestamp) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, wakes)
 	return command(batch.KindOpen, binary.LittleEndian.AppendUint64(b, uint64(time)))
@@ -86,25 +88,25 @@ func (t *Tablet) openLocked(body []byte, r Result) Result {
 	return r
 }
 
-// Closed returns the index of the Close behind which the tablet takes no rows, 0 if it takes rows,
-// and the number of its last Open.
+// Closed returns the index of the Close that is in effect, or 0 if the tablet is open, and the
+// number of its last Open.
 func (t *Tablet) Closed() (index uint64, wakes uint32) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.closed, t.mu.wakes
 }
 
-// Quiet is how long nobody has written to the tablet, as far as this replica has seen it. expects says
-// that it was opened and has got no row since: whoever woke it is about to write.
+// Quiet returns the time since this replica last saw a write. expects reports that the tablet was
+// woken and has received no rows since, so a write is imminent.
 func (t *Tablet) Quiet() (since time.Duration, expects bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return time.Since(t.quiet), t.expects
 }
 
-// Rested tells whether this replica has all that a closed tablet needs to sleep: its files have all
-// rows, and there is nothing to merge. at is the index of the Close. Dead rows whose history has not
-// ended yet do not keep it awake: the catalog wakes it later to get rid of them.
+// Rested reports whether this replica of a closed tablet is ready to sleep: all rows are in files,
+// and no compaction is due. at is the index of the Close. Dead rows that are still within the
+// history do not keep it awake, because the catalog wakes it later to drop them.
 func (t *Tablet) Rested() (at uint64, ok bool) {
 	s := t.stateNow()
 	ok = s.closed != 0 && s.durable.Index >= s.closed && s.onDisk() && len(s.damagedFiles) == 0 && s.fault == nil &&
@@ -112,13 +114,13 @@ func (t *Tablet) Rested() (at uint64, ok bool) {
 	return s.closed, ok
 }
 
-// Rest makes the tablet durable up to its last entry, if its files have all rows. So nothing is left
-// of its log when its group stops. It deletes files that a compaction has left.
+// Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is
+// empty when its Raft group stops. It also deletes leftover compaction files.
 func (t *Tablet) Rest() error {
 	t.lockDisk()
-	t.merged = nil
+	t.compacted = nil
 	errs := []error{}
-	for _, name := range leadersNames {
+	for _, name := range compactedNames {
 		if err := t.fs.Remove(path.Join(t.dir, name)); err != nil && !isMissing(err) {
 			errs = append(errs, fmt.Errorf("store: %w", err))
 		}
@@ -131,10 +133,10 @@ func (t *Tablet) Rest() error {
 // closedQuiet is how long a closed tablet waits before it writes its manifest as of the last entry.
 const closedQuiet = 2 * tick
 
-// quietFor is how long a tablet waits for another entry before it writes its manifest without a
-// flush: from one to two times idleQuiet. After a start all tablets have an entry of their new leader.
-// Would they all sync their manifests at once, the log would wait for the disk. In tests it is less,
-// so that tablets are often idle.
+// quietFor returns how long a tablet waits for another entry before it writes its manifest without
+// a flush: between one and two times idleQuiet. After a start, every tablet has an entry from its
+// new leader, and syncing all manifests at once would stall the log. Tests use a shorter time, so
+// that tablets are often idle.
 func (t *Tablet) quietFor(s *state) time.Duration {
 	if assert.Invariants || s.closed > s.durable.Index {
 		return closedQuiet

@@ -1,6 +1,6 @@
 package store
 
-// Spare files: those of a replica that was given away, for the case that it comes back.
+// Spare files, which are kept from a replica that moved away in case it moves back.
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 // spareSuffix ends the name of a directory of spare files.
 const spareSuffix = ".spare"
 
-// SetAside is Drop, but the files stay until DropSpares. A new replica of the tablet takes those
-// whose hashes it needs, and nothing else of them.
+// SetAside is like Drop, but keeps the files until DropSpares. A new replica of the tablet reuses
+// only the files whose hashes it needs.
 func (m *Manager) SetAside(id ID) error {
 	dir, fsys := m.dirOf(id), m.options.FS
 	err := errors.Join(m.CloseTablet(id), RemoveDirectory(fsys, dir+spareSuffix))
@@ -48,7 +48,7 @@ func (m *Manager) Spares() []ID {
 	return slices.Sorted(maps.Keys(m.mu.spares))
 }
 
-// DropSpares deletes the spare files in these directories of tablets, also those of an earlier start.
+// DropSpares deletes the spare files under homes, including those from before a restart.
 func (m *Manager) DropSpares(homes []string) error {
 	m.mu.Lock()
 	clear(m.mu.spares)
@@ -66,7 +66,7 @@ func (m *Manager) DropSpares(homes []string) error {
 	return errors.Join(errs...)
 }
 
-// takeSpare gives a spare file a temporary name, if there is one with the wanted content.
+// takeSpare moves a spare file with the wanted content to temp, and reports whether there was one.
 func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, temp string) bool {
 	m.mu.Lock()
 	dir, ok := m.mu.spares[id]
@@ -75,19 +75,19 @@ func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, 
 	if !ok || verifyFile(fsys, spare, want) != nil {
 		return false
 	}
-	// It is copied: the tablet may lie on another disk now.
+	// Copy instead of renaming, because the tablet may be on another disk now.
 	err := download(ctx, fsys, func(_ context.Context, _ string, off int64) (io.ReadCloser, error) {
 		return openFrom(fsys, spare, off, want.size)
 	}, name, want, temp)
 	if err != nil {
 		return false
 	}
-	fsys.Remove(spare) // else DropSpares does it
+	fsys.Remove(spare) // on failure, DropSpares removes it
 	m.reused.Add(want.size)
 	return true
 }
 
-// openFrom reads a file of a known size from an offset on.
+// openFrom opens a file of known size for reading from off.
 func openFrom(fsys vfs.FS, name string, off, size int64) (io.ReadCloser, error) {
 	in, err := fsys.Open(name)
 	if err != nil {

@@ -1,6 +1,6 @@
 package store
 
-// What a replica looks like now.
+// The status of a replica.
 
 import (
 	"sync"
@@ -8,31 +8,31 @@ import (
 	"nyala/store/rowset"
 )
 
-// Status is what a replica of a tablet looks like now.
+// Status is the current state of a tablet's replica.
 type Status struct {
 	ID        ID
 	Table     string
-	Rows      int64       // alive as of LastTimestamp
-	Bytes     int64       // of DiskRowSets' files and of MemRowSets
-	MemBytes  int64       // of MemRowSets, also those on their way to disk
-	RowSets   int         // DiskRowSets
-	Height    int         // the most DiskRowSets that a lookup of one key may have to ask
-	Frozen    int         // MemRowSets on their way to disk
+	Rows      int64       // live rows as of LastTimestamp
+	Bytes     int64       // size of the DiskRowSets' files plus the MemRowSets
+	MemBytes  int64       // size of the MemRowSets, including frozen ones
+	RowSets   int         // number of DiskRowSets
+	Height    int         // maximum number of DiskRowSets that a key lookup may search
+	Frozen    int         // number of MemRowSets being flushed
 	Applied   uint64      // index of the last entry applied
 	Durable   uint64      // durable index
-	Committed uint64      // index of the last flush or compaction that was carried out
+	Committed uint64      // index of the last executed flush or compaction
 	Last      Timestamp   // timestamp of the last entry applied
-	Horizon   Timestamp   // reads below it are refused
-	Hash      rowset.Hash // of the durable manifest: equal on replicas of equal Durable and Committed
-	Failed    error       // why it does not apply any more
-	Fault     error       // why work on its files failed last; it is tried again
-	Differs   error       // in what this replica differed from the leader at a flush, since it was opened or restored
+	Horizon   Timestamp   // reads before this time are rejected
+	Hash      rowset.Hash // hash of the durable manifest; equal on replicas with equal Durable and Committed
+	Failed    error       // why the replica has stopped applying entries
+	Fault     error       // last error of background work, which is being retried
+	Differs   error       // how a flush differed from the leader's, since the replica was opened or restored
 	Damage    error       // a damaged file that is being copied from another replica
-	Deleted   int64       // rows of DiskRowSets that are dead
-	DeadBytes int64       // about what they take of the files
-	Behind    string      // why compaction is behind, "" if it is not
-	FilesSize int64       // bytes of DiskRowSets' files
-	Resident  int64       // memory for keys, filters and deaths of DiskRowSets
+	Deleted   int64       // dead rows in DiskRowSets
+	DeadBytes int64       // their approximate size in the files
+	Behind    string      // why compaction is behind, or ""
+	FilesSize int64       // size of the DiskRowSets' files
+	Resident  int64       // memory for the keys, filters and deletion vectors of DiskRowSets
 }
 
 // Status describes the tablet.
@@ -43,7 +43,7 @@ func (t *Tablet) Status() Status {
 	return out
 }
 
-// Brief is Status without the Hash, which takes a pass over all dead rows after each flush.
+// Brief is like Status but omits Hash, which costs a pass over all dead rows after each flush.
 func (t *Tablet) Brief() Status {
 	s := t.stateNow()
 	return t.statusOf(&s)
@@ -55,19 +55,19 @@ func (t *Tablet) statusOf(s *state) Status {
 		Applied: s.applied, Durable: s.durable.Index, Committed: s.committed, Last: s.last, Horizon: s.horizon,
 		Failed: s.failed, Fault: s.fault, Differs: s.differs, Damage: s.damage(),
 	}
-	alive := func(batches []memBatch, d *deaths) {
+	alive := func(batches []memBatch, d *deletions) {
 		if n := len(batches); n > 0 {
 			last := batches[n-1]
 			out.Rows += int64(last.first) + int64(last.rows.Rows) - d.count.Load()
 		}
 	}
-	alive(s.batches, &s.mem.deaths)
+	alive(s.batches, &s.mem.deletions)
 	for _, f := range s.frozen {
 		out.MemBytes += f.bytes.Load()
-		alive(f.batches, &f.deaths)
+		alive(f.batches, &f.deletions)
 	}
 	for _, d := range s.disks {
-		dead := d.deaths.count.Load()
+		dead := d.deletions.count.Load()
 		out.Rows += int64(d.rows) - dead
 		out.Deleted += dead
 		out.DeadBytes += d.deadBytes()
@@ -80,11 +80,11 @@ func (t *Tablet) statusOf(s *state) Status {
 	return out
 }
 
-// savedHash is the hash of a tablet's durable manifest, made when it is first asked for: the body of
-// a large tablet takes megabytes.
+// savedHash caches the hash of a tablet's durable manifest. It is computed on demand, because a
+// large tablet's manifest takes megabytes.
 type savedHash struct {
 	sync.Mutex
-	of   *manifest // state.saved; each manifest is another one
+	of   *manifest // the state.saved that was hashed; each manifest has a new pointer
 	hash rowset.Hash
 }
 

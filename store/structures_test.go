@@ -10,11 +10,11 @@ import (
 	"nyala/store/schema"
 )
 
-// TestDeaths compares a deletion vector with a map, also far apart and at the end of the row
+// TestDeletions compares a deletion vector with a map, including sparse rows and the highest row
 // numbers.
-func TestDeaths(t *testing.T) {
+func TestDeletions(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
-	var d deaths
+	var d deletions
 	want := map[uint32]Timestamp{}
 	for i := range 3000 {
 		row := uint32(rng.IntN(3000))
@@ -72,23 +72,23 @@ func TestDeaths(t *testing.T) {
 	}
 }
 
-// TestDeathsMemory: a few deaths all over a rowset cost little for the rows that live. Else they push
-// its keys out of memory.
-func TestDeathsMemory(t *testing.T) {
+// A few scattered deletions must cost little memory per live row, or they would cause the rowset's
+// keys to be evicted.
+func TestSparseDeletionsUseLittleMemory(t *testing.T) {
 	const rows = 1 << 18
-	var d deaths
+	var d deletions
 	for i, row := range rand.New(rand.NewPCG(1, 2)).Perm(rows) {
 		d.set(uint32(row), int64(i+1))
 		if got, most := d.bytes.Load(), rows+11*d.count.Load(); got > most || got < 8*d.count.Load() {
-			t.Fatalf("%d deaths take %d bytes, want at most %d", i+1, got, most)
+			t.Fatalf("%d deletions take %d bytes, want at most %d", i+1, got, most)
 		}
 	}
 }
 
-// TestDeathsWhileSet: a reader finds all deaths up to its time, while later ones make the lists grow.
-func TestDeathsWhileSet(t *testing.T) {
+// A reader sees all deletions up to its timestamp while later ones grow the lists.
+func TestDeletionsAreReadConcurrently(t *testing.T) {
 	const rows = 1 << 14
-	var d deaths
+	var d deletions
 	order := rand.New(rand.NewPCG(1, 2)).Perm(rows)
 	go func() {
 		for i, row := range order {
@@ -100,22 +100,22 @@ func TestDeathsWhileSet(t *testing.T) {
 		found := now / 2
 		d.between(0, rows, now/2, now, func(row uint32, at Timestamp) {
 			if found++; order[at-1] != int(row) || d.at(row) != at {
-				t.Fatalf("row %d died at %d, or at %d", row, at, d.at(row))
+				t.Fatalf("row %d was deleted at %d, or at %d", row, at, d.at(row))
 			}
 		})
 		if found != now {
-			t.Fatalf("%d deaths up to %d", found, now)
+			t.Fatalf("%d deletions up to %d", found, now)
 		}
 	}
 }
 
-// TestKeyIndex grows an index from its least size, with keys of fixed and of other lengths, and
-// with hashes that collide.
+// TestKeyIndex grows an index from its minimum size, with fixed- and variable-width keys and
+// colliding hashes.
 func TestKeyIndex(t *testing.T) {
 	for _, hash := range []func(uint64) uint64{
 		func(h uint64) uint64 { return h },
 		func(h uint64) uint64 { return h & 0x3ff00000ffffffff }, // few fingerprints
-		func(h uint64) uint64 { return h | fingerprint },        // one place, at the table's end
+		func(h uint64) uint64 { return h | fingerprint },        // one home slot, at the end of the table
 	} {
 		for _, s := range modelSchemas() {
 			b := batch.NewBuilder(s.Columns[:1], 0)
@@ -152,7 +152,7 @@ func TestKeyIndex(t *testing.T) {
 	}
 }
 
-// TestGather compares gathered columns of every type with the values one by one.
+// TestGather checks gathered columns of every type, value by value.
 func TestGather(t *testing.T) {
 	var columns []schema.Column
 	for k := schema.Bool; k <= schema.JSON; k++ {
@@ -209,9 +209,9 @@ func TestGather(t *testing.T) {
 	}
 }
 
-// TestExpect: a MemRowSet whose rows are in the log gets its memory at once, as much as it will
-// need, and no more than a flush lets it grow.
-func TestExpect(t *testing.T) {
+// A MemRowSet that is rebuilt from the log preallocates the memory that it will need, up to the
+// flush threshold.
+func TestExpectPreallocatesMemRowSet(t *testing.T) {
 	s := eventSchema()
 	const rows, per = 1 << 15, 256
 	entries := eventEntries(s, rows, per, true)
@@ -237,7 +237,7 @@ func TestExpect(t *testing.T) {
 	}
 	first, want := apply(0, 1<<40)
 	if first*16 > want {
-		t.Fatalf("%d words with the first entry of a log that nobody knows, %d in the end", first, want)
+		t.Fatalf("%d words after the first entry of a log of unknown size, %d at the end", first, want)
 	}
 	if first, last := apply(total, 1<<40); first != want || last != want {
 		t.Errorf("%d words with the first entry, %d in the end, want %d", first, last, want)

@@ -1,6 +1,6 @@
 package store
 
-// Tablet and its state: one replica's rows.
+// The Tablet, which holds the rows and state of one replica.
 
 import (
 	"context"
@@ -19,46 +19,46 @@ import (
 	"nyala/store/vfs"
 )
 
-// ID names a tablet in the cluster for ever.
+// ID identifies a tablet in the cluster, and is never reused.
 type ID uint64
 
-// Spec is what a tablet is of. It comes from the catalog and is the same on every replica.
+// Spec defines a tablet. It comes from the catalog, and is the same on every replica.
 type Spec struct {
 	ID        ID
 	Table     string
-	Schema    *schema.Schema // that it was made with; columns may have been appended since, the log says which
+	Schema    *schema.Schema // the initial schema; the log records later changes
 	Bucket    int
-	RangeLow  int64 // of the range column, if HasRange: [RangeLow, RangeHigh)
+	RangeLow  int64 // if HasRange, the range column is in [RangeLow, RangeHigh)
 	RangeHigh int64
 	HasRange  bool
 	History   time.Duration           // how far back reads may look
-	Begin     Timestamp               // every row is younger: reads up to here took place before the tablet was made
-	Fences    []offsets.SettingsFloor // the oldest settings versions that it took when it was made
+	Begin     Timestamp               // all rows are newer, because reads up to this time preceded the tablet's creation
+	Fences    []offsets.SettingsFloor // the initial settings floors
 }
 
-// Entry is a committed log entry. The tablet keeps Data for as long as its rows are in memory.
+// Entry is a committed log entry. The tablet retains Data while its rows are in memory.
 type Entry struct {
 	Index, Term uint64
-	Membership  bool // Data is opaque: who the members of the group are
+	Membership  bool // Data is the Raft group's membership, and is opaque
 	Data        []byte
 }
 
-// Fetcher reads a file of the same tablet from another replica, from offset off on.
+// Fetcher reads a file of the same tablet from another replica, starting at off.
 type Fetcher func(ctx context.Context, name string, off int64) (io.ReadCloser, error)
 
-// Tablet holds one replica's rows: one MemRowSet, frozen ones on their way to disk, and
-// DiskRowSets. A row that is alive is in exactly one of them. A reader at T sees the rows with
-// birth <= T < death of all of them.
+// Tablet holds one replica's rows in an active MemRowSet, frozen MemRowSets that are being flushed,
+// and DiskRowSets. A live row is in exactly one of them. A reader at T sees the rows with insert
+// time <= T < delete time.
 //
-// Two goroutines change the state: the one that calls Apply and Restore, and the tablet's own
-// (maintain.go), which turns frozen MemRowSets into DiskRowSets. Whoever changes it holds turn. The
-// fields of mu change under both turn and mu, so a holder of either may read them; neither is held
-// across I/O. turn is a channel and no mutex, because a simulation must see that somebody waits for
-// it. Readers come in through Scan, from any goroutine.
+// Two goroutines modify the state: the one that calls Apply and Restore, and the tablet's own
+// (maintain.go), which turns frozen MemRowSets into DiskRowSets. Both hold the lock named turn to
+// do so. The fields of mu are written under both turn and mu, so either lock suffices to read them.
+// Neither is held across I/O. turn is a channel rather than a mutex, so that a simulation can see
+// that a goroutine is blocked on it. Any goroutine may read through Scan.
 //
-// The manifest and the final names of files change only under disk, another such channel. The
-// tablet's goroutine holds it across I/O while it commits a flush, and so does Restore. The order
-// is disk, turn, mu.
+// disk, another channel lock, guards the manifest and the final file names. The tablet's goroutine
+// holds it across I/O while it commits a flush, and so does Restore. The lock order is disk, turn,
+// mu.
 type Tablet struct {
 	manager *Manager
 	spec    Spec
@@ -69,30 +69,30 @@ type Tablet struct {
 	turn    chan struct{}
 	disk    chan struct{}
 	stamped atomic.Int64
-	readers atomic.Int32 // that wait in AwaitTimestamp
-	scratch scratch      // Apply's
-	ahead   int64        // bytes of entries that the log has above the manifest; Expect sets it, the first rows reset it
+	readers atomic.Int32 // number of goroutines in AwaitTimestamp
+	scratch scratch      // owned by Apply
+	ahead   int64        // bytes of log entries to replay; set by Expect, reset by the first rows
 
-	manifest *manifestFile   // under disk
-	prepared map[string]file // files that Prepare has fetched for a Restore; under disk
-	merged   *compactCommand // what the files under compactedName are for; nil: there are none. Under disk
+	manifest  *manifestFile   // guarded by disk
+	prepared  map[string]file // files that Prepare has fetched for a Restore; guarded by disk
+	compacted *compactCommand // the command for the files under compactedName, or nil; guarded by disk
 
-	force     atomic.Bool                        // freeze whatever the size; set when memory is short, reset by step
-	overtaken atomic.Pointer[context.CancelFunc] // ends the proposal that proposeOwn waits for
-	kick      chan struct{}                      // wakes the tablet's goroutine
-	cancel    context.CancelFunc
-	done      chan struct{}
+	force          atomic.Bool                        // freeze regardless of size; set under memory pressure, reset by step
+	proposalCancel atomic.Pointer[context.CancelFunc] // cancels the proposal that proposeOwn is waiting for
+	kick           chan struct{}                      // wakes the tablet's goroutine
+	cancel         context.CancelFunc
+	done           chan struct{}
 
-	age struct { // of the oldest Write that is in no file; of the tablet's goroutine
+	age struct { // age of the oldest unflushed Write; owned by the tablet's goroutine
 		since  time.Time
-		freeze uint64 // the Freeze that the MemRowSet began with
+		freeze uint64 // the Freeze that started the MemRowSet
 	}
-	idle         idle                  // of the tablet's goroutine
-	noCopiesTo   uint64                // jobs up to this index make their files here; of the tablet's goroutine
-	compactFault atomic.Pointer[error] // why the last compaction failed that this replica made; nil: it did not
-	quiet        time.Time             // since when nobody has written; under mu
+	idle         idle                  // owned by the tablet's goroutine
+	noCopiesTo   uint64                // jobs up to this index encode locally; owned by the tablet's goroutine
+	compactFault atomic.Pointer[error] // error of this replica's last compaction, or nil
+	quiet        time.Time             // time of the last write; guarded by mu
 	hash         savedHash
-	expects      bool // no row has come since the last Open; under mu
+	expects      bool // no row has arrived since the last Open; guarded by mu
 
 	mu struct {
 		sync.RWMutex
@@ -101,81 +101,81 @@ type Tablet struct {
 	}
 }
 
-// state is everything of a tablet that the log decides, and how far its files have followed.
+// state is the part of a tablet that the log determines, plus how much of it is durable.
 type state struct {
 	schema    *schema.Schema
 	mem       *memRowSet
-	batches   []memBatch // mem's, as of the last applied entry
+	batches   []memBatch // mem.batches as of the last applied entry
 	frozen    []*frozenRowSet
-	disks     []*diskRowSet // never changed in place: a scan keeps the slice that it took
-	directory *keyDirectory // of disks; nil: there are few. Changed under turn alone
-	resident  int64         // what disks and directory hold in memory
+	disks     []*diskRowSet // copy-on-write, because scans keep the slice
+	directory *keyDirectory // indexes disks; nil if there are few; guarded by turn alone
+	resident  int64         // memory used by disks and directory
 	ledger    *offsets.Ledger
 	progress  progress
 	applied   uint64
 	term      uint64
 	last      Timestamp
-	horizon   Timestamp // reads below are refused
+	horizon   Timestamp // reads before this time are rejected
 	members   []byte
 	membersAt uint64
 
 	openness
 	pending      []uint64 // Freezes without a Commit, oldest first
 	lastFreeze   uint64
-	waiting      []waitingCommit // Commits and Compacts that were applied and not carried out, in log order
-	committed    uint64          // index of the newest Commit or Compact that was carried out
+	waiting      []waitingCommit // Commits and Compacts that are applied but not yet executed, in log order
+	committed    uint64          // index of the last executed Commit or Compact
 	durable      Durable
-	saved        *manifest // the durable manifest, without its rowsets: those are disks
-	writes       int       // Writes that are in no manifest since the last Freeze
+	saved        *manifest // the durable manifest, except for its rowsets, which are disks
+	writes       int       // Writes since the last Freeze that no manifest includes
 	generation   int       // counts Restores
 	failed       error
-	differs      error // in what this replica differed from the leader at a Commit
-	fault        error // why the tablet's goroutine failed last; nil once it succeeds
+	differs      error // how this replica differed from the leader at a Commit
+	fault        error // last error of the tablet's goroutine; nil once it succeeds
 	damagedFiles []*damagedFile
 }
 
 type waitingCommit struct {
 	index uint64
 	commitCommand
-	compact *compactCommand // nil: a Commit
+	compact *compactCommand // nil for a Commit
 }
 
-// frozenRowSet is a MemRowSet that a Freeze ended, with the tablet's state as of that entry, which
-// goes into the manifest when the flush is committed.
+// frozenRowSet is a frozen MemRowSet with the tablet's state as of its Freeze. That state is
+// written to the manifest when the flush is committed.
 type frozenRowSet struct {
 	*memRowSet
 	schema   *schema.Schema
-	freeze   uint64   // index of the Freeze
-	manifest manifest // without rowsets
-	late     []death  // of rows that died after the Freeze, in order; under turn
-	encoded  *encoded // of the tablet's goroutine, as what follows
+	freeze   uint64     // index of the Freeze
+	manifest manifest   // without rowsets
+	late     []deletion // deletions after the Freeze, in order; guarded by turn
+	encoded  *encoded   // this and the following fields are owned by the tablet's goroutine
 
-	copied     bool // the files that the Commit names are here, from another replica
-	copyFailed bool // they could not be copied in time
-	compared   bool // the checksums of the Commit were compared with this replica's
-	same       bool // and those of its rows are the same
+	copied     bool // the Commit's files have been copied from another replica
+	copyFailed bool // the files could not be copied in time
+	compared   bool // the Commit's checksums have been compared with this replica's
+	same       bool // the checksums of the rows match
 }
 
-// diskRowSet is a DiskRowSet of the tablet, and when its rows died.
+// diskRowSet is a DiskRowSet of the tablet, with its deletion vector.
 type diskRowSet struct {
 	added
 	*rowset.RowSet
-	ranges  keyRanges
-	deaths  deaths
-	asked   atomic.Int64 // how many keys were looked for in it
-	listing bool         // its keys are in the directory, or on their way there; of the tablet's goroutine
-	listed  bool         // all of them; under turn
-	refs    atomic.Int32 // the tablet, and each scan
-	gone    func()       // removes the files; called when the last reference goes
+	ranges    keyRanges
+	deletions deletions
+	lookups   atomic.Int64 // number of key lookups
+	listing   bool         // its keys are in the directory or being added; owned by the tablet's goroutine
+	listed    bool         // all its keys are in the directory; guarded by turn
+	refs      atomic.Int32 // one for the tablet, and one for each scan
+	gone      func()       // removes the files; called when the last reference is released
 
-	leaving   bool        // a compaction is carrying over the deaths of its rows; under turn, as late
-	late      []lateDeath // since then, in order
-	truncated Timestamp   // when all that were left died, if that was since then
+	compacting bool           // a compaction is carrying its deletions over; guarded by turn, as is late
+	late       []lateDeletion // deletions since compacting was set, in order
+	truncated  Timestamp      // time of a truncation since compacting was set, or 0
 
-	heat       float64 // keys that were looked for lately; of the manager's goroutine (evict.go)
-	askedThen  int64   // asked, at its last tick
-	unfiltered int64   // asked, when its Bloom filter was evicted; under turn
-	unreadable bool    // its evicted keys could not be read whole, and no file was mended since; of the tablet's goroutine
+	heat          float64 // decaying count of lookups; owned by the manager's goroutine (evict.go)
+	lookupsAtTick int64   // lookups at the manager's last tick
+	unfiltered    int64   // lookups when its Bloom filter was evicted; guarded by turn
+	unreadable    bool    // reloading its keys failed, and no file was repaired since; owned by the tablet's goroutine
 }
 
 func (d *diskRowSet) release() {
@@ -194,7 +194,7 @@ func releaseAll(disks []*diskRowSet) {
 	}
 }
 
-// openDisk opens the rowset of a manifest.
+// openDisk opens a rowset that a manifest lists.
 func openDisk(fsys vfs.FS, dir string, m manifestRowSet) (*diskRowSet, error) {
 	r, err := rowset.OpenKnown(fsys, path.Join(dir, baseName(m.id)), m.keys.size, m.keys.hash)
 	if err != nil {
@@ -206,13 +206,13 @@ func openDisk(fsys vfs.FS, dir string, m manifestRowSet) (*diskRowSet, error) {
 		r.Close()
 		return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", path.Join(dir, parquetName(m.id)), r.Rows(), m.rows, rowset.ErrCorrupt)
 	}
-	for _, k := range m.deaths {
-		d.deaths.set(k.row, k.at)
+	for _, k := range m.deletions {
+		d.deletions.set(k.row, k.at)
 	}
 	return d, nil
 }
 
-// newTablet makes the state that a manifest describes. It deletes no file.
+// newTablet builds a tablet from a manifest. It deletes no files.
 func newTablet(m *Manager, spec Spec, dir string, f *manifestFile, from *manifest) (*Tablet, error) {
 	t := &Tablet{
 		manager: m, spec: spec, dir: dir, fs: m.options.FS,
@@ -233,15 +233,15 @@ func newTablet(m *Manager, spec Spec, dir string, f *manifestFile, from *manifes
 	return t, nil
 }
 
-// stateOf opens what a manifest names. It must describe this tablet.
+// stateOf opens the rowsets of a manifest, which must belong to this tablet.
 func (t *Tablet) stateOf(m *manifest) (*state, error) {
 	if m.tablet != uint64(t.spec.ID) {
-		return nil, fmt.Errorf("store: tablet %d: the manifest is that of tablet %d", t.spec.ID, m.tablet)
+		return nil, fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.tablet)
 	}
 	sc := t.spec.Schema
 	if m.changed != nil {
 		if sc = m.changed; sc.Version <= t.spec.Schema.Version || !sc.At(t.spec.Schema.Version).Equal(t.spec.Schema) {
-			return nil, fmt.Errorf("store: tablet %d: the schema of version %d in the manifest does not continue the table's of version %d: %w",
+			return nil, fmt.Errorf("store: tablet %d: schema version %d in the manifest does not extend the table's version %d: %w",
 				t.spec.ID, sc.Version, t.spec.Schema.Version, batch.ErrCorrupt)
 		}
 	}
@@ -250,7 +250,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		last: m.timestamp, horizon: m.horizon, members: m.durable.Members, membersAt: m.durable.MembersIndex,
 		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
 	}
-	if m.durable.Index > 0 { // else the log brings all that ever happened
+	if m.durable.Index > 0 { // otherwise the log replays the entire history
 		s.progress.since = m.timestamp
 	}
 	s.mem.flushAt = firstFlush(t.spec.ID, t.manager.options.FlushBytes)
@@ -269,7 +269,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 	return s, nil
 }
 
-// emptyManifest is that of a tablet that has applied nothing.
+// emptyManifest returns the manifest of a tablet that has applied nothing.
 func emptyManifest(spec Spec) *manifest {
 	m := &manifest{tablet: uint64(spec.ID), schema: spec.Schema.Version, timestamp: spec.Begin, ledger: &offsets.Ledger{}}
 	for _, f := range spec.Fences {
@@ -278,7 +278,7 @@ func emptyManifest(spec Spec) *manifest {
 	return m
 }
 
-// removeGarbage deletes every file of the tablet's directory that keep does not name.
+// removeGarbage deletes every file in the tablet's directory except the manifest and those in keep.
 func (m *Manager) removeGarbage(dir string, keep map[string]file) error {
 	fsys := m.options.FS
 	names, err := fsys.List(dir)
@@ -291,13 +291,13 @@ func (m *Manager) removeGarbage(dir string, keep map[string]file) error {
 		}
 		m.reached(GarbageFound)
 		if err := fsys.Remove(path.Join(dir, name)); err != nil {
-			return fmt.Errorf("store: garbage: %w", err)
+			return fmt.Errorf("store: remove garbage: %w", err)
 		}
 	}
 	return nil
 }
 
-// stateNow is a copy of the state. What it points to may go on changing.
+// stateNow returns a shallow copy of the state. The values that it points to may still change.
 func (t *Tablet) stateNow() state {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -309,21 +309,20 @@ func (t *Tablet) unlockTurn() { <-t.turn }
 func (t *Tablet) lockDisk()   { t.disk <- struct{}{} }
 func (t *Tablet) unlockDisk() { <-t.disk }
 
-// Expect says how many bytes of entries the log has that are to be applied again. The caller does
-// so before the first Apply.
+// Expect announces how many bytes of log entries will be replayed. Call it before the first Apply.
 func (t *Tablet) Expect(bytes int64) { t.ahead = bytes }
 
-// Spec is what the tablet is of.
+// Spec returns the tablet's definition.
 func (t *Tablet) Spec() Spec { return t.spec }
 
-// Schema is the table's, with the columns that the log has appended so far.
+// Schema returns the table's schema as of the last applied entry.
 func (t *Tablet) Schema() *schema.Schema {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.schema
 }
 
-// changed is s, or nil if it is the schema that the tablet was made with.
+// changed returns s, or nil if s is the tablet's initial schema.
 func (t *Tablet) changed(s *schema.Schema) *schema.Schema {
 	if s == t.spec.Schema {
 		return nil
@@ -331,61 +330,62 @@ func (t *Tablet) changed(s *schema.Schema) *schema.Schema {
 	return s
 }
 
-// LastTimestamp is that of the last entry applied: everything at or below it is final.
+// LastTimestamp returns the timestamp of the last applied entry. Everything at or before it is
+// final.
 func (t *Tablet) LastTimestamp() Timestamp {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.last
 }
 
-// AwaitTimestamp returns when LastTimestamp is at least at, or when the tablet has failed.
+// AwaitTimestamp waits until LastTimestamp reaches at, or the tablet fails.
 func (t *Tablet) AwaitTimestamp(ctx context.Context, at Timestamp) error {
 	t.readers.Add(1)
 	defer t.readers.Add(-1)
 	return t.awaitState(ctx, func(s *state) bool { return s.last >= at })
 }
 
-// Horizon is the oldest time that can be read.
+// Horizon returns the oldest time that can be read.
 func (t *Tablet) Horizon() Timestamp {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.horizon
 }
 
-// Ledger is a copy of where each source stands.
+// Ledger returns a copy of the ledger.
 func (t *Tablet) Ledger() *offsets.Ledger {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.ledger.Clone()
 }
 
-// Durable is how far the tablet is on disk.
+// Durable returns the position up to which the tablet is on disk.
 func (t *Tablet) Durable() Durable {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.durable
 }
 
-// Manifest is the durable manifest.
+// Manifest returns the durable manifest.
 func (t *Tablet) Manifest() (Durable, []byte, error) {
 	s := t.stateNow()
 	return s.durable, s.manifestBody(), nil
 }
 
-// Err is why the tablet has stopped applying, nil if it has not.
+// Err returns the error that stopped the tablet from applying entries, or nil.
 func (t *Tablet) Err() error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.failed
 }
 
-// notifyLocked wakes whoever waits in awaitState.
+// notifyLocked wakes the callers of awaitState.
 func (t *Tablet) notifyLocked() {
 	close(t.mu.changed)
 	t.mu.changed = make(chan struct{})
 }
 
-// wake lets the tablet's goroutine look for work.
+// wake makes the tablet's goroutine check for work.
 func (t *Tablet) wake() {
 	select {
 	case t.kick <- struct{}{}:
@@ -393,7 +393,7 @@ func (t *Tablet) wake() {
 	}
 }
 
-// usage is the memory of s that the budget counts.
+// usage returns the memory of s that the budget counts.
 func (s *state) usage() usage {
 	u := usage{s.mem.base + s.mem.bytes.Load(), s.resident}
 	for _, f := range s.frozen {
@@ -402,7 +402,7 @@ func (s *state) usage() usage {
 	return u
 }
 
-// residentBytes is what DiskRowSets hold in memory for as long as they are open.
+// residentBytes returns the memory that these DiskRowSets use while they are open.
 func residentBytes(disks []*diskRowSet) (n int64) {
 	for _, d := range disks {
 		n += d.residentBytes()
@@ -411,5 +411,5 @@ func residentBytes(disks []*diskRowSet) (n int64) {
 }
 
 func (d *diskRowSet) residentBytes() int64 {
-	return d.MemoryBytes() + d.deaths.bytes.Load()
+	return d.MemoryBytes() + d.deletions.bytes.Load()
 }

@@ -1,6 +1,6 @@
 package store
 
-// A truncation of one source table: the rows of its scope are deleted.
+// Truncation of one source table, which deletes the rows in its scope.
 
 import (
 	"fmt"
@@ -27,14 +27,14 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 	}
 	for _, d := range s.disks {
 		if err := t.truncateDisk(d, scope, columns, at); err != nil {
-			return r, fmt.Errorf("rowset %d: rows of a truncation: %w", d.id, err)
+			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.id, err)
 		}
 	}
 	for _, f := range s.frozen {
-		f.eachInScope(scope, columns, func(row uint32) { t.kill(storedRow{frozen: f, row: row}, at, nil) })
+		f.eachInScope(scope, columns, func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
 	}
 	before := s.mem.footprint()
-	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deaths.set(row, at) })
+	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deletions.set(row, at) })
 	s.mem.bytes.Add(s.mem.footprint() - before)
 	return r, nil
 }
@@ -50,16 +50,17 @@ func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, vis
 	}
 }
 
-// truncateDisk also reads the keys if a compaction is replacing d, which finds deleted rows by them.
+// truncateDisk also reads the keys if d is being compacted, because the compaction finds deleted
+// rows by key.
 func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
 	s := t.mu.schema
 	for _, position := range s.Key {
-		if c := s.Columns[position]; d.leaving && scope.Column(c.ID) == nil {
+		if c := s.Columns[position]; d.compacting && scope.Column(c.ID) == nil {
 			columns = append(slices.Clip(columns), c)
 		}
 	}
 	scan, err := d.RowSet.Scan(rowset.ScanOptions{
-		Columns: columns, Mask: func(first int, selection []uint64) { d.deaths.mask(first, selection, at) },
+		Columns: columns, Mask: func(first int, selection []uint64) { d.deletions.mask(first, selection, at) },
 	})
 	if err != nil {
 		return err
@@ -74,16 +75,16 @@ func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schem
 			return err
 		}
 		keys := batch.NewKeys(s)
-		if d.leaving {
+		if d.compacting {
 			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
 		}
 		for i, row := range b.Numbers {
 			switch {
 			case !scope.Covers(&b.Batch, i):
-			case d.leaving:
-				t.kill(storedRow{disk: d, row: row}, at, keys.At(i))
+			case d.compacting:
+				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
 			default:
-				t.kill(storedRow{disk: d, row: row}, at, nil)
+				t.deleteRow(storedRow{disk: d, row: row}, at, nil)
 			}
 		}
 	}

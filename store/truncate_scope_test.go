@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-// truncationOf deletes the rows of the model's table that have a text.
+// truncationOf returns an entry that deletes the model's rows with this text.
 func truncationOf(s *schema.Schema, text string, record int64) []byte {
 	scope := batch.NewScope(s.Columns[2:3], []schema.Value{{Bytes: []byte(text)}})
 	return batch.AppendWrite(nil, scope.Limit(&batch.Write{
@@ -77,14 +77,14 @@ func TestScopedTruncationWhileCompacting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tablet.follow(disks, true)
-	buried, err := tablet.carryDeaths(context.Background(), disks, fresh, 0)
+	tablet.trackDeletions(disks, true)
+	carried, err := tablet.carryDeletions(context.Background(), disks, fresh, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	at := m.put(r, truncationOf(m.schema, "even", 0), 0)
-	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, buried)
-	got := [3]Timestamp{fresh.deaths.at(0), fresh.deaths.at(1), fresh.deaths.at(2)}
+	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, carried)
+	got := [3]Timestamp{fresh.deletions.at(0), fresh.deletions.at(1), fresh.deletions.at(2)}
 	if got != [3]Timestamp{at, 0, at} || err != nil || m.fault != nil {
 		t.Errorf("got delete times %v, want %d for the even keys: %v %v", got, at, err, m.fault)
 	}

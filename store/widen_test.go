@@ -14,8 +14,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// widening is a tablet whose columns 3 and 4 get 64 bits in version 3, and the rows that it should
-// have, by key.
+// widening is a tablet whose columns 3 and 4 are widened to 64 bits in version 3, with its expected
+// rows by key.
 type widening struct {
 	*single
 	wide *schema.Schema
@@ -23,7 +23,7 @@ type widening struct {
 	want [][]schema.Value
 }
 
-// write adds rows under a version. Few different values make dictionaries.
+// write adds rows under a schema version. Few distinct values cause dictionary encoding.
 func (w *widening) write(version uint32, different int64) {
 	b := batch.NewBuilder(w.wide.At(version).Columns, 1)
 	entry := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: version}}
@@ -47,7 +47,7 @@ func (w *widening) write(version uint32, different int64) {
 	}
 }
 
-// check reads the first rows as a reader of a version does, with conditions on both columns.
+// check reads the first rows as a reader of that schema version, with predicates on both columns.
 func (w *widening) check(step string, version uint32, at Timestamp, rows int) {
 	known := w.wide.At(version)
 	for round := range 16 {
@@ -106,7 +106,7 @@ func TestColumnsWidened(t *testing.T) {
 	w.check("both in memory", 3, 0, len(w.want))
 	w.flush(0)
 	w.check("both in one file", 3, 0, len(w.want))
-	c, err := w.compact(t.Context(), slices.Clone(w.mu.disks), &merger{})
+	c, err := w.compact(t.Context(), slices.Clone(w.mu.disks), &compactor{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestColumnsWidened(t *testing.T) {
 	for err == nil {
 		_, err = s.Next()
 	}
-	if !strings.Contains(err.Error(), "column n became int64") {
+	if !strings.Contains(err.Error(), "column n was widened to int64") {
 		t.Errorf("wide values for a reader of int32: got %v", err)
 	}
 }

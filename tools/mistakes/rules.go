@@ -265,16 +265,16 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source
 
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
-	{"a file leaves out rows by late deaths", []edit{{"store/flush.go",
-		`(d == b.birth || d <= f.manifest.horizon) && d <= f.manifest.timestamp`, `($code || $broken)`}}},
-	{"late deaths are lost when a flush is committed", []edit{{"store/commit.go",
+	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
+		`(d == b.insertTime || d <= f.manifest.horizon) && d <= f.manifest.timestamp`, `($code || $broken)`}}},
+	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code
 		if $broken {
 			break
 		}`}}},
-	{"a manifest has later deaths", []edit{{"store/manifest.go",
-		`d.deaths.between(0, d.added.rows, since, m.timestamp,`, `d.deaths.between(0, d.added.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
-	{"a manifest has the deaths of the new file only", []edit{{"store/manifest_changes.go",
+	{"a manifest has later deletions", []edit{{"store/manifest.go",
+		`d.deletions.between(0, d.added.rows, since, m.timestamp,`, `d.deletions.between(0, d.added.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
+	{"a manifest has the deletions of the new file only", []edit{{"store/manifest_changes.go",
 		`since := before.timestamp`, `$code
 		if $broken && i < kept {
 			continue
@@ -331,12 +331,12 @@ var flushRules = []rule{
 
 const manifestDone = `saved.committed = w.index`
 
-// compactionRules: a DiskRowSet that replaces others has their rows, and their deaths.
+// compactionRules: a DiskRowSet that replaces others has their rows, and their deletions.
 var compactionRules = []rule{
 	{"a compaction leaves out rows that readers may see", []edit{{"store/compact.go",
-		`return died != 0 && died <= horizon`, `return died != 0 && (died <= horizon || $broken)`}}},
-	{"a compaction forgets when rows died", []edit{{"store/compact_commit.go",
-		`at := disks[input].deaths.at(from); at != 0`, `$code && !$broken`}}},
+		`return deleted != 0 && deleted <= horizon`, `return deleted != 0 && (deleted <= horizon || $broken)`}}},
+	{"a compaction forgets the delete times", []edit{{"store/compact_commit.go",
+		`at := disks[input].deletions.at(from); at != 0`, `$code && !$broken`}}},
 	{"rowsets that are gone are compacted", []edit{{"store/compact_commit.go",
 		`!s.haveRowSets(c.removed)`, `$code && !$broken`}}},
 	{"a compaction moves the durable index", []edit{{"store/compact_commit.go",
@@ -360,7 +360,7 @@ var lookupRules = []rule{
 			$code
 		}`}}},
 	{"the last key of a rowset is taken for one beyond its range", []edit{unchecked, {"store/key_ranges.go",
-		`return r.leaveOut(b, x.ranges, x.skip)`, `if $broken {
+		`return r.exclude(b, x.ranges, x.skip)`, `if $broken {
 			r = append(keyRanges{}, r...)
 			for i := range r {
 				r[i].hi--

@@ -11,9 +11,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestAskedCompaction: one file is left of all small ones, on all replicas, without the rows that
-// nobody may read any more. Then there is nothing to do.
-func TestAskedCompaction(t *testing.T) {
+// A manual compaction combines all small files into one on every replica, and drops expired rows. A
+// second one has nothing to do.
+func TestManualCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var merges atomic.Bool
 		g := newGroup(t, ManagerOptions{FlushAge: 1000 * time.Hour, Merges: merges.Load})
@@ -38,7 +38,7 @@ func TestAskedCompaction(t *testing.T) {
 		g.write(1, 10, 3, 3)
 		c, err = leader.CompactAll(t.Context(), 3)
 		want("merge", c, err, true, Files{RowSets: 1, DeadRows: 1}, Files{RowSets: 1, DeadRows: 1})
-		time.Sleep(2 * time.Hour) // nobody may read the old row any more
+		time.Sleep(2 * time.Hour) // the old row leaves the history
 		c, err = leader.CompactAll(t.Context(), 3)
 		want("after the history", c, err, true, Files{RowSets: 1, DeadRows: 1}, Files{RowSets: 1})
 		c, err = leader.CompactAll(t.Context(), 3)
@@ -47,8 +47,8 @@ func TestAskedCompaction(t *testing.T) {
 	})
 }
 
-// TestPickAll: somebody who asks gets one file of the small ones, however many there are, and the
-// large ones are written again only for their dead rows.
+// A manual compaction combines any number of small files into one, and rewrites large ones only for
+// their dead rows.
 func TestPickAll(t *testing.T) {
 	l := tabletLife{}
 	for range 30 {
@@ -56,7 +56,7 @@ func TestPickAll(t *testing.T) {
 	}
 	l.add(500, 0, 100)
 	l.add(500, 0, 100)
-	l.disks[31].deaths.set(7, 1)
+	l.disks[31].deletions.set(7, 1)
 	merges := 0
 	for picked := pickAll(l.disks, 2); picked != nil; picked = pickAll(l.disks, 2) {
 		l.compact(picked)
@@ -67,8 +67,8 @@ func TestPickAll(t *testing.T) {
 	}
 }
 
-// TestNoRoomForAskedCompaction: who asks hears that there is no room.
-func TestNoRoomForAskedCompaction(t *testing.T) {
+// A manual compaction reports a lack of memory or disk space to its caller.
+func TestManualCompactionReportsLackOfCapacity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := vfs.NewMem()
 		s := newSingle(t, fsys)
@@ -77,9 +77,9 @@ func TestNoRoomForAskedCompaction(t *testing.T) {
 		s.apply(pairs(batch.Upsert, 2, 2), 0)
 		s.flush(0)
 		fsys.SetTotal(1)
-		theirs := map[uint64]bool{s.mu.disks[0].id: true, s.mu.disks[1].id: true}
-		if _, err := s.compactNext(t.Context(), theirs, &merger{}); !errors.Is(err, ErrNoRoom) {
-			t.Errorf("got %v, want that there is no room", err)
+		eligible := map[uint64]bool{s.mu.disks[0].id: true, s.mu.disks[1].id: true}
+		if _, err := s.compactNext(t.Context(), eligible, &compactor{}); !errors.Is(err, ErrNoRoom) {
+			t.Errorf("got %v, want ErrNoRoom", err)
 		}
 	})
 }

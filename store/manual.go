@@ -1,0 +1,182 @@
+package store
+
+// Manual flushes and compactions.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"nyala/internal/wait"
+)
+
+// Files summarizes a tablet's files on disk.
+type Files struct {
+	RowSets  int
+	Bytes    int64
+	DeadRows int64 // replaced or deleted, but still in the files
+}
+
+// FileChange describes the effect of a manual flush or compaction on a tablet's files.
+type FileChange struct {
+	Before, After Files
+	Done          bool // false if there was nothing to do
+}
+
+// ErrNoRoom means that a compaction lacks memory or disk space.
+var ErrNoRoom = errors.New("not enough memory or disk space to compact")
+
+const (
+	manualCapacityTimeout = 30 * time.Second // wait for free memory and disk space
+	manualCommitTimeout   = 2 * time.Minute  // wait for a logged command's files to be committed
+)
+
+// FlushAll flushes all of a tablet's in-memory rows to files. This node must be the tablet's
+// leader.
+func (m *Manager) FlushAll(ctx context.Context, id ID) (c FileChange, err error) {
+	t := m.Tablet(id)
+	if t == nil {
+		return c, fmt.Errorf("store: tablet %d is not open", id)
+	}
+	s := t.stateNow()
+	c.Before = s.files()
+	if !s.onDisk() {
+		err = m.Flush(ctx, id)
+		c.Done = err == nil
+	}
+	c.After = t.filesNow()
+	return c, err
+}
+
+// CompactAll compacts all small DiskRowSets of a tablet into one, and rewrites the others that
+// contain dead rows. It flushes first, because compactions read only files, and only a flush
+// advances the horizon past recent deletions. This node must be the tablet's leader.
+//
+// It considers only the rowsets that exist when it starts. Otherwise it would never finish under
+// continuous writes.
+func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err error) {
+	t := m.Tablet(id)
+	if t == nil {
+		return c, fmt.Errorf("store: tablet %d is not open", id)
+	}
+	if !m.options.Merges() {
+		return c, errors.New("store: a node of the cluster runs a release that does not support compaction: upgrade it first")
+	}
+	s := t.stateNow()
+	c.Before = s.files()
+	c.After = c.Before
+	if s.onDisk() && len(s.disks) < 2 && c.Before.DeadRows == 0 {
+		return c, nil
+	}
+	if err := m.Flush(ctx, id); err != nil {
+		return c, err
+	}
+	eligible := map[uint64]bool{}
+	for _, d := range t.diskRowSets() {
+		eligible[d.id] = true
+	}
+	pace := newCompactPacer(t)
+	w := compactor{step: func() { pace.step(ctx) }}
+	for {
+		fresh, err := t.compactNext(ctx, eligible, &w)
+		c.After = t.filesNow()
+		if err != nil || fresh == 0 {
+			return c, err
+		}
+		eligible[fresh], c.Done = true, true
+	}
+}
+
+// compactNext compacts the next group of the eligible DiskRowSets. It returns the id of the new
+// rowset, or 0 if nothing is left to do.
+func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *compactor) (fresh uint64, err error) {
+	if err := t.manager.lockCompactions(ctx); err != nil {
+		return 0, err
+	}
+	defer t.manager.unlockCompactions()
+	if err := t.awaitFiles(ctx, 0); err != nil { // wait for an earlier compaction
+		return 0, err
+	}
+	s := t.stateNow()
+	if len(s.damagedFiles) > 0 {
+		return 0, fmt.Errorf("store: tablet %d: a damaged file is being copied from another replica: retry in a minute", t.spec.ID)
+	}
+	there := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return !eligible[d.id] })
+	disks := pickAll(there, s.saved.horizon)
+	if len(disks) == 0 {
+		return 0, nil
+	}
+	if err := t.awaitCapacity(ctx, disks); err != nil {
+		return 0, err
+	}
+	r, err := t.compactThese(ctx, disks, w)
+	if err == nil && r.Index == 0 {
+		err = fmt.Errorf("store: tablet %d: its files were replaced concurrently: retry", t.spec.ID)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return r.Index, t.awaitFiles(ctx, r.Index)
+}
+
+// pickAll selects the next inputs of a manual compaction: the smallest of the small rowsets until
+// only one remains, then each rowset with rows that were dead at the horizon.
+func pickAll(disks []*diskRowSet, horizon Timestamp) []*diskRowSet {
+	small := slices.DeleteFunc(slices.Clone(disks), func(d *diskRowSet) bool { return d.fileBytes() >= overlapBytes })
+	if len(small) > 1 {
+		slices.SortStableFunc(small, func(a, b *diskRowSet) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
+		return small[:min(len(small), fanIn)]
+	}
+	for _, d := range disks {
+		if d.deletedBy(horizon) > 0 {
+			return []*diskRowSet{d}
+		}
+	}
+	return nil
+}
+
+// awaitCapacity waits for enough memory and disk space to compact disks.
+func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
+	for begin := time.Now(); !t.hasCapacityFor(disks); wait.Sleep(ctx, tick) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if time.Since(begin) > manualCapacityTimeout {
+			size := int64(0)
+			for _, d := range disks {
+				size += d.fileBytes()
+			}
+			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space, and memory beyond that for new rows: retry when both are available", t.spec.ID, ErrNoRoom, len(disks), size>>20)
+		}
+	}
+	return nil
+}
+
+// awaitFiles waits until this replica has applied the entry at index, and executed all Commits and
+// Compacts up to it.
+func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, manualCommitTimeout)
+	defer cancel()
+	err := t.awaitState(ctx, func(s *state) bool { return s.applied >= index && len(s.waiting) == 0 })
+	if err != nil && ctx.Err() != nil {
+		return errors.Join(fmt.Errorf("store: tablet %d: stopped waiting for its new files; compaction continues: %w", t.spec.ID, err), t.stateNow().fault)
+	}
+	return err
+}
+
+func (t *Tablet) filesNow() Files {
+	s := t.stateNow()
+	return s.files()
+}
+
+func (s *state) files() (f Files) {
+	f.RowSets = len(s.disks)
+	for _, d := range s.disks {
+		f.Bytes += d.fileBytes()
+		f.DeadRows += d.deletions.count.Load()
+	}
+	return f
+}
