@@ -68,13 +68,6 @@ func (s *section) readReplicas(c *Cluster, known bool, nodes int) {
 	c.Replicas = s.replicas(fallback, known, nodes)
 }
 
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
-
 // nodeSettings are the settings of one node, still with their places.
 type nodeSettings struct {
 	label                      string

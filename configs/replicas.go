@@ -2,7 +2,11 @@ package configs
 
 // Reads how many replicas tablets have, of all tables or of one.
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/dustin/go-humanize/english"
+)
 
 // replicas reads the key of that name. known says that the list of nodes could be read.
 func (s *section) replicas(fallback int, known bool, nodes int) int {
@@ -14,7 +18,7 @@ func (s *section) replicas(fallback int, known bool, nodes int) int {
 			fmt.Sprintf("%d replicas survive no more failures than %d", found.value, found.value-1)})
 	case known && nodes > 0 && found.value > nodes:
 		s.fault(found.at, s.object("replicas"), problem{fmt.Sprintf("got %d, want at most one per node", found.value),
-			fmt.Sprintf("cluster.nodes lists %s", count(nodes, "node"))})
+			fmt.Sprintf("cluster.nodes lists %s", english.Plural(nodes, "node", ""))})
 	}
 	return found.value
 }

@@ -2,7 +2,11 @@ package catalog
 
 // The cluster's name, nodes and their states.
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+)
 
 func (cmd InitCluster) apply(c *change) Result {
 	if cmd.Name == "" || cmd.ID == "" || len(cmd.System) == 0 || len(cmd.System) > replicasMax {
@@ -59,7 +63,7 @@ func (cmd RegisterNode) apply(c *change) Result {
 		if old.Incarnation != cmd.Incarnation {
 			if n := c.view().quorumsNeeding(old.Member()); n > 0 && cmd.KeepQuorum {
 				return refuse(Conflict, "it is empty, and %s would have no quorum without the previous data directory of %s: mount its volume "+
-					"and restart the node. If that is lost permanently, run nyala unsafe recover %[2]s", counted(n, "tablet"), cmd.Name)
+					"and restart the node. If that is lost permanently, run nyala unsafe recover %[2]s", english.Plural(n, "tablet", ""), cmd.Name)
 			}
 			next.Past = append(slices.Clone(old.Past), old.Incarnation)
 		} else {

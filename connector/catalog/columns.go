@@ -57,7 +57,7 @@ func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 	if max(spec.History, schema.HistoryMin) == max(is.History, schema.HistoryMin) {
 		spec.History = is.History
 	}
-	if r := is.Schema.Range; r != nil && !slices.Contains([]schema.Kind{schema.Timestamp, schema.Date}, is.Schema.Columns[r.Column].Type.Kind) {
+	if _, timed := is.timeOf(0); is.Schema.Range != nil && !timed {
 		spec.Ahead = is.Ahead
 	}
 	if d := differences(spec, is); len(d) > 0 {

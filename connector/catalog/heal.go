@@ -298,10 +298,3 @@ func namesOf(nodes []*carrier) string {
 	}
 	return strings.Join(list, ", ")
 }
-
-func counted(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}

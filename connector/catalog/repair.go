@@ -5,6 +5,8 @@ package catalog
 import (
 	"fmt"
 	"slices"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // fewNodes is the size of a cluster below which two nodes are never replaced at once: they rather
@@ -25,7 +27,7 @@ func (h *healer) repair() {
 	h.uneasy = h.uneasy || len(silent) > 0
 	for _, c := range silent {
 		if c.silent >= downAfter && !slices.Contains(gone, c) {
-			h.wait("%s does not answer: if it stays away for %g minutes, other nodes get its %s", c.Name, h.RepairAfter.Minutes(), counted(c.replicas, "replica"))
+			h.wait("%s does not answer: if it stays away for %g minutes, other nodes get its %s", c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
 		}
 	}
 	if len(gone) == 0 {
@@ -94,11 +96,11 @@ func (h *healer) empty(nodes []*carrier, stuck string) {
 		}
 	}
 	if lost > 0 {
-		h.wait("%s cannot get other replicas, for most of those that they have do not answer", counted(lost, "tablet"))
+		h.wait("%s cannot get other replicas, for most of those that they have do not answer", english.Plural(lost, "tablet", ""))
 	}
 	for _, c := range nodes {
 		if n := homeless[c.Name]; n > 0 {
-			h.wait(stuck, c.Name, counted(n, "replica"))
+			h.wait(stuck, c.Name, english.Plural(n, "replica", ""))
 		}
 	}
 }

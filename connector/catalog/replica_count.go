@@ -2,7 +2,11 @@ package catalog
 
 // How many replicas a table has: the commands AddReplica, RemoveReplica and SetReplicas.
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+)
 
 // systemReplicas is how many votes the system group wants, if there are so many nodes.
 const systemReplicas = 3
@@ -171,7 +175,7 @@ func (h *healer) fitCounts() {
 		}
 	}
 	if short > 0 {
-		h.wait("%s should have more replicas, and no other node can take one", counted(short, "tablet"))
+		h.wait("%s should have more replicas, and no other node can take one", english.Plural(short, "tablet", ""))
 	}
 }
 

@@ -41,6 +41,17 @@ func (p *program) target(c *cobra.Command) *target {
 	return t
 }
 
+// withClient returns a cobra RunE that calls run with a client for the selected node.
+func (t *target) withClient(run func(ctx context.Context, client *api.Client, args []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		client, err := t.client(c.Context())
+		if err != nil {
+			return err
+		}
+		return run(c.Context(), client, args)
+	}
+}
+
 // client returns a client for the selected node.
 func (t *target) client(ctx context.Context) (*api.Client, error) {
 	h := &http.Client{Transport: &http.Transport{

@@ -128,7 +128,7 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	if name == "-" {
 		name = "standard input"
 	}
-	text := plural(int(r.Rows), "row")
+	text := plural(r.Rows, "row")
 	switch {
 	case err != nil && r.Begun:
 		fmt.Fprintf(p.stderr, "%s may be partially loaded. Run the same command again to resume.\n", name)
@@ -192,8 +192,8 @@ func (p *program) openToLoad(name string) (*os.File, int64, error) {
 // showLoad shows the progress of a file on a terminal.
 func (p *program) showLoad(rows, of int64) {
 	if of == 0 {
-		p.showProgress("%s rows checked", count(rows))
+		p.showProgress("%s checked", plural(rows, "row"))
 	} else {
-		p.showProgress("%s of %s rows written", count(rows), count(of))
+		p.showProgress("%s of %s written", count(rows), plural(of, "row"))
 	}
 }

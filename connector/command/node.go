@@ -37,13 +37,9 @@ them must be up. The other nodes keep a copy of the catalog.`,
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print all details as JSON")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 		var nodes []api.Node
-		text, err := get(c.Context(), client, "/api/v1/nodes", &nodes)
+		text, err := get(ctx, client, "/api/v1/nodes", &nodes)
 		if err != nil {
 			return err
 		}
@@ -51,7 +47,7 @@ them must be up. The other nodes keep a copy of the catalog.`,
 			return p.printJSON(text)
 		}
 		return writeNodes(p.stdout, nodes)
-	}
+	})
 	return c
 }
 
@@ -111,19 +107,15 @@ if the other nodes could not continue without it.`,
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&waits, "wait", false, "wait until everything that can move has moved")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
-		n, err := changeNode(c.Context(), client, http.MethodPost, args[0]+"/drain", nil)
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+		n, err := changeNode(ctx, client, http.MethodPost, args[0]+"/drain", nil)
 		if err != nil {
 			return err
 		}
 		text := fmt.Sprintf("Node %s is being drained. nyala node list shows the progress", n.ID)
 		if waits {
 			done := func(n *api.Node) bool { return n.Leaders == 0 && n.Catalog != api.CatalogLeads && n.ToMove == 0 }
-			if n, err = p.awaitDrained(c.Context(), client, n, done); err != nil {
+			if n, err = p.awaitDrained(ctx, client, n, done); err != nil {
 				return err
 			}
 			text = fmt.Sprintf("Node %s is fully drained", n.ID)
@@ -133,7 +125,7 @@ if the other nodes could not continue without it.`,
 		}
 		_, err = fmt.Fprintf(p.stdout, "%s. nyala node undrain %s returns it to service.\n", text, n.ID)
 		return err
-	}
+	})
 	return c
 }
 
@@ -146,18 +138,14 @@ func (p *program) nodeUndrainCommand() *cobra.Command {
 		Args:    arguments("NODE"),
 	}
 	t := p.target(c)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
-		n, err := changeNode(c.Context(), client, http.MethodPost, args[0]+"/undrain", nil)
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+		n, err := changeNode(ctx, client, http.MethodPost, args[0]+"/undrain", nil)
 		if err != nil {
 			return err
 		}
 		_, err = fmt.Fprintf(p.stdout, "Node %s is in service.\n", n.ID)
 		return err
-	}
+	})
 	return c
 }
 

@@ -3,6 +3,7 @@ package command
 // The nyala offsets command.
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -27,13 +28,9 @@ func (p *program) offsetsCommand() *cobra.Command {
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 		var offsets []api.Offset
-		raw, err := get(c.Context(), client, "/api/v1/offsets", &offsets)
+		raw, err := get(ctx, client, "/api/v1/offsets", &offsets)
 		if err != nil {
 			return err
 		}
@@ -41,7 +38,7 @@ func (p *program) offsetsCommand() *cobra.Command {
 			return p.printJSON(raw)
 		}
 		return p.printOffsets(offsets)
-	}
+	})
 	return c
 }
 

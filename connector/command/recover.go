@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
@@ -143,12 +144,7 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 }
 
 // has returns a count and a noun followed by "has" or "have".
-func has(n int, noun string) string {
-	if n == 1 {
-		return plural(n, noun) + " has"
-	}
-	return plural(n, noun) + " have"
-}
+func has(n int, noun string) string { return plural(n, noun) + english.PluralWord(n, " has", " have") }
 
 // writeLostTablets summarizes the lost tablets by table, because there may be thousands.
 func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {

@@ -179,7 +179,7 @@ func (p *program) printReplay(r api.Replay) error {
 // sampleRows is the number of dead letters that a dry run prints. More would crowd out the summary.
 const sampleRows = 10
 
-func letterCount(n int64) string { return plural(int(n), "dead letter") }
+func letterCount(n int64) string { return plural(n, "dead letter") }
 
 func (p *program) printSample(r api.Replay) error {
 	if len(r.Sample) == 0 {

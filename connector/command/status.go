@@ -4,6 +4,7 @@ package command
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"strconv"
@@ -31,13 +32,9 @@ responds.`,
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the full status as JSON")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 		var s api.Status
-		raw, err := get(c.Context(), client, "/api/v1/status", &s)
+		raw, err := get(ctx, client, "/api/v1/status", &s)
 		if err != nil {
 			return err
 		}
@@ -50,7 +47,7 @@ responds.`,
 			err = &exitError{code: exitNotHealthy}
 		}
 		return err
-	}
+	})
 	return c
 }
 
@@ -159,7 +156,7 @@ func (p *page) connectors(connectors []api.Connector) {
 	var reasons []string
 	for _, c := range connectors {
 		good := c.State == api.ConnectorRunning || c.State == api.ConnectorPaused
-		lag, behind := count(c.LagRecords)+" records", seconds(c.LagSeconds)
+		lag, behind := plural(c.LagRecords, "record"), seconds(c.LagSeconds)
 		if c.LagUnknown {
 			lag, behind = "not known yet", "-"
 		}

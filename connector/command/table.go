@@ -4,6 +4,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,13 +31,9 @@ func (p *program) tableListCommand() *cobra.Command {
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the tables as JSON")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 		var tables []api.Table
-		text, err := get(c.Context(), client, "/api/v1/tables", &tables)
+		text, err := get(ctx, client, "/api/v1/tables", &tables)
 		if err != nil {
 			return err
 		}
@@ -48,7 +45,7 @@ func (p *program) tableListCommand() *cobra.Command {
 			g.add(t.Name, count(t.Rows), size(t.Bytes), t.Tablets)
 		}
 		return g.write(p.stdout)
-	}
+	})
 	return c
 }
 
@@ -63,13 +60,9 @@ func (p *program) tableDescribeCommand() *cobra.Command {
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the table as JSON, with all of its partitions")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 		var d api.TableDetail
-		text, err := get(c.Context(), client, "/api/v1/tables/"+args[0], &d)
+		text, err := get(ctx, client, "/api/v1/tables/"+args[0], &d)
 		if err != nil {
 			return err
 		}
@@ -77,11 +70,11 @@ func (p *program) tableDescribeCommand() *cobra.Command {
 			return p.printJSON(text)
 		}
 		var s api.Status
-		if _, err := get(c.Context(), client, "/api/v1/status", &s); err != nil {
+		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
 			return err
 		}
 		return p.describe(&d, &s)
-	}
+	})
 	return c
 }
 
@@ -93,7 +86,7 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	}
 	if i := slices.IndexFunc(s.Tables, func(t api.Table) bool { return t.Name == d.Name }); i >= 0 {
 		t := s.Tables[i]
-		line("Table", "%s: %s rows, %s, %s of %s", d.Name, count(t.Rows), size(t.Bytes), plural(t.Tablets, "tablet"), plural(d.Replicas, "replica"))
+		line("Table", "%s: %s, %s, %s of %s", d.Name, plural(t.Rows, "row"), size(t.Bytes), plural(t.Tablets, "tablet"), plural(d.Replicas, "replica"))
 	}
 	line("Primary key", "%s", strings.Join(d.Schema.PrimaryKey, ", "))
 	line("Buckets", "%d, by the hash of %s", d.Buckets, strings.Join(d.Hash, ", "))

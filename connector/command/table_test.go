@@ -26,6 +26,15 @@ func TestTable(t *testing.T) {
 	c.run("table", "describe", "none").want(t, exitFailed, "", "there is no table")
 }
 
+func TestDescribeOneRow(t *testing.T) {
+	var out strings.Builder
+	p := &program{stdout: &out}
+	err := p.describe(&api.TableDetail{Name: "events"}, &api.Status{Tables: []api.Table{{Name: "events", Rows: 1}}})
+	if err != nil || !strings.Contains(out.String(), "events: 1 row,") {
+		t.Errorf("got %q, %v", out.String(), err)
+	}
+}
+
 func TestShortDuration(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		time.Hour: "1h", 90 * time.Minute: "1h30m", time.Minute: "1m", 61 * time.Second: "1m1s", 10 * time.Second: "10s", 20 * time.Hour: "20h", 10 * time.Minute: "10m",

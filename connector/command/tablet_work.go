@@ -48,20 +48,16 @@ func (p *program) tabletWorkCommand(c *cobra.Command, route, nothing string) *co
 	c.Args = arguments("TABLET|TABLE")
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the results as JSON")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 		var s api.Status
-		if _, err := get(c.Context(), client, "/api/v1/status", &s); err != nil {
+		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
 			return err
 		}
 		tablets, err := tabletsNamed(&s, args[0])
 		if err != nil {
 			return err
 		}
-		done, failed := p.workOn(c.Context(), client, tablets, route)
+		done, failed := p.workOn(ctx, client, tablets, route)
 		if asJSON {
 			raw, err := json.Marshal(done)
 			if err == nil {
@@ -74,7 +70,7 @@ func (p *program) tabletWorkCommand(c *cobra.Command, route, nothing string) *co
 			return err
 		}
 		return failed
-	}
+	})
 	return c
 }
 

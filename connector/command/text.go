@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/mattn/go-isatty"
@@ -37,13 +39,7 @@ func widthOf(w io.Writer) int {
 }
 
 // count writes a number with a comma every three digits.
-func count(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func count(n int64) string { return humanize.Comma(n) }
 
 // size prints a number of bytes in a fitting unit, with about three digits.
 func size(n int64) string {
@@ -65,12 +61,7 @@ func instant(micros int64) string {
 }
 
 // plural puts a number before its noun.
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return count(int64(n)) + " " + noun + "s"
-}
+func plural[N int | int64](n N, noun string) string { return english.Plural(int(n), noun, "") }
 
 // grid is a text table with a header row, indented by two spaces and with two spaces between
 // columns. A column whose name starts with > is right-aligned.

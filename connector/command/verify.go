@@ -149,7 +149,7 @@ func (s *verifyScreen) begin(e *api.VerifyProgress) {
 	words := fmt.Sprintf(step.words, s.table)
 	if !isTerminal(s.p.stderr) {
 		if e.Total > 0 && e.Step == api.VerifyTopics {
-			words += fmt.Sprintf(": %s offsets", count(e.Total))
+			words += ": " + plural(e.Total, "offset")
 		}
 		fmt.Fprintln(s.p.stderr, words)
 		return
@@ -187,7 +187,7 @@ func (p *program) printVerified(v verified) error {
 		rate = fmt.Sprintf(", %s a second", count(int64(float64(v.Records)/v.Seconds)))
 	}
 	fmt.Fprintf(out, "  records  %s, reread in %s%s\n", count(v.Records), took, rate)
-	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), plural(int(v.DeadLetters), "dead letter"))
+	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), plural(v.DeadLetters, "dead letter"))
 	for _, line := range []struct {
 		n    int64
 		what string
@@ -207,10 +207,8 @@ func (p *program) printVerified(v verified) error {
 // words returns the verdict.
 func (v verified) words() string {
 	switch {
-	case v.Differences == 1:
-		return "1 difference"
-	case v.Differences > 1:
-		return count(v.Differences) + " differences"
+	case v.Differences > 0:
+		return plural(v.Differences, "difference")
 	case v.ByHand > 0:
 		return "exact, except for direct writes"
 	case !v.Complete:
@@ -233,10 +231,10 @@ func (p *program) printVerifiedSources(v verified) error {
 			from, to = "-", "-"
 		}
 		if s.Compacted > 0 {
-			note = fmt.Sprintf("compacted: %s offsets have no record", count(s.Compacted))
+			note = "compacted: " + has(int(s.Compacted), "offset") + " no record"
 		}
 		if s.Skipped > 0 && note == "" {
-			note = fmt.Sprintf("%s before its start, not compared", plural(int(s.Skipped), "offset"))
+			note = fmt.Sprintf("%s before its start, not compared", plural(s.Skipped, "offset"))
 		}
 		g.add(s.Connector, topic, s.Partition, from, to, s.Records, s.DeadLetters, s.Gaps, s.Gone, note)
 	}

@@ -10,17 +10,6 @@ import (
 	"nyala/connector/catalog"
 )
 
-// oldestFormat is the oldest format of a catalog that may hold the settings.
-func (s *settings) oldestFormat() int {
-	switch {
-	case s.needsGuards():
-		return catalog.FormatGuards
-	case s.needsRecords():
-		return catalog.FormatRecords
-	}
-	return 0
-}
-
 // withKnownSettings drops the commands whose settings a catalog of the format must not hold, and
 // says why.
 func withKnownSettings(commands []catalog.Command, format int) (known []catalog.Command, errs []error) {
@@ -29,7 +18,7 @@ func withKnownSettings(commands []catalog.Command, format int) (known []catalog.
 	}
 	waits := func(c catalog.ChangeSettings) bool {
 		var s settings
-		if json.Unmarshal([]byte(c.Settings), &s) == nil && format >= s.oldestFormat() {
+		if json.Unmarshal([]byte(c.Settings), &s) == nil && !s.needsGuards() {
 			return false
 		}
 		errs = append(errs, fmt.Errorf("connector: the settings of %s wait until every node is up with this version of nyala", c.Connector))

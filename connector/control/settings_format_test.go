@@ -12,6 +12,7 @@ func TestFormatsWaitForAllNodes(t *testing.T) {
 	for _, k := range []configs.Connector{
 		{Format: configs.FormatJSON},
 		{Format: configs.FormatAvro},
+		{Format: configs.FormatAvro, KeyFormat: "avro"},
 		{Format: configs.FormatAvro, Schema: configs.GivenSchema{Text: `{"a"}`}, KeySchema: configs.GivenSchema{Text: `"long"`}},
 	} {
 		text, err := settingsOf(k).text(decode.NewestRules)
@@ -21,13 +22,13 @@ func TestFormatsWaitForAllNodes(t *testing.T) {
 		if s, err := parseSettings(text, decode.NewestRules); err != nil || s.Given != (decode.Given{Value: k.Schema.Text, Key: k.KeySchema.Text}) {
 			t.Errorf("%s: got %+v, %v", text, s.Given, err)
 		}
-		for _, format := range []int{catalog.FormatMembers, catalog.FormatRecords} {
+		for _, format := range []int{catalog.FormatRecords, catalog.FormatGuards} {
 			change := catalog.ChangeSettings{Settings: text}
 			known, errs := withKnownSettings([]catalog.Command{
 				catalog.SetConnector{Settings: text}, change, catalog.ChangeTable{Connectors: []catalog.ChangeSettings{change}}, catalog.RaiseFormat{},
 			}, format)
 			waiting := 0
-			if k.Format != configs.FormatJSON && format < catalog.FormatRecords {
+			if k.KeyFormat != "" && format < catalog.FormatGuards {
 				waiting = 3
 			}
 			if len(known) != 4-waiting || len(errs) != waiting {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"nyala/configs"
-	"nyala/connector/catalog"
 	"nyala/ingest/decode"
 )
 
@@ -184,7 +183,7 @@ func TestSettingsThatTheLastReleaseCannotReadWaitForAllNodes(t *testing.T) {
 		d := json.NewDecoder(strings.NewReader(text))
 		d.DisallowUnknownFields()
 		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes"}, old.Write)
-		if waits := s.oldestFormat() > catalog.FormatRecords; waits == known {
+		if waits := s.needsGuards(); waits == known {
 			t.Errorf("%s: bf2ae78 can read it: %v; it waits for all nodes: %v. See needsGuards", what, known, waits)
 		}
 	}

@@ -73,6 +73,7 @@ var outside = map[string][]string{
 	"github.com/minio/minio-go/v7":                {"connector"},
 	"github.com/spf13/pflag":                      {"connector"},
 	"github.com/prometheus/client_golang":         {"connector"},
+	"github.com/dustin/go-humanize":               {"configs", "connector"},
 	"github.com/jedib0t/go-pretty/v6":             {"connector"},
 	"github.com/schollz/progressbar/v3":           {"connector"},
 	"github.com/mattn/go-isatty":                  {"connector"},

@@ -236,7 +236,7 @@ func TestScreen(t *testing.T) {
 func TestWords(t *testing.T) {
 	for got, want := range map[string]string{
 		count(0): "0", count(999): "999", count(1234567): "1,234,567", count(-1234): "-1,234",
-		size(12): "12 B", size(1 << 20): "1 MiB", size(123456789): "118 MiB",
+		size(12): "12 B", size(1 << 20): "1.0 MiB", size(123456789): "118 MiB",
 		seconds(20 * time.Millisecond): "20 ms", seconds(1500 * time.Millisecond): "1.5 s",
 		clock(62 * time.Second): "1:02", clock(3723 * time.Second): "1:02:03",
 	} {

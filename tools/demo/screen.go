@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/mattn/go-isatty"
 	"golang.org/x/term"
 )
@@ -39,7 +38,6 @@ func newScreen(out io.Writer) *screen {
 // Text colors and weights.
 const (
 	bold  = "1"
-	dim   = "2"
 	red   = "31"
 	green = "32"
 )
@@ -111,32 +109,10 @@ func (s *screen) clear() {
 }
 
 // count writes a number as people do: 1,234,567.
-func count(n int64) string {
-	if n < 0 {
-		return "-" + count(-n)
-	}
-	digits := strconv.FormatInt(n, 10)
-	var b strings.Builder
-	for i, d := range digits {
-		if i > 0 && (len(digits)-i)%3 == 0 {
-			b.WriteByte(',')
-		}
-		b.WriteRune(d)
-	}
-	return b.String()
-}
+func count(n int64) string { return humanize.Comma(n) }
 
-// size writes a number of bytes with three digits.
-func size(n int64) string {
-	v, unit := float64(n), 0
-	for v >= 1000 && unit < 4 {
-		v, unit = v/1024, unit+1
-	}
-	if unit == 0 {
-		return fmt.Sprintf("%d B", n)
-	}
-	return fmt.Sprintf("%.3g %s", v, []string{"", "KiB", "MiB", "GiB", "TiB"}[unit])
-}
+// size writes a number of bytes with its unit.
+func size(n int64) string { return humanize.IBytes(uint64(n)) }
 
 // seconds formats a duration in seconds with one decimal, or in milliseconds if it is short.
 func seconds(d time.Duration) string {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"nyala/configs"
@@ -199,9 +200,4 @@ func countsFlag(c *cobra.Command, into *[]int64, name string, value int64, usage
 }
 
 // bytesText formats a size.
-func bytesText(n int64) string {
-	if n >= 1<<30 {
-		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-	}
-	return fmt.Sprintf("%d MiB", n>>20)
-}
+func bytesText(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }

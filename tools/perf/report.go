@@ -9,6 +9,8 @@ import (
 	"math"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 )
@@ -322,21 +324,10 @@ func newTable() table.Writer {
 	return t
 }
 
-func replicas(n int) string {
-	if n == 1 {
-		return "1 replica"
-	}
-	return fmt.Sprintf("%d replicas", n)
-}
+func replicas(n int) string { return english.Plural(n, "replica", "") }
 
 // perSecond writes a large number with commas, without a fraction.
-func perSecond(v float64) string {
-	digits := fmt.Sprintf("%.0f", v)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
+func perSecond(v float64) string { return humanize.Commaf(math.Round(v)) }
 
 // round rounds to a number of decimal digits.
 func round(v float64, digits int) float64 {
