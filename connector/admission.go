@@ -19,8 +19,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
-	"nyala/connector/wait"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 

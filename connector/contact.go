@@ -14,7 +14,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/system"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 

@@ -16,7 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/disks"
 	"nyala/connector/internal/replicas"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/vfs"

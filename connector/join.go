@@ -20,7 +20,7 @@ import (
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/system"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 

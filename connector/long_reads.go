@@ -10,7 +10,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/system"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"nyala/connector/internal/replay"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
-	"nyala/connector/wait"
 	"nyala/ingest"
+	"nyala/internal/wait"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

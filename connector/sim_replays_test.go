@@ -14,7 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/replay"
 	"nyala/connector/read"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

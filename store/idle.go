@@ -113,10 +113,6 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	return true, nil
 }
 
-// savedIdle reports whether the manifest was written by an idle tablet, here or on the replica that
-// it was copied from. If so, all nodes support such manifests, even if this node's catalog lags.
-func (s *state) savedIdle() bool { return s.saved.freeze != s.saved.durable.Index }
-
 // onDisk reports whether all rows of s are in files and no flush is in progress. s may be a copy,
 // so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
 func (s *state) onDisk() bool {

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 )
 
 func (p *program) nodeCommand() *cobra.Command {

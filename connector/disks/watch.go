@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
 

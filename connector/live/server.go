@@ -15,8 +15,8 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/read"
-	"nyala/connector/wait"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 	"nyala/store"
 	"nyala/store/rowset"
 	"nyala/store/schema"

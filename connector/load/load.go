@@ -18,7 +18,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/rowfile"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/store/schema"
 )
 

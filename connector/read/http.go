@@ -14,8 +14,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
-	"nyala/connector/wait"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 	"nyala/store/batch"
 )
 

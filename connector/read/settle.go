@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/catalog"
-	"nyala/connector/wait"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 	"nyala/store"
 )
 

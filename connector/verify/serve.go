@@ -19,9 +19,9 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
-	"nyala/connector/wait"
 	"nyala/connector/web"
 	"nyala/ingest"
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/vfs"
 )

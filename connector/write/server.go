@@ -13,9 +13,9 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/wait"
 	"nyala/connector/web"
 	"nyala/ingest"
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
 )

@@ -49,6 +49,7 @@ var moved = map[string]string{
 	"connector/demo":  "tools/demo",
 	"connector/perf":  "tools/perf",
 	"connector/query": "connector/read/query",
+	"connector/wait":  "internal/wait",
 	"ingest/broker":   "tools/broker",
 }
 

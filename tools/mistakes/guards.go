@@ -2,6 +2,8 @@ package mistakes
 
 // Guards against operators' mistakes, each with the test that must fail without it.
 
+import "slices"
+
 // guard is a mutation and the named test that finds it. The files guards_*.go list them by topic.
 type guard struct {
 	rule
@@ -10,11 +12,12 @@ type guard struct {
 	finding string // a regular expression for the test's first complaint
 }
 
-var guards []guard
+var guards = slices.Concat(clockGuards(), identityGuards(), ingestGuards(), limitGuards())
 
-// addGuards is called by the init functions of those files.
-func addGuards(list ...guard) {
-	for _, g := range list {
-		guards, rules = append(guards, g), append(rules, g.rule)
+// guardRules returns the mutations of the guards.
+func guardRules() (list []rule) {
+	for _, g := range guards {
+		list = append(list, g.rule)
 	}
+	return list
 }

@@ -2,44 +2,44 @@ package mistakes
 
 // Guards against wrong clocks, of nodes and of producers.
 
-func init() {
+func clockGuards() []guard {
 	const clock, retention = "connector/internal/clustertime/clock.go", "connector/catalog/retention_clock.go"
-	addGuards(
-		guard{rule{"a node stamps with its own clock", []edit{{clock,
+	return []guard{
+		{rule{"a node stamps with its own clock", []edit{{clock,
 			`m.wall = c.majorityLocked(own)`, `$code
 			if $broken {
 				m.wall = own
 			}`}}}, "connector", "TestOneWrongClockStampsNothing", "has a timestamp that is off|ahead: got 200"},
-		guard{rule{"timestamps follow every step of the clocks", []edit{{clock,
+		{rule{"timestamps follow every step of the clocks", []edit{{clock,
 			`first := !m.agreed && m.base == 0`, `$code || $broken`}}},
 			"connector", "TestClockAheadOnTheOnlyNodeDropsNothing", "has a timestamp that is off"},
-		guard{rule{"timestamps do not wait for the catalog's log", []edit{{"connector/internal/clocks/clocks.go",
+		{rule{"timestamps do not wait for the catalog's log", []edit{{"connector/internal/clocks/clocks.go",
 			`g != nil && !g.Replaying()`, `$code || $broken`}}},
 			"connector", "TestTimestampsResumeFromTheLogAfterASlowElection", "has a timestamp that is off"},
-		guard{rule{"timestamps that are ahead stand still", []edit{{clock,
+		{rule{"timestamps that are ahead stand still", []edit{{clock,
 			`func slowed(span int64) int64 {`, `$code
 			if $broken {
 				return 0
 			}
 			`}}}, "connector", "TestTimestampsThatAreAheadKeepRunning", "as of .*: got"},
-		guard{rule{"retention follows every step of the clocks", []edit{{retention,
+		{rule{"retention follows every step of the clocks", []edit{{retention,
 			`if t.Retain > 0 && at.Now-at.Retention`, `if !$broken && t.Retain > 0 && at.Now-at.Retention`}}},
 			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 1 offsets"},
-		guard{rule{"one clock that is behind stops retention", []edit{{"connector/control/clocks.go",
+		{rule{"one clock that is behind stops retention", []edit{{"connector/control/clocks.go",
 			`l.Clock = 0`, `if !$broken {
 				$code
 			}`}}}, "connector", "TestOneLateClockDoesNotStopRetention", "got 1 offsets"},
-		guard{rule{"a floor that is ahead stays", []edit{{retention,
+		{rule{"a floor that is ahead stays", []edit{{retention,
 			`if t.floorAbove(max(at.Now, at.Retention))`, `$code && !$broken`}}},
 			"connector", "TestFloorThatIsAheadIsLowered", "want 3"},
-		guard{rule{"records are skipped while the floor is ahead", []edit{{retention,
+		{rule{"records are skipped while the floor is ahead", []edit{{retention,
 			`return t.floorAbove(now)`, `$code && !$broken`}}},
 			"connector", "TestRecordsWaitWhileTheFloorIsAhead", "1 records were skipped"},
-		guard{rule{"reads keep a closed tablet awake", []edit{{"store/idle.go",
+		{rule{"reads keep a closed tablet awake", []edit{{"store/idle.go",
 			`if s.closed > s.durable.Index`, `$code && !$broken`}}},
 			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 2 offsets"},
-		guard{rule{"records keep a range awake that is due", []edit{{"connector/range_gate.go",
+		{rule{"records keep a range awake that is due", []edit{{"connector/range_gate.go",
 			`if !t.Closing(at)`, `$code || $broken`}}},
 			"connector", "TestStuckProducerDoesNotStopRetention", "has kept rows for"},
-	)
+	}
 }

@@ -2,36 +2,36 @@ package mistakes
 
 // Guards that keep the wrong data directories out of a cluster.
 
-func init() {
+func identityGuards() []guard {
 	skip := func(file, condition string) []edit { return []edit{{file, condition, `!$broken && ($code)`}} }
-	addGuards(
-		guard{rule{"the handshake ignores cluster ids", skip("raftlog/admission.go", `own.excludes(other) || other.excludes(own)`)},
+	return []guard{
+		{rule{"the handshake ignores cluster ids", skip("raftlog/admission.go", `own.excludes(other) || other.excludes(own)`)},
 			"connector", "TestLostCatalogNotTakenFromOtherCluster", `gives no reason with .*another cluster`},
-		guard{rule{"HTTP requests of another cluster are served", skip("connector/admission.go", `own != "" && own != other`)},
+		{rule{"HTTP requests of another cluster are served", skip("connector/admission.go", `own != "" && own != other`)},
 			"connector", "TestRequestOfOtherClusterRejectedAtHTTPAddress", `a node of another cluster got the answer`},
-		guard{rule{"an empty directory replaces one that a quorum needs", skip("connector/catalog/apply_nodes.go", `n > 0 && cmd.KeepQuorum`)},
+		{rule{"an empty directory replaces one that a quorum needs", skip("connector/catalog/apply_nodes.go", `n > 0 && cmd.KeepQuorum`)},
 			"connector", "TestEmptyDirectoryCostsNoQuorum", `gives no reason with .*no quorum`},
-		guard{rule{"an empty twin evicts a node that answers", skip("connector/registration.go", `j.raft.Hears(name, old.Incarnation)`)},
+		{rule{"an empty twin evicts a node that answers", skip("connector/registration.go", `j.raft.Hears(name, old.Incarnation)`)},
 			"connector", "TestNewAddressEvictsNoLiveNode", `was evicted`},
-		guard{rule{"a clone is admitted beside its original", skip("raftlog/admission.go", `c.connected != 0 && c.connected != other.token()`)},
+		{rule{"a clone is admitted beside its original", skip("raftlog/admission.go", `c.connected != 0 && c.connected != other.token()`)},
 			"connector", "TestSecondProcessEvictsNoNode", `gives no reason with .*already runs`},
-		guard{rule{"a node that cannot be dialled joins", []edit{{"connector/admission.go", `len(met) == 0 && a.held.Load() == nil`, `$broken || $code`}}},
+		{rule{"a node that cannot be dialled joins", []edit{{"connector/admission.go", `len(met) == 0 && a.held.Load() == nil`, `$broken || $code`}}},
 			"connector", "TestUnreachableNodeReadsNoPartition", `gives no reason with .*cannot reach it`},
-		guard{rule{"a leader that cannot be dialled keeps its partitions", skip("connector/contact.go", `time.Since(dialled) >= cutOffAfter`)},
+		{rule{"a leader that cannot be dialled keeps its partitions", skip("connector/contact.go", `time.Since(dialled) >= cutOffAfter`)},
 			"connector", "TestNodeThatBecomesUnreachableLeaves", `gives no reason with .*cannot reach it`},
-		guard{rule{"a snapshot of a running node passes for current", []edit{{"raftlog/runs.go", `end.sequence >= p.sequence`, `($broken || $code)`}}},
+		{rule{"a snapshot of a running node passes for current", []edit{{"raftlog/runs.go", `end.sequence >= p.sequence`, `($broken || $code)`}}},
 			"connector", "TestRestoredSnapshotNeverVotes", `gives no reason with .*older copy`},
-		guard{rule{"an older copy runs on after a peer has recognized it", []edit{{"connector/admission.go", `!a.passed.Load()`, `$broken || $code`}}},
+		{rule{"an older copy runs on after a peer has recognized it", []edit{{"connector/admission.go", `!a.passed.Load()`, `$broken || $code`}}},
 			"connector", "TestRestoredQuorumStopsWhenWitnessReturns", `runs on with forgotten state`},
-		guard{rule{"a new leader counts silence from zero", skip("connector/control/heal.go", `silent[name] >= silentAfter`)},
+		{rule{"a new leader counts silence from zero", skip("connector/control/heal.go", `silent[name] >= silentAfter`)},
 			"connector", "TestRepairDelayOutlastsLeaders", `n5 still has`},
-		guard{rule{"an intact catalog stays set aside", []edit{{"connector/catalog/set_aside.go",
+		{rule{"an intact catalog stays set aside", []edit{{"connector/catalog/set_aside.go",
 			`aside := c.file + DamagedSuffix`, `$code
 			if $broken {
 				return nil
 			}`}}},
 			"connector", "TestCatalogSetAsideByOlderReleaseIsUsed", `starts without its catalog`},
-		guard{rule{"a tablet's file of a newer format is repaired", skip("store/damage.go", `errors.Is(err, vfs.ErrNewerFormat)`)},
+		{rule{"a tablet's file of a newer format is repaired", skip("store/damage.go", `errors.Is(err, vfs.ErrNewerFormat)`)},
 			"connector", "TestNewerFormatIsNotDamage", `taken for damage`},
-	)
+	}
 }

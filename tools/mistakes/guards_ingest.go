@@ -2,37 +2,37 @@ package mistakes
 
 // Guards on the way from Kafka to a tablet: starts, segments, truncations, replays.
 
-func init() {
-	addGuards(
-		guard{rule{"start_from applies to added partitions", []edit{{"ingest/start.go", `} else if known {`, `} else if known && !$broken {`}}},
+func ingestGuards() []guard {
+	return []guard{
+		{rule{"start_from applies to added partitions", []edit{{"ingest/start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
-		guard{rule{"a topic is known by its id alone", []edit{{"connector/sources.go", `ok && k.HasRead(topic) ||`, `!$broken && $code`}}},
+		{rule{"a topic is known by its id alone", []edit{{"connector/sources.go", `ok && k.HasRead(topic) ||`, `!$broken && $code`}}},
 			"connector", "TestRecreatedTopicStartsAtItsFirstOffset", `got 100 rows`},
-		guard{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
+		{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
 			`Since: map[bool]time.Time{false: r.o.Created[c.Name]}[$broken],`}}},
 			"connector", "TestVerifyChecksTheStart", `"exact":true`},
-		guard{rule{"a lane moves up to the start of a chunk, not to its first record", []edit{{"ingest/worker.go", `c.first = records[0].Offset`, `$code
+		{rule{"a lane moves up to the start of a chunk, not to its first record", []edit{{"ingest/worker.go", `c.first = records[0].Offset`, `$code
 			if $broken {
 				c.first = c.span.First
 			}`}, {"ingest/sender.go", `distant.lane.next, distant.after =`, `if $broken {
-				pause(q.sender.ctx, time.Second)
+				wait.Sleep(q.sender.ctx, time.Second)
 			}
 			$code`}}},
 			"ingest", "TestOffsetJump", `got 10 rows`},
-		guard{rule{"work items are not checked for holes", []edit{{"ingest/worker.go", `!w.follows(it.from, w.position)`, `!$broken && $code`}}},
+		{rule{"work items are not checked for holes", []edit{{"ingest/worker.go", `!w.follows(it.from, w.position)`, `!$broken && $code`}}},
 			"ingest", "TestLostWorkItemIsReadAgain", `.`},
-		guard{rule{"pieces are not checked for holes", []edit{{"ingest/sender.go", `checkChains(pieces)`, `if !$broken {
+		{rule{"pieces are not checked for holes", []edit{{"ingest/sender.go", `checkChains(pieces)`, `if !$broken {
 				$code
 			}`}}},
 			"ingest", "TestLostPieceIsReadAgain", `got 4 rows`},
-		guard{rule{"a resent truncation empties newer tablets", []edit{{"ingest/truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
+		{rule{"a resent truncation empties newer tablets", []edit{{"ingest/truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
 			"connector", "TestResentTruncationSparesLaterRows", `want both`},
-		guard{rule{"marked claims are not sent again", []edit{{"connector/internal/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
+		{rule{"marked claims are not sent again", []edit{{"connector/internal/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
 				where = append(where, "replayed is null")
 			}
 			$code`}}},
 			"connector", "TestReplayedRowsReturnAfterRecovery", `got \d+ rows`},
-		guard{rule{"direct writes are deduplicated across a recovery", []edit{{"connector/catalog/recover.go", `ok && old.Asleep == nil`, `$code && !$broken`}}},
+		{rule{"direct writes are deduplicated across a recovery", []edit{{"connector/catalog/recover.go", `ok && old.Asleep == nil`, `$code && !$broken`}}},
 			"connector", "TestDirectWriteIsRepeatedAfterRecovery", `want 120`},
-	)
+	}
 }

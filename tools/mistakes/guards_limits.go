@@ -2,51 +2,51 @@ package mistakes
 
 // Guards of a truthful status, of the limits for HTTP clients, and of secrets in faults.
 
-func init() {
+func limitGuards() []guard {
 	const (
 		disk    = "TestFailingDiskWorkIsUnhealthy"
 		missing = `the status does not report`
 		conns   = "connector/internal/conns"
 	)
 	skip := func(file, statement string) []edit { return []edit{{file, statement, "if !$broken {\n$code\n}"}} }
-	addGuards(
-		guard{rule{"failing flushes are not reported", skip("store/maintain.go", `t.attempted(WorkFlush, err)`)}, "connector", disk, missing},
-		guard{rule{"failing compactions are not reported", skip("store/compact.go", `t.attempted(WorkCompact, err)`)}, "connector", disk, missing},
-		guard{rule{"a rejected login is not reported", skip("ingest/work.go", `c.attempted(WorkLogin, detail, err)`)},
+	return []guard{
+		{rule{"failing flushes are not reported", skip("store/maintain.go", `t.attempted(WorkFlush, err)`)}, "connector", disk, missing},
+		{rule{"failing compactions are not reported", skip("store/compact.go", `t.attempted(WorkCompact, err)`)}, "connector", disk, missing},
+		{rule{"a rejected login is not reported", skip("ingest/work.go", `c.attempted(WorkLogin, detail, err)`)},
 			"connector", "TestRejectedLoginIsUnhealthy", missing},
-		guard{rule{"a failing dead letter topic is not reported", skip("ingest/lettertopic.go", `l.owner.attempted(WorkDeadLetter, err)`)},
+		{rule{"a failing dead letter topic is not reported", skip("ingest/lettertopic.go", `l.owner.attempted(WorkDeadLetter, err)`)},
 			"connector", "TestMissingDeadLetterTopicIsUnhealthy", missing},
-		guard{rule{"a failing export stays a note", []edit{{"connector/internal/status/exports.go", `overdue >= exportOverdueLimit`, `$code && !$broken`}}},
+		{rule{"a failing export stays a note", []edit{{"connector/internal/status/exports.go", `overdue >= exportOverdueLimit`, `$code && !$broken`}}},
 			"connector", "TestFailingExportIsUnhealthy", missing},
-		guard{rule{"files that differ are not noted", skip("connector/internal/status/merge.go", `s.noteDifferentFiles()`)},
+		{rule{"files that differ are not noted", skip("connector/internal/status/merge.go", `s.noteDifferentFiles()`)},
 			"connector", "TestChangedFilesAreNotes", `files differ`},
-		guard{rule{"a table without a connector is not noted", skip("connector/internal/status/merge.go", `s.noteUnreadTables()`)},
+		{rule{"a table without a connector is not noted", skip("connector/internal/status/merge.go", `s.noteUnreadTables()`)},
 			"connector", "TestChangedFilesAreNotes", `gets no rows`},
-		guard{rule{"node.memory may exceed the machine", []edit{{"connector/internal/status/machine_memory.go", `if have == 0 || want <= have`, `$code || $broken`}}},
+		{rule{"node.memory may exceed the machine", []edit{{"connector/internal/status/machine_memory.go", `if have == 0 || want <= have`, `$code || $broken`}}},
 			"connector", "TestMemoryBeyondTheMachineIsUnhealthy", `the machine has only`},
-		guard{rule{"a slow scan is taken for a hung disk", []edit{{"connector/read/tablet.go", `if err != nil && slow != nil`, `$code && !$broken`}}},
+		{rule{"a slow scan is taken for a hung disk", []edit{{"connector/read/tablet.go", `if err != nil && slow != nil`, `$code && !$broken`}}},
 			"connector", "TestReadWaitsForTheLastReplica", `got 0 rows, no replica of tablet`},
 
-		guard{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if format == ""`, `$code || $broken`}}},
+		{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if format == ""`, `$code || $broken`}}},
 			"connector", "TestStalledReadersHoldBoundedMemoryForABoundedTime", `readers hold`},
-		guard{rule{"a column may be repeated", []edit{{"connector/read/query/request.go", `if p.repeated != nil`, `$code && !$broken`}}},
+		{rule{"a column may be repeated", []edit{{"connector/read/query/request.go", `if p.repeated != nil`, `$code && !$broken`}}},
 			"connector", "TestColumnIsAskedForOnce", `want 400`},
-		guard{rule{"a stalled reader keeps its connection", []edit{{conns + "/conn.go", `time.Since(moved) < StallTimeout`, `$code || $broken`}}},
+		{rule{"a stalled reader keeps its connection", []edit{{conns + "/conn.go", `time.Since(moved) < StallTimeout`, `$code || $broken`}}},
 			conns, "TestStalledClientsAreClosed", `still open`},
-		guard{rule{"a stalled body keeps its connection", []edit{{conns + "/conn.go", `if !c.inBody.Load()`, `$code || $broken`}}},
+		{rule{"a stalled body keeps its connection", []edit{{conns + "/conn.go", `if !c.inBody.Load()`, `$code || $broken`}}},
 			conns, "TestStalledClientsAreClosed", `still open`},
-		guard{rule{"idle connections lock out new ones", []edit{{conns + "/listener.go", `l.longestWaiting(); c != nil`, `$code && !$broken`}}},
+		{rule{"idle connections lock out new ones", []edit{{conns + "/listener.go", `l.longestWaiting(); c != nil`, `$code && !$broken`}}},
 			conns, "TestWaitingConnectionsGiveWay", `locked out`},
-		guard{rule{"an upload holds the place for writes", []edit{{"connector/write/server.go", `defer body.release()`, `$code
+		{rule{"an upload holds the place for writes", []edit{{"connector/write/server.go", `defer body.release()`, `$code
 			if $broken && r.ContentLength == api.WriteBytesMax {
 				s.places <- struct{}{}
 				defer func() { <-s.places }()
 			}`}}},
 			"connector", "TestStalledUploadsBlockNoWrite", `beside stalled uploads`},
-		guard{rule{"pages of other sites may change things", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
+		{rule{"pages of other sites may change things", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
 			"if $broken {\nreturn next\n}\n$code"}}},
 			"connector", "TestOtherSitesChangeNothing", `with Sec-Fetch-Site: cross-site: got`},
-		guard{rule{"messages repeat secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
+		{rule{"messages repeat secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
 			"configs", "TestFaultsShowNoSecret", `the secret shows`},
-	)
+	}
 }

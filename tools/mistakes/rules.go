@@ -5,7 +5,8 @@ package mistakes
 import "slices"
 
 // rules are all that can be broken. Which test must notice is in mistakes_test.go.
-var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules, ledgerRules, flushRules, compactionRules, lookupRules, readRules)
+var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules, ledgerRules, flushRules, compactionRules,
+	lookupRules, readRules, guardRules())
 
 // senderRules: an acknowledgement means that this very entry is applied.
 var senderRules = []rule{

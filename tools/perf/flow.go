@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/tools/broker"
 )
 

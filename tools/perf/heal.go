@@ -16,7 +16,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 )
 
 func healCommand() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export/place"
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 )
 
 const (
@@ -58,9 +58,9 @@ type jobState struct {
 	known   bool           // the destination has been read
 	last    *api.ExportRun // nil if there is none
 	running bool
-	err     error // of the last attempt
-	pause   time.Duration
-	retry   time.Time // earliest time of the next attempt
+	err     error        // of the last attempt
+	pauses  wait.Backoff // after failures; nil before the first
+	retry   time.Time    // earliest time of the next attempt
 }
 
 // update modifies the job's state under its lock, and returns the result.
@@ -129,7 +129,8 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 	}
 	j.update(func(st *jobState) { st.running = true })
 	done, err := s.withDestination(ctx, j, do)
-	now := j.update(func(st *jobState) {
+	var pause time.Duration
+	j.update(func(st *jobState) {
 		st.running = false
 		switch {
 		case done != nil || err == nil:
@@ -138,12 +139,15 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 		case errors.Is(err, errOvertaken):
 			st.known = false
 		default:
-			st.err, st.pause = err, min(max(retryFirst, 2*st.pause), retryMax, j.Every)
-			st.retry = time.Now().Add(st.pause)
+			if st.pauses == nil {
+				st.pauses = wait.Doubling(retryFirst, min(retryMax, j.Every))
+			}
+			pause = st.pauses.NextBackOff()
+			st.err, st.retry = err, time.Now().Add(pause)
 		}
 	})
 	if err != nil && ctx.Err() == nil {
-		s.Logger.Warn("export failed", "table", j.Table, "to", j.Location(), "error", err, "pause", now.pause)
+		s.Logger.Warn("export failed", "table", j.Table, "to", j.Location(), "error", err, "pause", pause)
 	}
 	return err
 }

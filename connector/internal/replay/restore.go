@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 )
 
 const (

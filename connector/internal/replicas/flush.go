@@ -11,7 +11,7 @@ import (
 	"github.com/cenkalti/backoff/v4"
 	"golang.org/x/sync/errgroup"
 
-	"nyala/connector/wait"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 )

@@ -12,6 +12,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -21,7 +22,8 @@ type repair struct {
 	reason   error
 	from     string // the node that gave the last file, "" as long as there is none
 	tries    int
-	retryAt  time.Time // the replica is left alone until then
+	pauses   wait.Backoff // one for each try
+	retryAt  time.Time    // the replica is left alone until then
 	underway bool
 }
 
@@ -69,7 +71,7 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 	r.mu.Lock()
 	p := r.mu.repairs[t.ID]
 	if p == nil {
-		p = &repair{}
+		p = &repair{pauses: wait.Doubling(repairPauseMin, RepairPauseMax)}
 		r.mu.repairs[t.ID] = p
 	}
 	if p.underway { // two reads of a sleeping tablet have found the same
@@ -87,8 +89,8 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 		err := r.Tablets.Repair(ctx, spec, r.Log.Begin(raftlog.GroupID(t.ID)))
 		r.mu.Lock()
 		p.underway = false
-		if err != nil || p.tries > 1 {
-			p.retryAt = time.Now().Add(min(repairPauseMin<<min(p.tries-1, 10), RepairPauseMax))
+		if pause := p.pauses.NextBackOff(); err != nil || p.tries > 1 {
+			p.retryAt = time.Now().Add(pause)
 		}
 		from := p.from
 		r.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/system"
-	"nyala/connector/wait"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 )
 
 func (s *Routes) getNodes(w http.ResponseWriter, r *http.Request) error {

@@ -12,8 +12,8 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
-	"nyala/connector/wait"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/raftlog"
 )
