@@ -228,7 +228,7 @@ func TestColumnsRefused(t *testing.T) {
 			"new column extra, which is not behind all others": func(l []configs.Column) []configs.Column {
 				return slices.Insert(l, 2, configs.Column{Name: "extra", Type: configs.Type{Kind: "string"}, Nullable: true})
 			},
-			"column extra was added and is neither nullable nor has it a default": func(l []configs.Column) []configs.Column {
+			"column extra was added but is not nullable and has no default": func(l []configs.Column) []configs.Column {
 				return append(l, configs.Column{Name: "extra", Type: configs.Type{Kind: "string"}})
 			},
 		} {

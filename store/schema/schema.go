@@ -1,6 +1,6 @@
 package schema
 
-// Columns with ids, primary key, hash and range; encoded keys; buckets.
+// A table's columns, primary key and partitioning, and the encoding and hashing of keys.
 
 import (
 	"encoding/binary"
@@ -16,7 +16,7 @@ import (
 // its scans later.
 const HistoryMin = time.Minute
 
-// ColumnID names a column for ever; ids start at 1 and are never given twice in a table.
+// ColumnID permanently identifies a column. Ids start at 1, and are never reused within a table.
 type ColumnID uint32
 
 // Column is one column of a table.
@@ -26,10 +26,12 @@ type Column struct {
 	Type     Type     `json:"type"`
 	Nullable bool     `json:"nullable,omitempty"`
 	Default  *Value   `json:"default,omitempty"` // used where a record has no value
-	Since    uint32   `json:"since,omitempty"`   // version of the schema that added it; 0: there from the beginning
-	// Widened is the version of the schema that made it int64 or float64; 0: its type never changed.
+	Since    uint32   `json:"since,omitempty"`   // schema version that added it; 0 for an original column
+	// Widened is the schema version that widened it to int64 or float64, or 0 if its type never
+	// changed.
 	Widened uint32 `json:"widened,omitempty"`
-	// Field is the path of the field that brought the column; empty: a configuration did.
+	// Field is the path of the record field that created the column, or empty if the configuration
+	// did.
 	Field string `json:"field,omitempty"`
 }
 
@@ -49,17 +51,17 @@ type Schema struct {
 	Range   *Range   `json:"range,omitempty"`
 }
 
-// Position is the place of the named column, or -1.
+// Position returns the index of the named column, or -1.
 func (s *Schema) Position(name string) int {
 	return slices.IndexFunc(s.Columns, func(c Column) bool { return c.Name == name })
 }
 
-// PositionOf is the place of the column with that id, or -1.
+// PositionOf returns the index of the column with this id, or -1.
 func (s *Schema) PositionOf(id ColumnID) int {
 	return slices.IndexFunc(s.Columns, func(c Column) bool { return c.ID == id })
 }
 
-// KeyWidth is the length in bytes of every encoded primary key, or 0 when keys differ in length.
+// KeyWidth returns the length in bytes of every encoded primary key, or 0 for variable-width keys.
 func (s *Schema) KeyWidth() int {
 	n := 0
 	for _, k := range s.Key {
@@ -72,16 +74,16 @@ func (s *Schema) KeyWidth() int {
 	return n
 }
 
-// Validate returns what is wrong with s, or nil.
+// Validate returns an error if s is invalid.
 func (s *Schema) Validate() error {
 	names := map[string]bool{}
 	ids := map[ColumnID]bool{}
 	for _, c := range s.Columns {
 		switch {
 		case c.Name == "" || names[c.Name]:
-			return fmt.Errorf("schema: column name %q is empty or doubled", c.Name)
+			return fmt.Errorf("schema: column name %q is empty or a duplicate", c.Name)
 		case c.ID == 0 || ids[c.ID]:
-			return fmt.Errorf("schema: column %s: id %d is zero or doubled", c.Name, c.ID)
+			return fmt.Errorf("schema: column %s: id %d is zero or a duplicate", c.Name, c.ID)
 		case !c.Type.Valid():
 			return fmt.Errorf("schema: column %s: type %s is not valid", c.Name, c.Type)
 		}
@@ -92,7 +94,7 @@ func (s *Schema) Validate() error {
 	}
 	for i, k := range s.Key {
 		if k < 0 || k >= len(s.Columns) || slices.Contains(s.Key[:i], k) {
-			return fmt.Errorf("schema: primary key position %d is out of range or doubled", k)
+			return fmt.Errorf("schema: primary key position %d is out of range or a duplicate", k)
 		}
 		if c := s.Columns[k]; c.Nullable || !c.Type.Keyable() {
 			return fmt.Errorf("schema: column %s cannot be in the primary key: it is nullable or of type %s", c.Name, c.Type)
@@ -127,7 +129,7 @@ func (s *Schema) validatePartitions() error {
 	return nil
 }
 
-// RangeOf is the lower bound of the range partition that value v of the range column falls into.
+// RangeOf returns the lower bound of the range partition that contains v.
 func (r *Range) RangeOf(v int64) int64 {
 	m := v % r.Every
 	if m < 0 {
@@ -136,11 +138,11 @@ func (r *Range) RangeOf(v int64) int64 {
 	return v - m
 }
 
-// Key encoding. Encoded keys compare byte by byte as the keys do. Integers are big endian with
-// the sign bit flipped; a UUID is its 16 bytes; text and binary escape 0x00 as 0x00 0xff and end
-// with 0x00 0x01 (also in the last place, so that a key is never a prefix of another).
+// Key encoding. Encoded keys compare bytewise in key order. Integers are big-endian with the sign
+// bit flipped, and a UUID is its 16 bytes. Text and binary escape 0x00 as 0x00 0xff and end with
+// 0x00 0x01, even in the last column, so that no key is a prefix of another.
 
-// AppendKeyInt appends the key form of an integral value that has width bytes.
+// AppendKeyInt appends the key encoding of an integral value of width bytes.
 func AppendKeyInt(dst []byte, v int64, width int) []byte {
 	switch width {
 	case 1:
@@ -153,7 +155,7 @@ func AppendKeyInt(dst []byte, v int64, width int) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(v)^1<<63)
 }
 
-// AppendKeyBytes appends the key form of text or binary.
+// AppendKeyBytes appends the key encoding of text or binary.
 func AppendKeyBytes(dst, v []byte) []byte {
 	for _, c := range v {
 		dst = append(dst, c)
@@ -164,7 +166,7 @@ func AppendKeyBytes(dst, v []byte) []byte {
 	return append(dst, 0, 1)
 }
 
-// AppendKeyValue appends the key form of any value a key column may have.
+// AppendKeyValue appends the key encoding of a value of any key type.
 func AppendKeyValue(dst []byte, t Type, v Value) []byte {
 	switch {
 	case t.Integral():
@@ -175,14 +177,14 @@ func AppendKeyValue(dst []byte, t Type, v Value) []byte {
 	return AppendKeyBytes(dst, v.Bytes)
 }
 
-// Hashing of a row's hash columns, in their order: h starts at 0; h = Mix(h, HashInt or HashBytes
-// of the column).
+// A row's hash starts at 0, and each hash column in order updates it: h = Mix(h, the column's
+// integer value or HashBytes).
 
-// HashBytes is the hash of a variable-length or 16-byte value (xxHash64, seed 0).
+// HashBytes returns the hash of a variable-length or 16-byte value (xxHash64, seed 0).
 func HashBytes(b []byte) uint64 { return xxhash.Sum64(b) }
 
-// Mix takes one column's value (an integer's 64 bits, or HashBytes of the others) into the row's
-// hash: the finaliser of MurmurHash3 over their xor.
+// Mix adds one column's value (an integer's 64 bits, or HashBytes otherwise) to the row's hash. It
+// applies the finaliser of MurmurHash3 to their xor.
 func Mix(h, v uint64) uint64 {
 	h ^= v + 0x9e3779b97f4a7c15
 	h ^= h >> 33

@@ -9,8 +9,8 @@ const (
 	ReplaysTable     = "nyala.replays"
 )
 
-// DeadLetters is the schema of nyala.dead_letters: records that were read and could not be rows.
-// Its key is where the record came from, so that a record is there once however often it is sent.
+// DeadLetters returns the schema of nyala.dead_letters, which holds records that could not become
+// rows. Its key is the record's position, so writing a dead letter is idempotent.
 func DeadLetters() *Schema {
 	return system([]Column{
 		{Name: "topic_id", Type: Type{Kind: UUID}},
@@ -28,9 +28,9 @@ func DeadLetters() *Schema {
 	}, 4)
 }
 
-// Gaps is the schema of nyala.gaps: offsets that were gone before they were read. Where a range
-// ends belongs to its key: an owner that begins at the same offset later may find more of the log
-// gone, and both rows are true.
+// Gaps returns the schema of nyala.gaps, which lists offsets that were deleted before they were
+// read. The end of a gap is part of its key: a later owner that starts at the same offset may find
+// more of the log deleted, and both rows are true.
 func Gaps() *Schema {
 	return system([]Column{
 		{Name: "topic_id", Type: Type{Kind: UUID}},
@@ -44,10 +44,9 @@ func Gaps() *Schema {
 	}, 5)
 }
 
-// Replays is the schema of nyala.replays: dead letters that were taken up again, each by the key it
-// has in nyala.dead_letters. A letter is taken up once for ever: what it becomes, and under which
-// sequence of which run, is in its row from the first moment on, so that carrying it out again
-// changes nothing.
+// Replays returns the schema of nyala.replays, which lists replayed dead letters by their key in
+// nyala.dead_letters. A dead letter is claimed only once. The claim records the resulting row, the
+// run and the sequence number, so applying it again is idempotent.
 func Replays() *Schema {
 	return system([]Column{
 		{Name: "topic_id", Type: Type{Kind: UUID}},
@@ -66,7 +65,7 @@ func Replays() *Schema {
 	}, 4)
 }
 
-// system makes a one-tablet schema whose key is the first n columns.
+// system returns a one-tablet schema whose key is the first n columns.
 func system(columns []Column, n int) *Schema {
 	s := &Schema{Version: 1, Columns: columns, Buckets: 1}
 	for i := range columns {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Times as people and programs write them: a date alone, minutes, a zone or none.
+// The accepted formats. The time of day, the seconds and the zone are optional.
 var (
 	writtenTime = regexp.MustCompile(`^(\d{4})-(\d\d?)-(\d\d?)(?:[Tt\s_]\s*(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?\s*(.*)$`)
 	basicTime   = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)[Tt](\d\d)(\d\d)(?:(\d\d)(?:[.,](\d+))?)?\s*(.*)$`)
@@ -41,7 +41,7 @@ func ParseTime(text string, zones Zones) (at time.Time, ok bool) {
 	}
 	part := [7]int{}
 	for i := range 6 {
-		part[i], _ = strconv.Atoi(m[i+1]) // digits, or nothing
+		part[i], _ = strconv.Atoi(m[i+1]) // digits, or empty
 	}
 	part[6], _ = strconv.Atoi((m[7] + "000000000")[:9])
 	zone, ok := zoneOf(m[8], zones)
@@ -53,7 +53,7 @@ func ParseTime(text string, zones Zones) (at time.Time, ok bool) {
 	return at.UTC(), day.Day() == part[2] && int(day.Month()) == part[1] && part[3] < 24 && part[4] < 60 && part[5] < 60
 }
 
-// zoneOf reads what stands behind a time.
+// zoneOf parses the zone that follows a time.
 func zoneOf(text string, zones Zones) (*time.Location, bool) {
 	text = strings.Trim(text, "[]")
 	switch strings.ToUpper(text) {
@@ -71,7 +71,7 @@ func zoneOf(text string, zones Zones) (*time.Location, bool) {
 		}
 		return time.FixedZone("", seconds), hours <= 24 && minutes <= 60 // the limits of time.Parse
 	}
-	if zones < ZoneNames || !strings.Contains(text, "/") { // a short name, as CET, is of several zones
+	if zones < ZoneNames || !strings.Contains(text, "/") { // an abbreviation such as CET is ambiguous
 		return nil, false
 	}
 	zone, err := time.LoadLocation(text)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Kind is the logical type of a column. The numbers are in files: never renumber.
+// Kind is the logical type of a column. The values are stored in files, and must never change.
 type Kind uint8
 
 // The kinds a column can have.
@@ -26,7 +26,7 @@ const (
 	UUID      Kind = 11
 	Date      Kind = 12 // int32 days since 1970-01-01
 	Timestamp Kind = 13 // int64 microseconds since 1970-01-01T00:00:00Z
-	JSON      Kind = 14 // checked JSON text
+	JSON      Kind = 14 // validated JSON text
 )
 
 var kindNames = [...]string{
@@ -35,7 +35,7 @@ var kindNames = [...]string{
 	Date: "date", Timestamp: "timestamp", JSON: "json",
 }
 
-// Layout is how the values of a column lie in memory; the same as Arrow's.
+// Layout is the in-memory layout of a column's values. It matches Arrow's.
 type Layout uint8
 
 // The layouts: bits are packed least significant first; Bytes has int32 offsets before the values.
@@ -57,7 +57,7 @@ var kindLayouts = [...]Layout{
 
 var layoutWidths = [...]int{Bits: 0, Fixed1: 1, Fixed2: 2, Fixed4: 4, Fixed8: 8, Fixed16: 16, Bytes: 0}
 
-// DecimalDigitsMax is the most digits a decimal column holds: what an int64 always can.
+// DecimalDigitsMax is the maximum precision of a decimal column, which always fits in an int64.
 const DecimalDigitsMax = 18
 
 // Type is a column's type; Precision and Scale are those of a decimal and zero otherwise.
@@ -67,13 +67,13 @@ type Type struct {
 	Scale     uint8 `json:"scale,omitempty"`
 }
 
-// Layout says how values of t lie in memory.
+// Layout returns the in-memory layout of t.
 func (t Type) Layout() Layout { return kindLayouts[t.Kind] }
 
-// Width is the number of bytes of one value, 0 for Bits and Bytes.
+// Width returns the size of one value in bytes, or 0 for Bits and Bytes.
 func (t Type) Width() int { return layoutWidths[kindLayouts[t.Kind]] }
 
-// Valid tells whether t is one of the types above with sane precision and scale.
+// Valid reports whether t is a known type with a valid precision and scale.
 func (t Type) Valid() bool {
 	if t.Kind < Bool || t.Kind > JSON {
 		return false
@@ -84,7 +84,7 @@ func (t Type) Valid() bool {
 	return t.Precision == 0 && t.Scale == 0
 }
 
-// Keyable tells whether a column of type t may be in a primary key: as in Kudu, floats and bools
+// Keyable reports whether a column of type t may be in a primary key. As in Kudu, floats and bools
 // may not.
 func (t Type) Keyable() bool {
 	switch t.Kind {
@@ -94,7 +94,7 @@ func (t Type) Keyable() bool {
 	return true
 }
 
-// Integral tells whether values of t are held as integers (Value.Int).
+// Integral reports whether values of t are stored as integers (Value.Int).
 func (t Type) Integral() bool {
 	switch t.Kind {
 	case Bool, Int8, Int16, Int32, Int64, Decimal, Date, Timestamp:
@@ -117,7 +117,7 @@ func (t Type) String() string {
 	return t.Kind.String()
 }
 
-// KindNames lists the names a type may have, as they are written in a configuration.
+// KindNames returns the type names as they are written in a configuration.
 func KindNames() []string { return kindNames[1:] }
 
 // ParseType reads a type as String writes it: "int32", "decimal(10,2)".

@@ -1,6 +1,6 @@
 package schema
 
-// Single values: compare, parse, print.
+// Compares, parses and formats single values.
 
 import (
 	"bytes"
@@ -28,8 +28,8 @@ type Value struct {
 // Null is the absent value.
 var Null = Value{Null: true}
 
-// Compare orders two values of type t: null first, NaN after every other float, bytes by their
-// order.
+// Compare orders two values of type t. Null sorts first, NaN sorts after every other float, and
+// bytes sort lexicographically.
 func Compare(t Type, a, b Value) int {
 	switch {
 	case a.Null || b.Null:
@@ -60,7 +60,7 @@ var intBits = map[Kind]int{Int8: 8, Int16: 16, Int32: 32, Int64: 64}
 func ParseValue(t Type, text string) (Value, error) {
 	v, err := parseValue(t, text)
 	if err != nil {
-		return Value{}, fmt.Errorf("schema: %q is no %s: %w", text, t, err)
+		return Value{}, fmt.Errorf("schema: %q is not a valid %s: %w", text, t, err)
 	}
 	return v, nil
 }
@@ -154,7 +154,7 @@ func ParseDecimal(text []byte, precision, scale uint8) (int64, error) {
 	return scaleDigits(digits, point+exp+int(scale), int(precision), neg)
 }
 
-// scaleDigits takes the first n digits as the unscaled number; all behind them must be zero.
+// scaleDigits returns the first n digits as the unscaled number. All later digits must be zero.
 func scaleDigits(digits []byte, n, precision int, neg bool) (int64, error) {
 	lead := 0
 	for lead < len(digits) && digits[lead] == '0' {
@@ -184,7 +184,7 @@ func scaleDigits(digits []byte, n, precision int, neg bool) (int64, error) {
 	return v, nil
 }
 
-// AppendText appends v as a person reads it; ParseValue accepts it again.
+// AppendText appends v in a human-readable form that ParseValue accepts.
 func AppendText(dst []byte, t Type, v Value) []byte {
 	if v.Null {
 		return append(dst, "NULL"...)

@@ -1,6 +1,6 @@
 package schema
 
-// What a schema may become: columns are appended and widened.
+// Schema evolution: appending and widening columns.
 
 import (
 	"bytes"
@@ -10,11 +10,11 @@ import (
 	"slices"
 )
 
-// A table's schema changes in two ways: columns are appended, and columns of 32 bits get 64. The
-// version then rises by one. So the columns of every earlier version are the first ones of the
-// newest, and a row that was written before a column came has its default, or null.
+// A table's schema changes in two ways: columns are appended, and 32-bit columns are widened to 64
+// bits. Each change increments the version. The columns of every earlier version are therefore a
+// prefix of the newest, and a row that predates a column reads as its default or null.
 
-// Wide is the type that t can be widened to, or t itself.
+// Wide returns the type that t can be widened to, or t itself.
 func (t Type) Wide() Type {
 	switch t.Kind {
 	case Int32:
@@ -25,7 +25,7 @@ func (t Type) Wide() Type {
 	return t
 }
 
-// Narrow is the column as it was before it was widened.
+// Narrow returns the column as it was before it was widened.
 func (c Column) Narrow() Column {
 	switch {
 	case c.Widened == 0:
@@ -38,12 +38,12 @@ func (c Column) Narrow() Column {
 	return c
 }
 
-// Evolved tells whether records brought about a version of s, and no configuration.
+// Evolved reports whether a version of s was caused by records rather than by the configuration.
 func (s *Schema) Evolved(version uint32) bool {
 	return slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Widened == version || c.Since == version && c.Field != "" })
 }
 
-// At is s as it was in one of its earlier versions.
+// At returns s as of an earlier version.
 func (s *Schema) At(version uint32) *Schema {
 	out := *s
 	out.Version = min(version, s.Version)
@@ -64,19 +64,19 @@ func (s *Schema) At(version uint32) *Schema {
 	return &out
 }
 
-// Equal tells whether two schemas are the same in everything.
+// Equal reports whether two schemas are identical.
 func (s *Schema) Equal(o *Schema) bool { return bytes.Equal(s.Text(), o.Text()) }
 
-// Text is the one form of s as text; ParseSchema reads it.
+// Text returns the canonical encoding of s, which ParseSchema reads.
 func (s *Schema) Text() []byte {
 	b, err := json.Marshal(s)
 	if err != nil {
-		panic("schema: " + err.Error()) // a default that JSON has no text for: the catalog takes none, nor does Follows
+		panic("schema: " + err.Error()) // a default that JSON cannot encode, which the catalog and Follows reject
 	}
 	return b
 }
 
-// ParseSchema reads what Text wrote, and nothing that is written otherwise.
+// ParseSchema decodes the output of Text, and rejects any other form.
 func ParseSchema(text []byte) (*Schema, error) {
 	s := &Schema{}
 	if err := json.Unmarshal(text, s); err != nil {
@@ -86,21 +86,21 @@ func ParseSchema(text []byte) (*Schema, error) {
 		return nil, err
 	}
 	if !bytes.Equal(s.Text(), text) {
-		return nil, fmt.Errorf("schema: %d bytes are not written as a schema is", len(text))
+		return nil, fmt.Errorf("schema: %d bytes are not a canonically encoded schema", len(text))
 	}
 	return s, nil
 }
 
-// Follows says why s cannot be the version after old; nil if it can.
+// Follows returns an error unless s is a valid successor of old.
 func (s *Schema) Follows(old *Schema) error {
 	if err := s.Validate(); err != nil {
 		return err
 	}
 	switch {
 	case s.Version != old.Version+1:
-		return fmt.Errorf("schema: got version %d behind version %d, want %d", s.Version, old.Version, old.Version+1)
+		return fmt.Errorf("schema: version %d cannot follow %d, want %d", s.Version, old.Version, old.Version+1)
 	case !s.At(old.Version).Equal(old):
-		return fmt.Errorf("schema: version %d changes more than that columns are appended", s.Version)
+		return fmt.Errorf("schema: version %d does more than append columns", s.Version)
 	case len(s.Columns) == len(old.Columns) && !s.Evolved(s.Version):
 		return fmt.Errorf("schema: version %d has no new column", s.Version)
 	}
@@ -114,19 +114,19 @@ func (s *Schema) Follows(old *Schema) error {
 	return nil
 }
 
-// validateAdded returns what is wrong with the columns that came after the first version.
+// validateAdded checks the columns that were added after the first version.
 func (s *Schema) validateAdded() error {
 	since := uint32(0)
 	for i, c := range s.Columns {
 		switch {
 		case c.Since < since || c.Since > s.Version:
-			return fmt.Errorf("schema: column %s is of version %d, behind one of version %d in version %d", c.Name, c.Since, since, s.Version)
+			return fmt.Errorf("schema: column %s is of version %d, after one of version %d in version %d", c.Name, c.Since, since, s.Version)
 		case c.Since == 0:
 			continue
 		case c.Default != nil && (math.IsNaN(c.Default.Float) || math.IsInf(c.Default.Float, 0)):
 			return fmt.Errorf("schema: column %s: got the default %g, want a finite number", c.Name, c.Default.Float)
 		case !c.Nullable && c.Default == nil:
-			return fmt.Errorf("schema: column %s was added and is neither nullable nor has it a default: older rows have no value", c.Name)
+			return fmt.Errorf("schema: column %s was added but is not nullable and has no default: older rows have no value", c.Name)
 		case c.Default != nil && c.Default.Null && !c.Nullable:
 			return fmt.Errorf("schema: column %s was added with the default null and is not nullable", c.Name)
 		case c.Default != nil && !c.Default.Null && c.Type.Kind == UUID && len(c.Default.Bytes) != 16:
@@ -142,8 +142,8 @@ func (s *Schema) validateAdded() error {
 	return nil
 }
 
-// validateWidened returns what is wrong with the columns that were widened. A key never is: its
-// encoding has the width of its type.
+// validateWidened checks the widened columns. A key column cannot be widened, because its encoding
+// depends on its width.
 func (s *Schema) validateWidened() error {
 	for i, c := range s.Columns {
 		switch {

@@ -47,7 +47,7 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestFollows: nothing may change but that columns come behind.
+// A new version may only append columns.
 func TestFollows(t *testing.T) {
 	next := func(change func(*Schema)) *Schema {
 		s := with(versioned(), Column{ID: 3, Name: "n", Type: Type{Kind: Int32}, Nullable: true})
@@ -55,17 +55,17 @@ func TestFollows(t *testing.T) {
 		return s
 	}
 	for want, s := range map[string]*Schema{
-		"got version 3":                   next(func(s *Schema) { s.Version, s.Columns[2].Since = 3, 3 }),
-		"changes more":                    next(func(s *Schema) { s.Columns[1].Name = "w" }),
-		"version 2 changes":               next(func(s *Schema) { s.Buckets, s.Hash = 2, []int{0} }),
-		"has no new column":               next(func(s *Schema) { s.Columns = s.Columns[:2] }),
-		"got id 2":                        next(func(s *Schema) { s.Columns[1].ID, s.Columns[2].ID = 3, 2 }),
-		"is neither nullable":             next(func(s *Schema) { s.Columns[2].Nullable = false }),
-		"with the default null":           next(func(s *Schema) { s.Columns[2].Nullable, s.Columns[2].Default = false, &Value{Null: true} }),
-		"cannot be in the primary key":    next(func(s *Schema) { s.Columns[2].Nullable, s.Columns[2].Default, s.Key = false, &Value{}, []int{0, 2} }),
-		"want 16":                         next(func(s *Schema) { s.Columns[2].Type.Kind, s.Columns[2].Default = UUID, &Value{Bytes: []byte("x")} }),
-		"want a finite number":            next(func(s *Schema) { s.Columns[2].Type.Kind, s.Columns[2].Default = Float64, &Value{Float: math.NaN()} }),
-		"is of version 0, behind one of ": next(func(s *Schema) { s.Columns[1].Since, s.Columns[2].Since = 2, 0 }),
+		"version 3 cannot follow 1":          next(func(s *Schema) { s.Version, s.Columns[2].Since = 3, 3 }),
+		"more than append columns":           next(func(s *Schema) { s.Columns[1].Name = "w" }),
+		"version 2 does more":                next(func(s *Schema) { s.Buckets, s.Hash = 2, []int{0} }),
+		"has no new column":                  next(func(s *Schema) { s.Columns = s.Columns[:2] }),
+		"got id 2":                           next(func(s *Schema) { s.Columns[1].ID, s.Columns[2].ID = 3, 2 }),
+		"is not nullable and has no default": next(func(s *Schema) { s.Columns[2].Nullable = false }),
+		"with the default null":              next(func(s *Schema) { s.Columns[2].Nullable, s.Columns[2].Default = false, &Value{Null: true} }),
+		"cannot be in the primary key":       next(func(s *Schema) { s.Columns[2].Nullable, s.Columns[2].Default, s.Key = false, &Value{}, []int{0, 2} }),
+		"want 16":                            next(func(s *Schema) { s.Columns[2].Type.Kind, s.Columns[2].Default = UUID, &Value{Bytes: []byte("x")} }),
+		"want a finite number":               next(func(s *Schema) { s.Columns[2].Type.Kind, s.Columns[2].Default = Float64, &Value{Float: math.NaN()} }),
+		"is of version 0, after one of ":     next(func(s *Schema) { s.Columns[1].Since, s.Columns[2].Since = 2, 0 }),
 	} {
 		old := versioned()
 		if want == "got id 2" {

@@ -1,6 +1,6 @@
 package where
 
-// Condition: a tree whose names and values were found in a table.
+// Binds a syntax tree to a table's columns, producing a Condition.
 
 import (
 	"errors"
@@ -14,46 +14,46 @@ import (
 	"nyala/store/schema"
 )
 
-// Condition is a condition on the columns of a table. nil always holds.
+// Condition is a condition on the columns of a table. A nil Condition is always true.
 //
-// It has no `not`: Bind moves each `not` down to the tests and turns those into their opposites. So
-// false and unknown, which SQL tells apart because of `not`, are the same here. It is enough to
-// know which rows make a condition true.
+// It contains no `not`, because Bind pushes each negation down to the tests and inverts them. SQL
+// distinguishes false from unknown only because of `not`, so they are equivalent here, and it
+// suffices to know which rows make a condition true.
 type Condition struct {
 	kind  kind
-	parts []*Condition     // of allOf and anyOf; except has one
-	test  rowset.Predicate // of one and pattern
-	match *regexp.Regexp   // of pattern, for the text in column test.Column
+	parts []*Condition     // for allOf and anyOf; except has one
+	test  rowset.Predicate // for one and pattern
+	match *regexp.Regexp   // for pattern; applies to the column test.Column
 }
 
 type kind uint8
 
 const (
-	allOf   kind = iota // all parts hold; without parts: always true
-	anyOf               // at least one part holds; without parts: never true
+	allOf   kind = iota // all parts hold; true if there are none
+	anyOf               // at least one part holds; false if there are none
 	one                 // test holds
-	pattern             // match fits the text
+	pattern             // the text matches
 	except              // its part does not hold
 )
 
 var never = &Condition{kind: anyOf}
 
-// binder finds the names and values of a tree in a table.
+// binder resolves the names and values of a tree against a table.
 type binder struct {
 	table   string
 	s       *schema.Schema
 	now     time.Time
 	text    string // the condition, for messages
-	exact   bool   // values are written as Text writes them
-	lasting bool   // no time may count from now
+	exact   bool   // values are in the form that Text writes
+	lasting bool   // relative times are not allowed
 }
 
-// Bind reads a condition for a table. Times such as `5m ago` count from now.
+// Bind parses a condition and binds it to a table. Times such as `5m ago` are relative to now.
 func Bind(text, table string, s *schema.Schema, now time.Time) (*Condition, error) {
 	return bind(text, &binder{table: table, s: s, now: now})
 }
 
-// BindExact reads a condition that Text wrote on another node. It takes the values as they are.
+// BindExact binds a condition that Text wrote on another node. It takes the values literally.
 func BindExact(text, table string, s *schema.Schema) (*Condition, error) {
 	return bind(text, &binder{table: table, s: s, exact: true})
 }
@@ -67,10 +67,10 @@ func bind(text string, b *binder) (*Condition, error) {
 	return b.node(n, false)
 }
 
-// Every returns a condition that holds where all of the given ones do.
+// Every returns the conjunction of the conditions.
 func Every(conditions ...*Condition) *Condition { return join(allOf, conditions) }
 
-// join makes one condition of several. It takes in the parts of those that have the same kind.
+// join combines several conditions, and flattens those of the same kind.
 func join(k kind, parts []*Condition) *Condition {
 	c := &Condition{kind: k}
 	for _, p := range parts {
@@ -89,8 +89,8 @@ func join(k kind, parts []*Condition) *Condition {
 	return c
 }
 
-// oneList turns `a = 1 or a = 2` into one list of values, which tablets can look up. It does so if
-// all parts compare the same column for equality.
+// oneList rewrites `a = 1 or a = 2` as one list of values, which tablets can look up. It applies
+// only if all parts test the same column for equality.
 func oneList(parts []*Condition) []*Condition {
 	if len(parts) < 2 {
 		return parts
@@ -132,10 +132,10 @@ func firstOf(errs []error) error {
 	return errs[slices.IndexFunc(errs, func(err error) bool { return err != nil })]
 }
 
-// opposite is the comparison that holds where another is false.
+// opposite maps a comparison to its negation.
 var opposite = map[Op]Op{Equal: NotEqual, NotEqual: Equal, Less: GreaterEqual, GreaterEqual: Less, Greater: LessEqual, LessEqual: Greater}
 
-// mirrored is the comparison with both sides exchanged.
+// mirrored maps a comparison to the one with its operands swapped.
 var mirrored = map[Op]Op{Equal: Equal, NotEqual: NotEqual, Less: Greater, GreaterEqual: LessEqual, Greater: Less, LessEqual: GreaterEqual}
 
 func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
@@ -154,7 +154,7 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	switch op {
 	case Holds:
 		if column.Type.Kind != schema.Bool {
-			return nil, b.fail(left, fmt.Errorf("column %s is of type %s: want an operator and a value behind it, as in: %s = %s", column.Name, column.Type, column.Name, exampleOf(column.Type)))
+			return nil, b.fail(left, fmt.Errorf("column %s is of type %s: want an operator and a value after it, as in: %s = %s", column.Name, column.Type, column.Name, exampleOf(column.Type)))
 		}
 		return t.bool(!negated), nil
 	case IsTrue, IsFalse:
@@ -193,7 +193,7 @@ func (b *binder) fail(o Operand, err error) error {
 func (b *binder) column(o Operand) (*schema.Column, error) {
 	i, err := Column(b.table, b.s, o.Text)
 	if err != nil && b.lasting {
-		return nil, b.fail(o, err) // a file's fault points at the name
+		return nil, b.fail(o, err) // an error in a file points at the name
 	}
 	if err != nil {
 		return nil, err
@@ -201,8 +201,8 @@ func (b *binder) column(o Operand) (*schema.Column, error) {
 	return &b.s.Columns[i], nil
 }
 
-// Column finds a column by its name, in another letter case where only one fits, with or without
-// the table's name in front.
+// Column finds a column by name, with or without the table's name as a prefix. It ignores case if
+// that is unambiguous.
 func Column(table string, s *schema.Schema, name string) (int, error) {
 	for _, name := range []string{name, strings.TrimPrefix(name, table+".")} {
 		if i := s.Position(name); i >= 0 {

@@ -1,6 +1,6 @@
 package where
 
-// Values as people write them, read by the type of the column.
+// Parses human-written values according to the column's type.
 
 import (
 	"bytes"
@@ -18,13 +18,13 @@ import (
 	"nyala/store/schema"
 )
 
-// constant is a value that a column is compared with. The column's type may not have it: 1.505 lies
-// between two decimals with two places, and 3000000000 is above every int32. No row equals such a
-// number, but rows are below and above it.
+// constant is a value that a column is compared with. The column's type may be unable to represent
+// it: 1.505 lies between two decimals of scale 2, and 3000000000 exceeds every int32. No row equals
+// such a number, but rows can be less or greater.
 type constant struct {
-	schema.Value      // the greatest of the type that is not above what was written
-	above        bool // what was written is above Value
-	below        bool // it is below every value of the type; there is no Value
+	schema.Value      // the type's greatest value that does not exceed the written one
+	above        bool // the written value is above Value
+	below        bool // the written value is below all values of the type, and Value is unset
 }
 
 func exactly(v schema.Value) constant { return constant{Value: v} }
@@ -35,7 +35,7 @@ var (
 	namedNumbers = []string{"nan", "inf", "infinity", "+inf", "-inf", "+infinity", "-infinity"}
 )
 
-// constantOf reads a text as a value of type t. Its errors say what is wanted instead.
+// constantOf parses text as a value of type t. Its errors describe the expected form.
 func constantOf(t schema.Type, text string, now time.Time) (constant, error) {
 	if t.Kind == schema.String {
 		return exactly(schema.Value{Bytes: []byte(text)}), nil
@@ -71,9 +71,9 @@ func numberOf(t schema.Type, written string) (constant, error) {
 	if text != "" && (text[0] == '-' || text[0] == '+') {
 		text = text[:1] + strings.TrimLeftFunc(text[1:], isSpace)
 	}
-	whole := t.Kind >= schema.Int8 && t.Kind <= schema.Int64
+	integer := t.Kind >= schema.Int8 && t.Kind <= schema.Int64
 	if m := commaNumber.FindStringSubmatch(text); m != nil {
-		if whole || len(m[2]) == 3 {
+		if integer || len(m[2]) == 3 {
 			return constant{}, fmt.Errorf("want a number without a comma, as %s%s or %s.%s; several are: in (%s, %s)", m[1], m[2], m[1], m[2], m[1], m[2])
 		}
 		text = m[1] + "." + m[2]
@@ -92,7 +92,7 @@ func numberOf(t schema.Type, written string) (constant, error) {
 	return integralOf(t, text), nil
 }
 
-// integralOf is the constant of an integer or a decimal: the unscaled integer.
+// integralOf returns the constant for an integer or decimal, as an unscaled integer.
 func integralOf(t schema.Type, text string) constant {
 	number, _ := new(big.Rat).SetString(text)
 	most := int64(math.MaxInt64)
@@ -106,7 +106,7 @@ func integralOf(t schema.Type, text string) constant {
 	if t.Kind != schema.Decimal {
 		least--
 	}
-	floor := new(big.Int).Div(number.Num(), number.Denom()) // the denominator is positive: this rounds down
+	floor := new(big.Int).Div(number.Num(), number.Denom()) // rounds down, because the denominator is positive
 	switch {
 	case floor.Cmp(big.NewInt(most)) > 0:
 		return constant{Value: schema.Value{Int: most}, above: true}
@@ -146,8 +146,8 @@ func uuidOf(text string) (constant, error) {
 	return exactly(v), nil
 }
 
-// binaryOf reads base64, as rows are printed, or PostgreSQL's \x68656c6c6f. Plain text would be
-// either by its length: `hell` is base64 of three other bytes.
+// binaryOf parses base64, in which rows are printed, or PostgreSQL's \x68656c6c6f. Plain text would
+// be ambiguous: `hell` is also the base64 of three other bytes.
 func binaryOf(text string) (constant, error) {
 	if digits, ok := strings.CutPrefix(strings.ToLower(text), `\x`); ok {
 		if b, err := hex.DecodeString(digits); err == nil {
@@ -158,7 +158,7 @@ func binaryOf(text string) (constant, error) {
 		return exactly(schema.Value{Bytes: b}), nil
 	}
 	written := base64.StdEncoding.EncodeToString
-	// Without padding, or in the alphabet of URLs, it is what many programs write, but so is a word.
+	// Many programs write unpadded or URL-safe base64, but that could also be a plain word.
 	bare := strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(text, "="))
 	if b, err := base64.RawStdEncoding.Strict().DecodeString(bare); err == nil {
 		return constant{}, fmt.Errorf("want base64 as rows have it: '%s', or '%s' if this is a text", written(b), written([]byte(text)))
@@ -171,7 +171,7 @@ var examples = map[schema.Kind]string{
 	schema.UUID: "'3be89c7d-275b-8346-e9a2-9df7bc7e22f2'", schema.Date: "'2026-11-20'", schema.Timestamp: "'2026-11-20 10:00'", schema.JSON: `'{"a":1}'`,
 }
 
-// exampleOf is a value of a type as one types it.
+// exampleOf returns an example literal of a type.
 func exampleOf(t schema.Type) string {
 	if text, ok := examples[t.Kind]; ok {
 		return text
@@ -179,7 +179,7 @@ func exampleOf(t schema.Type) string {
 	return "7"
 }
 
-// successor returns the first text after all that begin with prefix; nil: there is none.
+// successor returns the first string after all that start with prefix, or nil if there is none.
 func successor(prefix []byte) []byte {
 	next := bytes.TrimRight(prefix, "\xff")
 	if len(next) == 0 {

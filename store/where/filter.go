@@ -1,6 +1,6 @@
 package where
 
-// Split: what tablets evaluate themselves. Filter: the rest, on batches.
+// Splits off the predicates that are pushed down to tablets, and evaluates the rest on batches.
 
 import (
 	"slices"
@@ -10,8 +10,8 @@ import (
 	"nyala/store/schema"
 )
 
-// Split returns predicates that must all hold, for tablets to evaluate before they read other
-// columns, and what is left of c; nil: nothing is left.
+// Split returns a conjunction of predicates that tablets evaluate before they read other columns,
+// and the remainder of c, which may be nil.
 func (c *Condition) Split() (tests []rowset.Predicate, rest *Condition) {
 	switch {
 	case c == nil:
@@ -35,7 +35,7 @@ func (c *Condition) Split() (tests []rowset.Predicate, rest *Condition) {
 	return tests, rest
 }
 
-// Never tells whether no row can fit.
+// Never reports whether no row can match.
 func (c *Condition) Never() bool {
 	switch {
 	case c == nil:
@@ -61,8 +61,8 @@ func (c *Condition) Columns() (ids []schema.ColumnID) {
 	return slices.Compact(ids)
 }
 
-// Bounds returns the least and the greatest value that an integral column without nulls can have in
-// rows that fit. low > high: no row fits.
+// Bounds returns the minimum and maximum that a non-nullable integral column can have in matching
+// rows. If low > high, no row matches.
 func (c *Condition) Bounds(id schema.ColumnID) (low, high int64) {
 	low, high = -1<<63, 1<<63-1
 	if c == nil || c.kind == pattern || c.kind == except {
@@ -109,31 +109,31 @@ func boundsOf(p *rowset.Predicate, id schema.ColumnID) (low, high int64) {
 	return low, high
 }
 
-// Text writes a predicate as a condition that a node of any version reads, by BindExact or as nodes
-// did before there was that.
+// Text formats a predicate as a condition that nodes of any version can parse, with or without
+// BindExact.
 func Text(p *rowset.Predicate, s *schema.Schema) string {
 	c := &s.Columns[s.PositionOf(p.Column)]
 	n := &Node{Op: Op(p.Op), Left: Operand{Text: c.Name}}
 	for _, v := range p.Values {
 		t := c.Type
 		if t.Kind == schema.Timestamp {
-			t.Kind = schema.Int64 // its text has no years beyond 9999
+			t.Kind = schema.Int64 // the text form cannot express years after 9999
 		}
 		n.Values = append(n.Values, Operand{Text: string(schema.AppendText(nil, t, v))})
 	}
 	return n.String()
 }
 
-// Filter evaluates a condition on batches. It belongs to one goroutine.
+// Filter evaluates a condition on batches. It is not safe for concurrent use.
 type Filter struct {
 	*Condition
 	parts  []*Filter
-	filter *rowset.Filter // of one
-	column *schema.Column // of pattern
-	spare  [2][]uint64    // of anyOf and except
+	filter *rowset.Filter // for one
+	column *schema.Column // for pattern
+	spare  [2][]uint64    // scratch for anyOf and except
 }
 
-// NewFilter makes a filter for batches that have the columns which c needs.
+// NewFilter returns a filter for batches that have the columns that c needs.
 func NewFilter(c *Condition, s *schema.Schema) (*Filter, error) {
 	f := &Filter{Condition: c}
 	var err error
@@ -154,7 +154,7 @@ func NewFilter(c *Condition, s *schema.Schema) (*Filter, error) {
 	return f, nil
 }
 
-// Apply clears the bits of rows that do not fit. selection has one bit for each row of b.
+// Apply clears the bits of rows that do not match. selection has one bit for each row of b.
 func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 	switch f.kind {
 	case one:

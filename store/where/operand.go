@@ -1,14 +1,14 @@
 package where
 
-// Columns and values in the text, with quotes and without.
+// Parses quoted and unquoted columns and values.
 
 import (
 	"strings"
 	"unicode/utf8"
 )
 
-// quotes has the characters that end a text, by the one that begins it. Word processors make
-// typographic quotes, in any combination.
+// quotes maps an opening quote to the characters that may close it. Word processors produce
+// typographic quotes in any combination.
 var quotes = map[rune]string{'\'': "'", '"': `"`, '`': "`"}
 
 func init() {
@@ -20,7 +20,7 @@ func init() {
 	}
 }
 
-// left reads what comes before the operator, mostly a column.
+// left parses the operand before the operator, which is usually a column.
 func (p *parser) left() (Operand, error) {
 	p.space()
 	o := Operand{At: p.at}
@@ -34,10 +34,10 @@ func (p *parser) left() (Operand, error) {
 		}
 		p.at += len(part)
 		o.Text = p.text[o.At:p.at]
-		behind := p.at
-		// A time with a space in it: 2026-12-18 18:00 < event_time.
+		after := p.at
+		// A time may contain a space: 2026-12-18 18:00 < event_time.
 		if p.space(); part == "" || !startsWithDigit(o.Text) || !startsWithDigit(p.rest()) {
-			p.at = behind
+			p.at = after
 			break
 		}
 	}
@@ -56,18 +56,18 @@ func (o Operand) nullOrText() Operand {
 
 func startsWithDigit(s string) bool { return s != "" && s[0] >= '0' && s[0] <= '9' }
 
-// value reads the one value after an operator.
-func (p *parser) value(behind string) (Operand, error) {
+// value parses the single value after an operator.
+func (p *parser) value(after string) (Operand, error) {
 	if p.space(); p.at >= p.end || p.closes() {
-		return Operand{}, p.fail(p.at, "want a value behind %s", behind)
+		return Operand{}, p.fail(p.at, "want a value after %s", after)
 	}
 	at := p.at
-	if p.symbol("(") { // around a text in quotes; other values keep theirs, for a text may have some
+	if p.symbol("(") { // strip parentheses only around a quoted string; in other values they may be text
 		p.space()
 		if first, _ := utf8.DecodeRuneInString(p.rest()); quotes[first] != "" && p.at < p.end {
 			v, err := p.quoted()
 			if p.space(); err == nil && !p.symbol(")") {
-				err = p.fail(p.at, "want one value behind %s: for several, as in: tenant in (7, 8)", behind)
+				err = p.fail(p.at, "want one value after %s: for several, as in: tenant in (7, 8)", after)
 			}
 			return v, err
 		}
@@ -78,12 +78,12 @@ func (p *parser) value(behind string) (Operand, error) {
 		return v, err
 	}
 	if p.space(); strings.HasPrefix(p.rest(), ",") {
-		return v, p.fail(at, "want one value behind %s: for several, as in: tenant in (7, 8)", behind)
+		return v, p.fail(at, "want one value after %s: for several, as in: tenant in (7, 8)", after)
 	}
 	return v, nil
 }
 
-// item reads a value of a list.
+// item parses a value of a list.
 func (p *parser) item() (Operand, error) {
 	if p.space(); p.at >= p.end || p.closes() || strings.HasPrefix(p.rest(), ",") {
 		return Operand{}, p.fail(p.at, "want a value, as in: tenant in (7, 8)")
@@ -113,14 +113,14 @@ func (p *parser) one(listed bool) (Operand, error) {
 	return o.nullOrText(), nil
 }
 
-// run goes past characters of a value without quotes, up to a space or to what ends it. Parentheses
-// that open in it close in it.
+// run skips the characters of an unquoted value, up to a space or a terminator. Balanced
+// parentheses are part of the value.
 func (p *parser) run(listed bool) {
 	within := 0
 	for i, r := range p.rest() {
-		behind := p.text[p.at+i+utf8.RuneLen(r) : p.end]
-		next, _ := utf8.DecodeRuneInString(behind)
-		last := behind == "" || isSpace(next)
+		after := p.text[p.at+i+utf8.RuneLen(r) : p.end]
+		next, _ := utf8.DecodeRuneInString(after)
+		last := after == "" || isSpace(next)
 		closing := p.open != "" && r == rune(p.open[len(p.open)-1]) && within == 0
 		if isSpace(r) || closing || r == ',' && (listed || last) || r == ';' && last {
 			p.at += i
@@ -136,8 +136,8 @@ func (p *parser) run(listed bool) {
 	p.at = p.end
 }
 
-// stops tells whether a value without quotes, behind a space, does not go on: `a b` is a text, `a
-// and b` is none.
+// stops reports whether an unquoted value ends at a space: `a b` is one string, but `a and b` is
+// not.
 func (p *parser) stops() bool {
 	if p.ends() {
 		return true
@@ -148,10 +148,10 @@ func (p *parser) stops() bool {
 	}
 	at := p.at
 	defer func() { p.at = at }()
-	return p.word("order") || p.word("group") || p.word("limit") || p.word("offset") // more of a query than a condition
+	return p.word("order") || p.word("group") || p.word("limit") || p.word("offset") // these belong to a query, not to a condition
 }
 
-// quoted reads a text in quotes.
+// quoted parses a quoted string.
 func (p *parser) quoted() (Operand, error) {
 	o := Operand{At: p.at}
 	first, size := utf8.DecodeRuneInString(p.rest())
@@ -183,7 +183,7 @@ func (p *parser) quoted() (Operand, error) {
 	return o, p.fail(o.At, "want a closing quote")
 }
 
-// boundary tells whether a text in quotes may end here.
+// boundary reports whether a quoted string may end here.
 func (p *parser) boundary() bool {
 	next, _ := utf8.DecodeRuneInString(p.rest())
 	return p.at >= p.end || isSpace(next) || strings.ContainsRune("=<>!≥≤≠(),;]}&|", next)

@@ -1,6 +1,6 @@
 package where
 
-// Text becomes a tree.
+// Parses a condition into a syntax tree.
 
 import (
 	"fmt"
@@ -9,15 +9,15 @@ import (
 	"unicode/utf8"
 )
 
-// nestedMost is how deep parentheses and `not` may nest.
-const nestedMost = 100
+// nestingMax is the maximum nesting depth of parentheses and `not`.
+const nestingMax = 100
 
-// Error says what is wrong with a condition, and where.
+// Error describes a problem in a condition, and its position.
 type Error struct {
 	Text string // the condition
-	At   int    // of what is wrong, in bytes
-	Near string // what stands there
-	What string // what is wrong, and what is right
+	At   int    // byte offset of the problem
+	Near string // the text at that offset
+	What string // the problem, and the expected form
 }
 
 func (e *Error) Error() string {
@@ -27,34 +27,34 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("condition %q: character %d, %q: %s", e.Text, utf8.RuneCountInString(e.Text[:e.At])+1, e.Near, e.What)
 }
 
-// Parse reads a condition. An error is an *Error.
+// Parse parses a condition. Errors are of type *Error.
 func Parse(text string) (*Node, error) {
 	if !utf8.ValidString(text) {
 		return nil, &Error{Text: strings.ToValidUTF8(text, "�"), What: "the text is not valid UTF-8"}
 	}
 	p := &parser{text: text}
-	n, err := p.whole()
+	n, err := p.parse()
 	if err == nil {
 		return n, nil
 	}
-	// A backslash is a character like any other, as in SQL, but for those who escape a quote with
-	// it.
+	// As in SQL, a backslash is an ordinary character. Retry in case it was meant to escape a
+	// quote.
 	again := &parser{text: text, escapes: true}
-	if n, err2 := again.whole(); err2 == nil {
+	if n, err2 := again.parse(); err2 == nil {
 		return n, nil
 	}
 	return nil, err
 }
 
-// parser reads a text from front to back. What a character means depends on what stands before it:
-// a value without quotes has almost any, as /a?b=c&d=(1).
+// parser reads the text sequentially. A character's meaning depends on its context, because an
+// unquoted value may contain almost anything, as in /a?b=c&d=(1).
 type parser struct {
 	text    string
 	at      int
-	end     int    // behind the last character that counts
-	open    string // the closing characters of lists and parentheses around, the innermost last
+	end     int    // offset after the last significant character
+	open    string // closing characters of the enclosing lists and parentheses, innermost last
 	nested  int
-	escapes bool // \' is a quote within a text
+	escapes bool // \' is an escaped quote
 }
 
 func (p *parser) fail(at int, format string, args ...any) error {
@@ -65,17 +65,17 @@ func (p *parser) fail(at int, format string, args ...any) error {
 	return &Error{Text: p.text, At: at, Near: near, What: fmt.Sprintf(format, args...)}
 }
 
-func (p *parser) whole() (*Node, error) {
+func (p *parser) parse() (*Node, error) {
 	p.end = len(strings.TrimRightFunc(p.text, func(r rune) bool { return r == ';' || isSpace(r) }))
-	if p.space(); p.word("where") && p.symbolOrWord() {
-		p.at -= len("where") // a column of that name
+	if p.space(); p.word("where") && p.operatorFollows() {
+		p.at -= len("where") // it is a column's name
 	}
 	n, err := p.or()
 	if err != nil {
 		return nil, err
 	}
 	if p.space(); p.at < p.end {
-		return nil, p.fail(p.at, "want nothing more, or and, or or; a text with spaces or quotes needs quotes: 'it''s'")
+		return nil, p.fail(p.at, "want the end of the condition, `and` or `or`; a string with spaces or quotes needs quotes: 'it''s'")
 	}
 	return n, nil
 }
@@ -105,12 +105,12 @@ func (p *parser) chain(op Op, symbol string, part func() (*Node, error)) (*Node,
 func (p *parser) not() (*Node, error) {
 	p.space()
 	at := p.at
-	if p.nested++; p.nested > nestedMost {
-		return nil, p.fail(at, "want at most %d parentheses within each other", nestedMost)
+	if p.nested++; p.nested > nestingMax {
+		return nil, p.fail(at, "want at most %d nested parentheses", nestingMax)
 	}
 	defer func() { p.nested-- }()
 	switch {
-	case p.word("not") && !p.symbolOrWord(), p.at == at && !strings.HasPrefix(p.rest(), "!=") && p.symbol("!"):
+	case p.word("not") && !p.operatorFollows(), p.at == at && !strings.HasPrefix(p.rest(), "!=") && p.symbol("!"):
 		n, err := p.not()
 		if err != nil {
 			return nil, err
@@ -132,7 +132,7 @@ func (p *parser) not() (*Node, error) {
 	return n, nil
 }
 
-// test reads a column with what is asked of it.
+// test parses a column and the test that is applied to it.
 func (p *parser) test() (*Node, error) {
 	left, err := p.left()
 	if err != nil {
@@ -143,7 +143,7 @@ func (p *parser) test() (*Node, error) {
 	if !ok {
 		if p.at = at; !p.ends() {
 			p.space()
-			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, is null, is not null behind %s", left.Text)
+			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, is null, is not null after %s", left.Text)
 		}
 		return &Node{Op: Holds, Left: left}, nil
 	}
@@ -180,7 +180,7 @@ func (p *parser) between() ([]Operand, error) {
 	return []Operand{low, high}, err
 }
 
-// list reads values in parentheses, in brackets, or in neither.
+// list parses values in parentheses, in brackets, or in neither.
 func (p *parser) list() ([]Operand, error) {
 	p.space()
 	closing := ""
@@ -211,7 +211,7 @@ func (p *parser) list() ([]Operand, error) {
 	}
 }
 
-// operator reads what stands behind a column.
+// operator parses the operator after a column.
 func (p *parser) operator() (op Op, negated, ok bool) {
 	p.space()
 	if op, ok := p.comparison(); ok {
@@ -246,7 +246,7 @@ func (p *parser) operator() (op Op, negated, ok bool) {
 	return IsNull, negated, negated && p.word("null")
 }
 
-// comparison reads = < > and what is made of them.
+// comparison parses =, <, > and their combinations.
 func (p *parser) comparison() (Op, bool) {
 	for _, s := range []struct {
 		text string
@@ -264,11 +264,11 @@ func (p *parser) comparison() (Op, bool) {
 		if !p.symbol(s.first) {
 			continue
 		}
-		behind := p.at
-		if p.space(); p.symbol(s.second) { // > = as well
+		after := p.at
+		if p.space(); p.symbol(s.second) { // also accept > =
 			return s.both, true
 		}
-		if p.at = behind; s.alone != "" {
+		if p.at = after; s.alone != "" {
 			return s.alone, true
 		}
 		p.at = at
@@ -276,15 +276,16 @@ func (p *parser) comparison() (Op, bool) {
 	return "", false
 }
 
-// symbolOrWord tells whether an operator comes next: then a word like `not` was a column's name.
-func (p *parser) symbolOrWord() bool {
+// operatorFollows reports whether an operator comes next, in which case a keyword such as `not` was
+// a column's name.
+func (p *parser) operatorFollows() bool {
 	at := p.at
 	defer func() { p.at = at }()
 	_, _, ok := p.operator()
 	return ok
 }
 
-// ends tells whether a condition may end here.
+// ends reports whether a condition may end here.
 func (p *parser) ends() bool {
 	at := p.at
 	defer func() { p.at = at }()
@@ -292,7 +293,7 @@ func (p *parser) ends() bool {
 	return p.at >= p.end || p.closes() || p.word("and") || p.word("or") || p.symbol("&&") || p.symbol("||")
 }
 
-// closes tells whether the innermost list or parenthesis ends here.
+// closes reports whether the innermost list or parenthesis ends here.
 func (p *parser) closes() bool {
 	return p.open != "" && p.at < p.end && p.text[p.at] == p.open[len(p.open)-1]
 }
@@ -303,12 +304,12 @@ func (p *parser) space() {
 	p.at = p.end - len(strings.TrimLeftFunc(p.rest(), isSpace))
 }
 
-// isSpace has the spaces that have no width as well: they come along when text is copied.
+// isSpace includes zero-width spaces, which often occur in pasted text.
 func isSpace(r rune) bool {
 	return unicode.IsSpace(r) || r == '\u200b' || r == '\u2060' || r == '\ufeff'
 }
 
-// symbol goes past s if it comes next.
+// symbol consumes s if it comes next.
 func (p *parser) symbol(s string) bool {
 	if !strings.HasPrefix(p.rest(), s) {
 		return false
@@ -317,7 +318,7 @@ func (p *parser) symbol(s string) bool {
 	return true
 }
 
-// word goes past w, in any letter case, if it comes next as a whole word.
+// word consumes w, ignoring case, if it comes next as a complete word.
 func (p *parser) word(w string) bool {
 	rest := p.rest()
 	if len(rest) < len(w) || !strings.EqualFold(rest[:len(w)], w) {

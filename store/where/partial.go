@@ -4,13 +4,13 @@ package where
 
 import "nyala/store/schema"
 
-// MayFit reports false only if a row does not fit, whatever its other columns have. row is as for
-// Fits, but only the columns at the positions for which known is true are read.
+// MayFit returns false only if the row cannot match, whatever its unknown columns contain. row is
+// as for Fits, but only the columns for which known returns true are read.
 func (c *Condition) MayFit(s *schema.Schema, row []schema.Value, known func(column int) bool) bool {
 	return c.mayBe(true, s, row, known)
 }
 
-// mayBe reports whether the condition may have a result.
+// mayBe reports whether the condition may evaluate to result.
 func (c *Condition) mayBe(result bool, s *schema.Schema, row []schema.Value, known func(column int) bool) bool {
 	switch c.kind {
 	case except:

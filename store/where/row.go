@@ -1,6 +1,6 @@
 package where
 
-// Conditions that are kept in settings, and tested row by row.
+// Conditions that are stored in settings, and evaluated row by row.
 
 import (
 	"slices"
@@ -9,14 +9,14 @@ import (
 	"nyala/store/schema"
 )
 
-// BindLasting reads a condition that must mean the same whenever it is read. It refuses times such
-// as `5m ago`.
+// BindLasting binds a condition whose meaning must not change over time. It rejects relative times
+// such as `5m ago`.
 func BindLasting(text, table string, s *schema.Schema) (*Condition, error) {
 	return bind(text, &binder{table: table, s: s, lasting: true})
 }
 
-// Fits tests one row, as a Filter tests a batch. row has the values in the order of the schema's
-// columns. Only those of Columns are read.
+// Fits reports whether one row matches, as a Filter does for a batch. row is in schema order, and
+// only the columns in Columns are read.
 func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool {
 	switch c.kind {
 	case allOf:
@@ -39,7 +39,7 @@ func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool {
 	})
 }
 
-// accepts tells whether an operator holds for two values in an order.
+// accepts reports whether op holds, given the result of a comparison.
 func accepts(op rowset.Op, order int) bool {
 	switch op {
 	case rowset.NotEqual:

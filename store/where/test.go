@@ -1,6 +1,6 @@
 package where
 
-// One column compared with values.
+// Binds the comparison of one column with values.
 
 import (
 	"fmt"
@@ -46,7 +46,7 @@ func (t *test) constant(o Operand) (constant, error) {
 	}
 	if kind := t.column.Type.Kind; t.lasting && (kind == schema.Timestamp || kind == schema.Date) {
 		if _, moves := relative(strings.ToLower(strings.TrimFunc(o.Text, isSpace)), t.now); moves || err != nil {
-			err = fmt.Errorf("want a fixed time, as 2026-11-20 or '2026-11-20 10:00': a record that is read again must fit as before")
+			err = fmt.Errorf("want a fixed time, as 2026-11-20 or '2026-11-20 10:00': a record that is read again must give the same result")
 		}
 	}
 	if err != nil {
@@ -91,9 +91,8 @@ func (t *test) compare(op Op, o Operand) (*Condition, error) {
 	return t.is(rowset.Greater, c.Value), nil
 }
 
-// in is where the column has one of the values or, negated, where it has another than all of them.
-// What is null in the list could be anything: it makes the first no truer, and the second never
-// true.
+// in returns the condition that the column has one of the values or, if negated, none of them. A
+// null in the list is unknown: it adds no matches to `in`, and makes `not in` never true.
 func (t *test) in(negated bool) (*Condition, error) {
 	var values []schema.Value
 	nulls := false
@@ -126,7 +125,7 @@ func (t *test) in(negated bool) (*Condition, error) {
 	return t.outside(found), nil
 }
 
-// outside returns the condition that the column has a value and c does not hold.
+// outside returns the condition that the column is not null and c does not hold.
 func (t *test) outside(c *Condition) *Condition {
 	return join(allOf, []*Condition{t.null(false), {kind: except, parts: []*Condition{c}}})
 }
@@ -147,8 +146,8 @@ func (t *test) between(negated bool) (*Condition, error) {
 	return join(k, parts), nil
 }
 
-// like is where the text fits a pattern. Where that is the beginning of the text alone, it is a
-// range of texts, which each tablet finds by itself.
+// like returns the condition that the text matches a pattern. A prefix pattern becomes a range,
+// which is pushed down to the tablets.
 func (t *test) like(anyCase, negated bool) (*Condition, error) {
 	o := t.values[0]
 	if k := t.column.Type.Kind; k != schema.String && k != schema.JSON {
@@ -180,12 +179,12 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 	return t.is(rowset.Equal, low), nil
 }
 
-// likePattern is a pattern of like: % is any text, _ any one character, and a backslash before them
-// takes that away.
+// likePattern is a parsed `like` pattern: % matches any text, _ matches one character, and a
+// backslash escapes them.
 type likePattern struct {
-	expression string // the same as a regular expression
+	expression string // the equivalent regular expression
 	literal    string // the text before the first wildcard
-	open       bool   // a % follows that, at the end
+	open       bool   // a trailing % follows the literal
 	other      bool   // there are other wildcards
 }
 

@@ -1,6 +1,6 @@
 package where
 
-// Times as people write them, and numbers of the wrong unit.
+// Parses human-written times, and detects numbers in the wrong unit.
 
 import (
 	"fmt"
@@ -19,8 +19,8 @@ var (
 	spanUnits = map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour, 'w': 7 * 24 * time.Hour}
 )
 
-// TimeOf reads a point in time as microseconds since 1970: a date or a time in the usual spellings,
-// `now`, `5m ago` or `-1h`, or the microseconds themselves.
+// TimeOf parses a time into microseconds since 1970. It accepts a date or time in the usual
+// formats, `now`, `5m ago`, `-1h`, or a number of microseconds.
 func TimeOf(text string, now time.Time) (int64, error) {
 	text = strings.TrimFunc(text, isSpace)
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
@@ -53,15 +53,14 @@ func relative(text string, now time.Time) (time.Time, bool) {
 	return now.Add(-d), err == nil
 }
 
-// units are those in which programs count time, and how many microseconds one has, or how many make
-// one.
+// units are the other common units of epoch times, with their ratios to a microsecond.
 var units = []struct {
 	name         string
 	times, fewer int64
 }{{"seconds", 1e6, 1}, {"milliseconds", 1e3, 1}, {"nanoseconds", 1, 1e3}}
 
-// checkUnit refuses a number that is senseless as microseconds but makes sense in another unit or
-// as a date. A comparison with it would fit all rows or none.
+// checkUnit rejects a number that is implausible as microseconds, but plausible in another unit or
+// as a date. A comparison with it would match all rows or none.
 func checkUnit(n int64, text string) error {
 	at := func(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
 	if y := at(n).Year(); y > 1970 && y <= 9999 || n <= 0 {
@@ -92,7 +91,7 @@ func checkUnit(n int64, text string) error {
 
 func plausible(t time.Time) bool { return t.Year() >= 1990 && t.Year() < 2100 }
 
-// dateOf reads a day. A time within a day is above that day and below the next one.
+// dateOf parses a date. A time within a day compares as after that day and before the next.
 func dateOf(text string, now time.Time) (constant, error) {
 	if t, err := time.Parse("20060102", text); err == nil {
 		return exactly(schema.Value{Int: t.Unix() / 86400}), nil

@@ -1,13 +1,13 @@
 package where
 
-// The tree, and how it is printed.
+// The syntax tree, and its formatting.
 
 import (
 	"strings"
 	"unicode"
 )
 
-// Op is what a Node does.
+// Op is the operator of a Node.
 type Op string
 
 // The operators of a tree.
@@ -24,27 +24,27 @@ const (
 	In           Op = "in"
 	Between      Op = "between"
 	Like         Op = "like"
-	ILike        Op = "ilike" // like in any letter case
+	ILike        Op = "ilike" // case-insensitive like
 	IsNull       Op = "is null"
-	IsNotNull    Op = "is not null" // which Parse gives as Not of IsNull
+	IsNotNull    Op = "is not null" // Parse returns it as Not of IsNull
 	IsTrue       Op = "is true"
 	IsFalse      Op = "is false"
-	Holds        Op = "" // a column of type bool, alone
+	Holds        Op = "" // a bool column on its own
 )
 
-// Node is a condition that is bound to no table.
+// Node is a condition that is not yet bound to a table.
 type Node struct {
 	Op     Op
-	Args   []*Node   // of And, Or (two or more) and Not (one)
-	Left   Operand   // of all others
-	Values []Operand // what Left is compared with; of In one or more, of Between two
+	Args   []*Node   // two or more for And and Or, and one for Not
+	Left   Operand   // for all other operators
+	Values []Operand // what Left is compared with: one or more for In, and two for Between
 }
 
 // Operand is a column's name or a value, as text.
 type Operand struct {
 	Text string
 	Null bool // the word null
-	At   int  // where it stands in the condition, in bytes; for messages
+	At   int  // byte offset in the condition, for messages
 }
 
 // String prints a tree so that Parse reads the same tree again.
@@ -114,10 +114,10 @@ func (o Operand) print(out *strings.Builder, left bool) {
 	}
 }
 
-// Quote writes a text as a value.
+// Quote formats text as a string literal.
 func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// plainName tells a name that needs no quotes.
+// plainName reports whether a name needs no quotes.
 func plainName(s string) bool {
 	for _, r := range s {
 		if r != '_' && r != '.' && !unicode.IsLetter(r) && !unicode.IsDigit(r) {
@@ -127,7 +127,7 @@ func plainName(s string) bool {
 	return s != "" && !unicode.IsDigit(rune(s[0])) && !reserved[strings.ToLower(s)]
 }
 
-// reserved are names that could be read as something else where a column stands.
+// reserved lists the names that are ambiguous as unquoted columns.
 var reserved = map[string]bool{
 	"not": true, "where": true, "null": true, "and": true, "or": true, "in": true, "is": true, "isnull": true, "notnull": true,
 	"between": true, "like": true, "ilike": true,

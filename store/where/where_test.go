@@ -60,10 +60,10 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRejectsInvalidConditions(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "at its end: want a column",
-		"tenant = ":                     "want a value behind =",
+		"tenant = ":                     "want a value after =",
 		"= 7":                           `character 1, "=": want a column`,
 		"a = 'open":                     `character 5, "'open": want a closing quote`,
 		"a = 'it's'":                    "is doubled",
@@ -71,8 +71,8 @@ func TestParseRefuses(t *testing.T) {
 		"a in ()":                       "want a value",
 		"a in (1,2":                     "want a comma, or )",
 		"a in ('x' 'y')":                `character 11, "'y')": want a comma`,
-		"a = 1, 2":                      "want one value behind =",
-		"a = 1 b = 2":                   `character 9, "=": want nothing more`,
+		"a = 1, 2":                      "want one value after =",
+		"a = 1 b = 2":                   `character 9, "=": want the end of the condition`,
 		"a = x limit 10":                `character 7, "limit"`,
 		"a = 7; drop table b":           `character 6, ";"`,
 		"a between 1":                   "want between .. and ..",
@@ -80,7 +80,7 @@ func TestParseRefuses(t *testing.T) {
 		"a = *":                         "want a value",
 		"a frobs 1":                     `character 3, "frobs": want one of = != `,
 		"a = \xff":                      "not valid UTF-8",
-		strings.Repeat("(", 5000) + "a": "want at most 100 parentheses",
+		strings.Repeat("(", 5000) + "a": "want at most 100 nested parentheses",
 	} {
 		n, err := Parse(text)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -89,7 +89,7 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// What is printed reads as what was printed.
+// A printed tree parses back to the same tree.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`, "a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3"} {
 		f.Add(seed)
@@ -119,8 +119,8 @@ var table = &schema.Schema{Columns: []schema.Column{
 	{ID: 4, Name: "d", Type: schema.Type{Kind: schema.Decimal, Precision: 2, Scale: 1}, Nullable: true},
 }}
 
-// truth is what SQL knows: 1 true, 0 false, and unknown between them, so that not is 2 - x, and is
-// min, or is max.
+// truth is SQL's three-valued logic, ordered false < unknown < true, so that `not` is 2 - x, `and`
+// is min, and `or` is max.
 type truth int
 
 const (
@@ -136,7 +136,7 @@ func truthOf(b bool) truth {
 	return no
 }
 
-// naive says what a tree is for a row, straight from SQL's definition; nil is null. Numbers are
+// naive evaluates a tree for a row directly from SQL's definition. nil is null, and numbers are in
 // hundredths.
 func naive(n *Node, row map[string]any) truth {
 	of := func(o Operand) any {
@@ -205,7 +205,7 @@ func naive(n *Node, row map[string]any) truth {
 	return out
 }
 
-// fits tells whether text fits a pattern, by trying every way.
+// fits reports whether text matches a pattern, by exhaustive search.
 func fits(text, pattern string) bool {
 	switch {
 	case pattern == "":
@@ -246,7 +246,7 @@ func drawLeaf(t *rapid.T) *Node {
 		n.Values = []Operand{{Text: rapid.StringOfN(rapid.SampledFrom([]rune("aAb%_")), 0, 4, -1).Draw(t, "pattern")}}
 	default:
 		if n.Values = []Operand{value()}; n.Values[0].Null {
-			n.Op = Less // = null is meant as is null
+			n.Op = Less // = null means is null
 		}
 	}
 	return n
@@ -264,8 +264,8 @@ func drawTree(t *rapid.T, depth int) *Node {
 	return n
 }
 
-// Any condition gives the rows for which SQL's definition is true; the same rows after its
-// predicates went to another node as text.
+// Every condition selects the rows for which SQL's definition is true, also after its predicates
+// are sent to another node as text.
 func TestEvaluation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tree := drawTree(t, 3)
@@ -310,7 +310,7 @@ func TestEvaluation(t *testing.T) {
 			}
 			p, left := part.Split()
 			if left != nil {
-				t.Fatalf("%s is no predicate", Text(&tests[i], table))
+				t.Fatalf("%s is not a predicate", Text(&tests[i], table))
 			}
 			sent = append(sent, p...)
 		}
