@@ -54,7 +54,7 @@ To filter by other conditions, use nyala scan nyala.dead_letters.`,
 	t := p.target(list)
 	list.Flags().Int64Var(&o.Limit, "limit", 100, "print at most this many `rows`; 0 means all")
 	list.Flags().StringVar(&state, "state", "", "list only dead letters in this `state`: "+strings.Join(letterStates, ", "))
-	list.Flags().StringVar(&o.format, "format", "table", strings.Join(scanFormats, ", "))
+	list.Flags().StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	list.RunE = func(c *cobra.Command, _ []string) error {
 		if state != "" && !slices.Contains(letterStates, state) {
 			return usageError("--state %q: want one of %s", state, strings.Join(letterStates, ", "))

@@ -30,7 +30,7 @@ instead, and nyala status reports it. To filter by conditions, use nyala scan ny
 	}
 	t := p.target(c)
 	c.Flags().Int64Var(&o.Limit, "limit", 100, "print at most this many `rows`; 0 means all")
-	c.Flags().StringVar(&o.format, "format", "table", strings.Join(scanFormats, ", "))
+	c.Flags().StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	c.Flags().BoolVar(&asJSON, "json", false, "same as --format ndjson")
 	c.MarkFlagsMutuallyExclusive("format", "json")
 	c.RunE = func(c *cobra.Command, _ []string) error {

@@ -63,7 +63,7 @@ text that would be run as a formula.`,
 	f.StringVar(&o.at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	f.Int64Var(&o.Limit, "limit", 0, "print at most this many `rows`; 0 means all")
 	f.StringVar(&o.Order, "order", "", "`key`: print rows in primary key order")
-	f.StringVar(&o.format, "format", "table", strings.Join(scanFormats, ", "))
+	f.StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	f.Int64Var(&o.newest, "newest", 0, "print this many `rows` with the latest times")
 	f.BoolVar(&o.follow, "follow", false, "keep running, and print rows as they are written")
 	f.BoolVar(&o.Count, "count", false, "print only the number of rows")

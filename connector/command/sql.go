@@ -49,7 +49,7 @@ nyala.system.gaps. On its first run, DuckDB downloads its iceberg, avro and http
 		},
 	}
 	t := p.target(c)
-	c.Flags().StringVar(&format, "format", "table", "table, csv, csv-safe, ndjson")
+	c.Flags().StringVar(&format, "format", "table", "output format: table, csv, csv-safe, ndjson")
 	c.RunE = func(c *cobra.Command, statements []string) error {
 		if format = strings.ToLower(format); format != "table" && sqlFormats[format] == nil {
 			return usageError("invalid format %q: want table, csv, csv-safe or ndjson", format)

@@ -13,7 +13,7 @@ import (
 )
 
 func (p *program) tabletCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "tablet", Short: "List, flush and compact tablets, the partitions of a table"},
+	return onlyCommands(&cobra.Command{Use: "tablet", Short: "List, flush and compact the tablets that store the tables"},
 		p.tabletListCommand(), p.tabletFlushCommand(), p.tabletCompactCommand())
 }
 

@@ -1,6 +1,6 @@
 package acceptance
 
-// Builds nyala as it is, and as it was at a release.
+// Building nyala from the working tree or from a release.
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ const (
 	NewestRelease = "bf2ae78"
 )
 
-// Build builds today's nyala into a folder.
+// Build builds the current nyala in a directory.
 func Build(dir string) (binary string, err error) {
 	binary = filepath.Join(dir, "nyala")
 	_, err = runIn("", "go", "build", "-o", binary, "nyala")
@@ -92,7 +92,7 @@ func extract(commit, dir string, patches []Patch) error {
 	return nil
 }
 
-// runIn runs a command of the machine in a folder and returns its output.
+// runIn runs a system command in a directory and returns its output.
 func runIn(dir, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")

@@ -314,7 +314,7 @@ func (r *trial) compareOffsets() {
 	admin := kadm.NewClient(client)
 	ends, err := admin.ListEndOffsets(r.ctx, topic)
 	r.must(err)
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for {
 		s, err := r.cluster.Status(r.ctx, r.cluster.Any())
 		r.must(err)

@@ -32,12 +32,12 @@ const (
 	policyFail = "on_offset_out_of_range: fail"
 	policySkip = "on_offset_out_of_range: skip"
 
-	eachTxn    = 5_000
-	abortEach  = 4 // one in this many transactions is aborted
-	connectors = 2
-	trickle    = 500
-	limit      = 90 * time.Minute // timeout for a run, only to catch hangs
-	patience   = 10 * time.Minute // timeout for one wait
+	eachTxn     = 5_000
+	abortEach   = 4 // one in this many transactions is aborted
+	connectors  = 2
+	trickle     = 500
+	limit       = 90 * time.Minute // timeout for a run, only to catch hangs
+	waitTimeout = 10 * time.Minute // timeout for one wait
 )
 
 // trial is one run: a broker, three nodes and a producer, in their own directory.
@@ -148,7 +148,7 @@ func (r *trial) say(format string, args ...any) {
 
 func (r *trial) await(what string, wanted func(api.Status) bool) api.Status {
 	r.Helper()
-	ctx, cancel := context.WithTimeout(r.ctx, patience)
+	ctx, cancel := context.WithTimeout(r.ctx, waitTimeout)
 	defer cancel()
 	s, err := r.cluster.Await(ctx, what, wanted)
 	r.must(err)

@@ -26,8 +26,8 @@ func release(commit string) func(*testing.T, string) string {
 	}
 }
 
-// leaveSmallFiles has the first release write the files of days within a minute. For that time the
-// nodes run a build of it that flushes each entry.
+// leaveSmallFiles has release 9e26a73 write days' worth of files within a minute, by temporarily
+// running a build of it that flushes every entry.
 func (r *trial) leaveSmallFiles(files int) {
 	plain := r.cluster.Binary
 	hasty, err := BuildRelease(FirstRelease, Patch{"store/manager.go", "min(64<<20, o.MemoryBytes/8)", "1"})
@@ -52,12 +52,12 @@ func (r *trial) restartWith(binary string) {
 
 // files counts the DiskRowSets of a node.
 func (p *Process) files() int {
-	names, _ := filepath.Glob(filepath.Join(p.Data, "tablets", "*", "*[0-9].parquet")) // the pattern is a good one
+	names, _ := filepath.Glob(filepath.Join(p.Data, "tablets", "*", "*[0-9].parquet")) // the pattern is valid
 	return len(names)
 }
 
-// merged tells whether no replica has many DiskRowSets.
-func merged(s api.Status) bool {
+// compacted reports whether no replica has many DiskRowSets.
+func compacted(s api.Status) bool {
 	return s.Healthy && !slices.ContainsFunc(s.Tablets, func(t api.Tablet) bool {
 		return slices.ContainsFunc(t.Replicas, func(r api.Replica) bool { return r.DiskRowSets > 10 })
 	})
@@ -73,7 +73,7 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 	for _, p := range r.cluster.Nodes {
 		steps = append(steps, step{name: "upgrade " + p.ID, do: func(r *trial) {
 			r.must(p.Stop())
-			r.cluster.Binary = today // of what is started from here on, and of commands
+			r.cluster.Binary = today // for nodes started from now on, and for commands
 			r.must(p.Start())
 			r.await("healthy", func(s api.Status) bool { return s.Healthy })
 		}})
@@ -123,23 +123,25 @@ func TestUpgradeFromFirstRelease(t *testing.T) {
 // finishUpgrade checks the upgraded cluster against the topic, and then upgrades a single node.
 func (r *trial) finishUpgrade(before, today string) {
 	r.await("going by the newest rules", isUpgraded)
-	r.await("merged", merged)
+	r.await("compacted", compacted)
 	r.settle()
 	r.finish()
 	r.upgradeOne(before, today)
 }
 
-// isUpgraded tells whether all connectors go by the newest rules, and nothing is left to say of the upgrade.
+// isUpgraded reports whether all connectors use the newest rules, and the status no longer mentions
+// the upgrade.
 func isUpgraded(s api.Status) bool {
 	for _, c := range s.Connectors {
-		if c.Decision != 2 { // every release has older rules, so the upgrade brings one settings version
+		if c.Decision != 2 { // every release has older rules, so the upgrade adds one settings version
 			return false
 		}
 	}
 	return len(s.Connectors) > 0 && s.Healthy && len(s.Warnings) == 0
 }
 
-// upgradeOne has one node of an old release read the whole topic, and opens its directory with today's.
+// upgradeOne has a single node of an old release read the entire topic, and opens its directory
+// with the current binary.
 func (r *trial) upgradeOne(old, today string) {
 	for _, p := range r.cluster.Nodes {
 		r.must(p.Stop())
@@ -155,7 +157,7 @@ func (r *trial) upgradeOne(old, today string) {
 	whole := func(s api.Status) bool {
 		return s.Healthy && s.Tables[0].Rows+s.Tables[1].Rows+s.Tables[2].Rows > 0 && r.reads(s) && lag(s) == 0
 	}
-	_, err = one.Await(r.ctx, "whole with the old release", whole)
+	_, err = one.Await(r.ctx, "complete with the old release", whole)
 	r.must(err)
 	before, err := one.Run(r.ctx, 0, "scan", "events", "--count")
 	r.must(err)

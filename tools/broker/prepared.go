@@ -1,6 +1,6 @@
 package broker
 
-// Prepared: events that are made and compressed before they are sent.
+// Prepared, which generates and compresses events before it sends them.
 
 import (
 	"bytes"
@@ -20,20 +20,20 @@ import (
 	"nyala/internal/wait"
 )
 
-// Prepared sends events at a rate that were made and compressed before. So sending takes hardly any
-// CPU from the nodes that are measured. Events that do not fit into memory are made later, but not
-// before half of the others are sent, so that the beginning is undisturbed.
+// Prepared sends pregenerated, compressed events at a fixed rate, so that sending takes almost no
+// CPU from the measured nodes. Events that do not fit in memory are generated later, but not before
+// half of the others are sent, so that the start is undisturbed.
 type Prepared struct {
 	options ProducerOptions
 	client  *kgo.Client
-	first   []burst    // of what is made before any is sent: half of it
-	bursts  chan burst // made and not sent yet; closed behind the last one
+	first   []burst    // the first half of the pregenerated bursts
+	bursts  chan burst // generated but not yet sent; closed after the last one
 	cancel  context.CancelFunc
 	maker   sync.WaitGroup
 	acked   atomic.Int64
 }
 
-// burst is what is due at one tick: a batch for each partition that gets events.
+// burst is the events due at one tick, as one batch for each partition that gets any.
 type burst struct {
 	events  int64
 	batches []preparedBatch
@@ -41,11 +41,11 @@ type burst struct {
 
 type preparedBatch struct {
 	partition int32
-	bytes     []byte // a record batch of the Kafka protocol, lz4
+	bytes     []byte // an lz4 record batch in the Kafka wire format
 }
 
-// Where a record batch has its checksum, of all behind it, and the times of its first and last
-// record.
+// The offsets in a record batch of its checksum, of the bytes that the checksum covers, and of the
+// timestamps of its first and last record.
 const (
 	batchCRC   = 17
 	batchSum   = 21
@@ -54,14 +54,14 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Prepare makes count events, rate a second, for a cluster of one broker, and returns when ahead of
-// them are made. Their event times follow the clock from now on; the records' times are those of
-// sending. Of the options Brokers, Dial, Topic, Partitions, Seed and FirstID count. Close it in the
-// end.
+// Prepare generates count events at rate per second for a single-broker cluster, and returns once
+// ahead of them are ready. Their event times follow the clock from now on, and the records'
+// timestamps are set when they are sent. Only the options Brokers, Dial, Topic, Partitions, Seed
+// and FirstID are used. The caller must close the result.
 func Prepare(o ProducerOptions, count, rate, ahead int64) (*Prepared, error) {
 	o.Partitions = max(o.Partitions, 1)
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 12) // 13 names topics by id
+	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 12) // version 13 identifies topics by id
 	client, err := o.client(kgo.MaxVersions(versions))
 	if err != nil {
 		return nil, fmt.Errorf("broker: prepare: %w", err)
@@ -82,7 +82,7 @@ func Prepare(o ProducerOptions, count, rate, ahead int64) (*Prepared, error) {
 	return p, nil
 }
 
-// fill makes all bursts. ready is called when as many are made as are kept ahead, or all of them.
+// fill generates all bursts. It calls ready once the buffer is full or all bursts are generated.
 func (p *Prepared) fill(ctx context.Context, compressor kgo.Compressor, count, rate int64, ready func()) {
 	defer close(p.bursts)
 	defer ready()
@@ -136,11 +136,11 @@ func appendRecord(to []byte, i int32, value []byte) []byte {
 	r.OffsetDelta, r.Value = i, value
 	at := len(to)
 	to = r.AppendTo(to)
-	r.Length = int32(len(to) - at - 1) // it was 0, which takes a byte
+	r.Length = int32(len(to) - at - 1) // the placeholder 0 took one byte
 	return r.AppendTo(to[:at])
 }
 
-// encodeBatch makes a record batch of n records without times and checksum.
+// encodeBatch encodes a batch of n records, without timestamps and checksum.
 func encodeBatch(records []byte, n int32) []byte {
 	b := kmsg.NewRecordBatch()
 	b.PartitionLeaderEpoch, b.Magic, b.Attributes = -1, 2, int16(kgo.CodecLz4)
@@ -151,16 +151,16 @@ func encodeBatch(records []byte, n int32) []byte {
 	return out
 }
 
-// stamp gives all records of a batch a time.
+// stamp sets the timestamp of all records in a batch, and its checksum.
 func stamp(b []byte, millis int64) {
 	binary.BigEndian.PutUint64(b[batchTimes:], uint64(millis))
 	binary.BigEndian.PutUint64(b[batchTimes+8:], uint64(millis))
 	binary.BigEndian.PutUint32(b[batchCRC:], crc32.Checksum(b[batchSum:], castagnoli))
 }
 
-// Send produces each burst at its time, whether or not the earlier ones are acknowledged, until ctx
-// is done. Then it waits for the answers. It returns the error of a lost burst, and nil if ctx was
-// done. It may be called once.
+// Send produces each burst at its scheduled time, whether or not earlier ones are acknowledged,
+// until ctx is done. It then waits for the responses. It returns the error of a lost burst, and nil
+// if ctx was done. It may be called only once.
 func (p *Prepared) Send(ctx context.Context) error {
 	var wg sync.WaitGroup
 	var failed atomic.Pointer[error]
@@ -231,10 +231,10 @@ func (p *Prepared) send(req *kmsg.ProduceRequest) error {
 	return nil
 }
 
-// Acked is the number of events that the broker has acknowledged.
+// Acked returns the number of events that the broker has acknowledged.
 func (p *Prepared) Acked() int64 { return p.acked.Load() }
 
-// Close ends the client. What is made and not sent is given up.
+// Close closes the client and discards the unsent events.
 func (p *Prepared) Close() {
 	p.cancel()
 	p.maker.Wait()

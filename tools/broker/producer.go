@@ -1,6 +1,6 @@
 package broker
 
-// Producer: reference events at a rate.
+// Producer, which produces reference events at a given rate.
 
 import (
 	"context"
@@ -14,29 +14,29 @@ import (
 	"nyala/internal/wait"
 )
 
-// ProducerOptions of a Producer.
+// ProducerOptions configure a Producer.
 type ProducerOptions struct {
 	Brokers    []string
-	Dial       func(ctx context.Context, network, address string) (net.Conn, error) // nil means the ordinary way
+	Dial       func(ctx context.Context, network, address string) (net.Conn, error) // nil means the default dialer
 	Topic      string
-	Partitions int    // of the topic; events go to them in turn
+	Partitions int    // of the topic; events are assigned round-robin
 	Run        int    // consecutive events to the same partition; 0 means 1
 	Codec      string // none, lz4 (the default), snappy, zstd, gzip
 	Seed       uint64
-	FirstID    int64         // ids of events begin behind this
-	Start      time.Time     // event time of the first one; zero means that event times follow the clock
-	Step       time.Duration // between events' times when Start is given; 0 means 20 µs
+	FirstID    int64         // event ids start after this
+	Start      time.Time     // time of the first event; zero means that event times follow the clock
+	Step       time.Duration // between event times if Start is set; 0 means 20 µs
 	Linger     time.Duration // 0 means 5 ms
-	// Each is called with each event before it is encoded, by the goroutine of Run, and may change
-	// it. nil means that nobody asks.
+	// Each, if not nil, is called on Run's goroutine before each event is encoded, and may modify
+	// it.
 	Each func(e *Event)
-	// Acked is called for each acknowledged event with where it is, in the order of offsets within
-	// a partition, from several goroutines. It must not block. nil means that nobody asks.
+	// Acked, if not nil, is called with each acknowledged event and its position, in offset order
+	// within a partition. It is called from several goroutines and must not block.
 	Acked func(partition int32, offset int64, e *Event)
 }
 
-// Producer sends reference events. One goroutine may call Run at a time; the counts may be read by
-// any.
+// Producer sends reference events. Only one goroutine may call Run at a time, but any may read the
+// counts.
 type Producer struct {
 	options   ProducerOptions
 	client    *kgo.Client
@@ -48,7 +48,7 @@ type Producer struct {
 	failed    atomic.Pointer[error]
 }
 
-// NewProducer connects lazily. Close it in the end.
+// NewProducer creates a Producer, which connects lazily. The caller must close it.
 func NewProducer(o ProducerOptions) (*Producer, error) {
 	o.Partitions, o.Run = max(o.Partitions, 1), max(o.Run, 1)
 	if o.Step == 0 {
@@ -95,21 +95,21 @@ func codecOf(name string) (kgo.CompressionCodec, error) {
 	return kgo.CompressionCodec{}, fmt.Errorf("broker: codec %q is unknown, want none, lz4, snappy, zstd or gzip", name)
 }
 
-// Close ends the client; what is not acknowledged by then is lost.
+// Close closes the client. Unacknowledged events are lost.
 func (p *Producer) Close() { p.client.Close() }
 
-// Produced is the number of events that were given to the client.
+// Produced returns the number of events passed to the client.
 func (p *Producer) Produced() int64 { return p.produced.Load() }
 
-// Acked is the number of events that the broker has acknowledged.
+// Acked returns the number of events that the broker has acknowledged.
 func (p *Producer) Acked() int64 { return p.acked.Load() }
 
-// Bytes is the length of all values produced.
+// Bytes returns the total length of the values produced.
 func (p *Producer) Bytes() int64 { return p.bytes.Load() }
 
-// Run produces count events (0: without end) at rate a second (0: as fast as it goes) until ctx is
-// done, and waits until all that it produced are acknowledged. The error is that of a lost event;
-// ctx being done is none.
+// Run produces count events (0 means unlimited) at rate per second (0 means as fast as possible)
+// until ctx is done, and waits until they are all acknowledged. It returns an error if an event was
+// lost, but not if ctx is done.
 func (p *Producer) Run(ctx context.Context, count, rate int64) error {
 	begin := time.Now()
 	for n := int64(0); count == 0 || n < count; {
@@ -135,8 +135,8 @@ func (p *Producer) Run(ctx context.Context, count, rate int64) error {
 }
 
 const (
-	runMax = 1000                  // events between looks at the clock when there is no rate
-	tick   = 10 * time.Millisecond // between bursts when there is one
+	runMax = 1000                  // events per burst without a rate
+	tick   = 10 * time.Millisecond // interval between bursts with a rate
 )
 
 func (p *Producer) one() {
@@ -165,7 +165,8 @@ func (p *Producer) one() {
 	})
 }
 
-// flush waits for what is under way, with no end: the broker may be away for a while.
+// flush waits for the events in flight. It has no timeout, because the broker may be down for a
+// while.
 func (p *Producer) flush() error {
 	if err := p.client.Flush(context.Background()); err != nil {
 		return fmt.Errorf("broker: producer: %w", err)

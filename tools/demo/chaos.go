@@ -1,6 +1,6 @@
 package demo
 
-// Kills a node again and again.
+// Chaos mode, which repeatedly kills a node.
 
 import (
 	"context"
@@ -16,11 +16,11 @@ const (
 	calmMax     = 6 * time.Second
 	deadMin     = 500 * time.Millisecond // between a kill and the restart
 	deadMax     = 3 * time.Second
-	remindEvery = 15 * time.Second // while it is not healthy again
+	remindEvery = 15 * time.Second // between reminders that the cluster has not recovered
 )
 
-// chaos kills a random node and starts it again, until producing is done. It kills a node only
-// while the cluster is healthy: without two of three nodes the tablets would stop.
+// chaos repeatedly kills and restarts a random node until producing is done. It kills a node only
+// while the cluster is healthy, because losing two of three nodes would stop the tablets.
 func (d *demo) chaos(ctx, producing context.Context) error {
 	if !d.options.chaos {
 		return nil
@@ -37,8 +37,8 @@ func (d *demo) chaos(ctx, producing context.Context) error {
 	return nil
 }
 
-// killAndRestart kills a node, starts it again, and waits until the cluster is healthy or producing
-// is done.
+// killAndRestart kills and restarts a node, and waits until the cluster is healthy or producing is
+// done.
 func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 	leads := d.leads(n)
 	killed := time.Now()
@@ -48,7 +48,7 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 	d.mu.Lock()
 	d.mu.kills++
 	d.mu.Unlock()
-	d.screen.say("          %s", d.screen.in(red, fmt.Sprintf("%s is killed (SIGKILL); it led %d tablets", n.id, leads)))
+	d.screen.say("          %s", d.screen.in(red, fmt.Sprintf("%s was killed (SIGKILL); it led %d tablets", n.id, leads)))
 	wait.Sleep(producing, between(deadMin, deadMax))
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -70,14 +70,14 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 			return nil
 		}
 		if producing.Err() != nil {
-			return nil // drain waits on
+			return nil // drain continues to wait
 		}
 		v, _ := d.watch.now()
 		d.screen.say("          not healthy yet %s after the kill: %s", seconds(took), v.reason())
 	}
 }
 
-// leads is how many tablets a node leads.
+// leads returns the number of tablets that a node leads.
 func (d *demo) leads(n *node) (leads int) {
 	v, _ := d.watch.now()
 	for _, t := range v.status.Tablets {
