@@ -1,6 +1,6 @@
 package configs
 
-// Reads how far a row's time may be from its record's.
+// Parsing of the limits on the distance between a row's time and its record's timestamp.
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 	"nyala/store/schema"
 )
 
-// bound reads how far a time in the range column may be from its record's own: past or future. The
-// result is in microseconds, 0 for none. Without the key it is so many ranges, and at least least.
-// Columns that are no times have no bounds.
+// bound reads past or future: how far a time in the range column may be from its record's
+// timestamp. The result is in microseconds, and 0 means no limit. The default is the width of the
+// given number of ranges, but no less than least. Only time columns have bounds.
 func (s *section) bound(key string, least, ranges int64, kind schema.Kind, every int64) int64 {
 	if !isTime(kind) {
 		s.needsTimeRange(kind, key)
@@ -22,7 +22,8 @@ func (s *section) bound(key string, least, ranges int64, kind schema.Kind, every
 	return optional(s, key, max(least, min(every, maxBound/ranges)*ranges), parseBound).value
 }
 
-// boundUnits are those of durations, in microseconds: a duration ends at 292 years.
+// boundUnits are the duration units in microseconds, because a time.Duration overflows at 292
+// years.
 var boundUnits = func() (units []unit) {
 	for _, u := range durationUnits {
 		units = append(units, unit{u.name, u.factor / 1000})

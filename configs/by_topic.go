@@ -1,10 +1,10 @@
 package configs
 
-// A connector with table: "{topic}" stands for one connector for each of its tables.
+// A connector with table: "{topic}" expands to one connector per table.
 //
-// So all that holds of a connector and its table holds here, too: each has its own checkpoints,
-// settings versions and consumer group. One consumer for many tables would need settings versions
-// that span tables, and a table that waits would hold up the others.
+// All guarantees for a connector and its table therefore apply, and each has its own checkpoints,
+// settings versions and consumer group. A single consumer for many tables would need settings
+// versions that span tables, and one blocked table would stall the others.
 
 import (
 	"fmt"
@@ -15,12 +15,12 @@ import (
 
 const byTopic = "{topic}"
 
-// separatorsMax bounds the _ in the name of a table whose topics are found by a pattern. Each may
-// be a dot in the topic, and all these names are tried.
+// separatorsMax limits the underscores in the name of a table whose topics are found by a pattern.
+// Each one may be a dot in the topic, and all combinations are tried.
 const separatorsMax = 12
 
-// TableOfTopic is the name of a topic's table: dots become _, and _ goes before a digit or - at the
-// beginning.
+// TableOfTopic returns the name of a topic's table. Dots become _, and a leading digit or - is
+// prefixed with _.
 func TableOfTopic(topic string) string {
 	name := strings.ReplaceAll(topic, ".", "_")
 	if !namePattern.MatchString(name) {
@@ -29,15 +29,15 @@ func TableOfTopic(topic string) string {
 	return name
 }
 
-// share is what one table gets of a connector for many.
+// share is one table's part of a connector that writes to many tables.
 type share struct {
 	table   string
 	topics  []string
-	pattern string // instead of topics
+	pattern string // alternative to topics
 }
 
-// readShares reads one element of connectors, and returns the connectors that it stands for. It is
-// read once for each table, so that its settings are checked against each.
+// readShares reads one element of connectors, and returns the connectors that it expands to. The
+// element is read once per table, so that its settings are validated against each.
 func (r *reader) readShares(s *section, known tables, all []*node) (list []*connectorSettings) {
 	whole := &connectorSettings{section: s}
 	whole.read(known)
@@ -45,7 +45,7 @@ func (r *reader) readShares(s *section, known tables, all []*node) (list []*conn
 		return []*connectorSettings{whole}
 	}
 	defer func(f func(Fault)) { r.onDoubt = f }(r.onDoubt)
-	r.onDoubt = nil // all are told
+	r.onDoubt = nil // the first read has reported all warnings
 	shares := whole.sharesOfTopics(known)
 	if whole.TopicsRegex != "" {
 		shares = whole.sharesOfPattern(known, all)
@@ -59,8 +59,8 @@ func (r *reader) readShares(s *section, known tables, all []*node) (list []*conn
 		c.Name, c.ConsumerGroup = c.Name+"."+h.table, c.ConsumerGroup+"."+h.table
 		c.Topics, c.TopicsRegex = h.topics, h.pattern
 		if n := max(len(c.Name), len(c.ConsumerGroup)); n > maxNameLength {
-			c.fault(c.name.at, c.label, problem{fmt.Sprintf("with table %s its name or group has %d characters, want at most %d", h.table, n, maxNameLength),
-				"give that topic a connector of its own"})
+			c.fault(c.name.at, c.label, problem{fmt.Sprintf("for table %s, its name or group has %d characters, want at most %d", h.table, n, maxNameLength),
+				"use a separate connector for that topic"})
 		}
 		list = append(list, c)
 	}
@@ -82,9 +82,12 @@ func (c *connectorSettings) sharesOfTopics(known tables) (shares []share) {
 	return shares
 }
 
-func inferHint(topic string) string { return "`nyala config infer --topic " + topic + "` prints one" }
+func inferHint(topic string) string {
+	return "`nyala config infer --topic " + topic + "` generates one"
+}
 
-// sharesOfPattern finds the tables whose topics match, but for those that another connector names.
+// sharesOfPattern finds the tables whose topics match the pattern, except those that another
+// connector names.
 func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares []share) {
 	pattern, at := regexp.MustCompile(c.TopicsRegex), c.node("topics_regex").at
 	for _, table := range known.names {
@@ -92,8 +95,8 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares [
 			continue
 		}
 		if n := strings.Count(table, "_"); n > separatorsMax {
-			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d _ in its name, want at most %d to find its topic", table, n, separatorsMax),
-				"list the topics, or give that table a connector of its own"})
+			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d underscores in its name, want at most %d to find its topic", table, n, separatorsMax),
+				"list the topics, or use a separate connector for that table"})
 			continue
 		}
 		if topics := slices.DeleteFunc(topicsOfTable(table), func(t string) bool { return !pattern.MatchString(t) }); len(topics) > 0 {
@@ -101,7 +104,7 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares [
 		}
 	}
 	if len(shares) == 0 && known.whole {
-		c.fault(at, c.object("topics_regex"), problem{"no table is named after a topic that it matches",
+		c.fault(at, c.object("topics_regex"), problem{"no table is named after a matching topic",
 			"the table of topic shop.orders is shop_orders, and " + inferHint("TOPIC")})
 	}
 	return shares
@@ -111,7 +114,7 @@ func namesTable(connector *node, table string) bool {
 	return slices.ContainsFunc(connector.entries, func(e entry) bool { return e.key.text == "table" && e.value.text == table })
 }
 
-// topicsOfTable lists all names of which TableOfTopic makes this one.
+// topicsOfTable lists all topic names that TableOfTopic maps to table.
 func topicsOfTable(table string) []string {
 	topics := []string{table}
 	if len(table) > 1 && TableOfTopic(table[1:]) == table {
@@ -127,8 +130,8 @@ func topicsOfTable(table string) []string {
 	return topics
 }
 
-// patternOf matches these topics of one table, and no others. It is short where they are all
-// combinations of dot and _ at some places.
+// patternOf returns a pattern that matches exactly these topics of one table. It uses a short form
+// if they are all combinations of dot and _ at some positions.
 func patternOf(topics []string) string {
 	first, short, combinations := topics[0], "", 1
 	if !slices.ContainsFunc(topics, func(t string) bool { return len(t) != len(first) }) {
@@ -146,8 +149,8 @@ func patternOf(topics []string) string {
 	return "^(" + strings.ReplaceAll(strings.Join(topics, "|"), ".", `\.`) + ")$"
 }
 
-// Unread returns a function that says why a topic is not read although k.Watches matches it, and ""
-// for every other topic. It is nil if k watches nothing.
+// Unread returns a function that explains why a topic is not read although k.Watches matches it.
+// The function returns "" for every other topic. It is nil if k watches nothing.
 func (c *Config) Unread(k Connector) func(topic string) string {
 	if k.Watches == "" {
 		return nil
@@ -169,7 +172,7 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 		}
 		table := TableOfTopic(topic)
 		if slices.ContainsFunc(c.Tables, func(t Table) bool { return t.Name == table }) {
-			return fmt.Sprintf("another connector writes its table %s: add the topic there, or narrow `topics_regex`", table)
+			return fmt.Sprintf("another connector writes to its table %s: add the topic there, or narrow `topics_regex`", table)
 		}
 		return fmt.Sprintf("there is no table %s for it: add one, or narrow `topics_regex`; %s", table, inferHint(topic))
 	}

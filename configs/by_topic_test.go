@@ -22,11 +22,11 @@ func TestTableByTopic(t *testing.T) {
 		`table: "{topic}", topics_regex: 'st$'`:                        `[]^(_1st|1st|\.1st)$; own`,
 		`table: "{topic}", topics_regex: 'p_order_l|p\.order\.l'`:      `[]^(shop_order_lines|shop\.order\.lines)$; own`,
 		`table: "{topic}", topics: [shop.new]`:                         "there is no table shop_new for topic shop.new",
-		`table: "{topic}", topics_regex: '^pg'`:                        "no table is named after a topic",
+		`table: "{topic}", topics_regex: '^pg'`:                        "no table is named after a matching topic",
 		`table: "{topic}", topics_regex: '('`:                          "a regular expression",
 		`table: "{topic}", topics: [1st], add: {at: offset}`:           `no column "at"`,
 		`table: {topic}, topics: [1st]`:                                `put it in quotes: "{topic}"`,
-		`table: "raw_{topic}", topics: [1st]`:                          `"{topic}" stands alone`,
+		`table: "raw_{topic}", topics: [1st]`:                          `"{topic}" is the only placeholder`,
 	} {
 		c, err := parseByTopic(connector)
 		got := fmt.Sprintln(err)
@@ -47,7 +47,7 @@ func TestTopicWithoutTable(t *testing.T) {
 	}
 	for topic, want := range map[string]string{
 		"shop.orders": "", "shop.order_lines": "", "shop.other": "", "else": "",
-		"shop.new": "there is no table shop_new for it", "shop.own": "another connector writes its table shop_own",
+		"shop.new": "there is no table shop_new for it", "shop.own": "another connector writes to its table shop_own",
 	} {
 		if got, _, _ := strings.Cut(c.Unread(c.Connectors[0])(topic), ":"); got != want {
 			t.Errorf("%s: got %q, want %q", topic, got, want)

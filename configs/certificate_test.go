@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// certificateAndKey makes a self-signed certificate and its key, in PEM.
+// certificateAndKey creates a self-signed certificate and its key, in PEM.
 func certificateAndKey(t testing.TB) (certificate, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -1,6 +1,6 @@
 package configs
 
-// Reads the sections cluster and node.
+// Parsing of the cluster and node sections.
 
 import (
 	"fmt"
@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// readCluster reads the section cluster.
+// readCluster reads the cluster section.
 func (r *reader) readCluster(top *section) Cluster {
 	s := r.section(top.node("cluster"), "cluster", "cluster", top.at)
 	if top.node("cluster") == nil {
 		top.missing("cluster", "name the cluster and its nodes")
 	}
-	c := Cluster{Name: required(s, "name", "nodes refuse to talk to a cluster of another name", parseName).value}
+	c := Cluster{Name: required(s, "name", "nodes reject peers with a different cluster name", parseName).value}
 	items, ok := s.elements("nodes")
 	if s.node("nodes") == nil {
 		s.missing("nodes", "list at least one node: {id: n1, peer: host:7401, http: host:7481, data: data/n1}")
@@ -34,12 +34,13 @@ func (r *reader) readCluster(top *section) Cluster {
 func parseRepairAfter(v value) (time.Duration, error) {
 	d, err := parseDuration(v)
 	if err == nil && d < minRepairAfter {
-		err = got(v, "at least "+formatDuration(minRepairAfter)+", the time of a restart")
+		err = got(v, "at least "+formatDuration(minRepairAfter)+", to allow for a restart")
 	}
 	return d, err
 }
 
-// parseRepairRate takes a size, with or without /s. Below 1 MiB/s a node would take a copy for stalled.
+// parseRepairRate parses a size, with or without /s. Below 1 MiB/s, a node would consider a copy
+// stalled.
 func parseRepairRate(v value) (int64, error) {
 	v.text = strings.TrimSuffix(v.text, "/s")
 	rate, err := parseUnits(v, sizeUnits, "a rate such as 100MiB/s", 1)
@@ -49,17 +50,18 @@ func parseRepairRate(v value) (int64, error) {
 	return rate, err
 }
 
-// parseDisk takes a whole path: the data directory remembers it, for commands that run anywhere.
+// parseDisk requires an absolute path, because the data directory records it for commands that may
+// run in any working directory.
 func parseDisk(v value) (string, error) {
 	dir, err := parseFolder(v)
 	if err == nil && !filepath.IsAbs(dir) {
-		err = got(v, "a whole path such as /mnt/disk1/nyala")
+		err = got(v, "an absolute path such as /mnt/disk1/nyala")
 	}
 	return filepath.Clean(dir), err
 }
 
-// readReplicas reads cluster.replicas, which depends on how many nodes there are. Known says
-// that the list of nodes could be read.
+// readReplicas reads cluster.replicas, which depends on the number of nodes. known reports whether
+// the node list was readable.
 func (s *section) readReplicas(c *Cluster, known bool, nodes int) {
 	fallback := 1
 	if nodes >= defaultReplicas {
@@ -68,7 +70,7 @@ func (s *section) readReplicas(c *Cluster, known bool, nodes int) {
 	c.Replicas = s.replicas(fallback, known, nodes)
 }
 
-// nodeSettings are the settings of one node, still with their places.
+// nodeSettings are the settings of one node, with their positions.
 type nodeSettings struct {
 	label                      string
 	id, peer, http, data, rack setting[string]
@@ -81,17 +83,17 @@ func (r *reader) readNodes(items []*node, cluster *section) (nodes []ClusterNode
 	for i, n := range items {
 		numbered := fmt.Sprintf("number %d of cluster.nodes", i+1)
 		label := "node " + peek(n, "id", numbered)
-		if labels[label] { // two of the same id
+		if labels[label] { // duplicate id
 			label = "node " + numbered
 		}
 		labels[label] = true
 		s := r.section(n, "cluster.nodes[]", label, cluster.at)
 		one := nodeSettings{
 			label: label,
-			id:    required(s, "id", "it is how run, status and logs name the node", parseName),
-			peer:  required(s, "peer", "it is the address for the other nodes, such as 10.0.0.1:7401", parsePeer),
-			http:  required(s, "http", "it is the address for users, such as 10.0.0.1:7481", parseListen),
-			data:  required(s, "data", "it is the directory for the node's data", parseFolder),
+			id:    required(s, "id", "it identifies the node in run, status and logs", parseName),
+			peer:  required(s, "peer", "it is the address for other nodes, such as 10.0.0.1:7401", parsePeer),
+			http:  required(s, "http", "it is the address for clients, such as 10.0.0.1:7481", parseListen),
+			data:  required(s, "data", "it is the node's data directory", parseFolder),
 			rack:  optional(s, "rack", "", parseText),
 		}
 		if one.disks, _ = list(s, "disks", parseDisk); len(one.disks) > 0 {
@@ -108,17 +110,17 @@ func (r *reader) readNodes(items []*node, cluster *section) (nodes []ClusterNode
 	return nodes, disks
 }
 
-// checkNodes reports what two nodes cannot both have.
+// checkNodes reports ids, addresses and directories that two nodes share.
 //
-// Directories may only be the same on different hosts: three machines that all keep their data in
-// /var/lib/nyala are the usual case.
+// Nodes on different hosts may use the same directory. It is common for three machines to all use
+// /var/lib/nyala.
 func (r *reader) checkNodes(nodes []nodeSettings) {
 	ids, addresses := map[string]int{}, map[string]string{}
 	for i, n := range nodes {
 		if n.id.ok {
-			if first, doubled := ids[n.id.value]; doubled {
+			if first, duplicate := ids[n.id.value]; duplicate {
 				r.fault(n.id.at, n.label, problem{
-					fmt.Sprintf("id: %q is the id of node number %d already, in line %d", n.id.value, first+1, nodes[first].id.at.line), ""})
+					fmt.Sprintf("id: %q is already the id of node number %d, on line %d", n.id.value, first+1, nodes[first].id.at.line), ""})
 			} else {
 				ids[n.id.value] = i
 			}
@@ -132,22 +134,21 @@ func (r *reader) checkNodes(nodes []nodeSettings) {
 				continue
 			}
 			where := effectiveAddress(a.address.value, host)
-			if first, doubled := addresses[where]; doubled {
-				r.fault(a.address.at, n.label, problem{fmt.Sprintf("%s: %q is %s already", a.key, a.address.value, first), ""})
+			if first, duplicate := addresses[where]; duplicate {
+				r.fault(a.address.at, n.label, problem{fmt.Sprintf("%s: %q is already %s", a.key, a.address.value, first), ""})
 				continue
 			}
 			addresses[where] = fmt.Sprintf("the %s address of %s", a.key, n.label)
 		}
 		for _, other := range nodes[:i] {
 			if r.checkDirectories(other, n) {
-				break // one is enough
+				break // report only the first conflict
 			}
 		}
 	}
 }
 
-// checkDirectories reports two nodes on one host whose directories are the same, or inside each
-// other.
+// checkDirectories reports two nodes on one host whose directories are equal or nested.
 func (r *reader) checkDirectories(first, second nodeSettings) (reported bool) {
 	if !first.data.ok || !second.data.ok || !first.peer.ok || !second.peer.ok || hostOf(first.peer.value) != hostOf(second.peer.value) {
 		return false
@@ -155,9 +156,9 @@ func (r *reader) checkDirectories(first, second nodeSettings) (reported bool) {
 	a, b := filepath.Clean(first.data.value), filepath.Clean(second.data.value)
 	switch {
 	case a == b:
-		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q is the directory of %s already, on the same host", second.data.value, first.label), ""})
+		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q is already the directory of %s, on the same host", second.data.value, first.label), ""})
 	case contains(a, b) || contains(b, a):
-		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q and the directory %q of %s, on the same host, are inside each other",
+		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q and the directory %q of %s, on the same host, are nested",
 			second.data.value, first.data.value, first.label), ""})
 	default:
 		return false
@@ -165,14 +166,14 @@ func (r *reader) checkDirectories(first, second nodeSettings) (reported bool) {
 	return true
 }
 
-// checkDisks reports a directory for tablets that another node on the same host has.
+// checkDisks reports a tablet directory that another node on the same host uses.
 func (r *reader) checkDisks(nodes []nodeSettings) {
 	for i, n := range nodes {
 		for _, disk := range n.disks {
 			for j, other := range nodes {
 				taken := i != j && filepath.Clean(other.data.value) == disk.value || j < i && slices.Contains(values(other.disks), disk.value)
 				if taken && n.peer.ok && hostOf(n.peer.value) == hostOf(other.peer.value) {
-					r.fault(disk.at, n.label, problem{fmt.Sprintf("disks: %q is a directory of %s already, on the same host", disk.value, other.label), ""})
+					r.fault(disk.at, n.label, problem{fmt.Sprintf("disks: %q is already a directory of %s, on the same host", disk.value, other.label), ""})
 					break
 				}
 			}
@@ -190,7 +191,7 @@ func hostOf(address string) string {
 	return host
 }
 
-// effectiveAddress puts the node's own host in place of a wildcard.
+// effectiveAddress replaces a wildcard host with the node's own.
 func effectiveAddress(address, host string) string {
 	own, port, _ := net.SplitHostPort(address)
 	if isWildcard(own) {
@@ -199,7 +200,7 @@ func effectiveAddress(address, host string) string {
 	return net.JoinHostPort(own, port)
 }
 
-// readNode reads the section node.
+// readNode reads the node section.
 func (r *reader) readNode(top *section) Node {
 	s := r.section(top.node("node"), "node", "node", top.at)
 	memory := optional(s, "memory", defaultMemoryBytes, parseSize)

@@ -1,6 +1,6 @@
 package configs
 
-// Reads a column: type and default.
+// Parsing of a column's type and default.
 
 import (
 	"cmp"
@@ -68,11 +68,11 @@ func parseType(v value) (Type, error) {
 		precision, _ := strconv.Atoi(match[1])
 		scale, _ := strconv.Atoi(match[2])
 		if precision < 1 || precision > schema.DecimalDigitsMax {
-			return Type{}, problem{fmt.Sprintf("got a decimal of %s, want 1 to %d", english.Plural(precision, "digit", ""), schema.DecimalDigitsMax), ""}
+			return Type{}, problem{fmt.Sprintf("got a decimal with %s, want 1 to %d", english.Plural(precision, "digit", ""), schema.DecimalDigitsMax), ""}
 		}
 		if scale > precision {
-			return Type{}, problem{fmt.Sprintf("got a decimal with %d of %s behind the point", scale, english.Plural(precision, "digit", "")),
-				fmt.Sprintf("the scale is at most the precision, %d", precision)}
+			return Type{}, problem{fmt.Sprintf("got a decimal with %d of %s after the decimal point", scale, english.Plural(precision, "digit", "")),
+				fmt.Sprintf("the scale must not exceed the precision, %d", precision)}
 		}
 		return Type{Kind: schema.Decimal.String(), Precision: precision, Scale: scale}, nil
 	}
@@ -80,7 +80,7 @@ func parseType(v value) (Type, error) {
 	base, parameters, _ := strings.Cut(v.text, "(")
 	switch {
 	case strings.EqualFold(strings.TrimSpace(base), schema.Decimal.String()):
-		p.hint = "a decimal has a precision and a scale, such as decimal(18,2)"
+		p.hint = "a decimal needs a precision and a scale, such as decimal(18,2)"
 	case parameters != "" && slices.Contains(simpleKinds, strings.TrimSpace(base)):
 		p.hint = fmt.Sprintf("%s has no parameters", strings.TrimSpace(base))
 	default:
@@ -92,8 +92,8 @@ func parseType(v value) (Type, error) {
 	return Type{}, p
 }
 
-// columnSettings is one column, still with its places. A column whose type could not be read
-// has Type.Kind "": nothing that depends on the type is checked then.
+// columnSettings is one column, with its positions. If the type is invalid, Type.Kind is "" and the
+// checks that depend on the type are skipped.
 type columnSettings struct {
 	Column
 	nameAt, typeAt, nullableAt place
@@ -103,8 +103,8 @@ type columnSettings struct {
 func (r *reader) readColumn(n *node, table string, number int, at place) (c columnSettings, ok bool) {
 	label := fmt.Sprintf("%s, column %s", table, peek(n, "name", fmt.Sprintf("number %d", number)))
 	s := r.section(n, "tables[].columns[]", label, at)
-	name := required(s, "name", "every column has one", parseColumnName)
-	kind := required(s, "type", "give one such as int64, string or timestamp", parseType)
+	name := required(s, "name", "every column needs one", parseColumnName)
+	kind := required(s, "type", "use a type such as int64, string or timestamp", parseType)
 	nullable := optional(s, "nullable", false, parseBool)
 	c.Column = Column{Name: name.value, Type: kind.value, Nullable: nullable.value}
 	c.nameAt, c.typeAt, c.nullableAt = name.at, kind.at, nullable.at
@@ -114,14 +114,14 @@ func (r *reader) readColumn(n *node, table string, number int, at place) (c colu
 	return c, name.ok
 }
 
-// readDefault reads a default. Typed says that the type of the column is known.
+// readDefault reads a column's default. typed reports whether the column's type is known.
 func (s *section) readDefault(n *node, c Column, typed bool) any {
 	object := s.object("default")
 	switch {
 	case n.kind == kindNull && (c.Nullable || !typed):
 		return nil
 	case n.kind == kindNull:
-		s.fault(n.at, object, problem{"got null, and the column is not nullable", "add nullable: true, or leave the default out"})
+		s.fault(n.at, object, problem{"got null, but the column is not nullable", "add nullable: true, or remove the default"})
 		return nil
 	case n.kind > kindBool && c.Type.kind() == schema.JSON:
 		s.fault(n.at, object, problem{"got a YAML list or mapping, want JSON as text", `put it in quotes, such as '{"a": 1}'`})
@@ -135,15 +135,15 @@ func (s *section) readDefault(n *node, c Column, typed bool) any {
 	if !ok || !typed {
 		return nil
 	}
-	result, ok := judge(s.reader, v, object, func(v value) (any, error) { return parseDefault(v, c.Type) })
+	result, ok := parseValue(s.reader, v, object, func(v value) (any, error) { return parseDefault(v, c.Type) })
 	if !ok {
 		return nil
 	}
 	return result
 }
 
-// parseDefault returns the default of a column in the Go type that Column.Default promises. The
-// value is the one that schema.ParseValue reads, but a file may use fewer spellings.
+// parseDefault returns a column's default as the Go type that Column.Default documents. The value
+// is the same as from schema.ParseValue, but fewer spellings are accepted.
 func parseDefault(v value, t Type) (any, error) {
 	want := "a value of type " + t.String()
 	switch t.kind() {
@@ -175,10 +175,10 @@ func anyOf[T any](v T, err error) (any, error) {
 	return v, nil
 }
 
-// unquotedNumber refuses a number in quotes, which is text.
+// unquotedNumber rejects a quoted number, which is text.
 func unquotedNumber(v value, want string) error {
 	if v.quoted && v.from == "" {
-		return problem{fmt.Sprintf("got the text %s, want %s", quote(v.text), want), "leave the quotes out"}
+		return problem{fmt.Sprintf("got the text %s, want %s", quote(v.text), want), "remove the quotes"}
 	}
 	return nil
 }
@@ -219,12 +219,12 @@ func parseDecimalDefault(v value, t schema.Type, want string) (int64, error) {
 	case !floatPattern.MatchString(v.text), strings.ContainsAny(v.text, "eE"):
 		return 0, got(v, "a value of type "+t.String()+" in plain digits")
 	case err != nil:
-		return 0, got(v, fmt.Sprintf("%s: at most %s before and %d behind the point", t, english.Plural(int(t.Precision-t.Scale), "digit", ""), t.Scale))
+		return 0, got(v, fmt.Sprintf("%s: at most %s before the decimal point and %d after it", t, english.Plural(int(t.Precision-t.Scale), "digit", ""), t.Scale))
 	}
 	return n.Int, unquotedNumber(v, want)
 }
 
-// parseTextDefault reads the defaults that are written as text.
+// parseTextDefault parses the defaults that are written as text.
 func parseTextDefault(v value, t schema.Type) (any, error) {
 	if t.Kind == schema.Timestamp {
 		want := "a time in RFC 3339, such as 2026-01-31T12:00:00Z"
@@ -233,7 +233,7 @@ func parseTextDefault(v value, t schema.Type) (any, error) {
 			return nil, problem{got(v, want).message, cmp.Or(withoutZone(v.text), otherDate(v.text), sinceEpoch(v.text))}
 		}
 		if at.Nanosecond()%1000 != 0 {
-			return nil, got(v, "a time of at most six digits of a second")
+			return nil, got(v, "a time with at most six fractional digits")
 		}
 		return at.UnixMicro(), nil
 	}
@@ -255,13 +255,13 @@ func parseTextDefault(v value, t schema.Type) (any, error) {
 }
 
 var wantedTexts = map[schema.Kind]string{
-	schema.String: "text in UTF-8",
+	schema.String: "UTF-8 text",
 	schema.JSON:   "valid JSON",
 	schema.Binary: "bytes in base64, such as aGVsbG8=",
 	schema.UUID:   "a uuid such as 6f1c2d3e-0000-4000-8000-0123456789ab",
 }
 
-// formatDefault prints a column's default; it is the inverse of parseDefault.
+// formatDefault formats a column's default. It is the inverse of parseDefault.
 func formatDefault(c Column) string {
 	text := string(schema.AppendText(nil, c.Type.parsed(), *c.DefaultValue()))
 	switch c.Default.(type) {

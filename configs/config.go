@@ -1,6 +1,6 @@
 package configs
 
-// The types of a whole, checked configuration.
+// The types of a complete, validated configuration.
 
 import (
 	"fmt"
@@ -9,58 +9,60 @@ import (
 	"nyala/store/schema"
 )
 
-// Config is a whole, checked configuration with every default filled in.
-// It is not changed after Parse has returned it.
+// Config is a complete, validated configuration with all defaults filled in. It is not modified
+// after Parse returns it.
 type Config struct {
 	Cluster    Cluster
 	Node       Node
 	Kafka      *Kafka      // nil when the file has no kafka section; never nil when there are Connectors
-	Tables     []Table     // in the order of the file
-	Connectors []Connector // in the order of the file
-	Exports    []Export    // in the order of the file
+	Tables     []Table     // in file order
+	Connectors []Connector // in file order
+	Exports    []Export    // in file order
 }
 
-// Cluster names the nodes and how many of them hold each tablet.
+// Cluster lists the nodes and sets the number of replicas of each tablet.
 type Cluster struct {
 	Name     string
 	Replicas int // per tablet; odd, and at most len(Nodes)
-	// RepairAfter is how long a node may be away before its replicas are made anew on others.
+	// RepairAfter is how long a node may be down before its replicas are re-replicated on other
+	// nodes.
 	RepairAfter time.Duration
-	// RepairRate is the bytes a second that a node copies for new and damaged replicas; 0: no limit.
+	// RepairRate limits the bytes per second that a node copies for new and damaged replicas. 0
+	// means no limit.
 	RepairRate int64
 	Nodes      []ClusterNode
-	// Disks are the directories for tablets, by the id of the node. A node without any keeps its
-	// tablets in ClusterNode.Data.
+	// Disks lists the tablet directories by node id. A node without any stores its tablets in
+	// ClusterNode.Data.
 	Disks map[string][]string
 }
 
-// ClusterNode is one node of the cluster: where it listens and where its data are.
+// ClusterNode describes one node: its addresses and its data directory.
 type ClusterNode struct {
 	ID   string
-	Peer string // host:port for the other nodes
-	HTTP string // host:port for users; the host may be empty or a wildcard
-	Data string // directory; relative to the folder in which the node is started
-	Rack string // "" when not given
+	Peer string // host:port for other nodes
+	HTTP string // host:port for clients; the host may be empty or a wildcard
+	Data string // directory, relative to the node's working directory
+	Rack string // "" if not set
 }
 
-// Node holds the settings that are the same on every node and that `run` also takes as flags.
+// Node holds the settings that are the same on every node. `run` also accepts them as flags.
 type Node struct {
 	MemoryBytes int64
 	Durability  Durability
-	DiskPercent int64 // in use on a disk of the node, from which on reading from Kafka waits
+	DiskPercent int64 // disk usage at which the node pauses reading from Kafka
 }
 
-// Durability says when a write counts as acknowledged.
+// Durability determines when a write is acknowledged.
 type Durability string
 
-// Fsync acknowledges after an fsync on a majority. PageCache does not wait for the disk:
-// what was acknowledged is then not safe from a power cut.
+// Fsync acknowledges a write after a quorum has synced it. PageCache does not wait for the disk, so
+// a power failure can lose acknowledged writes.
 const (
 	Fsync     Durability = "fsync"
 	PageCache Durability = "page_cache"
 )
 
-// Kafka says how to reach the Kafka cluster.
+// Kafka describes how to connect to the Kafka cluster.
 type Kafka struct {
 	Brokers []string // host:port
 	TLS     *TLS     // nil: no TLS
@@ -69,9 +71,9 @@ type Kafka struct {
 	SchemaRegistry *SchemaRegistry // nil: none
 }
 
-// TLS holds the names of the files as they are written in the configuration, and their content.
+// TLS holds the file names as written in the configuration, and the files' content.
 type TLS struct {
-	CAFile, CertFile, KeyFile string // "" when not given
+	CAFile, CertFile, KeyFile string // "" if not set
 	ServerName                string // "" means the broker's host name
 	CA, Cert                  string // PEM; CA "" means the system's certificates, Cert "" means no client certificate
 	Key                       Secret // PEM
@@ -81,19 +83,19 @@ type TLS struct {
 type SASL struct {
 	Mechanism    string // PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512
 	Username     string
-	Password     Secret // also when it came from PasswordFile
+	Password     Secret // also set if it was read from PasswordFile
 	PasswordFile string // as written; "" when the password itself is in the configuration
 }
 
-// Table describes a table and how it is cut into tablets.
+// Table describes a table and how it is partitioned into tablets.
 type Table struct {
 	Name       string
-	Columns    []Column // in the order of the file
+	Columns    []Column // in file order
 	PrimaryKey []string // in key order; at least one
 	Hash       Hash
 	Range      *Range        // nil: one tablet per hash bucket
-	Replicas   int           // per tablet; 0 means as the cluster has it
-	History    time.Duration // how far back a read may look
+	Replicas   int           // per tablet; 0 means the cluster's setting
+	History    time.Duration // how far in the past a read's timestamp may be
 }
 
 // Column is one column of a table.
@@ -101,8 +103,9 @@ type Column struct {
 	Name     string
 	Type     Type
 	Nullable bool
-	// Default is what a record without the field gets; nil means null, or a bad record
-	// where the column is not nullable. Its Go type follows from the column's type:
+	// Default is the value for a record that lacks the field. If it is nil, the value is null, or
+	// the record is rejected if the column is not nullable. Its Go type depends on the column's
+	// type:
 	//
 	//	bool                    bool
 	//	int8 int16 int32 int64  int64
@@ -131,21 +134,21 @@ func (t Type) String() string {
 	return t.Kind
 }
 
-// Hash spreads rows over buckets by some of the primary key's columns.
+// Hash distributes rows across buckets by a subset of the primary key's columns.
 type Hash struct {
 	Columns []string // a subset of the primary key, at least one
 	Buckets int      // at least one
 }
 
-// Range cuts a table by one column of its primary key. Every is in the unit of the column:
-// microseconds for a timestamp, days for a date, 1 for an integer.
+// Range partitions a table by one column of its primary key. Every is in the column's unit:
+// microseconds for a timestamp, days for a date, and 1 for an integer.
 type Range struct {
 	Column string
 	Every  int64
-	Ahead  int // how many ranges are made before their first row comes
-	// Past and Future are how far a time in the column may be before and after its record's
-	// timestamp in Kafka, in microseconds; 0 is any time. They are 0 where the column is no time.
+	Ahead  int // number of ranges created before their first row arrives
+	// Past and Future limit how far a time in the column may be before and after its record's Kafka
+	// timestamp, in microseconds. 0 means no limit. Both are 0 if the column is not a time.
 	Past, Future int64
-	Retain       int64 // how long rows are kept, in the unit of the column; 0 is for ever
-	Late         Late  // "" where the column is no time
+	Retain       int64 // how long rows are kept, in the column's unit; 0 means forever
+	Late         Late  // "" if the column is not a time
 }

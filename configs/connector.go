@@ -1,6 +1,6 @@
 package configs
 
-// Reads a connector: topics, policies, paths of fields, added columns.
+// Parsing of a connector: its topics, policies, field paths and added columns.
 
 import (
 	"cmp"
@@ -14,11 +14,11 @@ import (
 
 const headerPrefix = "headers."
 
-// readConnectors reads the section connectors.
+// readConnectors reads the connectors section.
 func (r *reader) readConnectors(top *section, known tables) []Connector {
 	items, _ := top.elements("connectors")
 	if len(items) > 0 && top.node("kafka") == nil {
-		top.fault(top.node("connectors").at, "", problem{"kafka is missing, and connectors need it", "add kafka: {brokers: [host:9092]}"})
+		top.fault(top.node("connectors").at, "", problem{"kafka is missing, but connectors need it", "add kafka: {brokers: [host:9092]}"})
 	}
 	var read []Connector
 	names, groups := map[string]int{}, map[string]*Connector{}
@@ -35,15 +35,15 @@ func (r *reader) readConnectors(top *section, known tables) []Connector {
 		if !c.name.ok {
 			continue
 		}
-		if line, doubled := names[c.Name]; doubled {
+		if line, duplicate := names[c.Name]; duplicate {
 			r.fault(c.name.at, fmt.Sprintf("connector number %d", c.number), problem{
-				fmt.Sprintf("name: %q is the name of a connector already, in line %d", c.Name, line), ""})
+				fmt.Sprintf("name: %q is already the name of a connector, on line %d", c.Name, line), ""})
 			continue
 		}
 		names[c.Name] = c.name.at.line
 		if first := groups[c.ConsumerGroup]; first != nil && c.group.ok {
 			r.fault(c.group.at, c.object("consumer_group"), problem{
-				fmt.Sprintf("%q is the group of connector %s already", c.ConsumerGroup, first.Name), "each connector needs a group of its own"})
+				fmt.Sprintf("%q is already the group of connector %s", c.ConsumerGroup, first.Name), "each connector needs its own group"})
 			continue
 		}
 		groups[c.ConsumerGroup] = &c.Connector
@@ -52,18 +52,18 @@ func (r *reader) readConnectors(top *section, known tables) []Connector {
 	return read
 }
 
-// connectorSettings is a connector while it is read.
+// connectorSettings is a connector that is being parsed.
 type connectorSettings struct {
 	*section
 	Connector
-	number      int // in the file, from 1
+	number      int // 1-based position in the file
 	name, group setting[string]
 	table       *tableSettings // nil when it is unknown
 }
 
 func (c *connectorSettings) read(known tables) {
 	s, faults := c.section, len(c.faults)
-	c.name = required(s, "name", "it is how status and logs name the connector", parseGroupName)
+	c.name = required(s, "name", "it identifies the connector in status and logs", parseGroupName)
 	c.Name = c.name.value
 	c.readTopics()
 	c.group = optional(s, "consumer_group", defaultGroupPrefix+c.Name, parseGroupName)
@@ -108,20 +108,20 @@ func (c *connectorSettings) readTopics() {
 	if whole := WholePattern(pattern.value); pattern.ok && pattern.given && whole != pattern.value {
 		c.doubt(pattern.at, c.object("topics_regex"), problem{
 			fmt.Sprintf("%s matches anywhere in a topic's name, unlike the topics.regex of Kafka Connect", quote(pattern.value)),
-			fmt.Sprintf("%s matches whole names only", quote(whole))})
+			fmt.Sprintf("%s matches only complete names", quote(whole))})
 	}
 	switch n := c.node("topics"); {
 	case n != nil && pattern.given:
 		c.fault(pattern.at, c.label, problem{"got both topics and topics_regex, want one of them", ""})
 	case n == nil && !pattern.given:
-		c.missing("topics", "list the topics to read, or give a topics_regex")
+		c.missing("topics", "list the topics to read, or set topics_regex")
 	case ok && len(topics) == 0:
 		c.fault(n.at, c.object("topics"), problem{"got no topic, want at least one", ""})
 	}
 }
 
-// WholePattern is the pattern that matches the names that this one matches from end to end: a
-// topics_regex matches anywhere in a name, unlike the topics.regex of Kafka Connect.
+// WholePattern anchors a pattern so that it matches only complete names. A topics_regex matches
+// anywhere in a name, unlike the topics.regex of Kafka Connect.
 func WholePattern(pattern string) string {
 	if strings.HasPrefix(pattern, "^") && strings.HasSuffix(pattern, "$") && !strings.Contains(pattern, "|") {
 		return pattern
@@ -145,11 +145,11 @@ func parsePattern(v value) (string, error) {
 
 func (c *connectorSettings) readTableName(known tables) {
 	if n := c.node("table"); n != nil && n.kind == kindMapping && len(n.entries) == 1 && n.entries[0].key.text == "topic" {
-		c.fault(n.at, c.object("table"), problem{"YAML reads " + byTopic + " as keys and values", "put it in quotes: " + quote(byTopic)})
+		c.fault(n.at, c.object("table"), problem{"YAML reads " + byTopic + " as a mapping", "put it in quotes: " + quote(byTopic)})
 		return
 	}
 	found := required(c.section, "table", "name the table to write to", anyText)
-	if c.table != nil { // one of those that byTopic stands for
+	if c.table != nil { // a connector that byTopic expanded to
 		c.Table = c.table.Name
 		return
 	}
@@ -163,7 +163,7 @@ func (c *connectorSettings) readTableName(known tables) {
 		if len(known.names) == 0 {
 			hint = "the file has no tables"
 		} else if strings.Contains(found.value, "{") {
-			hint = quote(byTopic) + " stands alone, and is the only name that is replaced"
+			hint = quote(byTopic) + " is the only placeholder, and must be the entire value"
 		}
 		c.fault(found.at, c.object("table"), problem{"there is no table " + quote(found.value), hint})
 	}
@@ -190,7 +190,7 @@ func (c *connectorSettings) checkDeadLetterTopic() {
 	pattern, err := regexp.Compile(c.TopicsRegex)
 	if slices.Contains(c.Topics, topic) || c.TopicsRegex != "" && err == nil && pattern.MatchString(topic) {
 		c.fault(c.node("dead_letter_topic").at, c.object("dead_letter_topic"),
-			problem{fmt.Sprintf("the connector reads %q itself", topic), "dead letters would come back for ever"})
+			problem{fmt.Sprintf("the connector itself reads %q", topic), "dead letters would loop forever"})
 	}
 }
 
@@ -215,15 +215,15 @@ func (c *connectorSettings) readFields() {
 	}
 }
 
-// readField reads where a column finds its value: a path, or keys and values with a path and the
-// form of its times.
+// readField reads the source of a column's value: either a path, or a mapping with a path, a time
+// unit and a zone.
 func (c *connectorSettings) readField(e entry) (f Field, ok bool) {
 	f.Column = e.key.text
 	object := fmt.Sprintf("%s of %s", c.object("fields"), f.Column)
 	if e.value.kind != kindMapping {
 		v, ok := c.scalar(e.value, object, "a single value", false)
 		if ok {
-			f.Path, ok = judge(c.reader, v, object, parsePath)
+			f.Path, ok = parseValue(c.reader, v, object, parsePath)
 		}
 		if message := doubtfulPath(f.Path); ok && message != "" {
 			c.doubt(v.at, object, problem{message, ""})
@@ -234,7 +234,7 @@ func (c *connectorSettings) readField(e entry) (f Field, ok bool) {
 	path := optional(s, "path", f.Column, parsePath)
 	unit := optional(s, "unit", "", choice(timestampUnits...))
 	zone := optional(s, "zone", "", parseZone)
-	c.onlyOfTimes(s, f.Column, "unit", "zone")
+	c.timestampOnly(s, f.Column, "unit", "zone")
 	f.Path, f.Unit, f.Zone = path.value, unit.value, zone.value
 	if message := doubtfulPath(f.Path); path.given && path.ok && message != "" {
 		c.doubt(path.at, s.object("path"), problem{message, ""})
@@ -242,21 +242,21 @@ func (c *connectorSettings) readField(e entry) (f Field, ok bool) {
 	return f, path.ok && unit.ok && zone.ok
 }
 
-// onlyOfTimes reports keys that mean something for timestamps alone at a column of another type.
-func (c *connectorSettings) onlyOfTimes(s *section, column string, keys ...string) {
+// timestampOnly reports timestamp-only keys that are set for a column of another type.
+func (c *connectorSettings) timestampOnly(s *section, column string, keys ...string) {
 	if c.table == nil || c.table.columns[column] == nil {
 		return
 	}
 	kind := c.table.columns[column].Type
 	for _, key := range keys {
 		if n := s.node(key); n != nil && kind.Kind != "" && kind.kind() != schema.Timestamp {
-			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, and only a timestamp has a %s", column, kind, key), "leave it out"})
+			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, but only a timestamp has a %s", column, kind, key), "remove it"})
 		}
 	}
 }
 
-// addTypes are the types of columns that each part of a record fits. A key and a header are text,
-// which may fit any type.
+// addTypes lists the column types that each part of a record fits. Keys and headers are text, which
+// may fit any type.
 var addTypes = map[AddFrom][]schema.Kind{
 	AddTopic:     {schema.String},
 	AddPartition: {schema.Int32, schema.Int64},
@@ -266,7 +266,7 @@ var addTypes = map[AddFrom][]schema.Kind{
 
 func (c *connectorSettings) readAdd() {
 	for _, p := range c.pairs("add") {
-		add, ok := judge(c.reader, p.value, p.object, parseAdd)
+		add, ok := parseValue(c.reader, p.value, p.object, parseAdd)
 		add.Column = p.name
 		if c.table != nil {
 			column := c.table.column(p.name, p.at, c.object("add"))
@@ -279,12 +279,12 @@ func (c *connectorSettings) readAdd() {
 				for _, kind := range kinds {
 					names = append(names, kind.String())
 				}
-				c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is of type %s, and the %s needs %s",
+				c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is of type %s, but the %s needs %s",
 					p.name, column.Type, add.From, enumerate(names, "or")), ""})
 			}
 		}
 		if slices.ContainsFunc(c.Fields, func(f Field) bool { return f.Column == p.name }) {
-			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is in fields already", p.name), "a column is filled from one place"})
+			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is already in fields", p.name), "a column can have only one source"})
 		}
 		if ok {
 			c.Add = append(c.Add, add)

@@ -7,33 +7,33 @@ import (
 	"time"
 )
 
-// Connector brings topics into one table.
+// Connector ingests topics into one table.
 type Connector struct {
 	Name              string
-	Edition           int      // 1 or 2; 0 when not given, which means 1
+	Edition           int      // 1 or 2; 0 if not set, which means 1
 	Topics            []string // nil when TopicsRegex is set
 	TopicsRegex       string   // "" when Topics is set
-	Watches           string   // the file's topics_regex, in the first of those that a table: "{topic}" stands for
+	Watches           string   // the original topics_regex; set on the first connector that table: "{topic}" expands to
 	ConsumerGroup     string   // unique among the connectors
 	Table             string   // the name of one of Config.Tables
 	Format            Format
 	Schema, KeySchema GivenSchema
-	KeyFormat         KeyFormat // "" when not given
-	Message           string    // of Schema, with Protobuf; "" means the first
+	KeyFormat         KeyFormat // "" if not set
+	Message           string    // the Protobuf message in Schema; "" means the first
 	Write             Write
 	TimestampUnit     TimestampUnit
-	TimeZone          string // of times that name none, such as Europe/Berlin; "" when not given
+	TimeZone          string // for times without a zone, such as Europe/Berlin; "" if not set
 	EmptyAsNull       bool
 	CSV               CSV
 	Transforms
 	StartFrom          StartFrom
 	OnOffsetOutOfRange OnOffsetOutOfRange
-	OnTruncate         OnTruncate // "" when not given
+	OnTruncate         OnTruncate // "" if not set
 	OnBadRecord        OnBadRecord
 	OnUnknownField     OnUnknownField
 	DeadLetterTopic    string  // "" means none
-	Fields             []Field // where a column's path is not its name; in the order of the file
-	Add                []Add   // columns that are not filled from the record's value; in the order of the file
+	Fields             []Field // columns whose path differs from their name; in file order
+	Add                []Add   // columns that are not filled from the record's value; in file order
 }
 
 // keySpecs lists a connector's keys in the order in which they are printed. To add a setting, see
@@ -83,12 +83,12 @@ func (k *Connector) keySpecs() []keySpec {
 	})
 }
 
-// CSV says how records of CSV are written. It is zero for other formats.
+// CSV describes the layout of CSV records. It is zero for other formats.
 type CSV struct {
 	Separator string   // one character
-	Header    bool     // each record begins with a line of names
-	Names     []string // of the values of records without one; nil: the table's columns
-	NullText  string   // stands for null
+	Header    bool     // each record starts with a header line
+	Names     []string // field names for records without a header; nil means the table's columns
+	NullText  string   // represents null
 }
 
 func (c *CSV) keySpecs() []keySpec {
@@ -100,17 +100,17 @@ func (c *CSV) keySpecs() []keySpec {
 	}
 }
 
-// Format says how a record's value is encoded.
+// Format is the encoding of a record's value.
 type Format string
 
-// FormatJSON is one JSON object a record.
+// FormatJSON is one JSON object per record.
 const FormatJSON Format = "json"
 
-// Write says what a record does to the row of its key.
+// Write determines what a record does to the row with its key.
 type Write string
 
-// WriteUpsert lets the last record win, WriteInsert the first; WriteChanges is an upsert
-// where a record without a value deletes the row that its key names.
+// With WriteUpsert the last record wins, and with WriteInsert the first. WriteChanges is an upsert
+// in which a record without a value deletes the row with its key.
 const (
 	WriteUpsert  Write = "upsert"
 	WriteInsert  Write = "insert"
@@ -120,7 +120,7 @@ const (
 // TimestampUnit is the unit of a number that is read into a timestamp column.
 type TimestampUnit string
 
-// The units that a producer may count time since 1970 UTC in.
+// The units in which a producer may count time since 1970 UTC.
 const (
 	Seconds      TimestampUnit = "s"
 	Milliseconds TimestampUnit = "ms"
@@ -130,7 +130,7 @@ const (
 
 var timestampUnits = []TimestampUnit{Seconds, Milliseconds, Microseconds, Nanoseconds}
 
-// StartFrom says where a source starts that has neither a checkpoint nor a commit.
+// StartFrom is the starting position of a source that has neither a checkpoint nor a commit.
 type StartFrom struct {
 	At   StartPosition
 	Time time.Time // UTC; only with StartAtTime
@@ -139,7 +139,7 @@ type StartFrom struct {
 // StartPosition is the kind of a StartFrom.
 type StartPosition string
 
-// The three places to start from; StartAtTime is written as an RFC 3339 time in the file.
+// The starting positions. In the file, StartAtTime is written as an RFC 3339 time.
 const (
 	StartEarliest StartPosition = "earliest"
 	StartLatest   StartPosition = "latest"
@@ -154,17 +154,17 @@ func (s StartFrom) String() string {
 	return string(s.At)
 }
 
-// OnOffsetOutOfRange says what to do when Kafka no longer has the offset to go on from.
+// OnOffsetOutOfRange determines what happens when Kafka no longer has the offset to resume from.
 type OnOffsetOutOfRange string
 
-// OutOfRangeFail stops the partition; OutOfRangeSkip goes on and writes a row to nyala.gaps.
+// OutOfRangeFail stops the partition. OutOfRangeSkip continues and writes a row to nyala.gaps.
 const (
 	OutOfRangeFail OnOffsetOutOfRange = "fail"
 	OutOfRangeSkip OnOffsetOutOfRange = "skip"
 )
 
-// OnTruncate says what to do with a truncation in a change stream. Without it, one is applied if its
-// partition is the table's only source. Else the partition waits.
+// OnTruncate determines what happens to a truncation in a change stream. If it is not set, a
+// truncation is applied if its partition is the table's only source. Otherwise the partition waits.
 type OnTruncate string
 
 // The values of OnTruncate.
@@ -173,7 +173,7 @@ const (
 	TruncateSkip  OnTruncate = "skip"
 )
 
-// OnBadRecord says what to do with a record that does not fit the table.
+// OnBadRecord determines what happens to a record that does not fit the table.
 type OnBadRecord string
 
 // BadRecordDeadLetter writes it to nyala.dead_letters; BadRecordFail stops the partition.
@@ -182,11 +182,11 @@ const (
 	BadRecordFail       OnBadRecord = "fail"
 )
 
-// OnUnknownField says what to do with a record that has a field without a column.
+// OnUnknownField determines what happens to a record with a field that has no column.
 type OnUnknownField string
 
-// UnknownFieldIgnore drops the field; UnknownFieldDeadLetter makes the record a bad one;
-// UnknownFieldEvolve gives the table a column for it.
+// UnknownFieldIgnore drops the field. UnknownFieldDeadLetter treats the record as a bad record.
+// UnknownFieldEvolve adds a column for the field.
 const (
 	UnknownFieldIgnore     OnUnknownField = "ignore"
 	UnknownFieldDeadLetter OnUnknownField = "dead_letter"
@@ -197,7 +197,7 @@ const (
 type Field struct {
 	Column string
 	Path   string        // names separated by dots, none of them empty; a dot in a name is written \.
-	Unit   TimestampUnit // of a timestamp column; "" means the connector's
+	Unit   TimestampUnit // for a timestamp column; "" means the connector's
 	Zone   string        // likewise
 }
 

@@ -1,6 +1,6 @@
 package configs
 
-// What Debezium's formats ask of a connector's other settings.
+// Constraints that the Debezium formats put on a connector's other settings.
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ const (
 	FormatDebeziumAvro Format = "debezium-avro"
 )
 
-// checkDebezium makes changes the default of write, and refuses what would give a wrong table. With
-// edition 2, insert keeps a history of all events.
+// checkDebezium sets the default of write to changes, and rejects settings that would produce an
+// incorrect table. With edition 2, insert keeps a history of all events.
 func (c *connectorSettings) checkDebezium() {
 	if !c.isDebezium() {
 		return
@@ -22,14 +22,14 @@ func (c *connectorSettings) checkDebezium() {
 	if history := c.Write == WriteInsert && c.Edition >= 2; !history {
 		if n := c.node("write"); n != nil && (n.text == string(WriteUpsert) || n.text == string(WriteInsert)) {
 			c.fault(n.at, c.object("write"),
-				problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, c.Format), "set write: changes, or leave it out"})
+				problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, c.Format), "set write: changes, or remove it"})
 		}
 		c.Write = WriteChanges
 	}
 	for _, f := range c.Fields {
 		if inRow, ok := strings.CutPrefix(strings.TrimPrefix(f.Path, "payload."), "after."); ok {
 			c.fault(c.node("fields").at, c.object("fields")+" of "+f.Column,
-				problem{fmt.Sprintf("got %s, but %s finds the row by itself", quote(f.Path), c.Format), "write " + quote(inRow)})
+				problem{fmt.Sprintf("got %s, but %s unwraps the row automatically", quote(f.Path), c.Format), "write " + quote(inRow)})
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package configs
 
-// Checks of a connector that need the code which decodes records.
+// Connector checks that depend on the record decoders.
 
 import (
 	"slices"
@@ -8,19 +8,19 @@ import (
 	"unicode/utf8"
 )
 
-// DecodingChecks find the mistakes in texts whose languages this package does not know.
+// DecodingChecks validate the settings whose syntax this package does not know.
 type DecodingChecks struct {
-	// Where checks a condition. With an error, condition[from:to] is what is wrong.
+	// Where validates a condition. On error, condition[from:to] is the invalid part.
 	Where func(condition string, t Table) (from, to int, err error)
-	// Format checks that a decoder can be made. With an error, key is the setting that is wrong.
+	// Format checks that a decoder can be created. On error, key is the invalid setting.
 	Format func(c Connector, t Table) (key string, err error)
 }
 
-// Decoding reports what the checks find as faults, each at its place in the file.
+// Decoding runs the checks and reports each error at its position in the file.
 func Decoding(checks DecodingChecks) Option { return func(r *reader) { r.decoding = &checks } }
 
-// checkDecoding runs the checks. faultless says that the connector has no other fault, from which a
-// fault of its decoder could follow.
+// checkDecoding runs the checks. faultless reports that the connector has no other error, which
+// could cause a spurious decoder error.
 func (c *connectorSettings) checkDecoding(faultless bool) {
 	if c.decoding == nil || c.table == nil || !c.table.whole {
 		return

@@ -1,24 +1,24 @@
 package configs
 
-// Every default, and the bounds of values with their reasons.
+// All defaults, and the limits on values with their reasons.
 
 import "time"
 
-// The value of every key that may be left out. Print writes them all.
+// The default of every optional key. Print writes them all.
 const (
 	defaultMemoryBytes        = 1 << 30
 	defaultDurability         = Fsync
 	defaultDiskPercent        = 90
-	defaultReplicas           = 3 // 1 in a cluster of fewer nodes
+	defaultReplicas           = 3 // 1 in a cluster with fewer nodes
 	defaultRepairAfter        = 5 * time.Minute
 	defaultRepairRate         = 100 << 20
 	defaultHistory            = time.Hour
-	defaultBuckets            = 1 // over the whole primary key: one tablet, or one per range
+	defaultBuckets            = 1 // over the entire primary key: one tablet, or one per range
 	defaultAhead              = 2
 	defaultPast               = 3650 * microsPerDay // or pastRanges ranges, if that is longer
-	defaultFuture             = 400                 // ranges; or as many as make pastRanges tablets, if these are more
+	defaultFuture             = 400                 // ranges, or enough ranges for pastRanges tablets if that is more
 	defaultLate               = LateSkip
-	defaultGroupPrefix        = "nyala-" // before the connector's name
+	defaultGroupPrefix        = "nyala-" // prefixed to the connector's name
 	defaultFormat             = FormatJSON
 	defaultWrite              = WriteUpsert
 	defaultTimestampUnit      = Milliseconds
@@ -28,22 +28,22 @@ const (
 	defaultOnUnknownField     = UnknownFieldIgnore
 )
 
-// The bounds of values, each with its reason.
+// The limits on values, each with its reason.
 const (
-	minMemoryBytes = 64 << 20                    // below it one flush of a tablet takes the whole budget
-	maxMemoryBytes = 16 << 40                    // above it a unit was mistyped
-	minDiskPercent = 10                          // reading goes on at 5 less
-	minEvery       = time.Second                 // a tablet costs memory and heartbeats; a range a second is already far too many
-	minRepairAfter = 30 * time.Second            // each restart of a node would move its data
-	minHistory     = time.Second                 // a read takes some time itself
-	maxBuckets     = 1024                        // a node is planned for hundreds of tablets
-	maxAhead       = 1000                        // the same
-	minBound       = 60 * 1_000_000              // clocks of producers and brokers differ by some seconds
-	maxBound       = 10_000 * 366 * microsPerDay // no two times of a table are further apart
-	pastRanges     = 1024                        // a table gets no more for its records, so whoever had all his rows in it still has
-	maxReplicas    = 15                          // more cost a write each, and save no more
+	minMemoryBytes = 64 << 20                    // below this, one flush uses the entire budget
+	maxMemoryBytes = 16 << 40                    // above this, the unit must be a typo
+	minDiskPercent = 10                          // reading resumes 5 points lower
+	minEvery       = time.Second                 // tablets cost memory and heartbeats; one range per second is already far too many
+	minRepairAfter = 30 * time.Second            // below this, every restart would move the node's data
+	minHistory     = time.Second                 // a read itself takes some time
+	maxBuckets     = 1024                        // a node is designed for hundreds of tablets
+	maxAhead       = 1000                        // likewise
+	minBound       = 60 * 1_000_000              // producer and broker clocks differ by a few seconds
+	maxBound       = 10_000 * 366 * microsPerDay // no two times in a table are further apart
+	pastRanges     = 1024                        // records create no more ranges than this, so the default rejects no row that fit before
+	maxReplicas    = 15                          // each extra replica costs a write and adds no safety
 	maxColumns     = 4096                        // each costs buffers in every batch
-	maxNameLength  = 128                         // names become directories, with room for a suffix
+	maxNameLength  = 128                         // names become directories, with space for a suffix
 	maxTopicLength = 249                         // Kafka's own limit
 )
 

@@ -1,8 +1,9 @@
 package configs
 
-// Editions: how a connector opts in to results that differ from those that a release documented.
+// Editions, with which a connector opts in to results that differ from a release's documented
+// behavior.
 
-// NewestEdition is the edition that new connectors should have.
+// NewestEdition is the edition that new connectors should use.
 const NewestEdition = 2
 
 func parseEdition(v value) (int, error) {

@@ -1,6 +1,6 @@
 package configs
 
-// Reads and prints the exports by schedule.
+// Parsing and printing of scheduled exports.
 
 import (
 	"errors"
@@ -24,25 +24,26 @@ const (
 	maxExportFileBytes     = 4 << 30
 )
 
-// Export keeps a copy of a table up to date, as an Iceberg table.
+// Export keeps an up-to-date copy of a table as an Iceberg table.
 type Export struct {
 	Table     string
-	To        string // s3://BUCKET/PREFIX, or a folder, relative to the one in which the node is started
+	To        string // s3://BUCKET/PREFIX, or a directory relative to the node's working directory
 	Every     time.Duration
 	FileBytes int64
-	Keep      time.Duration // how long a snapshot stays after the next one came
-	Node      string        // that writes it; "" means the one that leads the catalog
+	Keep      time.Duration // how long a snapshot is kept after it is superseded
+	Node      string        // the node that writes it; "" means the catalog leader
 	S3        S3
 }
 
-// S3 says how to reach a bucket. What is "" comes from the environment.
+// S3 describes how to connect to a bucket. Empty fields are taken from the environment.
 type S3 struct {
 	Endpoint        string // a URL
 	Region          string
 	CredentialsFile string // in the format of ~/.aws/credentials
 }
 
-// Location is the folder of the Iceberg table: To/Table, or To if that ends with the table's name.
+// Location returns the directory of the Iceberg table: To/Table, or To if it ends with the table's
+// name.
 func (e Export) Location() string {
 	if path.Base(e.To) == e.Table {
 		return e.To
@@ -50,8 +51,7 @@ func (e Export) Location() string {
 	return strings.TrimSuffix(e.To, "/") + "/" + e.Table
 }
 
-// OnThisMachine returns Location and S3, with ~ and $NAME at the beginning of paths as a shell reads
-// them.
+// OnThisMachine returns Location and S3, with a leading ~ or $NAME in paths expanded as in a shell.
 func (e Export) OnThisMachine(env func(string) (string, bool)) (location string, s3 S3, err error) {
 	s3 = e.S3
 	if s3.CredentialsFile, err = expandFolder(s3.CredentialsFile, env); err == nil {
@@ -60,7 +60,7 @@ func (e Export) OnThisMachine(env func(string) (string, bool)) (location string,
 	return location, s3, err
 }
 
-// readExports reads the section exports.
+// readExports reads the exports section.
 func (r *reader) readExports(top *section, cluster Cluster, known tables) (read []Export) {
 	items, _ := top.elements("exports")
 	var nodes []string
@@ -70,7 +70,7 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables) (read 
 	for i, n := range items {
 		s := r.section(n, "exports[]", fmt.Sprintf("export number %d", i+1), top.at)
 		table := required(s, "table", "name the table to export", known.parseExported)
-		to := required(s, "to", "give a folder, or s3://BUCKET/PREFIX", parseDestination)
+		to := required(s, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
 		e := Export{
 			Table: table.value, To: to.value,
 			Every:     optional(s, "every", defaultExportEvery, parseDurationFrom(minExportEvery)).value,
@@ -86,18 +86,18 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables) (read 
 		switch folder := !strings.HasPrefix(e.To, "s3://"); {
 		case !table.ok || !to.ok:
 		case slices.ContainsFunc(read, func(o Export) bool { return o.Location() == e.Location() }):
-			s.fault(to.at, s.object("to"), problem{"another export goes to " + quote(e.Location()) + " already", ""})
+			s.fault(to.at, s.object("to"), problem{"another export already writes to " + quote(e.Location()), ""})
 		case folder && e.S3 != S3{}:
-			s.fault(to.at, s.object("to"), problem{"got a folder, but endpoint, region and credentials_file are for buckets", "write s3://BUCKET/PREFIX"})
+			s.fault(to.at, s.object("to"), problem{"got a directory, but endpoint, region and credentials_file apply only to buckets", "write s3://BUCKET/PREFIX"})
 		case folder && s.node("node") == nil && len(nodes) > 1:
-			s.doubt(to.at, s.object("to"), problem{"any node may come to write this folder, so all must share it", "for a local disk, add node: " + nodes[0]})
+			s.doubt(to.at, s.object("to"), problem{"any node may write to this directory, so all nodes must share it", "for a local disk, add node: " + nodes[0]})
 		}
 		read = append(read, e)
 	}
 	return read
 }
 
-// parseExported takes a table of the file, or one that every cluster has.
+// parseExported accepts a table from the file or a system table.
 func (t tables) parseExported(v value) (string, error) {
 	if !t.whole {
 		return v.text, nil
@@ -132,8 +132,8 @@ func parseFileSize(v value) (int64, error) {
 	return size, err
 }
 
-// parseBesideFile takes the name of a file that is read later. A relative one lies beside the
-// configuration, as all files that it names.
+// parseBesideFile parses the name of a file that is read later. Like all files that the
+// configuration names, it is relative to the configuration's directory.
 func (r *reader) parseBesideFile(v value) (string, error) {
 	name, err := parseText(v)
 	if err != nil || filepath.IsAbs(name) || strings.HasPrefix(name, "~/") || variableFolder.MatchString(name) {
@@ -147,8 +147,8 @@ var (
 	bucketPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$`)
 )
 
-// ParseDestination returns where an export goes, in one spelling: s3://BUCKET/PREFIX, or a folder as
-// it was given. Its errors do not repeat the text, which may have keys in it.
+// ParseDestination normalizes an export's destination to s3://BUCKET/PREFIX, and returns a
+// directory unchanged. Its errors do not quote the text, which may contain credentials.
 func ParseDestination(text string) (string, error) {
 	trimmed := strings.TrimSpace(text)
 	scheme := schemePattern.FindString(trimmed)
@@ -157,11 +157,11 @@ func ParseDestination(text string) (string, error) {
 		return text, nil
 	case "s3", "s3a", "s3n":
 	default:
-		return "", fmt.Errorf("got a URL of %s, want a folder or s3://BUCKET/PREFIX; the address of an S3 server is its endpoint", name)
+		return "", fmt.Errorf("got a URL with the scheme %s, want a directory or s3://BUCKET/PREFIX; set an S3 server's address as the endpoint", name)
 	}
 	rest := strings.TrimSpace(path.Clean(trimmed[len(scheme):]))
 	if bucket, _, _ := strings.Cut(rest, "/"); !bucketPattern.MatchString(bucket) || slices.Contains(strings.Split(trimmed, "/"), "..") {
-		return "", errors.New("want s3://BUCKET/PREFIX, with a bucket of 3 to 63 small letters, digits, dots and dashes; server and keys do not belong there")
+		return "", errors.New("want s3://BUCKET/PREFIX, without a server or keys, and with a bucket of 3 to 63 lowercase letters, digits, dots and dashes")
 	}
 	return "s3://" + rest, nil
 }
@@ -175,7 +175,7 @@ func parseDestination(v value) (string, error) {
 		return "", problem{message: err.Error()}
 	}
 	if strings.ContainsAny(text, "#?%*") {
-		return "", got(v, "a path without #, ?, % and *, which engines read in different ways")
+		return "", got(v, "a path without #, ?, % and *, which engines interpret differently")
 	}
 	if strings.HasPrefix(text, "s3://") {
 		return text, nil
@@ -183,7 +183,7 @@ func parseDestination(v value) (string, error) {
 	return text[:max(1, len(strings.TrimRight(text, "/")))], nil
 }
 
-// ParseEndpoint reads the address of an S3 server. Without a scheme it is https.
+// ParseEndpoint parses the address of an S3 server. The scheme defaults to https.
 func ParseEndpoint(text string) (*url.URL, error) {
 	if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
 		text = "https://" + text

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestExportsAsPeopleWriteThem(t *testing.T) {
+func TestExportDestinationsAreNormalized(t *testing.T) {
 	const head = `cluster: {name: c, replicas: 1, nodes: [{id: n1, peer: 'n1:7401', http: 'n1:7481', data: d}]}
 tables: [{name: events, columns: [{name: id, type: int64}], primary_key: [id]}]
 `

@@ -1,6 +1,6 @@
 package configs
 
-// A fault and the list of all faults, as they are printed.
+// Configuration errors and their formatting.
 
 import (
 	"cmp"
@@ -9,17 +9,17 @@ import (
 	"strings"
 )
 
-// Fault is one thing that is wrong in a configuration.
+// Fault is one error in a configuration.
 type Fault struct {
 	File    string // or the flag that set the value, such as "--memory"
-	Line    int    // from 1; 0 when the fault has no position, as for a missing file or a flag
-	Column  int    // from 1, in characters; 0 with Line
-	Message string // where, what was got, what was wanted
-	Hint    string // what may help, such as `did you mean "events"?`; "" when nothing is near
-	Excerpt string // the line of the file and a line with the caret; "" without a position
+	Line    int    // 1-based; 0 if the error has no position, as for a missing file or a flag
+	Column  int    // 1-based, in characters; 0 if Line is 0
+	Message string // the setting, what was found and what was expected
+	Hint    string // a suggestion such as `did you mean "events"?`, or ""
+	Excerpt string // the source line and a line with a caret; "" without a position
 }
 
-// Error returns the fault over one or three lines, without a line end.
+// Error formats the error as one or three lines, without a trailing newline.
 func (f Fault) Error() string {
 	var b strings.Builder
 	b.WriteString(f.File)
@@ -36,11 +36,10 @@ func (f Fault) Error() string {
 	return b.String()
 }
 
-// Faults are all faults of a configuration, in the order of their positions. It is the error
-// that Load and Parse return.
+// Faults are all errors in a configuration, sorted by position. Load and Parse return this type.
 type Faults []Fault
 
-// Error returns every fault, and after several their number.
+// Error formats all errors, followed by their count if there are several.
 func (f Faults) Error() string {
 	var b strings.Builder
 	for i, fault := range f {
@@ -50,13 +49,12 @@ func (f Faults) Error() string {
 		b.WriteString(fault.Error())
 	}
 	if len(f) > 1 {
-		fmt.Fprintf(&b, "\n\n%d faults", len(f))
+		fmt.Fprintf(&b, "\n\n%d errors", len(f))
 	}
 	return b.String()
 }
 
-// sorted returns the faults in the order of the file, each once; those without a position come
-// first.
+// sorted returns the errors in file order, without duplicates. Those without a position come first.
 func (f Faults) sorted() Faults {
 	slices.SortStableFunc(f, func(a, b Fault) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
@@ -64,8 +62,8 @@ func (f Faults) sorted() Faults {
 	return slices.Compact(f)
 }
 
-// problem is what is wrong with a value, before it has a position. Functions that judge a
-// value return it as their error.
+// problem is an error in a value that has no position yet. The functions that parse values return
+// it.
 type problem struct{ message, hint string }
 
 // Error returns the message and the hint.
@@ -76,7 +74,7 @@ func (p problem) Error() string {
 	return p.message + "; " + p.hint
 }
 
-// got is the problem of a value that is not what was wanted.
+// got returns a problem of the form "got X, want Y".
 func got(v value, want string) problem {
 	return problem{message: fmt.Sprintf("got %s, want %s", v, want)}
 }

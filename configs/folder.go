@@ -1,6 +1,6 @@
 package configs
 
-// Directories: ~ and variables at their beginning.
+// Expansion of a leading ~ or variable in directory names.
 
 import (
 	"fmt"
@@ -10,11 +10,10 @@ import (
 	"strings"
 )
 
-// variableFolder begins with a variable as a shell writes it.
+// variableFolder matches a path that starts with a shell variable.
 var variableFolder = regexp.MustCompile(`^\$([A-Za-z_][A-Za-z0-9_]*)(/|$)`)
 
-// expandFolder puts the home directory for ~ and a variable's value for $NAME at the beginning of a
-// path, as a shell does.
+// expandFolder expands a leading ~ or $NAME in a path, as a shell does.
 func expandFolder(path string, env func(string) (string, bool)) (string, error) {
 	name, rest := "", ""
 	if match := variableFolder.FindStringSubmatch(path); match != nil {
@@ -26,14 +25,14 @@ func expandFolder(path string, env func(string) (string, bool)) (string, error) 
 	}
 	value, ok := env(name)
 	if !ok || value == "" {
-		return "", fmt.Errorf("configs: the path %q needs the environment variable %s, which is not set: write the whole path", path, name)
+		return "", fmt.Errorf("configs: the path %q needs the environment variable %s, which is not set: use an absolute path", path, name)
 	}
 	return filepath.Clean(value + rest), nil
 }
 
-// DataFolder is where the node's data are on this machine: Data, with ~ and $NAME at its beginning
-// as a shell reads them. A directory that is called so itself, and exists, goes on being used:
-// releases before took the path as it was written.
+// DataFolder returns the node's data directory on this machine: Data, with a leading ~ or $NAME
+// expanded as in a shell. If a directory with the literal name exists, it is used instead, because
+// earlier releases did not expand the path.
 func (n ClusterNode) DataFolder(env func(string) (string, bool)) (string, error) {
 	if _, err := os.Stat(n.Data); err == nil {
 		return n.Data, nil
@@ -41,7 +40,7 @@ func (n ClusterNode) DataFolder(env func(string) (string, bool)) (string, error)
 	return expandFolder(n.Data, env)
 }
 
-// parseFolder takes a directory as it is written, and refuses what only looks like one.
+// parseFolder accepts a directory unchanged, but rejects file:// URLs and %NAME% variables.
 func parseFolder(v value) (string, error) {
 	text, err := parseText(v)
 	if err != nil {

@@ -1,6 +1,6 @@
 package configs
 
-// Reads a connector's format, and the schemas that the file gives.
+// Parsing of a connector's format and of the schemas in the configuration.
 
 import (
 	"fmt"
@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Formats beside FormatJSON.
+// The formats other than FormatJSON.
 const (
-	FormatJSONSchema Format = "json-schema" // JSON, as the serializers of schema registries write it
+	FormatJSONSchema Format = "json-schema" // JSON as written by schema registry serializers
 	FormatAvro       Format = "avro"
 	FormatProtobuf   Format = "protobuf"
 	FormatCSV        Format = "csv"
-	FormatRaw        Format = "raw" // the whole value into one column
+	FormatRaw        Format = "raw" // the entire value in one column
 )
 
 var (
@@ -25,13 +25,14 @@ var (
 	schemaFormats = []Format{FormatAvro, FormatProtobuf, FormatDebeziumAvro}
 )
 
-// GivenSchema is a schema of records that name none.
+// GivenSchema is the configured schema for records that do not identify their own.
 type GivenSchema struct {
-	Text string // also when it came from File; "" when none is given
+	Text string // also set if it was read from File; "" if there is no schema
 	File string // as written; "" when the text itself is in the configuration
 }
 
-// schemaBytesMax bounds a given schema. The catalog keeps it with each settings version.
+// schemaBytesMax limits a configured schema, because the catalog stores it with each settings
+// version.
 const schemaBytesMax = 256 << 10
 
 // keySpecs lists the key with a schema's text and the key with its file.
@@ -49,24 +50,24 @@ func (c *connectorSettings) checkSchemas() {
 	case !slices.Contains(schemaFormats, c.Format), c.node("schema") != nil, c.node("schema_file") != nil:
 	case !c.hasRegistry:
 		c.fault(c.node("format").at, c.object("format"), problem{fmt.Sprintf("%s cannot be read without its schemas", c.Format),
-			"add schema_registry: {url: ...} to kafka, or a schema_file for records that name no schema"})
+			"add schema_registry: {url: ...} to kafka, or a schema_file for records without a schema id"})
 	case c.Format == FormatProtobuf && c.node("message") != nil:
 		c.fault(c.node("message").at, c.object("message"),
-			problem{"records of a schema registry name their message themselves", "leave it out, or give a schema_file"})
+			problem{"records that use a schema registry identify their own message", "remove it, or set schema_file"})
 	}
 }
 
 // notOfFormat reports a key that has no meaning for the connector's format.
 func (c *connectorSettings) notOfFormat(key string) {
 	if n := c.node(key); n != nil {
-		c.fault(n.at, c.object(key), problem{fmt.Sprintf("the format %s takes no %s", c.Format, key), "set another format, or leave it out"})
+		c.fault(n.at, c.object(key), problem{fmt.Sprintf("the format %s does not accept %s", c.Format, key), "set another format, or remove it"})
 	}
 }
 
-// readSchema reads a key with a schema's text, or the key with its file.
+// readSchema reads a schema from key, or from the file named by key_file.
 func (s *section) readSchema(key string) GivenSchema {
 	if n := s.node(key); n != nil && n.kind == kindMapping {
-		s.fault(n.at, s.object(key), problem{"got keys and values, want the schema as text", "put it in single quotes, or into a " + key + "_file"})
+		s.fault(n.at, s.object(key), problem{"got a mapping, want the schema as text", "put it in single quotes, or use " + key + "_file"})
 		return GivenSchema{}
 	}
 	text := optional(s, key, "", parseSchema)
@@ -74,12 +75,12 @@ func (s *section) readSchema(key string) GivenSchema {
 	if text.given && file.given {
 		s.fault(file.at, s.label, problem{fmt.Sprintf("got both %s and %s_file, want one of them", key, key), ""})
 	} else if ok {
-		text.value, _ = judge(s.reader, value{at: file.at, text: content}, s.object(key+"_file"), parseSchema)
+		text.value, _ = parseValue(s.reader, value{at: file.at, text: content}, s.object(key+"_file"), parseSchema)
 	}
 	return GivenSchema{Text: text.value, File: file.value}
 }
 
-// parseSchema gives the same text however an editor ends lines: nodes compare their settings.
+// parseSchema normalizes line endings, because nodes compare their settings.
 func parseSchema(v value) (string, error) {
 	text := strings.TrimSpace(strings.ReplaceAll(v.text, "\r\n", "\n"))
 	switch {
@@ -88,7 +89,7 @@ func parseSchema(v value) (string, error) {
 	case len(text) > schemaBytesMax:
 		return "", problem{fmt.Sprintf("got a schema of %d bytes, want at most %s", len(text), formatSize(schemaBytesMax)), ""}
 	case !strings.ContainsAny(text, "{[\""):
-		return "", problem{got(v, "the text of a schema").message, "schema_file and key_schema_file take the name of a file"}
+		return "", problem{got(v, "the text of a schema").message, "use schema_file or key_schema_file for a file name"}
 	}
 	return text, nil
 }

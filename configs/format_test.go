@@ -14,16 +14,16 @@ func fileWithFormat(registry, connector string) string {
 		"tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id]}]\nconnectors:\n  - {name: c, topics: [t], table: t, " + connector + "}\n"
 }
 
-func TestMistakesOfFormatAndRegistry(t *testing.T) {
+func TestFormatAndRegistryErrors(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "format: avro", "avro cannot be read without its schemas"},
-		{"", "schema_file: secret", "the format json takes no schema_file"},
-		{"", "format: avro, schema: order.avsc", "take the name of a file"},
+		{"", "schema_file: secret", "the format json does not accept schema_file"},
+		{"", "format: avro, schema: order.avsc", "for a file name"},
 		{"", "format: avro, schema: {type: record}", "want the schema as text"},
 		{"", "format: avro, schema_file: nowhere", "cannot be read"},
 		{"", "format: avro, schema: '{}', schema_file: secret", "got both schema and schema_file"},
-		{"", "format: avro, schema: '{}', message: M", "takes no message"},
-		{"https://u:hunter2@r", "format: avro", "want keys and values"},
+		{"", "format: avro, schema: '{}', message: M", "does not accept message"},
+		{"https://u:hunter2@r", "format: avro", "want a mapping"},
 		{"{url: 'https://u:hunter2@r'}", "format: avro", "use the keys username and password"},
 		{"{url: 'r:8081'}", "format: avro", "want http:// or https://"},
 		{"{url: 'http://a,http://b'}", "format: avro", "several URLs"},

@@ -1,6 +1,6 @@
 package configs
 
-// Reads the section kafka, with the files of TLS and SASL.
+// Parsing of the kafka section, including its TLS and SASL files.
 
 import (
 	"crypto/tls"
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// readKafka reads the section kafka; nil when there is none.
+// readKafka reads the kafka section. It returns nil if there is none.
 func (r *reader) readKafka(top *section) *Kafka {
 	n := top.node("kafka")
 	if n == nil {
@@ -19,7 +19,7 @@ func (r *reader) readKafka(top *section) *Kafka {
 	return &Kafka{Brokers: s.readBrokers(), TLS: r.readTLS(s), SASL: r.readSASL(s), SchemaRegistry: r.readRegistry(s)}
 }
 
-// readBrokers reads the addresses. An element that came from a reference may hold several.
+// readBrokers reads the broker addresses. An element expanded from a reference may contain several.
 func (s *section) readBrokers() []string {
 	items, ok := s.elements("brokers")
 	if s.node("brokers") == nil {
@@ -44,8 +44,8 @@ func (s *section) readBrokers() []string {
 			if v.from != "" {
 				one.text = strings.TrimSpace(part)
 			}
-			address, ok := judge(s.reader, one, s.object("brokers"), parseBroker)
-			if line, doubled := lines[address]; ok && doubled {
+			address, ok := parseValue(s.reader, one, s.object("brokers"), parseBroker)
+			if line, duplicate := lines[address]; ok && duplicate {
 				s.fault(n.at, s.object("brokers"), problem{fmt.Sprintf("%q is given twice%s", address, firstIn(line, n.at)), ""})
 			} else if ok {
 				lines[address] = n.at.line
@@ -63,13 +63,13 @@ func (r *reader) readTLS(kafka *section) *TLS {
 		return nil
 	}
 	if n.kind != kindMapping {
-		r.wrongKind(n, kafka.object("tls"), "keys and values such as {ca_file: ca.pem}, or {} to trust the system's certificates")
+		r.wrongKind(n, kafka.object("tls"), "a mapping such as {ca_file: ca.pem}, or {} to trust the system's certificates")
 		return nil
 	}
 	return r.section(n, "kafka.tls", "kafka: tls", kafka.at).readCertificates()
 }
 
-// readCertificates reads the keys of TLS and the files that they name.
+// readCertificates reads the TLS keys and the files that they name.
 func (s *section) readCertificates() *TLS {
 	ca, caPEM, _ := s.readFile("ca_file")
 	cert, certPEM, certOK := s.readFile("cert_file")
@@ -77,7 +77,7 @@ func (s *section) readCertificates() *TLS {
 	t := &TLS{CAFile: ca.value, CA: caPEM, CertFile: cert.value, Cert: certPEM, KeyFile: key.value, Key: Secret(keyPEM)}
 	t.ServerName = optional(s, "server_name", "", parseText).value
 	if caPEM != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(caPEM)) {
-		s.fault(ca.at, s.object("ca_file"), problem{fmt.Sprintf("the file %q holds no certificate, want PEM: -----BEGIN CERTIFICATE-----", ca.value), ""})
+		s.fault(ca.at, s.object("ca_file"), problem{fmt.Sprintf("the file %q contains no certificate, want PEM: -----BEGIN CERTIFICATE-----", ca.value), ""})
 	}
 	switch {
 	case cert.given && !key.given:
@@ -86,14 +86,14 @@ func (s *section) readCertificates() *TLS {
 		s.missing("cert_file", "a key_file needs its certificate")
 	case certOK && keyOK:
 		if _, err := tls.X509KeyPair([]byte(certPEM), []byte(keyPEM)); err != nil {
-			s.fault(cert.at, s.object("cert_file"), problem{fmt.Sprintf("the files %q and %q are no certificate and key: %s",
+			s.fault(cert.at, s.object("cert_file"), problem{fmt.Sprintf("the files %q and %q are not a valid certificate and key: %s",
 				cert.value, key.value, strings.TrimPrefix(err.Error(), "tls: ")), ""})
 		}
 	}
 	return t
 }
 
-// readFile reads a key that names a file, and the file; ok is false without one.
+// readFile reads the file that a key names. ok is false if no file was read.
 func (s *section) readFile(key string) (name setting[string], content string, ok bool) {
 	name = optional(s, key, "", parseText)
 	if !name.given || !name.ok {
@@ -104,13 +104,13 @@ func (s *section) readFile(key string) (name setting[string], content string, ok
 		err = problem{fmt.Sprintf("the file %q is empty", name.value), ""}
 	}
 	if err != nil {
-		judge(s.reader, value{at: name.at}, s.object(key), func(value) (string, error) { return "", s.hideMistakenName(key, name, err) })
+		parseValue(s.reader, value{at: name.at}, s.object(key), func(value) (string, error) { return "", s.hideMistakenName(key, name, err) })
 		return name, "", false
 	}
 	return name, content, true
 }
 
-// readSASL reads kafka.sasl and the file with the password.
+// readSASL reads kafka.sasl and the password file.
 func (r *reader) readSASL(kafka *section) *SASL {
 	n := kafka.node("sasl")
 	if n == nil {
@@ -126,7 +126,7 @@ func (r *reader) readSASL(kafka *section) *SASL {
 	return a
 }
 
-// readPassword reads password or password_file, one of which is needed.
+// readPassword reads password or password_file. Exactly one is required.
 func (s *section) readPassword() (secret Secret, fileName string) {
 	password := optional(s, "password", "", parseText)
 	file, content, fileOK := s.readFile("password_file")
@@ -138,10 +138,10 @@ func (s *section) readPassword() (secret Secret, fileName string) {
 		content = strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r")
 		secret = Secret(content)
 		if fileOK && content == "" {
-			s.fault(file.at, s.object("password_file"), problem{fmt.Sprintf("the file %q holds no password", file.value), ""})
+			s.fault(file.at, s.object("password_file"), problem{fmt.Sprintf("the file %q contains no password", file.value), ""})
 		}
 	case !password.given:
-		s.missing("password", "give it, or a password_file")
+		s.missing("password", "set it, or set password_file")
 	}
 	return secret, file.value
 }

@@ -1,6 +1,6 @@
 package configs
 
-// Reads how the keys of a connector's records are written.
+// Parsing of the format of record keys.
 
 import (
 	"fmt"
@@ -8,18 +8,19 @@ import (
 	"strings"
 )
 
-// KeyFormat says how a record's key is encoded. Without it, each key is recognized by its bytes.
+// KeyFormat is the encoding of a record's key. If it is not set, the encoding is detected for each
+// key.
 type KeyFormat string
 
-// The formats of keys.
+// The key formats.
 const (
-	KeyBinary   KeyFormat = "binary"   // a big-endian number, a UUID of 16 bytes, or bytes
+	KeyBinary   KeyFormat = "binary"   // a big-endian number, a 16-byte UUID, or raw bytes
 	KeyText     KeyFormat = "text"     // plain text, even if it looks like JSON
-	KeyAvro     KeyFormat = "avro"     // with the id of a schema of the registry
-	KeyProtobuf KeyFormat = "protobuf" // the same
+	KeyAvro     KeyFormat = "avro"     // with a schema registry id
+	KeyProtobuf KeyFormat = "protobuf" // likewise
 )
 
-// checkKeyFormat needs the connector's added and constant columns.
+// checkKeyFormat must run after the added and constant columns are read.
 func (c *connectorSettings) checkKeyFormat() {
 	if c.KeyFormat == "" {
 		return
@@ -34,15 +35,15 @@ func (c *connectorSettings) checkKeyFormat() {
 	case c.KeySchema.Text != "":
 		fault("got both key_format and a key_schema, want one of them", "")
 	case !bare && !strings.HasSuffix(string(c.Format), string(c.KeyFormat)):
-		fault(fmt.Sprintf("keys in %s need values in the same format, and these are %s", c.KeyFormat, c.Format), "")
+		fault(fmt.Sprintf("%s keys need values in the same format, but the values are %s", c.KeyFormat, c.Format), "")
 	case !bare && c.Schema.Text != "":
-		fault("the registry is not used if the schema is given", "give a key_schema instead")
+		fault("the registry is not used when the schema is configured", "set key_schema instead")
 	case bare && c.Write == WriteChanges && len(c.tombstoneColumns()) > 1:
-		fault(fmt.Sprintf("a key in %s is one value, and a tombstone needs %s", c.KeyFormat, enumerate(c.tombstoneColumns(), "and")), "")
+		fault(fmt.Sprintf("a %s key is a single value, but a tombstone needs %s", c.KeyFormat, enumerate(c.tombstoneColumns(), "and")), "")
 	}
 }
 
-// tombstoneColumns are the columns of the primary key that a tombstone's key must have.
+// tombstoneColumns returns the primary key columns that a tombstone's key must contain.
 func (c *connectorSettings) tombstoneColumns() []string {
 	if c.table == nil {
 		return nil

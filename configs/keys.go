@@ -1,17 +1,17 @@
 package configs
 
-// Every key of every section; which are secret; the flags of run.
+// The keys of each section, the secret keys, and the flags of nyala run.
 
 import (
 	"fmt"
 	"slices"
 )
 
-// keys names every key of every section of the file. A section is named by the path that
-// leads to it, where [] is any element of a list and COLUMN the name of any column.
+// keys lists the keys of every section of the file. A section is identified by its path, in which
+// [] is any list element and COLUMN is any column name.
 //
-// The table stands apart from the code that reads the sections so that an unknown key can be
-// told from one that was put into the wrong section. registerKeys adds the keys of connectors.
+// The table is separate from the code that reads the sections, so that an unknown key can be
+// distinguished from a key in the wrong section. registerKeys adds the keys of connectors.
 var keys = map[string][]string{
 	"":                   {"cluster", "node", "kafka", "tables", "connectors", "exports"},
 	"cluster":            {"name", "replicas", "repair_after", "repair_rate", "nodes"},
@@ -30,8 +30,8 @@ var keys = map[string][]string{
 	"kafka.schema_registry":      {"url", "username", "password", "password_file", "ca_file", "cert_file", "key_file", "server_name"},
 }
 
-// sectionNames is how messages call a section that a misplaced key belongs to.
-// A key that is in several sections is attributed to none.
+// sectionNames are the names that messages use for the section to which a misplaced key belongs. A
+// key that exists in several sections is attributed to none.
 var sectionNames = map[string]string{
 	"":                   "the top level",
 	"cluster":            "cluster",
@@ -52,22 +52,22 @@ var sectionNames = map[string]string{
 	"kafka.schema_registry":      "kafka.schema_registry",
 }
 
-// secretKeys are the keys whose value must not be shown, whole path each.
+// secretKeys are the full paths of the keys whose values must not be shown.
 var secretKeys = map[string]bool{"kafka.sasl.password": true, "connectors[].hash_secret": true, "kafka.schema_registry.password": true}
 
-// Flag is a key of the node section that `run` also takes as a flag, --Name.
+// Flag is a key of the node section that `run` also accepts as the flag --Name.
 type Flag struct {
-	Name    string // without dashes; Override takes it together with "node."
-	Default string // as it is written in the file
+	Name    string // without dashes; prefix it with "node." for Override
+	Default string // as written in the file
 	Usage   string
 }
 
-// NodeFlags returns every key of the node section, in the order of the file.
+// NodeFlags returns every key of the node section, in file order.
 func NodeFlags() []Flag {
 	return []Flag{
-		{Name: "memory", Default: formatSize(defaultMemoryBytes), Usage: "memory that the process may take, such as 4GiB"},
-		{Name: "durability", Default: string(defaultDurability), Usage: "fsync, or page_cache: acknowledged is then not safe from a power cut"},
-		{Name: "disk", Default: fmt.Sprintf("%d%%", defaultDiskPercent), Usage: "reading from Kafka waits while so much of a disk is in use, such as 95%"},
+		{Name: "memory", Default: formatSize(defaultMemoryBytes), Usage: "memory budget of the process, such as 4GiB"},
+		{Name: "durability", Default: string(defaultDurability), Usage: "fsync, or page_cache, with which a power failure can lose acknowledged rows"},
+		{Name: "disk", Default: fmt.Sprintf("%d%%", defaultDiskPercent), Usage: "disk usage at which reading from Kafka pauses, such as 95%"},
 	}
 }
 
@@ -79,11 +79,11 @@ func join(section, key string) string {
 	return section + "." + key
 }
 
-// owner returns the name of the one section that has the key, or "".
+// owner returns the name of the only section that has the key, or "".
 func owner(key string) string {
 	name := ""
 	for section, known := range keys {
-		if !slices.Contains(known, key) || section == "exports[]" && slices.Contains([]string{"table", "every", "node"}, key) { // these are more often meant elsewhere
+		if !slices.Contains(known, key) || section == "exports[]" && slices.Contains([]string{"table", "every", "node"}, key) { // usually intended for another section
 			continue
 		}
 		if name != "" {

@@ -1,6 +1,6 @@
 package configs
 
-// Load, Parse, Override and Doubts: from bytes to a Config or to all faults.
+// The entry points Load and Parse, and their options.
 
 import (
 	"errors"
@@ -13,9 +13,9 @@ import (
 // Option changes how a configuration is read.
 type Option func(*reader)
 
-// Override sets a key of the section node, such as "node.memory", to a value that did not come
-// from the file: a flag of `run`. It is judged as the file's own values are, and it wins over
-// them. A fault in it names the flag, such as --memory.
+// Override sets a key of the node section, such as "node.memory", from a flag of `run`. The value
+// is validated like those in the file, and takes precedence over them. An error in it names the
+// flag, such as --memory.
 func Override(key, text string) Option {
 	return func(r *reader) {
 		for _, flag := range NodeFlags() {
@@ -32,25 +32,25 @@ func Override(key, text string) Option {
 	}
 }
 
-// Doubts passes to f what is right in the file and may still not be what was meant, such as a
-// pattern of topics that matches in the middle of a name.
+// Doubts passes warnings to f. A warning is about a setting that is valid but may be unintended,
+// such as a topic pattern that matches in the middle of a name.
 func Doubts(f func(Fault)) Option { return func(r *reader) { r.onDoubt = f } }
 
-// Load reads a configuration file from disk, with the process's environment. Its error is of
-// type Faults; a file that cannot be read is one, too.
+// Load reads a configuration file from disk, using the process's environment. Its error is always
+// of type Faults, even if the file cannot be read.
 func Load(path string, options ...Option) (*Config, error) {
 	data, err := readFile(path)
 	if err != nil {
 		if cause := (*fs.PathError)(nil); errors.As(err, &cause) {
 			err = cause.Err
 		}
-		return nil, Faults{{File: path, Message: fmt.Sprintf("the configuration cannot be read: %v", err)}}
+		return nil, Faults{{File: path, Message: fmt.Sprintf("cannot read the configuration: %v", err)}}
 	}
 	return Parse(path, data, os.LookupEnv, readFile, options...)
 }
 
-// readFile reads a file up to a byte more than is allowed, so that a device that never ends
-// cannot fill the memory.
+// readFile reads at most one byte more than the size limit, so that an endless device cannot
+// exhaust memory.
 func readFile(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -60,10 +60,9 @@ func readFile(name string) ([]byte, error) {
 	return data, errors.Join(err, f.Close())
 }
 
-// Parse reads a configuration. Name is the file's path: faults begin with it, and the other files
-// that the configuration names are relative to its folder; readFile gets their whole path. Without
-// env no variable is set, and without readFile there is no file. The
-// error is of type Faults and holds every fault.
+// Parse parses a configuration. name is the file's path: errors start with it, and other files are
+// resolved relative to its directory before they are passed to readFile. If env is nil, no variable
+// is set. If readFile is nil, no file exists. The error is of type Faults and lists every error.
 func Parse(name string, data []byte, env func(string) (string, bool), readFile func(string) ([]byte, error), options ...Option) (*Config, error) {
 	src, text, faults := newSource(name, data)
 	r := newReader(src, env, readFile)
@@ -75,7 +74,7 @@ func Parse(name string, data []byte, env func(string) (string, bool), readFile f
 		report(f.at, f.value)
 	}
 	if len(faults) > 0 {
-		return nil, r.faults.sorted() // the YAML parser would only add what follows from these
+		return nil, r.faults.sorted() // the YAML parser would only add follow-on errors
 	}
 	c := &Config{}
 	if root := parseYAML(src, text, report); root != nil {
@@ -87,10 +86,10 @@ func Parse(name string, data []byte, env func(string) (string, bool), readFile f
 	return c, nil
 }
 
-// readConfig reads the whole file. Sections come in the order in which they refer to each other.
+// readConfig reads the entire file. Each section is read after those that it refers to.
 func (r *reader) readConfig(root *node, c *Config) {
 	if root.kind == kindNull {
-		r.fault(root.at, "", problem{"the file is empty, want at least the section cluster", ""})
+		r.fault(root.at, "", problem{"the file is empty, want at least the cluster section", ""})
 		return
 	}
 	top := r.section(root, "", "", root.at)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzParse reads anything. Nothing may panic; every fault must have its place in the file; a
-// password must not show; and what is accepted must print as what it is.
+// FuzzParse checks, for arbitrary input, that Parse does not panic, every error has a position in
+// the file, no password is shown, and an accepted file prints as an equivalent one.
 func FuzzParse(f *testing.F) {
 	for _, pattern := range []string{"examples/*.yaml", "testdata/malformed/*.yaml"} {
 		files, err := filepath.Glob(pattern)

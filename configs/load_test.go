@@ -82,7 +82,7 @@ connectors:
   - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc}
 `
 
-// worldOf has the files that the configuration above names.
+// worldOf returns the files that the configuration above refers to.
 func worldOf(t testing.TB) world {
 	certificate, key := certificateAndKey(t)
 	return world{
@@ -136,7 +136,7 @@ func TestWholeFile(t *testing.T) {
 	checkPrintsAgain(t, w, "etc/nyala.yaml", c)
 }
 
-// TestWholeFileUsesEveryKey keeps the file above, and the table of keys, complete.
+// TestWholeFileUsesEveryKey checks that the file above and the table of keys are complete.
 func TestWholeFileUsesEveryKey(t *testing.T) {
 	for section, known := range keys {
 		for _, key := range known {
@@ -230,7 +230,7 @@ func TestReferences(t *testing.T) {
 	checkPrintsAgain(t, w, "etc/nyala.yaml", c)
 }
 
-// TestReferenceIsNotYAML makes sure that what a reference holds cannot change the file's structure.
+// TestReferenceIsNotYAML checks that a reference's value cannot change the file's structure.
 func TestReferenceIsNotYAML(t *testing.T) {
 	w := world{env: map[string]string{"RACK": `a, id: n9}, {x: ${env:RACK} "# '`}}
 	c, faults := w.parse(t, "nyala.yaml", strings.Replace(smallest, "data: d", "data: d, rack: ${env:RACK}", 1))
@@ -263,7 +263,7 @@ func TestOverride(t *testing.T) {
 	}
 }
 
-func TestParseWithoutAWorld(t *testing.T) {
+func TestParseWithoutEnvironmentOrFiles(t *testing.T) {
 	if _, err := Parse("nyala.yaml", []byte(smallest), nil, nil); err != nil {
 		t.Error(err)
 	}
@@ -277,7 +277,7 @@ func TestLoad(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Load(filepath.Join(dir, "nyala.yaml"))
 	faults := Faults{}
-	if !errors.As(err, &faults) || len(faults) != 1 || !strings.HasSuffix(err.Error(), "nyala.yaml: the configuration cannot be read: no such file or directory") {
+	if !errors.As(err, &faults) || len(faults) != 1 || !strings.HasSuffix(err.Error(), "nyala.yaml: cannot read the configuration: no such file or directory") {
 		t.Errorf("got %v", err)
 	}
 	if _, err := Load(dir); !errors.As(err, &faults) || !strings.Contains(err.Error(), "is a directory") {
@@ -299,7 +299,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestFaultsOfFiles checks what is reported over files that the configuration refers to.
+// TestFaultsOfFiles checks the errors for files that the configuration refers to.
 func TestFaultsOfFiles(t *testing.T) {
 	w := worldOf(t)
 	w.files["etc/secret"] = "\n"
@@ -310,8 +310,8 @@ func TestFaultsOfFiles(t *testing.T) {
 	text := strings.NewReplacer("username: u", "username: ${file:/run/user}", "4GiB", "${env:MEMORY}").Replace(whole)
 	_, faults := w.parse(t, "etc/nyala.yaml", text)
 	want := []string{
-		"the environment variable MEMORY holds the character U+0000", `the file "ca.pem" is not text in UTF-8`,
-		`the files "client.pem" and "client.key" are no certificate and key`, `the file "/run/user" is larger than 1MiB`, `the file "secret" holds no password`,
+		"the environment variable MEMORY contains the character U+0000", `the file "ca.pem" is not UTF-8 text`,
+		`the files "client.pem" and "client.key" are not a valid certificate and key`, `the file "/run/user" is larger than 1MiB`, `the file "secret" contains no password`,
 	}
 	if len(faults) != len(want) {
 		t.Fatalf("got %v", faults)

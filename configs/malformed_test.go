@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // world is the environment and the files that the tests' configurations refer to.
 type world struct {
@@ -46,7 +46,7 @@ func (w world) parse(t testing.TB, name, text string, options ...Option) (*Confi
 	return nil, faults
 }
 
-// checkFaults checks what holds of all faults of any file.
+// checkFaults checks the invariants of the errors for any file.
 func checkFaults(t testing.TB, name, text string, faults Faults) {
 	t.Helper()
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
@@ -68,7 +68,7 @@ func checkFaults(t testing.TB, name, text string, faults Faults) {
 	}
 }
 
-// TestMalformed compares what a user reads over each malformed file with its golden file.
+// TestMalformed compares the errors for each malformed file with its golden file.
 func TestMalformed(t *testing.T) {
 	files, err := filepath.Glob("testdata/malformed/*.yaml")
 	if err != nil {
@@ -113,7 +113,7 @@ func TestMalformed(t *testing.T) {
 	}
 }
 
-// TestGoldenFilesHaveTheirInput finds golden files that nothing checks.
+// TestGoldenFilesHaveTheirInput finds unused golden files.
 func TestGoldenFilesHaveTheirInput(t *testing.T) {
 	files, err := filepath.Glob("testdata/malformed/*.golden")
 	if err != nil {

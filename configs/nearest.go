@@ -1,6 +1,6 @@
 package configs
 
-// The same for other rooms.
+// Nearest exports nearest.
 
-// Nearest is the known name that a wrong one was probably meant to be; "" when none is near.
+// Nearest returns the known name that a misspelled one most likely means, or "" if none is close.
 func Nearest(written string, known []string) string { return nearest(written, known) }

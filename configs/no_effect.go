@@ -1,6 +1,6 @@
 package configs
 
-// Settings that are valid by themselves, and would have no effect where they stand.
+// Detection of settings that are valid but have no effect in their context.
 
 import (
 	"fmt"
@@ -10,17 +10,17 @@ import (
 	"nyala/store/schema"
 )
 
-// idleSetting is a setting that has no effect. Releases accepted most of them, so one is an error
-// only in a file that has a key which no release knew. A value that is the default is never idle:
-// Config.Print writes those.
+// idleSetting is a setting that has no effect. Releases accepted most of these, so one is an error
+// only in a file that uses a key that no release supports. A default value is never reported,
+// because Config.Print writes defaults.
 type idleSetting struct {
 	at     place
 	object string
 	why    problem
-	// unneeded says that the table lacks the columns for it. Another table of the same connector may
-	// have them.
+	// unneeded means that the table has no column that uses the setting. Another table of the same
+	// connector may have one.
 	unneeded bool
-	// harmless says that the setting may be a precaution. It is never an error.
+	// harmless means that the setting may be a precaution. It is never an error.
 	harmless bool
 }
 
@@ -28,7 +28,7 @@ func (s *section) idle(key, why, hint string) idleSetting {
 	return idleSetting{at: s.node(key).at, object: s.object(key), why: problem{"has no effect: " + why, hint}}
 }
 
-// reportIdle reports the idle settings of a file that has no other fault.
+// reportIdle reports the settings without effect, unless the file has other errors.
 func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 	if len(r.faults) > 0 {
 		return
@@ -38,7 +38,7 @@ func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 		found = append(found, known.byName[name].idleSettings()...)
 	}
 	strict := false
-	ofTables := map[*section][][]idleSetting{} // one element of connectors may stand for several
+	ofTables := map[*section][][]idleSetting{} // one element of connectors may expand to several
 	for _, c := range connectors {
 		strict = strict || c.Edition != 0 || c.KeyFormat != ""
 		ofTables[c.section] = append(ofTables[c.section], c.idleSettings())
@@ -72,10 +72,10 @@ func (t *tableSettings) idleSettings() (list []idleSetting) {
 	kind := t.columns[t.Range.Column].Type.kind()
 	if !isTime(kind) && t.Range.Ahead != 0 && t.Range.Ahead != defaultAhead {
 		list = append(list,
-			s.idle("ahead", "only ranges of time are created ahead, and the column is of type "+kind.String(), "leave it out"))
+			s.idle("ahead", "only time ranges are created ahead, and the column is of type "+kind.String(), "remove it"))
 	}
 	if t.Range.Late == LateDeadLetter && t.Range.Retain == 0 {
-		list = append(list, s.idle("late", "without retain no range is dropped", "set retain, or leave it out"))
+		list = append(list, s.idle("late", "no range is dropped without retain", "set retain, or remove it"))
 	}
 	return list
 }
@@ -84,7 +84,7 @@ func (c *connectorSettings) idleSettings() []idleSetting {
 	return slices.Concat(c.idleForColumns(), c.idleForFormat(), c.idleFields(), c.idleDrops())
 }
 
-// idleForColumns lists the settings that need a column which the table does not have.
+// idleForColumns lists the settings that need a column that the table lacks.
 func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 	add := func(idle bool, key, why, hint string) {
 		if idle && c.node(key) != nil {
@@ -106,19 +106,19 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 		}
 		nullable = nullable || column.Nullable && (ofValue || c.adds(column.Name, AddKey))
 	}
-	add(!unit && c.TimestampUnit != defaultTimestampUnit, "timestamp_unit", "no timestamp column takes its unit from it", "leave it out")
-	add(!zone && c.TimeZone != "", "time_zone", "no timestamp column takes its zone from it", "leave it out")
+	add(!unit && c.TimestampUnit != defaultTimestampUnit, "timestamp_unit", "no timestamp column uses this unit", "remove it")
+	add(!zone && c.TimeZone != "", "time_zone", "no timestamp column uses this zone", "remove it")
 	add(!nullable && c.EmptyAsNull, "empty_as_null", "no nullable column is read from the record's value",
-		"make one nullable, or leave it out")
+		"make a column nullable, or remove the setting")
 
 	readsKeys := c.Write == WriteChanges && len(c.tombstoneColumns()) > 0 ||
 		slices.ContainsFunc(c.Add, func(a Add) bool { return a.From == AddKey })
 	for _, key := range []string{"key_format", "key_schema", "key_schema_file"} {
-		add(!readsKeys, key, "keys are read only for tombstones and for add", "set write: changes or add: {COLUMN: key}, or leave it out")
+		add(!readsKeys, key, "keys are read only for tombstones and for add", "set write: changes or add: {COLUMN: key}, or remove it")
 	}
 	lateLetters := c.table.Range != nil && c.table.Range.Late == LateDeadLetter
 	add(c.DeadLetterTopic != "" && c.OnBadRecord == BadRecordFail && !lateLetters, "dead_letter_topic",
-		"with on_bad_record: fail there are no dead letters", "leave one of them out")
+		"with on_bad_record: fail there are no dead letters", "remove one of them")
 	return list
 }
 
@@ -126,7 +126,7 @@ func (c *connectorSettings) adds(column string, from AddFrom) bool {
 	return slices.ContainsFunc(c.Add, func(a Add) bool { return a.Column == column && a.From == from })
 }
 
-// valuePath is where a column finds its value in a record's value. It is empty for all of a raw one.
+// valuePath returns a column's path in a record's value. The path is empty for an entire raw value.
 func (c *connectorSettings) valuePath(column string) (path []string, ok bool) {
 	if _, path = c.filledBy(column); c.Format != FormatRaw || path == nil {
 		return path, path != nil
@@ -141,27 +141,27 @@ func (c *connectorSettings) valuePath(column string) (path []string, ok bool) {
 // rawPath is the path of a raw value.
 const rawPath = "value"
 
-// positional reports whether the values of CSV have no other names than those of the columns.
+// positional reports whether CSV fields map to columns by position, because they have no names.
 func (c *connectorSettings) positional() bool {
 	return c.Format == FormatCSV && !c.CSV.Header && len(c.CSV.Names) == 0
 }
 
-// idleForFormat lists the settings that need something which the connector's records do not have.
+// idleForFormat lists the settings that need something that the connector's records lack.
 func (c *connectorSettings) idleForFormat() (list []idleSetting) {
 	switch {
 	case c.OnUnknownField == UnknownFieldIgnore:
 	case c.Format == FormatRaw:
-		list = append(list, c.idle("on_unknown_field", "a raw value has no fields", "leave it out"))
+		list = append(list, c.idle("on_unknown_field", "a raw value has no fields", "remove it"))
 	case c.positional():
-		list = append(list, c.idle("on_unknown_field", "the values of a line have no names",
-			"set csv.header or csv.names, or leave it out"))
+		list = append(list, c.idle("on_unknown_field", "the fields of a line have no names",
+			"set csv.header or csv.names, or remove it"))
 	}
 	if text := c.CSV.NullText; text != "" && (strings.Contains(text, c.CSV.Separator) || text[0] == '"') {
 		s := c.reader.section(c.node("csv"), "connectors[].csv", c.object("csv"), c.at)
-		list = append(list, s.idle("null_text", "only a value without quotes and separators can stand for null", ""))
+		list = append(list, s.idle("null_text", "only a value without quotes and separators can represent null", ""))
 	}
 	if c.OnTruncate != "" && c.Write == WriteInsert {
-		list = append(list, c.idle("on_truncate", "with write: insert a truncation is a row, as each event is", "leave it out"))
+		list = append(list, c.idle("on_truncate", "with write: insert, a truncation is stored as a row like any other event", "remove it"))
 	}
 	if c.isDebezium() && c.Edition < 2 {
 		list = append(list, c.idleKeyZones()...)
@@ -173,7 +173,7 @@ func (c *connectorSettings) isDebezium() bool {
 	return c.Format == FormatDebeziumJSON || c.Format == FormatDebeziumAvro
 }
 
-// idleKeyZones lists the zones of the primary key's columns. Edition 1 applies them to text only.
+// idleKeyZones lists the zones set for primary key columns. Edition 1 applies them only to text.
 func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 	for _, name := range c.table.PrimaryKey {
 		key := "time_zone"
@@ -183,8 +183,8 @@ func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 			continue
 		}
 		if _, ofValue := c.valuePath(name); ofValue && c.table.columns[name].Type.kind() == schema.Timestamp {
-			s := c.idle(key, fmt.Sprintf("in edition 1, a DATETIME in column %s of the primary key counts as UTC", name),
-				"edition: 2 applies the zone, which gives rows new keys")
+			s := c.idle(key, fmt.Sprintf("in edition 1, a DATETIME in primary key column %s is read as UTC", name),
+				"edition: 2 applies the zone, which changes the rows' keys")
 			s.harmless = true
 			list = append(list, s)
 		}
@@ -192,7 +192,7 @@ func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 	return list
 }
 
-// idleFields lists the paths of fields that lead nowhere.
+// idleFields lists the paths in fields that can never match.
 func (c *connectorSettings) idleFields() (list []idleSetting) {
 	for _, f := range c.Fields {
 		name := strings.NewReplacer(`\\`, `\`, `\.`, ".").Replace(f.Path)
@@ -205,9 +205,9 @@ func (c *connectorSettings) idleFields() (list []idleSetting) {
 		case f.Path == f.Column:
 			continue
 		case c.Format == FormatRaw && f.Path != rawPath:
-			why, hint = "a raw value has no fields", "write value for all of it, or set another format"
+			why, hint = "a raw value has no fields", "write value for the entire value, or set another format"
 		case c.positional() && !shared:
-			why, hint = "the values of a line are in the order of the columns", "set csv.header or csv.names"
+			why, hint = "the fields of a line map to the columns by position", "set csv.header or csv.names"
 		case c.Format == FormatCSV && !c.CSV.Header && len(c.CSV.Names) > 0 &&
 			!slices.ContainsFunc(c.CSV.Names, func(n string) bool { return strings.EqualFold(n, name) }):
 			why, hint = "csv.names has no "+quote(name), suggestOrList(name, "the names", c.CSV.Names)

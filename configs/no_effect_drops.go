@@ -1,6 +1,6 @@
 package configs
 
-// Paths of drop_fields that would leave their field in the table.
+// Detection of drop_fields paths that would leave their field in the table.
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 func (c *connectorSettings) idleDrops() (idle []idleSetting) {
 	found, _ := list(c.section, "drop_fields", parsePath)
 	for _, drop := range found {
-		if s := c.judgeDrop(drop.value); s.why.message != "" {
+		if s := c.checkDrop(drop.value); s.why.message != "" {
 			s.at, s.object = drop.at, c.object("drop_fields")
 			idle = append(idle, s)
 		}
@@ -21,13 +21,13 @@ func (c *connectorSettings) idleDrops() (idle []idleSetting) {
 	return idle
 }
 
-// judgeDrop says why a path of drop_fields is idle. The result is zero if it is not.
-func (c *connectorSettings) judgeDrop(drop string) idleSetting {
+// checkDrop explains why a path in drop_fields has no effect. The result is zero if it has one.
+func (c *connectorSettings) checkDrop(drop string) idleSetting {
 	dropped := pathNames(drop)
 	idle := func(why, hint string) idleSetting {
 		return idleSetting{why: problem{quote(drop) + " has no effect: " + why, hint}}
 	}
-	var works, entered bool // a column loses the field; a path of a column starts as the drop does
+	var works, entered bool // works: a column loses the field; entered: a column's path has the same first name
 	var missed idleSetting  // the column that was probably meant
 	for _, column := range c.table.Columns {
 		key, _ := c.filledBy(column.Name)
@@ -37,34 +37,34 @@ func (c *connectorSettings) judgeDrop(drop string) idleSetting {
 		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && kind == schema.JSON):
 			works = true
 		case ofValue && c.startsWith(dropped, path) && (kind == schema.String || kind == schema.Binary):
-			return idle(fmt.Sprintf("column %s is of type %s, and keeps all of its value", column.Name, kind),
-				"fields are cut out of json columns only")
+			return idle(fmt.Sprintf("column %s is of type %s and keeps its entire value", column.Name, kind),
+				"fields can be removed only from json columns")
 		case c.isDebezium() && len(path) > 1 && path[0] == "before" && c.startsWith(path[1:], dropped) && !c.dropsAll(path):
-			why := fmt.Sprintf("column %s keeps the former value of %s", column.Name, quote(drop))
-			return idleSetting{why: problem{why, "take it out of fields"}, harmless: true}
+			why := fmt.Sprintf("column %s keeps the previous value of %s", column.Name, quote(drop))
+			return idleSetting{why: problem{why, "remove it from fields"}, harmless: true}
 		case key != "" && column.Name == drop:
-			missed = idleSetting{why: problem{fmt.Sprintf("column %s keeps what %s gives it", column.Name, key),
+			missed = idleSetting{why: problem{fmt.Sprintf("column %s keeps the value from %s", column.Name, key),
 				"drop_fields takes paths in the record, not columns"}}
 		case ofValue && len(path) > 0 && strings.EqualFold(strings.Join(path, "."), strings.Join(dropped, ".")):
-			missed = idle(fmt.Sprintf("column %s takes a field whose name differs in letter case", column.Name), "")
+			missed = idle(fmt.Sprintf("column %s reads a field whose name differs in case", column.Name), "")
 		}
 	}
 	inRow, wrapped := c.withoutEnvelope(drop)
 	switch {
 	case wrapped && !works && !entered:
-		return idle("paths start within the row", "write "+quote(inRow))
+		return idle("paths are relative to the row", "write "+quote(inRow))
 	case works || c.OnUnknownField != UnknownFieldIgnore && c.Format != FormatRaw && !c.positional():
 		missed.harmless = true
 		return missed
 	case missed.why.message != "":
 		return missed
 	}
-	s := idle("no column takes this field", suggest(drop, c.table.names))
+	s := idle("no column reads this field", suggest(drop, c.table.names))
 	s.unneeded, s.harmless = true, c.Format != FormatRaw
 	return s
 }
 
-// startsWith compares paths as the connector's format compares names.
+// startsWith reports whether path has the prefix, comparing names as the connector's format does.
 func (c *connectorSettings) startsWith(path, prefix []string) bool {
 	return len(path) >= len(prefix) && slices.EqualFunc(path[:len(prefix)], prefix, func(a, b string) bool {
 		return a == b || c.Format == FormatCSV && len(prefix) == len(path) && strings.EqualFold(a, b)
@@ -76,7 +76,7 @@ func (c *connectorSettings) dropsAll(path []string) bool {
 	return slices.ContainsFunc(c.DropFields, func(drop string) bool { return c.startsWith(path, pathNames(drop)) })
 }
 
-// withoutEnvelope removes from a path the names of an envelope that the connector opens by itself.
+// withoutEnvelope strips the prefix of an envelope that the connector unwraps automatically.
 func (c *connectorSettings) withoutEnvelope(path string) (inRow string, wrapped bool) {
 	inRow = path
 	if c.CloudEvents {
@@ -91,7 +91,8 @@ func (c *connectorSettings) withoutEnvelope(path string) (inRow string, wrapped 
 			return rest, true
 		}
 	}
-	// A source's table may have a column payload, so this is an envelope only around a column.
+	// A source table may have a column named payload, so the prefix is an envelope only if a column
+	// name follows.
 	if c.table.columns[payload] != nil {
 		inRow = payload
 	}

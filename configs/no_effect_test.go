@@ -15,12 +15,13 @@ connectors:
 - {name: c, topics: [a, b], %s}
 `
 
-// TestIdleSettingsAreWarningsUnlessTheFileIsNew: a file with an edition is none that a release took.
+// TestIdleSettingsAreWarningsUnlessTheFileIsNew relies on the fact that no release accepts a file
+// with an edition.
 func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 	const debezium = "table: a, format: debezium-json, "
 	for _, c := range []struct {
 		table, connector string
-		want             string // "": nothing is said
+		want             string // "" means no message
 		harmless         bool
 	}{
 		{"history: 59s", "table: a", "history: has no effect", false},
@@ -44,11 +45,11 @@ func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 		{"", debezium + "drop_fields: [payload.after.cvv], on_unknown_field: evolve", `write "cvv"`, false},
 		{"", debezium + "drop_fields: [payload.cvv], on_unknown_field: evolve", "", false},
 		{"", debezium + "drop_fields: [before.card], fields: {card: before.card}", "", false},
-		{"", debezium + "drop_fields: [pan], fields: {card: before.pan}", "keeps the former value", true},
+		{"", debezium + "drop_fields: [pan], fields: {card: before.pan}", "keeps the previous value", true},
 		{"", "table: a, cloudevents: true, drop_fields: [data.card]", `write "card"`, false},
-		{"", "table: a, drop_fields: [Card]", "letter case", false},
-		{"", "table: a, drop_fields: [card], fields: {card: pan}", "column card keeps what fields gives it", false},
-		{"", "table: a, drop_fields: [cvv]", "no column takes this field", true},
+		{"", "table: a, drop_fields: [Card]", "differs in case", false},
+		{"", "table: a, drop_fields: [card], fields: {card: pan}", "column card keeps the value from fields", false},
+		{"", "table: a, drop_fields: [cvv]", "no column reads this field", true},
 	} {
 		for _, edition := range []string{"", "edition: 2, "} {
 			var warnings []Fault
@@ -71,7 +72,7 @@ func TestKeyFormatMustFitTheConnector(t *testing.T) {
 		"table: a, key_format: binary":                                   "keys are read only for tombstones and for add",
 		"table: b, key_format: binary, write: changes":                   "a tombstone needs id and at",
 		"table: a, key_format: avro, write: changes":                     "need values in the same format",
-		"table: a, key_format: text, format: debezium-json":              "takes no key_format",
+		"table: a, key_format: text, format: debezium-json":              "does not accept key_format",
 		`table: a, key_format: text, format: avro, key_schema: '"long"'`: "want one of them",
 	} {
 		_, faults := world{}.parse(t, "nyala.yaml", fmt.Sprintf(idleFile, "", settings))

@@ -1,6 +1,6 @@
 package configs
 
-// Paths of fields, and the notations that are taken for them.
+// Field paths, and the other notations that users confuse with them.
 
 import (
 	"fmt"
@@ -9,15 +9,15 @@ import (
 	"strings"
 )
 
-// parsePath takes names separated by dots; a dot in a name is written \.
+// parsePath accepts names separated by dots. A dot in a name is written \.
 func parsePath(v value) (string, error) {
 	text := v.text
 	if plain, notation := otherPath(text); notation != "" {
-		p := problem{fmt.Sprintf("%s is written as %s, want names with dots between them", quote(text), notation), ""}
+		p := problem{fmt.Sprintf("%s is written as %s, want names separated by dots", quote(text), notation), ""}
 		if plain != "" {
 			p.hint = "write " + plain
 		} else {
-			p.hint = "a path cannot lead into an array; a column of type json takes all of it"
+			p.hint = "a path cannot index into an array; use a json column for the entire array"
 		}
 		return "", p
 	}
@@ -27,16 +27,16 @@ func parsePath(v value) (string, error) {
 	return text, nil
 }
 
-// pathNames splits a path at its dots; an escaped dot or backslash is an x here.
+// pathNames splits a path at its dots. An escaped dot or backslash becomes x.
 func pathNames(path string) []string {
 	return strings.Split(strings.NewReplacer(`\\`, "x", `\.`, "x").Replace(path), ".")
 }
 
-// subscript is what JSONPath and JavaScript write in brackets behind an object or an array.
+// subscript matches a bracketed key or index, as in JSONPath and JavaScript.
 var subscript = regexp.MustCompile(`\[\s*(?:'([^']*)'|"([^"]*)"|(\d+|\*))\s*\]`)
 
-// otherPath tells whether a path is written in another notation, and how it is written here; plain
-// is empty where it leads through an array.
+// otherPath detects a path in another notation, and converts it to ours. plain is empty if the path
+// indexes into an array.
 func otherPath(text string) (plain, notation string) {
 	switch {
 	case strings.HasPrefix(text, "/") && len(text) > 1:
@@ -48,7 +48,7 @@ func otherPath(text string) (plain, notation string) {
 	case strings.HasPrefix(text, "$.") || strings.HasPrefix(text, "$["):
 		text, notation = strings.TrimPrefix(text[1:], "."), "JSONPath"
 	case strings.HasPrefix(text, ".") && !strings.HasPrefix(text, "..") && len(text) > 1:
-		text, notation = text[1:], "a path of jq"
+		text, notation = text[1:], "a jq path"
 	case subscript.MatchString(text), slices.Contains(pathNames(text), "*"):
 		notation = "JSONPath"
 	default:
@@ -68,13 +68,13 @@ func otherPath(text string) (plain, notation string) {
 
 func escapeName(name string) string { return strings.NewReplacer(`\`, `\\`, ".", `\.`).Replace(name) }
 
-// doubtfulPath says what a path means that may have been meant otherwise; "" if there is no doubt.
+// doubtfulPath returns a warning for a path that may not mean what was intended, or "".
 func doubtfulPath(path string) string {
 	switch {
 	case slices.ContainsFunc(pathNames(path), func(name string) bool { return strings.TrimFunc(name, isBlank) != name }):
-		return fmt.Sprintf("%s has a blank at the beginning or end of a name: only a field whose name has it, too, is found", quote(path))
+		return fmt.Sprintf("%s has a leading or trailing space in a name, so it matches only a field with the same space", quote(path))
 	case strings.Contains(path, ":") && !strings.Contains(path, "."):
-		return fmt.Sprintf("%s is one name with a colon in it; a field inside an object is written %s", quote(path), strings.ReplaceAll(path, ":", "."))
+		return fmt.Sprintf("%s is a single name that contains a colon; a nested field is written %s", quote(path), strings.ReplaceAll(path, ":", "."))
 	}
 	return ""
 }

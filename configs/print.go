@@ -1,6 +1,6 @@
 package configs
 
-// Config.Print: the effective settings as YAML.
+// Config.Print, which writes the effective settings as YAML.
 
 import (
 	"fmt"
@@ -14,9 +14,9 @@ import (
 	"nyala/store/schema"
 )
 
-// Print writes the effective settings as YAML: every key with its value, the defaults too.
-// Secrets are written as ***; but for them, Parse makes the same Config of the output, given the
-// same files for TLS and password_file and a name in the same folder.
+// Print writes the effective settings as YAML, including defaults. Secrets are written as ***.
+// Apart from them, Parse returns the same Config for the output, given the same TLS and password
+// files and a name in the same directory.
 func (c *Config) Print(w io.Writer) error {
 	p := &printer{}
 	p.cluster(c.Cluster)
@@ -44,7 +44,7 @@ func (c *Config) Print(w io.Writer) error {
 	return err
 }
 
-// printer lays the settings out as the examples do: a line per key, and one per node and column.
+// printer formats the settings like the examples, with one line per key, node and column.
 type printer struct{ strings.Builder }
 
 func (p *printer) line(indent int, text string) {
@@ -138,7 +138,7 @@ func (p *printer) connector(k Connector) {
 	}
 }
 
-// formatField prints where a column finds its value, in the short form where that says it all.
+// formatField formats the source of a column's value, in the short form if possible.
 func formatField(f Field) string {
 	if f.Unit == "" && f.Zone == "" {
 		return scalarText(f.Path)
@@ -153,7 +153,7 @@ func formatField(f Field) string {
 	return flowMapping(pairs...)
 }
 
-// flowMapping prints keys and values, which alternate and are YAML already.
+// flowMapping formats alternating keys and values, which are already valid YAML.
 func flowMapping(pairs ...string) string {
 	assert.That(len(pairs)%2 == 0, "configs: a key without a value in %q", pairs)
 	var b strings.Builder
@@ -174,18 +174,18 @@ func flowList(texts []string) string {
 	return "[" + strings.Join(scalars, ", ") + "]"
 }
 
-// plainText needs no quotes anywhere in YAML; what else does not is quoted all the same. A colon
-// must have something behind it.
+// plainText matches text that needs no quotes anywhere in YAML. It is conservative. A colon must be
+// followed by another character.
 var plainText = regexp.MustCompile(`^[A-Za-z_/][A-Za-z0-9_./-]*(:[A-Za-z0-9_./-]+)*$`)
 
-// addressText is plain, although it begins with a digit: the dots or the colon keep it from being a
-// number.
+// addressText matches an address that needs no quotes although it starts with a digit, because the
+// dots and the colon keep it from being read as a number.
 var addressText = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+:[0-9]+$`)
 
-// timeText is plain as well: a time in UTC, and a date.
+// timeText matches a date or a UTC time, which also needs no quotes.
 var timeText = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}(T[0-9:.]+Z)?$`)
 
-// scalarText prints a text so that Parse reads the same text back, also inside { } and [ ].
+// scalarText formats text so that Parse reads it back unchanged, even inside { } and [ ].
 func scalarText(text string) string {
 	if addressText.MatchString(text) || timeText.MatchString(text) || plainText.MatchString(text) && !isYAMLWord(text) {
 		return text
@@ -215,7 +215,7 @@ func scalarText(text string) string {
 	return b.String()
 }
 
-// isYAMLWord reports whether some version of YAML reads the plain text as something else.
+// isYAMLWord reports whether some YAML version reads the unquoted text as a non-string value.
 func isYAMLWord(text string) bool {
 	switch strings.ToLower(text) {
 	case "true", "false", "yes", "no", "on", "off", "y", "n", "null", "nan", "inf":

@@ -25,7 +25,7 @@ func printed(t testing.TB, c *Config) string {
 	return b.String()
 }
 
-// withoutSecrets returns c as it is after its secrets were printed and read again.
+// withoutSecrets returns c with its secrets replaced as by printing and reparsing.
 func withoutSecrets(c *Config) *Config {
 	copied := *c
 	if c.Kafka != nil && c.Kafka.SASL != nil && c.Kafka.SASL.PasswordFile == "" {
@@ -43,13 +43,13 @@ func withoutSecrets(c *Config) *Config {
 	return &copied
 }
 
-// checkPrintsAgain checks that what c prints is read as c again.
+// checkPrintsAgain checks that c survives a round trip through Print and Parse.
 func checkPrintsAgain(t testing.TB, w world, name string, c *Config) {
 	t.Helper()
 	text := printed(t, c)
 	again, faults := w.parse(t, name, text)
 	if faults != nil {
-		t.Fatalf("the printed configuration is refused: %v\n%s", faults, text)
+		t.Fatalf("the printed configuration is rejected: %v\n%s", faults, text)
 	}
 	if want := withoutSecrets(c); !reflect.DeepEqual(again, want) {
 		t.Fatalf("printed and read again: got\n%+v\nwant\n%+v\nprinted\n%s", asJSON(t, again), asJSON(t, want), text)
@@ -64,7 +64,7 @@ func asJSON(t testing.TB, v any) string {
 	return string(b)
 }
 
-// TestPrintReadsAgain prints random configurations and reads them again.
+// TestPrintReadsAgain prints random configurations and parses them again.
 func TestPrintReadsAgain(t *testing.T) {
 	certificate, key := certificateAndKey(t)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -106,7 +106,7 @@ func drawConfig(t *rapid.T, certificate, key string) *Config {
 	for i := range nodes {
 		n := ClusterNode{
 			ID: fmt.Sprintf("%s%d", names.Draw(t, "id"), i), Peer: fmt.Sprintf("10.0.0.%d:7401", i), HTTP: fmt.Sprintf("[::1]:%d", 7481+i),
-			Data: oneLine.Filter(func(s string) bool { return printableOnly(s) && s[0] != '%' }).Draw(t, "data"), // %X% is refused
+			Data: oneLine.Filter(func(s string) bool { return printableOnly(s) && s[0] != '%' }).Draw(t, "data"), // %X% is rejected
 		}
 		if rapid.Bool().Draw(t, "has rack") {
 			n.Rack = oneLine.Filter(printableOnly).Draw(t, "rack")
@@ -128,7 +128,7 @@ func drawConfig(t *rapid.T, certificate, key string) *Config {
 	return c
 }
 
-// printableOnly keeps texts that a single-line key may hold: no line ends and the like.
+// printableOnly reports whether text is valid for a single-line key.
 func printableOnly(s string) bool { return !strings.ContainsAny(s, "\u0085\u2028") }
 
 func drawKafka(t *rapid.T, certificate, key string) *Kafka {

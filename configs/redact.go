@@ -1,6 +1,6 @@
 package configs
 
-// Keeps secrets out of faults, including secrets that are misplaced or break the file's syntax.
+// Redaction of secrets in errors, including secrets that are misplaced or break the file's syntax.
 
 import (
 	"regexp"
@@ -10,25 +10,26 @@ import (
 	"unicode/utf8"
 )
 
-// secretName matches the end of a key that names a secret: ours, misspelt, or another program's. The
-// name of a file with a secret is not one.
+// secretName matches the end of a key that holds a secret, whether it is ours, misspelled, or from
+// another program. It does not match a key that names a file with a secret.
 const secretName = `(?:\bpa?s+(?:w?o?r?d|w)?|pass(?:w?o?r?[dt]|phrase|w)|[_.-]pass|pwd|\bpw|secret|\bhash[_-]?(?:s\w*|key)|salt|credentials?|token|` +
 	`jaas[._-]?config|user[._-]?info|(?:api|access|secret|private|store)[._-]?key|authorization)`
 
 var (
-	// secretKeyPattern finds such a key up to its value. The colon may lack its space, be an equals
-	// sign, or be missing.
+	// secretKeyPattern matches such a key up to its value. The colon may lack its space, be an
+	// equals sign, or be missing.
 	secretKeyPattern = regexp.MustCompile(`(?i)` + secretName + `["']?\s*[:=]\s*|^[\s-]*[\w.-]*` + secretName + `\s+`)
 	// loginPattern finds a user and a password before a host, with or without a scheme.
 	loginPattern      = regexp.MustCompile(`://([^\s/]*:\S*@)|([^\s/:"'\[{,]*:[^\s/]\S*@)`)
 	privateKeyPattern = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY`)
-	// secretVariablePattern finds a reference to an environment variable that is named like a secret.
+	// secretVariablePattern matches a reference to an environment variable whose name suggests a
+	// secret.
 	secretVariablePattern = regexp.MustCompile(`(?i)^\$\{env:\w*(?:` + secretName + `|_pw|key)\s*(?:\}|:-)`)
 
 	onlyReference  = regexp.MustCompile(`^["']?` + referencePattern.String() + `["']?(\s*$|\s*[,}]|\s+#)`)
 	flowEndPattern = regexp.MustCompile(`[\s}\]]*(,\s*["']?[A-Za-z_][\w.-]*["']?:(\s|$)|,?\s*$)`)
 	quotedPattern  = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'\B`)
-	// fileNamePattern matches what is far more likely the name of a file than a secret.
+	// fileNamePattern matches text that is far more likely a file name than a secret.
 	fileNamePattern = regexp.MustCompile(`^(?:(?:~|\.{0,2}|\$\w+)/[\w./ -]*|[\w./ -]*\.[a-z][a-z0-9]{1,7}|[a-z/_-]+)$`)
 )
 
@@ -41,7 +42,7 @@ func loginStart(text string) int {
 	return max(m[2], m[4])
 }
 
-// withoutSecret cuts a text off where a secret begins in it.
+// withoutSecret truncates text at the start of a secret.
 func withoutSecret(text string) string {
 	end := len(text)
 	if i := loginStart(text); i >= 0 {
@@ -59,16 +60,16 @@ func withoutSecret(text string) string {
 	return text[:end] + hidden
 }
 
-// hideSecrets returns the lines as excerpts may show them. It works on the text and not on the
-// parsed file, so that it also works for a file that cannot be parsed; where it is in doubt it
-// hides too much. A value that is a reference and nothing else is no secret: what it names is
-// needed to fix it. Its default would be one.
+// hideSecrets returns the lines with secrets redacted, for use in excerpts. It operates on the
+// text, so that it also works for a file that cannot be parsed, and errs on the side of hiding too
+// much. A value that is only a reference is shown, because its name is needed to fix it. A
+// reference with a default is hidden.
 func hideSecrets(lines [][]rune) []shownLine {
 	shown := make([]shownLine, len(lines))
 	below := -1    // lines indented deeper than this belong to a secret
 	next := false  // the secret is on the next line
 	inKey := false // the line is in a private key
-	depth := 0     // of the braces that earlier lines left open
+	depth := 0     // number of braces left open by earlier lines
 	for i, line := range lines {
 		text := string(line)
 		indent := len(text) - len(strings.TrimLeft(text, " "))
@@ -95,11 +96,11 @@ func hideSecrets(lines [][]rune) []shownLine {
 // secretSpan covers all secrets of a line, in bytes.
 type secretSpan struct {
 	from, to  int
-	continues bool // in the lines below that are indented deeper
-	next      bool // a key ends the line
+	continues bool // into the following lines that are indented deeper
+	next      bool // the line ends with a secret's key
 }
 
-// findSecrets looks at one line. inFlow says that it begins inside { }.
+// findSecrets finds the secrets in one line. inFlow reports whether the line starts inside { }.
 func findSecrets(text string, inFlow bool) secretSpan {
 	s := secretSpan{from: len(text)}
 	add := func(from, to int) {
@@ -122,8 +123,8 @@ func findSecrets(text string, inFlow bool) secretSpan {
 	return s
 }
 
-// secretEnd returns how many bytes of text, which follows the key of a secret, are the secret, and
-// whether it may continue in the lines below. flow says that the key is inside { }.
+// secretEnd returns the length in bytes of the secret at the start of text, and whether it may
+// continue on the following lines. flow reports whether its key is inside { }.
 func secretEnd(text string, flow bool) (end int, continues bool) {
 	if match := onlyReference.FindString(text); match != "" && !strings.Contains(match, ":-") {
 		return 0, false
@@ -132,12 +133,13 @@ func secretEnd(text string, flow bool) (end int, continues bool) {
 		return len(strings.TrimRight(text, " ")), true
 	}
 	if quote := prefix(text, func(c byte) bool { return c == '"' || c == '\'' }); quote != "" {
-		// Up to the last quote of the line: an escaped quote must not end it early.
+		// Use the last quote on the line, so that an escaped quote does not end the secret early.
 		if end = strings.LastIndexByte(text, quote[0]); end == 0 {
 			return len(text), true
 		}
 	}
-	// A comma or a brace may be a part of the secret, so only the next key ends it, or the line.
+	// A comma or a brace may be part of the secret, so only the next key or the end of the line
+	// ends it.
 	end += flowEndPattern.FindStringIndex(text[end:])[0]
 	return end, end == len(text)
 }
@@ -146,7 +148,7 @@ func hideRange(line []rune, from, to int) shownLine {
 	return shownLine{text: slices.Concat(line[:from], []rune(hidden), line[to:]), from: from, to: to}
 }
 
-// hide hides the rest of a line, from a column on, in all later excerpts.
+// hide redacts a line from the given column to its end, in all later excerpts.
 func (s *source) hide(line, column int) {
 	if line < 1 || line > len(s.lines) {
 		return
@@ -158,9 +160,9 @@ func (s *source) hide(line, column int) {
 	s.shown[line-1] = hideRange(s.lines[line-1], from, len(s.lines[line-1]))
 }
 
-// redact removes from a message about a place what it repeats of a secret.
+// redact removes any part of a secret that a message about a position quotes.
 func (s *source) redact(at place, message string) string {
-	var words []string // of the secret, if the place is in one
+	var words []string // the words of the secret, if the position is inside one
 	if at.line >= 1 && at.line <= len(s.shown) {
 		if line := s.shown[at.line-1]; at.column > line.from && at.column <= line.to {
 			words = strings.FieldsFunc(string(s.lines[at.line-1][line.from:line.to]), isNotInWord)
@@ -197,7 +199,7 @@ func isKey(name string) bool {
 }
 
 // hideUnknown hides the value of an unknown key in a section with credentials, unless the key
-// resembles one that holds no secret.
+// resembles one that is not secret.
 func (s *section) hideUnknown(e entry, meant string) {
 	credentials := s.path == "kafka.sasl" || s.path == "kafka.schema_registry" || s.path == "exports[]"
 	harmless := meant != "" && !secretKeys[join(s.path, meant)] && !holdsSecret(meant) || owner(e.key.text) != ""
@@ -209,8 +211,8 @@ func (s *section) hideUnknown(e entry, meant string) {
 // holdsSecret reports whether a key names a file that holds a secret.
 func holdsSecret(key string) bool { return key == "password_file" || key == "key_file" }
 
-// hideMistakenName returns the error for a file of secrets that cannot be read. Its name may be the
-// secret itself, written under the wrong key.
+// hideMistakenName returns the error for a secret's file that cannot be read. The file name may be
+// the secret itself, written under the wrong key.
 func (s *section) hideMistakenName(key string, name setting[string], err error) error {
 	if !holdsSecret(key) || fileNamePattern.MatchString(name.value) && !strings.Contains(s.node(key).text, "${") {
 		return err
@@ -218,5 +220,5 @@ func (s *section) hideMistakenName(key string, name setting[string], err error) 
 	if !onlyReference.MatchString(s.node(key).text) || strings.Contains(s.node(key).text, ":-") {
 		s.src.hide(name.at.line, name.at.column)
 	}
-	return problem{quotedPattern.ReplaceAllLiteralString(err.Error(), `"`+hidden+`"`), key + " takes the name of a file, not its content"}
+	return problem{quotedPattern.ReplaceAllLiteralString(err.Error(), `"`+hidden+`"`), key + " takes a file name, not the file's content"}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each file has a mistake near a secret. Every secret contains the canary.
+// Each file has an error near a secret. Every secret contains the canary.
 func TestFaultsShowNoSecret(t *testing.T) {
 	const (
 		canary = "Canary7"

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestReferenceHasEveryKey compares the manual's page of keys with the table of keys: each stands
-// there once, in its section.
+// TestReferenceHasEveryKey checks that the manual lists each key exactly once, in its section.
 func TestReferenceHasEveryKey(t *testing.T) {
 	text, err := os.ReadFile("../docs/configuration.md")
 	if err != nil {

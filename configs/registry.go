@@ -1,19 +1,19 @@
 package configs
 
-// Reads kafka.schema_registry.
+// Parsing of kafka.schema_registry.
 
 import (
 	"net/url"
 	"strings"
 )
 
-// SchemaRegistry says how to reach a registry that has Confluent's API.
+// SchemaRegistry describes how to connect to a registry that implements Confluent's API.
 type SchemaRegistry struct {
 	URL          string
-	Username     string // "" means no login
-	Password     Secret // also when it came from PasswordFile
+	Username     string // "" means no authentication
+	Password     Secret // also set if it was read from PasswordFile
 	PasswordFile string // as written
-	TLS          TLS    // of a URL with https
+	TLS          TLS    // for an https URL
 }
 
 func (r *reader) readRegistry(kafka *section) *SchemaRegistry {
@@ -22,8 +22,8 @@ func (r *reader) readRegistry(kafka *section) *SchemaRegistry {
 		return nil
 	}
 	r.hasRegistry = true
-	if n.kind != kindMapping { // the value is not repeated: it may be a URL with a password
-		r.fault(n.at, kafka.object("schema_registry"), problem{"want keys and values, such as {url: https://registry:8081}", ""})
+	if n.kind != kindMapping { // do not quote the value, which may be a URL with a password
+		r.fault(n.at, kafka.object("schema_registry"), problem{"want a mapping, such as {url: https://registry:8081}", ""})
 		return nil
 	}
 	s := r.section(n, "kafka.schema_registry", "kafka: schema_registry", kafka.at)
@@ -34,19 +34,19 @@ func (r *reader) readRegistry(kafka *section) *SchemaRegistry {
 		out.Password, out.PasswordFile = s.readPassword()
 	}
 	if out.TLS != (TLS{}) && strings.HasPrefix(out.URL, "http:") {
-		s.fault(address.at, s.object("url"), problem{"got http with settings of TLS, want https", ""})
+		s.fault(address.at, s.object("url"), problem{"got http with TLS settings, want https", ""})
 	}
 	return out
 }
 
-// parseRegistryURL never repeats the value, which may hold a password.
+// parseRegistryURL never quotes the value in an error, because it may contain a password.
 func parseRegistryURL(v value) (string, error) {
 	u, err := url.Parse(strings.TrimRight(strings.TrimSpace(v.text), "/"))
 	switch {
 	case strings.Contains(v.text, "@"):
 		return "", problem{"got a URL with a user, want one without", "use the keys username and password"}
 	case strings.Contains(v.text, ","):
-		return "", problem{"got several URLs, want one", "give a name that leads to all servers of the registry"}
+		return "", problem{"got several URLs, want one", "use one host name that resolves to all of the registry's servers"}
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.ContainsAny(v.text, "?#"):
 		return "", problem{"want http:// or https://, a host, and at most a port and a path", "such as https://registry:8081"}
 	}

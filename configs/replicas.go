@@ -1,6 +1,6 @@
 package configs
 
-// Reads how many replicas tablets have, of all tables or of one.
+// Parsing of the number of replicas, for the cluster or for one table.
 
 import (
 	"fmt"
@@ -8,14 +8,14 @@ import (
 	"github.com/dustin/go-humanize/english"
 )
 
-// replicas reads the key of that name. known says that the list of nodes could be read.
+// replicas reads the replicas key. known reports whether the node list was readable.
 func (s *section) replicas(fallback int, known bool, nodes int) int {
-	found := optional(s, "replicas", fallback, parseWhole(1, maxReplicas, "an odd number"))
+	found := optional(s, "replicas", fallback, parseInteger(1, maxReplicas, "an odd number"))
 	switch {
 	case !found.given || !found.ok:
 	case found.value%2 == 0:
 		s.fault(found.at, s.object("replicas"), problem{fmt.Sprintf("got %d, want an odd number", found.value),
-			fmt.Sprintf("%d replicas survive no more failures than %d", found.value, found.value-1)})
+			fmt.Sprintf("%d replicas tolerate no more failures than %d", found.value, found.value-1)})
 	case known && nodes > 0 && found.value > nodes:
 		s.fault(found.at, s.object("replicas"), problem{fmt.Sprintf("got %d, want at most one per node", found.value),
 			fmt.Sprintf("cluster.nodes lists %s", english.Plural(nodes, "node", ""))})

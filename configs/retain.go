@@ -1,6 +1,6 @@
 package configs
 
-// Reads how long a table keeps its rows, and what becomes of records that come later.
+// Parsing of a table's retention and of the policy for late records.
 
 import (
 	"fmt"
@@ -8,18 +8,18 @@ import (
 	"nyala/store/schema"
 )
 
-// Late says what to do with a record whose range is no longer kept.
+// Late determines what happens to a record whose range is no longer retained.
 type Late string
 
-// LateSkip counts the record and leaves it out; LateDeadLetter writes it to nyala.dead_letters.
+// LateSkip counts the record and drops it. LateDeadLetter writes it to nyala.dead_letters.
 const (
 	LateSkip       Late = "skip"
 	LateDeadLetter Late = "dead_letter"
 )
 
-// keeping reads the keys retain and late of a range. Only times grow old, so other columns have
-// neither. every is 0 if it could not be read.
-func (s *section) keeping(kind schema.Kind, every int64) (retain int64, late Late) {
+// retention reads a range's retain and late keys, which apply only to time columns. every is 0 if
+// it was invalid.
+func (s *section) retention(kind schema.Kind, every int64) (retain int64, late Late) {
 	if !isTime(kind) {
 		s.needsTimeRange(kind, "retain", "late")
 		return 0, ""
@@ -33,19 +33,19 @@ func (s *section) needsTimeRange(kind schema.Kind, keys ...string) {
 	for _, key := range keys {
 		if n := s.node(key); n != nil && kind != 0 {
 			s.fault(n.at, s.object(key),
-				problem{"the range column is of type " + kind.String() + ", want a timestamp or a date", "leave the key out"})
+				problem{"the range column is of type " + kind.String() + ", want a timestamp or a date", "remove the key"})
 		}
 	}
 }
 
-// parseRetain reads a time in the unit of the range column; 0 is for ever.
+// parseRetain parses a duration in the unit of the range column. 0 means forever.
 func parseRetain(v value, kind schema.Kind, every int64) (int64, error) {
 	if v.text == "none" {
 		return 0, nil
 	}
 	n, err := parseEvery(v, kind)
 	if err == nil && n < every {
-		err = problem{got(v, "at least "+formatEvery(every, kind)).message, fmt.Sprintf("a range is %s wide, and goes as a whole", formatEvery(every, kind))}
+		err = problem{got(v, "at least "+formatEvery(every, kind)).message, fmt.Sprintf("a range is %s wide, and is dropped as a unit", formatEvery(every, kind))}
 	}
 	return n, err
 }

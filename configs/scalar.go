@@ -1,6 +1,6 @@
 package configs
 
-// Judges single values: names, addresses, numbers, choices.
+// Parsing of single values: names, addresses, numbers and choices.
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ import (
 	"unicode"
 )
 
-// The functions here judge one scalar each. They return a problem as their error.
+// Each function in this file parses one scalar, and returns a problem as its error.
 
-// parseText takes any text that is not empty.
+// parseText accepts any non-empty text.
 func parseText(v value) (string, error) {
 	switch {
 	case !v.isText() && v.secret:
@@ -21,9 +21,9 @@ func parseText(v value) (string, error) {
 	case !v.isText():
 		return "", problem{got(v, "text").message, fmt.Sprintf("put it in quotes: %q", v.text)}
 	case v.text == "":
-		return "", got(v, "text that is not empty")
+		return "", got(v, "non-empty text")
 	case strings.ContainsFunc(v.text, unicode.IsControl) && !v.secret:
-		return "", got(v, "text of one line, without control characters")
+		return "", got(v, "a single line of text without control characters")
 	}
 	return v.text, nil
 }
@@ -48,12 +48,13 @@ func parseBool(v value) (bool, error) {
 	return false, p
 }
 
-// parseWhole returns a judge of whole numbers from least to most, which are of the named thing.
-func parseWhole(least, most int, what string) func(value) (int, error) {
+// parseInteger returns a parser for integers from least to most. what describes the value in
+// errors.
+func parseInteger(least, most int, what string) func(value) (int, error) {
 	return func(v value) (int, error) {
 		want := fmt.Sprintf("%s from %d to %d", what, least, most)
 		if v.quoted && v.from == "" {
-			return 0, problem{got(v, want).message, "leave the quotes out"}
+			return 0, problem{got(v, want).message, "remove the quotes"}
 		}
 		n, err := strconv.Atoi(v.text)
 		if err != nil || n < least || n > most || v.text != strconv.Itoa(n) {
@@ -63,7 +64,7 @@ func parseWhole(least, most int, what string) func(value) (int, error) {
 	}
 }
 
-// choice takes one of the options.
+// choice returns a parser that accepts one of the options.
 func choice[T ~string](options ...T) func(value) (T, error) {
 	var names []string
 	for _, option := range options {
@@ -79,7 +80,7 @@ func choice[T ~string](options ...T) func(value) (T, error) {
 	}
 }
 
-// Names begin with a letter, so that they need no quotes in SQL, YAML or a shell.
+// Names start with a letter, so that they need no quotes in SQL, YAML or a shell.
 var (
 	columnPattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	namePattern   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]*$`)
@@ -93,17 +94,17 @@ func parseColumnName(v value) (string, error) {
 
 func parseTableName(v value) (string, error) {
 	if strings.HasPrefix(v.text, "nyala.") {
-		return "", problem{got(v, "another name").message, "names that begin with nyala. are those of the system's own tables"}
+		return "", problem{got(v, "another name").message, "names that start with nyala. are reserved for system tables"}
 	}
 	return parseName(v)
 }
 
-// parseName takes the name of a cluster, a node or a table.
+// parseName parses the name of a cluster, a node or a table.
 func parseName(v value) (string, error) {
 	return matching(v, namePattern, maxNameLength, "a name of letters, digits, _ and -, beginning with a letter or _")
 }
 
-// parseGroupName takes the name of a connector or a consumer group.
+// parseGroupName parses the name of a connector or a consumer group.
 func parseGroupName(v value) (string, error) {
 	return matching(v, groupPattern, maxNameLength, "a name of letters, digits, _, - and dots, not beginning with - or a dot")
 }
@@ -135,19 +136,19 @@ func matching(v value, pattern *regexp.Regexp, most int, want string) (string, e
 	return text, nil
 }
 
-// The examples of addresses in messages.
+// The example addresses in messages.
 const (
 	peerExample   = "10.0.0.1:7401"
 	httpExample   = "10.0.0.1:7481"
 	brokerExample = "kafka-1:9092"
 )
 
-// parsePeer takes an address that the other nodes can dial.
+// parsePeer parses an address that other nodes can dial.
 func parsePeer(v value) (string, error) {
 	return parseDialled(v, peerExample, "the other nodes dial this address")
 }
 
-// parseBroker takes the address of a Kafka broker.
+// parseBroker parses the address of a Kafka broker.
 func parseBroker(v value) (string, error) {
 	return parseDialled(v, brokerExample, "the nodes dial this address")
 }
@@ -158,12 +159,12 @@ func parseDialled(v value, example, why string) (string, error) {
 		return "", err
 	}
 	if isWildcard(host) {
-		return "", problem{got(v, "host:port such as "+example).message, why + ", so name the host"}
+		return "", problem{got(v, "host:port such as "+example).message, why + ", so it needs a host"}
 	}
 	return net.JoinHostPort(host, port), nil
 }
 
-// parseListen takes an address to listen at; the host may be left open.
+// parseListen parses a listen address. The host is optional.
 func parseListen(v value) (string, error) {
 	host, port, err := splitAddress(v, httpExample)
 	if err != nil {
@@ -178,14 +179,14 @@ func isWildcard(host string) bool {
 
 var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._:%-]*$`)
 
-// splitAddress takes host:port with a port in digits, from 1 to 65535.
+// splitAddress parses host:port, with a numeric port from 1 to 65535.
 func splitAddress(v value, example string) (host, port string, err error) {
 	want := "host:port such as " + example
 	if !v.isText() {
 		return "", "", got(v, want)
 	}
 	if scheme, rest, found := strings.Cut(v.text, "://"); found {
-		return "", "", problem{got(v, want).message, fmt.Sprintf("leave out %s://, write %s", scheme, strings.TrimRight(rest, "/"))}
+		return "", "", problem{got(v, want).message, fmt.Sprintf("omit %s:// and write %s", scheme, strings.TrimRight(rest, "/"))}
 	}
 	host, port, splitErr := net.SplitHostPort(v.text)
 	switch {

@@ -1,20 +1,20 @@
 package configs
 
-// A text that prints as *** everywhere.
+// Secret, a string that always prints as ***.
 
 import "log/slog"
 
-// hidden stands for every secret that is printed.
+// hidden replaces a secret in all output.
 const hidden = "***"
 
-// Secret is a text that must not be seen: a password or a private key. It prints as ***
-// through fmt, slog, encoding/json and YAML; only Reveal returns it.
+// Secret is a string that must not be shown, such as a password or a private key. It prints as ***
+// in fmt, slog, encoding/json and YAML. Only Reveal returns the value.
 type Secret string
 
-// Reveal returns the secret itself, for the one place that needs it.
+// Reveal returns the secret's value. Call it only where the value is used.
 func (s Secret) Reveal() string { return string(s) }
 
-// String returns ***, or nothing when there is no secret.
+// String returns ***, or "" if the secret is empty.
 func (s Secret) String() string {
 	if s == "" {
 		return ""

@@ -1,6 +1,6 @@
 package configs
 
-// One mapping of the file with known, unique keys; collects the faults.
+// The reader, which collects errors, and the section, a mapping with known and unique keys.
 
 import (
 	"errors"
@@ -14,20 +14,20 @@ import (
 	"nyala/offsets/assert"
 )
 
-// reader carries what reading the file needs, and collects the faults.
+// reader holds the state for reading a file, and collects its errors.
 //
-// Reading never stops at a fault: a value that is wrong is reported once and then treated as if
-// nothing were known about it, so that one mistake does not cause ten messages.
+// Reading never stops at an error. An invalid value is reported once and then treated as unknown,
+// so that one error does not cause ten messages.
 type reader struct {
-	decoding  *DecodingChecks // nil: they are not made
+	decoding  *DecodingChecks // nil skips these checks
 	src       *source
 	resolver  resolver
 	overrides map[string]value // by key
 	onlyKafka bool
-	onDoubt   func(Fault) // nil: nobody asks
+	onDoubt   func(Fault) // nil discards warnings
 	faults    Faults
 
-	hasRegistry bool // the file has kafka.schema_registry, right or wrong
+	hasRegistry bool // the file has kafka.schema_registry, valid or not
 }
 
 func newReader(src *source, env func(string) (string, bool), readFile func(string) ([]byte, error)) *reader {
@@ -51,12 +51,12 @@ func newReader(src *source, env func(string) (string, bool), readFile func(strin
 	}}}
 }
 
-// fault reports a problem of an object at a place. Object may be empty.
+// fault reports an error in an object at a position. object may be empty.
 func (r *reader) fault(at place, object string, p problem) {
 	r.faults = append(r.faults, r.described(at, object, p))
 }
 
-// doubt passes on what is right, and may still not be what was meant.
+// doubt reports a warning about a setting that is valid but may be unintended.
 func (r *reader) doubt(at place, object string, p problem) {
 	if r.onDoubt != nil {
 		r.onDoubt(r.described(at, object, p))
@@ -75,21 +75,21 @@ func (r *reader) described(at place, object string, p problem) Fault {
 	return f
 }
 
-// section is one mapping of the file, whose keys are known and unique. It may stand for a
-// mapping that is not there: then every key is absent.
+// section is one mapping in the file, with known and unique keys. It may also represent an absent
+// mapping, in which every key is absent.
 type section struct {
 	*reader
 	path   string // as in keys
-	label  string // in messages
+	label  string // name in messages
 	at     place
 	values map[string]*node
-	given  bool            // in the file; false too when it was of the wrong type
-	excuse map[string]bool // keys that are not reported as missing: something that was reported meant them
-	whole  bool            // every key could be read
+	given  bool            // present in the file, and a mapping
+	excuse map[string]bool // keys not to report as missing, because a misspelling of them was reported
+	whole  bool            // every key was readable
 }
 
-// section reads the keys of a mapping. A node of nil is an absent section. Every fault of the
-// mapping itself is reported: what it is, its unknown and doubled keys.
+// section reads the keys of a mapping. A nil node is an absent section. It reports all errors in
+// the mapping itself: a wrong type, unknown keys and duplicate keys.
 func (r *reader) section(n *node, path, label string, at place) *section {
 	s := &section{reader: r, path: path, label: label, at: at, values: map[string]*node{}, excuse: map[string]bool{}, whole: true}
 	if n == nil {
@@ -97,11 +97,11 @@ func (r *reader) section(n *node, path, label string, at place) *section {
 	}
 	s.at = n.at
 	if n.kind != kindMapping {
-		r.wrongKind(n, label, "keys and values")
+		r.wrongKind(n, label, "a mapping")
 		return s
 	}
 	s.given = true
-	s.whole = !slices.ContainsFunc(n.entries, func(e entry) bool { return e.key.kind == kindRefused })
+	s.whole = !slices.ContainsFunc(n.entries, func(e entry) bool { return e.key.kind == kindRejected })
 	for _, e := range r.unique(n, label, "key") {
 		name := e.key.text
 		if !slices.Contains(keys[path], name) {
@@ -116,7 +116,8 @@ func (r *reader) section(n *node, path, label string, at place) *section {
 	return s
 }
 
-// sectionKeys returns the keys that a mapping has already: they are no good suggestion for another.
+// sectionKeys returns the keys that a mapping already has, which are poor suggestions for another
+// key.
 func sectionKeys(n *node) []string {
 	var names []string
 	for _, e := range n.entries {
@@ -125,8 +126,7 @@ func sectionKeys(n *node) []string {
 	return names
 }
 
-// unknownKey returns what to say about a key that the section does not have, and the key that was
-// probably meant, or "".
+// unknownKey returns the error for an unknown key, and the key that was probably meant, or "".
 func unknownKey(path, name string, present []string) (p problem, meant string) {
 	p.message = "unknown key " + quote(name)
 	if key, _, found := strings.Cut(name, ":"); found && slices.Contains(keys[path], key) {
@@ -144,7 +144,7 @@ func unknownKey(path, name string, present []string) (p problem, meant string) {
 		return p, meant
 	}
 	if section := owner(name); section != "" {
-		p.hint = "it is a key of " + section
+		p.hint = "this key belongs in " + section
 	} else if hint := suggest(name, keys[path]); hint != "" {
 		p.hint = hint
 	} else {
@@ -153,15 +153,15 @@ func unknownKey(path, name string, present []string) (p problem, meant string) {
 	return p, ""
 }
 
-// unique returns the entries of a mapping whose keys are names, and reports those that come twice.
+// unique returns the entries of a mapping whose keys are names, and reports duplicates.
 func (r *reader) unique(n *node, label, what string) []entry {
 	var entries []entry
 	lines := map[string]int{}
 	for _, e := range n.entries {
-		if e.key.kind == kindRefused {
+		if e.key.kind == kindRejected {
 			continue
 		}
-		if line, doubled := lines[e.key.text]; doubled {
+		if line, duplicate := lines[e.key.text]; duplicate {
 			r.fault(e.key.at, label, problem{fmt.Sprintf("%s %s is given twice%s", what, quote(e.key.text), firstIn(line, e.key.at)), ""})
 			continue
 		}
@@ -171,37 +171,37 @@ func (r *reader) unique(n *node, label, what string) []entry {
 	return entries
 }
 
-// firstIn says where something was given first, unless it is in the same line.
+// firstIn refers to the line of the first occurrence, unless it is the same line.
 func firstIn(line int, at place) string {
 	if line == at.line {
 		return ""
 	}
-	return fmt.Sprintf(", first in line %d", line)
+	return fmt.Sprintf(", first on line %d", line)
 }
 
-// wrongKind reports a node that is not what its place wants.
+// wrongKind reports a node of the wrong type.
 func (r *reader) wrongKind(n *node, object, want string) {
 	what := ""
 	switch n.kind {
-	case kindRefused:
+	case kindRejected:
 		return
 	case kindNull:
 		what = "nothing"
 	case kindList:
 		what = "a list"
 	case kindMapping:
-		what = "keys and values"
+		what = "a mapping"
 	default:
 		what = value{text: n.text, kind: n.kind}.String()
 	}
 	hint := ""
-	if n.kind == kindText && !n.quoted && strings.HasPrefix(want, "keys") && strings.Contains(n.text, ":") {
+	if n.kind == kindText && !n.quoted && strings.HasPrefix(want, "a mapping") && strings.Contains(n.text, ":") {
 		hint = "a colon needs a space after it"
 	}
 	r.fault(n.at, object, problem{fmt.Sprintf("got %s, want %s", what, want), hint})
 }
 
-// object names a key of the section in messages.
+// object returns the name that messages use for a key of the section.
 func (s *section) object(key string) string {
 	if s.label == "" {
 		return key
@@ -215,7 +215,8 @@ func (s *section) node(key string) *node {
 	return s.values[key]
 }
 
-// wants says in messages what a scalar key takes, by the key's path; others take "a single value".
+// wants describes the expected value of a key in messages, by the key's path. The default is "a
+// single value".
 var wants = map[string]string{
 	"kafka.brokers":           "a list such as [kafka-1:9092, kafka-2:9092]",
 	"cluster.nodes":           "a list of nodes",
@@ -229,7 +230,7 @@ var wants = map[string]string{
 	"tables[].columns[].type": "a type such as int64 or decimal(18,2)",
 }
 
-// want describes what a key takes, for one that got a list, a mapping or nothing.
+// want describes the expected value of a key that got a list, a mapping or nothing.
 func (s *section) want(key string) string {
 	if want := wants[join(s.path, key)]; want != "" {
 		return want
@@ -237,7 +238,7 @@ func (s *section) want(key string) string {
 	return "a single value"
 }
 
-// scalar resolves a scalar node; ok is false when a fault was reported.
+// scalar resolves a scalar node. ok is false if an error was reported.
 func (r *reader) scalar(n *node, object, want string, secret bool) (v value, ok bool) {
 	if n.kind > kindBool {
 		if n.kind != kindNull && secret {
@@ -248,7 +249,7 @@ func (r *reader) scalar(n *node, object, want string, secret bool) (v value, ok 
 	}
 	v = value{kind: n.kind, quoted: n.quoted, secret: secret, at: n.at}
 	if v.kind == kindText && !v.quoted && !secret {
-		if _, ok = judge(r, v, object, func(value) (string, error) { return "", checkUnquoted(n.text) }); !ok {
+		if _, ok = parseValue(r, v, object, func(value) (string, error) { return "", checkUnquoted(n.text) }); !ok {
 			return v, false
 		}
 	}
@@ -259,8 +260,8 @@ func (r *reader) scalar(n *node, object, want string, secret bool) (v value, ok 
 	return v, ok
 }
 
-// referencePlace finds a reference of a value in the file. Escapes and line breaks move the
-// characters of a quoted value, so that the index alone does not do.
+// referencePlace locates a value's reference in the file. The index alone is not enough, because
+// escapes and line breaks shift the characters of a quoted value.
 func (r *reader) referencePlace(at place, index int, reference string, nth map[string]int) place {
 	if at.line < 1 {
 		return at
@@ -288,8 +289,8 @@ func (r *reader) referencePlace(at place, index int, reference string, nth map[s
 	return at
 }
 
-// judge calls parse and reports what it finds wrong.
-func judge[T any](r *reader, v value, object string, parse func(value) (T, error)) (result T, ok bool) {
+// parseValue calls parse and reports its error, if any.
+func parseValue[T any](r *reader, v value, object string, parse func(value) (T, error)) (result T, ok bool) {
 	result, err := parse(v)
 	if err == nil {
 		return result, true
@@ -302,15 +303,15 @@ func judge[T any](r *reader, v value, object string, parse func(value) (T, error
 	return result, false
 }
 
-// setting is what a key of a section was found to hold.
+// setting is the parsed value of a key in a section.
 type setting[T any] struct {
 	value T
-	at    place // of the value; of the section when it was not given
-	given bool  // there is something in the file, right or wrong
-	ok    bool  // the value can be used: it is right, or the default
+	at    place // of the value, or of the section if the key is absent
+	given bool  // the key is present, valid or not
+	ok    bool  // the value is usable: valid, or the default
 }
 
-// optional reads a key that may be left out.
+// optional reads a key that may be omitted.
 func optional[T any](s *section, key string, fallback T, parse func(value) (T, error)) setting[T] {
 	n := s.node(key)
 	found := setting[T]{value: fallback, at: s.at, ok: true}
@@ -318,13 +319,13 @@ func optional[T any](s *section, key string, fallback T, parse func(value) (T, e
 		found.at, found.given = n.at, true
 		v, ok := s.scalar(n, s.object(key), s.want(key), secretKeys[join(s.path, key)])
 		if ok {
-			found.value, ok = judge(s.reader, v, s.object(key), parse)
+			found.value, ok = parseValue(s.reader, v, s.object(key), parse)
 		}
 		found.ok = ok
 	}
 	if v, overridden := s.overrides[join(s.path, key)]; overridden {
 		found.at, found.given = v.at, true
-		found.value, found.ok = judge(s.reader, v, s.object(key), parse)
+		found.value, found.ok = parseValue(s.reader, v, s.object(key), parse)
 	}
 	if !found.ok {
 		found.value = fallback
@@ -332,7 +333,7 @@ func optional[T any](s *section, key string, fallback T, parse func(value) (T, e
 	return found
 }
 
-// required reads a key that must be there. Why ends the sentence "KEY is missing".
+// required reads a mandatory key. why is the hint that follows "KEY is missing".
 func required[T any](s *section, key, why string, parse func(value) (T, error)) setting[T] {
 	var zero T
 	found := optional(s, key, zero, parse)
@@ -343,16 +344,17 @@ func required[T any](s *section, key, why string, parse func(value) (T, error)) 
 	return found
 }
 
-// missing reports a key that is not there, at the section that lacks it. A section that is not
-// there, or of the wrong type, has been reported itself; so has a key that was meant to be this
-// one.
+// missing reports an absent key at the position of its section. It reports nothing if the section
+// is absent or of the wrong type, or if the key was misspelled, because those were already
+// reported.
 func (s *section) missing(key, why string) {
 	if s.given && s.whole && !s.excuse[key] {
 		s.fault(s.at, s.label, problem{key + " is missing", why})
 	}
 }
 
-// elements returns the elements of a list, or nil; ok is false when it was reported, or absent.
+// elements returns the elements of a list, or nil. ok is false if the list is absent or an error
+// was reported.
 func (s *section) elements(key string) (items []*node, ok bool) {
 	n := s.node(key)
 	if n == nil {
@@ -369,7 +371,7 @@ func (s *section) elements(key string) (items []*node, ok bool) {
 	return n.items, true
 }
 
-// bracketHint shows how a single scalar becomes a list.
+// bracketHint shows how to write a single scalar as a list.
 func (s *section) bracketHint(key string, n *node) string {
 	if len(n.text) == 0 || len(n.text) > 40 || strings.ContainsAny(n.text, "[]{}\n") || withoutSecret(n.text) != n.text {
 		return ""
@@ -377,8 +379,7 @@ func (s *section) bracketHint(key string, n *node) string {
 	return fmt.Sprintf("write %s: [%s]", key, n.text)
 }
 
-// list reads a list of scalars, each of which parse judges; the wrong ones are left out and make ok
-// false.
+// list reads a list of scalars with parse. Invalid elements are omitted and set ok to false.
 func list[T comparable](s *section, key string, parse func(value) (T, error)) (found []located[T], ok bool) {
 	items, ok := s.elements(key)
 	seen := map[T]int{}
@@ -388,12 +389,12 @@ func list[T comparable](s *section, key string, parse func(value) (T, error)) (f
 			ok = false
 			continue
 		}
-		element, good := judge(s.reader, v, s.object(key), parse)
+		element, good := parseValue(s.reader, v, s.object(key), parse)
 		if !good {
 			ok = false
 			continue
 		}
-		if line, doubled := seen[element]; doubled {
+		if line, duplicate := seen[element]; duplicate {
 			s.fault(n.at, s.object(key), problem{fmt.Sprintf("%s is given twice%s", v, firstIn(line, n.at)), ""})
 			ok = false
 			continue
@@ -404,7 +405,7 @@ func list[T comparable](s *section, key string, parse func(value) (T, error)) (f
 	return found, ok
 }
 
-// values strips the places.
+// values strips the positions.
 func values[T any](found []located[T]) []T {
 	var plain []T
 	for _, l := range found {
@@ -438,11 +439,11 @@ type pair struct {
 	name   string
 	at     place // of the name
 	value  value
-	object string // in messages
+	object string // name in messages
 }
 
-// peek returns the text of a key in a mapping that has not been read yet, to name the mapping in
-// messages; or fallback.
+// peek returns the text of a key in a mapping that has not been read yet, or fallback. Messages use
+// it to name the mapping.
 func peek(n *node, key, fallback string) string {
 	for _, e := range n.entries {
 		if e.key.text == key && e.value.kind <= kindBool && e.value.text != "" && len(e.value.text) <= maxQuoted &&

@@ -1,6 +1,6 @@
 package configs
 
-// The text of the file: positions, and excerpts with a caret.
+// The file's text, with positions and excerpts for errors.
 
 import (
 	"fmt"
@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// The YAML parser takes time that grows with the square of nesting and of a line's length; no
-// configuration comes near these.
+// The YAML parser takes quadratic time in the nesting depth and the line length. No real
+// configuration approaches these limits.
 const (
 	maxFileBytes  = 1 << 20
 	maxLineLength = 16 << 10 // characters
@@ -21,30 +21,30 @@ const (
 // excerptLength is how many characters of a long line are shown around the caret.
 const excerptLength = 120
 
-// place is a position in the file, or a flag. The zero line means that there is no line to show.
+// place is a position in the file, or a flag. Line 0 means that there is no line to show.
 type place struct {
 	file         string
-	line, column int // from 1, in characters
+	line, column int // 1-based, in characters
 	width        int // characters to underline, at least 1
 }
 
 // source is the text of the file, kept for excerpts.
 type source struct {
 	name  string
-	lines [][]rune // without line ends
+	lines [][]rune // without line endings
 	shown []shownLine
 }
 
-// shownLine is a line as it may be seen: the characters [from, to) of the line were replaced by
-// ***. Without a secret from and to are 0.
+// shownLine is a redacted line, in which the characters [from, to) were replaced by ***. from and
+// to are 0 if the line has no secret.
 type shownLine struct {
 	text     []rune
 	from, to int
 }
 
-// newSource splits the file into lines. What comes back as text is for the YAML parser: without
-// a byte order mark, with plain line ends, and masked. Its characters stand
-// where they stand in the file. A file that is not readable text at all gives faults instead.
+// newSource splits the file into lines. The returned text is for the YAML parser: it is masked, and
+// has no byte-order mark and normalized line endings. Every character keeps its position. For a
+// file that is not readable text, newSource returns errors instead.
 func newSource(name string, data []byte) (src *source, text string, faults []located[problem]) {
 	src = &source{name: name}
 	if len(data) > maxFileBytes {
@@ -63,7 +63,7 @@ func newSource(name string, data []byte) (src *source, text string, faults []loc
 		line = plainBlanks(line)
 		lines[i] = line
 		src.lines = append(src.lines, []rune(line))
-		column, p := judgeLine(line, src.lines[i], &depth)
+		column, p := checkLine(line, src.lines[i], &depth)
 		if p.message != "" {
 			faults = append(faults, located[problem]{p, place{file: name, line: i + 1, column: column + 1, width: 1}})
 		}
@@ -72,7 +72,7 @@ func newSource(name string, data []byte) (src *source, text string, faults []loc
 	return src, mask(strings.Join(lines, "\n")), faults
 }
 
-// notUTF8 is the one fault of a file in another encoding, at the first character that tells.
+// notUTF8 returns the only error for a file in another encoding, at its first invalid byte.
 func (s *source) notUTF8(text string) located[problem] {
 	at := place{file: s.name, width: 1}
 	for i, line := range strings.Split(text, "\n") {
@@ -87,19 +87,19 @@ func (s *source) notUTF8(text string) located[problem] {
 		text = line
 	}
 	s.shown = hideSecrets(s.lines)
-	return located[problem]{problem{fmt.Sprintf("got the byte 0x%02x, want a file in UTF-8", text[0]),
-		"save it as UTF-8; it may be in Latin-1 or Windows-1252 now"}, at}
+	return located[problem]{problem{fmt.Sprintf("got the byte 0x%02x, want a UTF-8 file", text[0]),
+		"save it as UTF-8; it may currently be Latin-1 or Windows-1252"}, at}
 }
 
-// judgeLine returns what keeps a line from being parsed at all, and its index in characters. Depth
-// counts the open brackets of all lines so far, also those in quotes: it only has to be about
-// right.
-func judgeLine(line string, characters []rune, depth *int) (column int, p problem) {
+// checkLine returns the problem that prevents a line from being parsed, and its index in
+// characters. depth counts the open brackets in all lines so far, including quoted ones, because it
+// only needs to be approximate.
+func checkLine(line string, characters []rune, depth *int) (column int, p problem) {
 	if len(characters) > maxLineLength {
 		return maxLineLength, problem{fmt.Sprintf("got a line of %d characters, want at most %d", len(characters), maxLineLength), ""}
 	}
 	if mergePattern.MatchString(line) {
-		return 0, problem{"got a mark of git, which found two versions of these lines", "choose one of them, and remove the marks"}
+		return 0, problem{"got a git conflict marker", "resolve the conflict and remove the markers"}
 	}
 	if fault, column := badCharacter(line); fault != "" {
 		return column, problem{fault, ""}
@@ -111,7 +111,7 @@ func judgeLine(line string, characters []rune, depth *int) (column int, p proble
 		switch r {
 		case '[', '{':
 			if *depth++; *depth == maxNesting+1 {
-				return column, problem{fmt.Sprintf("got brackets %d deep inside each other, want at most %d", *depth, maxNesting), ""}
+				return column, problem{fmt.Sprintf("got brackets nested %d deep, want at most %d", *depth, maxNesting), ""}
 			}
 		case ']', '}':
 			*depth = max(0, *depth-1)
@@ -120,15 +120,15 @@ func judgeLine(line string, characters []rune, depth *int) (column int, p proble
 	return 0, problem{}
 }
 
-// A tab may stand behind everything in its line, or in a comment. Elsewhere YAML forbids it, or the
-// parser loses it: it reads M<tab>M as MM.
+// A tab is allowed at the end of a line or in a comment. Elsewhere, YAML forbids it or the parser
+// drops it, reading M<tab>M as MM.
 var (
 	tabPattern     = regexp.MustCompile(`\t[\t ]*[^\t #]`)
 	commentPattern = regexp.MustCompile(`(^|\s)#`)
 )
 
-// badCharacter returns what is wrong with the first character of a line that may not be in a
-// text file, and its index in characters.
+// badCharacter returns the error for the first character in a line that is invalid in a text file,
+// and its index in characters.
 func badCharacter(line string) (fault string, column int) {
 	for len(line) > 0 {
 		r, size := utf8.DecodeRuneInString(line)
@@ -143,22 +143,23 @@ func badCharacter(line string) (fault string, column int) {
 	return "", 0
 }
 
-// maskBase is where the masked characters are, in the last private-use plane.
+// maskBase is the first code point for masked characters, in the last private-use plane.
 const maskBase = '\U0010FE00'
 
 var (
 	referencePattern = regexp.MustCompile(`\$\{[^}\n]*\}`)
-	escapedPattern   = regexp.MustCompile(`\$\$\{|` + referencePattern.String()) // $${ begins no reference
+	escapedPattern   = regexp.MustCompile(`\$\$\{|` + referencePattern.String()) // $${ does not start a reference
 	decimalPattern   = regexp.MustCompile(`decimal\s*\([^()\[\]{}\n]*\)`)
 )
 
-// mask replaces the characters in ${...} and decimal(p,s) that mean something to YAML by private
-// ones, so that both need no quotes, also inside { } and [ ]. It does the same with a colon inside
-// a word, as in kafka-1:9092, which the library takes for the end of a key inside { [ ] }, other
-// than YAML does. Nothing moves: one character becomes one character. unmask undoes it.
+// mask replaces YAML's special characters in ${...} and decimal(p,s) with private-use ones, so that
+// neither needs quotes, even inside { } and [ ]. It also masks a colon inside a word, as in
+// kafka-1:9092, which the library, contrary to the YAML specification, treats as the end of a key
+// inside { [ ] }. Each character maps to one character, so positions do not change. unmask reverses
+// it.
 //
-// Replacing references before parsing would be simpler, and wrong: what a variable holds could
-// then change the structure of the file, and every later position.
+// Expanding references before parsing would be simpler but wrong: a variable's value could then
+// change the structure of the file and every later position.
 func mask(text string) string {
 	masking := func(special string) func(string) string {
 		return func(match string) string {
@@ -197,7 +198,7 @@ func unmask(text string) string {
 	}, text)
 }
 
-// column returns where a column of the line, from 0, is in what is shown.
+// column maps a 0-based column of the original line to the redacted line.
 func (s shownLine) column(column int) int {
 	switch {
 	case column <= s.from:
@@ -216,7 +217,7 @@ func (s shownLine) hiddenLength() int {
 	return len(hidden)
 }
 
-// excerpt returns the line of the place and below it a line with the caret.
+// excerpt returns the line at a position, followed by a line with a caret.
 func (s *source) excerpt(at place) string {
 	if at.line < 1 || at.line > len(s.lines) {
 		return ""
@@ -242,7 +243,7 @@ func (s *source) excerpt(at place) string {
 	for i := from; i < to; i++ {
 		r := line.text[i]
 		if r != '\t' && !unicode.IsPrint(r) {
-			r = '\ufffd' // such as a character that turns the direction of text
+			r = '\ufffd' // such as a bidirectional override
 		}
 		text.WriteRune(r)
 		if i < first && r == '\t' {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestHideSecrets checks what excerpts show of lines with and around a password.
+// TestHideSecrets checks the excerpts of lines with and around a password.
 func TestHideSecrets(t *testing.T) {
 	for _, c := range []struct{ file, want string }{
 		{"password: hunter2", "password: ***"},
@@ -43,7 +43,7 @@ func TestHideSecrets(t *testing.T) {
 	}
 }
 
-// TestExcerpt checks where the caret stands.
+// TestExcerpt checks the position of the caret.
 func TestExcerpt(t *testing.T) {
 	long := strings.Repeat("a", 300)
 	for _, c := range []struct {

@@ -1,6 +1,6 @@
 package configs
 
-// The nearest right name for a wrong one.
+// Suggestions for misspelled names.
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// synonyms maps what other systems call a thing to our name for it. A synonym is only
-// suggested where our name is possible.
+// synonyms maps the terms of other systems to ours. A synonym is suggested only where our term is
+// valid.
 var synonyms = map[string][]string{
 	"bigint": {"int64"}, "boolean": {"bool"}, "bytes": {"binary"}, "char": {"string"}, "datetime": {"timestamp"},
 	"double": {"float64"}, "float": {"float64"}, "guid": {"uuid"}, "int": {"int32"}, "integer": {"int32"}, "jsonb": {"json"},
@@ -30,12 +30,12 @@ var synonyms = map[string][]string{
 	"milliseconds": {"ms"}, "microseconds": {"us"}, "nanoseconds": {"ns"},
 }
 
-// maxListed is how many names a hint lists; more would bury the fault.
+// maxListed limits the names in a hint, because more would obscure the error.
 const maxListed = 16
 
 func didYouMean(name string) string { return fmt.Sprintf("did you mean %q?", name) }
 
-// suggest returns a hint towards the known name that is nearest to what was written, or "".
+// suggest returns a hint with the known name closest to the written one, or "".
 func suggest(written string, known []string) string {
 	if name := nearest(written, known); name != "" {
 		return didYouMean(name)
@@ -43,8 +43,8 @@ func suggest(written string, known []string) string {
 	return ""
 }
 
-// suggestOrList is suggest, or a list of all names where none is near. What is the plural of the
-// thing.
+// suggestOrList is like suggest, but lists all names if none is close. what is their plural
+// description.
 func suggestOrList(written, what string, known []string) string {
 	if hint := suggest(written, known); hint != "" {
 		return hint
@@ -53,7 +53,7 @@ func suggestOrList(written, what string, known []string) string {
 	case 0:
 		return ""
 	case 1:
-		return fmt.Sprintf("there is only %q", known[0])
+		return fmt.Sprintf("the only one is %q", known[0])
 	}
 	if len(known) > maxListed {
 		return fmt.Sprintf("%s are %s and %d more", what, strings.Join(known[:maxListed], ", "), len(known)-maxListed)
@@ -61,8 +61,8 @@ func suggestOrList(written, what string, known []string) string {
 	return what + " are " + enumerate(known, "and")
 }
 
-// nearest returns the known name that differs from the written one in the fewest keystrokes, if
-// they are few for its length; among equals the first.
+// nearest returns the known name with the smallest edit distance to the written one, if that
+// distance is small relative to its length. The first name wins a tie.
 func nearest(written string, known []string) string {
 	folded := fold(written)
 	if folded == "" {
@@ -87,13 +87,13 @@ func nearest(written string, known []string) string {
 	return best
 }
 
-// fold makes names equal that differ only in case and in the way words are joined.
+// fold normalizes case and word separators.
 func fold(name string) string {
 	return strings.ToLower(strings.NewReplacer("_", "", "-", "", " ", "", ".", "").Replace(name))
 }
 
-// distance is the number of single-character insertions, deletions, replacements and swaps of
-// neighbours that turn a into b (optimal string alignment), or limit if it is at least that.
+// distance returns the number of single-character insertions, deletions, substitutions and adjacent
+// transpositions that turn a into b (optimal string alignment), capped at limit.
 func distance(a, b []rune, limit int) int {
 	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit
@@ -119,7 +119,7 @@ func distance(a, b []rune, limit int) int {
 	return min(last[len(b)], limit)
 }
 
-// enumerate joins names as a sentence does: a, b and c.
+// enumerate joins names as in a sentence: a, b and c.
 func enumerate(names []string, conjunction string) string {
 	switch len(names) {
 	case 0:

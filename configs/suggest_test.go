@@ -58,7 +58,7 @@ func TestSuggestOrList(t *testing.T) {
 		want    string
 	}{
 		{"event", []string{"events"}, `did you mean "events"?`},
-		{"other", []string{"events"}, `there is only "events"`},
+		{"other", []string{"events"}, `the only one is "events"`},
 		{"other", []string{"a1", "b2", "c3"}, "the tables are a1, b2 and c3"},
 		{"other", nil, ""},
 		{"other", many, "the tables are a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p and 3 more"},

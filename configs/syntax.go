@@ -1,6 +1,6 @@
 package configs
 
-// The YAML library, seen through one node type; what YAML is refused.
+// The adapter for the YAML library. It converts to one node type and rejects unsupported YAML.
 
 import (
 	"errors"
@@ -14,7 +14,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// kind is what a node of the file is.
+// kind is the type of a YAML node.
 type kind int
 
 const (
@@ -24,27 +24,28 @@ const (
 	kindNull        // nothing, ~ or null
 	kindList
 	kindMapping
-	kindRefused // a fault has been reported; nothing more is to be said about it
+	kindRejected // an error was reported; report nothing more about it
 )
 
-// node is a value of the file with its place: all that the rest of the package sees of YAML.
+// node is a value in the file, with its position. The rest of the package sees YAML only through
+// it.
 type node struct {
 	kind    kind
 	at      place
-	text    string // of a scalar, as it is written but for quotes and escapes
-	quoted  bool   // or a block of text
+	text    string // of a scalar, with quotes and escapes removed
+	quoted  bool   // or a block scalar
 	entries []entry
 	items   []*node
 }
 
-// entry is a key of a mapping with its value, in the order of the file. Keys may repeat.
+// entry is a key and its value in a mapping, in file order. Keys may repeat.
 type entry struct {
 	key   *node
 	value *node
 }
 
-// parseYAML returns the one document of the text, or nil after reporting a fault. An empty
-// document is a node of kindNull.
+// parseYAML returns the text's only document, or nil after reporting an error. An empty document is
+// a node of kindNull.
 func parseYAML(src *source, text string, report func(place, problem)) *node {
 	file, err := parseProtected(text)
 	if err != nil {
@@ -59,7 +60,7 @@ func parseYAML(src *source, text string, report func(place, problem)) *node {
 		case document.Body == nil || document.Body.Type() == ast.CommentType:
 		case root != nil:
 			at := c.place(document.Start, "")
-			c.report(at, problem{message: "got a second document, want one per file", hint: "remove this line, and make one of the two"})
+			c.report(at, problem{message: "got a second document, want one per file", hint: "remove this line, and combine the two documents"})
 			return nil
 		default:
 			root = c.node(document.Body)
@@ -71,7 +72,7 @@ func parseYAML(src *source, text string, report func(place, problem)) *node {
 	return root
 }
 
-// parseProtected keeps a panic of the YAML library, which malformed input can cause, inside.
+// parseProtected recovers from the panics that malformed input can cause in the YAML library.
 func parseProtected(text string) (file *ast.File, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -119,7 +120,7 @@ func (c converter) node(n ast.Node) *node {
 	case *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode:
 		return c.scalar(kindNumber, n)
 	}
-	return c.refuse(n)
+	return c.reject(n)
 }
 
 func (c converter) scalar(k kind, n ast.Node) *node {
@@ -139,7 +140,7 @@ func (c converter) entry(n *ast.MappingValueNode) entry {
 	} else {
 		e.value = c.node(n.Value)
 	}
-	// A value that is not there has no place of its own: the fault is shown at the key.
+	// An absent value has no position of its own, so errors point to its key.
 	if e.value.kind == kindNull && (e.value.at.line != e.key.at.line || n.Value.GetToken().Type == token.ImplicitNullType) {
 		e.value.at = e.key.at
 	}
@@ -153,22 +154,22 @@ func (c converter) key(n ast.MapKeyNode) *node {
 			k := c.scalar(kindText, s)
 			return k
 		}
-		return c.refuse(s)
+		return c.reject(s)
 	}
-	return &node{kind: kindRefused}
+	return &node{kind: kindRejected}
 }
 
-// refuse reports a part of YAML that a configuration may not use.
-func (c converter) refuse(n ast.Node) *node {
-	what := "this part of YAML"
+// reject reports a YAML feature that a configuration may not use.
+func (c converter) reject(n ast.Node) *node {
+	what := "a YAML feature"
 	hint := ""
 	switch n.(type) {
 	case *ast.AnchorNode:
 		what, hint = "an anchor (&)", "write the value where it is used; text that begins with & needs quotes"
 	case *ast.AliasNode:
-		what, hint = "an alias (*)", "write the value here again; text that begins with * needs quotes"
+		what, hint = "an alias (*)", "repeat the value here; text that begins with * needs quotes"
 	case *ast.MergeKeyNode:
-		what, hint = "a merge key (<<)", "write the keys here again"
+		what, hint = "a merge key (<<)", "repeat the keys here"
 	case *ast.TagNode:
 		what, hint = "a tag (!)", "text that begins with ! needs quotes"
 	case *ast.MappingKeyNode:
@@ -177,11 +178,11 @@ func (c converter) refuse(n ast.Node) *node {
 		what = "a directive (%)"
 	}
 	at := c.place(n.GetToken(), "")
-	c.report(at, problem{message: "got " + what + ", which a configuration cannot have", hint: hint})
-	return &node{kind: kindRefused, at: at}
+	c.report(at, problem{message: "got " + what + ", which is not supported", hint: hint})
+	return &node{kind: kindRejected, at: at}
 }
 
-// place returns where a token is. Text is the value, still masked, of one without quotes, or "".
+// place returns a token's position. text is the still-masked value of an unquoted token, or "".
 func (c converter) place(tk *token.Token, text string) place {
 	at := place{file: c.src.name, line: 1, column: 1, width: 1}
 	if tk == nil || tk.Position == nil {
@@ -195,9 +196,9 @@ func (c converter) place(tk *token.Token, text string) place {
 	return at
 }
 
-// realPlace sets the place of an unquoted text right, by looking for its first word. The library
-// counts blanks at the end of a line as if they stood before the text,
-// and may place a text of several lines in its last.
+// realPlace corrects the position of unquoted text by searching for its first word. The library
+// counts trailing spaces as if they preceded the text, and may report multi-line text at its last
+// line.
 func (c converter) realPlace(at place, text string) place {
 	words := strings.Fields(unmask(text))
 	line := c.src.lines[at.line-1]
@@ -223,7 +224,8 @@ func (c converter) realPlace(at place, text string) place {
 	return at
 }
 
-// tokenWidth returns how many characters of rest, the line from a token on, the token takes there.
+// tokenWidth returns the number of characters that a token occupies in rest, the remainder of its
+// line.
 func tokenWidth(rest []rune, text string) int {
 	if len(rest) == 0 {
 		return 1
@@ -242,24 +244,24 @@ func tokenWidth(rest []rune, text string) int {
 		return len(rest)
 	}
 	width := max(1, utf8.RuneCountInString(text))
-	if width > len(rest) { // text over several lines
+	if width > len(rest) { // multi-line text
 		return max(1, len([]rune(strings.TrimRight(string(rest), " \t"))))
 	}
 	return width
 }
 
-// syntaxFaults says in our words what the library's parser stumbled over. The library's message
-// is the key; one that is not here is passed on as it is.
+// syntaxFaults maps the YAML library's error messages to clearer ones. Messages that are not listed
+// are passed through.
 var syntaxFaults = map[string]problem{
 	"non-map value is specified":                                         {`want "key: value" here`, "a colon needs a space after it"},
-	"sequence end token ']' not found":                                   {"the [ that is opened here is never closed", ""},
-	"could not find flow mapping end token '}'":                          {"the { that is opened here is never closed", ""},
-	"could not find '[' character corresponding to ']'":                  {"this ] closes nothing", ""},
-	"could not find '{' character corresponding to '}'":                  {"this } closes nothing", ""},
-	"could not find end character of double-quoted text":                 {"the double quote that is opened here is never closed", ""},
-	"could not find end character of single-quoted text":                 {"the single quote that is opened here is never closed", "inside single quotes write '' for one"},
-	"block sequence entries are not allowed in this context":             {"a list's first element must start on a line of its own", ""},
-	"value is not allowed in this context":                               {"this line is indented like none of the lines above it", ""},
+	"sequence end token ']' not found":                                   {"this [ is never closed", ""},
+	"could not find flow mapping end token '}'":                          {"this { is never closed", ""},
+	"could not find '[' character corresponding to ']'":                  {"this ] has no matching [", ""},
+	"could not find '{' character corresponding to '}'":                  {"this } has no matching {", ""},
+	"could not find end character of double-quoted text":                 {"this double quote is never closed", ""},
+	"could not find end character of single-quoted text":                 {"this single quote is never closed", "inside single quotes, write '' for a quote"},
+	"block sequence entries are not allowed in this context":             {"a list's first element must start on its own line", ""},
+	"value is not allowed in this context":                               {"this line's indentation matches none of the lines above it", ""},
 	"value is not allowed in this context. map key-value is pre-defined": {"this line is indented deeper than the line above, which already has a value", ""},
 	"found an invalid key for this map":                                  {"a key must be a plain name", ""},
 	"found a tab character where an indentation space is expected":       {"got a tab, want spaces", "YAML cannot be indented with tabs"},
@@ -267,12 +269,12 @@ var syntaxFaults = map[string]problem{
 	"unexpected scalar value type":                                       {"want a value here", ""},
 }
 
-// syntaxFault turns the library's error into a fault with a place.
+// syntaxFault converts the library's error to a problem with a position.
 func syntaxFault(src *source, err error) (place, problem) {
 	c := converter{src: src}
 	var syntax yaml.Error
 	if !errors.As(err, &syntax) || syntax.GetToken() == nil {
-		return place{file: src.name}, problem{message: "got text that is not YAML: " + unmask(err.Error())}
+		return place{file: src.name}, problem{message: "invalid YAML: " + unmask(err.Error())}
 	}
 	message := unmask(syntax.GetMessage())
 	at := c.place(syntax.GetToken(), "")
@@ -283,15 +285,15 @@ func syntaxFault(src *source, err error) (place, problem) {
 	case message == "',' or ']' must be specified", message == "',' or '}' must be specified":
 		p = c.notClosed(at)
 	case fencePattern.MatchString(string(src.lines[at.line-1])):
-		p = problem{"got a code fence, as pages in Markdown have them", "remove what does not belong to the configuration"}
+		p = problem{"got a Markdown code fence", "remove everything that is not part of the configuration"}
 	case strings.HasPrefix(message, "found invalid tag character"):
-		p = problem{"got a tag (!), which a configuration cannot have", "text that begins with ! needs quotes"}
+		p = problem{"got a tag (!), which is not supported", "text that begins with ! needs quotes"}
 	case strings.HasSuffix(message, "is a reserved character"):
 		p = problem{message: fmt.Sprintf("a value cannot begin with %s", string(src.lines[at.line-1][at.column-1:][:1])), hint: "put it in quotes"}
 	case strings.HasPrefix(message, "found unknown escape character"):
 		p = problem{message: "got " + strings.TrimPrefix(message, "found "), hint: `in double quotes write \\ for a backslash, or use single quotes`}
 	case !known:
-		p = problem{message: "got text that is not YAML: " + message}
+		p = problem{message: "invalid YAML: " + message}
 	}
 	switch line := string(src.lines[at.line-1]); {
 	case p.hint != "":
@@ -301,12 +303,12 @@ func syntaxFault(src *source, err error) (place, problem) {
 	if i, strange := strangeSign(src.lines[at.line-1]); strange.message != "" {
 		at.column, at.width, p = i+1, 1, strange
 	}
-	// The parser stops at the first mistake, so this is the only fault that the user sees now.
+	// The parser stops at the first error, so this is the only one that the user sees.
 	p.hint = strings.TrimPrefix(p.hint+"; nothing else could be checked", "; ")
 	return at, p
 }
 
-// notClosed explains a place inside [ ] or { } where a comma or the end should be.
+// notClosed explains a position inside [ ] or { } where a comma or a closing bracket is expected.
 func (c converter) notClosed(at place) problem {
 	type bracket struct {
 		r    rune
@@ -321,8 +323,8 @@ func (c converter) notClosed(at place) problem {
 			if r == '#' && (j == 0 || line[j-1] == ' ') {
 				break // a comment
 			}
-			// A bracket in quotes is rare enough: it makes the message point to a wrong line, no
-			// more.
+			// Quoted brackets are not skipped. They are rare, and at worst the message names the
+			// wrong line.
 			if r == '[' || r == '{' {
 				open = append(open, bracket{r, i + 1})
 			} else if (r == ']' || r == '}') && len(open) > 0 {
@@ -334,11 +336,12 @@ func (c converter) notClosed(at place) problem {
 		return problem{"a bracket is not closed, or a comma is missing before this", ""}
 	}
 	last := open[len(open)-1]
-	return problem{fmt.Sprintf("the %c in line %d is not closed, or a comma is missing before this", last.r, last.line), ""}
+	return problem{fmt.Sprintf("the %c on line %d is not closed, or a comma is missing before this", last.r, last.line), ""}
 }
 
-// secondColon explains a value that holds ": " at its end, or in the line below, where the value
-// goes on if that line is indented deeper. The library knows the place of the value only.
+// secondColon explains a value that contains ": ", either on its own line or on the next line,
+// which continues the value if it is indented deeper. The library reports only the value's
+// position.
 func (c converter) secondColon(at place) (place, problem) {
 	line := c.src.lines[at.line-1]
 	value := string(line[at.column-1:])
@@ -347,7 +350,7 @@ func (c converter) secondColon(at place) (place, problem) {
 			i = len(value) - 1
 		}
 		at.column += utf8.RuneCountInString(value[:i])
-		return at, problem{message: "got a second colon in one line", hint: "put the value in quotes, or the second key in a line of its own"}
+		return at, problem{message: "got a second colon on one line", hint: "put the value in quotes, or the second key on its own line"}
 	}
 	for i := at.line; i < len(c.src.lines); i++ {
 		text := string(c.src.lines[i])
@@ -356,5 +359,5 @@ func (c converter) secondColon(at place) (place, problem) {
 			return at, syntaxFaults["value is not allowed in this context. map key-value is pre-defined"]
 		}
 	}
-	return at, problem{message: "got a colon where a value ends", hint: "put the value in quotes"}
+	return at, problem{message: "got a colon at the end of a value", hint: "put the value in quotes"}
 }

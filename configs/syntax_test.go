@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// checkPlaces checks that each scalar of a file that can be parsed is at its place: an unquoted one
-// begins there with its first word, a quoted one with a quote.
+// checkPlaces checks the position of each scalar in a parsable file. An unquoted scalar starts
+// there with its first word, and a quoted one with a quote.
 func checkPlaces(t testing.TB, text string) (scalars int) {
 	t.Helper()
 	src, masked, faults := newSource("nyala.yaml", []byte(text))
@@ -73,7 +73,7 @@ flow: {hosts: [kafka-1:9092, x:1], "a":1}`
 	}
 }
 
-// TestMask checks that masking moves nothing and can be undone.
+// TestMask checks that masking preserves positions and is reversible.
 func TestMask(t *testing.T) {
 	for _, text := range []string{
 		"{a: ${env:X}}", "${env:X:-a, [b]: {c} #d}", "$${x}", "decimal(10, 2)", "decimal (1,2), decimal(3,4)", "${", "{a:b:c, d: ::e}",

@@ -1,6 +1,6 @@
 package configs
 
-// Reads a table: key, hash, range.
+// Parsing of a table: its key, hash and range.
 
 import (
 	"fmt"
@@ -12,23 +12,23 @@ import (
 	"nyala/store/schema"
 )
 
-// tables is what later sections need to know of the section tables.
+// tables is what later sections need to know about the tables section.
 type tables struct {
 	byName map[string]*tableSettings
 	names  []string
-	whole  bool // every table's name could be read; else an unknown name is no surprise
+	whole  bool // all table names were readable; otherwise unknown names are not reported
 }
 
-// tableSettings is a table while it is read.
+// tableSettings is a table that is being parsed.
 type tableSettings struct {
 	*section
 	Table
 	columns map[string]*columnSettings
 	names   []string // of the columns
-	whole   bool     // every column's name could be read
+	whole   bool     // all column names were readable
 }
 
-// readTables reads the section tables.
+// readTables reads the tables section.
 func (r *reader) readTables(top *section, cluster Cluster) ([]Table, tables) {
 	known := tables{byName: map[string]*tableSettings{}, whole: true}
 	items, ok := top.elements("tables")
@@ -43,11 +43,11 @@ func (r *reader) readTables(top *section, cluster Cluster) ([]Table, tables) {
 		}
 		read = append(read, t.Table)
 		folded := strings.ToLower(t.Name)
-		if line, doubled := lines[folded]; doubled {
-			p := problem{fmt.Sprintf("name: %q is the name of a table already, in line %d", t.Name, line), ""}
+		if line, duplicate := lines[folded]; duplicate {
+			p := problem{fmt.Sprintf("name: %q is already the name of a table, on line %d", t.Name, line), ""}
 			if known.byName[t.Name] == nil {
-				p = problem{fmt.Sprintf("name: %q differs from the name of the table in line %d only in case", t.Name, line),
-					"upper and lower case are the same in SQL"}
+				p = problem{fmt.Sprintf("name: %q differs from the name of the table on line %d only in case", t.Name, line),
+					"SQL names are case-insensitive"}
 			}
 			r.fault(t.nameAt(n), fmt.Sprintf("table number %d", i+1), p)
 			continue
@@ -70,7 +70,7 @@ func (t *tableSettings) nameAt(n *node) place {
 func (r *reader) readTable(n *node, number int, at place, cluster Cluster) (t *tableSettings, ok bool) {
 	label := "table " + peek(n, "name", fmt.Sprintf("number %d", number))
 	t = &tableSettings{section: r.section(n, "tables[]", label, at), columns: map[string]*columnSettings{}}
-	name := required(t.section, "name", "every table has one", parseTableName)
+	name := required(t.section, "name", "every table needs one", parseTableName)
 	t.Name = name.value
 	t.readColumns()
 	t.readPrimaryKey()
@@ -114,8 +114,8 @@ func (t *tableSettings) readColumns() {
 		if first := lines[folded]; first != nil {
 			p := problem{fmt.Sprintf("column %q is given twice%s", c.Name, firstIn(first.nameAt.line, c.nameAt)), ""}
 			if first.Name != c.Name {
-				p = problem{fmt.Sprintf("column %q differs from %q in line %d only in case", c.Name, first.Name, first.nameAt.line),
-					"upper and lower case are the same in SQL"}
+				p = problem{fmt.Sprintf("column %q differs from %q on line %d only in case", c.Name, first.Name, first.nameAt.line),
+					"SQL names are case-insensitive"}
 			}
 			t.fault(c.nameAt, t.label, p)
 			continue
@@ -127,8 +127,8 @@ func (t *tableSettings) readColumns() {
 	}
 }
 
-// column returns the column that a value names. It reports one that does not exist, unless a
-// column's name could not be read: that is the fault then.
+// column returns the named column. It reports an unknown column, unless some column's name was
+// unreadable, which is then the real error.
 func (t *tableSettings) column(name string, at place, object string) *columnSettings {
 	c := t.columns[name]
 	if c == nil && t.whole {
@@ -141,7 +141,7 @@ func (t *tableSettings) column(name string, at place, object string) *columnSett
 	return c
 }
 
-// anyText takes text that is judged by what it refers to.
+// anyText accepts any name. The caller checks what it refers to.
 func anyText(v value) (string, error) {
 	if v.text == "" {
 		return "", got(v, "a name")
@@ -154,16 +154,16 @@ func (t *tableSettings) readPrimaryKey() {
 	object := t.object("primary_key")
 	switch n := t.node("primary_key"); {
 	case n == nil:
-		t.missing("primary_key", "list the columns that together make a row unique")
+		t.missing("primary_key", "list the columns that uniquely identify a row")
 	case ok && len(found) == 0:
-		t.fault(n.at, object, problem{"got no column, want the columns that together make a row unique", ""})
+		t.fault(n.at, object, problem{"got no column, want the columns that uniquely identify a row", ""})
 	}
 	for _, key := range found {
 		c := t.column(key.value, key.at, object)
 		switch {
 		case c == nil:
 		case c.Nullable:
-			t.fault(key.at, object, problem{fmt.Sprintf("column %s is nullable, as line %d says", c.Name, c.nullableAt.line), "a key column always has a value"})
+			t.fault(key.at, object, problem{fmt.Sprintf("column %s is nullable (line %d)", c.Name, c.nullableAt.line), "a key column cannot be null"})
 		case c.Type.Kind != "" && !c.Type.parsed().Keyable():
 			t.fault(key.at, object, problem{fmt.Sprintf("column %s is of type %s, which cannot be a key", c.Name, c.Type),
 				"bool, float32, float64 and json cannot be in a primary key"})
@@ -172,7 +172,7 @@ func (t *tableSettings) readPrimaryKey() {
 	t.PrimaryKey = values(found)
 }
 
-// inKey reports a column that exists, and is not in the primary key.
+// inKey reports whether a column is in the primary key. An existing column that is not is an error.
 func (t *tableSettings) inKey(c *columnSettings, at place, object, why string) bool {
 	if c == nil || t.node("primary_key") == nil || slices.Contains(t.PrimaryKey, c.Name) {
 		return c != nil
@@ -185,7 +185,7 @@ func (t *tableSettings) inKey(c *columnSettings, at place, object, why string) b
 	return false
 }
 
-// readHash reads how rows are spread over buckets. Without it there is one bucket.
+// readHash reads the hash partitioning. The default is one bucket.
 func (t *tableSettings) readHash() {
 	s := t.section.section(t.node("hash"), "tables[].hash", t.object("hash"), t.at)
 	t.Hash = Hash{Columns: slices.Clone(t.PrimaryKey), Buckets: defaultBuckets}
@@ -193,31 +193,31 @@ func (t *tableSettings) readHash() {
 		found, ok := list(s, "columns", anyText)
 		object := s.object("columns")
 		for _, l := range found {
-			t.inKey(t.column(l.value, l.at, object), l.at, object, "rows are spread by key columns only")
+			t.inKey(t.column(l.value, l.at, object), l.at, object, "only key columns can be hashed")
 		}
 		if ok && len(found) == 0 {
-			s.fault(n.at, object, problem{"got no column, want some of the primary key's", "leave it out to hash the whole primary key"})
+			s.fault(n.at, object, problem{"got no column, want one or more primary key columns", "remove it to hash the entire primary key"})
 		}
 		t.Hash.Columns = values(found)
 	}
 	if s.given && s.node("buckets") == nil {
-		s.missing("buckets", "say over how many tablets the rows are spread, such as buckets: 4")
+		s.missing("buckets", "set the number of tablets to distribute the rows across, such as buckets: 4")
 	}
-	t.Hash.Buckets = optional(s, "buckets", defaultBuckets, parseWhole(1, maxBuckets, "a number of buckets")).value
+	t.Hash.Buckets = optional(s, "buckets", defaultBuckets, parseInteger(1, maxBuckets, "a number of buckets")).value
 }
 
-// readRange reads how the table is cut by a column. Without it there is one tablet per bucket.
+// readRange reads the range partitioning. Without it, there is one tablet per bucket.
 func (t *tableSettings) readRange() {
 	n := t.node("range")
 	if n == nil {
 		return
 	}
 	s := t.section.section(n, "tables[].range", t.object("range"), t.at)
-	name := required(s, "column", "name the column to cut the table by, such as column: event_time", anyText)
+	name := required(s, "column", "name the column to partition the table by, such as column: event_time", anyText)
 	var kind schema.Kind
 	if name.ok {
 		object := s.object("column")
-		if c := t.column(name.value, name.at, object); t.inKey(c, name.at, object, "a table is cut by a key column only") {
+		if c := t.column(name.value, name.at, object); t.inKey(c, name.at, object, "a table can be partitioned only by a key column") {
 			kind = c.Type.kind()
 		}
 		if !slices.Contains([]schema.Kind{0, schema.Timestamp, schema.Date, schema.Int8, schema.Int16, schema.Int32, schema.Int64}, kind) {
@@ -225,9 +225,9 @@ func (t *tableSettings) readRange() {
 			kind = 0
 		}
 	}
-	every := required(s, "every", "say how wide a range is, such as every: 1d", func(v value) (int64, error) { return parseEvery(v, kind) })
-	ahead := optional(s, "ahead", defaultAhead, parseWhole(0, maxAhead, "a number of ranges"))
-	retain, late := s.keeping(kind, every.value)
+	every := required(s, "every", "set the width of a range, such as every: 1d", func(v value) (int64, error) { return parseEvery(v, kind) })
+	ahead := optional(s, "ahead", defaultAhead, parseInteger(0, maxAhead, "a number of ranges"))
+	retain, late := s.retention(kind, every.value)
 	t.Range = &Range{
 		Column: name.value, Every: every.value, Ahead: ahead.value,
 		Past:   s.bound("past", defaultPast, pastRanges, kind, every.value),
@@ -236,7 +236,8 @@ func (t *tableSettings) readRange() {
 	}
 }
 
-// parseEvery reads the width of a range in the unit of its column; 0 is a column of unknown type.
+// parseEvery parses the width of a range in its column's unit. kind is 0 if the column's type is
+// unknown.
 func parseEvery(v value, kind schema.Kind) (int64, error) {
 	switch kind {
 	case 0:
@@ -263,7 +264,7 @@ func parseEvery(v value, kind schema.Kind) (int64, error) {
 	most := integerMax(kind)
 	n, err := strconv.ParseInt(v.text, 10, 64)
 	if err != nil || n < 1 || n > most || v.quoted && v.from == "" || v.text != strconv.FormatInt(n, 10) {
-		return 0, problem{got(v, fmt.Sprintf("a whole number from 1 to %d", most)).message, "the range column is of type " + kind.String()}
+		return 0, problem{got(v, fmt.Sprintf("an integer from 1 to %d", most)).message, "the range column is of type " + kind.String()}
 	}
 	return n, nil
 }

@@ -1,6 +1,6 @@
 package configs
 
-// Reads a connector's transforms: its condition, dropped fields, hashed and constant columns.
+// Parsing of a connector's transforms: its filter, dropped fields, and hashed and constant columns.
 
 import (
 	"fmt"
@@ -10,10 +10,10 @@ import (
 	"nyala/store/schema"
 )
 
-// Transforms are what a connector does to records beside reading them.
+// Transforms are the changes that a connector applies to records while it decodes them.
 type Transforms struct {
 	CloudEvents bool
-	Where       string   // "" when all records are taken
+	Where       string   // "" accepts all records
 	DropFields  []string // paths
 	HashColumns []string
 	HashSecret  Secret
@@ -23,13 +23,13 @@ type Transforms struct {
 // Constant is a column with the same value in all rows of a connector.
 type Constant struct {
 	Column string
-	Text   string // as a default of the column is written
+	Text   string // in the syntax of the column's default
 }
 
-// hashSecretBytesMin keeps the secret from being found by trying, with one value and its hash.
+// hashSecretBytesMin prevents a brute-force search for the secret from one value and its hash.
 const hashSecretBytesMin = 16
 
-// parseCondition takes text of any number of lines. DecodingChecks know its language.
+// parseCondition accepts multi-line text. DecodingChecks validate its syntax.
 func parseCondition(v value) (string, error) {
 	text := strings.TrimSpace(strings.ReplaceAll(v.text, "\r\n", "\n"))
 	if text == "" {
@@ -38,7 +38,8 @@ func parseCondition(v value) (string, error) {
 	return text, nil
 }
 
-// column finds a column of the connector's table. It is nil if that or its type is unknown.
+// column looks up a column of the connector's table. It returns nil if the column or its type is
+// unknown.
 func (c *connectorSettings) column(name string, at place, key string) *columnSettings {
 	if c.table == nil {
 		return nil
@@ -49,8 +50,8 @@ func (c *connectorSettings) column(name string, at place, key string) *columnSet
 	return nil
 }
 
-// filledBy is the key that says where a column gets its value, or "". The path is nil unless the
-// column takes a field.
+// filledBy returns the key that defines a column's source, or "". The path is nil unless the column
+// reads a field.
 func (c *connectorSettings) filledBy(column string) (key string, path []string) {
 	if i := slices.IndexFunc(c.Fields, func(f Field) bool { return f.Column == column }); i >= 0 {
 		return "fields", pathNames(c.Fields[i].Path)
@@ -67,19 +68,19 @@ func (c *connectorSettings) filledBy(column string) (key string, path []string) 
 func (c *connectorSettings) readConstants() {
 	for _, p := range c.pairs("constants") {
 		if key, _ := c.filledBy(p.name); key != "" {
-			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is in %s already", p.name, key), "a column is filled from one place"})
+			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is already in %s", p.name, key), "a column can have only one source"})
 		}
 		if column := c.column(p.name, p.at, "constants"); column != nil {
-			judge(c.reader, p.value, p.object, func(v value) (any, error) { return parseConstant(v, column.Type) })
+			parseValue(c.reader, p.value, p.object, func(v value) (any, error) { return parseConstant(v, column.Type) })
 		}
 		c.Constants = append(c.Constants, Constant{p.name, p.value.text})
 	}
 }
 
-// parseConstant is parseDefault for a value with or without quotes: the column says its type.
+// parseConstant is like parseDefault, but ignores quotes, because the column determines the type.
 func parseConstant(v value, t Type) (any, error) {
 	typed := v
-	typed.quoted, typed.from = false, "constants" // like text from a reference, it takes any type
+	typed.quoted, typed.from = false, "constants" // like text from a reference, it converts to any type
 	if result, err := parseDefault(typed, t); err == nil {
 		return result, nil
 	}
@@ -98,9 +99,9 @@ func (c *connectorSettings) readDropFields() {
 			switch {
 			case len(path) < len(dropped) || !slices.Equal(path[:len(dropped)], dropped):
 			case slices.Contains(c.table.PrimaryKey, column.Name):
-				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s of the primary key takes this field", column.Name), "hash_columns can hide its values"})
+				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("primary key column %s reads this field", column.Name), "hash_columns can hide its values"})
 			case !column.Nullable && column.Default == nil:
-				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s takes this field and needs a value", column.Name), "make it nullable, or give it a default"})
+				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s reads this field and needs a value", column.Name), "make it nullable, or set a default"})
 			}
 		}
 	}
@@ -113,7 +114,7 @@ func (c *connectorSettings) readHashColumns() {
 		column := c.column(name.value, name.at, "hash_columns")
 		if column != nil && column.Type.kind() != schema.String && column.Type.kind() != schema.Binary {
 			c.fault(name.at, c.object("hash_columns"), problem{
-				fmt.Sprintf("column %s is of type %s, and a hash needs string or binary", name.value, column.Type), "a string takes numbers too"})
+				fmt.Sprintf("column %s is of type %s, but a hash needs string or binary", name.value, column.Type), "a string column also accepts numbers"})
 		}
 	}
 	secret := optional(c.section, "hash_secret", "", parseHashSecret)
@@ -128,7 +129,7 @@ func (c *connectorSettings) readHashColumns() {
 
 func parseHashSecret(v value) (string, error) {
 	if len(v.text) < hashSecretBytesMin {
-		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin), "openssl rand -hex 32 makes one"}
+		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin), "generate one with openssl rand -hex 32"}
 	}
 	return v.text, nil
 }

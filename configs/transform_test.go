@@ -47,15 +47,15 @@ func TestTransformsPrintAgain(t *testing.T) {
 	}
 }
 
-func TestMistakesInTransforms(t *testing.T) {
+func TestTransformErrors(t *testing.T) {
 	for _, c := range [][4]string{
 		{"TAB", "';;'", "12:22", "one character"},
-		{"format: csv", "format: json", "12:10", "takes no csv"},
+		{"format: csv", "format: json", "12:10", "does not accept csv"},
 		{"id > 7", "[id > 7]", "15:12", "one condition"},
 		{"[card]", "[id]", "16:19", "primary key"},
 		{"[card]", "[E-Mail]", "16:19", "make it nullable"},
 		{"shard: 3", "shard: 300", "17:35", "from -128 to 127"},
-		{"shard: 3", "email: a", "17:28", "in fields already"},
+		{"shard: 3", "email: a", "17:28", "already in fields"},
 		{"[email]", "[emial]", "18:20", `did you mean "email"`},
 		{"[email]", "[id]", "18:20", "string or binary"},
 		{"-hunter2-hunter2", "", "19:18", "too short"},

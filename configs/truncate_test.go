@@ -16,7 +16,7 @@ func TestOnTruncate(t *testing.T) {
 		t.Errorf("got %+v %v, want skip", c, err)
 	}
 	plain := strings.Replace(truncating, "debezium-json", "json", 1)
-	if _, err := Parse("nyala.yaml", []byte(plain), nil, nil); err == nil || !strings.Contains(err.Error(), "takes no on_truncate") {
-		t.Errorf("got %v, want the key refused for json", err)
+	if _, err := Parse("nyala.yaml", []byte(plain), nil, nil); err == nil || !strings.Contains(err.Error(), "does not accept on_truncate") {
+		t.Errorf("got %v, want the key rejected for json", err)
 	}
 }

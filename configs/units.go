@@ -1,6 +1,6 @@
 package configs
 
-// Sizes and durations, and the units that people write instead.
+// Parsing of sizes and durations, with hints for misspelled units.
 
 import (
 	"cmp"
@@ -14,13 +14,13 @@ import (
 	"nyala/offsets/assert"
 )
 
-// unit is a name and how many of the base unit it is.
+// unit is a unit's name and its multiple of the base unit.
 type unit struct {
 	name   string
 	factor int64
 }
 
-// Largest first, which is the order in which they are tried when a value is printed.
+// The units are listed largest first, the order in which they are tried for printing.
 var (
 	sizeUnits     = []unit{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}}
 	durationUnits = []unit{
@@ -29,8 +29,8 @@ var (
 	}
 )
 
-// unitMistakes maps units that people write to the ones that are meant.
-var unitMistakes = map[string]string{
+// unitAliases maps common misspellings of units to the correct ones.
+var unitAliases = map[string]string{
 	"K": "KiB", "M": "MiB", "G": "GiB", "T": "TiB", "KB": "KiB", "MB": "MiB", "GB": "GiB", "TB": "TiB",
 	"k": "KiB", "kb": "KiB", "kB": "KiB", "mb": "MiB", "g": "GiB", "gb": "GiB", "t": "TiB", "tb": "TiB",
 	"Ki": "KiB", "Mi": "MiB", "Gi": "GiB", "Ti": "TiB", "kib": "KiB", "mib": "MiB", "gib": "GiB", "tib": "TiB",
@@ -39,7 +39,7 @@ var unitMistakes = map[string]string{
 	"msec": "ms", "millis": "ms", "usec": "us", "micros": "us", "µs": "us",
 }
 
-// unitMultiples are units that people want and that are several of ours.
+// unitMultiples are unsupported units that are multiples of supported ones.
 var unitMultiples = map[string]unit{"w": {"d", 7}, "week": {"d", 7}, "weeks": {"d", 7}}
 
 func parseSize(v value) (int64, error) {
@@ -47,7 +47,7 @@ func parseSize(v value) (int64, error) {
 }
 
 func parsePercent(v value) (int64, error) {
-	return parseUnits(v, []unit{{"%", 1}}, "a share such as 90%", 1)
+	return parseUnits(v, []unit{{"%", 1}}, "a percentage such as 90%", 1)
 }
 
 func parseDuration(v value) (time.Duration, error) {
@@ -55,8 +55,8 @@ func parseDuration(v value) (time.Duration, error) {
 	return time.Duration(d), err
 }
 
-// parseUnits adds up at most limit numbers that are each followed by a unit, without spaces.
-// Anything near enough is answered with what it should have been.
+// parseUnits sums at most limit numbers, each followed by a unit, without spaces. For a near miss,
+// the error suggests the correct form.
 func parseUnits(v value, units []unit, want string, limit int) (int64, error) {
 	if joined := strings.ReplaceAll(v.text, " ", ""); joined != v.text {
 		p := got(v, want)
@@ -77,9 +77,8 @@ func parseUnits(v value, units []unit, want string, limit int) (int64, error) {
 	return total, nil
 }
 
-// correctUnits reads numbers that are each followed by a unit. It returns them with the units
-// set right that people mistake, and their sum, or -1 when that is too large; ok is false when
-// they make no sense.
+// correctUnits parses numbers that are each followed by a unit. It returns the text with misspelled
+// units corrected, and the sum, or -1 on overflow. ok is false if the text cannot be parsed.
 func correctUnits(text string, units []unit, limit int) (fixed string, total int64, ok bool) {
 	for rest, part := text, 0; rest != "" || part == 0; part++ {
 		digits := prefix(rest, func(c byte) bool { return c >= '0' && c <= '9' })
@@ -95,7 +94,7 @@ func correctUnits(text string, units []unit, limit int) (fixed string, total int
 		if multiple, found := unitMultiples[name]; found && n < math.MaxInt64/multiple.factor {
 			digits, name = strconv.FormatInt(n*multiple.factor, 10), multiple.name
 		}
-		if right := cmp.Or(unitMistakes[name], unitMistakes[strings.ToLower(name)]); right != "" {
+		if right := cmp.Or(unitAliases[name], unitAliases[strings.ToLower(name)]); right != "" {
 			name = right
 		}
 		at := slices.IndexFunc(units, func(u unit) bool { return u.name == name })
@@ -112,7 +111,7 @@ func correctUnits(text string, units []unit, limit int) (fixed string, total int
 	return fixed, total, true
 }
 
-// prefix returns the longest start of text whose bytes all pass.
+// prefix returns the longest prefix of text whose bytes all satisfy pass.
 func prefix(text string, pass func(byte) bool) string {
 	n := 0
 	for n < len(text) && pass(text[n]) {
@@ -130,13 +129,13 @@ func formatDuration(d time.Duration) string {
 	return formatUnit(int64(d), durationUnits)
 }
 
-// formatUnit prints n in the largest unit that divides it.
+// formatUnit formats n in the largest unit that divides it.
 func formatUnit(n int64, units []unit) string {
 	for _, u := range units {
 		if n%u.factor == 0 {
 			return strconv.FormatInt(n/u.factor, 10) + u.name
 		}
 	}
-	assert.That(false, "configs: %d is no multiple of %s", n, units[len(units)-1].name)
+	assert.That(false, "configs: %d is not a multiple of %s", n, units[len(units)-1].name)
 	return ""
 }

@@ -1,6 +1,6 @@
 package configs
 
-// A scalar after its references were resolved.
+// Scalar values and the expansion of their references.
 
 import (
 	"errors"
@@ -15,37 +15,37 @@ import (
 	"nyala/offsets/assert"
 )
 
-// maxReferencedBytes bounds what ${file:PATH} and the files of TLS and SASL may hold.
+// maxReferencedBytes limits the size of ${file:PATH} and of the TLS and SASL files.
 const maxReferencedBytes = 1 << 20
 
-// value is a scalar of the file, or of a flag, after its references were resolved.
+// value is a scalar from the file or from a flag, with its references expanded.
 type value struct {
 	text   string
 	kind   kind   // kindText, kindNumber or kindBool
 	quoted bool   // literal text in quotes
-	from   string // the reference or the flag that the text came from; it then takes the type its key wants
+	from   string // the reference or flag that supplied the text, which then converts to its key's type
 	secret bool   // must not be shown
 	at     place
 }
 
-// located is a value with its place.
+// located is a value with its position.
 type located[T any] struct {
 	value T
 	at    place
 }
 
-// String describes the value for a message: what was got.
+// String describes the value for the "got" part of a message.
 func (v value) String() string {
 	switch {
 	case v.secret:
-		return "a value that is not shown"
+		return "a hidden value"
 	case strings.HasPrefix(v.from, "${file:"):
 		return "the content of " + v.from
 	case v.text == "" && v.from != "" && v.at.line > 0:
 		return "nothing from " + v.from
 	case secretVariablePattern.MatchString(v.from):
 		return "the value of " + v.from
-	case v.from != "" && v.at.line > 0: // not of a flag
+	case v.from != "" && v.at.line > 0: // not from a flag
 		return fmt.Sprintf("%s from %s", quote(v.text), v.from)
 	case v.text == "":
 		return `""`
@@ -57,7 +57,7 @@ func (v value) String() string {
 	return quote(v.text)
 }
 
-// maxQuoted is how much of a text a message repeats; the excerpt shows the rest.
+// maxQuoted limits the text that a message quotes. The excerpt shows the rest.
 const maxQuoted = 60
 
 func quote(text string) string {
@@ -71,20 +71,20 @@ func quote(text string) string {
 	return strconv.Quote(text)
 }
 
-// isText reports whether the value may be taken as text: an unquoted number or true is a
-// mistake more often than not.
+// isText reports whether the value is acceptable as text. An unquoted number or boolean is usually
+// an error.
 func (v value) isText() bool { return v.kind == kindText || v.from != "" }
 
-// resolver carries the outside world into references.
+// resolver provides the environment and the files for references.
 type resolver struct {
 	env      func(string) (string, bool)
-	readFile func(string) ([]byte, error) // name as it is in the configuration
+	readFile func(string) ([]byte, error) // takes the name as written in the configuration
 }
 
 var variablePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// resolve replaces the references in a text. Every one that fails is reported with its index,
-// in characters, in the text. From is the first reference, or "".
+// resolve expands the references in text. It reports each failure with its character index in the
+// text. from is the first reference, or "".
 func (r resolver) resolve(text string, report func(index int, reference string, p problem)) (resolved, from string, ok bool) {
 	var b strings.Builder
 	ok = true
@@ -125,14 +125,14 @@ func (r resolver) resolve(text string, report func(index int, reference string, 
 	return b.String(), from, ok
 }
 
-// lookup returns what one reference stands for.
+// lookup returns the value of one reference.
 func (r resolver) lookup(reference string, closed bool) (string, error) {
 	inner := strings.TrimSuffix(strings.TrimPrefix(reference, "${"), "}")
 	if !closed {
-		return "", problem{"the reference " + quote(reference) + " has no closing }", "write $${ for a plain ${"}
+		return "", problem{"the reference " + quote(reference) + " has no closing }", "write $${ for a literal ${"}
 	}
 	if strings.Contains(inner, "${") {
-		return "", problem{"a reference cannot be inside another", ""}
+		return "", problem{"references cannot be nested", ""}
 	}
 	source, name, found := strings.Cut(inner, ":")
 	switch {
@@ -142,7 +142,7 @@ func (r resolver) lookup(reference string, closed bool) (string, error) {
 		content, err := r.file(name)
 		return strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r"), err
 	}
-	p := problem{"unknown reference " + quote(reference), "write ${env:NAME}, ${env:NAME:-default} or ${file:PATH}, or $${ for a plain ${"}
+	p := problem{"unknown reference " + quote(reference), "write ${env:NAME}, ${env:NAME:-default} or ${file:PATH}, or $${ for a literal ${"}
 	if variablePattern.MatchString(inner) {
 		p.hint = didYouMean("${env:" + inner + "}")
 	}
@@ -152,7 +152,7 @@ func (r resolver) lookup(reference string, closed bool) (string, error) {
 func (r resolver) variable(text string) (string, error) {
 	name, fallback, hasFallback := strings.Cut(text, ":-")
 	if !variablePattern.MatchString(name) {
-		return "", problem{fmt.Sprintf("%q is no name of an environment variable", name), "write ${env:NAME} or ${env:NAME:-default}"}
+		return "", problem{fmt.Sprintf("%q is not a valid environment variable name", name), "write ${env:NAME} or ${env:NAME:-default}"}
 	}
 	content, set := r.env(name)
 	switch {
@@ -167,11 +167,11 @@ func (r resolver) variable(text string) (string, error) {
 // file returns a file's content, as text.
 func (r resolver) file(name string) (string, error) {
 	if strings.ContainsRune(name, 0) {
-		return "", problem{"a file's name cannot hold the character U+0000", ""}
+		return "", problem{"a file name cannot contain the character U+0000", ""}
 	}
 	data, err := r.readFile(name)
 	if err != nil {
-		// The path is in the message already; the system's error would repeat it.
+		// The message already contains the path, which the system's error would repeat.
 		if cause := (*fs.PathError)(nil); errors.As(err, &cause) {
 			err = cause.Err
 		}
@@ -184,15 +184,15 @@ func (r resolver) file(name string) (string, error) {
 	return text, checkContent(fmt.Sprintf("the file %q", name), text)
 }
 
-// checkContent refuses what cannot be written in the configuration itself, and could not be
+// checkContent rejects content that is not allowed in the configuration itself and could not be
 // printed.
 func checkContent(what, content string) error {
 	if !utf8.ValidString(content) {
-		return problem{what + " is not text in UTF-8", ""}
+		return problem{what + " is not UTF-8 text", ""}
 	}
 	for _, r := range content {
 		if unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t' {
-			return problem{fmt.Sprintf("%s holds the character U+%04X", what, r), ""}
+			return problem{fmt.Sprintf("%s contains the character U+%04X", what, r), ""}
 		}
 	}
 	return nil

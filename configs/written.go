@@ -1,15 +1,15 @@
 package configs
 
-// For programs that write parts of a configuration.
+// Helpers for programs that generate parts of a configuration.
 
-// OnlyKafka reads the section kafka alone. The other sections may be missing or unfinished.
+// OnlyKafka reads only the kafka section. The other sections may be missing or incomplete.
 func OnlyKafka() Option { return func(r *reader) { r.onlyKafka = true } }
 
-// Written is text as a file must have it: in quotes if it would be read as anything else.
+// Written formats text as a YAML scalar, in quotes if it would otherwise be read differently.
 func Written(text string) string { return scalarText(text) }
 
-// IsPath tells whether a file may have this path in a connector's fields. Some names of fields look
-// like other notations, which are refused.
+// IsPath reports whether a path is valid in a connector's fields. Some field names resemble other
+// notations and are rejected.
 func IsPath(path string) bool {
 	_, err := parsePath(value{text: path})
 	return err == nil

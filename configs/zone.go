@@ -1,6 +1,6 @@
 package configs
 
-// Names of time zones, and offsets from UTC.
+// Parsing of time zone names and UTC offsets.
 
 import (
 	_ "embed" // of the names of time zones
@@ -11,14 +11,13 @@ import (
 	"strings"
 )
 
-// zoneText has every name of the IANA time zone database, sorted. The names are a part of the
-// program, so that a file is right or wrong on every machine alike, whatever zones its system
-// knows.
+// zoneText lists all names in the IANA time zone database, sorted. They are embedded so that a file
+// is valid or invalid on every machine alike, regardless of the system's zone database.
 //
 //go:embed zones.txt
 var zoneText string
 
-// zoneOffsetMax is the offset, in hours, that is the furthest from UTC on earth.
+// zoneOffsetMax is the largest UTC offset in use, in hours.
 const zoneOffsetMax = 14
 
 var (
@@ -27,8 +26,8 @@ var (
 	zoneLetters = regexp.MustCompile(`^[A-Z]{2,5}$`)
 )
 
-// parseZone takes the name of a time zone, or an offset from UTC, which it returns as +HH:MM. An
-// empty text is no zone.
+// parseZone parses a time zone name, or a UTC offset, which it returns as +HH:MM. Empty text means
+// no zone.
 func parseZone(v value) (string, error) {
 	if v.isText() && v.text == "" {
 		return "", nil
@@ -48,7 +47,7 @@ func parseZone(v value) (string, error) {
 	return "", p
 }
 
-// offsetZone reads an offset from UTC as people write it: +02:00, +0200, +2 or Z.
+// offsetZone parses a UTC offset such as +02:00, +0200, +2 or Z.
 func offsetZone(text string) (zone string, ok bool) {
 	if text == "Z" {
 		return "UTC", true
@@ -58,30 +57,30 @@ func offsetZone(text string) (zone string, ok bool) {
 		return "", false
 	}
 	hours, _ := strconv.Atoi(m[2])
-	minutes, _ := strconv.Atoi(m[3]) // 0 when there are none
+	minutes, _ := strconv.Atoi(m[3]) // 0 if absent
 	if hours == 0 && minutes == 0 {
 		return "UTC", true
 	}
 	return fmt.Sprintf("%s%02d:%02d", m[1], hours, minutes), minutes < 60 && hours*60+minutes <= zoneOffsetMax*60
 }
 
-// zoneHint says what was probably meant by a text that is no zone.
+// zoneHint returns a suggestion for an invalid zone.
 func zoneHint(text string, names []string) string {
 	if strings.EqualFold(text, "local") {
-		return "each node would take its own, so name it"
+		return "it could differ between nodes, so name the zone"
 	}
 	if m := zonePrefix.FindStringSubmatch(text); m != nil {
 		if zone, ok := offsetZone(m[1] + text[len(m[0]):]); ok {
 			return didYouMean(zone)
 		}
 	}
-	for _, name := range names { // the city alone
+	for _, name := range names { // only the city was given
 		if _, city, found := strings.Cut(name, "/"); found && fold(city) == fold(text) {
 			return didYouMean(name)
 		}
 	}
 	if zoneLetters.MatchString(text) {
-		return "an abbreviation may mean several zones, so name a city of yours"
+		return "an abbreviation can be ambiguous, so use a Region/City name"
 	}
 	return suggest(text, names)
 }

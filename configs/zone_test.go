@@ -8,8 +8,7 @@ import (
 	_ "time/tzdata" // what the names are compared with, whatever this machine has
 )
 
-// TestZones checks that every name that a file may give is a zone, and that offsets come out in one
-// form.
+// TestZones checks that every accepted name is a loadable zone, and that offsets are normalized.
 func TestZones(t *testing.T) {
 	names := strings.Fields(zoneText)
 	if len(names) < 500 || !slices.IsSorted(names) {

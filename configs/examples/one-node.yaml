@@ -1,4 +1,4 @@
-# One node on one machine beside a Kafka broker. Enough to try Nyala, and to develop against it.
+# One node on the same machine as a Kafka broker, for trying Nyala and for development.
 cluster:
   name: tracking
   nodes:
@@ -22,4 +22,4 @@ connectors:
     edition: 2
     topics: [app-events]
     table: events
-    fields: {event_time: ts}                       # column: path in the record, where they differ
+    fields: {event_time: ts}                       # a column's path in the record, if it is not its name

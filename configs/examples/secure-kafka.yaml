@@ -1,19 +1,19 @@
-# A Kafka cluster behind TLS, with a user and a password. Before `nyala run`, and before
-# `nyala config check`: export NYALA_KAFKA_PASSWORD=...
+# A Kafka cluster with TLS and SASL authentication. Set NYALA_KAFKA_PASSWORD before you run
+# `nyala run` or `nyala config check`.
 cluster:
   name: billing
   nodes:
     - {id: n1, peer: 127.0.0.1:7401, http: 127.0.0.1:7481, data: data/n1}
 
 kafka:
-  brokers: ["${env:NYALA_KAFKA_BROKERS:-kafka-1:9093,kafka-2:9093}"]   # one variable may hold several
-  tls: {}                                # trusts the system's certificates; your own files instead:
+  brokers: ["${env:NYALA_KAFKA_BROKERS:-kafka-1:9093,kafka-2:9093}"]   # one variable may list several brokers
+  tls: {}                                # trusts the system's certificates; to use your own files:
   # tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key, server_name: kafka.internal}
   sasl:
     mechanism: SCRAM-SHA-512             # or PLAIN, or SCRAM-SHA-256
     username: ${env:NYALA_KAFKA_USER:-nyala}
     password: ${env:NYALA_KAFKA_PASSWORD}
-    # password_file: kafka-password      # a file beside this one, instead
+    # password_file: kafka-password      # alternative: a file in the same directory as this one
 
 tables:
   - name: invoices
@@ -32,6 +32,6 @@ connectors:
     topics: [invoices]
     table: invoices
     start_from: 2026-01-01T00:00:00Z
-    on_offset_out_of_range: skip         # a row in nyala.gaps says what was lost
+    on_offset_out_of_range: skip         # lost offsets are recorded in nyala.gaps
     dead_letter_topic: invoices.dead
     add: {trace: headers.trace-id}

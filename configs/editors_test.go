@@ -36,7 +36,8 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 	return string(b)
 }
 
-// TestSavedForms reads one configuration as editors, shells and web pages save it.
+// TestSavedForms parses one configuration in the forms in which editors, shells and web pages save
+// it.
 func TestSavedForms(t *testing.T) {
 	w := world{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	want, faults := w.parse(t, "nyala.yaml", savedFile)
@@ -57,7 +58,7 @@ func TestSavedForms(t *testing.T) {
 			for file, text := range map[string]string{"user": "ann\n", "secret": "hunter2\n"} {
 				w.files[file] = strings.ReplaceAll(form(text), "```", "")
 				if strings.Contains(name, "fence") {
-					w.files[file] = text // a password may hold anything
+					w.files[file] = text // a password may contain anything
 				}
 			}
 			got, err := Parse("nyala.yaml", []byte(form(savedFile)), w.lookup, w.read)
@@ -68,8 +69,8 @@ func TestSavedForms(t *testing.T) {
 	}
 }
 
-// TestNoBreakSpaces puts other blanks wherever the file has a space of its structure: nothing
-// changes. Those in quotes stay.
+// TestNoBreakSpaces checks that special spaces in the file's structure are equivalent to plain
+// ones, and that quoted ones are kept.
 func TestNoBreakSpaces(t *testing.T) {
 	w := world{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	want, _ := w.parse(t, "nyala.yaml", savedFile)
@@ -97,7 +98,7 @@ func TestNoBreakSpaces(t *testing.T) {
 	}
 }
 
-// TestOtherPaths checks that paths in other notations are refused with their spelling here.
+// TestOtherPaths checks that paths in other notations are rejected, with a hint in our notation.
 func TestOtherPaths(t *testing.T) {
 	for path, want := range map[string]string{
 		"$.user.id": "write user.id", "$['user']['a.b']": `write user.a\.b`, `$["id"]`: "write id", "/user/id": "write user.id", "/a~1b/c.d": `write a/b.c\.d`,
@@ -111,7 +112,7 @@ func TestOtherPaths(t *testing.T) {
 	}
 }
 
-// TestDoubts checks what is said of files that are right, and may still not be what was meant.
+// TestDoubts checks the warnings for valid files that may not mean what was intended.
 func TestDoubts(t *testing.T) {
 	w := world{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	for from, to := range map[string]string{
@@ -122,7 +123,7 @@ func TestDoubts(t *testing.T) {
 		var doubts []Fault
 		file := strings.Replace(savedFile, from, to, 1)
 		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { doubts = append(doubts, f) })); faults != nil || len(doubts) != 1 || doubts[0].Line == 0 {
-			t.Errorf("%s: got faults %v and doubts %v, want one doubt with its place", to, faults, doubts)
+			t.Errorf("%s: got errors %v and warnings %v, want one warning with its position", to, faults, doubts)
 		}
 	}
 	for _, whole := range []string{"^app-.*$", "^(a|b)$"} {
@@ -135,8 +136,8 @@ func TestDoubts(t *testing.T) {
 	}
 }
 
-// TestDataFolder checks that ~ and $NAME are read as a shell reads them, but where a directory is
-// called so.
+// TestDataFolder checks that ~ and $NAME expand as in a shell, unless a directory has that literal
+// name.
 func TestDataFolder(t *testing.T) {
 	t.Chdir(t.TempDir())
 	env := world{env: map[string]string{"HOME": "/home/ann", "DATA": "/srv/"}}.lookup

@@ -1,6 +1,6 @@
 package configs
 
-// Encodings, code fences, blanks and quotes of files that were copied.
+// Handling of encodings, code fences, whitespace and quotes in copied files.
 
 import (
 	"bytes"
@@ -13,11 +13,12 @@ import (
 	"unicode/utf8"
 )
 
-// Files come as editors, shells and web pages save them. What is plainly meant is read as a clean
-// file would be; characters stay where they stand, so that faults show the line that the user sees.
+// Editors, shells and web pages alter the files that they save. Where the intent is clear, such a
+// file is read like a clean one. Characters keep their positions, so that errors show the line that
+// the user sees.
 
-// decodeText returns the text of a file that was saved as UTF-8 or UTF-16, with a byte-order mark
-// or without. Windows PowerShell writes UTF-16 where a shell writes UTF-8.
+// decodeText decodes a UTF-8 or UTF-16 file, with or without a byte-order mark. Windows PowerShell
+// writes UTF-16 where other shells write UTF-8.
 func decodeText(data []byte) string {
 	var order binary.ByteOrder
 	switch {
@@ -39,10 +40,10 @@ func decodeText(data []byte) string {
 	return string(utf16.Decode(units))
 }
 
-// fencePattern is a line that begins or ends a block of code in a Markdown page.
+// fencePattern matches a line that starts or ends a Markdown code block.
 var fencePattern = regexp.MustCompile("^\\s*(```+|~~~+)\\s*[A-Za-z0-9_+-]*\\s*$")
 
-// dropFences empties the lines of a code fence around the whole text, which was copied with it.
+// dropFences blanks the lines of a code fence that was copied along with the text.
 func dropFences(lines []string) {
 	first, last := -1, -1
 	for i, line := range lines {
@@ -65,16 +66,16 @@ func isBlank(r rune) bool {
 	return r == ' ' || r == '\t' || r != '\u2028' && r != '\u2029' && unicode.Is(unicode.Z, r)
 }
 
-// plainBlanks puts plain spaces where YAML's structure has others, such as the no-break spaces of
-// text that was copied from a web page: in front of a line, a comment or a value, and behind it.
-// Those inside a value and in quotes belong to it.
+// plainBlanks replaces special spaces in the YAML structure with plain ones, such as the
+// non-breaking spaces in text copied from a web page. It replaces those before and after a line, a
+// comment or a value. Spaces inside a value or in quotes are kept.
 func plainBlanks(line string) string {
 	if !strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII && isBlank(r) }) {
 		return line
 	}
 	characters := []rune(line)
 	quote := rune(0)
-	before := rune(0) // the last character that is no blank, of those that begin or end something; 0 at the line's beginning
+	before := rune(0) // the last non-blank character; 0 at the start of the line
 	for i := 0; i < len(characters); {
 		r := characters[i]
 		if !isBlank(r) {
@@ -89,7 +90,7 @@ func plainBlanks(line string) string {
 				return string(characters)
 			}
 			if before = r; r == '-' && strings.TrimFunc(string(characters[:i]), isBlank) != "" {
-				before = 'x' // not of a list
+				before = 'x' // not a list marker
 			}
 			i++
 			continue
@@ -110,18 +111,18 @@ func plainBlanks(line string) string {
 	return string(characters)
 }
 
-// mergePattern is a line that git leaves where two versions of a file disagree.
+// mergePattern matches a git conflict marker.
 var mergePattern = regexp.MustCompile(`^(<<<<<<<|>>>>>>>|\|\|\|\|\|\|\|)( |$)`)
 
-// wideSigns are the signs of YAML as a keyboard for Chinese or Japanese writes them.
+// wideSigns maps the full-width punctuation of Chinese and Japanese keyboards to YAML's.
 var wideSigns = map[rune]string{'：': ":", '，': ",", '［': "[", '］': "]", '｛': "{", '｝': "}", '＃': "#", '＂': `"`, '＇': "'"}
 
-// strangeSign explains a line that is no YAML by a character in it that only looks like one of
-// YAML's; "" if there is none.
+// strangeSign explains a syntax error by a character in the line that only resembles YAML
+// punctuation. The problem is zero if there is none.
 func strangeSign(line []rune) (column int, p problem) {
 	for i, r := range line {
 		if plain := wideSigns[r]; plain != "" {
-			return i, problem{fmt.Sprintf("got %c, want a plain %s", r, plain), fmt.Sprintf("this is the wide character U+%04X", r)}
+			return i, problem{fmt.Sprintf("got %c, want a plain %s", r, plain), fmt.Sprintf("this is the full-width character U+%04X", r)}
 		}
 	}
 	return 0, problem{}
@@ -132,8 +133,8 @@ const (
 	closingQuotes = "”“‟’‘‛»›」』"
 )
 
-// checkUnquoted refuses text without quotes that holds what nobody means there: quotes of a word
-// processor around it, or characters that cannot be seen.
+// checkUnquoted rejects unquoted text that is surrounded by typographic quotes or contains
+// invisible characters. Both are almost always accidental.
 func checkUnquoted(text string) error {
 	first, size := utf8.DecodeRuneInString(text)
 	last, _ := utf8.DecodeLastRuneInString(text)
@@ -143,8 +144,8 @@ func checkUnquoted(text string) error {
 			fmt.Sprintf("write %s, or %q if these quotes belong to the text", quote(inner), text)}
 	}
 	for _, r := range text {
-		if unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' { // these two belong to letters and emoji
-			return problem{fmt.Sprintf("got the character U+%04X, which cannot be seen", r), "type the value anew; text that has it needs double quotes"}
+		if unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' { // these two are part of some scripts and emoji
+			return problem{fmt.Sprintf("got the invisible character U+%04X", r), "retype the value, or put it in double quotes if the character is intended"}
 		}
 	}
 	return nil
