@@ -1,15 +1,16 @@
 package mistakes
 
-// Guards against operators' mistakes, each with the test that must fail without it.
+// Mutations that disable the guards against operator errors, each with the test that must then
+// fail.
 
 import "slices"
 
-// guard is a mutation and the named test that finds it. The files guards_*.go list them by topic.
+// guard is a mutation and the test that detects it. The guards_*.go files list them by topic.
 type guard struct {
 	rule
-	pkg     string // slash path of the test's package from the repository's root
+	pkg     string // the test's package, as a slash-separated path from the repository's root
 	test    string // a -run pattern without anchors, such as TestOffsetJump
-	finding string // a regular expression for the test's first complaint
+	finding string // a regular expression for the test's first failure message
 }
 
 var guards = slices.Concat(clockGuards(), identityGuards(), ingestGuards(), limitGuards())

@@ -1,6 +1,6 @@
 package mistakes
 
-// Guards against wrong clocks, of nodes and of producers.
+// Guards against incorrect clocks on nodes and producers.
 
 func clockGuards() []guard {
 	const clock, retention = "connector/internal/clustertime/clock.go", "connector/catalog/retention_clock.go"
@@ -16,7 +16,7 @@ func clockGuards() []guard {
 		{rule{"timestamps do not wait for the catalog's log", []edit{{"connector/internal/clocks/clocks.go",
 			`g != nil && !g.Replaying()`, `$code || $broken`}}},
 			"connector", "TestTimestampsResumeFromTheLogAfterASlowElection", "has a timestamp that is off"},
-		{rule{"timestamps that are ahead stand still", []edit{{clock,
+		{rule{"timestamps that are ahead stop advancing", []edit{{clock,
 			`func slowed(span int64) int64 {`, `$code
 			if $broken {
 				return 0
@@ -38,7 +38,7 @@ func clockGuards() []guard {
 		{rule{"reads keep a closed tablet awake", []edit{{"store/idle.go",
 			`if s.closed > s.durable.Index`, `$code && !$broken`}}},
 			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 2 offsets"},
-		{rule{"records keep a range awake that is due", []edit{{"connector/range_gate.go",
+		{rule{"records keep an expired range awake", []edit{{"connector/range_gate.go",
 			`if !t.Closing(at)`, `$code || $broken`}}},
 			"connector", "TestStuckProducerDoesNotStopRetention", "has kept rows for"},
 	}

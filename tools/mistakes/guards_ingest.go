@@ -1,12 +1,12 @@
 package mistakes
 
-// Guards on the way from Kafka to a tablet: starts, segments, truncations, replays.
+// Guards on the path from Kafka to a tablet: start offsets, segments, truncations and replays.
 
 func ingestGuards() []guard {
 	return []guard{
 		{rule{"start_from applies to added partitions", []edit{{"ingest/start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
-		{rule{"a topic is known by its id alone", []edit{{"connector/sources.go", `ok && k.HasRead(topic) ||`, `!$broken && $code`}}},
+		{rule{"a topic is identified only by its id", []edit{{"connector/sources.go", `ok && k.HasRead(topic) ||`, `!$broken && $code`}}},
 			"connector", "TestRecreatedTopicStartsAtItsFirstOffset", `got 100 rows`},
 		{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
 			`Since: map[bool]time.Time{false: r.o.Created[c.Name]}[$broken],`}}},

@@ -1,6 +1,6 @@
 package mistakes
 
-// Guards of a truthful status, of the limits for HTTP clients, and of secrets in faults.
+// Guards for an accurate status, for the limits on HTTP clients, and against secrets in errors.
 
 func limitGuards() []guard {
 	const (
@@ -24,7 +24,7 @@ func limitGuards() []guard {
 			"connector", "TestChangedFilesAreNotes", `gets no rows`},
 		{rule{"node.memory may exceed the machine", []edit{{"connector/internal/status/machine_memory.go", `if have == 0 || want <= have`, `$code || $broken`}}},
 			"connector", "TestMemoryBeyondTheMachineIsUnhealthy", `the machine has only`},
-		{rule{"a slow scan is taken for a hung disk", []edit{{"connector/read/tablet.go", `if err != nil && slow != nil`, `$code && !$broken`}}},
+		{rule{"a slow scan is treated as a hung disk", []edit{{"connector/read/tablet.go", `if err != nil && slow != nil`, `$code && !$broken`}}},
 			"connector", "TestReadWaitsForTheLastReplica", `got 0 rows, no replica of tablet`},
 
 		{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if format == ""`, `$code || $broken`}}},
@@ -37,16 +37,16 @@ func limitGuards() []guard {
 			conns, "TestStalledClientsAreClosed", `still open`},
 		{rule{"idle connections lock out new ones", []edit{{conns + "/listener.go", `l.longestWaiting(); c != nil`, `$code && !$broken`}}},
 			conns, "TestWaitingConnectionsGiveWay", `locked out`},
-		{rule{"an upload holds the place for writes", []edit{{"connector/write/server.go", `defer body.release()`, `$code
+		{rule{"an upload holds a write slot", []edit{{"connector/write/server.go", `defer body.release()`, `$code
 			if $broken && r.ContentLength == api.WriteBytesMax {
 				s.places <- struct{}{}
 				defer func() { <-s.places }()
 			}`}}},
 			"connector", "TestStalledUploadsBlockNoWrite", `beside stalled uploads`},
-		{rule{"pages of other sites may change things", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
+		{rule{"cross-site requests may change state", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
 			"if $broken {\nreturn next\n}\n$code"}}},
 			"connector", "TestOtherSitesChangeNothing", `with Sec-Fetch-Site: cross-site: got`},
-		{rule{"messages repeat secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
+		{rule{"errors quote secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
 			"configs", "TestFaultsShowNoSecret", `the secret shows`},
 	}
 }

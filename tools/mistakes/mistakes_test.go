@@ -16,15 +16,15 @@ import (
 )
 
 var (
-	all   = flag.Bool("all", false, "make all mistakes, not only those that are seen soon")
-	first = flag.Int("seed", 1, "the first seed that the simulation plays for each mistake")
+	all   = flag.Bool("all", false, "run all mutations, not only those that are detected quickly")
+	first = flag.Int("seed", 1, "the first simulation seed for each mutation")
 	seeds = flag.Int("seeds", 0, "how many seeds it plays at most; 0 means those of the table")
 )
 
 const root = "../.."
 
-// TestSimulationFindsMistakes makes one mistake at a time in the simulation of whole clusters: a simulation that cannot see
-// that proves nothing.
+// TestSimulationFindsMistakes runs the cluster simulation with one mutation at a time. A simulation
+// that cannot detect them proves nothing.
 func TestSimulationFindsMistakes(t *testing.T) {
 	binary := build(t, "connector")
 	for _, m := range simulated {
@@ -42,7 +42,7 @@ func TestSimulationFindsMistakes(t *testing.T) {
 	}
 }
 
-// TestModelFindsMistakes does the same to the model test of the tablet engine.
+// TestModelFindsMistakes does the same for the tablet engine's model test.
 func TestModelFindsMistakes(t *testing.T) {
 	binary := build(t, "store")
 	for _, m := range modelled {
@@ -53,7 +53,7 @@ func TestModelFindsMistakes(t *testing.T) {
 	}
 }
 
-// TestReadsFindMistakes does the same to the tests of how reads settle their time.
+// TestReadsFindMistakes does the same for the tests of how reads settle their timestamp.
 func TestReadsFindMistakes(t *testing.T) {
 	binary := build(t, "connector/read")
 	for _, m := range settled {
@@ -64,23 +64,24 @@ func TestReadsFindMistakes(t *testing.T) {
 	}
 }
 
-// TestNamedTestsFindMistakes removes one guard at a time, and runs the test that is to trip it.
+// TestNamedTestsFindMistakes disables one guard at a time, and runs the test that should detect it.
 func TestNamedTestsFindMistakes(t *testing.T) {
 	binaries := map[string]func() string{}
 	for _, g := range guards {
 		if binaries[g.pkg] == nil {
 			binaries[g.pkg] = sync.OnceValue(func() string { return build(t, g.pkg) })
 		}
-		t.Run(g.mistake, func(run *testing.T) {
+		t.Run(g.mutation, func(run *testing.T) {
 			binary := binaries[g.pkg]()
 			run.Parallel()
-			find(run, mistake{rules: []string{g.mistake}, finding: g.finding}, binary, "-test.run=^"+g.test+"$")
+			find(run, mutation{rules: []string{g.mutation}, finding: g.finding}, binary, "-test.run=^"+g.test+"$")
 		})
 	}
 }
 
-// build makes the test binary of a room, in which every rule can be broken. The go command repeats a test whose result it
-// knows when something has changed in the folders that the test has listed: so it lists what the binary is built of.
+// build builds a package's test binary with all mutations compiled in. The go command invalidates a
+// cached test result only if a directory that the test listed has changed, so build lists the
+// binary's source directories.
 func build(t *testing.T, room string) string {
 	t.Helper()
 	for _, dir := range []string{"connector", "ingest", "offsets", "raftlog", "store"} {
@@ -101,13 +102,13 @@ func build(t *testing.T, room string) string {
 	cmd := exec.Command("go", "test", "-c", "-tags", "invariants", "-overlay", overlay, "-o", binary, "./"+room)
 	cmd.Dir = from
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("the code in which rules can be broken does not compile; change tools/mistakes/rules.go with it: %v\n%s", err, out)
+		t.Fatalf("the mutated code does not compile; update the mutations in tools/mistakes: %v\n%s", err, out)
 	}
 	return binary
 }
 
-// find runs a test in a process that makes the mistake, and wants the finding that the mistake must lead to.
-func find(t *testing.T, m mistake, binary string, args ...string) {
+// find runs a test with the mutation enabled, and expects the failure that the mutation must cause.
+func find(t *testing.T, m mutation, binary string, args ...string) {
 	on, err := Switch(m.rules...)
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +122,7 @@ func find(t *testing.T, m mistake, binary string, args ...string) {
 	}
 	got := finding(string(out))
 	if !regexp.MustCompile(m.finding).MatchString(got) {
-		t.Fatalf("the test failed for another reason than the mistake: got %q, want a match of %q\n%s", got, m.finding, out[:min(len(out), 20_000)])
+		t.Fatalf("the test failed for a reason other than the mutation: got %q, want a match of %q\n%s", got, m.finding, out[:min(len(out), 20_000)])
 	}
 	t.Logf("found: %s", got)
 }
@@ -131,7 +132,7 @@ var (
 	played    = regexp.MustCompile(`seed=\d+`)
 )
 
-// finding is the first line in which a test said what is wrong, behind the last seed that was played.
+// finding returns the first failure message after the last seed that was run.
 func finding(out string) string {
 	line := strings.TrimSpace(complaint.FindString(out))
 	if runs := played.FindAllString(out, -1); len(runs) > 0 {

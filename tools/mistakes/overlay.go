@@ -1,6 +1,6 @@
 package mistakes
 
-// Copies of the source files in which the rules can be broken.
+// The mutated copies of source files.
 
 import (
 	"encoding/json"
@@ -14,24 +14,25 @@ import (
 	"strings"
 )
 
-// rule is one rule of the design, by what is wrong when it is broken.
+// rule is one rule of the design, named after the bug that its mutation injects.
 type rule struct {
-	mistake string
-	edits   []edit
+	mutation string
+	edits    []edit
 }
 
-// edit replaces a text that occurs exactly once in a file. In the new text, $code stands for the old one, and $broken is true
-// in a process that breaks the rule. Edits apply one after the other, so several may replace the same text if they repeat it.
+// edit replaces text that occurs exactly once in a file. In the replacement, $code stands for the
+// old text, and $broken is true in a process where the mutation is enabled. Edits apply in order,
+// so several may target the same text if each keeps it.
 type edit struct {
-	file string // slash path from the repository's root
+	file string // slash-separated path from the repository's root
 	code string
 	with string
 }
 
-// environment names the variable with the numbers of the rules that a process breaks.
+// environment is the variable that lists the numbers of the enabled mutations.
 const environment = "NYALA_BROKEN_RULES"
 
-// switches is a file for each package that has edits.
+// switches is the template of the file that is added to each mutated package.
 const switches = `package %s
 
 import (
@@ -54,8 +55,8 @@ var ruleBroken = func() (broken [%d]bool) {
 
 var packageClause = regexp.MustCompile(`(?m)^package (\w+)`)
 
-// Changed is the content of all files with their edits, by slash path from root. The error lists every edit whose code is not
-// found exactly once.
+// Changed returns the mutated content of all files, by slash-separated path from root. The error
+// lists every edit whose code does not occur exactly once.
 func Changed(root string) (map[string]string, error) {
 	files := map[string]string{}
 	var errs []error
@@ -65,14 +66,14 @@ func Changed(root string) (map[string]string, error) {
 			if !ok {
 				b, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(e.file)))
 				if err != nil {
-					errs = append(errs, fmt.Errorf("mistakes: rule %q: %w", r.mistake, err))
+					errs = append(errs, fmt.Errorf("mistakes: rule %q: %w", r.mutation, err))
 					continue
 				}
 				text = string(b)
 			}
 			if found := strings.Count(text, e.code); found != 1 {
-				errs = append(errs, fmt.Errorf("mistakes: rule %q: got this code %d times in %s, want it once; change the rule in tools/mistakes/rules.go with the code:\n%s",
-					r.mistake, found, e.file, e.code))
+				errs = append(errs, fmt.Errorf("mistakes: rule %q: got this code %d times in %s, want it once; update the mutation in tools/mistakes to match the code:\n%s",
+					r.mutation, found, e.file, e.code))
 				continue
 			}
 			with := strings.NewReplacer("$code", e.code, "$broken", fmt.Sprintf("ruleBroken[%d]", n)).Replace(e.with)
@@ -85,7 +86,7 @@ func Changed(root string) (map[string]string, error) {
 	return files, errors.Join(errs...)
 }
 
-// Overlay writes the changed files to dir, and returns the file for the go command's -overlay.
+// Overlay writes the mutated files to dir, and returns the file for the go command's -overlay flag.
 func Overlay(root, dir string) (string, error) {
 	files, err := Changed(root)
 	if err != nil {
@@ -107,13 +108,13 @@ func Overlay(root, dir string) (string, error) {
 	return file, os.WriteFile(file, list, 0o644)
 }
 
-// Switch is the environment's entry for a process that makes these mistakes.
+// Switch returns the environment entry that enables the named mutations.
 func Switch(mistakes ...string) (string, error) {
 	var on []string
 	for _, m := range mistakes {
-		n := slices.IndexFunc(rules, func(r rule) bool { return r.mistake == m })
+		n := slices.IndexFunc(rules, func(r rule) bool { return r.mutation == m })
 		if n < 0 {
-			return "", fmt.Errorf("mistakes: no rule says %q", m)
+			return "", fmt.Errorf("mistakes: no mutation is named %q", m)
 		}
 		on = append(on, fmt.Sprint(n))
 	}

@@ -1,14 +1,14 @@
 package mistakes
 
-// The rules, and how each is broken.
+// The rules, and the mutations that break them.
 
 import "slices"
 
-// rules are all that can be broken. Which test must notice is in mistakes_test.go.
+// rules lists all mutations. runs_test.go specifies which test must detect each.
 var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules, ledgerRules, flushRules, compactionRules,
 	lookupRules, readRules, guardRules())
 
-// senderRules: an acknowledgement means that this very entry is applied.
+// senderRules: an acknowledgement means that exactly this entry was applied.
 var senderRules = []rule{
 	{"rows are acknowledged before they are applied", []edit{{"connector/router.go",
 		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
@@ -16,25 +16,25 @@ var senderRules = []rule{
 			return ingest.Answer{}, nil
 		}
 		$code`}}},
-	{"an entry of unknown fate counts as applied", []edit{{"connector/router.go",
+	{"an entry with an unknown outcome counts as applied", []edit{{"connector/router.go",
 		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, nil
 		}`}}},
-	{"an entry of unknown fate is given up", []edit{{"connector/router.go",
+	{"an entry with an unknown outcome is abandoned", []edit{{"connector/router.go",
 		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, context.Canceled
 		}`}}},
-	{"a refusal counts as an acknowledgement", []edit{{"connector/router.go",
+	{"a rejection counts as an acknowledgement", []edit{{"connector/router.go",
 		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
 			$code
 		}`}}},
-	{"an owner is not told that its entry was given up", []edit{{"ingest/sender.go",
+	{"an owner is not told that its entry was abandoned", []edit{{"ingest/sender.go",
 		`q.restartOwners(pieces, nil, "its entry was given up")`, `if !$broken {
 			$code
 		}`}}},
-	{"an owner goes on behind an entry that was given up", []edit{{"ingest/sender.go",
+	{"an owner continues after an abandoned entry", []edit{{"ingest/sender.go",
 		`		case err != nil:`, `$code
 			for _, p := range pieces {
 				if $broken && p.lane != nil {
@@ -42,7 +42,7 @@ var senderRules = []rule{
 					time.AfterFunc(3*time.Second, func() { p.lane.owner.refused("an entry was given up") })
 				}
 			}`}}},
-	{"an acknowledgement of another cut is taken", []edit{{"ingest/sender.go",
+	{"the acknowledgement of a differently batched entry is accepted", []edit{{"ingest/sender.go",
 		`entry = slices.Clone(entry)`, `$code
 		if $broken && len(pieces) > 1 && pieces[0].lane != nil {
 			entry, _ = q.sender.build(pieces[:1], nil)
@@ -76,15 +76,15 @@ var senderRules = []rule{
 		}`}}},
 }
 
-// checkpointRules: a checkpoint says below which offset all is decided.
+// checkpointRules: every record below a checkpoint has been processed.
 var checkpointRules = []rule{
-	{"the watermark is the highest decision", []edit{{"ingest/owner.go",
+	{"the watermark is the highest processed offset", []edit{{"ingest/owner.go",
 		`o.mu.tracker.Done(c.span)`, `decided := c.span
 		if $broken {
 			decided.First = min(decided.First, o.mu.tracker.Low())
 		}
 		o.mu.tracker.Done(decided)`}}},
-	{"the checkpoint is what was read", []edit{{"connector/connector_options.go",
+	{"the checkpoint is the read position", []edit{{"connector/connector_options.go",
 		`return n.system.RaiseCheckpoints(ctx, life, next)`, `if running := n.connectors.all()[c.Name]; $broken && running != nil {
 			read := map[offsets.Source]int64{}
 			for s, at := range next {
@@ -108,7 +108,7 @@ var checkpointRules = []rule{
 		if $broken {
 			return starts, err
 		}`}}},
-	{"the first start is not written down", []edit{{"connector/connector_options.go",
+	{"the first start offset is not stored", []edit{{"connector/connector_options.go",
 		`	return o, nil
 }
 
@@ -136,21 +136,21 @@ $code`}}},
 			}
 		}
 		$code`}}},
-	{"nobody finishes what an interrupted replay claimed", []edit{{"connector/internal/replay/replay.go",
+	{"the claims of an interrupted replay are never finished", []edit{{"connector/internal/replay/replay.go",
 		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
 			rows = slices.DeleteFunc(rows, func(row int) bool { return open.run(row) != r.run })
 		}
 		$code`}}},
 }
 
-// settingsRules: each record is decided under one settings version, whoever decides.
+// settingsRules: each record is processed under the same settings version on any node.
 var settingsRules = []rule{
-	{"tablets do not refuse older settings versions", []edit{{"connector/control/versions.go",
+	{"tablets do not reject older settings versions", []edit{{"connector/control/versions.go",
 		`		floor := offsets.SettingsFloor{`, `if $broken {
 			break
 		}
 		$code`}}},
-	{"where a settings version begins is read before tablets refuse older ones", []edit{{"connector/control/versions.go",
+	{"a settings version's start is read before tablets reject older versions", []edit{{"connector/control/versions.go",
 		`at, err := l.refuseOlder(ctx, v, id)`, `if $broken {
 			held, err := l.Node.Ledger(ctx, id, 0)
 			if err != nil {
@@ -160,7 +160,7 @@ var settingsRules = []rule{
 			return held, err
 		}
 		$code`}}},
-	{"new settings decide from the beginning", []edit{{"connector/settings_versions.go",
+	{"new settings apply to all offsets", []edit{{"connector/settings_versions.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `if each := versions.Each; $broken {
 			versions.Each = []ingest.SettingsVersion{{Settings: each[len(each)-1].Settings, Schema: t.Schema}}
 		}
@@ -172,18 +172,18 @@ var settingsRules = []rule{
 			}
 		}
 		$code`}}},
-	{"nodes decide by the newest rules that they know", []edit{{"connector/settings_versions.go",
+	{"nodes decode with the newest rules that they know", []edit{{"connector/settings_versions.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Settings.Rules = s.rules
 			}
 		}
 		$code`}}},
-	{"tablets are not given the columns that come", []edit{{"connector/control/versions.go",
+	{"tablets are not sent the new columns", []edit{{"connector/control/versions.go",
 		`v.columns != nil && of.Name == v.table`, `$code && !$broken`}}},
 }
 
-// diskRules: a sync is carried out before it is answered.
+// diskRules: a sync completes before it is acknowledged.
 var diskRules = []rule{
 	{"the log is not synced", []edit{{"store/vfs/faulty.go",
 		`return f.File.Sync()`, `if $broken && path.Ext(f.name) == ".wal" {
@@ -217,7 +217,7 @@ var diskRules = []rule{
 		}`}}},
 }
 
-// ledgerRules: a tablet takes each row once.
+// ledgerRules: a tablet applies each row once.
 var ledgerRules = []rule{
 	{"rows below the ledger are not dropped", []edit{{"store/apply.go", floors, `$code
 		if $broken {
@@ -235,7 +235,7 @@ var ledgerRules = []rule{
 		if $broken && g.First < ledger.Next(g.Source) {
 			t.scratch.floors[i] = max(t.scratch.floors[i], g.Next)
 		}`}}},
-	{"holes are taken", []edit{{"store/apply.go",
+	{"holes are accepted", []edit{{"store/apply.go",
 		`t.scratch.floors = t.scratch.floors[:0]`, `$code
 		for i := range p.Segments {
 			if g := &p.Segments[i]; $broken { // as if their owner had begun there
@@ -257,11 +257,11 @@ var ledgerRules = []rule{
 			fresh.ledger = emptyManifest(t.spec).ledger
 		}
 		$code`}}},
-	{"rows of an older schema are refused", []edit{{"store/apply.go",
+	{"rows of an older schema are rejected", []edit{{"store/apply.go",
 		`p.Header.SchemaVersion < s.Version`, `$code && !$broken`}}},
 }
 
-// floors says below which offset the rows of a segment were seen.
+// floors is the code that sets the offset below which a segment's rows are duplicates.
 const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source))`
 
 // flushRules: a manifest is the state as of one entry, on every replica.
@@ -298,7 +298,7 @@ var flushRules = []rule{
 		if $broken {
 			saved.schema, saved.changed = t.Schema().Version, t.changed(t.Schema())
 		}`}}},
-	{"a manifest forgets columns that came", []edit{{"store/commit.go", manifestDone, `$code
+	{"a manifest forgets added columns", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
 			saved.schema, saved.changed = t.spec.Schema.Version, nil
 		}`}}},
@@ -307,7 +307,7 @@ var flushRules = []rule{
 	{"a tablet with rows in memory counts as idle", []edit{{"store/idle.go", `len(s.batches) == 0`, `($code || $broken)`}}},
 	{"a tablet counts as idle during a flush", []edit{{"store/idle.go",
 		`len(s.frozen)+len(s.pending)+len(s.waiting) == 0`, `($code || $broken)`}}},
-	{"the log is cut before the manifest is durable", []edit{{"store/commit.go",
+	{"the log is truncated before the manifest is durable", []edit{{"store/commit.go",
 		`t.compare(f, &w)`, `if $broken {
 			t.mu.Lock()
 			t.mu.durable = f.manifest.durable
@@ -317,7 +317,7 @@ var flushRules = []rule{
 			}
 		}
 		$code`}}},
-	{"flushes are committed in any order", []edit{ // several are under way then, and the newest comes first
+	{"flushes are committed in any order", []edit{ // several flushes then run at once, and the newest commits first
 		{"store/apply.go", `s.pending[0] != c.freeze`, `($code && !$broken || !slices.Contains(s.pending, c.freeze))`},
 		{"store/apply.go", `s.pending = s.pending[1:]`, `s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(f uint64) bool { return f == c.freeze })`},
 		{"store/maintain.go", `for _, f := range s.frozen {`, `for i, f := range s.frozen {
@@ -347,7 +347,7 @@ var compactionRules = []rule{
 		}`}}},
 }
 
-// lookupRules: a key has one row at a time, and whoever may read sees it.
+// lookupRules: a key has one live row at a time, and every valid read sees it.
 var lookupRules = []rule{
 	{"reads below the horizon are answered", []edit{{"store/scan.go",
 		`s.at < t.mu.horizon`, `$code && !$broken`}}},
@@ -360,7 +360,7 @@ var lookupRules = []rule{
 		`table.add(hashes, number)`, `if !$broken {
 			$code
 		}`}}},
-	{"the last key of a rowset is taken for one beyond its range", []edit{unchecked, {"store/key_ranges.go",
+	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/key_ranges.go",
 		`return r.exclude(b, x.ranges, x.skip)`, `if $broken {
 			r = append(keyRanges{}, r...)
 			for i := range r {
@@ -368,7 +368,7 @@ var lookupRules = []rule{
 			}
 		}
 		$code`}}},
-	{"the parts of a rowset's ranges know its first entry only", []edit{unchecked, {"store/commit.go",
+	{"a rowset's key ranges cover only its first entry", []edit{unchecked, {"store/commit.go",
 		`d.ranges.divide(f.batches)`, `if $broken {
 			d.ranges.divide(f.batches[:1])
 		} else {
@@ -376,7 +376,8 @@ var lookupRules = []rule{
 		}`}}},
 }
 
-// readRules: a read of now has all that was acknowledged before it, and gives the same rows for ever.
+// readRules: a current read includes everything acknowledged before it, and its timestamp always
+// yields the same rows.
 var readRules = []rule{
 	{"a read joins the running round", []edit{{"connector/read/rounds.go",
 		`		r.mu.next[key] = nil
@@ -390,15 +391,15 @@ var readRules = []rule{
 		}
 		r.mu.Unlock()
 		$code`}}},
-	{"a tablet is not asked whose replica here is above now", []edit{{"connector/read/settle.go",
+	{"a tablet is not queried if its local replica is ahead of now", []edit{{"connector/read/settle.go",
 		`!asked[id] || r.finalUntil(id) < at`, `!asked[id] && !$broken || r.finalUntil(id) < at`}}},
-	{"a tablet is asked once, however late the others are", []edit{{"connector/read/settle.go",
+	{"a tablet is queried once, however late the others are", []edit{{"connector/read/settle.go",
 		`|| r.finalUntil(id) < at`, `|| !$broken && r.finalUntil(id) < at`}}},
-	{"the catalog does not hear of the time of a read", []edit{{"connector/read/settle.go",
+	{"the catalog is not told a read's timestamp", []edit{{"connector/read/settle.go",
 		`s.Table.Schema.Range != nil && told < at`, `$code && !$broken`}}},
 }
 
-// unchecked takes a check away that would see the mistake before the model does.
+// unchecked removes an assertion that would detect the mutation before the model does.
 var unchecked = edit{"store/lookup.go", `t.checkSkipped(d, b, keys)`, `if !$broken {
 		$code
 	}`}

@@ -4,28 +4,28 @@ package mistakes
 
 import "strings"
 
-// mistake is what a test must see, and how it must say so.
-type mistake struct {
-	rules   []string // that are broken, all at once
+// mutation is a bug that a test must detect, and the failure that the test must report.
+type mutation struct {
+	rules   []string // enabled together
 	finding string   // a regular expression
-	seeds   int      // that the simulation may need, from the first one on
-	quick   bool     // also without -all
+	seeds   int      // number of seeds that the simulation may need, counting from the first
+	quick   bool     // also run without -all
 }
 
-func (m mistake) name() string { return strings.Join(m.rules, " and ") }
+func (m mutation) name() string { return strings.Join(m.rules, " and ") }
 
-// What the model test says of a replica.
+// The model test's failure messages about a replica.
 const (
 	otherResult   = `entry \d+: got \{Outcome:`
 	otherRows     = `replica at \d+ \(durable \d+\), scan at`
 	otherManifest = `manifests differ:`
 )
 
-// modelled are the mistakes that the model test of the tablet engine must see.
-var modelled = []mistake{
+// modelled are the mutations that the tablet engine's model test must detect.
+var modelled = []mutation{
 	{rules: []string{"rows below the ledger are not dropped"}, finding: otherResult},
-	{rules: []string{"holes are taken"}, finding: otherResult},
-	{rules: []string{"rows of an older schema are refused"}, finding: otherResult + "malformed"},
+	{rules: []string{"holes are accepted"}, finding: otherResult},
+	{rules: []string{"rows of an older schema are rejected"}, finding: otherResult + "malformed"},
 	{rules: []string{"lookups skip frozen MemRowSets"}, finding: otherRows + "|" + otherResult},
 	{rules: []string{"late deletions are lost when a flush is committed"}, finding: otherRows + "|" + otherResult},
 	{rules: []string{"a file leaves out rows by late deletions"}, finding: `fetch \d+\.parquet: no replica has it|file \S+ differs between replicas` + "|" + otherRows},
@@ -35,7 +35,7 @@ var modelled = []mistake{
 	{rules: []string{"a manifest has later members"}, finding: `durable: got .* want .*MembersIndex`},
 	{rules: []string{"a manifest has a later timestamp"}, finding: `scan above the last timestamp|` + otherResult + "|" + otherManifest},
 	{rules: []string{"a manifest has later columns"}, finding: otherManifest},
-	{rules: []string{"a manifest forgets columns that came"}, finding: otherResult + "|" + otherManifest + `|scan of column id`},
+	{rules: []string{"a manifest forgets added columns"}, finding: otherResult + "|" + otherManifest + `|scan of column id`},
 	{rules: []string{"flushes are committed in any order"}, finding: otherRows + `|durable index fell from`},
 	{rules: []string{"an idle tablet forgets which Freeze is the newest"}, finding: otherResult},
 	{rules: []string{"a tablet with rows in memory counts as idle"}, finding: otherResult + "|" + otherRows + "|the replica does not have these rows"},
@@ -44,15 +44,15 @@ var modelled = []mistake{
 	{rules: []string{"a flush does not sync its files"}, finding: `open: store: rowset \d+: .*corrupt`},
 	{rules: []string{"reads below the horizon are answered"}, finding: `scan below the horizon`},
 	{rules: []string{"a DiskRowSet counts as listed, and its keys are not in the directory"}, finding: otherResult + "|" + otherRows + "|" + otherManifest},
-	{rules: []string{"the last key of a rowset is taken for one beyond its range"}, finding: otherResult + "|" + otherRows + "|" + otherManifest},
-	{rules: []string{"the parts of a rowset's ranges know its first entry only"}, finding: otherResult + "|" + otherRows},
+	{rules: []string{"the last key of a rowset is treated as outside its range"}, finding: otherResult + "|" + otherRows + "|" + otherManifest},
+	{rules: []string{"a rowset's key ranges cover only its first entry"}, finding: otherResult + "|" + otherRows},
 	{rules: []string{"a compaction leaves out rows that readers may see"}, finding: otherRows + `|fetch \d+\.parquet: no replica has it`},
 	{rules: []string{"a compaction forgets the delete times"}, finding: otherResult + "|" + otherRows},
 	{rules: []string{"rowsets that are gone are compacted"}, finding: otherResult},
 	{rules: []string{"a compaction moves the durable index"}, finding: otherResult + "|" + otherRows + "|" + `durable: got`},
 }
 
-// What the oracles of the simulation say.
+// The failure messages of the simulation's oracles.
 const (
 	olderRow      = `key -?\d+ is .*(want one of|which is none of|was number \d+ of)`
 	rowsLost      = `key -?\d+ is missing|neither a row nor a dead letter|dead letter .* is missing|"missing row"|` + olderRow
@@ -67,25 +67,26 @@ const (
 	verifyOther   = `: verify [\w ]+: \{.*"differences":[1-9]`
 )
 
-// simulated are the mistakes that the simulation must see. Some rules matter only when another one is broken, too: that holes
-// are refused when a sender leaves some. What no seed can see is broken in the models of package offsets.
-var simulated = []mistake{
+// simulated are the mutations that the simulation must detect. Some rules matter only if another is
+// also broken: for example, rejecting holes matters only if a sender leaves some. Mutations that no
+// seed can detect are covered by the models of package offsets.
+var simulated = []mutation{
 	{rules: []string{"rows are acknowledged before they are applied"}, seeds: 20, finding: rowsLost},
-	{rules: []string{"an entry of unknown fate counts as applied"}, seeds: 30, finding: rowsLost},
-	{rules: []string{"an acknowledgement of another cut is taken"}, seeds: 20, finding: rowsLost},
-	{rules: []string{"several entries are in flight", "holes are taken"}, seeds: 40, finding: rowsLost},
+	{rules: []string{"an entry with an unknown outcome counts as applied"}, seeds: 30, finding: rowsLost},
+	{rules: []string{"the acknowledgement of a differently batched entry is accepted"}, seeds: 20, finding: rowsLost},
+	{rules: []string{"several entries are in flight", "holes are accepted"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"several entries are in flight", "dead letters are dropped by the ledger, not by their key"}, seeds: 60, finding: rowsLost},
-	{rules: []string{"an entry of unknown fate is given up", "an owner is not told that its entry was given up",
+	{rules: []string{"an entry with an unknown outcome is abandoned", "an owner is not told that its entry was abandoned",
 		"pieces are not checked for holes"}, seeds: 20, finding: rowsLost + "|" + notCaughtUp, quick: true},
-	{rules: []string{"the checkpoint is what was read"}, seeds: 40, finding: rowsLost},
-	{rules: []string{"the watermark is the highest decision"}, seeds: 40, finding: rowsLost},
+	{rules: []string{"the checkpoint is the read position"}, seeds: 40, finding: rowsLost},
+	{rules: []string{"the watermark is the highest processed offset"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"a checkpoint is set, not raised"}, seeds: 300, finding: `checkpoint of .* went back`},
 	{rules: []string{"an owner starts at the group's commit"}, seeds: 120, finding: rowsLost + "|" + verifyOther},
-	{rules: []string{"the first start is not written down"}, seeds: 40, finding: rowsLost},
+	{rules: []string{"the first start offset is not stored"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"a segment begins at its first own row"}, seeds: 20, finding: notCaughtUp + "|" + rowsLost},
-	{rules: []string{"an entry of unknown fate is given up", "an owner is not told that its entry was given up",
-		"an owner goes on behind an entry that was given up", "holes are taken", "pieces are not checked for holes"}, seeds: 20, finding: rowsLost},
-	{rules: []string{"a refusal counts as an acknowledgement", "a segment begins at its first own row"}, seeds: 20, finding: rowsLost, quick: true},
+	{rules: []string{"an entry with an unknown outcome is abandoned", "an owner is not told that its entry was abandoned",
+		"an owner continues after an abandoned entry", "holes are accepted", "pieces are not checked for holes"}, seeds: 20, finding: rowsLost},
+	{rules: []string{"a rejection counts as an acknowledgement", "a segment begins at its first own row"}, seeds: 20, finding: rowsLost, quick: true},
 	{rules: []string{"rows below the ledger are not dropped"}, seeds: 20, finding: rowsDoubled, quick: true},
 	{rules: []string{"the row just below the ledger is not dropped"}, seeds: 20, finding: rowsDoubled},
 	{rules: []string{"the row at the ledger is dropped"}, seeds: 20, finding: rowsLost, quick: true},
@@ -97,7 +98,7 @@ var simulated = []mistake{
 	{rules: []string{"files are not synced"}, seeds: 60, finding: filesDamaged},
 	{rules: []string{"manifests are not synced"}, seeds: 40, finding: filesDamaged, quick: true},
 	{rules: []string{"directories are not synced"}, seeds: 40, finding: notCaughtUp + "|" + filesDamaged},
-	{rules: []string{"the log is cut before the manifest is durable"}, seeds: 120, finding: replicaOther + "|" + filesDamaged},
+	{rules: []string{"the log is truncated before the manifest is durable"}, seeds: 120, finding: replicaOther + "|" + filesDamaged},
 	{rules: []string{"lookups skip frozen MemRowSets"}, seeds: 30, finding: replicaOther + "|" + rowsDoubled},
 	{rules: []string{"late deletions are lost when a flush is committed"}, seeds: 30, finding: replicaOther + "|" + rowsDoubled},
 	{rules: []string{"a file leaves out rows by late deletions"}, seeds: 30, finding: replicaOther + "|" + notFlushed + "|" + snapshotOther, quick: true},
@@ -108,23 +109,23 @@ var simulated = []mistake{
 	{rules: []string{"a manifest has a later timestamp"}, seeds: 60, finding: replicaOther},
 	{rules: []string{"reads below the horizon are answered"}, seeds: 100, finding: `snapshot of `},
 	{rules: []string{"flushes are committed in any order"}, seeds: 300, finding: `durable to \d+, one before was to|` + replicaOther},
-	{rules: []string{"tablets do not refuse older settings versions"}, seeds: 80, finding: wrongSettings},
-	{rules: []string{"where a settings version begins is read before tablets refuse older ones"}, seeds: 150, finding: wrongSettings},
-	{rules: []string{"new settings decide from the beginning"}, seeds: 40, finding: wrongSettings + "|" + verifyOther},
-	{rules: []string{"tablets are not given the columns that come"}, seeds: 20, finding: notCaughtUp},
+	{rules: []string{"tablets do not reject older settings versions"}, seeds: 80, finding: wrongSettings},
+	{rules: []string{"a settings version's start is read before tablets reject older versions"}, seeds: 150, finding: wrongSettings},
+	{rules: []string{"new settings apply to all offsets"}, seeds: 40, finding: wrongSettings + "|" + verifyOther},
+	{rules: []string{"tablets are not sent the new columns"}, seeds: 20, finding: notCaughtUp},
 	{rules: []string{"records are decoded under the newest columns"}, seeds: 60, finding: wrongSettings + "|" + verifyOther + "|" + rowsLost, quick: true},
-	{rules: []string{"a manifest forgets columns that came"}, seeds: 80, finding: replicaOther},
+	{rules: []string{"a manifest forgets added columns"}, seeds: 80, finding: replicaOther},
 	{rules: []string{"a replay marks claims before their rows are sent", "marked claims are not sent again"}, seeds: 40, finding: letterWrong},
-	{rules: []string{"nobody finishes what an interrupted replay claimed"}, seeds: 20, finding: letterWrong, quick: true},
+	{rules: []string{"the claims of an interrupted replay are never finished"}, seeds: 20, finding: letterWrong, quick: true},
 	{rules: []string{"a resent truncation empties newer tablets"}, seeds: 100, finding: `orders: the row .* is missing`},
 	{rules: []string{"a lane moves up to the start of a chunk, not to its first record"}, seeds: 40, finding: notCaughtUp},
-	{rules: []string{"nodes decide by the newest rules that they know"}, seeds: 80, finding: wrongSettings},
+	{rules: []string{"nodes decode with the newest rules that they know"}, seeds: 80, finding: wrongSettings},
 }
 
-// settled are the mistakes that the tests of how reads settle their time must see.
-var settled = []mistake{
+// settled are the mutations that the tests of how reads settle their timestamp must detect.
+var settled = []mutation{
 	{rules: []string{"a read joins the running round"}, finding: `misses an entry`},
-	{rules: []string{"a tablet is not asked whose replica here is above now"}, finding: `misses an entry`},
-	{rules: []string{"a tablet is asked once, however late the others are"}, finding: `may still get rows`},
-	{rules: []string{"the catalog does not hear of the time of a read"}, finding: `left entries \[0 2 2\]`},
+	{rules: []string{"a tablet is not queried if its local replica is ahead of now"}, finding: `misses an entry`},
+	{rules: []string{"a tablet is queried once, however late the others are"}, finding: `may still get rows`},
+	{rules: []string{"the catalog is not told a read's timestamp"}, finding: `left entries \[0 2 2\]`},
 }
