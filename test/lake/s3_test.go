@@ -105,15 +105,15 @@ func (p *proxy) choose(r *http.Request) string {
 }
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	refuse := func(status int, code string) {
+	reject := func(status int, code string) {
 		io.Copy(io.Discard, r.Body)
 		http.Error(w, fmt.Sprintf("<Error><Code>%s</Code><Message>says the proxy</Message></Error>", code), status)
 	}
 	switch p.choose(r) {
 	case "slow down":
-		refuse(http.StatusServiceUnavailable, "SlowDown")
+		reject(http.StatusServiceUnavailable, "SlowDown")
 	case "expired keys":
-		refuse(http.StatusBadRequest, "ExpiredToken")
+		reject(http.StatusBadRequest, "ExpiredToken")
 	case "reset":
 		panic(http.ErrAbortHandler)
 	case "lost answer":

@@ -8,6 +8,5 @@
 // the binary for each mutation, and expect the failure that the table specifies, because a run that
 // fails for another reason proves nothing.
 //
-// TestRulesFindTheirCode in the repository's root fails if a line that a mutation replaces has
-// changed.
+// TestRulesFindTheirCode in test/repo fails if a line that a mutation replaces has changed.
 package mistakes
