@@ -13,7 +13,8 @@
 //
 //	header, 40 bytes
 //	 0  4  magic "NYE1"
-//	 4  1  kind: 1 Write, 2 Rows (between nodes, never in a log), 3 Freeze, 4 Install, 5 Advance, 6 Fence, 7 Schema
+//	 4  1  kind: 1 Write, 2 Rows (between nodes, never in a log), 3 Freeze, 4 Commit,
+//	       5 Advance, 6 Fence, 7 Schema, 8 Compact, 9 Close, 10 Open
 //	 5  1  format version, 1
 //	 6  2  zero
 //	 8  8  timestamp, microseconds since 1970
