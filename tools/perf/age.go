@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/internal/wait"
 )
 
 // aging is one run of perf age.
@@ -46,13 +47,13 @@ func age(ctx context.Context, o options, given func(flag string) bool, p *progre
 			return nil, err
 		}
 		a.options.stored = 0 // the broker does not need to remember keys
-		if err := a.phases(ctx, program, a.fillYear); err != nil {
+		if err := a.withCluster(ctx, program, a.fillYear); err != nil {
 			return nil, err
 		}
 	}
 	// The broker's records were lost when it exited, so the measured nodes have no connectors.
 	a.options.partitions = 0
-	if err := a.phases(ctx, program, a.measureAge); err != nil {
+	if err := a.withCluster(ctx, program, a.measureAge); err != nil {
 		return nil, err
 	}
 	a.report.Machine.LoadEnd = loadAverage()
@@ -158,10 +159,8 @@ func (a *aging) measureAge(m *run, ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	for _, n := range m.cluster.nodes {
-		if err := m.cluster.start(n); err != nil {
-			return err
-		}
+	if err := m.cluster.startAll(); err != nil {
+		return err
 	}
 	if err := m.cluster.awaitReady(ctx); err != nil {
 		return err
@@ -196,11 +195,7 @@ func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 		}
 	}
 	why, began := "no node responds", false
-	var failed error
-	err := until(ctx, func() bool {
-		if failed = a.cluster.failed(); failed != nil {
-			return true
-		}
+	return a.cluster.await(ctx, limit, func(ctx context.Context) bool {
 		s, err := a.cluster.status(ctx)
 		if err != nil {
 			return false
@@ -229,14 +224,9 @@ func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 			why += fmt.Sprintf(", and compactions are behind in %d%s", len(behind), someOf(behind))
 		}
 		return len(awake)+len(behind) == 0
-	})
-	if failed != nil {
-		return failed
-	}
-	if err != nil {
+	}, func(error) error {
 		return fmt.Errorf("perf: after %s %s; a tablet sleeps 10 minutes after its last row, or an hour if many of its rows are dead: pass a longer --settle, or --settle 0 to measure immediately", limit, why)
-	}
-	return nil
+	})
 }
 
 // someOf lists the first few tablets.
@@ -257,9 +247,7 @@ func (a *aging) measureIdle(ctx context.Context) error {
 		return sum
 	}
 	began, before := time.Now(), cpu()
-	select {
-	case <-time.After(a.options.idle):
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, a.options.idle) {
 		return context.Cause(ctx)
 	}
 	a.report.IdleSeconds = time.Since(began).Seconds()
@@ -299,10 +287,7 @@ func (a *aging) measureCounts(ctx context.Context) error {
 
 // timeCount counts rows, and returns the elapsed time in milliseconds.
 func (a *aging) timeCount(ctx context.Context, what string, want int64, where ...string) (took float64, rows int64, err error) {
-	q := url.Values{"count": {"true"}}
-	if len(where) > 0 {
-		q["where"] = where
-	}
+	q := url.Values{"count": {"true"}, "where": where}
 	began := time.Now()
 	if err := a.cluster.alive().Get(ctx, rowsPath, q, &rows); err != nil {
 		return 0, 0, fmt.Errorf("perf: age: count of %s: %w", what, err)
@@ -361,18 +346,11 @@ func rowSetsOf(dir string) map[string]int {
 
 // awaitReady waits until GET /ready succeeds on each node.
 func (c *cluster) awaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, restartLimit)
-	defer cancel()
 	waiting := map[string]error{}
-	var failed error
-	err := until(ctx, func() bool {
-		if failed = c.failed(); failed != nil {
-			return true
-		}
+	return c.await(ctx, restartLimit, func(ctx context.Context) bool {
 		clear(waiting)
 		for _, m := range c.nodes {
-			client := api.Client{Server: m.http, HTTP: c.http}
-			res, err := client.Do(ctx, http.MethodGet, "/ready", nil, nil)
+			res, err := c.client(m).Do(ctx, http.MethodGet, "/ready", nil, nil)
 			if err != nil {
 				waiting[m.id] = err
 				continue
@@ -380,13 +358,8 @@ func (c *cluster) awaitReady(ctx context.Context) error {
 			res.Body.Close()
 		}
 		return len(waiting) == 0
-	})
-	if failed != nil {
-		return failed
-	}
-	if err != nil {
+	}, func(error) error {
 		first := slices.Sorted(maps.Keys(waiting))[0]
 		return fmt.Errorf("perf: %d of %d nodes are not ready %s after starting; %s: %w", len(waiting), len(c.nodes), restartLimit, first, waiting[first])
-	}
-	return nil
+	})
 }

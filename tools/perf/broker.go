@@ -13,7 +13,6 @@ import (
 	"os/exec"
 	"runtime"
 	"runtime/debug"
-	"strings"
 	"syscall"
 	"time"
 
@@ -286,7 +285,7 @@ func startBroker(o options) (*brokerProcess, error) {
 		b.close()
 		return nil, err
 	}
-	b.address = strings.Split(a.Address, ",")[0]
+	b.address = a.Address
 	return b, nil
 }
 

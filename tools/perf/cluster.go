@@ -22,6 +22,7 @@ import (
 	"nyala/configs"
 	"nyala/connector"
 	"nyala/connector/api"
+	"nyala/internal/wait"
 	"nyala/store/vfs"
 	"nyala/tools/child"
 )
@@ -87,10 +88,8 @@ func startCluster(o options, dir, kafka, program string) (c *cluster, err error)
 		return nil, fmt.Errorf("perf: %w", err)
 	}
 	c.logger = slog.New(slog.NewTextHandler(c.log, nil))
-	for _, m := range c.nodes {
-		if err := c.start(m); err != nil {
-			return nil, errors.Join(err, c.close())
-		}
+	if err := c.startAll(); err != nil {
+		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
 }
@@ -98,20 +97,17 @@ func startCluster(o options, dir, kafka, program string) (c *cluster, err error)
 // explain adds the last error in the nodes' log to err, because the log is deleted with the
 // directory.
 func (c *cluster) explain(err error) error {
-	text, readErr := os.ReadFile(filepath.Join(c.dir, logFile))
-	if readErr != nil {
-		return err
-	}
-	var bad []string
+	text, _ := os.ReadFile(filepath.Join(c.dir, logFile)) // without a log, there is nothing to add
+	last := ""
 	for line := range strings.Lines(string(text)) {
 		if strings.Contains(line, "level=ERROR") {
-			bad = append(bad, strings.TrimSpace(line))
+			last = strings.TrimSpace(line)
 		}
 	}
-	if len(bad) == 0 {
+	if last == "" {
 		return err
 	}
-	return fmt.Errorf("%w; the nodes' last error: %s", err, bad[len(bad)-1])
+	return fmt.Errorf("%w; the nodes' last error: %s", err, last)
 }
 
 func (c *cluster) text(o options, dir, kafka string) (string, error) {
@@ -177,19 +173,25 @@ func freePorts(n int) (addresses []string, err error) {
 	return addresses, nil
 }
 
+func (c *cluster) startAll() error {
+	for _, m := range c.nodes {
+		if err := c.start(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *cluster) start(m *member) (err error) {
 	if c.program != "" {
 		m.process, err = child.StartLogged(filepath.Join(c.dir, logFile), c.program, "run", "--config", filepath.Join(c.dir, configFile), "--node", m.id)
-		if err != nil {
-			return fmt.Errorf("perf: node %s: %w", m.id, err)
-		}
-		return nil
+	} else {
+		m.plug = newPlug()
+		m.node, err = connector.Start(connector.Options{
+			Config: c.config, Node: m.id, FS: vfs.OS(), Listen: m.plug.listen, Dial: m.plug.dial, Entropy: rand.Reader,
+			Logger: c.logger, Version: "perf", Freshness: c.fresh,
+		})
 	}
-	m.plug = newPlug()
-	m.node, err = connector.Start(connector.Options{
-		Config: c.config, Node: m.id, FS: vfs.OS(), Listen: m.plug.listen, Dial: m.plug.dial, Entropy: rand.Reader,
-		Logger: c.logger, Version: "perf", Freshness: c.fresh,
-	})
 	if err != nil {
 		return fmt.Errorf("perf: node %s: %w", m.id, err)
 	}
@@ -240,39 +242,41 @@ func (c *cluster) failed() error {
 	return nil
 }
 
-func (c *cluster) close() error {
+// each calls do for all nodes concurrently.
+func (c *cluster) each(do func(*member) error) error {
 	errs := make([]error, len(c.nodes))
 	var wg sync.WaitGroup
 	for i, m := range c.nodes {
-		wg.Go(func() {
-			switch {
-			case m.node != nil:
-				errs[i] = m.node.Close()
-			case m.process != nil:
-				m.process.Kill() // its data is about to be deleted
-			}
-		})
+		wg.Go(func() { errs[i] = do(m) })
 	}
 	wg.Wait()
+	return errors.Join(errs...)
+}
+
+func (c *cluster) close() error {
+	err := c.each(func(m *member) error {
+		if m.node != nil {
+			return m.node.Close()
+		}
+		if m.process != nil {
+			m.process.Kill() // its data is about to be deleted
+		}
+		return nil
+	})
 	c.http.CloseIdleConnections()
-	return errors.Join(append(errs, c.log.Close())...)
+	return errors.Join(err, c.log.Close())
 }
 
 // stop stops the nodes gracefully, so that none needs to catch up later. They must be separate
 // processes.
 func (c *cluster) stop() error {
-	errs := make([]error, len(c.nodes))
-	var wg sync.WaitGroup
-	for i, m := range c.nodes {
-		wg.Go(func() {
-			if err := m.process.Stop(nodeStopLimit); err != nil {
-				errs[i] = fmt.Errorf("perf: node %s did not stop cleanly: %s", m.id, child.Cause(err))
-			}
-			m.process = nil
-		})
-	}
-	wg.Wait()
-	return errors.Join(errs...)
+	return c.each(func(m *member) error {
+		err := m.process.Stop(nodeStopLimit)
+		if m.process = nil; err != nil {
+			return fmt.Errorf("perf: node %s did not stop cleanly: %s", m.id, child.Cause(err))
+		}
+		return nil
+	})
 }
 
 // fresh adds the freshness of rows to the distributions that are being measured.
@@ -305,11 +309,13 @@ func (c *cluster) recently(d *distribution) (last *distribution) {
 func (c *cluster) alive() *api.Client {
 	for _, m := range c.nodes {
 		if m.up() {
-			return &api.Client{Server: m.http, HTTP: c.http}
+			return c.client(m)
 		}
 	}
-	return &api.Client{Server: c.nodes[0].http, HTTP: c.http}
+	return c.client(c.nodes[0])
 }
+
+func (c *cluster) client(m *member) *api.Client { return &api.Client{Server: m.http, HTTP: c.http} }
 
 func (c *cluster) status(ctx context.Context) (s api.Status, err error) {
 	err = c.alive().Get(ctx, "/api/v1/status", nil, &s)
@@ -323,14 +329,8 @@ func (c *cluster) awaitHealthy(ctx context.Context, partitions int) error {
 }
 
 func (c *cluster) awaitHealthyWithin(ctx context.Context, partitions int, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	why := "no node responds"
-	var failed error
-	err := until(ctx, func() bool {
-		if failed = c.failed(); failed != nil {
-			return true
-		}
+	return c.await(ctx, limit, func(ctx context.Context) bool {
 		s, err := c.status(ctx)
 		if err != nil {
 			return false
@@ -347,14 +347,23 @@ func (c *cluster) awaitHealthyWithin(ctx context.Context, partitions int, limit 
 			why = strings.TrimPrefix(fmt.Sprintf("%s; %d of %d partitions have a reader", why, readers, partitions), "; ")
 		}
 		return s.Healthy && readers == partitions
+	}, func(cause error) error {
+		return fmt.Errorf("perf: the cluster is not healthy after %s: %s: %w", limit, why, cause)
 	})
-	if failed != nil {
-		return failed
+}
+
+// await polls until done returns true or a node exits. After limit, expired provides the error.
+func (c *cluster) await(ctx context.Context, limit time.Duration, done func(context.Context) bool, expired func(cause error) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var failed error
+	if err := until(ctx, func() bool {
+		failed = c.failed()
+		return failed != nil || done(ctx)
+	}); err != nil {
+		return expired(err)
 	}
-	if err != nil {
-		return fmt.Errorf("perf: the cluster is not healthy after %s: %s: %w", limit, why, err)
-	}
-	return nil
+	return failed
 }
 
 // until polls until done returns true or ctx is done. It polls less often if done is slow, because
@@ -365,9 +374,7 @@ func until(ctx context.Context, done func() bool) error {
 		if done() {
 			return nil
 		}
-		select {
-		case <-time.After(max(pollEvery, min(pollShare*time.Since(begin), pollMax))):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, max(pollEvery, min(pollShare*time.Since(begin), pollMax))) {
 			return context.Cause(ctx)
 		}
 	}
@@ -382,8 +389,7 @@ func (c *cluster) committed(ctx context.Context) (n int64, err error) {
 			continue
 		}
 		var l api.Local
-		client := api.Client{Server: m.http, HTTP: c.http}
-		if err := client.Get(ctx, "/internal/v1/local", url.Values{"brief": {"true"}}, &l); err != nil {
+		if err := c.client(m).Get(ctx, "/internal/v1/local", url.Values{"brief": {"true"}}, &l); err != nil {
 			return 0, err
 		}
 		for _, f := range l.Connectors {
@@ -439,13 +445,7 @@ func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int
 
 // flush flushes the rows in memory to files on all nodes.
 func (c *cluster) flush(ctx context.Context) error {
-	errs := make([]error, len(c.nodes))
-	var wg sync.WaitGroup
-	for i, m := range c.nodes {
-		wg.Go(func() { errs[i] = m.node.Checkpoint(ctx) })
-	}
-	wg.Wait()
-	return errors.Join(errs...)
+	return c.each(func(m *member) error { return m.node.Checkpoint(ctx) })
 }
 
 // count counts the table's rows by reading it.

@@ -53,15 +53,16 @@ func ingest(ctx context.Context, o options, p *progress) (r *report, err error) 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, i.sampler.close()) }()
-	begin := func(m *run, ctx context.Context) error {
+	err = measure(ctx, o, p, "", func(m *run, ctx context.Context) error {
 		i.run, i.report = m, newReport(o, m.dir)
+		for _, phase := range []func(context.Context) error{i.store, i.sustained, i.throughput, i.freshness, i.rewrite, i.resume, i.count} {
+			if err := phase(ctx); err != nil {
+				return err
+			}
+		}
 		return nil
-	}
-	phases := []func(*run, context.Context) error{begin}
-	for _, phase := range []func(context.Context) error{i.store, i.sustained, i.throughput, i.freshness, i.rewrite, i.resume, i.count} {
-		phases = append(phases, func(_ *run, ctx context.Context) error { return phase(ctx) })
-	}
-	if err := measure(ctx, o, p, "", phases...); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
 	i.report.Machine.LoadEnd = loadAverage()
@@ -178,10 +179,11 @@ func (i *ingestion) allocations() error {
 		return nil
 	}
 	var b bytes.Buffer
-	if err := pprof.Lookup("allocs").WriteTo(&b, 0); err != nil {
-		return fmt.Errorf("perf: --allocprofile: %w", err)
+	err := pprof.Lookup("allocs").WriteTo(&b, 0)
+	if err == nil {
+		err = os.WriteFile(i.options.allocs, b.Bytes(), 0o644)
 	}
-	if err := os.WriteFile(i.options.allocs, b.Bytes(), 0o644); err != nil {
+	if err != nil {
 		return fmt.Errorf("perf: --allocprofile: %w", err)
 	}
 	return nil

@@ -3,7 +3,6 @@ package perf
 // The description of the machine, and the resource usage of processes.
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"os"
@@ -62,10 +61,7 @@ func (m *machine) facts() []string {
 
 // loadAverage returns the one-minute load average, or 0 if it is unavailable.
 func loadAverage() float64 {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return 0
-	}
+	text, _ := os.ReadFile("/proc/loadavg")
 	first, _, _ := strings.Cut(string(text), " ")
 	load, _ := strconv.ParseFloat(first, 64)
 	return load
@@ -103,12 +99,9 @@ func kilobytes(file, name string) int64 {
 
 // field finds "name : value" in a file of /proc.
 func field(file, name string) string {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return ""
-	}
-	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
-		if key, value, ok := strings.Cut(lines.Text(), ":"); ok && strings.TrimSpace(key) == name {
+	text, _ := os.ReadFile(file)
+	for line := range strings.Lines(string(text)) {
+		if key, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(key) == name {
 			return strings.TrimSpace(value)
 		}
 	}
@@ -118,16 +111,13 @@ func field(file, name string) string {
 // fileSystem describes the mount that contains a directory, which is the one with the longest
 // matching path.
 func fileSystem(dir string) string {
-	text, err := os.ReadFile("/proc/self/mounts")
-	if err != nil {
-		return ""
-	}
+	text, _ := os.ReadFile("/proc/self/mounts")
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = real
 	}
 	best, longest := "", -1
-	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
-		f := strings.Fields(lines.Text())
+	for line := range strings.Lines(string(text)) {
+		f := strings.Fields(line)
 		if len(f) < 3 || len(f[1]) < longest {
 			continue
 		}

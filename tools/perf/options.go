@@ -5,7 +5,6 @@ package perf
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -96,15 +95,12 @@ func (o *options) validate() error {
 
 // parseMemory parses a size with the configuration's syntax.
 func parseMemory(text string) (int64, error) {
-	c, err := configs.Parse("--memory", fmt.Appendf(nil, "cluster: {name: perf, nodes: [{id: n1, peer: '127.0.0.1:1', http: '127.0.0.1:2', data: d}]}\nnode: {memory: %q}\n", text), noEnvironment, noFiles)
+	c, err := configs.Parse("--memory", fmt.Appendf(nil, "cluster: {name: perf, nodes: [{id: n1, peer: '127.0.0.1:1', http: '127.0.0.1:2', data: d}]}\nnode: {memory: %q}\n", text), nil, nil)
 	if err != nil {
 		return 0, err
 	}
 	return c.Node.MemoryBytes, nil
 }
-
-func noEnvironment(string) (string, bool) { return "", false }
-func noFiles(name string) ([]byte, error) { return nil, fmt.Errorf("%s: %w", name, os.ErrNotExist) }
 
 // A tablet flushes at flushBytes of rows, or fewer if memory is small (see
 // store.ManagerOptions.FlushBytes). All tablets of a node flush when they fill a quarter of its

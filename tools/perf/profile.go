@@ -4,12 +4,15 @@ package perf
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // The stages that CPU time is divided into.
@@ -54,7 +57,7 @@ func stageOf(stack []string) string {
 			if !strings.HasPrefix(name, c.prefix) {
 				continue
 			}
-			if c.stage == stageFlush && appliedBy(stack) {
+			if c.stage == stageFlush && slices.ContainsFunc(stack, func(f string) bool { return strings.HasPrefix(f, applies) }) {
 				return stageApply
 			}
 			return c.stage
@@ -66,177 +69,90 @@ func stageOf(stack []string) string {
 	return stageRuntime
 }
 
-func appliedBy(stack []string) bool {
-	for _, name := range stack {
-		if strings.HasPrefix(name, applies) {
-			return true
-		}
-	}
-	return false
-}
+// The numbers of the needed fields in profile.proto (github.com/google/pprof/proto).
+const (
+	profileSample, profileLocation, profileFunction, profileString = 2, 4, 5, 6
+	sampleLocation, sampleValue                                    = 1, 2
+	locationID, locationLine, lineFunction                         = 1, 4, 1
+	functionID, functionName                                       = 1, 2
+)
 
 // byStage sums the CPU nanoseconds of a profile, as runtime/pprof writes it, by stage.
 func byStage(profile []byte) (map[string]int64, error) {
+	var raw []byte
 	z, err := gzip.NewReader(bytes.NewReader(profile))
-	if err != nil {
-		return nil, fmt.Errorf("perf: profile: %w", err)
+	if err == nil {
+		raw, err = io.ReadAll(z)
 	}
-	raw, err := io.ReadAll(z)
-	if err != nil {
-		return nil, fmt.Errorf("perf: profile: %w", err)
+	parse := func(b []byte) message {
+		m, failed := parseMessage(b)
+		err = cmp.Or(err, failed)
+		return m
 	}
-	p := parsedProfile{locations: map[uint64][]uint64{}, functions: map[uint64]uint64{}}
-	if err := p.parse(raw); err != nil {
-		return nil, fmt.Errorf("perf: profile: %w", err)
+	p := parse(raw)
+	names := map[uint64]string{} // by function
+	for _, b := range p[profileFunction] {
+		if f := parse(b); f.last(functionName) < uint64(len(p[profileString])) {
+			names[f.last(functionID)] = string(p[profileString][f.last(functionName)])
+		}
+	}
+	frames := map[uint64][]string{} // by location, innermost first
+	for _, b := range p[profileLocation] {
+		l := parse(b)
+		for _, line := range l[locationLine] {
+			frames[l.last(locationID)] = append(frames[l.last(locationID)], names[parse(line).last(lineFunction)])
+		}
 	}
 	sums := map[string]int64{}
-	for _, s := range p.samples {
+	for _, b := range p[profileSample] {
+		s := parse(b)
 		var stack []string
-		for _, l := range s.locations {
-			for _, f := range p.locations[l] {
-				if name := p.functions[f]; name < uint64(len(p.strings)) {
-					stack = append(stack, p.strings[name])
-				}
-			}
+		for _, l := range s.numbers(sampleLocation) {
+			stack = append(stack, frames[l]...)
 		}
-		sums[stageOf(stack)] += s.nanos
+		sums[stageOf(stack)] += int64(s.last(sampleValue)) // a CPU profile has counts, then nanoseconds
+	}
+	if err != nil {
+		return nil, fmt.Errorf("perf: profile: %w", err)
 	}
 	return sums, nil
 }
 
-// parsedProfile holds the needed parts of a profile.proto message (github.com/google/pprof/proto).
-// The field numbers are those of that file.
-type parsedProfile struct {
-	samples   []sample
-	locations map[uint64][]uint64 // functions, innermost first
-	functions map[uint64]uint64   // index of the name
-	strings   []string
-}
+// message holds the encoded values of a protobuf message, by field number.
+type message map[protowire.Number][][]byte
 
-type sample struct {
-	locations []uint64
-	nanos     int64
-}
-
-func (p *parsedProfile) parse(b []byte) error {
-	return fields(b, func(field int, v uint64, body []byte) error {
-		switch field {
-		case 2:
-			return p.sample(body)
-		case 4:
-			return p.location(body)
-		case 5:
-			var id, name uint64
-			err := fields(body, func(field int, v uint64, _ []byte) error {
-				switch field {
-				case 1:
-					id = v
-				case 2:
-					name = v
-				}
-				return nil
-			})
-			p.functions[id] = name
-			return err
-		case 6:
-			p.strings = append(p.strings, string(body))
-		}
-		return nil
-	})
-}
-
-func (p *parsedProfile) sample(b []byte) error {
-	var s sample
-	var values []uint64
-	err := fields(b, func(field int, v uint64, body []byte) error {
-		switch field {
-		case 1:
-			s.locations = appendVarints(s.locations, v, body)
-		case 2:
-			values = appendVarints(values, v, body)
-		}
-		return nil
-	})
-	if len(values) > 0 {
-		s.nanos = int64(values[len(values)-1]) // a CPU profile has counts, then nanoseconds
-	}
-	p.samples = append(p.samples, s)
-	return err
-}
-
-func (p *parsedProfile) location(b []byte) error {
-	var id uint64
-	var functions []uint64
-	err := fields(b, func(field int, v uint64, body []byte) error {
-		switch field {
-		case 1:
-			id = v
-		case 4:
-			return fields(body, func(field int, v uint64, _ []byte) error {
-				if field == 1 {
-					functions = append(functions, v)
-				}
-				return nil
-			})
-		}
-		return nil
-	})
-	p.locations[id] = functions
-	return err
-}
-
-// appendVarints appends a repeated field, which is either one number or several packed into a body.
-func appendVarints(out []uint64, v uint64, body []byte) []uint64 {
-	if body == nil {
-		return append(out, v)
-	}
-	for len(body) > 0 {
-		v, n := binary.Uvarint(body)
-		if n <= 0 {
-			return out
-		}
-		out, body = append(out, v), body[n:]
-	}
-	return out
-}
-
-var errMessage = errors.New("not a protobuf message")
-
-// fields visits the fields of a protobuf message. body is nil for numeric fields.
-func fields(b []byte, visit func(field int, v uint64, body []byte) error) error {
+func parseMessage(b []byte) (message, error) {
+	m := message{}
 	for len(b) > 0 {
-		tag, n := binary.Uvarint(b)
-		if n <= 0 {
-			return errMessage
+		field, kind, size := protowire.ConsumeField(b)
+		if size < 0 {
+			return nil, errors.New("not a protobuf message")
 		}
-		b = b[n:]
-		var v uint64
-		var body []byte
-		switch tag & 7 {
-		case 0:
-			if v, n = binary.Uvarint(b); n <= 0 {
-				return errMessage
-			}
-			b = b[n:]
-		case 2:
-			size, n := binary.Uvarint(b)
-			if n <= 0 || size > uint64(len(b)-n) {
-				return errMessage
-			}
-			body, b = b[n:n+int(size):n+int(size)], b[n+int(size):]
-		case 1, 5:
-			size := map[uint64]int{1: 8, 5: 4}[tag&7]
-			if len(b) < size {
-				return errMessage
-			}
-			b = b[size:]
-			continue
-		default:
-			return errMessage
+		_, _, tag := protowire.ConsumeTag(b)
+		value := b[tag:size]
+		if kind == protowire.BytesType {
+			value, _ = protowire.ConsumeBytes(value)
 		}
-		if err := visit(int(tag>>3), v, body); err != nil {
-			return err
-		}
+		m[field], b = append(m[field], value), b[size:]
 	}
-	return nil
+	return m, nil
+}
+
+// numbers returns the values of a varint field, whether or not they are packed.
+func (m message) numbers(field protowire.Number) (all []uint64) {
+	for b := bytes.Join(m[field], nil); ; {
+		v, size := protowire.ConsumeVarint(b)
+		if size < 0 {
+			return all
+		}
+		all, b = append(all, v), b[size:]
+	}
+}
+
+// last returns the last value of a varint field, or 0 if it has none.
+func (m message) last(field protowire.Number) uint64 {
+	if all := m.numbers(field); len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return 0
 }

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
-
-	"nyala/tools/child"
 )
 
 // recovery measures recovery from killed processes: first of leaders one at a time, and then, in a
@@ -104,44 +102,32 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 
 // restart kills and restarts all nodes, and waits until one returns all rows.
 func (m *run) restart(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, restartLimit)
-	defer cancel()
-	var killed []*child.Process
 	for _, n := range m.cluster.nodes {
 		if n.process.Ended() {
 			return 0, m.cluster.ended(n)
 		}
 		n.process.Signal(syscall.SIGKILL)
-		killed = append(killed, n.process)
 	}
-	for i, n := range m.cluster.nodes {
-		<-killed[i].Done()
+	for _, n := range m.cluster.nodes {
+		<-n.process.Done()
 		n.process = nil
 	}
 	began := time.Now()
-	for _, n := range m.cluster.nodes {
-		if err := m.cluster.start(n); err != nil {
-			return 0, err
-		}
+	if err := m.cluster.startAll(); err != nil {
+		return 0, err
 	}
-	var failed, last error
-	err := until(ctx, func() bool {
-		if failed = m.cluster.failed(); failed != nil {
-			return true
-		}
-		var rows int64
-		if rows, last = m.cluster.count(ctx); last == nil && rows != m.produced {
-			failed = fmt.Errorf("perf: a read after the restart has %d rows, want %d", rows, m.produced)
-		}
+	var rows int64
+	var last error
+	err := m.cluster.await(ctx, restartLimit, func(ctx context.Context) bool {
+		rows, last = m.cluster.count(ctx)
 		return last == nil
+	}, func(error) error {
+		return fmt.Errorf("perf: no read succeeded within %s of starting all nodes: %w", restartLimit, last)
 	})
-	switch {
-	case failed != nil:
-		return 0, failed
-	case err != nil:
-		return 0, fmt.Errorf("perf: no read succeeded within %s of starting all nodes: %w", restartLimit, last)
+	if err == nil && rows != m.produced {
+		err = fmt.Errorf("perf: a read after the restart has %d rows, want %d", rows, m.produced)
 	}
-	return time.Since(began), nil
+	return time.Since(began), err
 }
 
 const restartLimit = 5 * time.Minute

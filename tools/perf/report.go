@@ -89,12 +89,9 @@ func newReport(o options, dir string) *report {
 }
 
 func writeJSON(w io.Writer, v any) error {
-	body, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(w, "%s\n", body)
-	return err
+	out := json.NewEncoder(w)
+	out.SetIndent("", "  ")
+	return out.Encode(v)
 }
 
 // roundAll rounds figures in place.
@@ -108,11 +105,8 @@ func (r *report) rounded() any {
 	out := *r
 	roundAll(0, &out.EventsPerSecond, &out.CommittedPerSecond)
 	roundAll(3, &out.CPUMicrosPerEvent, &out.AllocatedBytesPerEvent, &out.BytesPerEvent, &out.Seconds)
-	out.CPUByStage = nil
+	out.CPUByStage = map[string]float64{}
 	for s, v := range r.CPUByStage {
-		if out.CPUByStage == nil {
-			out.CPUByStage = map[string]float64{}
-		}
 		out.CPUByStage[s] = round(v, 3)
 	}
 	if r.Freshness != nil {

@@ -3,6 +3,7 @@ package perf
 // The measurement of how long tablets accept no writes after their leader fails.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -146,10 +147,8 @@ func (c *cluster) awaitWrites(ctx context.Context, tablets []string, began time.
 		})
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, err
-		}
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
 	}
 	return took, nil
 }

@@ -3,6 +3,7 @@ package perf
 // The parts common to all benchmarks: the memory limit, filling the table and counting its rows.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,9 +25,9 @@ type run struct {
 	again    int64 // those that reused an earlier key
 }
 
-// measure creates a cluster, runs the phases, and cleans up. Each node is a process of program, or
+// measure creates a cluster, calls do, and cleans up. Each node is a process of program, or
 // runs in this process if program is empty.
-func measure(ctx context.Context, o options, p *progress, program string, phases ...func(*run, context.Context) error) (err error) {
+func measure(ctx context.Context, o options, p *progress, program string, do func(*run, context.Context) error) (err error) {
 	defer p.end()
 	m := &run{options: o, progress: p}
 	remove, err := m.makeDir()
@@ -41,12 +42,12 @@ func measure(ctx context.Context, o options, p *progress, program string, phases
 	if program == "" {
 		limitMemory(o)
 	}
-	return m.phases(ctx, program, phases...)
+	return m.withCluster(ctx, program, do)
 }
 
-// phases starts a cluster on the directory's content, runs the phases, and closes the cluster.
+// withCluster starts a cluster on the directory's content, calls do, and closes the cluster.
 // Without partitions, there is no broker and the nodes have no connectors.
-func (m *run) phases(ctx context.Context, program string, phases ...func(*run, context.Context) error) (err error) {
+func (m *run) withCluster(ctx context.Context, program string, do func(*run, context.Context) error) (err error) {
 	o, kafka := m.options, ""
 	m.progress.begin("starting nodes", 0, "")
 	if o.partitions > 0 {
@@ -71,13 +72,11 @@ func (m *run) phases(ctx context.Context, program string, phases ...func(*run, c
 			err = m.cluster.explain(err)
 		}
 	}()
-	if err := m.cluster.awaitHealthy(ctx, o.partitions); err != nil {
-		return interrupted(ctx, err)
+	if err = m.cluster.awaitHealthy(ctx, o.partitions); err == nil {
+		err = do(m, ctx)
 	}
-	for _, phase := range phases {
-		if err := phase(m, ctx); err != nil {
-			return interrupted(ctx, err)
-		}
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err) // Ctrl-C surfaces as many different errors
 	}
 	return nil
 }
@@ -88,15 +87,6 @@ func limitMemory(o options) {
 	if memory, err := parseMemory(o.memory); err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(o.replicas) * connector.MemoryLimit(memory))
 	}
-}
-
-// interrupted returns the cancellation cause if ctx is done, because Ctrl-C surfaces as many
-// different errors.
-func interrupted(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); cause != nil {
-		return cause
-	}
-	return err
 }
 
 // produce sends a produce request to the broker process, and counts the events.

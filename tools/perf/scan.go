@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -119,7 +120,9 @@ func (s *scanning) rows(ctx context.Context, q url.Values, each func(*batch.Batc
 		err := client.Get(ctx, rowsPath, q, &rows)
 		return rows, err
 	}
-	res, err := client.Do(ctx, http.MethodGet, rowsPath, withBatches(q), nil)
+	q = maps.Clone(q)
+	q.Set("format", "batches") // the columnar format that nodes use among themselves
+	res, err := client.Do(ctx, http.MethodGet, rowsPath, q, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -139,15 +142,6 @@ func (s *scanning) rows(ctx context.Context, q url.Values, each func(*batch.Batc
 }
 
 const rowsPath = "/api/v1/tables/" + events + "/rows"
-
-// withBatches requests the columnar format that nodes use among themselves.
-func withBatches(q url.Values) url.Values {
-	out := url.Values{"format": {"batches"}}
-	for k, v := range q {
-		out[k] = v
-	}
-	return out
-}
 
 // points reads single rows by primary key, sequentially.
 func (s *scanning) points(ctx context.Context, keys []eventKey) (err error) {
