@@ -25,7 +25,11 @@ func (r *reader) readCluster(top *section) Cluster {
 		s.fault(s.node("nodes").at, s.object("nodes"), problem{"got no node, want at least one", ""})
 	}
 	c.Nodes, c.Disks = r.readNodes(items, s)
-	s.readReplicas(&c, ok, len(items))
+	replicas := 1
+	if len(items) >= defaultReplicas {
+		replicas = defaultReplicas
+	}
+	c.Replicas = s.replicas(replicas, ok, len(items))
 	c.RepairAfter = optional(s, "repair_after", defaultRepairAfter, parseRepairAfter).value
 	c.RepairRate = optional(s, "repair_rate", defaultRepairRate, parseRepairRate).value
 	return c
@@ -58,16 +62,6 @@ func parseDisk(v value) (string, error) {
 		err = got(v, "an absolute path such as /mnt/disk1/nyala")
 	}
 	return filepath.Clean(dir), err
-}
-
-// readReplicas reads cluster.replicas, which depends on the number of nodes. known reports whether
-// the node list was readable.
-func (s *section) readReplicas(c *Cluster, known bool, nodes int) {
-	fallback := 1
-	if nodes >= defaultReplicas {
-		fallback = defaultReplicas
-	}
-	c.Replicas = s.replicas(fallback, known, nodes)
 }
 
 // nodeSettings are the settings of one node, with their positions.

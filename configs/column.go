@@ -148,13 +148,13 @@ func parseDefault(v value, t Type) (any, error) {
 	want := "a value of type " + t.String()
 	switch t.kind() {
 	case schema.Bool:
-		return anyOf(parseBool(v))
+		return parseBool(v)
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
-		return anyOf(parseIntegerDefault(v, t.parsed()))
+		return parseIntegerDefault(v, t.parsed())
 	case schema.Float32, schema.Float64:
-		return anyOf(parseFloatDefault(v, t.parsed(), want))
+		return parseFloatDefault(v, t.parsed(), want)
 	case schema.Decimal:
-		return anyOf(parseDecimalDefault(v, t.parsed(), want))
+		return parseDecimalDefault(v, t.parsed(), want)
 	}
 	text := v
 	text.kind = kindText
@@ -166,13 +166,6 @@ func parseDefault(v value, t Type) (any, error) {
 		return nil, problem{got(v, want).message, p.hint}
 	}
 	return result, err
-}
-
-func anyOf[T any](v T, err error) (any, error) {
-	if err != nil {
-		return nil, err
-	}
-	return v, nil
 }
 
 // unquotedNumber rejects a quoted number, which is text.

@@ -195,15 +195,7 @@ func (c *connectorSettings) checkDeadLetterTopic() {
 }
 
 func (c *connectorSettings) readFields() {
-	n := c.node("fields")
-	if n == nil {
-		return
-	}
-	if n.kind != kindMapping {
-		c.wrongKind(n, c.object("fields"), c.want("fields"))
-		return
-	}
-	for _, e := range c.unique(n, c.object("fields"), "column") {
+	for _, e := range c.byColumn("fields") {
 		var column *columnSettings
 		f, ok := c.readField(e)
 		if c.table != nil {

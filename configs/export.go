@@ -210,11 +210,8 @@ func (p *printer) exports(exports []Export) {
 	for _, e := range exports {
 		pairs := []string{"table", scalarText(e.Table), "to", scalarText(e.To), "every", formatDuration(e.Every),
 			"file_size", formatSize(e.FileBytes), "keep", formatDuration(e.Keep)}
-		for _, pair := range [][2]string{{"node", e.Node}, {"endpoint", e.S3.Endpoint}, {"region", e.S3.Region}, {"credentials_file", e.S3.CredentialsFile}} {
-			if pair[1] != "" {
-				pairs = append(pairs, pair[0], scalarText(pair[1]))
-			}
-		}
+		pairs = append(pairs, textPairs("node", e.Node, "endpoint", e.S3.Endpoint, "region", e.S3.Region)...)
+		pairs = append(pairs, textPairs("credentials_file", e.S3.CredentialsFile)...)
 		p.line(1, "- "+flowMapping(pairs...))
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
 )
 
 // Option changes how a configuration is read.
@@ -18,15 +20,14 @@ type Option func(*reader)
 // flag, such as --memory.
 func Override(key, text string) Option {
 	return func(r *reader) {
-		for _, flag := range NodeFlags() {
-			if key == "node."+flag.Name {
-				r.overrides[key] = value{text: text, from: "--" + flag.Name, at: place{file: "--" + flag.Name}}
-				return
-			}
-		}
 		var names []string
 		for _, flag := range NodeFlags() {
 			names = append(names, "node."+flag.Name)
+		}
+		if slices.Contains(names, key) {
+			flag := "--" + strings.TrimPrefix(key, "node.")
+			r.overrides[key] = value{text: text, from: flag, at: place{file: flag}}
+			return
 		}
 		r.fault(place{file: key}, "", problem{"this key cannot be overridden", suggestOrList(key, "the keys", names)})
 	}

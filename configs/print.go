@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -65,10 +66,7 @@ func (p *printer) cluster(c Cluster) {
 		if disks := c.Disks[n.ID]; len(disks) > 0 {
 			pairs = append(pairs, "disks", flowList(disks))
 		}
-		if n.Rack != "" {
-			pairs = append(pairs, "rack", scalarText(n.Rack))
-		}
-		p.line(2, "- "+flowMapping(pairs...))
+		p.line(2, "- "+flowMapping(append(pairs, textPairs("rack", n.Rack)...)...))
 	}
 }
 
@@ -76,25 +74,15 @@ func (p *printer) kafka(k *Kafka) {
 	p.line(0, "kafka:")
 	p.line(1, "brokers: "+flowList(k.Brokers))
 	if t := k.TLS; t != nil {
-		var pairs []string
-		for _, pair := range [][2]string{{"ca_file", t.CAFile}, {"cert_file", t.CertFile}, {"key_file", t.KeyFile}, {"server_name", t.ServerName}} {
-			if pair[1] != "" {
-				pairs = append(pairs, pair[0], scalarText(pair[1]))
-			}
-		}
-		p.line(1, "tls: "+flowMapping(pairs...))
+		p.line(1, "tls: "+flowMapping(t.pairs()...))
 	}
 	if s := k.SASL; s != nil {
-		pairs := []string{"mechanism", scalarText(s.Mechanism), "username", scalarText(s.Username)}
-		if s.PasswordFile != "" {
-			pairs = append(pairs, "password_file", scalarText(s.PasswordFile))
-		} else {
-			pairs = append(pairs, "password", scalarText(s.Password.String()))
-		}
-		p.line(1, "sasl: "+flowMapping(pairs...))
+		login := loginPairs(s.Username, s.Password, s.PasswordFile)
+		p.line(1, "sasl: "+flowMapping(append(textPairs("mechanism", s.Mechanism), login...)...))
 	}
-	if k.SchemaRegistry != nil {
-		p.registry(k.SchemaRegistry)
+	if r := k.SchemaRegistry; r != nil {
+		pairs := slices.Concat(textPairs("url", r.URL), loginPairs(r.Username, r.Password, r.PasswordFile), r.TLS.pairs())
+		p.line(1, "schema_registry: "+flowMapping(pairs...))
 	}
 }
 
@@ -143,27 +131,38 @@ func formatField(f Field) string {
 	if f.Unit == "" && f.Zone == "" {
 		return scalarText(f.Path)
 	}
-	pairs := []string{"path", scalarText(f.Path)}
-	if f.Unit != "" {
-		pairs = append(pairs, "unit", string(f.Unit))
+	return flowMapping(textPairs("path", f.Path, "unit", string(f.Unit), "zone", f.Zone)...)
+}
+
+// textPairs prepares alternating keys and texts for flowMapping. It omits the keys of empty texts.
+func textPairs(texts ...string) (pairs []string) {
+	for pair := range slices.Chunk(texts, 2) {
+		if pair[1] != "" {
+			pairs = append(pairs, pair[0], scalarText(pair[1]))
+		}
 	}
-	if f.Zone != "" {
-		pairs = append(pairs, "zone", scalarText(f.Zone))
+	return pairs
+}
+
+func (t *TLS) pairs() []string {
+	return textPairs("ca_file", t.CAFile, "cert_file", t.CertFile, "key_file", t.KeyFile, "server_name", t.ServerName)
+}
+
+func loginPairs(user string, password Secret, file string) []string {
+	if file != "" {
+		return textPairs("username", user, "password_file", file)
 	}
-	return flowMapping(pairs...)
+	return textPairs("username", user, "password", password.String())
 }
 
 // flowMapping formats alternating keys and values, which are already valid YAML.
 func flowMapping(pairs ...string) string {
 	assert.That(len(pairs)%2 == 0, "configs: a key without a value in %q", pairs)
-	var b strings.Builder
-	for i := 0; i < len(pairs); i += 2 {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(pairs[i] + ": " + pairs[i+1])
+	var entries []string
+	for pair := range slices.Chunk(pairs, 2) {
+		entries = append(entries, pair[0]+": "+pair[1])
 	}
-	return "{" + b.String() + "}"
+	return "{" + strings.Join(entries, ", ") + "}"
 }
 
 func flowList(texts []string) string {

@@ -52,20 +52,3 @@ func parseRegistryURL(v value) (string, error) {
 	}
 	return u.String(), nil
 }
-
-func (p *printer) registry(r *SchemaRegistry) {
-	password := r.Password.String()
-	if r.PasswordFile != "" {
-		password = ""
-	}
-	var pairs []string
-	for _, pair := range [][2]string{
-		{"url", r.URL}, {"username", r.Username}, {"password", password}, {"password_file", r.PasswordFile},
-		{"ca_file", r.TLS.CAFile}, {"cert_file", r.TLS.CertFile}, {"key_file", r.TLS.KeyFile}, {"server_name", r.TLS.ServerName},
-	} {
-		if pair[1] != "" {
-			pairs = append(pairs, pair[0], scalarText(pair[1]))
-		}
-	}
-	p.line(1, "schema_registry: "+flowMapping(pairs...))
-}

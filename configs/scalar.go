@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -71,10 +72,8 @@ func choice[T ~string](options ...T) func(value) (T, error) {
 		names = append(names, string(option))
 	}
 	return func(v value) (T, error) {
-		for _, option := range options {
-			if v.text == string(option) {
-				return option, nil
-			}
+		if slices.Contains(names, v.text) {
+			return T(v.text), nil
 		}
 		return "", problem{got(v, enumerate(names, "or")).message, suggest(v.text, names)}
 	}

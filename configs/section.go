@@ -296,9 +296,7 @@ func parseValue[T any](r *reader, v value, object string, parse func(value) (T, 
 		return result, true
 	}
 	p := problem{message: err.Error()}
-	if found := (problem{}); errors.As(err, &found) {
-		p = found
-	}
+	errors.As(err, &p) // keeps the hint of a problem
 	r.fault(v.at, object, p)
 	return result, false
 }
@@ -415,17 +413,8 @@ func values[T any](found []located[T]) []T {
 }
 
 // pairs reads a mapping from names to scalars.
-func (s *section) pairs(key string) []pair {
-	n := s.node(key)
-	if n == nil {
-		return nil
-	}
-	if n.kind != kindMapping {
-		s.wrongKind(n, s.object(key), s.want(key))
-		return nil
-	}
-	var found []pair
-	for _, e := range s.unique(n, s.object(key), "column") {
+func (s *section) pairs(key string) (found []pair) {
+	for _, e := range s.byColumn(key) {
 		object := fmt.Sprintf("%s of %s", s.object(key), e.key.text)
 		if v, ok := s.scalar(e.value, object, "a single value", false); ok {
 			found = append(found, pair{name: e.key.text, at: e.key.at, value: v, object: object})
@@ -452,4 +441,17 @@ func peek(n *node, key, fallback string) string {
 		}
 	}
 	return fallback
+}
+
+// byColumn returns the entries of a mapping whose keys are columns.
+func (s *section) byColumn(key string) []entry {
+	n := s.node(key)
+	if n == nil {
+		return nil
+	}
+	if n.kind != kindMapping {
+		s.wrongKind(n, s.object(key), s.want(key))
+		return nil
+	}
+	return s.unique(n, s.object(key), "column")
 }

@@ -130,14 +130,12 @@ var (
 // badCharacter returns the error for the first character in a line that is invalid in a text file,
 // and its index in characters.
 func badCharacter(line string) (fault string, column int) {
-	for len(line) > 0 {
-		r, size := utf8.DecodeRuneInString(line)
+	for _, r := range line {
 		switch {
 		case r != '\t' && unicode.IsControl(r), r >= maskBase && r <= maskBase+unicode.MaxASCII, r == '\ufeff',
 			r == '\u2028', r == '\u2029':
 			return fmt.Sprintf("got the character U+%04X, want text; in double quotes it may be written as an escape", r), column
 		}
-		line = line[size:]
 		column++
 	}
 	return "", 0

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // synonyms maps the terms of other systems to ours. A synonym is suggested only where our term is
@@ -121,11 +123,5 @@ func distance(a, b []rune, limit int) int {
 
 // enumerate joins names as in a sentence: a, b and c.
 func enumerate(names []string, conjunction string) string {
-	switch len(names) {
-	case 0:
-		return ""
-	case 1:
-		return names[0]
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " " + conjunction + " " + names[len(names)-1]
+	return english.WordSeries(names, conjunction)
 }

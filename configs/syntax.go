@@ -148,15 +148,13 @@ func (c converter) entry(n *ast.MappingValueNode) entry {
 }
 
 func (c converter) key(n ast.MapKeyNode) *node {
-	if s, ok := n.(ast.Node); ok {
-		switch s.(type) {
-		case *ast.StringNode, *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode, *ast.NullNode:
-			k := c.scalar(kindText, s)
-			return k
-		}
-		return c.reject(s)
+	switch n.(type) {
+	case nil:
+		return &node{kind: kindRejected}
+	case *ast.StringNode, *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode, *ast.NullNode:
+		return c.scalar(kindText, n)
 	}
-	return &node{kind: kindRejected}
+	return c.reject(n)
 }
 
 // reject reports a YAML feature that a configuration may not use.

@@ -30,9 +30,8 @@ type tableSettings struct {
 
 // readTables reads the tables section.
 func (r *reader) readTables(top *section, cluster Cluster) ([]Table, tables) {
-	known := tables{byName: map[string]*tableSettings{}, whole: true}
 	items, ok := top.elements("tables")
-	known.whole = ok || top.node("tables") == nil
+	known := tables{byName: map[string]*tableSettings{}, whole: ok || top.node("tables") == nil}
 	var read []Table
 	lines := map[string]int{}
 	for i, n := range items {
@@ -49,21 +48,14 @@ func (r *reader) readTables(top *section, cluster Cluster) ([]Table, tables) {
 				p = problem{fmt.Sprintf("name: %q differs from the name of the table on line %d only in case", t.Name, line),
 					"SQL names are case-insensitive"}
 			}
-			r.fault(t.nameAt(n), fmt.Sprintf("table number %d", i+1), p)
+			r.fault(t.node("name").at, fmt.Sprintf("table number %d", i+1), p)
 			continue
 		}
-		lines[folded] = t.nameAt(n).line
+		lines[folded] = t.node("name").at.line
 		known.byName[t.Name] = t
 		known.names = append(known.names, t.Name)
 	}
 	return read, known
-}
-
-func (t *tableSettings) nameAt(n *node) place {
-	if name := t.values["name"]; name != nil {
-		return name.at
-	}
-	return n.at
 }
 
 // readTable reads one table; ok is false when it has no usable name.
@@ -77,16 +69,8 @@ func (r *reader) readTable(n *node, number int, at place, cluster Cluster) (t *t
 	t.readHash()
 	t.readRange()
 	t.Replicas = t.replicas(cluster.Replicas, true, len(cluster.Nodes))
-	t.History = optional(t.section, "history", defaultHistory, parseHistory).value
+	t.History = optional(t.section, "history", defaultHistory, parseDurationFrom(minHistory)).value
 	return t, name.ok
-}
-
-func parseHistory(v value) (time.Duration, error) {
-	d, err := parseDuration(v)
-	if err == nil && d < minHistory {
-		err = got(v, "at least "+formatDuration(minHistory))
-	}
-	return d, err
 }
 
 func (t *tableSettings) readColumns() {
@@ -243,10 +227,7 @@ func parseEvery(v value, kind schema.Kind) (int64, error) {
 	case 0:
 		return 0, nil
 	case schema.Timestamp:
-		d, err := parseDuration(v)
-		if err == nil && d < minEvery {
-			err = got(v, "at least "+formatDuration(minEvery))
-		}
+		d, err := parseDurationFrom(minEvery)(v)
 		if err == nil && d%time.Microsecond != 0 {
 			err = got(v, "whole microseconds")
 		}
