@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/internal/wait"
 )
 
@@ -40,7 +41,7 @@ func (d *demo) chaos(ctx, producing context.Context) error {
 // killAndRestart kills and restarts a node, and waits until the cluster is healthy or producing is
 // done.
 func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
-	leads := d.leads(n)
+	leads := d.watch.tablets(func(t api.Tablet) bool { return t.Leader == n.id })
 	killed := time.Now()
 	if err := d.cluster.kill(n); err != nil {
 		return err
@@ -59,7 +60,7 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 	d.screen.say("          %s is started again after %s", n.id, seconds(time.Since(killed)))
 	for {
 		limited, cancel := context.WithTimeout(producing, remindEvery)
-		err := d.watch.await(limited, func(v view) bool { return v.status.Healthy })
+		err := d.watch.awaitHealthy(limited)
 		cancel()
 		took := time.Since(killed)
 		if err == nil {
@@ -75,17 +76,6 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 		v, _ := d.watch.now()
 		d.screen.say("          not healthy yet %s after the kill: %s", seconds(took), v.reason())
 	}
-}
-
-// leads returns the number of tablets that a node leads.
-func (d *demo) leads(n *node) (leads int) {
-	v, _ := d.watch.now()
-	for _, t := range v.status.Tablets {
-		if t.Leader == n.id {
-			leads++
-		}
-	}
-	return leads
 }
 
 func between(low, high time.Duration) time.Duration { return low + rand.N(high-low) }

@@ -21,6 +21,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/export"
+	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -82,7 +83,7 @@ func (d *demo) try(ctx context.Context, doing string, look func(context.Context,
 	for i := range attempts {
 		if i > 0 {
 			d.screen.say("%s: %v; retrying when the cluster is healthy", doing, err)
-			if err := d.watch.await(ctx, func(v view) bool { return v.status.Healthy }); err != nil {
+			if err := d.watch.awaitHealthy(ctx); err != nil {
 				return evidence{}, err
 			}
 		}
@@ -131,7 +132,7 @@ func (d *demo) scanned(ctx context.Context, client *api.Client) (evidence, error
 		return evidence{}, err
 	}
 	c := d.tally.compare()
-	err = errors.Join(compareBatches(in, c), in.Close())
+	err = errors.Join(read.Each(in, c.add), in.Close())
 	return evidence{what: "in the tablets", rows: c.rows, held: c}, err
 }
 
@@ -151,21 +152,6 @@ func openRows(ctx context.Context, client *api.Client, r query.Request) (query.S
 	return rows{query.NewStreamReader(res.Body), res.Body}, nil
 }
 
-func compareBatches(in query.Stream, c *comparison) error {
-	for {
-		b, err := in.Next()
-		if err == io.EOF {
-			return nil
-		}
-		if err == nil {
-			err = c.add(b)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
 // export writes the table into the demo's directory, as `nyala export` does. exported then reads
 // it.
 func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error) {
@@ -178,10 +164,6 @@ func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error)
 	if err := client.Get(ctx, "/api/v1/tables/"+table+"/snapshot", nil, &s); err != nil {
 		return evidence{}, err
 	}
-	var names []string
-	for _, c := range s.Schema.Columns {
-		names = append(names, c.Name)
-	}
 	m, err := export.Run(ctx, &s, export.Options{
 		FS: vfs.OS(), Dir: filepath.ToSlash(dir),
 		Progress: func(rows int64) {
@@ -190,7 +172,7 @@ func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error)
 			}
 		},
 		Open: func(ctx context.Context, tablet uint64) (query.Stream, error) {
-			return openRows(ctx, client, query.Request{Columns: names, At: s.Timestamp, Tablet: tablet, Order: query.OrderKey})
+			return openRows(ctx, client, s.Request(tablet, s.Schema.Columns, 0))
 		},
 	})
 	if err != nil {

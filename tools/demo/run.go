@@ -10,7 +10,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -41,14 +40,12 @@ type demo struct {
 	cluster *cluster
 	watch   *watch
 	tally   *tally
-	began   time.Time // when the producer started
 
 	mu struct {
 		sync.Mutex
-		producer *broker.Producer // nil until the producer starts
-		kills    int
-		exits    int           // number of unexpected node exits
-		slowest  time.Duration // longest time from a kill to a healthy cluster
+		kills   int
+		exits   int           // number of unexpected node exits
+		slowest time.Duration // longest time from a kill to a healthy cluster
 	}
 }
 
@@ -63,7 +60,10 @@ func run(ctx context.Context, o options, s *screen, signals <-chan os.Signal) (e
 	}
 	d := &demo{options: o, screen: s, tally: newTally(partitions)}
 	if d.cluster, err = prepare(dir); err != nil {
-		return errors.Join(err, os.RemoveAll(dirIf(temporary, dir)))
+		if temporary {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+		return err
 	}
 	d.watch = newWatch(d.cluster)
 	end := make(chan struct{}) // closed at the first signal
@@ -119,13 +119,6 @@ func directory(wanted string) (dir string, temporary bool, err error) {
 		return "", false, fmt.Errorf("demo: --dir %s is not empty (it contains %s): pass a new or empty directory, because a demo starts with empty tables", wanted, names[0].Name())
 	}
 	return dir, false, nil
-}
-
-func dirIf(temporary bool, dir string) string {
-	if temporary {
-		return dir
-	}
-	return ""
 }
 
 // show starts the nodes, produces, verifies, and stops the nodes.
@@ -205,7 +198,7 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, errors.New("the cluster did not become healthy in time"))
 	defer cancel()
 	healthy := make(chan error, 1)
-	go func() { healthy <- d.watch.await(ctx, func(v view) bool { return v.status.Healthy }) }()
+	go func() { healthy <- d.watch.awaitHealthy(ctx) }()
 	defer func() { cancel(); <-healthy }()
 	ticker := time.NewTicker(showEvery)
 	defer ticker.Stop()
@@ -216,7 +209,8 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 			healthy <- err // for the deferred wait
 			if err == nil {
 				d.screen.clear()
-				d.screen.say("healthy after %s: %s tablets, %d replicas of each\n", seconds(time.Since(began)), d.tablets(), nodes)
+				tablets := d.watch.tablets(func(t api.Tablet) bool { return t.Table == table })
+				d.screen.say("healthy after %s: %d tablets, %d replicas of each\n", seconds(time.Since(began)), tablets, nodes)
 				return nil
 			}
 			if errors.Is(err, errStopped) {
@@ -236,17 +230,6 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 			}
 		}
 	}
-}
-
-func (d *demo) tablets() string {
-	v, _ := d.watch.now()
-	n := 0
-	for _, t := range v.status.Tablets {
-		if t.Table == table {
-			n++
-		}
-	}
-	return strconv.Itoa(n)
 }
 
 // died returns the error for a node that exited unexpectedly.
@@ -306,16 +289,13 @@ func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 		return err
 	}
 	defer p.Close()
-	d.mu.Lock()
-	d.mu.producer = p
-	d.mu.Unlock()
 	producing, stop := context.WithCancel(ctx)
 	defer stop()
-	d.began = time.Now()
+	line := &line{watch: d.watch, producer: p, began: time.Now(), at: time.Now()}
 	produced, chaos := make(chan error, 1), make(chan error, 1)
 	go func() { produced <- p.Run(producing, recordsMax, int64(d.options.rate)) }()
 	go func() { chaos <- d.chaos(ctx, producing) }()
-	err = d.showRates(ctx, producing, end, produced)
+	err = d.showRates(ctx, line, end, produced)
 	stop()
 	err = errors.Join(err, <-produced, <-chaos)
 	d.screen.keep()
@@ -327,7 +307,7 @@ func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 
 // showRates prints the rates until the demo should stop. If the producer has finished, its result
 // is left in produced.
-func (d *demo) showRates(ctx, producing context.Context, end <-chan struct{}, produced chan error) error {
+func (d *demo) showRates(ctx context.Context, line *line, end <-chan struct{}, produced chan error) error {
 	var over <-chan time.Time
 	if d.options.length > 0 {
 		timer := time.NewTimer(d.options.length)
@@ -336,7 +316,6 @@ func (d *demo) showRates(ctx, producing context.Context, end <-chan struct{}, pr
 	}
 	ticker := time.NewTicker(showEvery)
 	defer ticker.Stop()
-	line := newLine(d)
 	for {
 		select {
 		case <-ticker.C:
@@ -360,22 +339,21 @@ func (d *demo) showRates(ctx, producing context.Context, end <-chan struct{}, pr
 
 // line formats the lines of rates.
 type line struct {
-	demo     *demo
+	watch    *watch
+	producer *broker.Producer
+	began    time.Time // when the producer started
 	produced int64
 	at       time.Time
 }
 
-func newLine(d *demo) *line { return &line{demo: d, at: d.began} }
-
 func (l *line) next() string {
-	d := l.demo
-	now, produced := time.Now(), d.produced()
-	v, _ := d.watch.now()
+	now, produced := time.Now(), l.producer.Acked()
+	v, _ := l.watch.now()
 	rate := float64(produced-l.produced) / now.Sub(l.at).Seconds()
 	l.produced, l.at = produced, now
 	rows := min(v.rows(), produced) // the status is older than the count
 	// The line fits an 80-column terminal. If a node is down, its state replaces the freshness.
-	text := fmt.Sprintf("%6s  produced %-10s %6.1f k/s  lag %-8s", clock(now.Sub(d.began)), count(produced), rate/1000, count(produced-rows))
+	text := fmt.Sprintf("%6s  produced %-10s %6.1f k/s  lag %-8s", clock(now.Sub(l.began)), count(produced), rate/1000, count(produced-rows))
 	down := []string{}
 	for _, n := range v.status.Nodes {
 		if n.State != api.StateUp {
@@ -391,15 +369,6 @@ func (l *line) next() string {
 }
 
 func short(s float64) string { return seconds(time.Duration(s * float64(time.Second))) }
-
-func (d *demo) produced() int64 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.mu.producer == nil {
-		return 0
-	}
-	return d.mu.producer.Acked()
-}
 
 // drain waits until all produced records are readable and the cluster is healthy.
 func (d *demo) drain(ctx context.Context) error {

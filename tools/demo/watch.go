@@ -95,12 +95,12 @@ func (w *watch) now() (view, <-chan struct{}) {
 	return w.mu.view, w.mu.changed
 }
 
-// await waits until a view taken after this call satisfies ok, or ctx is done.
-func (w *watch) await(ctx context.Context, ok func(view) bool) error {
+// awaitHealthy waits until a view taken after this call is healthy, or ctx is done.
+func (w *watch) awaitHealthy(ctx context.Context) error {
 	begin := time.Now()
 	for {
 		v, changed := w.now()
-		if v.at.Sub(begin) > watchEvery && v.answered && ok(v) {
+		if v.at.Sub(begin) > watchEvery && v.answered && v.status.Healthy {
 			return nil
 		}
 		select {
@@ -128,6 +128,17 @@ func (w *watch) status(ctx context.Context) (best api.Status, answered bool) {
 		}
 	}
 	return best, answered
+}
+
+// tablets counts the matching tablets in the latest view.
+func (w *watch) tablets(match func(api.Tablet) bool) (n int) {
+	v, _ := w.now()
+	for _, t := range v.status.Tablets {
+		if match(t) {
+			n++
+		}
+	}
+	return n
 }
 
 // server returns the address of a node that is up.
