@@ -3,7 +3,6 @@ package command
 // Selection of the node that a command queries.
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -114,29 +114,55 @@ func reachable(n configs.ClusterNode) string {
 
 // get decodes a JSON response into out. It also returns the raw response, which may have fields
 // from a newer node that this binary does not know.
-func get(ctx context.Context, client *api.Client, path string, out any) ([]byte, error) {
+func get(ctx context.Context, client *api.Client, path string, out any) (json.RawMessage, error) {
 	res, err := client.Do(ctx, http.MethodGet, path, nil, nil)
 	if err != nil {
 		return nil, err
 	}
+	return decodeResponse(res, client.Server+" for "+path, out)
+}
+
+// call is get for any method and query.
+func call(ctx context.Context, client *api.Client, method, path string, query url.Values, out any) (json.RawMessage, error) {
+	res, err := client.Do(ctx, method, path, query, nil)
+	if err != nil {
+		return nil, err
+	}
+	return decodeResponse(res, client.Server, out)
+}
+
+func decodeResponse(res *http.Response, from string, out any) (json.RawMessage, error) {
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
 	if err == nil {
 		err = json.Unmarshal(text, out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the response from %s for %s: %w", client.Server, path, err)
+		return nil, fmt.Errorf("cannot read the response from %s: %w", from, err)
 	}
 	return text, nil
 }
 
-// printJSON prints a JSON response with indentation.
-func (p *program) printJSON(text []byte) error {
-	var out bytes.Buffer
-	if err := json.Indent(&out, bytes.TrimSpace(text), "", "  "); err != nil {
-		return err
-	}
-	out.WriteByte('\n')
-	_, err := p.stdout.Write(out.Bytes())
-	return err
+// showing completes a command that shows the response of one route, or prints it with --json.
+func showing[T any](p *program, c *cobra.Command, path, jsonUsage string, show func(T) error) *cobra.Command {
+	asJSON := c.Flags().Bool("json", false, jsonUsage)
+	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+		var response T
+		text, err := get(ctx, client, path, &response)
+		if err != nil {
+			return err
+		}
+		if *asJSON {
+			return p.printJSON(text)
+		}
+		return show(response)
+	})
+	return c
+}
+
+// printJSON prints a value with indentation. A json.RawMessage keeps its fields and their order.
+func (p *program) printJSON(v any) error {
+	out := json.NewEncoder(p.stdout)
+	out.SetIndent("", "  ")
+	return out.Encode(v)
 }

@@ -3,6 +3,7 @@ package command
 // The nyala dead-letters list command, and the printing of system tables.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,12 +77,10 @@ func (p *program) listLetters(ctx context.Context, t *target, state string, o sc
 	if err != nil {
 		return err
 	}
-	l := systemList{
-		table: schema.DeadLettersTable, limit: o.Limit, none: "no dead letters", block: letterBlock,
-	}
+	l := systemList{table: schema.DeadLettersTable, limit: o.Limit, none: "no dead letters", block: letterBlock}
 	limit := o.Limit
 	if o.format == "table" {
-		limit = l.most() + 1 // the extra row shows whether there are more
+		limit = tableLimit(l.limit) + 1 // the extra row shows whether there are more
 	}
 	in, at, err := openLetters(ctx, client, state, limit)
 	if err != nil {
@@ -105,12 +104,8 @@ type systemList struct {
 	block   func(b *batch.Batch, row int) string // formats a wide row as several lines; if nil, cells is used
 }
 
-func (l *systemList) most() int64 {
-	if l.limit == 0 || l.limit > query.TableRows {
-		return query.TableRows
-	}
-	return l.limit
-}
+// tableLimit returns the number of rows that the table format prints for a --limit.
+func tableLimit(limit int64) int64 { return min(cmp.Or(limit, query.TableRows), query.TableRows) }
 
 // listSystem prints the rows of a system table in key order.
 func (p *program) listSystem(ctx context.Context, t *target, l systemList) error {
@@ -122,7 +117,8 @@ func (p *program) listSystem(ctx context.Context, t *target, l systemList) error
 	if err != nil {
 		return err
 	}
-	in, err := table.read(ctx, query.Request{Columns: l.columns, Order: query.OrderKey, Limit: l.most() + 1}) // the extra row shows whether there are more
+	// The extra row shows whether there are more.
+	in, err := table.read(ctx, query.Request{Columns: l.columns, Order: query.OrderKey, Limit: tableLimit(l.limit) + 1})
 	if err != nil {
 		return err
 	}
@@ -134,7 +130,7 @@ func (p *program) listSystem(ctx context.Context, t *target, l systemList) error
 func (p *program) printSystem(in query.Stream, l systemList) error {
 	g, blocks, shown := newGrid(l.heads...), strings.Builder{}, int64(0)
 	rows, err := copyBatches(in, func(b *batch.Batch) error {
-		for r := 0; r < b.Rows && shown < l.most(); r, shown = r+1, shown+1 {
+		for r := 0; r < b.Rows && shown < tableLimit(l.limit); r, shown = r+1, shown+1 {
 			if l.block != nil {
 				blocks.WriteString(l.block(b, r))
 			} else {

@@ -3,6 +3,7 @@ package command
 // The nyala export command.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
 	"nyala/configs"
@@ -197,9 +197,7 @@ func (p *program) progress(ctx context.Context, client *api.Client, table string
 			}
 		}
 	}
-	bar := progressbar.NewOptions64(total, progressbar.OptionSetWriter(unescaped(p.stderr)), progressbar.OptionSetDescription(table),
-		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("rows"),
-		progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
+	bar := p.newBar(total, table, "rows")
 	return func(rows int64) {
 		if total >= 0 && rows > total {
 			bar.ChangeMax64(rows) // rows were added after the status was read
@@ -226,11 +224,7 @@ func (p *program) printExport(m *api.ExportManifest, where string, took time.Dur
 	fmt.Fprintln(p.stdout, "\nThe export contains every record before COMPLETE BELOW, and no record at or after NOTHING FROM")
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">COMPLETE BELOW", ">NOTHING FROM")
 	for _, s := range m.Sources {
-		topic := s.Topic
-		if topic == "" {
-			topic = s.TopicID
-		}
-		g.add(s.Connector, topic, s.Partition, s.CompleteBelow, s.NothingFrom)
+		g.add(s.Connector, cmp.Or(s.Topic, s.TopicID), s.Partition, s.CompleteBelow, s.NothingFrom)
 	}
 	return g.write(p.stdout)
 }

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/read/query"
+	"nyala/internal/wait"
 )
 
 // Each read adds an entry to the log of every tablet of the table, so --follow waits longer between
@@ -41,17 +42,15 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 			_, err = copyBatches(in, out.Write)
 		}
 	} else {
-		_, since, err = table.countAt(ctx, query.Request{Since: time.Now().UnixMicro()}) // the cluster's current time
+		_, since, err = table.count(ctx, query.Request{Since: time.Now().UnixMicro()}) // the cluster's current time
 	}
 	if err = errors.Join(err, out.Close()); err != nil {
 		return unlessStopped(ctx, err)
 	}
 	down := false
 	for pause := followPause; ; {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil // the normal way to stop
-		case <-time.After(pause):
 		}
 		began := time.Now()
 		r := o.Request

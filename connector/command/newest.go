@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
 
 	"nyala/connector/read/query"
@@ -41,7 +40,7 @@ func openNewest(ctx context.Context, table *remoteTable, r query.Request, n int6
 	if err != nil {
 		return nil, err
 	}
-	if _, s.r.At, err = table.countAt(ctx, r); err != nil {
+	if _, s.r.At, err = table.count(ctx, r); err != nil {
 		return nil, err
 	}
 	from, err := s.from(ctx)
@@ -65,9 +64,7 @@ func (s *newestRead) from(ctx context.Context) (int64, error) {
 	}
 	found := high
 	for {
-		if found = max(low, found-min(step, found-low)); found <= low {
-			found = low
-		}
+		found = max(low, found-min(step, found-low))
 		rows, err := s.count(ctx, found)
 		if err != nil || found == low && rows < s.n {
 			return found, err
@@ -101,18 +98,14 @@ func (s *newestRead) since(from int64) query.Request {
 }
 
 func (s *newestRead) count(ctx context.Context, from int64) (int64, error) {
-	rows, _, err := s.table.countAt(ctx, s.since(from))
+	rows, _, err := s.table.count(ctx, s.since(from))
 	return rows, err
 }
 
 // read returns the newest n of the rows whose range column is at least from.
 func (s *newestRead) read(ctx context.Context, columns []schema.Column, from int64) (*rowList, error) {
 	r := s.since(from)
-	r.Columns = nil
-	for _, c := range columns {
-		r.Columns = append(r.Columns, c.Name)
-	}
-	r.Columns = append(r.Columns, s.by.Name)
+	r.Columns = append(namesOf(columns), s.by.Name)
 	in, err := s.table.read(ctx, r)
 	if err != nil {
 		return nil, err
@@ -174,12 +167,3 @@ func (l *rowList) Next() (*batch.Batch, error) {
 
 // Close implements query.Stream.
 func (l *rowList) Close() error { return nil }
-
-// countAt returns the number of rows and the timestamp of the read.
-func (t *remoteTable) countAt(ctx context.Context, r query.Request) (rows, at int64, err error) {
-	text, at, err := t.count(ctx, r)
-	if err == nil {
-		rows, err = strconv.ParseInt(text, 10, 64)
-	}
-	return rows, at, err
-}

@@ -4,7 +4,6 @@ package command
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,7 +24,6 @@ func (p *program) nodeCommand() *cobra.Command {
 }
 
 func (p *program) nodeListCommand() *cobra.Command {
-	var asJSON bool
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the nodes with their replicas and pending moves",
@@ -35,20 +33,7 @@ them must be up. The other nodes keep a copy of the catalog.`,
 		Example: "  nyala node list",
 		Args:    arguments(),
 	}
-	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print all details as JSON")
-	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-		var nodes []api.Node
-		text, err := get(ctx, client, "/api/v1/nodes", &nodes)
-		if err != nil {
-			return err
-		}
-		if asJSON {
-			return p.printJSON(text)
-		}
-		return writeNodes(p.stdout, nodes)
-	})
-	return c
+	return showing(p, c, "/api/v1/nodes", "print all details as JSON", func(nodes []api.Node) error { return writeNodes(p.stdout, nodes) })
 }
 
 func writeNodes(w io.Writer, nodes []api.Node) error {
@@ -151,16 +136,9 @@ func (p *program) nodeUndrainCommand() *cobra.Command {
 
 // changeNode requests a change to a node and returns the node's new state.
 func changeNode(ctx context.Context, client *api.Client, method, path string, query url.Values) (*api.Node, error) {
-	res, err := client.Do(ctx, method, "/api/v1/nodes/"+path, query, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
 	n := &api.Node{}
-	if err := json.NewDecoder(res.Body).Decode(n); err != nil {
-		return nil, fmt.Errorf("cannot read the response from %s: %w", client.Server, err)
-	}
-	return n, nil
+	_, err := call(ctx, client, method, "/api/v1/nodes/"+path, query, n)
+	return n, err
 }
 
 // drainPoll is the interval at which a waiting command checks the progress of a drain.

@@ -17,7 +17,6 @@ import (
 )
 
 func (p *program) nodeRemoveCommand() *cobra.Command {
-	var yes bool
 	c := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove a node from the cluster permanently",
@@ -30,23 +29,12 @@ If the command is interrupted, run it again to resume, or cancel with nyala node
 		Example: "  nyala node remove n4",
 		Args:    arguments("NODE"),
 	}
-	t := p.target(c)
-	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err == nil {
-			err = p.confirmNode(args[0], yes, "Other nodes will take over all replicas of node "+args[0]+", and it will leave the cluster permanently.")
-		}
-		if err != nil {
-			return err
-		}
-		return p.removeNode(c.Context(), client, args[0], "drain", nil)
-	}
-	return c
+	return p.removing(c, "drain", func(args []string) (string, url.Values) {
+		return "Other nodes will take over all replicas of node " + args[0] + ", and it will leave the cluster permanently.", nil
+	})
 }
 
 func (p *program) nodeReplaceCommand() *cobra.Command {
-	var yes bool
 	c := &cobra.Command{
 		Use:   "replace OLD NEW",
 		Short: "Move all replicas of a node to a new node, and remove the old one",
@@ -58,30 +46,29 @@ If the command is interrupted, run it again to resume, or cancel with nyala node
 		Example: "  nyala node replace n2 n5",
 		Args:    arguments("OLD", "NEW"),
 	}
-	t := p.target(c)
-	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err == nil {
-			err = p.confirmNode(args[0], yes, "Node "+args[1]+" will take over all replicas of node "+args[0]+", and "+args[0]+" will leave the cluster permanently.")
-		}
-		if err != nil {
-			return err
-		}
-		return p.removeNode(c.Context(), client, args[0], "replace", url.Values{"by": {args[1]}})
-	}
-	return c
+	return p.removing(c, "replace", func(args []string) (string, url.Values) {
+		const what = "Node %[2]s will take over all replicas of node %[1]s, and %[1]s will leave the cluster permanently."
+		return fmt.Sprintf(what, args[0], args[1]), url.Values{"by": {args[1]}}
+	})
 }
 
-// confirmNode prompts the user to retype a node's name, unless --yes was passed.
-func (p *program) confirmNode(name string, yes bool, what string) error {
-	if yes {
-		return nil
-	}
-	if !isTerminal(p.stdin) {
-		return usageError("to remove node %s without confirmation, pass --yes", name)
-	}
-	return p.promptName(name, what)
+// removing completes a command that removes the node in its first argument, after the user has
+// retyped its name. plan returns the prompt, and the query for route.
+func (p *program) removing(c *cobra.Command, route string, plan func(args []string) (string, url.Values)) *cobra.Command {
+	yes := c.Flags().Bool("yes", false, "skip confirmation")
+	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, args []string) error {
+		what, query := plan(args)
+		if !*yes {
+			if !isTerminal(p.stdin) {
+				return usageError("to remove node %s without confirmation, pass --yes", args[0])
+			}
+			if err := p.promptName(args[0], what); err != nil {
+				return err
+			}
+		}
+		return p.removeNode(ctx, client, args[0], route, query)
+	})
+	return c
 }
 
 func (p *program) promptName(name, what string) error {

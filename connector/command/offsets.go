@@ -3,7 +3,7 @@ package command
 // The nyala offsets command.
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -12,7 +12,6 @@ import (
 )
 
 func (p *program) offsetsCommand() *cobra.Command {
-	var asJSON bool
 	c := &cobra.Command{
 		Use:   "offsets",
 		Short: "Show the progress of each Kafka partition",
@@ -26,20 +25,7 @@ func (p *program) offsetsCommand() *cobra.Command {
   LAG         the distance from the watermark to the end`,
 		Args: arguments(),
 	}
-	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-		var offsets []api.Offset
-		raw, err := get(ctx, client, "/api/v1/offsets", &offsets)
-		if err != nil {
-			return err
-		}
-		if asJSON {
-			return p.printJSON(raw)
-		}
-		return p.printOffsets(offsets)
-	})
-	return c
+	return showing(p, c, "/api/v1/offsets", "print JSON", p.printOffsets)
 }
 
 func (p *program) printOffsets(offsets []api.Offset) error {
@@ -49,10 +35,7 @@ func (p *program) printOffsets(offsets []api.Offset) error {
 	}
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">CHECKPOINT", ">WATERMARK", ">POSITION", ">END", ">LAG", "NODE", "STATE", "")
 	for _, o := range offsets {
-		topic, position, end, lag := o.Topic, any(o.Position), any(o.End), any(max(0, o.End-o.Watermark))
-		if topic == "" {
-			topic = o.TopicID
-		}
+		topic, position, end, lag := cmp.Or(o.Topic, o.TopicID), any(o.Position), any(o.End), any(max(0, o.End-o.Watermark))
 		if o.Node == "" { // unassigned: do not print unknown values as zero
 			position, end, lag = "-", "-", "-"
 		}

@@ -4,10 +4,10 @@ package command
 
 import (
 	"bufio"
-	"context"
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -50,7 +50,11 @@ Never start a lost node again with its old data directory. With an empty one, it
 		if err != nil {
 			return err
 		}
-		r, text, err := recovery(c.Context(), client, http.MethodGet, lost)
+		q, r := url.Values{}, &api.Recovery{}
+		if len(lost) > 0 {
+			q.Set("lost", strings.Join(lost, ","))
+		}
+		text, err := call(c.Context(), client, http.MethodGet, "/api/v1/recovery", q, r)
 		if err != nil {
 			return err
 		}
@@ -67,33 +71,13 @@ Never start a lost node again with its old data directory. With an empty one, it
 				return err
 			}
 		}
-		if _, _, err := recovery(c.Context(), client, http.MethodPost, lost); err != nil {
+		if _, err := call(c.Context(), client, http.MethodPost, "/api/v1/recovery", q, new(api.Recovery)); err != nil {
 			return err
 		}
 		_, err = fmt.Fprintf(p.stderr, "The cluster is recovering without %s. nyala status shows the progress.\n", strings.Join(r.Lost, ", "))
 		return err
 	}
 	return c
-}
-
-// recovery reports what was lost with the given nodes (GET), or recovers without them (POST).
-func recovery(ctx context.Context, client *api.Client, method string, lost []string) (r *api.Recovery, text []byte, err error) {
-	q := url.Values{}
-	if len(lost) > 0 {
-		q.Set("lost", strings.Join(lost, ","))
-	}
-	res, err := client.Do(ctx, method, "/api/v1/recovery", q, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer res.Body.Close()
-	if text, err = io.ReadAll(res.Body); err == nil {
-		err = json.Unmarshal(text, &r)
-	}
-	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read the response from %s: %w", client.Server, err)
-	}
-	return r, text, nil
 }
 
 func needsRecovery(r *api.Recovery) bool { return r.Catalog != "" || len(r.Tablets) > 0 }
@@ -124,11 +108,7 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 			lost, unknown = "?", m.Unknown
 		}
 		gone += m.Kept - m.First
-		topic := m.Topic
-		if topic == "" {
-			topic = m.TopicID
-		}
-		g.add(m.Connector, topic, m.Partition, m.First, m.Next, lost)
+		g.add(m.Connector, cmp.Or(m.Topic, m.TopicID), m.Partition, m.First, m.Next, lost)
 	}
 	if err := g.write(w); err != nil {
 		return err
@@ -149,12 +129,12 @@ func has(n int, noun string) string { return plural(n, noun) + english.PluralWor
 // writeLostTablets summarizes the lost tablets by table, because there may be thousands.
 func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {
 	type sums struct{ all, whole, none int }
-	tables, by := []string{}, map[string]*sums{}
+	by := map[string]*sums{}
 	for _, t := range tablets {
 		s := by[t.Table]
 		if s == nil {
 			s = &sums{}
-			by[t.Table], tables = s, append(tables, t.Table)
+			by[t.Table] = s
 		}
 		s.all++
 		if t.Whole {
@@ -164,9 +144,8 @@ func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {
 			s.none++
 		}
 	}
-	slices.Sort(tables)
 	g := newGrid("TABLE", ">TABLETS", ">COMPLETE", ">NO REPLICA LEFT")
-	for _, name := range tables {
+	for _, name := range slices.Sorted(maps.Keys(by)) {
 		s := by[name]
 		g.add(name, s.all, s.whole, s.none)
 	}

@@ -119,11 +119,7 @@ func (p *program) replay(ctx context.Context, client *api.Client, q url.Values, 
 		return fmt.Errorf("replay on %s: %w: run the command again to resume", client.Server, err)
 	}
 	if f.asJSON {
-		text, err := json.Marshal(last)
-		if err != nil {
-			return err
-		}
-		return p.printJSON(text)
+		return p.printJSON(last)
 	}
 	return p.printReplay(last)
 }

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -66,11 +66,15 @@ func (t *remoteTable) read(ctx context.Context, r query.Request) (*rowsResponse,
 	if err != nil {
 		return nil, err
 	}
-	r.Columns = nil
-	for _, c := range plan.Columns {
-		r.Columns = append(r.Columns, c.Name)
-	}
+	r.Columns = namesOf(plan.Columns)
 	return openRows(ctx, t.client, t.name, r, plan.Columns)
+}
+
+func namesOf(columns []schema.Column) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	return names
 }
 
 func (t *remoteTable) bind(r query.Request) (*query.Plan, error) {
@@ -82,13 +86,9 @@ func (t *remoteTable) bind(r query.Request) (*query.Plan, error) {
 }
 
 func openRows(ctx context.Context, client *api.Client, table string, r query.Request, columns []schema.Column) (*rowsResponse, error) {
-	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/rows", rowsQuery(r, "batches"), nil)
+	res, at, err := requestRows(ctx, client, table, r, "batches")
 	if err != nil {
 		return nil, err
-	}
-	at, err := strconv.ParseInt(res.Header.Get(api.TimestampHeader), 10, 64)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("response from %s: header %s: %w", client.Server, api.TimestampHeader, err), res.Body.Close())
 	}
 	res.Body = newReadAhead(res.Body)
 	in := query.NewStreamReader(bufio.NewReaderSize(res.Body, 256<<10))
@@ -98,11 +98,19 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at}, nil
 }
 
-// rowsQuery encodes a read as URL query parameters.
-func rowsQuery(r query.Request, format string) url.Values {
+// requestRows starts a read, and returns its response and its timestamp.
+func requestRows(ctx context.Context, client *api.Client, table string, r query.Request, format string) (*http.Response, int64, error) {
 	v := r.Values()
 	v.Set("format", format)
-	return v
+	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/rows", v, nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	at, err := strconv.ParseInt(res.Header.Get(api.TimestampHeader), 10, 64)
+	if err != nil {
+		return nil, 0, errors.Join(fmt.Errorf("response from %s: header %s: %w", client.Server, api.TimestampHeader, err), res.Body.Close())
+	}
+	return res, at, nil
 }
 
 // Next implements query.Stream. It rejects a batch whose columns differ from the requested ones,
@@ -129,44 +137,32 @@ func (a *rowsResponse) Next() (*batch.Batch, error) {
 }
 
 // count requests only the number of rows. It also returns the timestamp of the read.
-func (t *remoteTable) count(ctx context.Context, r query.Request) (number string, at int64, err error) {
+func (t *remoteTable) count(ctx context.Context, r query.Request) (rows, at int64, err error) {
 	if _, err := t.bind(r); err != nil {
-		return "", 0, err
+		return 0, 0, err
 	}
 	r.Count = true
-	res, err := t.client.Do(ctx, http.MethodGet, "/api/v1/tables/"+t.name+"/rows", rowsQuery(r, "ndjson"), nil)
+	res, at, err := requestRows(ctx, t.client, t.name, r, "ndjson")
 	if err != nil {
-		return "", 0, err
+		return 0, 0, err
 	}
 	defer res.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(res.Body, 64))
 	if err != nil {
-		return "", 0, fmt.Errorf("response from %s: %w", t.client.Server, err)
+		return 0, 0, fmt.Errorf("response from %s: %w", t.client.Server, err)
 	}
-	number = strings.TrimSpace(string(text))
-	if _, err := strconv.ParseInt(number, 10, 64); err != nil {
-		return "", 0, fmt.Errorf("response from %s: got %q, want a number", t.client.Server, number)
+	number := strings.TrimSpace(string(text))
+	if rows, err = strconv.ParseInt(number, 10, 64); err != nil {
+		return 0, 0, fmt.Errorf("response from %s: got %q, want a number", t.client.Server, number)
 	}
-	at, err = strconv.ParseInt(res.Header.Get(api.TimestampHeader), 10, 64)
-	if err != nil {
-		return "", 0, fmt.Errorf("response from %s: header %s: %w", t.client.Server, api.TimestampHeader, err)
-	}
-	return number, at, nil
+	return rows, at, nil
 }
 
 // copyBatches passes each batch of a stream to write, and returns the number of rows.
 func copyBatches(s query.Stream, write func(*batch.Batch) error) (rows int64, err error) {
-	for {
-		b, err := s.Next()
-		if err == io.EOF {
-			return rows, nil
-		}
-		if err == nil {
-			rows += int64(b.Rows)
-			err = write(b)
-		}
-		if err != nil {
-			return rows, err
-		}
-	}
+	err = read.Each(s, func(b *batch.Batch) error {
+		rows += int64(b.Rows)
+		return write(b)
+	})
+	return rows, err
 }

@@ -162,8 +162,8 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 		}
 		return p.printRows(table, in, in.columns, in.timestamp, o)
 	}
-	if o.format == "table" && (o.Limit == 0 || o.Limit > query.TableRows) {
-		o.Limit = query.TableRows // the limit of the table format
+	if o.format == "table" {
+		o.Limit = tableLimit(o.Limit)
 	}
 	in, err := table.read(ctx, o.Request)
 	if err != nil {

@@ -4,6 +4,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -76,7 +77,7 @@ type page struct {
 func writeStatus(w io.Writer, s *api.Status, colour bool, width int) error {
 	p := &page{colour: colour, width: width}
 	p.verdict(s)
-	p.warnings(s.Warnings)
+	p.sentences("note: ", s.Warnings)
 	p.nodes(s.Nodes)
 	p.connectors(s.Connectors)
 	p.tables(s.Tables)
@@ -104,9 +105,6 @@ func (p *page) verdict(s *api.Status) {
 	fmt.Fprintf(&p.out, "Cluster %s is %s. Durability %s, nyala %s.\n", s.Cluster, state, s.Durability, s.Version)
 	p.sentences("", s.Reasons)
 }
-
-// warnings prints notes, which do not affect the cluster's health.
-func (p *page) warnings(list []string) { p.sentences("note: ", list) }
 
 // sentences prints the first linesMax sentences of a list.
 func (p *page) sentences(before string, list []string) {
@@ -225,7 +223,7 @@ func (p *page) tablets(tablets []api.Tablet) {
 			continue
 		}
 		if lines++; lines <= linesMax {
-			g.add(t.ID, t.Table, t.Bucket, dash(strings.ReplaceAll(t.Range, "T00:00:00Z", "")), dash(t.Leader), dash(strings.Join(ill, ", ")))
+			g.add(t.ID, t.Table, t.Bucket, dash(shortRange(t.Range)), dash(t.Leader), dash(strings.Join(ill, ", ")))
 		}
 	}
 	p.section("Tablets that lack a replica or a leader"+firstOf(lines), g)
@@ -238,11 +236,6 @@ func firstOf(lines int) string {
 	return fmt.Sprintf(" (the first %d of %d)", linesMax, lines)
 }
 
-func dash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func dash(s string) string { return cmp.Or(s, "-") }
 
 func seconds(s float64) string { return strconv.FormatFloat(s, 'f', 1, 64) + " s" }

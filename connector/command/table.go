@@ -21,7 +21,6 @@ func (p *program) tableCommand() *cobra.Command {
 }
 
 func (p *program) tableListCommand() *cobra.Command {
-	var asJSON bool
 	c := &cobra.Command{
 		Use:     "list",
 		Short:   "List the tables with their row counts and sizes",
@@ -29,24 +28,13 @@ func (p *program) tableListCommand() *cobra.Command {
 		Example: "  nyala table list",
 		Args:    arguments(),
 	}
-	t := p.target(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print the tables as JSON")
-	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-		var tables []api.Table
-		text, err := get(ctx, client, "/api/v1/tables", &tables)
-		if err != nil {
-			return err
-		}
-		if asJSON {
-			return p.printJSON(text)
-		}
+	return showing(p, c, "/api/v1/tables", "print the tables as JSON", func(tables []api.Table) error {
 		g := newGrid("TABLE", ">ROWS", ">SIZE", ">TABLETS")
 		for _, t := range tables {
 			g.add(t.Name, count(t.Rows), size(t.Bytes), t.Tablets)
 		}
 		return g.write(p.stdout)
 	})
-	return c
 }
 
 func (p *program) tableDescribeCommand() *cobra.Command {

@@ -4,7 +4,6 @@ package command
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -50,21 +49,12 @@ start_from, regardless of what their consumer group has committed.`,
 				return err
 			}
 		}
-		res, err := client.Do(c.Context(), http.MethodDelete, "/api/v1/tables/"+name, nil, nil)
-		if err != nil {
+		var out api.DroppedTable
+		if _, err := call(c.Context(), client, http.MethodDelete, "/api/v1/tables/"+name, nil, &out); err != nil {
 			return err
 		}
-		defer res.Body.Close()
-		var out api.DroppedTable
-		if err := json.NewDecoder(res.Body).Decode(&out); err != nil {
-			return fmt.Errorf("cannot read the response from %s: %w", client.Server, err)
-		}
 		if asJSON {
-			text, err := json.Marshal(out)
-			if err != nil {
-				return err
-			}
-			return p.printJSON(text)
+			return p.printJSON(out)
 		}
 		text := fmt.Sprintf("Dropped table %s with %s", name, plural(out.Tablets, "tablet"))
 		if len(out.Connectors) > 0 {

@@ -3,9 +3,8 @@ package command
 // The nyala tablet list command.
 
 import (
-	"encoding/json"
+	"context"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,13 +32,9 @@ wakes when rows arrive.`,
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print all details as JSON")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 		var s api.Status
-		if _, err := get(c.Context(), client, "/api/v1/status", &s); err != nil {
+		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
 			return err
 		}
 		tablets := s.Tablets
@@ -50,11 +45,7 @@ wakes when rows arrive.`,
 			tablets = slices.DeleteFunc(tablets, func(t api.Tablet) bool { return t.Table != args[0] })
 		}
 		if asJSON {
-			raw, err := json.Marshal(tablets)
-			if err != nil {
-				return err
-			}
-			return p.printJSON(raw)
+			return p.printJSON(tablets)
 		}
 		g := newGrid("TABLET", "TABLE", "RANGE", ">BUCKET", "LEADER", ">ROWS", ">DEAD", ">SIZE", ">FILES", ">HEIGHT")
 		for _, t := range tablets {
@@ -65,11 +56,8 @@ wakes when rows arrive.`,
 			g.add(t.ID, t.Table, dash(shortRange(t.Range)), t.Bucket, leader,
 				count(t.Rows), count(r.DeadRows), size(t.Bytes), r.DiskRowSets, r.Height)
 		}
-		var out strings.Builder
-		g.write(&out)
-		_, err = p.stdout.Write([]byte(out.String()))
-		return err
-	}
+		return g.write(p.stdout)
+	})
 	return c
 }
 

@@ -3,8 +3,8 @@ package command
 // The nyala tablet flush and nyala tablet compact commands.
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -59,17 +59,9 @@ func (p *program) tabletWorkCommand(c *cobra.Command, route, nothing string) *co
 		}
 		done, failed := p.workOn(ctx, client, tablets, route)
 		if asJSON {
-			raw, err := json.Marshal(done)
-			if err == nil {
-				err = p.printJSON(raw)
-			}
-			if err != nil {
-				return err
-			}
-		} else if err := p.printWork(done, route, nothing); err != nil {
-			return err
+			return cmp.Or(p.printJSON(done), failed)
 		}
-		return failed
+		return cmp.Or(p.printWork(done, route, nothing), failed)
 	})
 	return c
 }
@@ -94,7 +86,9 @@ func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.
 	g.SetLimit(workConcurrency)
 	for i, t := range tablets {
 		g.Go(func() error {
-			failed[i] = p.workOnOne(ctx, client, t.ID, route, &done[i])
+			if _, err := call(ctx, client, http.MethodPost, "/api/v1/tablets/"+t.ID+"/"+route, nil, &done[i]); err != nil {
+				failed[i] = fmt.Errorf("tablet %s: %w", t.ID, err)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			ready++
@@ -113,18 +107,6 @@ func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.
 		return done, failed[0]
 	}
 	return done, fmt.Errorf("%w (%s more also failed)", failed[0], plural(len(failed)-1, "tablet"))
-}
-
-func (p *program) workOnOne(ctx context.Context, client *api.Client, tablet, route string, out *api.TabletWork) error {
-	res, err := client.Do(ctx, http.MethodPost, "/api/v1/tablets/"+tablet+"/"+route, nil, nil)
-	if err != nil {
-		return fmt.Errorf("tablet %s: %w", tablet, err)
-	}
-	defer res.Body.Close()
-	if err := json.NewDecoder(res.Body).Decode(out); err != nil {
-		return fmt.Errorf("tablet %s: cannot read the response from %s: %w", tablet, client.Server, err)
-	}
-	return nil
 }
 
 func (p *program) printWork(done []api.TabletWork, route, nothing string) error {

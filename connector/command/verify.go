@@ -3,11 +3,13 @@ package command
 // The nyala verify command, with its progress bar and report.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -74,7 +76,7 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 		return err
 	}
 	defer res.Body.Close()
-	show := p.newVerifyScreen(table)
+	show := &verifyScreen{p: p, table: table}
 	v := verified{Listed: []api.Difference{}}
 	for in := json.NewDecoder(res.Body); err == nil; {
 		var e api.VerifyEvent
@@ -100,7 +102,7 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 		return fmt.Errorf("the response from %s was truncated: check that the node is still running", client.Server)
 	}
 	if o.json {
-		err = p.printVerifiedJSON(v)
+		err = p.printJSON(v)
 	} else {
 		err = p.printVerified(v)
 	}
@@ -117,10 +119,6 @@ type verifyScreen struct {
 	table string
 	step  string
 	bar   *progressbar.ProgressBar
-}
-
-func (p *program) newVerifyScreen(table string) *verifyScreen {
-	return &verifyScreen{p: p, table: table}
 }
 
 var verifySteps = map[string]struct{ words, unit string }{
@@ -154,13 +152,7 @@ func (s *verifyScreen) begin(e *api.VerifyProgress) {
 		fmt.Fprintln(s.p.stderr, words)
 		return
 	}
-	total := e.Total
-	if total == 0 {
-		total = -1
-	}
-	s.bar = progressbar.NewOptions64(total, progressbar.OptionSetWriter(unescaped(s.p.stderr)), progressbar.OptionSetDescription(words),
-		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(step.unit),
-		progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
+	s.bar = s.p.newBar(cmp.Or(e.Total, -1), words, step.unit)
 }
 
 func (s *verifyScreen) end() {
@@ -168,14 +160,6 @@ func (s *verifyScreen) end() {
 		_ = s.bar.Clear()
 		s.bar = nil
 	}
-}
-
-func (p *program) printVerifiedJSON(v verified) error {
-	text, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return p.printJSON(text)
 }
 
 func (p *program) printVerified(v verified) error {
@@ -221,10 +205,6 @@ func (p *program) printVerifiedSources(v verified) error {
 	fmt.Fprintln(p.stdout)
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">FROM", ">TO", ">RECORDS", ">DEAD LETTERS", ">GAPS", ">GONE", "")
 	for _, s := range v.Sources {
-		topic := s.Topic
-		if topic == "" {
-			topic = s.TopicID
-		}
 		from, to := any(s.First), any(s.NothingFrom)
 		note := s.Reason
 		if note != "" {
@@ -236,7 +216,7 @@ func (p *program) printVerifiedSources(v verified) error {
 		if s.Skipped > 0 && note == "" {
 			note = fmt.Sprintf("%s before its start, not compared", plural(s.Skipped, "offset"))
 		}
-		g.add(s.Connector, topic, s.Partition, from, to, s.Records, s.DeadLetters, s.Gaps, s.Gone, note)
+		g.add(s.Connector, cmp.Or(s.Topic, s.TopicID), s.Partition, from, to, s.Records, s.DeadLetters, s.Gaps, s.Gone, note)
 	}
 	return g.write(p.stdout)
 }
@@ -285,17 +265,10 @@ func (p *program) printDifferentValues(list []api.Difference) error {
 			continue
 		}
 		fmt.Fprintf(p.stdout, "\n%s %s\n", d.Kind, shortText([]byte(d.Key)))
-		var names []string
-		for _, side := range []map[string]string{d.Record, d.Row} {
-			for name := range side {
-				if !slices.Contains(names, name) {
-					names = append(names, name)
-				}
-			}
-		}
+		names := slices.AppendSeq(slices.Collect(maps.Keys(d.Record)), maps.Keys(d.Row))
 		slices.Sort(names)
 		g := newGrid("COLUMN", "RECORD", "TABLE")
-		for _, name := range names {
+		for _, name := range slices.Compact(names) {
 			cells := []any{name, "-", "-"}
 			for i, side := range []map[string]string{d.Record, d.Row} {
 				if text, ok := side[name]; ok {
