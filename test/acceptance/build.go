@@ -25,21 +25,28 @@ func Build(dir string) (binary string, err error) {
 	return binary, err
 }
 
+// FindRelease returns an error if the repository's history lacks a commit.
+func FindRelease(commit string) error {
+	if _, err := runIn("", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
+		return fmt.Errorf("the repository's history lacks the release %s: run git fetch --unshallow: %w", commit, err)
+	}
+	return nil
+}
+
 // Patch replaces a text in a source file of a release.
 type Patch struct{ File, Old, New string }
 
 // BuildRelease returns the binary of a commit of the repository's history. It is built once, and kept
 // in the user's cache folder. A clone that lacks the commit is an error, even if the binary is cached.
 func BuildRelease(commit string, patches ...Patch) (binary string, err error) {
-	hash, err := runIn("", "git", "rev-parse", "--verify", commit+"^{commit}")
-	if err != nil {
-		return "", fmt.Errorf("the repository's history lacks the release %s: fetch all of it (git fetch --unshallow): %w", commit, err)
+	if err := FindRelease(commit); err != nil {
+		return "", err
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, "nyala", "releases", hash)
+	dir := filepath.Join(cache, "nyala", "releases", commit)
 	if binary = filepath.Join(dir, "nyala"); len(patches) > 0 {
 		binary += fmt.Sprintf("-%.4x", sha256.Sum256(fmt.Append(nil, patches)))
 	}
@@ -54,7 +61,7 @@ func BuildRelease(commit string, patches ...Patch) (binary string, err error) {
 		return "", err
 	}
 	defer os.RemoveAll(source)
-	if err := extract(hash, source, patches); err != nil {
+	if err := extract(commit, source, patches); err != nil {
 		return "", err
 	}
 	if _, err := runIn(source, "go", "build", "-buildvcs=false", "-o", "built", "."); err != nil {
