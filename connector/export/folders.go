@@ -3,6 +3,7 @@ package export
 // The names of the partition directories.
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -40,19 +41,10 @@ func folderKey(s *schema.Schema) string {
 		unit = "minute"
 	}
 	key := strings.TrimLeft(c.Name+"_"+unit, "_")
-	for taken(s, key) {
+	for slices.ContainsFunc(s.Columns, func(c schema.Column) bool { return strings.EqualFold(c.Name, key) }) {
 		key += "_folder"
 	}
 	return key
-}
-
-func taken(s *schema.Schema, name string) bool {
-	for _, c := range s.Columns {
-		if strings.EqualFold(c.Name, name) {
-			return true
-		}
-	}
-	return false
 }
 
 // folder returns the directory name for the range that starts at low, or "" for a table without

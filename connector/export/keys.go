@@ -163,10 +163,7 @@ func (s *Snapshot) Request(tablet uint64, columns []schema.Column, since int64) 
 // DefaultsSince reports whether a column with a default was added after a schema version. Adding
 // one changes all rows without rewriting them.
 func (s *Snapshot) DefaultsSince(version uint32) bool {
-	for _, c := range s.Schema.Columns {
-		if c.Since > version && c.Default != nil && !c.Default.Null {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Schema.Columns, func(c schema.Column) bool {
+		return c.Since > version && c.Default != nil && !c.Default.Null
+	})
 }

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -108,21 +107,9 @@ func (d *demo) counted(ctx context.Context, client *api.Client) (evidence, error
 	return evidence{what: "counted", rows: rows}, err
 }
 
-func countRows(ctx context.Context, client *api.Client, table string) (int64, error) {
-	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/rows", query.Request{Count: true}.Values(), nil)
-	if err != nil {
-		return 0, err
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, 64))
-	if err != nil {
-		return 0, fmt.Errorf("demo: counting rows: %w", err)
-	}
-	rows, err := strconv.ParseInt(strings.TrimSpace(string(body)), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("demo: counting rows: got %q, want a number", body)
-	}
-	return rows, nil
+func countRows(ctx context.Context, client *api.Client, table string) (rows int64, err error) {
+	err = client.Get(ctx, "/api/v1/tables/"+table+"/rows", query.Request{Count: true}.Values(), &rows)
+	return rows, err
 }
 
 // scanned streams every row over HTTP.
