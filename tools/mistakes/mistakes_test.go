@@ -84,7 +84,7 @@ func TestNamedTestsFindMistakes(t *testing.T) {
 // binary's source directories.
 func build(t *testing.T, room string) string {
 	t.Helper()
-	for _, dir := range []string{"connector", "ingest", "offsets", "raftlog", "store"} {
+	for _, dir := range []string{"connector", "ingest", "internal", "offsets", "raftlog", "store"} {
 		if err := filepath.WalkDir(filepath.Join(root, dir), func(string, fs.DirEntry, error) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
