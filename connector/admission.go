@@ -1,6 +1,6 @@
 package connector
 
-// Whether this node's data directory may take part in the cluster, and what to do if it may not.
+// Admission: whether this node's data directory may join the cluster, and the remedy if it may not.
 
 import (
 	"context"
@@ -24,18 +24,18 @@ import (
 	"nyala/raftlog"
 )
 
-// probeLimit is how long a start waits for a machine that does not answer.
+// probeLimit is how long startup waits for an unresponsive machine.
 const probeLimit = time.Second
 
 // admission keeps a node out of the cluster while its peers know that it would do harm there.
 //
-// Every handshake is judged (raftlog.RejectedError), so two nodes that must not talk never do. But a
-// restored snapshot could elect a leader together with a peer that knows no better. So a node first
-// meets all peers that are up, and starts no group while one of them objects. It waits instead of
-// exiting, because the others may be the ones with the wrong directories.
+// Every handshake is checked (raftlog.RejectedError), so incompatible nodes never talk. But a
+// restored snapshot could elect a leader together with a peer that does not know it is stale. So a
+// node first contacts all running peers, and starts no group while one of them objects. It waits
+// instead of exiting, because the others may be the ones with the wrong directories.
 type admission struct {
 	self       configs.ClusterNode
-	nodes      []configs.ClusterNode // of the configuration
+	nodes      []configs.ClusterNode // all configured nodes
 	others     []string              // their ids, without this node's
 	catalog    *catalog.Catalog
 	raft       *raftlog.Log
@@ -44,9 +44,9 @@ type admission struct {
 	phase      *phase
 	log        *slog.Logger
 
-	passed atomic.Bool            // await sets it
-	held   atomic.Pointer[string] // why await waits; nil if it does not
-	mixed  atomic.Pointer[error]  // watchReleases sets it
+	passed atomic.Bool            // set by await
+	held   atomic.Pointer[string] // why await is blocked; nil if it is not
+	mixed  atomic.Pointer[error]  // set by watchReleases
 }
 
 // await returns when no peer objects to this node, or with an error when ctx is done.
@@ -69,11 +69,11 @@ func (a *admission) await(ctx context.Context) error {
 	})
 }
 
-// meetPeers shakes hands with all other nodes, and returns why this one has to wait.
+// meetPeers performs a handshake with every other node, and returns why this one has to wait.
 func (a *admission) meetPeers(ctx context.Context) error {
 	var strangers []*raftlog.RejectedError
 	var met []string
-	_, failed := peer.AskEach(ctx, a.others, probeLimit, a.raft.Probe)
+	_, failed := peer.QueryEach(ctx, a.others, probeLimit, a.raft.Probe)
 	for _, node := range a.others {
 		var r *raftlog.RejectedError
 		switch err := failed[node]; {
@@ -101,13 +101,13 @@ func (a *admission) meetPeers(ctx context.Context) error {
 	return a.unreachable(ctx, met)
 }
 
-// checkReleases returns an error if one of the nodes runs a release that supports no rolling upgrade
-// to this one. The handshake cannot tell such a release from the previous one.
+// checkReleases returns an error if a node runs a release that has no rolling upgrade to this one.
+// The handshake cannot distinguish such a release from the previous one.
 func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
 	if a.catalog.Snapshot().Format >= catalog.FormatRecords {
 		return nil // every node has run a later release, and no earlier one opens its catalog
 	}
-	said, _ := peer.AskEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
+	said, _ := peer.QueryEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
 		address := a.nodes[slices.IndexFunc(a.nodes, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
 		err = a.peers.Get(ctx, node, address, "/internal/v1/local", &l)
 		return l, err
@@ -120,7 +120,7 @@ func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
 		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(said)), ", "), catalog.FormatRecords)
 }
 
-// watchReleases ends this node if a release that is too old starts after it. Once the format is
+// watchReleases stops this node if a release that is too old starts after it. Once the format is
 // raised, the handshake rejects that release instead.
 func (a *admission) watchReleases(ctx context.Context) {
 	for ctx.Err() == nil && a.catalog.Snapshot().Format < catalog.FormatRecords {
@@ -142,7 +142,8 @@ func (a *admission) outdated() error {
 	return nil
 }
 
-// evicted returns why a node that has passed await must end: a peer that was down then objects now.
+// evicted returns why a node that has passed await must exit: a peer that was down then objects
+// now.
 func (a *admission) evicted() error {
 	if !a.passed.Load() {
 		return nil
@@ -153,13 +154,13 @@ func (a *admission) evicted() error {
 	return a.outdated()
 }
 
-// dialBack is a node's answer to peer.MethodDialBack.
+// dialBack is a node's response to peer.MethodDialBack.
 type dialBack struct {
-	Address string `json:"address"`         // of the caller, in the answering node's file
-	Fault   string `json:"fault,omitempty"` // why the caller was not reached there
+	Address string `json:"address"`         // the caller's address in the responding node's configuration
+	Fault   string `json:"fault,omitempty"` // why the caller was unreachable there
 }
 
-// answerDialBack connects to the caller at its configured address. process names the caller.
+// answerDialBack connects to the caller at its configured address. process identifies the caller.
 func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
 	out := dialBack{Address: peer.Address(a.nodes, from)}
 	if out.Address == "" {
@@ -175,13 +176,13 @@ func (a *admission) answerDialBack(ctx context.Context, from string, process []b
 	return json.Marshal(out)
 }
 
-// errNoAnswer says that no node has told whether it can connect to this one.
+// errNoAnswer means that no node has reported whether it can connect to this one.
 var errNoAnswer = errors.New("connector: no node answers")
 
 // unreachable returns an error unless one of the nodes can connect to this one. A node that cannot try,
 // such as one of an older release, does not object.
 func (a *admission) unreachable(ctx context.Context, nodes []string) error {
-	answers, _ := peer.AskEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
+	answers, _ := peer.QueryEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
 		out, err := peer.Call[dialBack](ctx, a.raft, node, peer.MethodDialBack, []byte(a.raft.Process()))
 		if errors.Is(err, raftlog.ErrUnavailable) || errors.Is(err, raftlog.ErrUnknown) {
 			return out, err
@@ -201,8 +202,8 @@ func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 		strings.Join(names, ", "), a.self.Peer, names[0], first.Address, first.Fault)
 }
 
-// checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this node,
-// it also rejects those for a table, which would wait for a leader.
+// checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this
+// node, it also rejects table requests, which would block waiting for a leader.
 func (a *admission) checkRequest(r *http.Request) error {
 	if why := a.held.Load(); why != nil && len(a.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)

@@ -19,7 +19,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// newKeptCluster has 100 rows from Kafka, and one that only the cluster has: 101 in all.
+// newKeptCluster has 101 rows: 100 from Kafka, and one direct write.
 func newKeptCluster(t *testing.T, nodes, replicas int) *cluster {
 	c := newCluster(t, nodes, replicas, 1)
 	c.segment, c.flush = 64<<10, FlushOptions{Age: time.Second}
@@ -30,7 +30,7 @@ func newKeptCluster(t *testing.T, nodes, replicas int) *cluster {
 	c.writeDirect("n1", 1)
 	c.await("n1", 101)
 	c.awaitHealthy("n1")
-	time.Sleep(3 * time.Second) // rows and catalog reach their files
+	time.Sleep(3 * time.Second) // rows and catalog are flushed
 	return c
 }
 
@@ -41,7 +41,7 @@ func (c *cluster) writeDirect(id string, sequence int) {
 	c.postUntilAnswered(id, fmt.Sprintf("source=test&sequence=%d", sequence), row)
 }
 
-// startWith starts a node on a disk, and returns the disk that it had.
+// startWith starts a node on a disk, and returns its previous disk.
 func (c *cluster) startWith(id string, d *disk) (before *disk) {
 	c.t.Helper()
 	if c.nodes[id] != nil {
@@ -70,7 +70,7 @@ func (c *cluster) copyDisk(id string) *disk {
 	return newDisk(copied)
 }
 
-// awaitReasonOf waits until a node gives a reason with all the words for not being healthy.
+// awaitReasonOf waits until a node reports an unhealthy reason that contains all the words.
 func (c *cluster) awaitReasonOf(n *Node, words ...string) {
 	c.t.Helper()
 	var s api.Status
@@ -86,15 +86,15 @@ func (c *cluster) awaitReasonOf(n *Node, words ...string) {
 	c.t.Fatalf("%s gives no reason with %q: %q", n.options.Node, words, s.Reasons)
 }
 
-// storedState is what a node has on its disk beside the log.
+// storedState returns a node's files on disk, except the log.
 func (c *cluster) storedState(id string) files {
 	all := tree(c.t, c.disks[id].Mem, "data/"+id)
 	maps.DeleteFunc(all, func(name string, _ []byte) bool { return strings.Contains(name, "/wal/") })
 	return all
 }
 
-// TestVolumesReturnAfterEmptyStart: all nodes start without their volumes and found a second cluster,
-// which reads new records. The volumes return one by one.
+// TestVolumesReturnAfterEmptyStart: all nodes start without their volumes and create a second
+// cluster, which reads new records. The volumes return one by one.
 func TestVolumesReturnAfterEmptyStart(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"1", "123", "231", "312", "45213"} {
@@ -180,8 +180,8 @@ func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 	})
 }
 
-// TestEmptyDirectoryCostsNoQuorum: a table has one replica, and a volume is not mounted. The node waits
-// for it, or for the operator's word that it is lost.
+// TestEmptyDirectoryCostsNoQuorum: a table has one replica, and a volume is not mounted. The node
+// waits for it, or for the operator to declare it lost.
 func TestEmptyDirectoryCostsNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newKeptCluster(t, 3, 1)
@@ -213,7 +213,7 @@ func (c *cluster) moved(id, host string) *configs.Config {
 	return &file
 }
 
-// startElsewhere runs a process as a node on the machine n9, which no other node's file has.
+// startElsewhere starts a node on the machine n9, which is in no other node's configuration.
 func (c *cluster) startElsewhere(id string, d *disk) *Node {
 	c.t.Helper()
 	c.starts++
@@ -247,7 +247,7 @@ func TestSecondProcessEvictsNoNode(t *testing.T) {
 				c.stop("n2")
 				time.Sleep(10 * time.Second)
 				if twin.system.Member() != nil {
-					t.Fatal("the second process took the place of the stopped one")
+					t.Fatal("the second process replaced the stopped one")
 				}
 				c.start("n2")
 				c.produce(100, 200)
@@ -308,7 +308,7 @@ func TestUnreachableNodeReadsNoPartition(t *testing.T) {
 // runs.
 func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 	t.Parallel()
-	for role, want := range map[string]string{"leader": "they cannot reach it", "follower": "is not reached by it"} {
+	for role, want := range map[string]string{"leader": "they cannot reach it", "follower": "the leader cannot reach it"} {
 		t.Run(role, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newReadingCluster(t, 3)
@@ -321,7 +321,7 @@ func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 				others := c.nodes[id].data.others
 				for _, other := range others {
 					c.given[other] = c.moved(id, "n9")
-					c.net.Block(other+":7401", "n9:7401") // a refused connection would start an election
+					c.net.Block(other+":7401", "n9:7401") // a rejected connection would start an election
 					c.startWith(other, c.disks[other])
 					time.Sleep(3 * time.Second)
 				}
@@ -333,8 +333,8 @@ func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 	}
 }
 
-// TestRestoredSnapshotNeverVotes: a node is set back to a copy of its directory. The copy of a running
-// node has the same number of starts as the original.
+// TestRestoredSnapshotNeverVotes: a node is restored from a copy of its directory. The copy of a
+// running node has the same start count as the original.
 func TestRestoredSnapshotNeverVotes(t *testing.T) {
 	t.Parallel()
 	for _, taken := range []string{"stopped", "running", "page_cache"} {
@@ -384,11 +384,11 @@ func TestRestoredSnapshotNeverVotes(t *testing.T) {
 	}
 }
 
-// seenSaved is longer than a node keeps its peers' progress in memory only.
+// seenSaved exceeds the time until a node persists its peers' progress.
 const seenSaved = 12 * time.Second
 
-// TestRestoredQuorumStopsWhenWitnessReturns: two nodes are set back while the third is off, so nobody can
-// know. They end when it returns, and either state can be kept.
+// TestRestoredQuorumStopsWhenWitnessReturns: two nodes are restored while the third is down, so no
+// node can detect it. They exit when it returns, and either state can be kept.
 func TestRestoredQuorumStopsWhenWitnessReturns(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []string{"restored", "newer"} {
@@ -502,7 +502,7 @@ func TestDisksOfUnmountedDataDirectoryAreKept(t *testing.T) {
 			put(t, d.Mem, name, nil)
 		}
 		if err := c.tryStart("n1"); err == nil || !strings.Contains(err.Error(), "data/n1 are both mounted") {
-			t.Fatalf("the start says %v, want it to ask for the volume", err)
+			t.Fatalf("got %v, want an error that names the volume", err)
 		}
 		if !maps.EqualFunc(before, tree(t, d.Mem, "a"), slices.Equal) {
 			t.Error("the disk was changed")

@@ -23,7 +23,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// asleep counts the tablets of a table that sleep, by the catalog of a node, and those that run there.
+// asleep counts a table's sleeping tablets according to a node's catalog, and those running on that
+// node.
 func (c *cluster) asleep(id string) (asleep, running int) {
 	n := c.nodes[id]
 	view := n.catalog.Snapshot()
@@ -39,7 +40,7 @@ func (c *cluster) asleep(id string) (asleep, running int) {
 	return asleep, running
 }
 
-// awaitAsleep waits until so many tablets sleep and no others run, on all nodes.
+// awaitAsleep waits until all nodes have the given numbers of sleeping and running tablets.
 func (c *cluster) awaitAsleep(asleep, running int) {
 	c.t.Helper()
 	var gotAsleep, gotRunning int
@@ -56,7 +57,7 @@ func (c *cluster) awaitAsleep(asleep, running int) {
 	}
 }
 
-// count asks a node for the number of rows as of a time; 0: now.
+// count queries a node for the number of rows at a timestamp; 0 means now.
 func (c *cluster) count(id string, at int64) (rows, timestamp int64) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -75,8 +76,8 @@ func (c *cluster) count(id string, at int64) (rows, timestamp int64) {
 	}
 }
 
-// TestOldRangesSleep writes rows of some days. When nobody writes them any more their tablets sleep:
-// they are read as before, also by a cluster that starts anew, and late rows wake them.
+// TestOldRangesSleep writes rows for several days. Their tablets sleep once the writes stop. They
+// stay readable, also after a cluster restart, and late rows wake them.
 func TestOldRangesSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
@@ -91,7 +92,7 @@ func TestOldRangesSleep(t *testing.T) {
 		}
 		c.produceAt(times...)
 		c.await("n1", 200)
-		c.awaitAsleep(8, 3) // not those of today, tomorrow and yesterday
+		c.awaitAsleep(8, 3) // all but today, tomorrow and yesterday
 		_, before := c.count("n1", 0)
 		c.await("n2", 200)
 
@@ -113,7 +114,7 @@ func TestOldRangesSleep(t *testing.T) {
 		c.startAll()
 		c.await("n2", 202)
 		c.awaitAsleep(8, 3)
-		for id, n := range c.nodes { // nothing of their logs is left that would keep a segment
+		for id, n := range c.nodes { // none of their log entries pins a segment
 			for _, tablet := range n.catalog.Snapshot().Tablets {
 				if bytes := n.raft.Bytes(raftlog.GroupID(tablet.ID), 0); tablet.Asleep != nil && bytes > 0 {
 					t.Errorf("node %s: the log has %d bytes of tablet %d, which sleeps", id, bytes, tablet.ID)
@@ -127,7 +128,7 @@ func TestOldRangesSleep(t *testing.T) {
 	})
 }
 
-// TestVerifyAsleep verifies a table of one node whose old tablets sleep. One of them has only rows of
+// TestVerifyAsleep verifies a single-node table whose old tablets sleep. One of them holds only
 // replayed dead letters.
 func TestVerifyAsleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -146,7 +147,7 @@ func TestVerifyAsleep(t *testing.T) {
 
 		topic := c.nodes["n1"].catalog.Checkpoints()[0].Source.Topic
 		rows := ingest.SystemRows(schema.DeadLetters())
-		for at := range int64(30) { // offsets beyond what was read, so that nobody asks Kafka for them
+		for at := range int64(30) { // offsets beyond what was read, so that they are not fetched from Kafka
 			event := fmt.Sprintf(`{"id":%d,"at":%d}`, 1000+at, now.AddDate(0, 0, -6).UnixMilli())
 			for i, v := range []schema.Value{
 				{Bytes: topic[:]}, {}, number(1000 + at), words("app"), words("app"), number(now.UnixMicro()),
@@ -169,8 +170,8 @@ func TestVerifyAsleep(t *testing.T) {
 	})
 }
 
-// TestDamageAsleep damages the files of a sleeping tablet on one node. They are found although nobody
-// reads them, and copied from a node where the tablet sleeps as well. Then they are closed.
+// TestDamageAsleep damages a sleeping tablet's files on one node. The damage is detected without
+// any read, and repaired from a node where the tablet also sleeps. The files are then closed.
 func TestDamageAsleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -204,15 +205,15 @@ func TestDamageAsleep(t *testing.T) {
 		}
 		for id, n := range c.nodes {
 			if open, _ := n.replicas.Counts(); open > 0 {
-				t.Errorf("node %s: the files of %d sleeping tablets are still open, and nobody reads them", id, open)
+				t.Errorf("node %s: the files of %d sleeping tablets are idle but still open", id, open)
 			}
 		}
 		c.stopAll()
 	})
 }
 
-// TestSleepAfterRepair: a replica that was repaired shortly before its tablet fell asleep is whole, and the
-// status says so.
+// TestSleepAfterRepair: a replica that was repaired shortly before its tablet went to sleep is
+// intact, and the status says so.
 func TestSleepAfterRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -233,15 +234,15 @@ func TestSleepAfterRepair(t *testing.T) {
 	})
 }
 
-// TestForgottenConnectorKeepsRangesAwake takes a connector out of the file before its checkpoint has
-// passed what is in the table. Its tablets do not sleep, and the status says what would help.
+// TestForgottenConnectorKeepsRangesAwake removes a connector from the file before its checkpoint
+// has passed the table's rows. Its tablets do not sleep, and the status names the remedy.
 func TestForgottenConnectorKeepsRangesAwake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 1, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.sleep = 20 * time.Second
 		c.startAll()
 		c.produceAt(time.Now().AddDate(0, 0, -5).UnixMilli())
-		for len(c.nodes["n1"].catalog.Snapshot().Tablets) < 7 { // the range of the row is made
+		for len(c.nodes["n1"].catalog.Snapshot().Tablets) < 7 { // until the row's range is created
 			time.Sleep(time.Millisecond)
 		}
 		for rows, _ := c.rows("n1"); len(rows) == 0; rows, _ = c.rows("n1") {

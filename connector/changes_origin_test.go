@@ -15,7 +15,7 @@ import (
 	"nyala/store/schema"
 )
 
-// newShardsCluster has a table whose column text takes the source table.
+// newShardsCluster has a table whose text column holds the source table's name.
 func newShardsCluster(t *testing.T, key string) *cluster {
 	config := strings.Replace(rangedConfig, "primary_key: [at, id]", "primary_key: "+key, 1)
 	if strings.Contains(key, "text") {

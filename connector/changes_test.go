@@ -21,7 +21,7 @@ const (
 	withheld      = "__debezium_unavailable_value"
 )
 
-// changeDay is a day before the time at which every bubble begins.
+// changeDay returns a day before the start of every bubble.
 func changeDay(ago int) time.Time { return time.Date(2000, 1, 1-ago, 0, 0, 0, 0, time.UTC) }
 
 func changeEvent(daysAgo, id int, text string) string {
@@ -43,18 +43,18 @@ func (c *cluster) changeConnector(version uint32, change func(*configs.Connector
 	c.changeTo(&config, version)
 }
 
-// TestKeptValues follows values that records keep through files, a replay and verify.
+// TestKeptValues checks the values that records keep through flushes, a replay and a verification.
 func TestKeptValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newChangesCluster(t, 1)
 		defer c.stopAll()
 		c.send(0, changeEvent(5, 1, "a"), changeEvent(0, 2, "b"), changeEvent(0, 2, withheld), changeEvent(0, 3, withheld))
 		c.awaitAsleep(1, 2)
-		c.produceValues(slices.Repeat([]string{changeEvent(5, 1, withheld)}, 1100)...) // more than an entry takes
+		c.produceValues(slices.Repeat([]string{changeEvent(5, 1, withheld)}, 1100)...) // more than fit in one entry
 		c.send(0, strings.Replace(changeEvent(0, 2, withheld), `"id"`, `"new":1,"id"`, 1))
 		c.awaitRead("n1", 0, 1105)
 		c.changeConnector(2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
-		time.Sleep(time.Minute + time.Second) // until verify trusts that these settings decide the replay
+		time.Sleep(time.Minute + time.Second) // until verify trusts that the replay uses these settings
 		if r, err := c.replayOn("n2", replay.Request{}); err != nil || r.Replayed != 1 {
 			t.Fatalf("replay: %+v %v", r, err)
 		}

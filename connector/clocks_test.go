@@ -45,7 +45,7 @@ func (c *cluster) eventsTable() *catalog.Table {
 	return t
 }
 
-// askSite sends a request to a node's routes.
+// askSite sends a request to a node's HTTP handlers.
 func (c *cluster) askSite(id, method, target string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	c.nodes[id].routes.Users().ServeHTTP(w, httptest.NewRequestWithContext(c.t.Context(), method, target, nil))
@@ -56,7 +56,7 @@ func (c *cluster) confirmTime(at time.Time) *httptest.ResponseRecorder {
 	return c.askSite("n1", http.MethodPost, "/api/v1/clock/confirm?time="+at.UTC().Format(time.RFC3339))
 }
 
-// wantTimestampsRight fails if a read, a tablet or the catalog has a timestamp that is not the present.
+// wantTimestampsRight fails if a read, a tablet or the catalog has a timestamp that is not current.
 func (c *cluster) wantTimestampsRight() {
 	c.t.Helper()
 	for id, n := range c.nodes {
@@ -68,7 +68,7 @@ func (c *cluster) wantTimestampsRight() {
 	}
 }
 
-// wantEnginesFresh fails unless the live table and the export have so many rows.
+// wantEnginesFresh fails unless the live table and the export have the given number of rows.
 func (c *cluster) wantEnginesFresh(rows int) {
 	c.t.Helper()
 	var answer struct{ Metadata iceberg.Table }
@@ -90,7 +90,8 @@ func (c *cluster) wantEnginesFresh(rows int) {
 
 const everyMinute = "exports: [{table: events, to: /lake, every: 1m}]\n"
 
-// Each node in turn has the wrong clock, so it leads tablets and the catalog, and answers reads.
+// Each node has the wrong clock in turn, so the wrong one leads tablets and the catalog, and serves
+// reads.
 func TestOneWrongClockStampsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 3, clusterConfig+everyMinute)
@@ -122,7 +123,7 @@ func TestOneWrongClockStampsNothing(t *testing.T) {
 	})
 }
 
-// Of two clocks neither is a majority. The one that continues the cluster's time counts.
+// Two clocks have no single median. The one that continues the cluster's time wins.
 func TestWrongClockWhileANodeIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 3, clusterConfig)
@@ -261,7 +262,7 @@ func TestOneLateClockDoesNotStopRetention(t *testing.T) {
 	})
 }
 
-// The tablets get the timestamps that a release without these guards has left after a wrong clock.
+// The tablets get the timestamps that a wrong clock left under a release without these guards.
 func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "connectors:", "    history: 1m\nconnectors:", 1)
@@ -306,7 +307,7 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 	})
 }
 
-// The table gets the floor that a release without these guards has left after a wrong clock.
+// The table gets the floor that a wrong clock left under a release without these guards.
 func TestFloorThatIsAheadIsLowered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 0, retain: 30d"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -354,7 +355,7 @@ func TestRecordsWaitWhileTheFloorIsAhead(t *testing.T) {
 	})
 }
 
-// A device sends the same time again and again, to all partitions and buckets.
+// A device repeatedly sends the same time to all partitions and buckets.
 func TestStuckProducerDoesNotStopRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 3, retainConfig("every: 10s, ahead: 1, retain: 20s, late: dead_letter"))
@@ -382,7 +383,7 @@ func TestStuckProducerDoesNotStopRetention(t *testing.T) {
 	})
 }
 
-// A tablet cannot sleep while a replica is down, so it would be useless to wait for its drop.
+// A tablet cannot sleep while a replica is down, so waiting for its drop would be useless.
 func TestDueRangeTakesRowsWhileANodeIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 3, retainConfig("every: 1m, ahead: 1, retain: 1m"))

@@ -32,12 +32,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// cluster is whole nodes, a broker, a network and disks, all in memory and in one bubble.
+// cluster is a set of complete nodes with a broker, a network and disks, all in memory and in one
+// bubble.
 type cluster struct {
 	t         *testing.T
 	config    *configs.Config
-	given     map[string]*configs.Config // a node's own file, where it is another one
-	knows     map[string]decode.Rules    // the newest that a node's nyala knows, where it is an older one
+	given     map[string]*configs.Config // per-node configuration overrides
+	knows     map[string]decode.Rules    // the newest rules of nodes that run an older nyala
 	oldFormat int                        // the data format of such a node; 0: that of the previous release
 	net       *simnet.Network
 	kafka     kfake.VirtualNetwork
@@ -49,32 +50,32 @@ type cluster struct {
 	clocks    map[string]*clock
 	starts    uint64
 	seed      uint64
-	entry     int // most rows of an entry; 0: the default
-	openFiles int // of tablets that stay open; 0: the default
+	entry     int // maximum rows per entry; 0 means the default
+	openFiles int // limit of open tablet files; 0 means the default
 	traps     traps
 	eyes      *witness
 
 	flush   FlushOptions
-	sleep   time.Duration // without a row, until a tablet sleeps; 0: the default
-	beat    time.Duration // of consumer groups; 0: the default
+	sleep   time.Duration // idle time before a tablet sleeps; 0 means the default
+	beat    time.Duration // consumer group heartbeat interval; 0 means the default
 	segment int64
 	timings raftlog.Timings
 	replays replay.Breaks
-	shared  *vfs.Faulty // at /lake on all nodes; nil: none
+	shared  *vfs.Faulty // mounted at /lake on all nodes; may be nil
 }
 
-// disk is a node's disk, with faults. The faults are of the machine: they go on until they are
-// taken away, or until the power is cut.
+// disk is a node's disk, with injected faults. They belong to the machine, and last until they are
+// healed or the power is cut.
 type disk struct {
 	*vfs.Mem
 	faulty *vfs.Faulty
-	hang   chan struct{} // of the calls that hang; nil: none
-	rules  []func()      // each takes a rule away
+	hang   chan struct{} // blocks the hung calls; nil if there are none
+	rules  []func()      // each removes a rule
 }
 
 func newDisk(m *vfs.Mem) *disk { return &disk{Mem: m, faulty: vfs.NewFaulty(m)} }
 
-// release lets the calls that hang go on.
+// release resumes the hung calls.
 func (d *disk) release() {
 	if d.hang != nil {
 		close(d.hang)
@@ -112,7 +113,8 @@ func newCluster(t *testing.T, nodes, replicas int, seed uint64) *cluster {
 	return newClusterOf(t, nodes, replicas, seed, clusterConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
 }
 
-// newClusterOf makes a cluster from a configuration with places for replicas, nodes and brokers.
+// newClusterOf creates a cluster from a configuration with placeholders for replicas, nodes and
+// brokers.
 func newClusterOf(t *testing.T, nodes, replicas int, seed uint64, config string, kafka ...kfake.Opt) *cluster {
 	c := &cluster{t: t, net: simnet.New(seed), disks: map[string]*disk{}, nodes: map[string]*Node{}, given: map[string]*configs.Config{}, knows: map[string]decode.Rules{},
 		rng: rand.New(rand.NewPCG(seed, 1)), wires: map[string]*wire{}, clocks: map[string]*clock{}, seed: seed,
@@ -162,7 +164,7 @@ func (c *cluster) dial(id string) func(context.Context, string) (net.Conn, error
 	}
 }
 
-// logger is a node's: of errors alone, which the witness reads, or for whoever looks for a cause.
+// logger returns a node's logger: errors only, for the witness, or verbose for debugging.
 func (c *cluster) logger() *slog.Logger {
 	if os.Getenv("NYALA_TEST_LOG") == "" {
 		return slog.New(slog.NewTextHandler(c.eyes, &slog.HandlerOptions{Level: slog.LevelError}))
@@ -209,10 +211,10 @@ func (c *cluster) startAll() {
 	}
 }
 
-// kill cuts a node's power: survive is the share of unsynced bytes that reach its disk.
+// kill cuts a node's power. survive is the fraction of unsynced bytes that reach its disk.
 func (c *cluster) kill(id string, survive float64) { c.killApart(id, survive, survive) }
 
-// killApart is kill with a share for blocks of files, and one for entries of directories.
+// killApart is kill with separate fractions for file blocks and directory entries.
 func (c *cluster) killApart(id string, blocks, entries float64) {
 	old := c.disks[id]
 	left := c.sprung(id)
@@ -221,7 +223,7 @@ func (c *cluster) killApart(id string, blocks, entries float64) {
 	}
 	c.disks[id] = newDisk(left)
 	old.release()
-	c.goOn(id)
+	c.resume(id)
 	c.net.Host(id + ":7401").Crash()
 	c.net.Host(id + ":7481").Crash()
 	defer time.AfterFunc(2*time.Minute, func() {
@@ -229,11 +231,11 @@ func (c *cluster) killApart(id string, blocks, entries float64) {
 		pprof.Lookup("goroutine").WriteTo(&stacks, 1)
 		c.t.Errorf("node %s does not close:\n%s", id, &stacks)
 	}).Stop()
-	c.nodes[id].Close() // of a dead disk and network: it can only end
+	c.nodes[id].Close() // its disk and network are dead, so it can only exit
 	delete(c.nodes, id)
 }
 
-// files is what a node sees of its disk.
+// files returns a node's view of its disk.
 func (c *cluster) files(id string) vfs.FS {
 	if c.shared != nil {
 		return mount{c.disks[id].faulty, c.shared}
@@ -279,7 +281,7 @@ func (c *cluster) produceValues(values ...string) {
 	}
 }
 
-// rows reads the whole table from one node.
+// rows reads the entire table from one node.
 func (c *cluster) rows(id string) (map[int64]int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -319,7 +321,7 @@ func (c *cluster) await(id string, want int) {
 	}
 }
 
-// awaitHealthy waits until a node calls the cluster healthy.
+// awaitHealthy waits until a node reports the cluster as healthy.
 func (c *cluster) awaitHealthy(id string) api.Status {
 	c.t.Helper()
 	var s api.Status
@@ -372,9 +374,9 @@ func TestClusterOfOne(t *testing.T) {
 
 var _ io.Reader = entropy{}
 
-// TestReadsFromElsewhere has tablets with one replica on three nodes: every node writes to and
-// reads from tablets that it does not hold, rows and ledgers.
-func TestReadsFromElsewhere(t *testing.T) {
+// TestRemoteReadsAndWrites has single-replica tablets on three nodes. Every node writes to tablets
+// that it does not hold, and reads their rows and ledgers.
+func TestRemoteReadsAndWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 1, 1)
 		c.startAll()
@@ -397,7 +399,7 @@ func TestReadsFromElsewhere(t *testing.T) {
 
 func (n *Node) status(ctx context.Context) api.Status { return n.cluster.Status(ctx) }
 
-// names lists the nodes of the configuration.
+// names lists the configured nodes.
 func (n *Node) names() (names []string) {
 	for _, c := range n.options.Config.Cluster.Nodes {
 		names = append(names, c.ID)

@@ -27,7 +27,7 @@ func extended(c *configs.Config) *configs.Config {
 	return &out
 }
 
-// produceLevels produces records with fields of the columns that come.
+// produceLevels produces records with fields for the new columns.
 func (c *cluster) produceLevels(from, to int) {
 	c.t.Helper()
 	var values []string
@@ -37,8 +37,8 @@ func (c *cluster) produceLevels(from, to int) {
 	c.produceValues(values...)
 }
 
-// checkLevels reads the columns that came, at a time or now, and wants them to be what the decision
-// on each record made of it. It returns how many rows have values there.
+// checkLevels reads the new columns, at a timestamp or now, and checks them against each record's
+// settings version. It returns how many rows have values in them.
 func (c *cluster) checkLevels(id string, at int64, want int) (fresh int) {
 	c.t.Helper()
 	s := &simulation{cluster: c}
@@ -72,10 +72,10 @@ func (c *cluster) checkLevels(id string, at int64, want int) (fresh int) {
 	return fresh
 }
 
-// TestColumnsAppended restarts nodes one after the other with two more columns in their files,
-// while records come in that have fields for them all the time. Nothing changes before the last one
-// has them; then one offset of each partition divides rows without from rows with values, in files
-// of before and after and in memory, on every node, at every time that is read.
+// TestColumnsAppended does a rolling restart with two more columns, while records with fields for
+// them keep arriving. Nothing changes until the last node has the columns. Then one offset in each
+// partition separates rows without values from rows with values: in old files, new files and
+// memory, on every node, and at every timestamp.
 func TestColumnsAppended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -83,7 +83,7 @@ func TestColumnsAppended(t *testing.T) {
 		c.startAll()
 		c.produceLevels(0, 300)
 		c.await("n1", 300)
-		time.Sleep(5 * time.Second) // all is in files
+		time.Sleep(5 * time.Second) // everything is flushed
 		before, old := time.Now().UnixMicro(), c.config
 		c.config = extended(c.config)
 		for i, id := range []string{"n1", "n2", "n3"} {
@@ -143,7 +143,7 @@ func TestColumnsAppended(t *testing.T) {
 	})
 }
 
-// wantReason restarts a node with another file, and wants the status of a node to say so as a
+// wantReason restarts a node with another file, and expects a node's status to report it as a
 // reason.
 func (c *cluster) wantReason(on, id string, file *configs.Config, words string) {
 	c.t.Helper()
@@ -163,13 +163,13 @@ func (c *cluster) wantReason(on, id string, file *configs.Config, words string) 
 	c.t.Errorf("reasons %q, want %q", reasons, words)
 }
 
-// TestColumnsAndReplay interrupts a replay of dead letters behind its claims. Columns come; the
-// replay that finishes it writes what was claimed, without values there, and the letters that
-// nobody had claimed are rows under the newest columns.
+// TestColumnsAndReplay interrupts a dead-letter replay after its claims, and then adds columns. The
+// replay that finishes it writes the claimed rows without values for them, and decodes the
+// unclaimed dead letters with the new columns.
 func TestColumnsAndReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
-		c.config = refusing(c.config, true)
+		c.config = rejecting(c.config, true)
 		interrupt := true
 		c.replays = replay.Breaks{Letters: 30, After: func(_ context.Context, step string) error {
 			if step == "claimed" && interrupt {
@@ -181,7 +181,7 @@ func TestColumnsAndReplay(t *testing.T) {
 		c.produceExtra(100)
 		c.await("n1", 0)
 		c.awaitLetters("n1", 100)
-		c.changeTo(refusing(c.config, false), 2)
+		c.changeTo(rejecting(c.config, false), 2)
 		if _, err := c.replayOn("n2", replay.Request{}); err == nil {
 			t.Fatal("the replay was not interrupted")
 		}
@@ -211,9 +211,9 @@ func TestColumnsAndReplay(t *testing.T) {
 	})
 }
 
-// TestColumnsRefused gives a node definitions that no table can be changed to: they are named, and
-// the table stays what it is.
-func TestColumnsRefused(t *testing.T) {
+// TestInvalidColumnChangesAreRejected starts a node with unsupported table changes. They are
+// reported, and the table is unchanged.
+func TestInvalidColumnChangesAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		c.startAll()

@@ -1,6 +1,6 @@
 package connector
 
-// A connector's part of the configuration, as ingest takes it.
+// Converts a connector's configuration to ingest options.
 
 import (
 	"context"
@@ -29,7 +29,7 @@ func (n *Node) startConnector(c configs.Connector) (*ingest.Connector, error) {
 	return ingest.New(o)
 }
 
-// connectorOptions is a connector of the configuration as ingest takes it.
+// connectorOptions converts a configured connector to ingest options.
 func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 	kafka, err := kafkaOptions(&n.options)
 	if err != nil {
@@ -56,7 +56,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		},
 		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas, ChangeTable: notes.changeTable,
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.Reason, Attempted: n.failures.Attempted,
-		SessionBytes: divide(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
+		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.ObserveFreshness(c.Name), Logger: n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
 		TableConnectors: func(ctx context.Context) (int, error) { return notes.countConnectors(ctx, c.Table) },
 		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
@@ -75,10 +75,11 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 	return o, nil
 }
 
-// clientID is what Kafka knows a node by.
+// clientID returns a node's Kafka client id.
 func clientID(node string) string { return "nyala-" + node }
 
-// KafkaOf says how a command of that name reaches the Kafka and the registry of a configuration.
+// KafkaOf returns the options with which the named command connects to a configuration's Kafka and
+// schema registry.
 func KafkaOf(c *configs.Config, command string) (ingest.Kafka, error) {
 	return kafkaOptions(&Options{Config: c, Node: command, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
@@ -89,8 +90,8 @@ func kafkaOptions(o *Options) (ingest.Kafka, error) {
 	k := o.Config.Kafka
 	out := ingest.Kafka{Brokers: k.Brokers, ClientID: clientID(o.Node)}
 	out.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		// Without a limit a broker that answers nothing would hold up everything behind it, a
-		// graceful stop too.
+		// Without a timeout, an unresponsive broker would block all later requests, and a graceful
+		// shutdown too.
 		ctx, cancel := context.WithTimeout(ctx, kafkaDialLimit)
 		defer cancel()
 		return o.Dial(ctx, addr)
@@ -114,13 +115,13 @@ func kafkaOptions(o *Options) (ingest.Kafka, error) {
 	return out, err
 }
 
-// clientTLS converts the settings of TLS in a section of the configuration.
+// clientTLS converts the TLS settings of a configuration section.
 func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
 	out := &tls.Config{ServerName: t.ServerName, MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
 		out.RootCAs = x509.NewCertPool()
 		if !out.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
-			return nil, fmt.Errorf("connector: %s.ca_file %s has no certificate in PEM: want a file that has a line -----BEGIN CERTIFICATE-----", section, t.CAFile)
+			return nil, fmt.Errorf("connector: %s.ca_file %s has no certificate in PEM: want a file with the line -----BEGIN CERTIFICATE-----", section, t.CAFile)
 		}
 	}
 	if t.Cert != "" {
@@ -133,7 +134,7 @@ func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
 	return out, nil
 }
 
-// acquire waits for a disk with room, and for memory: all that comes from Kafka takes it.
+// acquire waits for free disk space and for memory. All data from Kafka passes through it.
 func (n *Node) acquire(ctx context.Context, bytes int64) error {
 	if err := n.disks.Await(ctx); err != nil {
 		return err

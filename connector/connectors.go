@@ -18,24 +18,25 @@ import (
 	"nyala/ingest"
 )
 
-// runningConnector is this node's part of a connector: the consumer group gives it some partitions.
+// runningConnector is this node's instance of a connector. The consumer group assigns it some of
+// the partitions.
 type runningConnector struct {
 	*ingest.Connector
-	paused bool // only run changes it
+	paused bool // owned by the run goroutine
 }
 
-// connectors starts, pauses and stops this node's part of each connector.
+// connectors starts, pauses and stops this node's instance of each connector.
 type connectors struct {
 	configured []configs.Connector
 	catalog    *catalog.Catalog
 	faults     *control.Faults
 	start      func(configs.Connector) (*ingest.Connector, error)
-	cutOff     atomic.Pointer[error] // why none may run; contact sets and resets it
+	cutOff     atomic.Pointer[error] // why no connector may run; set and reset by contact
 
 	mu struct {
 		sync.Mutex
 		running  map[string]*runningConnector // by name
-		stopping bool                         // set by stop: no connector is started any more
+		stopping bool                         // set by stop; prevents further starts
 	}
 }
 
@@ -45,8 +46,8 @@ func newConnectors(configured []configs.Connector, c *catalog.Catalog, faults *c
 	return s
 }
 
-// run starts a connector as soon as its table is there, and pauses and resumes it as the catalog
-// says, until ctx is done. Then it stops all of them.
+// run starts each connector once its table exists, and pauses and resumes it as the catalog
+// requires. When ctx is done, it stops all connectors.
 func (s *connectors) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := s.catalog.Snapshot()
@@ -63,10 +64,10 @@ func (s *connectors) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	s.stop(ctx) // at once, since ctx is done
+	s.stop(ctx) // immediately, since ctx is done
 }
 
-// follow brings a connector to what the catalog says.
+// follow reconciles a connector with the catalog.
 func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector) {
 	wanted, known := view.Connector(c.Name)
 	if running := s.all()[c.Name]; running != nil && (!known || running.Life() != wanted.Life) {
@@ -76,7 +77,7 @@ func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector) {
 		return
 	}
 	if wanted.Table != c.Table {
-		return // catalog.Plan says it, as a fault of the configuration
+		return // catalog.Plan reports this as a configuration error
 	}
 	running, err := s.getOrStart(c)
 	if err != nil {
@@ -101,7 +102,8 @@ func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector) {
 	}
 }
 
-// getOrStart returns a running connector. It is nil while the node stops.
+// getOrStart returns the running connector, starting it if necessary. It returns nil during
+// shutdown.
 func (s *connectors) getOrStart(c configs.Connector) (*runningConnector, error) {
 	s.mu.Lock()
 	running, stopping := s.mu.running[c.Name], s.mu.stopping
@@ -120,8 +122,8 @@ func (s *connectors) getOrStart(c configs.Connector) (*runningConnector, error) 
 	return running, nil
 }
 
-// drop ends a connector that was dropped with its table. Nothing of what it has read counts any
-// more, so it is not asked to finish.
+// drop stops a connector that was dropped with its table. What it has read no longer matters, so it
+// is not drained.
 func (s *connectors) drop(name string) {
 	s.mu.Lock()
 	running := s.mu.running[name]
@@ -134,8 +136,8 @@ func (s *connectors) drop(name string) {
 	}
 }
 
-// abandon has the connectors leave their consumer groups without finishing what they have read: this
-// node cannot write it.
+// abandon makes the connectors leave their consumer groups without draining, because this node
+// cannot write what they have read.
 func (s *connectors) abandon(ctx context.Context, why error) {
 	s.mu.Lock()
 	running := s.mu.running
@@ -166,8 +168,8 @@ func (s *connectors) statuses() map[string]ingest.ConnectorStatus {
 	return out
 }
 
-// stop has the connectors finish what they have read, write their checkpoints and leave their
-// consumer groups. What is not done when ctx is done, another node reads again.
+// stop makes the connectors drain, write their checkpoints and leave their consumer groups. Another
+// node re-reads whatever is unfinished when ctx is done.
 func (s *connectors) stop(ctx context.Context) {
 	s.mu.Lock()
 	running := s.mu.running

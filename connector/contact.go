@@ -1,6 +1,6 @@
 package connector
 
-// Whom this node reaches, and whether the cluster goes on without it.
+// Detects that this node is cut off from a cluster that continues without it.
 
 import (
 	"context"
@@ -19,17 +19,18 @@ import (
 )
 
 const (
-	contactLook = 2 * time.Second
-	// cutOffAfter is longer than Kafka keeps a dead node in a consumer group, and than an election.
+	contactInterval = 2 * time.Second
+	// cutOffAfter exceeds both an election and the time for which Kafka keeps a dead node in a
+	// consumer group.
 	cutOffAfter = 15 * time.Second
 )
 
-// contact watches whether this node reaches the leader of the system group.
+// contact monitors whether this node can reach the leader of the system group.
 //
-// Kafka gives partitions to whoever answers it. A node that reaches Kafka and not its cluster would keep
-// them for ever, and write no row. So it leaves its consumer groups until it is back. It stays if the
-// nodes that it misses are in no group either: they are dead then, and it alone can tell the lag.
-// Exactly once depends on none of this.
+// Kafka assigns partitions to any member that responds. A node that reaches Kafka but not its
+// cluster would keep them forever without writing a row, so it leaves its consumer groups until it
+// reconnects. It stays if the unreachable nodes have left the groups too: they are then dead, and
+// only this node can report the lag. Exactly-once delivery depends on none of this.
 type contact struct {
 	system     *system.Group
 	raft       *raftlog.Log
@@ -39,14 +40,15 @@ type contact struct {
 	groups     *control.Groups
 	healer     *control.Healer
 
-	// removed is set when another node says so. No log tells a node that was away at its removal.
+	// removed is set when a peer reports this node's removal. A node that was down at the time
+	// cannot learn of it from the log.
 	removed atomic.Bool
 }
 
-// run looks until ctx is done.
+// run polls until ctx is done.
 func (c *contact) run(ctx context.Context) {
 	last, dialled := time.Now(), time.Now()
-	for led := false; ctx.Err() == nil; wait.Sleep(ctx, contactLook) {
+	for led := false; ctx.Err() == nil; wait.Sleep(ctx, contactInterval) {
 		if c.raft.Dialled() {
 			dialled = time.Now()
 		}
@@ -56,21 +58,22 @@ func (c *contact) run(ctx context.Context) {
 		leader, known := c.system.Member().Leader()
 		leads := leader == c.system.Self.Node
 		if leads && !led {
-			c.lookAround(ctx) // for the silence that the last leader counted
+			c.queryPeers(ctx) // inherit the silence that the previous leader counted
 		}
 		if led = leads; leads || known && c.answers(ctx, leader) {
 			last = time.Now()
 			c.connectors.cutOff.Store(nil)
 		} else if time.Since(last) >= cutOffAfter {
-			if why := c.whyCutOff(c.lookAround(ctx)); why != nil {
+			if why := c.whyCutOff(c.queryPeers(ctx)); why != nil {
 				c.connectors.cutOff.Store(&why)
 			}
 		}
 	}
 }
 
-// leaveIfUnreachable gives up partitions and leaderships if no other node can connect to this one. It
-// may well lead, since answers come back over its own connections, but nobody can send it an entry.
+// leaveIfUnreachable gives up partitions and leaderships if no other node can connect to this one.
+// Such a node can be a leader, since responses return over its own connections, but no peer can
+// send it an entry.
 func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
 	why := c.admission.unreachable(ctx, c.admission.others)
 	if why == nil || errors.Is(why, errNoAnswer) {
@@ -81,8 +84,8 @@ func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
 	return true
 }
 
-// lookAround asks all other nodes, and returns the answers.
-func (c *contact) lookAround(ctx context.Context) map[string]hello {
+// queryPeers queries all other nodes, and returns their responses.
+func (c *contact) queryPeers(ctx context.Context) map[string]hello {
 	answers := c.joiner.askOthers(ctx, peer.CallLimit)
 	for _, h := range answers {
 		c.note(h)
@@ -90,7 +93,8 @@ func (c *contact) lookAround(ctx context.Context) map[string]hello {
 	return answers
 }
 
-// whyCutOff returns why a node without a leader must leave its partitions, nil if it keeps them.
+// whyCutOff returns why a node without a leader must give up its partitions, or nil if it keeps
+// them.
 func (c *contact) whyCutOff(answers map[string]hello) error {
 	for _, running := range c.connectors.all() {
 		alive := slices.DeleteFunc(running.NodesInGroup(), func(node string) bool {
@@ -104,8 +108,7 @@ func (c *contact) whyCutOff(answers map[string]hello) error {
 	_, follows := c.system.Member().Leader()
 	for _, node := range c.admission.others {
 		if !follows && answers[node].Leader == node {
-			return fmt.Errorf("this node reaches the catalog's leader %s, but is not reached by it, and leaves its partitions to others: "+
-				"check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
+			return fmt.Errorf("this node reaches the catalog's leader %s, but the leader cannot reach it, so it leaves its partitions to others: check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
 		}
 		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
 			return c.admission.handshakes.Explain(r)
@@ -114,7 +117,7 @@ func (c *contact) whyCutOff(answers map[string]hello) error {
 	return nil
 }
 
-// answers tells whether a node answers, and notes what it says.
+// answers reports whether a node responds, and records its response.
 func (c *contact) answers(ctx context.Context, node string) bool {
 	h, err := c.joiner.ask(ctx, node)
 	if err == nil {

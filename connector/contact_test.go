@@ -41,8 +41,8 @@ func newReadingCluster(t *testing.T, nodes int) *cluster {
 	return c
 }
 
-// TestCutOffNodeGivesUpPartitions: a node reaches Kafka, but no other node. The others read for it until
-// it is back.
+// TestCutOffNodeGivesUpPartitions: a node reaches Kafka, but no other node. The others read its
+// partitions until it is back.
 func TestCutOffNodeGivesUpPartitions(t *testing.T) {
 	for _, id := range []string{"n3", "n4"} { // one votes on the catalog, the other follows it
 		t.Run(id, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestCutOffNodeGivesUpPartitions(t *testing.T) {
 	}
 }
 
-// TestLastNodeKeepsPartitions: where the others are dead, a node goes on telling the lag.
+// TestLastNodeKeepsPartitions: when the others are dead, a node keeps reporting the lag.
 func TestLastNodeKeepsPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 3)
@@ -78,7 +78,7 @@ func TestLastNodeKeepsPartitions(t *testing.T) {
 	})
 }
 
-// TestNodeRemovedWhileAway: a node that was taken for dead and removed ends when it is back.
+// TestNodeRemovedWhileAway: a node that was presumed dead and removed exits when it returns.
 func TestNodeRemovedWhileAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 4)
@@ -96,14 +96,15 @@ func TestNodeRemovedWhileAway(t *testing.T) {
 				t.Errorf("n4 ends for %v, want %v", err, ErrRemoved)
 			}
 		case <-time.After(time.Minute):
-			t.Error("n4 was removed, and goes on")
+			t.Error("n4 was removed, and is still running")
 		}
 		c.produce(100, 200)
 		c.await("n1", 200)
 	})
 }
 
-// TestRemovedNodeStopsSoon: it can write no checkpoint any more, and its partitions do not wait for one.
+// TestRemovedNodeStopsSoon: it can no longer write checkpoints, and its partitions do not wait for
+// one.
 func TestRemovedNodeStopsSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 4)
@@ -126,7 +127,7 @@ func TestRemovedNodeStopsSoon(t *testing.T) {
 	})
 }
 
-// stop ends a node as SIGTERM does.
+// stop stops a node as SIGTERM does.
 func (c *cluster) stop(id string) {
 	if err := c.nodes[id].Stop(c.t.Context()); err != nil {
 		c.t.Errorf("stop %s: %v", id, err)
@@ -136,8 +137,8 @@ func (c *cluster) stop(id string) {
 	c.net.Host(id + ":7481").Crash()
 }
 
-// TestRollingRestartDelaysNoRow: no row is two seconds late. In the bubble's time only waits count:
-// for Kafka's rebalances, and for leaders that move.
+// TestRollingRestartDelaysNoRow: no row is delayed by two seconds. In the bubble only waits take
+// time: for Kafka's rebalances, and for leadership transfers.
 func TestRollingRestartDelaysNoRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 3)
@@ -165,8 +166,8 @@ func TestRollingRestartDelaysNoRow(t *testing.T) {
 	})
 }
 
-// TestHealthyMeansCaughtUp: an operator stops the next node as soon as the status is healthy. The node that
-// came back must then take entries, although it had to copy files first.
+// TestHealthyMeansCaughtUp: an operator stops the next node as soon as the status is healthy. The
+// restarted node must then accept entries, although it had to copy files first.
 func TestHealthyMeansCaughtUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -178,7 +179,7 @@ func TestHealthyMeansCaughtUp(t *testing.T) {
 		time.Sleep(5 * time.Minute) // n3 has nothing left to apply at its start
 		c.stop("n3")
 		c.produce(100, 200)
-		time.Sleep(10 * time.Second) // the others flush, and cut their logs
+		time.Sleep(10 * time.Second) // the others flush, and truncate their logs
 		c.disks["n3"].add(vfs.Rule{Op: vfs.OpCreate, Path: "*.parquet*", Delay: 20 * time.Second})
 		c.start("n3")
 		c.awaitHealthy("n1")
@@ -192,8 +193,8 @@ func TestHealthyMeansCaughtUp(t *testing.T) {
 	})
 }
 
-// TestSilentMachineDelaysNoRow: a machine without power refuses no connection. Nodes that write or read a
-// tablet of which they have no replica must not wait for it each time.
+// TestSilentMachineDelaysNoRow: connections to a powered-off machine hang instead of failing. Nodes
+// that write or read a remote tablet must not wait for it each time.
 func TestSilentMachineDelaysNoRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 3, 1)
@@ -207,7 +208,7 @@ func TestSilentMachineDelaysNoRow(t *testing.T) {
 		c.kill(tablet.Replicas[0].Node, 1)
 		time.Sleep(20 * time.Second)
 		rows := 0
-		for round := range 3 { // in the first one they find it out
+		for round := range 3 { // they detect it in the first round
 			for id := range c.nodes {
 				c.produce(rows, rows+20)
 				rows += 20

@@ -1,6 +1,6 @@
 package connector
 
-// What control asks of this node: the interface control.Node.
+// The node's implementation of control.Node.
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"nyala/offsets"
 )
 
-// controlNode is the node as package control sees it.
+// controlNode adapts the node for package control.
 type controlNode struct {
 	*replicas.Set
 	cluster *status.Cluster

@@ -51,7 +51,7 @@ func tree(t *testing.T, fsys vfs.FS, dir string) files {
 	return out
 }
 
-// put gives a file a content, or removes it.
+// put sets a file's content, or removes the file.
 func put(t *testing.T, fsys vfs.FS, name string, data []byte) {
 	if data == nil {
 		if err := fsys.Remove(name); err != nil {
@@ -82,7 +82,7 @@ var harms = []harm{
 		data[rng.IntN(min(len(data), 200))] ^= 1 << rng.IntN(8)
 		return data
 	}},
-	{"flipped bit late", func(rng *rand.Rand, data, _ []byte) []byte { // of what counts: log segments end with zeros
+	{"flipped bit late", func(rng *rand.Rand, data, _ []byte) []byte { // of the used part: log segments end with zeros
 		end := len(bytes.TrimRight(data, "\x00"))
 		data[max(0, end-1-rng.IntN(min(end, 300)))] ^= 1 << rng.IntN(8)
 		return data
@@ -103,7 +103,7 @@ var harms = []harm{
 	}},
 }
 
-// fileKinds are the files of a data directory, by what their paths end with.
+// fileKinds lists the files of a data directory, by path suffix.
 var fileKinds = []struct {
 	name   string
 	match  *regexp.Regexp
@@ -117,11 +117,11 @@ var fileKinds = []struct {
 	{"identity", regexp.MustCompile(`/node\.json$`), 1},
 }
 
-// damageRun is a cluster of three whose disks are damaged again and again.
+// damageRun is a three-node cluster whose disks are damaged repeatedly.
 type damageRun struct {
 	*cluster
 	rows  int              // produced, acknowledged and read back
-	old   map[string]files // of each node, when it was damaged last
+	old   map[string]files // each node's files when it was last damaged
 	found map[string]int
 }
 
@@ -132,7 +132,7 @@ func newDamageRun(t *testing.T, seed uint64) *damageRun {
 	d.startAll()
 	for range 3 {
 		d.more(400)
-		time.Sleep(2 * time.Second) // so that all of it is in files, and there are several of each kind
+		time.Sleep(2 * time.Second) // so that everything is flushed, with several files of each kind
 	}
 	time.Sleep(40 * time.Second) // the catalog is saved
 	for _, id := range []string{"n1", "n2", "n3"} {
@@ -143,7 +143,7 @@ func newDamageRun(t *testing.T, seed uint64) *damageRun {
 	return d
 }
 
-// end takes apart what a failure has left, or the bubble's end would hide it.
+// end cleans up after a failure, which the end of the bubble would otherwise hide.
 func (d *damageRun) end() {
 	if !d.t.Failed() {
 		d.stopAll()
@@ -194,7 +194,8 @@ func (d *damageRun) readAll(id, what string) bool {
 	return true
 }
 
-// revive starts a node on its damaged disk. If it refuses, it does what the message says.
+// revive starts a node on its damaged disk. If the start fails, it applies the remedy in the
+// message.
 func (d *damageRun) revive(id, what, file string) {
 	d.t.Helper()
 	err := d.tryStart(id)
@@ -202,19 +203,19 @@ func (d *damageRun) revive(id, what, file string) {
 		d.found["started"]++
 		return
 	}
-	d.found["refused"]++
+	d.found["rejected"]++
 	d.t.Logf("%s: %v", what, err)
 	text := err.Error()
 	if !strings.Contains(text, "data/"+id) || !strings.Contains(text, path.Base(file)) && !strings.Contains(text, "/wal") ||
 		!regexp.MustCompile(` at (group )?\d+|not this node's log`).MatchString(text) || !strings.Contains(text, "move data/"+id+" away") {
-		d.t.Fatalf("%s: refused without file, place and what to do: %v", what, err)
+		d.t.Fatalf("%s: rejected without file, position and remedy: %v", what, err)
 	}
 	d.disks[id] = newDisk(vfs.NewMem())
-	time.Sleep(time.Second) // as whoever does that takes
+	time.Sleep(time.Second) // the time that an operator would take
 	d.start(id)
 }
 
-// judge is the oracle: no read is wrong, and in the end all is as it was.
+// judge is the oracle: no read is wrong, and the original state is eventually restored.
 func (d *damageRun) judge(what string) {
 	d.t.Helper()
 	ids := []string{"n1", "n2", "n3"}
@@ -234,7 +235,7 @@ func (d *damageRun) judge(what string) {
 		}
 		if !whole {
 			_, err := d.cluster.rows(id)
-			d.t.Fatalf("%s: %s gives no answer: %v; %v", what, id, err, d.nodes[id].status(context.Background()).Reasons)
+			d.t.Fatalf("%s: %s does not respond: %v; %v", what, id, err, d.nodes[id].status(context.Background()).Reasons)
 		}
 	}
 	d.settled(what)
@@ -257,8 +258,8 @@ func (d *damageRun) settled(what string) {
 	d.t.Fatalf("%s: the cluster does not heal: %v %+v%s", what, s.Reasons, s.Tablets, d.groups(s.Tablets))
 }
 
-// groups tells how the groups of those tablets are that are not whole, on each node, and why their
-// leaders do not take the next step: of that the nodes speak at a level that is not logged here.
+// groups describes the groups of the unhealthy tablets on each node, and why their leaders do not
+// take the next step. The nodes log that at a level that is disabled here.
 func (d *damageRun) groups(tablets []api.Tablet) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -297,10 +298,9 @@ func unequal(t api.Tablet) bool {
 	return len(t.Replicas) != 3
 }
 
-// TestDamage stops a node, damages one file of its disk and starts it, for each kind of file and of
-// damage. Either the node refuses and says which file, where, and what to do, and that works; or it
-// comes back, and whatever was damaged is mended from the other nodes. No read of any node is ever
-// wrong.
+// TestDamage stops a node, damages one file and restarts it, for each kind of file and damage.
+// Either the start fails with the file, the position and a remedy that works, or the node returns
+// and repairs the damage from other nodes. No read on any node is ever wrong.
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	for _, kind := range fileKinds {
@@ -321,8 +321,8 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// check has `nyala check` look at the damaged disk: what it says names the file and a place. What
-// it does not find must be harmless: that the rest of the test shows.
+// check runs `nyala check` on the damaged disk, whose report must name the file and a position.
+// Damage that it misses must be harmless, which the rest of the test shows.
 func (d *damageRun) check(id, what, name string) bool {
 	d.t.Helper()
 	r, err := CheckData(d.disks[id].Mem, "data/"+id)
@@ -355,19 +355,19 @@ func (d *damageRun) one(id string, kind *regexp.Regexp, h harm) {
 	}
 	slices.Sort(names)
 	if len(names) == 0 {
-		d.t.Fatalf("there is no file %s among %d", kind, len(now))
+		d.t.Fatalf("no file %s among %d", kind, len(now))
 	}
 	name := names[d.rng.IntN(len(names))]
 	older, ok := d.old[id][name]
 	if !ok {
-		older = now[names[0]] // of its like
+		older = now[names[0]] // of the same kind
 	}
 	what := fmt.Sprintf("%s of %s", h.name, name)
 	bad := h.do(d.rng, slices.Clone(now[name]), slices.Clone(older))
 	put(d.t, d.disks[id].Mem, name, bad)
-	seen, refused := d.check(id, what, name), d.found["refused"]
-	if d.revive(id, what, name); d.found["refused"] > refused && !seen {
-		d.t.Errorf("%s: refused, but check sees nothing", what)
+	seen, rejected := d.check(id, what, name), d.found["rejected"]
+	if d.revive(id, what, name); d.found["rejected"] > rejected && !seen {
+		d.t.Errorf("%s: rejected, but check finds nothing", what)
 	}
 	d.judge(what)
 	d.old[id] = now
@@ -377,7 +377,7 @@ func (d *damageRun) one(id string, kind *regexp.Regexp, h harm) {
 	}
 }
 
-// TestDamagedDirectories loses whole directories, or has older copies of them.
+// TestDamagedDirectories loses entire directories, or replaces them with older copies.
 func TestDamagedDirectories(t *testing.T) {
 	t.Parallel()
 	for _, part := range []string{"wal", "tablets", "catalog", ""} {
@@ -386,7 +386,7 @@ func TestDamagedDirectories(t *testing.T) {
 			defer d.end()
 			for i, id := range []string{"n2", "n3"} {
 				if i == 1 && part == "" {
-					break // an older copy of all that a node has cannot be told from the node
+					break // an older copy of all of a node's data is indistinguishable from the node
 				}
 				d.kill(id, 1)
 				dir := path.Join("data", id, part)
@@ -411,8 +411,8 @@ func TestDamagedDirectories(t *testing.T) {
 	}
 }
 
-// TestFailedReplica has a leader's replica stop applying while it runs: another leads at once, and
-// the replica comes back by itself.
+// TestFailedReplica makes a running leader stop applying entries. Another replica takes over
+// immediately, and the failed one recovers by itself.
 func TestFailedReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDamageRun(t, 4)
@@ -448,9 +448,9 @@ func TestFailedReplica(t *testing.T) {
 	})
 }
 
-// TestDamageAlone: a node without others names its damage and refuses. It never heals by
-// forgetting.
-func TestDamageAlone(t *testing.T) {
+// TestSingleNodeRejectsDamage: a single node reports its damage and does not start. It never
+// recovers by discarding data.
+func TestSingleNodeRejectsDamage(t *testing.T) {
 	for _, kind := range fileKinds {
 		synctest.Test(t, func(t *testing.T) {
 			d := &damageRun{cluster: newCluster(t, 1, 1, 5), found: map[string]int{}}
@@ -473,7 +473,7 @@ func TestDamageAlone(t *testing.T) {
 			if err == nil {
 				for range 20 {
 					if d.readAll("n1", kind.name) && kind.name != "parquet" {
-						break // what was damaged did not count
+						break // the damage was harmless
 					}
 					time.Sleep(time.Second)
 				}
@@ -492,8 +492,8 @@ func TestDamageAlone(t *testing.T) {
 	}
 }
 
-// TestRefusedStartFreesAddresses: a start that fails has given back its addresses when it returns.
-func TestRefusedStartFreesAddresses(t *testing.T) {
+// TestFailedStartFreesAddresses: a failed start has released its addresses when it returns.
+func TestFailedStartFreesAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &damageRun{cluster: newCluster(t, 1, 1, 5)}
 		defer d.end()
@@ -509,9 +509,9 @@ func TestRefusedStartFreesAddresses(t *testing.T) {
 	})
 }
 
-// TestLeftovers: directories and logs of tablets that the catalog does not place here are deleted
-// at the start, and no others.
-func TestLeftovers(t *testing.T) {
+// TestUnassignedTabletsAreDeletedAtStart: the directories and logs of tablets that are not assigned
+// to the node are deleted, and no others.
+func TestUnassignedTabletsAreDeletedAtStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDamageRun(t, 3)
 		defer d.end()
@@ -521,11 +521,11 @@ func TestLeftovers(t *testing.T) {
 		}
 		d.kill("n2", 1)
 		disk := d.disks["n2"].Mem
-		put(t, disk, "data/n2/tablets/999/manifest", []byte("of a tablet that this cluster has not made yet"))
+		put(t, disk, "data/n2/tablets/999/manifest", []byte("of a tablet that this cluster has not created yet"))
 		d.start("n2")
 		d.settled("a strange directory")
 		if _, err := disk.Stat("data/n2/tablets/999/manifest"); err != nil {
-			t.Errorf("a tablet that nobody knows was deleted: %v", err)
+			t.Errorf("an unknown tablet was deleted: %v", err)
 		}
 		if _, err := disk.Stat(fmt.Sprintf("data/n2/tablets/%d/manifest", placed)); err != nil {
 			t.Error(err)

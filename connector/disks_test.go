@@ -14,7 +14,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// newDiskCluster has 200 rows in tablets that sleep and that run. Its node n1 has two disks.
+// newDiskCluster has 200 rows in sleeping and running tablets. Its node n1 has two disks.
 func newDiskCluster(t *testing.T, nodes, replicas int) *cluster {
 	c := newClusterOf(t, nodes, replicas, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
 	c.sleep, c.config.Cluster.RepairAfter = 5*time.Second, 30*time.Second
@@ -75,12 +75,13 @@ func TestFailedDiskTakesOnlyItsTablets(t *testing.T) {
 		c.kill("n1", 1)
 		report, err := CheckData(c.files("n1"), "data/n1")
 		if err != nil || len(report.Problems) > 0 || report.Tablets != a+b || c.tabletsIn("b/n1") > 0 {
-			t.Errorf("got %+v, %v and %d old copies, want %d whole tablets", report, err, c.tabletsIn("b/n1"), a+b)
+			t.Errorf("got %+v, %v and %d old copies, want %d intact tablets", report, err, c.tabletsIn("b/n1"), a+b)
 		}
 	})
 }
 
-// TestDiskIsNotMounted: with one replica nobody else has the tablets. They wait, and lose nothing.
+// TestDiskIsNotMounted: with one replica, no other node has the tablets. They wait, and lose
+// nothing.
 func TestDiskIsNotMounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newDiskCluster(t, 1, 1)

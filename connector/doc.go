@@ -4,9 +4,9 @@
 //
 // # Parts and goroutines
 //
-// [Start] creates every part in node.go, and passes it its dependencies. Most parts are packages
-// below internal/. Each long-running part gets one goroutine, from Start or from join, which starts
-// it as soon as the node has come far enough. [Node.Close] waits for all of them.
+// [Start] creates every component in node.go, and passes it its dependencies. Most components are
+// packages below internal/. Each long-running one gets a goroutine, from Start, or from join as
+// soon as it can run. [Node.Close] waits for all of them.
 //
 // # The data directory
 //

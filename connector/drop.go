@@ -1,6 +1,6 @@
 package connector
 
-// Deletes what the connectors of dropped tables leave in the tables of the system.
+// Deletes the rows that the connectors of dropped tables leave in the system tables.
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 	"nyala/store/schema"
 )
 
-const clearAgain = time.Second // after an error
+const clearAgain = time.Second // retry delay after an error
 
 // systemTables reads and deletes the rows that connectors leave in the system tables.
 type systemTables struct {
@@ -32,8 +32,8 @@ type systemTables struct {
 	log      *slog.Logger
 }
 
-// clearDropped deletes what dropped connectors have left, while this node leads the system group.
-// Each step may be repeated, so the next leader goes on wherever this one stopped.
+// clearDropped deletes what dropped connectors left, while this node leads the system group. Each
+// step is idempotent, so the next leader resumes wherever this one stopped.
 func (t *systemTables) clearDropped(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := t.system.Catalog.Snapshot()
@@ -54,9 +54,9 @@ func (t *systemTables) clearDropped(ctx context.Context) {
 	}
 }
 
-// clear deletes the dead letters, gaps and replays of connectors. They would be taken for those of
-// the next connectors of these names: a record that was a dead letter would be one for ever. First
-// the dead letters refuse what the old connectors may still send.
+// clear deletes the dead letters, gaps and replays of connectors. Otherwise a later connector of
+// the same name would inherit them, and a dead letter would remain one forever. It first fences the
+// dead-letter tablets against what the old connectors may still send.
 func (t *systemTables) clear(ctx context.Context, view *catalog.Snapshot, left []catalog.DroppedConnector) error {
 	for _, d := range left {
 		for _, id := range view.TabletsHolding(schema.DeadLettersTable) {
@@ -79,7 +79,7 @@ func (t *systemTables) clear(ctx context.Context, view *catalog.Snapshot, left [
 	return nil
 }
 
-// deleteRowsOf deletes a connector's rows in a table of the system.
+// deleteRowsOf deletes a connector's rows from a system table.
 func (t *systemTables) deleteRowsOf(ctx context.Context, table string, s *schema.Schema, connector string) error {
 	var keys []string
 	for _, c := range s.Columns[:len(s.Key)] { // the key comes first in these tables

@@ -21,10 +21,10 @@ import (
 	"nyala/store/schema"
 )
 
-// TestDropUnderLoad: a table is dropped while its connector reads, and made again with the same
-// name within a second, as all nodes have it in their files. Nodes still run the old connector
-// meanwhile; one of them does not even hear of the drop for a while. The new table begins at
-// start_from, and has each record once, and nothing of the old one.
+// TestDropUnderLoad: a table is dropped while its connector reads, and recreated within a second,
+// since all nodes still have it in their files. Nodes still run the old connector meanwhile, and
+// one does not even learn of the drop for a while. The new table starts at start_from, and has each
+// record once and nothing of the old table.
 func TestDropUnderLoad(t *testing.T) {
 	for _, cutOff := range []string{"", "n3"} {
 		t.Run("cut off "+cutOff, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestDropUnderLoad(t *testing.T) {
 				c.await("n1", rows)
 				c.await("n3", rows)
 				if fresh, _ := c.nodes["n1"].catalog.Snapshot().Table("events"); fresh.ID == old.ID {
-					t.Error("the table was not made anew")
+					t.Error("the table was not recreated")
 				}
 				c.awaitHealthy("n2")
 				if v := c.wantExact("n2", "events", int64(rows)); v.result.DeadLetters != 2 {
@@ -94,7 +94,7 @@ func TestDropUnderLoad(t *testing.T) {
 	}
 }
 
-// awaitConnector waits until the catalog has a connector whose life is this one or a later one.
+// awaitConnector waits until the catalog has a connector with at least the given life.
 func (c *cluster) awaitConnector(node, name string, life uint32) *catalog.Connector {
 	c.t.Helper()
 	for range 600 {
@@ -103,11 +103,11 @@ func (c *cluster) awaitConnector(node, name string, life uint32) *catalog.Connec
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	c.t.Fatalf("connector %s is not made anew", name)
+	c.t.Fatalf("connector %s was not recreated", name)
 	return nil
 }
 
-// dropNow drops a table without a look at the files of the nodes.
+// dropNow drops a table without checking the nodes' files.
 func (c *cluster) dropNow(node, table string) {
 	c.t.Helper()
 	for range 100 {
@@ -120,8 +120,8 @@ func (c *cluster) dropNow(node, table string) {
 	c.t.Fatalf("table %s cannot be dropped", table)
 }
 
-// TestDropTable is how a user drops a table: refused while a file has it, or while a node cannot be
-// asked; then gone. When the files have it again, it begins anew.
+// TestDropTable drops a table as a user would. The drop is rejected while a file lists the table or
+// a node is down, and succeeds afterwards. When the files list it again, it starts empty.
 func TestDropTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -140,16 +140,16 @@ func TestDropTable(t *testing.T) {
 			defer res.Body.Close()
 			return out, json.NewDecoder(res.Body).Decode(&out)
 		}
-		refused := func(table, code, text string) {
+		rejected := func(table, code, text string) {
 			t.Helper()
 			_, err := drop(table)
 			if remote := (*api.RemoteError)(nil); !errors.As(err, &remote) || remote.Code != code || !strings.Contains(remote.Message, text) {
 				t.Errorf("drop of %s: got %v, want %s: %s", table, err, code, text)
 			}
 		}
-		refused("none", "table_not_found", "none")
-		refused(schema.DeadLettersTable, "system_table", "belongs to nyala")
-		refused("events", "table_in_file", "file of n1, n2, n3: take it and what writes it (app) out")
+		rejected("none", "table_not_found", "none")
+		rejected(schema.DeadLettersTable, "system_table", "is a system table")
+		rejected("events", "table_in_file", "file of n1, n2, n3: remove it and its connectors (app) from")
 		without := *c.config
 		without.Tables, without.Connectors = nil, nil
 		restart := func(with *configs.Config, nodes ...string) {
@@ -161,18 +161,19 @@ func TestDropTable(t *testing.T) {
 		}
 		restart(&without, "n1", "n2")
 		time.Sleep(5 * time.Second)
-		refused("events", "table_in_file", "file of n3")
+		rejected("events", "table_in_file", "file of n3")
 		c.kill("n3", 1)
-		refused("events", "node_down", "n3 cannot be asked")
+		rejected("events", "node_down", "n3 is down")
 		c.given["n3"] = &without
 		c.start("n3")
 		c.awaitHealthy("n1")
 		if out, err := drop("events"); err != nil || out.Tablets != 2 || len(out.Connectors) != 1 || out.Clearing {
 			t.Fatalf("got %+v, %v", out, err)
 		}
-		refused("events", "table_not_found", "events")
+		rejected("events", "table_not_found", "events")
 		c.produce(300, 400)
-		// The table comes back with another column, which takes the record that was a dead letter.
+		// The table is recreated with another column, which accepts the record that was a dead
+		// letter.
 		other := *c.config
 		other.Tables = slices.Clone(c.config.Tables)
 		columns := slices.Clone(other.Tables[0].Columns)
@@ -187,12 +188,12 @@ func TestDropTable(t *testing.T) {
 	})
 }
 
-// TestDropDuringReplay: a table is dropped and made anew while dead letters are replayed into it. The
-// new one gets none of them.
+// TestDropDuringReplay: a table is dropped and recreated while dead letters are replayed into it.
+// The new table gets none of them.
 func TestDropDuringReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
-		var dropped atomic.Bool // tablets are written side by side
+		var dropped atomic.Bool // tablets are written concurrently
 		c.replays = replay.Breaks{EntryRows: 11, After: func(_ context.Context, step string) error {
 			if table, ok := c.nodes["n1"].catalog.Snapshot().Table("events"); ok && step == "entry" && c.hasRows(table) && dropped.CompareAndSwap(false, true) {
 				before := c.awaitConnector("n1", "app", 0)
@@ -206,7 +207,7 @@ func TestDropDuringReplay(t *testing.T) {
 		c.awaitTables("n1")
 		c.awaitHealthy("n1")
 		c.lettersOf("n1", 0, 100, goodEvent)
-		if _, err := c.replayOn("n1", replay.Request{}); err == nil || !strings.Contains(err.Error(), "table events was dropped meanwhile") {
+		if _, err := c.replayOn("n1", replay.Request{}); err == nil || !strings.Contains(err.Error(), "table events was dropped in the meantime") {
 			t.Errorf("got %v, want that the table was dropped", err)
 		}
 		if !dropped.Load() {
@@ -219,7 +220,7 @@ func TestDropDuringReplay(t *testing.T) {
 	})
 }
 
-// hasRows tells whether a tablet of a table has some.
+// hasRows reports whether any tablet of a table has rows.
 func (c *cluster) hasRows(table *catalog.Table) bool {
 	for _, id := range table.Partitions[0].Tablets {
 		if r := c.nodes["n1"].replicas.Get(id); r != nil && r.Tablet.Status().Rows > 0 {

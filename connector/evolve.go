@@ -1,6 +1,6 @@
 package connector
 
-// Tables that follow their records: asks the catalog for what a record needs.
+// Schema evolution: proposes the table changes that a record needs.
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"nyala/store/schema"
 )
 
-// changeTable implements ingest.Options.ChangeTable. Several owners may ask at once. The first one
-// wins, and the others read their records again under its version.
+// changeTable implements ingest.Options.ChangeTable. Several owners may call it at once. The first
+// one wins, and the others re-read their records under its version.
 func (s sourceNotes) changeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
 	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
 	defer cancel()
@@ -39,7 +39,7 @@ func (s sourceNotes) changeTable(ctx context.Context, connector string, version 
 	}
 }
 
-// changedColumns names the columns that the newest version of a schema brings or widens.
+// changedColumns lists the columns that the newest version of a schema adds or widens.
 func changedColumns(s *schema.Schema) (list []string) {
 	for _, c := range s.Columns {
 		if c.Since == s.Version || c.Widened == s.Version {

@@ -22,7 +22,7 @@ import (
 
 var evolveSeeds = flag.Uint64("evolve-seeds", 1, "seeds of TestEvolveWithPowerCuts")
 
-// newEvolving is a cluster whose table follows its records, and has two columns that can widen.
+// newEvolving returns a cluster whose table evolves, and has two columns that can widen.
 func newEvolving(t *testing.T, nodes, replicas int, seed uint64) *cluster {
 	config := strings.Replace(clusterConfig, "    primary_key:",
 		"      - {name: count, type: int32, nullable: true}\n      - {name: ratio, type: float32, default: 0.1}\n    primary_key:", 1)
@@ -43,7 +43,7 @@ func (c *cluster) wantEvents(id string, want []string, columns ...string) {
 }
 
 // TestEvolveWithPowerCuts cuts the power at each step of a change, while the owners of several
-// partitions ask for different columns. No value of any record may be missing.
+// partitions request different columns. No value of any record may be missing.
 func TestEvolveWithPowerCuts(t *testing.T) {
 	for seed := range *evolveSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -97,9 +97,10 @@ func evolveWithPowerCuts(c *cluster) {
 	c.stopAll()
 }
 
-// TestEvolveAndTheFile: two forms of records in turn change the table once. The file may then name
-// what came, and append columns of its own. Tablets have one replica, so reads cross nodes.
-func TestEvolveAndTheFile(t *testing.T) {
+// TestFileMayListEvolvedColumns: two alternating record shapes change the table once. The file may
+// then list the evolved columns, and append its own. Tablets have one replica, so reads cross
+// nodes.
+func TestFileMayListEvolvedColumns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newEvolving(t, 3, 1, 1)
 		c.startAll()
@@ -135,13 +136,13 @@ func TestEvolveAndTheFile(t *testing.T) {
 	})
 }
 
-// TestEvolveByReplay: dead letters bring their columns, but not in a dry run. There are more changes
-// than settings versions are kept otherwise, and verify still knows the first.
+// TestEvolveByReplay: replayed dead letters add their columns, except in a dry run. There are more
+// changes than the settings versions normally kept, and verify still knows the first.
 func TestEvolveByReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newEvolving(t, 3, 3, 1)
 		evolving := c.config
-		c.config = refusing(c.config, true)
+		c.config = rejecting(c.config, true)
 		c.startAll()
 		var want []string
 		for id := range 18 {
@@ -166,7 +167,8 @@ func TestEvolveByReplay(t *testing.T) {
 	})
 }
 
-// TestTableOfEachTopic: records go to the table of their topic only, and a topic without one is named.
+// TestTableOfEachTopic: records are written only to their topic's table, and a topic without one is
+// reported.
 func TestTableOfEachTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		head, _, _ := strings.Cut(clusterConfig, "connectors:")
@@ -191,7 +193,7 @@ connectors:
 	})
 }
 
-// TestEvolveWithTwoSchemasInTurn: the second schema of Avro has a wider field and a new one. The table
+// TestEvolveWithTwoSchemasInTurn: the second Avro schema has a wider field and a new one. The table
 // changes once, and each tablet has the rows of both in one file.
 func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -232,7 +234,8 @@ func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
 	})
 }
 
-// TestEvolveWhileTabletsSleep: they are read in the new types, and get them when late rows wake them.
+// TestEvolveWhileTabletsSleep: they are read with the new types, and adopt them when late rows wake
+// them.
 func TestEvolveWhileTabletsSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(rangedConfig, "type: string", "type: int32", 1) + "    on_unknown_field: evolve\n    drop_fields: [pin, more.pin]\n"

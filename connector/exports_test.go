@@ -27,7 +27,7 @@ import (
 
 var exportEvery = flag.Duration("export-every", 30*time.Second, "an hour of TestADayOfExports, in simulated time")
 
-// mount is a node's disk with a shared one at /lake. The node loses both with its power.
+// mount is a node's disk with a shared disk mounted at /lake. A power cut disconnects both.
 type mount struct{ own, shared vfs.FS }
 
 func (m mount) of(name string) vfs.FS {
@@ -58,7 +58,7 @@ func (c *cluster) awaitExport(id string, at time.Time) (e api.Export) {
 	return e
 }
 
-// wantExported compares the last export with the table as of its instant.
+// wantExported compares the last export with the table as of its timestamp.
 func (c *cluster) wantExported(id string, records int) {
 	c.t.Helper()
 	ctx := c.t.Context()
@@ -82,8 +82,8 @@ func (c *cluster) wantExported(id string, records int) {
 	}
 }
 
-// TestADayOfExports has updates, deletes, late rows, and ranges that sleep and go. Writers lose
-// their power, or hang and are cut off, in the middle of an export. The history is long enough to
+// TestADayOfExports has updates, deletes, late rows, and ranges that sleep and are dropped. Writers
+// lose power, or hang and are cut off, in the middle of an export. The history is long enough to
 // compare such an export with the table. With -export-every 1h it is shorter than the interval.
 func TestADayOfExports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -106,7 +106,7 @@ func TestADayOfExports(t *testing.T) {
 		for h := range hours {
 			times = append(times, time.Now().UnixMilli())
 			var values []string
-			for i := range 60 { // 50 new rows; the others are of earlier hours
+			for i := range 60 { // 50 new rows; the others belong to earlier hours
 				at, id, deleted := times[h], i, false
 				if i >= 50 {
 					at, id, deleted = times[max(0, h-1-h%7)], c.rng.IntN(70), i%2 == 0
@@ -158,7 +158,8 @@ func (c *cluster) interruptExport(due time.Time, kill bool, records int) {
 	c.awaitHealthy(other)
 }
 
-// exportThroughAFailure asks each node for an export, while the shared disk fails and after it.
+// exportThroughAFailure requests an export from each node, during and after a failure of the shared
+// disk.
 func (c *cluster) exportThroughAFailure(records int) {
 	post := func(id string) (done []api.Export, _ error) {
 		client := api.Client{Server: id + ":7481", HTTP: c.nodes[id].peers.Users}
@@ -174,7 +175,7 @@ func (c *cluster) exportThroughAFailure(records int) {
 	time.Sleep(2 * *exportEvery)
 	c.wantWarning("n1", "the disk is full")
 	e := c.nodes["n1"].status(c.t.Context()).Exports[0]
-	want := e.LagSeconds // of a node that became the writer during the failure: how long it has tried
+	want := e.LagSeconds // for a node that became the writer during the failure: how long it has tried
 	if e.Last != nil {
 		want = time.Since(time.UnixMicro(e.Last.Timestamp)).Seconds()
 	}

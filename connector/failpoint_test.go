@@ -14,7 +14,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// failpoints lists the names of all points of all rooms.
+// failpoints lists the failpoints of all packages.
 func failpoints() (names []string) {
 	for _, p := range ingest.Points() {
 		names = append(names, p.String())
@@ -34,15 +34,14 @@ func failpoints() (names []string) {
 	return append(names, replicas.PointNames...)
 }
 
-// trap cuts a node's disk and network at the very moment at which it reaches a point. The goroutine
-// that was there, and all others of the node, go on with a dead disk and a dead network until
-// somebody takes the node away (kill).
+// trap cuts a node's disk and network at the moment it reaches a failpoint. All of the node's
+// goroutines continue with a dead disk and network until the node is killed.
 type trap struct {
 	point   string
-	node    string // "": any
-	after   int    // so often the point is passed before
+	node    string // "" means any
+	after   int    // times that the failpoint is passed before the trap fires
 	survive float64
-	hang    time.Duration // the node keeps its power, and hangs for so long; 0: its power is cut
+	hang    time.Duration // how long the node hangs; 0 cuts its power instead
 	fired   chan struct{}
 	mu      struct {
 		sync.Mutex
@@ -53,17 +52,17 @@ type trap struct {
 	}
 }
 
-// traps are the traps of a cluster: at most one is armed.
+// traps holds a cluster's traps. At most one is armed.
 type traps struct {
 	sync.Mutex
 	armed   *trap
-	moments *moments                 // nil: nobody looks back
-	dead    map[string]*trap         // fired, by node, until the node is taken away
-	events  map[string]bool          // points that were reached, and what was done to the nodes there
-	hung    map[string]chan struct{} // closed when a node that hangs goes on
+	moments *moments                 // nil if historical reads are not checked
+	dead    map[string]*trap         // fired traps by node, until the node is killed
+	events  map[string]bool          // failpoints reached, and the faults injected there
+	hung    map[string]chan struct{} // closed when a hung node resumes
 }
 
-// arm sets a trap, in place of one that has not fired.
+// arm sets a trap, replacing one that has not fired.
 func (c *cluster) arm(point, node string, after int, survive float64) *trap {
 	t := &trap{point: point, node: node, after: after, survive: survive}
 	c.armTrap(t)
@@ -84,7 +83,7 @@ func (c *cluster) disarm() {
 	c.traps.armed = nil
 }
 
-// reachedOn is told of the points that a node reaches in the life that begins now.
+// reachedOn returns the failpoint callback for the node process that is about to start.
 func (c *cluster) reachedOn(id string) func(point string) {
 	d, w := c.disks[id], c.wires[id]
 	return func(point string) {
@@ -142,7 +141,8 @@ func (t *traps) happenedLocked(event string) {
 	t.events[event] = true
 }
 
-// watch has a node looked at, and the moments of its tablets observed, if anybody looks back.
+// watch attaches the witness to a node, and records its tablets' moments if historical reads are
+// checked.
 func (c *cluster) watch(id string, n *Node) {
 	c.eyes.follow(id, n)
 	c.traps.Lock()
@@ -152,15 +152,15 @@ func (c *cluster) watch(id string, n *Node) {
 	}
 }
 
-// trapped tells whether a trap has fired on a node that was not taken away yet.
+// trapped reports whether a trap has fired on a node that has not been killed yet.
 func (c *cluster) trapped(id string) bool {
 	c.traps.Lock()
 	defer c.traps.Unlock()
 	return c.traps.dead[id] != nil
 }
 
-// sprung returns what the disk of a node holds if a trap fired there, and gives it a network again;
-// nil if none did.
+// sprung returns the contents of a node's disk if a trap fired there, and restores its network. It
+// returns nil if none fired.
 func (c *cluster) sprung(id string) *vfs.Mem {
 	c.traps.Lock()
 	t := c.traps.dead[id]
@@ -196,8 +196,8 @@ func (t *trap) await(limit time.Duration) bool {
 	return t.hasFired()
 }
 
-// crashAtPoint cuts a node's power when it reaches some point, soon or later: what a power cut in
-// the middle of a step leaves, together with all that other faults do.
+// crashAtPoint cuts a node's power at a random failpoint, sooner or later. This combines a power
+// cut in the middle of a step with all other faults.
 func (s *simulation) crashAtPoint(id string) {
 	names := failpoints()
 	t := s.arm(names[s.rng.IntN(len(names))], []string{id, ""}[s.rng.IntN(2)], s.rng.IntN([]int{1, 3, 20}[s.rng.IntN(3)]), []float64{0, 0.5, 1}[s.rng.IntN(3)])

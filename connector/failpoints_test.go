@@ -17,7 +17,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// crossings says how a point is reached that is not reached by itself while records come in.
+// crossings describes how to reach the failpoints that ingestion alone does not reach.
 var crossings = map[string]func(s *simulation, point string, survive float64){
 	"ingest.checkpoint-created":  (*simulation).crossAtFirstStart,
 	"ingest.owner-began":         (*simulation).crossAtFirstStart,
@@ -45,15 +45,15 @@ var crossings = map[string]func(s *simulation, point string, survive float64){
 
 var allFailpoints = flag.Bool("failpoints.all", false, "cut the power three times at each point, not once")
 
-// TestFailpoints cuts a node's power at every named point, with none, half or all of what was not
-// synced on its disk afterwards, and holds the cluster against the truth: whatever was under way,
-// each record is there once. A point that is never reached fails.
+// TestFailpoints cuts a node's power at every failpoint, keeping none, half or all of its unsynced
+// data, and checks the cluster against the model: each record must be there once. A failpoint that
+// is never reached fails the test.
 func TestFailpoints(t *testing.T) {
 	t.Parallel()
 	names := failpoints()
 	for point := range crossings {
 		if !slices.Contains(names, point) {
-			t.Errorf("no room has a point %s", point)
+			t.Errorf("no package has a failpoint %s", point)
 		}
 	}
 	if testing.Short() {
@@ -61,7 +61,7 @@ func TestFailpoints(t *testing.T) {
 	}
 	for i, point := range names {
 		survives := []float64{0, 0.5, 1}
-		if !*allFailpoints || point == "wal.segment-removing" { // hours go by until there are too many
+		if !*allFailpoints || point == "wal.segment-removing" { // it takes hours until there are too many
 			survives = survives[i%3:][:1]
 		}
 		t.Run(point, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestFailpoints(t *testing.T) {
 	}
 }
 
-// cross runs a cluster in which the point is crossed once for each of survives.
+// cross runs a cluster that crosses the failpoint once for each of survives.
 func cross(t *testing.T, point string, survives ...float64) {
 	h := fnv.New64a()
 	h.Write([]byte(point))
@@ -112,7 +112,7 @@ func cross(t *testing.T, point string, survives ...float64) {
 	s.stopAll()
 }
 
-// begin starts what does not run.
+// begin starts the nodes that are not running.
 func (s *simulation) begin() {
 	for _, id := range s.ids() {
 		if s.nodes[id] == nil {
@@ -121,8 +121,8 @@ func (s *simulation) begin() {
 	}
 }
 
-// crossInPassing waits until the point is reached while records come in: first where a tablet is
-// led, then where it is not, then anywhere.
+// crossInPassing waits until ingestion reaches the failpoint: first on a leader, then on a
+// follower, then anywhere.
 func (s *simulation) crossInPassing(point string, survive float64) {
 	s.begin()
 	node := ""
@@ -132,8 +132,8 @@ func (s *simulation) crossInPassing(point string, survive float64) {
 	s.crossOn(s.arm(point, node, s.rng.IntN(3), survive))
 }
 
-// placeOf is a node that leads, or does not lead, a tablet of the first table; "" if there is none
-// yet.
+// placeOf returns a node that leads, or does not lead, a tablet of the first table, or "" if there
+// is none yet.
 func (s *simulation) placeOf(leads bool) string {
 	for _, id := range s.ids() {
 		if _, ok := s.nodes[id].catalog.Snapshot().Table("events"); !ok {
@@ -146,8 +146,8 @@ func (s *simulation) placeOf(leads bool) string {
 	return ""
 }
 
-// crossOn produces until the trap has fired, anywhere if it must be, takes the node away after a
-// moment in which the others know nothing of it, and starts it again.
+// crossOn produces until the trap has fired, on any node if necessary. It kills the node after a
+// moment in which the others have not noticed, and restarts it.
 func (s *simulation) crossOn(t *trap) {
 	s.t.Helper()
 	for step := 0; !t.hasFired(); step++ {
@@ -160,7 +160,7 @@ func (s *simulation) crossOn(t *trap) {
 		s.produceSome()
 		t.await(time.Duration(1+step/4*10) * time.Second)
 	}
-	s.bury(t)
+	s.killTrapped(t)
 	s.produceSome()
 	s.takeSnapshot()
 	s.begin()
@@ -169,8 +169,8 @@ func (s *simulation) crossOn(t *trap) {
 	s.takeSnapshot()
 }
 
-// bury takes away the node on which the trap has fired.
-func (s *simulation) bury(t *trap) {
+// killTrapped kills the node on which the trap has fired.
+func (s *simulation) killTrapped(t *trap) {
 	s.note("power of %s was cut at %s, %.1f survives", t.mu.node, t.point, t.survive)
 	s.pause(2 * time.Second)
 	for _, id := range s.ids() {
@@ -180,8 +180,8 @@ func (s *simulation) bury(t *trap) {
 	}
 }
 
-// crossAtFirstStart crosses the point while the cluster comes up for the first time, later ones
-// while a node does.
+// crossAtFirstStart crosses the failpoint during the cluster's first start, and later during a
+// node's.
 func (s *simulation) crossAtFirstStart(point string, survive float64) {
 	t := s.arm(point, "", 0, survive)
 	if s.nodes["n1"] != nil {
@@ -193,7 +193,7 @@ func (s *simulation) crossAtFirstStart(point string, survive float64) {
 	s.crossOn(t)
 }
 
-// crossWithGaps has Kafka delete what was not read.
+// crossWithGaps makes Kafka delete unread records.
 func (s *simulation) crossWithGaps(point string, survive float64) {
 	s.begin()
 	for !s.readSome() {
@@ -221,7 +221,7 @@ func (s *simulation) crossWithGaps(point string, survive float64) {
 	s.crossOn(t)
 }
 
-// readSome tells whether some of what deleteRecords deletes has been read.
+// readSome reports whether some of the records that deleteRecords deletes have been read.
 func (s *simulation) readSome() bool {
 	for _, st := range s.streams {
 		for p := range st.partitions {
@@ -233,7 +233,7 @@ func (s *simulation) readSome() bool {
 	return false
 }
 
-// crossWhenShorter lets the log be long, and then short for so long that its files are too many.
+// crossWhenShorter grows the log, and then keeps it short until it has too many files.
 func (s *simulation) crossWhenShorter(point string, survive float64) {
 	s.begin()
 	for range 10 {
@@ -247,7 +247,7 @@ func (s *simulation) crossWhenShorter(point string, survive float64) {
 	s.crossOn(t)
 }
 
-// crossAtStop drains a node whose power is cut in the middle of it.
+// crossAtStop cuts a node's power during a graceful stop.
 func (s *simulation) crossAtStop(point string, survive float64) {
 	s.begin()
 	for range 20 {
@@ -271,7 +271,7 @@ func (s *simulation) crossAtStop(point string, survive float64) {
 	s.t.Fatalf("%s was never reached", point)
 }
 
-// crossWithGarbage leaves files that no manifest names, and cuts the power when the next start
+// crossWithGarbage leaves files that no manifest lists, and cuts the power when the next start
 // finds them.
 func (s *simulation) crossWithGarbage(point string, survive float64) {
 	s.begin()
@@ -279,13 +279,13 @@ func (s *simulation) crossWithGarbage(point string, survive float64) {
 	for !first.await(3 * time.Second) {
 		s.produceSome()
 	}
-	s.bury(first)
+	s.killTrapped(first)
 	t := s.arm(point, first.mu.node, 0, survive)
 	s.begin()
 	s.crossOn(t)
 }
 
-// crossWithoutCopy lets no node make the files into which it would copy a flush.
+// crossWithoutCopy prevents all nodes from creating the files into which they would copy a flush.
 func (s *simulation) crossWithoutCopy(point string, survive float64) {
 	s.begin()
 	for _, id := range s.ids() {
@@ -304,11 +304,11 @@ func (s *simulation) crossWithoutCopy(point string, survive float64) {
 	s.crossOn(t)
 }
 
-// crossByColumns gives all nodes a file with one more column, and cuts the power of the one that
-// carries the change out.
+// crossByColumns adds a column to all nodes' files, and cuts the power of the node that applies the
+// change.
 func (s *simulation) crossByColumns(point string, survive float64) {
 	s.begin()
-	for len(s.marks) == 0 { // a table that is not made yet would have the column from the first
+	for len(s.marks) == 0 { // a table that does not exist yet would be created with the column
 		s.produceSome()
 		s.pause(3 * time.Second)
 		s.checkMarks()
@@ -326,11 +326,11 @@ func (s *simulation) crossByColumns(point string, survive float64) {
 	s.finishSettings()
 }
 
-// crossByCopy lets a replica lag until the log does not reach it any more.
+// crossByCopy lets a replica lag until it can no longer catch up from the log.
 func (s *simulation) crossByCopy(point string, survive float64) {
 	s.begin()
 	var t *trap
-	for range 10 { // it may have had all
+	for range 10 { // it may have been up to date
 		s.produceSome()
 		s.pause(10 * time.Second)
 		id := s.anyNode()

@@ -1,6 +1,6 @@
 package connector
 
-// metric sums a metric of a node over its labels; of a histogram it is how often it was observed.
+// metric sums a node's metric over its labels. For a histogram it returns the count.
 func (c *cluster) metric(node, name string) (sum float64) {
 	c.t.Helper()
 	families, err := c.nodes[node].metrics.Registry.Gather()

@@ -13,7 +13,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// fillDisk leaves a node's disk so many bytes.
+// fillDisk leaves the given number of free bytes on a node's disk.
 func (c *cluster) fillDisk(id string, free int64) {
 	c.t.Helper()
 	d := c.disks[id]
@@ -25,8 +25,8 @@ func (c *cluster) fillDisk(id string, free int64) {
 	d.SetTotal(s.Total - s.Free + free)
 }
 
-// TestLogDiskFull fills the disk of a node in the middle of ingestion, when its log needs new files:
-// the node waits, and starts again there. When the disk has room, all rows come, each once.
+// TestLogDiskFull fills a node's disk during ingestion, when its log needs new files. The node
+// waits, and can restart in that state. Once there is free space, all rows arrive exactly once.
 func TestLogDiskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
@@ -53,13 +53,13 @@ func TestLogDiskFull(t *testing.T) {
 	})
 }
 
-// TestDiskFills fills the disk of a node beyond its limit in the middle of ingestion: reading from
-// Kafka waits, the status says why, and the rows that are there can be read, also after a start. When
-// there is room again, all rows come, each once.
+// TestDiskFills fills a node's disk beyond its limit during ingestion. Reading from Kafka pauses,
+// the status says why, and existing rows stay readable, also after a restart. Once there is free
+// space, all rows arrive exactly once.
 func TestDiskFills(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
-		c.config.Node.MemoryBytes = 64 << 20 // which is full of records before all are fetched
+		c.config.Node.MemoryBytes = 64 << 20 // fills with records before all are fetched
 		c.startAll()
 		c.produce(0, 1000)
 		c.await("n1", 1000)
@@ -70,14 +70,14 @@ func TestDiskFills(t *testing.T) {
 		time.Sleep(2 * diskspace.Interval)
 		c.produce(1000, 20_000)
 		time.Sleep(time.Minute)
-		c.produce(20_000, 30_000) // of which no fetch tells
+		c.produce(20_000, 30_000) // which no fetch reports
 		for _, restart := range []bool{true, false} {
 			time.Sleep(10 * time.Minute)
 			if got, err := c.rows("n1"); err != nil || len(got) != 1000 {
 				t.Fatalf("got %d rows, %v, want the 1000 from before", len(got), err)
 			}
 			s := c.nodes["n1"].status(context.Background())
-			if s.Healthy || !regexp.MustCompile("^node n1: the disk of data/n1/tablets is 9. % full, with . MiB free: make room").MatchString(s.Reasons[0]) {
+			if s.Healthy || !regexp.MustCompile("^node n1: the disk of data/n1/tablets is 9. % full, with . MiB free: free up space").MatchString(s.Reasons[0]) {
 				t.Errorf("got healthy %v, for %q", s.Healthy, s.Reasons)
 			}
 			if k := s.Connectors[0]; k.State != api.ConnectorRunning || !strings.HasPrefix(k.Reason, api.PausedDisk) {

@@ -11,8 +11,8 @@ import (
 	"nyala/connector/catalog"
 )
 
-// placed counts the replicas of each node, as a node's catalog has them. whole tells whether each tablet
-// has as many as it should, and none is on its way.
+// placed counts each node's replicas according to a node's catalog. It also reports whether every
+// tablet is fully replicated, with no replica moving.
 func (c *cluster) placed(id string) (loads map[string]int, whole bool) {
 	loads, whole = map[string]int{}, true
 	for _, t := range c.nodes[id].catalog.Snapshot().Tablets {
@@ -25,7 +25,7 @@ func (c *cluster) placed(id string) (loads map[string]int, whole bool) {
 	return loads, whole
 }
 
-// awaitPlaced waits until all tablets are whole, and the nodes have what is wanted of them.
+// awaitPlaced waits until all tablets are fully replicated, and the nodes' loads satisfy want.
 func (c *cluster) awaitPlaced(id string, want func(loads map[string]int) bool) {
 	c.t.Helper()
 	for range 1200 {
@@ -35,10 +35,10 @@ func (c *cluster) awaitPlaced(id string, want func(loads map[string]int) bool) {
 		time.Sleep(time.Second)
 	}
 	loads, whole := c.placed(id)
-	c.t.Fatalf("got %v, whole %v; status %v %+v", loads, whole, c.nodes[id].status(context.Background()).Reasons, c.nodes[id].healer.Status())
+	c.t.Fatalf("got %v, complete %v; status %v %+v", loads, whole, c.nodes[id].status(context.Background()).Reasons, c.nodes[id].healer.Status())
 }
 
-// remove has n1 drain a node, and remove it when it has no replicas.
+// remove drains a node through n1, and removes it once it has no replicas.
 func (c *cluster) remove(gone catalog.Member) {
 	c.t.Helper()
 	for _, command := range []catalog.Command{
@@ -52,9 +52,9 @@ func (c *cluster) remove(gone catalog.Member) {
 	}
 }
 
-// TestClusterHeals: a node is gone for good, and the others have all of its replicas soon, also that of
-// the catalog. The next leader of the catalog gives it none. A new node gets a few replicas, and its
-// share when the other is removed.
+// TestClusterHeals: a node is permanently lost, and the others soon take over all its replicas,
+// including the catalog's. The catalog's next leader assigns it none. A new node gets a few
+// replicas, and its full share once the lost one is removed.
 func TestClusterHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 3, 1)

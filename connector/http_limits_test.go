@@ -54,7 +54,7 @@ func (c *cluster) sendGet(path string) net.Conn {
 	return c.sendRaw("GET %s HTTP/1.1\r\nHost: n1\r\n\r\n", path)
 }
 
-// answerOn reads an answer to its end. The status is 0 if it is late or cut.
+// answerOn reads a response to its end. The status is 0 if it is late or truncated.
 func answerOn(conn net.Conn, within time.Duration) (status int, body string) {
 	conn.SetReadDeadline(time.Now().Add(within))
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -96,7 +96,7 @@ func TestStalledReadersHoldBoundedMemoryForABoundedTime(t *testing.T) {
 			if rows, err := c.table("n1", "events", "id"); err != nil || len(rows) != 2000 {
 				t.Errorf("%s: the node's own read is blocked: %v", query, err)
 			}
-			time.Sleep(2*conns.StallTimeout + 5*time.Second) // for those that run, and for those that follow them
+			time.Sleep(2*conns.StallTimeout + 5*time.Second) // for the running reads, and for the queued ones
 			if lent := n.tablets.Budget().Usage().Lent; lent > mib {
 				t.Fatalf("%s: stalled readers still hold %d bytes", query, lent)
 			}
@@ -141,7 +141,7 @@ func TestEnginesWaitForMemory(t *testing.T) {
 	})
 }
 
-func TestColumnIsAskedForOnce(t *testing.T) {
+func TestRepeatedColumnsAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		c.startAll()
@@ -149,7 +149,7 @@ func TestColumnIsAskedForOnce(t *testing.T) {
 		c.awaitHealthy("n1")
 		for query, want := range map[string]int{
 			"columns=id,id": 400, "columns=id&columns=ID&format=csv": 400, "columns=id,id&format=arrow": 400, "columns=id,id&format=parquet": 400,
-			"columns=id,id,id&format=batches": 400, "columns=id,text,id&format=batches": 200, // as nyala scan --newest asks
+			"columns=id,id,id&format=batches": 400, "columns=id,text,id&format=batches": 200, // as nyala scan --newest requests
 		} {
 			if status, body := answerOn(c.sendGet(eventRows+"?"+query), time.Second); status != want {
 				t.Errorf("%s: got %d %q, want %d", query, status, body, want)
@@ -161,7 +161,7 @@ func TestColumnIsAskedForOnce(t *testing.T) {
 func TestStalledUploadsBlockNoWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
-		c.config.Node.MemoryBytes = 64 * mib // one place, and 4 MiB for bodies
+		c.config.Node.MemoryBytes = 64 * mib // one slot, and 4 MiB for bodies
 		c.startAll()
 		defer c.stopAll()
 		c.awaitHealthy("n1")
@@ -187,7 +187,7 @@ func TestStalledUploadsBlockNoWrite(t *testing.T) {
 		}
 		waiting := write(13, 100_000)
 		if status, _ := answerOn(waiting, 2*time.Second); status != 0 {
-			t.Errorf("got %d for a body that there is no memory for", status)
+			t.Errorf("got %d for a body that exceeds the free memory", status)
 		}
 		if status, body := answerOn(waiting, conns.StallTimeout); status != http.StatusOK {
 			t.Errorf("after the stalled uploads have timed out: got %d %s", status, body)
@@ -261,7 +261,7 @@ func TestOtherSitesChangeNothing(t *testing.T) {
 	})
 }
 
-// A scan that stands still for a while, as on a starved processor, is waited for if no replica does better.
+// A scan that stalls for a while, as on a starved CPU, is awaited if no replica does better.
 func TestReadWaitsForTheLastReplica(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {

@@ -13,9 +13,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestReadFromHungDisk reads by way of a node whose disk does not answer reads any more: the rows
-// come from the other replicas. Of a table that is nowhere else the reader is not kept waiting for
-// longer than it wants to wait.
+// TestReadFromHungDisk reads through a node whose disk hangs on reads: the rows come from the other
+// replicas. If the table has no other replica, the read still ends at the reader's timeout.
 func TestReadFromHungDisk(t *testing.T) {
 	for _, replicas := range []int{3, 1} {
 		synctest.Test(t, func(t *testing.T) {
@@ -23,7 +22,7 @@ func TestReadFromHungDisk(t *testing.T) {
 			c.startAll()
 			c.produce(0, 2000)
 			c.await("n1", 2000)
-			var holder string // of the table's first tablet
+			var holder string // holds the table's first tablet
 			for id, n := range c.nodes {
 				if err := n.Checkpoint(context.Background()); err != nil {
 					t.Fatal(err)
@@ -65,9 +64,9 @@ func TestReadFromHungDisk(t *testing.T) {
 	}
 }
 
-// TestLongSearch: a read that takes long to find its first row is no disk that hangs. With one
-// replica, some tablets are read on this node and some on others.
-func TestLongSearch(t *testing.T) {
+// TestSlowScanIsNotAHungDisk: a read may take long to find its first row. With one replica, some
+// tablets are read locally and some remotely.
+func TestSlowScanIsNotAHungDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const files, each = 3, 200
 		c := newCluster(t, 3, 1, 1)

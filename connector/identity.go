@@ -1,6 +1,6 @@
 package connector
 
-// node.json and the lock: whose a data directory is.
+// The identity of a data directory (node.json) and its lock.
 
 import (
 	"encoding/hex"
@@ -24,15 +24,15 @@ const (
 
 var incarnationPattern = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
-// Identity says whose a data directory is. It is written once, before anything else is, and never
-// changes: a directory that was lost comes back as another incarnation, so that the node cannot
-// pass for its old self, whose acknowledged entries it no longer has.
+// Identity names the owner of a data directory. It is written once, before any other file, and
+// never changes. A lost directory is recreated as a new incarnation, so the node cannot pose as its
+// former self, whose acknowledged entries it no longer has.
 type Identity struct {
 	Format      int    `json:"format"`
 	Cluster     string `json:"cluster"`
 	Node        string `json:"node"`
 	Incarnation string `json:"incarnation"` // 8 hex digits
-	Checksum    string `json:"checksum"`    // CRC32C of the rest, 8 hex digits: a flipped bit would be another incarnation
+	Checksum    string `json:"checksum"`    // CRC32C of the other fields, 8 hex digits; a bit flip must not look like a new incarnation
 }
 
 func (i Identity) checksum() string {
@@ -43,15 +43,15 @@ func (i Identity) checksum() string {
 // ErrWrongData is returned for a data directory of another cluster or node.
 var ErrWrongData = errors.New("the data directory is not this node's")
 
-// openIdentity locks dir and reads its identity, or gives it one. entropy is read only for the
-// latter. The caller closes the lock when the node has stopped.
+// openIdentity locks dir and reads its identity, or creates one from entropy. The caller closes the
+// lock after the node has stopped.
 func openIdentity(files vfs.FS, dir, cluster, node string, entropy io.Reader) (Identity, io.Closer, error) {
 	if err := vfs.MakeDir(files, dir); err != nil {
 		return Identity{}, nil, fmt.Errorf("connector: data directory %s: %w", dir, err)
 	}
 	lock, err := files.Lock(path.Join(dir, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {
-		return Identity{}, nil, fmt.Errorf("connector: data directory %s is in use by another process: stop that one first, or give this node a directory of its own: %w", dir, err)
+		return Identity{}, nil, fmt.Errorf("connector: data directory %s is in use by another process: stop that process, or use a separate directory for this node: %w", dir, err)
 	}
 	if err != nil {
 		return Identity{}, nil, fmt.Errorf("connector: data directory %s: lock: %w", dir, err)
@@ -72,8 +72,8 @@ func openIdentity(files vfs.FS, dir, cluster, node string, entropy io.Reader) (I
 	return id, lock, nil
 }
 
-// mustBeNew refuses a directory that has what only a node that knew who it is can have made: under
-// another identity its log would be a stranger's.
+// mustBeNew rejects a directory with files that only a node with an identity can have written.
+// Under a new identity, the log would belong to another incarnation.
 func mustBeNew(files vfs.FS, dir string) error {
 	for _, part := range []string{walDir, tabletsDir, catalogDir} {
 		some, err := anyFile(files, path.Join(dir, part))
@@ -81,13 +81,13 @@ func mustBeNew(files vfs.FS, dir string) error {
 			return fmt.Errorf("connector: data directory %s: %w", dir, err)
 		}
 		if some != "" {
-			return fmt.Errorf("connector: %s at 0: the file is missing, but there is %s: %w", path.Join(dir, identityFile), some, errIdentity)
+			return fmt.Errorf("connector: %s at 0: the file is missing, but %s exists: %w", path.Join(dir, identityFile), some, errIdentity)
 		}
 	}
 	return nil
 }
 
-// anyFile returns a file of a directory or of one in it, "" if there is none.
+// anyFile returns any file in or below a directory, or "" if there is none.
 func anyFile(files vfs.FS, dir string) (string, error) {
 	names, err := files.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -104,7 +104,7 @@ func anyFile(files vfs.FS, dir string) (string, error) {
 	return "", err
 }
 
-// errIdentity says that nobody knows any more whose a data directory is.
+// errIdentity means that the owner of a data directory is no longer known.
 var errIdentity = errors.New("the identity of the data directory is lost")
 
 func readIdentity(files vfs.FS, dir string) (Identity, error) {
@@ -114,7 +114,7 @@ func readIdentity(files vfs.FS, dir string) (Identity, error) {
 		return Identity{}, fmt.Errorf("connector: %s: %w", name, err)
 	}
 	var id Identity
-	err = json.Unmarshal(text, &id) // it fills what it can, also if a field has another type
+	err = json.Unmarshal(text, &id) // fills what it can, even if a field has the wrong type
 	known := id
 	known.Format = identityFormat
 	if id.Format > 0 && vfs.NewerVersion(uint32(id.Format), identityFormat, known.checksum() == id.Checksum) {

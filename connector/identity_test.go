@@ -29,7 +29,7 @@ func TestIdentityIsKept(t *testing.T) {
 	lock.Close()
 }
 
-func TestIdentityOfAnotherIsRefused(t *testing.T) {
+func TestIdentityOfAnotherNodeIsRejected(t *testing.T) {
 	for _, c := range []struct{ cluster, node string }{{"other", "n1"}, {"c", "n2"}} {
 		files := vfs.NewMem()
 		_, lock, err := openIdentity(files, "d", "c", "n1", bytes.NewReader([]byte{1, 2, 3, 4}))

@@ -1,6 +1,6 @@
 package connector
 
-// Makes or finds the cluster, and registers the node.
+// Creates or finds the cluster, and registers the node.
 
 import (
 	"cmp"
@@ -24,20 +24,21 @@ import (
 	"nyala/raftlog"
 )
 
-// joiner brings the node into its cluster.
+// joiner joins the node to its cluster.
 //
-// Exactly one node makes the cluster: the first of the file, when every other one has answered that
-// it knows of none. All others wait for its log. A node whose directory was lost hears from the
-// others that there is a cluster, and joins as another incarnation.
+// Exactly one node creates the cluster: the first in the configuration, after every other node has
+// reported that it knows of none. The others wait for its log. A node that lost its directory
+// learns from its peers that a cluster exists, and joins as a new incarnation.
 //
-// The first nodes of the file vote on the catalog at first. Later others may, so it is not enough
-// to ask the first ones whether there is a cluster, nor to register with them.
+// The first nodes in the configuration are the catalog's initial voters. The voters may change
+// later, so it is not enough to query only those nodes for a cluster, or to register only with
+// them.
 type joiner struct {
 	self     configs.ClusterNode
 	identity Identity
-	nodes    []configs.ClusterNode // all of the file
-	voters   int                   // how many of them, from the first on, vote in a new system group
-	asked    int                   // where register goes on to ask: one that does not answer must not keep it from the next
+	nodes    []configs.ClusterNode // all configured nodes
+	voters   int                   // how many of the first nodes vote in a new system group
+	asked    int                   // the next node for register to try, so that an unresponsive one cannot block the rest
 	data     *dataDirectory
 	catalog  *catalog.Catalog
 	raft     *raftlog.Log
@@ -47,7 +48,7 @@ type joiner struct {
 	log      *slog.Logger
 }
 
-// phase is what a node that is not ready is doing, nil at first. GET /ready shows it.
+// phase describes what a node is doing while it is not ready; initially nil. GET /ready shows it.
 type phase struct {
 	atomic.Pointer[string]
 	ready <-chan struct{}
@@ -75,8 +76,8 @@ func (p *phase) setIfNew(s string) {
 	}
 }
 
-// startSystemGroup makes or finds the cluster, and starts this node's member of the system group. It
-// fails only when ctx is done.
+// startSystemGroup creates or finds the cluster, and starts this node's member of the system group.
+// It fails only when ctx is done.
 func (j *joiner) startSystemGroup(ctx context.Context) error {
 	if err := j.data.recoverCatalog(ctx, j.raft, j.catalog, j.identity, j.phase); err != nil {
 		return err
@@ -87,7 +88,7 @@ func (j *joiner) startSystemGroup(ctx context.Context) error {
 	}
 	err = wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
 		err := j.system.Start(j.raft, members)
-		if err != nil { // a disk that is broken for good ends the node by itself
+		if err != nil { // a permanently broken disk stops the node by itself
 			j.phase.setIfNew("system group not started: " + err.Error())
 		}
 		return err
@@ -98,14 +99,13 @@ func (j *joiner) startSystemGroup(ctx context.Context) error {
 	return err
 }
 
-// initialised tells whether this data directory has been part of a cluster: every node of one has a
-// part of the system group's log, or the catalog that came of it.
+// initialised reports whether this data directory has been part of a cluster. Every member has part
+// of the system group's log, or the catalog built from it.
 func (j *joiner) initialised() bool {
 	return j.data.catalogLost.Load() != nil || j.catalog.Durable().Index > 0 || j.raft.HasEntries(raftlog.GroupID(catalog.SystemTablet))
 }
 
-// founders returns the members that the system group is to be made with, nil if this node does not
-// make it.
+// founders returns the initial members of the system group, or nil if this node does not create it.
 func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 	if j.initialised() || j.nodes[0].ID != j.self.ID {
 		return nil, nil
@@ -119,7 +119,7 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
-				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s, to make the cluster with it", node.ID, node.Peer))
+				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s to create the cluster: start it, or check its `peer` address", node.ID, node.Peer))
 				silent = err
 			case err != nil:
 			case h.Initialised:
@@ -136,7 +136,7 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 	return members, err
 }
 
-// hello answers peer.MethodHello.
+// hello handles peer.MethodHello.
 func (j *joiner) hello() hello {
 	cluster := j.raft.ClusterID()
 	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID, Created: cluster.Created}
@@ -153,14 +153,14 @@ func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
 	return peer.Call[hello](ctx, j.raft, node, peer.MethodHello, []byte(j.identity.Incarnation))
 }
 
-// askOthers returns the answers of the other nodes to peer.MethodHello.
+// askOthers returns the other nodes' responses to peer.MethodHello.
 func (j *joiner) askOthers(ctx context.Context, limit time.Duration) map[string]hello {
-	answers, _ := peer.AskEach(ctx, j.data.others, limit, j.ask)
+	answers, _ := peer.QueryEach(ctx, j.data.others, limit, j.ask)
 	return answers
 }
 
-// chooseCluster binds an empty data directory to the one cluster that has a leader. A cluster of an
-// older release does not tell its id, and is joined without.
+// chooseCluster binds an empty data directory to the only cluster that has a leader. A cluster of
+// an older release does not report its id, and is joined without one.
 func (j *joiner) chooseCluster(ctx context.Context) error {
 	if j.initialised() || j.raft.ClusterID().ID != "" {
 		return nil
@@ -190,7 +190,7 @@ func (j *joiner) chooseCluster(ctx context.Context) error {
 	return nil
 }
 
-// register makes the catalog know this node and waits until this node's catalog says so.
+// register registers this node, and waits until the local catalog has applied the registration.
 func (j *joiner) register(ctx context.Context) error {
 	return wait.Retry(ctx, 20*time.Millisecond, 200*time.Millisecond, func() error {
 		err := j.chooseCluster(ctx)
@@ -202,7 +202,7 @@ func (j *joiner) register(ctx context.Context) error {
 		}
 		if err != nil {
 			if replaced(err) {
-				j.phase.setIfNew("the cluster refuses this data directory: a newer one took its place, or the node was removed")
+				j.phase.setIfNew("the cluster rejects this data directory, because a newer one replaced it or the node was removed: to rejoin, start with an empty directory")
 				j.replicas.StopAll()
 			} else if why := whyNotAdmitted(err); why != "" {
 				j.phase.setIfNew(why)
@@ -210,9 +210,9 @@ func (j *joiner) register(ctx context.Context) error {
 				j.phase.setIfNew("waiting for the system group's leader")
 			}
 			j.log.Debug("not registered yet", "error", err)
-			var refused *catalog.RefusedError
-			if errors.As(err, &refused) && refused.Code != catalog.NotReady {
-				j.log.Error("node refused", "error", err)
+			var rejected *catalog.RefusedError
+			if errors.As(err, &rejected) && rejected.Code != catalog.NotReady {
+				j.log.Error("node rejected", "error", err)
 			}
 			return err
 		}
@@ -224,12 +224,12 @@ func (j *joiner) register(ctx context.Context) error {
 	})
 }
 
-// replaced tells whether a node was refused because a newer incarnation of it has registered. The
-// answer of another node is only text.
+// replaced reports whether a node was rejected because a newer incarnation of it has registered. An
+// error from another node is only text.
 func replaced(err error) bool { return strings.Contains(err.Error(), catalog.NodeReplaced.String()) }
 
-// registerWith proposes the registration here if this node follows the system group, and otherwise
-// asks the others, all of which do.
+// registerWith proposes the registration locally if this node follows the system group. Otherwise
+// it sends it to the other nodes, which all do.
 func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error {
 	ctx, cancel := context.WithTimeout(ctx, j.system.Timeout())
 	defer cancel()
@@ -241,7 +241,7 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 	if err != nil {
 		return err
 	}
-	errs := []error{errors.New("connector: no node took the registration")}
+	errs := []error{errors.New("connector: no node accepted the registration")}
 	for range j.nodes {
 		node := j.nodes[j.asked%len(j.nodes)]
 		if j.asked++; node.ID == j.self.ID {
@@ -255,10 +255,10 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 	return errors.Join(errs...)
 }
 
-// systemNodesMax is how many nodes vote in the system group; the others follow it.
+// systemNodesMax is the number of voters in the system group; the other nodes only follow it.
 const systemNodesMax = 3
 
-// systemVoters is how many nodes vote in the system group of a new cluster: an odd number.
+// systemVoters returns the number of voters in a new cluster's system group, which is odd.
 func systemVoters(c *configs.Config) int {
 	n := min(systemNodesMax, len(c.Cluster.Nodes))
 	if n == 2 {

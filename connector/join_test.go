@@ -14,10 +14,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// The log of a node listens while the node is still being made: a founder that asks for its name
-// just then has to wait, and must not end it. (A start of three processes in make test-kafka once
-// did.)
-func TestCallOfNodeThatIsBeingMade(t *testing.T) {
+// A node's log listens while the node is still being constructed. A founder that calls it at that
+// moment must wait, and must not crash it.
+func TestCallWaitsForStartingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &Node{self: configs.ClusterNode{ID: "n3"}, opened: make(chan struct{})}
 		for _, method := range []uint8{peer.MethodHello, peer.MethodRegister, peer.MethodManifest} {
@@ -36,9 +35,8 @@ func TestCallOfNodeThatIsBeingMade(t *testing.T) {
 }
 
 // TestNoSecondCluster: the catalog's votes have moved from the first three nodes of the file to
-// others. New data directories on the first three must not make another cluster, neither while the
-// others are down nor when they are back. And they join, though the nodes that voted first know
-// nothing.
+// others. New data directories on the first three must not create another cluster, whether the
+// others are down or up. They must join, although the original voters know nothing.
 func TestNoSecondCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 6, 3, 1)
@@ -65,7 +63,7 @@ func TestNoSecondCluster(t *testing.T) {
 				t.Errorf("%s is in cluster %+v, which is not %+v", id, made, cluster)
 			}
 		}
-		if got := *c.nodes["n1"].phase.Load(); got != "waiting for node n4 at n4:7401, to make the cluster with it" {
+		if got := *c.nodes["n1"].phase.Load(); got != "waiting for node n4 at n4:7401 to create the cluster: start it, or check its `peer` address" {
 			t.Errorf("n1 says %q", got)
 		}
 		for _, id := range others {
@@ -89,7 +87,7 @@ func TestNoSecondCluster(t *testing.T) {
 	})
 }
 
-// unregistered lists the nodes that run on another data directory than a node's catalog has.
+// unregistered lists the nodes whose data directory is not the one in a node's catalog.
 func (c *cluster) unregistered(id string) (nodes []string) {
 	for _, node := range c.nodes[id].catalog.Snapshot().Nodes {
 		if node.Member() != c.nodes[node.Name].member() {
@@ -99,8 +97,8 @@ func (c *cluster) unregistered(id string) (nodes []string) {
 	return nodes
 }
 
-// TestJoinPastASilentNode: a machine that is off answers nothing, not even that it is off. A node
-// with an empty data directory joins all the same.
+// TestJoinPastASilentNode: connections to a powered-off machine hang. A node with an empty data
+// directory still joins.
 func TestJoinPastASilentNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4, 3, 1)
@@ -120,7 +118,7 @@ func TestJoinPastASilentNode(t *testing.T) {
 	})
 }
 
-// moveVote has another node vote on the catalog in place of old.
+// moveVote moves old's vote on the catalog to another node.
 func (c *cluster) moveVote(old, new string) {
 	c.t.Helper()
 	moved := func(view *catalog.Snapshot) bool {

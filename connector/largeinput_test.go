@@ -12,8 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestLargeRecord brings records of 20 MiB through three nodes, memory and files, and over a power
-// cut.
+// TestLargeRecord passes records of 20 MiB through three nodes, memory, files and a power cut.
 func TestLargeRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, clusterConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"),
@@ -32,7 +31,7 @@ func TestLargeRecord(t *testing.T) {
 		}
 		client.Close()
 		c.await("n1", 2)
-		time.Sleep(30 * time.Second) // all is in files
+		time.Sleep(30 * time.Second) // everything is flushed
 		for _, id := range []string{"n1", "n2", "n3"} {
 			c.kill(id, 0)
 		}
@@ -44,7 +43,7 @@ func TestLargeRecord(t *testing.T) {
 		}
 		letters, err := c.table("n3", "nyala.dead_letters", "value")
 		if err != nil || len(letters) != 1 || len(letters[0]) < len(text) {
-			t.Errorf("got %d letters, %v", len(letters), err)
+			t.Errorf("got %d dead letters, %v", len(letters), err)
 		}
 		c.stopAll()
 	})

@@ -19,7 +19,7 @@ import (
 	"nyala/connector/iceberg"
 )
 
-// askLive gets an object by its URI, or something of the catalog by its path.
+// askLive fetches an object by its URI, or a catalog resource by its path.
 func (c *cluster) askLive(id, path string) ([]byte, error) {
 	client := api.Client{Server: id + ":7481", HTTP: c.nodes[id].peers.Users}
 	res, err := client.Do(c.t.Context(), http.MethodGet, strings.TrimPrefix(path, "s3:/"), nil, nil)
@@ -30,7 +30,7 @@ func (c *cluster) askLive(id, path string) ([]byte, error) {
 	return io.ReadAll(res.Body)
 }
 
-// loadLive returns the current snapshot of a table, which must have so many rows.
+// loadLive returns a table's current snapshot, which must have the given number of rows.
 func (c *cluster) loadLive(id, table string, want int) iceberg.Snapshot {
 	c.t.Helper()
 	var answer struct{ Metadata iceberg.Table }
@@ -76,8 +76,9 @@ func (c *cluster) wantLiveFiles(files map[string][]byte) {
 	}
 }
 
-// TestLiveFilesOutliveTheirNode loads a table on a node that dies. The rows are flushed and merged, and
-// their tablets fall asleep. All nodes still give the same files, also the one that has no replica.
+// TestLiveFilesOutliveTheirNode loads a table on a node that then dies. The rows are flushed and
+// compacted, and their tablets go to sleep. All nodes still serve the same files, including the one
+// without a replica.
 func TestLiveFilesOutliveTheirNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 4, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))

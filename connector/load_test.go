@@ -17,7 +17,7 @@ import (
 	"nyala/store/schema"
 )
 
-// stringsFile returns an Arrow stream of text columns. Each row has its values between commas.
+// stringsFile returns an Arrow stream of text columns. Each row's values are separated by commas.
 func stringsFile(t *testing.T, names string, rows ...string) *io.SectionReader {
 	var columns []schema.Column
 	for name := range strings.SplitSeq(names, ",") {
@@ -37,7 +37,7 @@ func stringsFile(t *testing.T, names string, rows ...string) *io.SectionReader {
 	return io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len()))
 }
 
-// beforeRequest is a transport that shows each request to a function first.
+// beforeRequest is a transport that passes each request to a function first.
 type beforeRequest struct {
 	http.RoundTripper
 	see func(*http.Request)

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	heldAfter  = 30 * time.Second // a read is long when its time is so old: no table forgets sooner
-	heldFor    = 10 * time.Minute // between two tablets of an export
-	heldAtMost = 24 * time.Hour   // then the read fails: history that never ends would fill the disk
+	heldAfter  = 30 * time.Second // a read is long once its timestamp is this old; no table's history is shorter
+	heldFor    = 10 * time.Minute // covers the pause between two tablets of an export
+	heldAtMost = 24 * time.Hour   // the read then fails, because unbounded history would fill the disk
 )
 
-// longReads knows as of which times this node's replicas are being read.
+// longReads tracks the timestamps of the open reads on this node's replicas.
 type longReads struct {
 	system *system.Group
 	log    *slog.Logger
 
 	mu    sync.Mutex
-	times map[int64]int // open reads, by their time in microseconds since 1970
+	times map[int64]int // number of open reads, by timestamp in microseconds since 1970
 }
 
-// begin notes a read as of a time. Its reader calls done.
+// begin registers a read at a timestamp. The reader calls done when it has finished.
 func (l *longReads) begin(at int64) (done func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -42,7 +42,7 @@ func (l *longReads) begin(at int64) (done func()) {
 	})
 }
 
-// oldest is the earliest time of a long read that is still kept, 0 if there is none.
+// oldest returns the earliest timestamp of a long read that is still held, or 0 if there is none.
 func (l *longReads) oldest(now time.Time) (at int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,7 +54,8 @@ func (l *longReads) oldest(now time.Time) (at int64) {
 	return at
 }
 
-// holdHistory tells the catalog of this node's longest read, and again before the hold is over.
+// holdHistory registers this node's oldest read in the catalog, and renews the hold before it
+// expires.
 func (l *longReads) holdHistory(ctx context.Context) {
 	for wait.Sleep(ctx, heldAfter/3); ctx.Err() == nil; wait.Sleep(ctx, heldAfter/3) {
 		now, view := l.system.Now(), l.system.Catalog.Snapshot()

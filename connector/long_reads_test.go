@@ -13,8 +13,8 @@ import (
 	"nyala/connector/read/query"
 )
 
-// TestLongRead: an export goes on for hours while its table is written. Each tablet that it comes to
-// still has the rows of its time. A while after its end they are forgotten.
+// TestLongRead: an export runs for hours while its table is written. Each tablet that it reaches
+// still has the rows of its timestamp. They expire a while after it ends.
 func TestLongRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 1, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -37,7 +37,7 @@ func TestLongRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		write := func(d time.Duration) { // replaces one of the rows
-			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(3 * time.Minute) { // longer than it takes until a flush
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(3 * time.Minute) { // longer than the flush interval
 				c.produceAt(now.UnixMilli())
 			}
 		}

@@ -2,39 +2,37 @@ package connector
 
 // How node.memory is divided.
 
-// division says how node.memory, which is the resident memory of the process, is divided. What
-// grows with the load takes from rows, which is a Budget that those wait for who can; the other
-// parts are bounds of what lies beside it. What no part names is for the rest of the process and
-// for the collector's garbage: connections, goroutines, a fetch from Kafka on its way, files that
-// are being encoded, pages that are read, and programBytes.
+// memoryShares divides node.memory, the resident memory of the process. Everything that grows with
+// the load is charged to rows, a Budget that applies backpressure where possible. The other shares
+// bound what is outside it. The remainder covers garbage and the rest of the process: connections,
+// goroutines, a Kafka fetch in flight, files being encoded, pages being read, and programBytes.
 //
-// The parts and where they end are in docs/sizing.md, "Memory".
-type division struct {
-	heap    int64 // the collector's limit, GOMEMLIMIT
-	rows    int64 // store.Budget: rows in memory, keys of rows on disk, records on their way to be rows
-	records int64 // of rows: records that are fetched and undecided, of all connectors together
-	cache   int64 // newest entries of the log, which are those of rows as long as they are not in files
-	appends int   // entries that are read at a time for a follower that lags, of each group and follower
+// The shares and their limits are listed in docs/sizing.md, "Memory".
+type memoryShares struct {
+	heap    int64 // the garbage collector's limit, GOMEMLIMIT
+	rows    int64 // store.Budget: rows in memory, keys of rows on disk, and records being converted
+	records int64 // the part of rows for fetched but unprocessed records, across all connectors
+	cache   int64 // the newest log entries, which share memory with rows until those are flushed
+	appends int   // entries read at a time for a lagging follower, per group and follower
 }
 
 const (
 	mib = 1 << 20
 
-	programBytes = 30 * mib // about what is resident of the binary
+	programBytes = 30 * mib // approximate resident size of the binary
 
-	cacheMax   = 64 * mib  // more is only read again by followers that lag far behind
-	recordsMax = 256 * mib // more is only latency: it is what waits between Kafka and the tablets
+	cacheMax   = 64 * mib  // more would only help followers that lag far behind
+	recordsMax = 256 * mib // more would only add latency: this is the queue between Kafka and the tablets
 
-	// An entry has up to half a MiB of rows, and a node may lead dozens of groups with a follower
-	// that comes back: with 4 entries for each of them 64 groups need 256 MiB in the worst case,
-	// where entries are as large as that.
+	// An entry holds up to half a MiB of rows, and a node may lead dozens of groups with a
+	// returning follower. At 4 entries each, 64 groups need 256 MiB in the worst case.
 	appendShare = 128 * mib
 	appendsMin  = 4
 	appendsMax  = 64
 )
 
-func divide(memory int64) division {
-	return division{
+func divideMemory(memory int64) memoryShares {
+	return memoryShares{
 		heap:    MemoryLimit(memory),
 		rows:    memory * 7 / 16,
 		records: min(memory/16, recordsMax),
@@ -43,7 +41,7 @@ func divide(memory int64) division {
 	}
 }
 
-// MemoryLimit is what Go's collector is told to stay below for a node of so much memory
-// (GOMEMLIMIT). The kernel counts the pages of the program, too, and a collector that is behind
-// goes beyond its limit: so it is a tenth less, and up to a fifth on small nodes.
+// MemoryLimit returns the garbage collector's limit (GOMEMLIMIT) for a node with the given memory.
+// It is a tenth lower, and up to a fifth on small nodes, because the kernel also counts the
+// program's pages and a lagging collector overshoots its limit.
 func MemoryLimit(memory int64) int64 { return memory - max(memory/10, min(memory/5, programBytes)) }

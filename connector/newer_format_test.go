@@ -18,8 +18,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestNewerFormatIsNotDamage gives each kind of file the version of a later release, with checksums that
-// hold. The node names the cause, and neither repairs nor renames the file.
+// TestNewerFormatIsNotDamage rewrites each kind of file with a later release's version and valid
+// checksums. The node reports the cause, and neither repairs nor renames the file.
 func TestNewerFormatIsNotDamage(t *testing.T) {
 	le := binary.LittleEndian
 	sum := func(parts ...[]byte) uint32 {

@@ -1,6 +1,6 @@
 package connector
 
-// Node: its parts, and the order in which they are created and started.
+// Node: its components, and the order in which they are created and started.
 
 import (
 	"cmp"
@@ -47,11 +47,11 @@ import (
 	"nyala/store/vfs"
 )
 
-// Options are what a node is made from. All contact with the machine goes through them, so that a
-// whole cluster runs in a simulation.
+// Options configure a node. All access to the machine goes through them, so that an entire cluster
+// can run in a simulation.
 type Options struct {
 	Config  *configs.Config
-	Node    string // its id in the configuration
+	Node    string // the node's id in the configuration
 	FS      vfs.FS
 	Listen  func(addr string) (net.Listener, error)
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // to other nodes and to Kafka
@@ -61,49 +61,49 @@ type Options struct {
 	Version string
 	Timings raftlog.Timings // the zero value means the defaults
 	Flush   FlushOptions
-	Segment int64 // bytes of a segment of the log; 0 means the log's default
-	// Freshness is called as rows become readable, with the age of the oldest; nil: only the metric
-	// is kept.
+	Segment int64 // size of a log segment in bytes; 0 means the log's default
+	// Freshness, if not nil, is called as rows become readable, with the age of the oldest. The
+	// metric is updated either way.
 	Freshness func(seconds float64, rows int)
-	// Machine is the machine's root directory, whose proc and sys say how much memory the process may
-	// have; nil: unknown.
+	// Machine is the machine's root directory, where proc and sys show the process's memory limit.
+	// If it is nil, the limit is unknown.
 	Machine fs.FS
 	// ExportFS is the file system of scheduled exports, which other users read; nil means FS.
 	ExportFS vfs.FS
 
 	// Only tests set the fields below.
 
-	versionsKept int                // settings versions of a connector that are remembered; 0 means the default
+	versionsKept int                // settings versions to keep per connector; 0 means the default
 	rules        decode.Rules       // the newest version of the decoder's rules that the node knows; 0 means the newest
 	format       int                // the newest format that the node knows (catalog/format.go); 0 means the newest
-	reached      func(point string) // is told of each step that a room's Points lists
-	sleepAfter   time.Duration      // without a row, before a tablet whose time is over goes to sleep; 0 means the default
-	heartbeat    time.Duration      // of consumer groups; 0 means the default
-	openFiles    int                // of tablets; 0 means what the machine allows
-	rows         int                // of a chunk and of an entry; 0 means the defaults
-	replays      replay.Breaks      // makes the steps of replays small, and interrupts them
+	reached      func(point string) // called at each failpoint that a package's Points lists
+	sleepAfter   time.Duration      // idle time before a tablet whose range has passed sleeps; 0 means the default
+	heartbeat    time.Duration      // consumer group heartbeat interval; 0 means the default
+	openFiles    int                // limit of open tablet files; 0 derives it from the process's limit
+	rows         int                // rows per chunk and per entry; 0 means the defaults
+	replays      replay.Breaks      // shrinks and interrupts the steps of replays
 }
 
-// diskPatience is how long a write of the log and its fsync may take. If the disk hangs longer, the
-// node ends and others lead. With much less, nodes would end on a machine that is only busy.
-const diskPatience = 8 * time.Second
+// logWriteTimeout limits a log write and its fsync. If the disk hangs for longer, the node exits
+// and others take over. A much lower value would stop nodes on machines that are merely busy.
+const logWriteTimeout = 8 * time.Second
 
-// openFilesMax is how many files of tablets stay open at most. To open one takes some microseconds.
+// openFilesMax is the maximum number of open tablet files. Reopening one takes microseconds.
 const openFilesMax = 16 << 10
 
-// FlushOptions say when a tablet's MemRowSet becomes files, and what of these stays in memory; zero
-// means the store's defaults.
+// FlushOptions control when a tablet's MemRowSet is flushed, and how much of the files stays in
+// memory. Zero values mean the store's defaults.
 type FlushOptions struct {
 	Bytes int64
 	Age   time.Duration
-	Keys  int64 // bytes of the keys of files that stay in memory
+	Keys  int64 // bytes of key files kept in memory
 }
 
-// Node is one running node. Start opens what is on disk and returns; joining the cluster, opening
-// tablets and reading Kafka go on in goroutines that Close waits for.
+// Node is a running node. Start opens the data on disk and returns. Joining the cluster, opening
+// tablets and reading from Kafka continue in goroutines that Close waits for.
 //
-// Each part receives its dependencies when it is created, in open or assemble. Where two parts call
-// each other, the earlier one receives a function of the Node.
+// Each component receives its dependencies when it is created, in open or assemble. If two
+// components call each other, the earlier one receives a method of the Node.
 type Node struct {
 	options  Options
 	self     configs.ClusterNode
@@ -112,14 +112,14 @@ type Node struct {
 	clock    *clustertime.Clock
 	phase    *phase
 	faults   *control.Faults
-	failures *status.Failures // of background work
+	failures *status.Failures // failing background work
 	metrics  *status.Metrics
 	data     *dataDirectory
 
 	// Created by open.
 	identity Identity
 	lock     io.Closer
-	server   *routes.Server // answers users and other nodes
+	server   *routes.Server // HTTP server for users and other nodes
 	catalog  *catalog.Catalog
 	system   *system.Group
 	raft     *raftlog.Log
@@ -128,7 +128,7 @@ type Node struct {
 	tablets  *store.Manager
 
 	// Created by assemble.
-	peers        *peer.Client // asks other nodes by HTTP
+	peers        *peer.Client // HTTP client for other nodes
 	clocks       *clocks.Keeper
 	cluster      *status.Cluster
 	router       *router
@@ -137,13 +137,13 @@ type Node struct {
 	reader       *read.Reader
 	systemTables *systemTables
 	connectors   *connectors
-	scheduler    *lake.Scheduler // of exports
+	scheduler    *lake.Scheduler // runs scheduled exports
 	replayer     *replay.Replayer
 	recoverer    *recovery.Recoverer
 	leader       *control.Leader
-	groups       *control.Groups   // what this node does for the groups that it leads
-	sleepers     *control.Sleepers // and for their tablets, when nobody writes them
-	healer       *control.Healer   // moves replicas from nodes that are gone or drained, and to new ones
+	groups       *control.Groups   // manages the groups that this node leads
+	sleepers     *control.Sleepers // puts their idle tablets to sleep
+	healer       *control.Healer   // moves replicas off lost or drained nodes, and onto new ones
 	admission    *admission
 	joiner       *joiner
 	contact      *contact
@@ -153,13 +153,13 @@ type Node struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	work   sync.WaitGroup
-	opened chan struct{} // closed when all parts above are there
+	opened chan struct{} // closed when all components above exist
 	ready  chan struct{} // closed when the node is registered
-	ended  chan struct{} // closed when the node cannot go on
-	cause  error         // why; written before ended is closed
+	ended  chan struct{} // closed on a fatal error
+	cause  error         // that error; written before ended is closed
 }
 
-// Start opens a node and begins to join its cluster.
+// Start opens a node and starts joining its cluster in the background.
 func Start(o Options) (*Node, error) {
 	self, err := nodeConfig(o.Config, o.Node)
 	if err != nil {
@@ -169,7 +169,7 @@ func Start(o Options) (*Node, error) {
 		o.Now = time.Now
 	}
 	clock := clustertime.New(o.Now)
-	o.Now = clock.Timestamp // nothing is stamped with the machine's clock
+	o.Now = clock.Timestamp // timestamps never come from the machine's clock
 	log, ready := o.Logger.With("node", o.Node), make(chan struct{})
 	n := &Node{
 		options: o, self: self, log: log, clock: clock, phase: &phase{ready: ready, log: log}, faults: control.NewFaults(log),
@@ -182,7 +182,7 @@ func Start(o Options) (*Node, error) {
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	if err := n.open(); err != nil {
 		n.cancel(err)
-		n.work.Wait() // the HTTP server gives back its address
+		n.work.Wait() // until the HTTP server has released its address
 		return nil, errors.Join(err, n.closeParts())
 	}
 	n.assemble()
@@ -198,12 +198,12 @@ func Start(o Options) (*Node, error) {
 	return n, nil
 }
 
-// open takes the data directory, the two addresses and everything on disk, in the order in which a
-// person's mistakes are found soonest.
+// open locks the data directory, binds both addresses and opens the data on disk, in the order that
+// detects operator errors soonest.
 func (n *Node) open() (err error) {
 	o := n.options
 	if n.identity, n.lock, err = openIdentity(o.FS, n.self.Data, o.Config.Cluster.Name, o.Node, o.Entropy); err != nil {
-		return n.data.refused(err)
+		return n.data.withRemedy(err)
 	}
 	if err := verify.Clean(o.FS, path.Join(n.self.Data, verifyDir)); err != nil {
 		return err
@@ -232,7 +232,7 @@ func (n *Node) open() (err error) {
 	n.system = system.New(system.Options{
 		Self: n.member(), Catalog: n.catalog, Now: o.Now, SlowestWrite: func() time.Duration { return n.raft.SlowestWrite() },
 	})
-	parts := divide(o.Config.Node.MemoryBytes)
+	parts := divideMemory(o.Config.Node.MemoryBytes)
 	n.raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.system.ClusterID, Knows: n.system.Knows, RejectOlder: n.system.RejectsOlder,
@@ -240,13 +240,13 @@ func (n *Node) open() (err error) {
 		Listener: peers, Dial: o.Dial, Address: func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) },
 		Preferred: n.system.PreferredLeader, Gone: n.system.IsGone, VotesFrom: n.system.VotesFrom, Watched: system.ID,
 		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,
-		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: diskPatience, Timings: o.Timings,
+		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,
 		OnSync: n.metrics.ObserveSync, Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.reached),
 	})
 	if err != nil {
-		return errors.Join(n.data.refused(err), peers.Close())
+		return errors.Join(n.data.withRemedy(err), peers.Close())
 	}
-	whole, err := n.data.compareAges(n.raft, n.catalog, homes)
+	whole, err := n.data.checkLogAge(n.raft, n.catalog, homes)
 	if err != nil {
 		return err
 	}
@@ -259,7 +259,7 @@ func (n *Node) open() (err error) {
 		Store: store.ManagerOptions{
 			FS: vfs.NewPool(o.FS, cmp.Or(o.openFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir),
 			MemoryBytes: parts.rows, RefillRate: o.Config.Cluster.RepairRate, KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes,
-			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.metrics.ObserveMerge, Logger: n.log,
+			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.metrics.ObserveCompaction, Logger: n.log,
 			Reached: failpoint.ByName[store.Point](o.reached),
 		},
 	})
@@ -270,7 +270,7 @@ func (n *Node) open() (err error) {
 	return nil
 }
 
-// assemble creates the parts that need no I/O to start, each after those that it depends on.
+// assemble creates the components that need no I/O to start, each after its dependencies.
 func (n *Node) assemble() {
 	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
 
@@ -366,8 +366,8 @@ func (n *Node) assemble() {
 	})
 }
 
-// join joins the cluster, and starts the other parts as soon as each can run. It ends early only when
-// ctx is done.
+// join joins the cluster, and starts each remaining component as soon as it can run. It returns
+// early only when ctx is done.
 func (n *Node) join(ctx context.Context) {
 	n.raft.BeginRun()
 	if n.admission.await(ctx) != nil {
@@ -406,8 +406,8 @@ func (n *Node) member() catalog.Member {
 	return catalog.Member{Node: n.options.Node, Incarnation: n.identity.Incarnation}
 }
 
-// saveCatalog writes the catalog from time to time. A disk that fails here fails the log too, which
-// tells the node; so it is said and tried again, never given up.
+// saveCatalog saves the catalog periodically. Errors are logged and retried indefinitely: a disk
+// that fails here also fails the log, which stops the node.
 func (n *Node) saveCatalog(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := n.catalog.Run(ctx, func() {
@@ -424,8 +424,8 @@ func (n *Node) saveCatalog(ctx context.Context) {
 	}
 }
 
-// Checkpoint turns all rows that the replicas of this node have applied into files, and returns
-// when that is durable here. It goes through the logs, so other replicas do the same.
+// Checkpoint flushes all rows that this node's replicas have applied, and returns when they are
+// durable locally. The flush is replicated through the logs, so the other replicas flush too.
 func (n *Node) Checkpoint(ctx context.Context) error { return n.replicas.Checkpoint(ctx) }
 
 func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
@@ -440,11 +440,11 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 	return c.Cluster.Nodes[i], nil
 }
 
-// rules is the newest version of the decoder's rules that this node knows.
+// rules returns the newest version of the decoder's rules that this node knows.
 func (n *Node) rules() decode.Rules { return cmp.Or(n.options.rules, decode.NewestRules) }
 
-// writesExport tells whether an export is this node's. Two nodes may think so for a while: package
-// lake allows that.
+// writesExport reports whether this node is responsible for an export. Two nodes may briefly both
+// think so, which package lake tolerates.
 func (n *Node) writesExport(e configs.Export) bool {
 	if _, made := n.catalog.Snapshot().Table(e.Table); !made {
 		return false

@@ -38,8 +38,8 @@ func (c *cluster) awaitEmpty(node string) {
 	c.t.Fatalf("%s still has replicas: %s", node, text(c.nodes["n1"].status(context.Background())))
 }
 
-// TestReplaceNode: a new node takes all that an old one has, which leaves the cluster and ends. Rows
-// come all the while. The old one cannot come back, but for a new data directory.
+// TestReplaceNode: a new node takes over all replicas of an old one, which leaves the cluster and
+// exits. Ingestion continues throughout. The old node can return only with a new data directory.
 func TestReplaceNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 3, 1)
@@ -76,7 +76,7 @@ func TestReplaceNode(t *testing.T) {
 				t.Errorf("n2 ends for %v, want %v", err, ErrRemoved)
 			}
 		case <-time.After(time.Minute):
-			t.Error("n2 was removed, and goes on")
+			t.Error("n2 was removed, and is still running")
 		}
 		c.kill("n2", 1)
 		c.produce(600, 900)
@@ -93,8 +93,8 @@ func TestReplaceNode(t *testing.T) {
 	})
 }
 
-// TestRemoveRefused: a node stays while a table needs it, or while it has something.
-func TestRemoveRefused(t *testing.T) {
+// TestRemoveOfNeededNodeIsRejected: a node stays while a table needs it, or while it has replicas.
+func TestRemoveOfNeededNodeIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4, 3, 1)
 		for _, n := range c.config.Cluster.Nodes[:3] {
@@ -104,20 +104,20 @@ func TestRemoveRefused(t *testing.T) {
 		defer c.stopAll()
 		c.awaitHealthy("n1")
 		c.awaitFormat("n1")
-		c.wantRefused(http.MethodDelete, "n7", "node_not_found", `no node "n7"`)
-		c.wantRefused(http.MethodDelete, "n2", "node_in_use", "drain it first")
-		c.wantRefused(http.MethodPost, "n2/replace?by=n2", "bad_successor", "want another node")
-		c.wantRefused(http.MethodPost, "n2/replace?by=n9", "node_not_found", `no node "n9"`)
-		c.wantRefused(http.MethodPost, "n2/replace", "node_not_found", "want one of n1, n2, n3, n4")
+		c.wantRejected(http.MethodDelete, "n7", "node_not_found", `no node "n7"`)
+		c.wantRejected(http.MethodDelete, "n2", "node_in_use", "drain it first")
+		c.wantRejected(http.MethodPost, "n2/replace?by=n2", "bad_successor", "want a different node")
+		c.wantRejected(http.MethodPost, "n2/replace?by=n9", "node_not_found", `no node "n9"`)
+		c.wantRejected(http.MethodPost, "n2/replace", "node_not_found", "want one of n1, n2, n3, n4")
 		if _, err := c.askNode(http.MethodPost, "n4/drain"); err != nil {
 			t.Fatal(err)
 		}
-		c.wantRefused(http.MethodPost, "n2/replace?by=n4", "bad_successor", "not drained")
+		c.wantRejected(http.MethodPost, "n2/replace?by=n4", "bad_successor", "not drained")
 		c.awaitEmpty("n4")
 		if _, err := c.askNode(http.MethodDelete, "n4"); err != nil {
 			t.Fatal(err)
 		}
-		c.wantRefused(http.MethodDelete, "n3", "too_few_nodes", "tables have 3 replicas, each on another node, and 2 nodes would be left")
+		c.wantRejected(http.MethodDelete, "n3", "too_few_nodes", "tables have 3 replicas, each on a different node, and 2 nodes would be left")
 		if s := c.nodes["n1"].status(t.Context()); slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.ID == "n4" }) {
 			t.Error("n4 was removed, and is in the status")
 		}

@@ -30,8 +30,8 @@ func (c *cluster) askNode(method, path string) (out api.Node, err error) {
 	return out, json.NewDecoder(res.Body).Decode(&out)
 }
 
-// wantRefused asks n1 for what it must refuse.
-func (c *cluster) wantRefused(method, path, code, text string) {
+// wantRejected sends n1 a request that it must reject.
+func (c *cluster) wantRejected(method, path, code, text string) {
 	c.t.Helper()
 	_, err := c.askNode(method, path)
 	if remote := (*api.RemoteError)(nil); !errors.As(err, &remote) || remote.Code != code || !strings.Contains(remote.Message, text) {
@@ -39,8 +39,8 @@ func (c *cluster) wantRefused(method, path, code, text string) {
 	}
 }
 
-// TestDrain: a node that is drained gives away what it leads, the catalog as well, and a restart does
-// not change that. It leads again when it is taken back. Rows come all the while.
+// TestDrain: a drained node transfers its leaderships, including the catalog's, and a restart does
+// not change that. It leads again after an undrain. Ingestion continues throughout.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -88,25 +88,25 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-func TestDrainRefused(t *testing.T) {
+func TestUnsafeDrainIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.startAll()
 		defer c.stopAll()
 		c.awaitHealthy("n1")
-		c.wantRefused(http.MethodPost, "n7/drain", "node_not_found", `no node "n7", want one of n1, n2, n3`)
-		for range 2 { // once more is no mistake
+		c.wantRejected(http.MethodPost, "n7/drain", "node_not_found", `no node "n7", want one of n1, n2, n3`)
+		for range 2 { // a drain is idempotent
 			if _, err := c.askNode(http.MethodPost, "n2/drain"); err != nil {
 				t.Error(err)
 			}
 		}
-		c.wantRefused(http.MethodPost, "n3/drain", "too_few_nodes", "of 3 replicas more than half must run, and only n1 would be left (n2 is drained)")
+		c.wantRejected(http.MethodPost, "n3/drain", "too_few_nodes", "more than half of 3 replicas must run, and only n1 would be left (n2 is drained)")
 		if _, err := c.askNode(http.MethodPost, "n2/undrain"); err != nil {
 			t.Error(err)
 		}
 		c.kill("n3", 1)
 		time.Sleep(5 * time.Second)
-		c.wantRefused(http.MethodPost, "n2/drain", "too_few_nodes", "only n1 would be left (n3 is down)")
+		c.wantRejected(http.MethodPost, "n2/drain", "too_few_nodes", "only n1 would be left (n3 is down)")
 	})
 }
 

@@ -20,30 +20,29 @@ import (
 	"nyala/store/vfs"
 )
 
-// The folders of a data directory, beside its identity and its lock.
+// The subdirectories of a data directory.
 const (
 	catalogDir = "catalog"
 	tabletsDir = disks.Tablets
 	walDir     = "wal"
 )
 
-// verifyDir is where a verification keeps what does not fit in memory, in the data directory.
+// verifyDir is the subdirectory of the data directory to which verifications spill.
 const verifyDir = "verify"
 
-// manifestFile is what the store calls the file in a tablet's directory that says what exists.
+// manifestFile is the name of the store's file that lists a tablet's contents.
 const manifestFile = "manifest"
 
-// DataReport is what CheckData read.
+// DataReport is the result of CheckData.
 type DataReport struct {
 	Identity Identity
 	Tablets  int
-	Problems []string // each with its file and place; none: the directory is whole
+	Problems []string // each names a file and position; empty if the directory is intact
 }
 
-// CheckData reads everything in the data directory of a stopped node: every record of its log, its
-// catalog, every file of its tablets. It holds the directory's lock meanwhile, so that of a running
-// node nothing is said, and changes nothing. The error is that of a directory that could not be
-// checked at all.
+// CheckData reads all of a stopped node's data directory: every log record, the catalog, and every
+// tablet file. It changes nothing, and holds the directory's lock so that it never reports on a
+// running node. An error means that the directory could not be checked at all.
 func CheckData(fsys vfs.FS, dir string) (r *DataReport, err error) {
 	r = &DataReport{}
 	name := path.Join(dir, identityFile)
@@ -89,9 +88,9 @@ func (r *DataReport) check(fsys vfs.FS, dir string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("connector: log %s: %w", log, err)
 	}
-	if len(files) == 0 { // an empty log is a right one, but not under tablets
+	if len(files) == 0 { // an empty log is valid only without tablets
 		if r.Tablets > 0 {
-			r.add(log, fmt.Errorf("the log is gone, but there are %d tablets that it belongs to", r.Tablets))
+			r.add(log, fmt.Errorf("the log is missing, but %d tablets depend on it", r.Tablets))
 		}
 		return nil
 	}
@@ -120,8 +119,8 @@ func tabletDirs(fsys vfs.FS, homes []string) (map[store.ID]string, error) {
 	return dirs, nil
 }
 
-// compare looks for files that are whole by themselves and do not belong together: older copies,
-// another node's, lost ones.
+// compare looks for files that are individually intact but inconsistent with each other: older
+// copies, another node's files, and missing files.
 func (r *DataReport) compare(fsys vfs.FS, dir string, homes []string, tablets map[store.ID]string) error {
 	log := path.Join(dir, walDir)
 	owner, spans, err := raftlog.Inspect(fsys, log)
@@ -129,7 +128,7 @@ func (r *DataReport) compare(fsys vfs.FS, dir string, homes []string, tablets ma
 		return err
 	}
 	if self := r.Identity.Node + "#" + r.Identity.Incarnation; r.Identity.Incarnation != "" && owner != self {
-		r.add(log+" at 0", fmt.Errorf("the log is of %q, but %s says %s", owner, path.Join(dir, identityFile), self))
+		r.add(log+" at 0", fmt.Errorf("the log belongs to %q, but %s says %s", owner, path.Join(dir, identityFile), self))
 	}
 	file := path.Join(dir, catalogDir, catalog.File)
 	if d, err := catalog.ReadDurable(fsys, path.Join(dir, catalogDir)); err == nil {
@@ -156,13 +155,13 @@ func (r *DataReport) compare(fsys vfs.FS, dir string, homes []string, tablets ma
 	return err
 }
 
-// compareOne compares how far a file has a group with what the log has of it.
+// compareOne compares a file's durable index with the span of its group's log.
 func (r *DataReport) compareOne(file, log string, durable uint64, ahead bool, s raftlog.Span) {
 	switch {
 	case durable+1 < s.First:
-		r.add(file+" at 0", fmt.Errorf("it has all up to %d, but the log %s begins at %d: the file is missing, an older copy, or lost its end", durable, log, s.First))
+		r.add(file+" at 0", fmt.Errorf("it covers entries up to %d, but the log %s begins at %d: the file is missing, an older copy, or lost its end", durable, log, s.First))
 	case durable > 0 && s.Next <= durable && !ahead:
-		r.add(file+" at 0", fmt.Errorf("it has all up to %d, but the next entry of the log %s is %d: the log is an older copy, or lost a file or its end (as in a power cut with durability: page_cache)", durable, log, s.Next))
+		r.add(file+" at 0", fmt.Errorf("it covers entries up to %d, but the next entry of the log %s is %d: the log is an older copy, or lost a file or its end (as in a power cut with durability: page_cache)", durable, log, s.Next))
 	}
 }
 
@@ -170,7 +169,7 @@ func (r *DataReport) add(place string, err error) {
 	r.Problems = append(r.Problems, place+": "+err.Error())
 }
 
-// DumpLog prints the log of a node, given its data directory or that of the log alone.
+// DumpLog prints a node's log, given its data directory or the log's own directory.
 func DumpLog(fsys vfs.FS, dir string, w io.Writer) error {
 	if isData(fsys, dir) {
 		dir = path.Join(dir, walDir)
@@ -178,8 +177,8 @@ func DumpLog(fsys vfs.FS, dir string, w io.Writer) error {
 	return raftlog.Dump(fsys, dir, w)
 }
 
-// DumpManifest prints what name says exists: a tablet's directory or its manifest, the catalog or
-// the directory with it, or a whole data directory.
+// DumpManifest prints the manifests at name, which is a tablet's directory or manifest, the
+// catalog's directory or file, or an entire data directory.
 func DumpManifest(fsys vfs.FS, name string, w io.Writer) error {
 	if !isData(fsys, name) {
 		return dumpOne(fsys, name, w)

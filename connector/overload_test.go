@@ -15,13 +15,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestOverload: producers are far more than ten times as fast as the disk, which takes 5 MB a
-// second and 50 ms for an fsync, and there is much more to read than memory. Memory stays within
-// its limit, every partition moves in every interval, what waits says so and goes on, and in the
-// end all is there once.
+// TestOverload: producers are far more than ten times as fast as the disk, which writes 5 MB a
+// second and takes 50 ms per fsync, and the backlog far exceeds memory. Memory stays within its
+// limit, every partition advances in every interval, backpressure is reported and ends, and all
+// rows eventually arrive exactly once.
 func TestOverload(t *testing.T) {
 	if testing.Short() {
-		t.Skip("the race detector makes two minutes of it; test/overload has the same load on real processes")
+		t.Skip("takes two minutes with the race detector; test/overload has the same load on real processes")
 	}
 	t.Parallel()
 	for nodes := 1; nodes <= 3; nodes += 2 {
@@ -36,14 +36,14 @@ func overload(t *testing.T, nodes int) {
 	config := strings.ReplaceAll(clusterConfig, "buckets: 2", "buckets: 8")
 	c := newClusterOf(t, nodes, nodes, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(partitions, "app"))
 	c.broker.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		// In a session kfake serves those first that it served last, where Kafka lets each have its
-		// turn. Without one the client does.
+		// Within a fetch session, kfake first serves the partitions that it served last, whereas
+		// Kafka rotates them. Without a session, the client rotates them.
 		q := r.(*kmsg.FetchRequest)
 		q.SessionID, q.SessionEpoch = 0, -1
 		c.broker.KeepControl()
 		return nil, nil, false
 	})
-	c.config.Node.MemoryBytes = 6 << 20 // less than a user may set: what a bubble can hold is little
+	c.config.Node.MemoryBytes = 6 << 20 // below the allowed minimum, because a bubble can hold little
 	c.flush, c.segment = FlushOptions{}, 1<<20
 	for id := range c.disks {
 		c.disks[id].faulty = vfs.NewFaulty(vfs.NewSlow(c.disks[id].Mem, 5_000_000, 50*time.Millisecond))
@@ -72,7 +72,7 @@ func overload(t *testing.T, nodes int) {
 	t.Logf("%d records through after %s; at most %d%% of the memory for rows in use", records, time.Since(begin).Round(time.Second), w.most)
 }
 
-// overloaded watches a cluster that has too much to do.
+// overloaded monitors an overloaded cluster.
 type overloaded struct {
 	t      *testing.T
 	c      *cluster
@@ -80,11 +80,11 @@ type overloaded struct {
 	status api.Status
 	low    map[int32]int64 // watermarks at the end of the last interval
 	ready  bool            // all tablets had leaders then
-	paused bool            // something waited for memory
-	most   int64           // of memory in use, per cent
+	paused bool            // backpressure was applied
+	most   int64           // peak memory use, in percent
 }
 
-// read is how many records are through.
+// read returns the number of processed records.
 func (w *overloaded) read() (n int64) {
 	w.status = w.c.nodes["n1"].status(w.t.Context())
 	for _, p := range w.status.Connectors[0].Partitions {
@@ -93,16 +93,16 @@ func (w *overloaded) read() (n int64) {
 	return n
 }
 
-// watch lets an interval pass. Every partition that was read before it, and is behind, must have
-// moved, if all tablets had leaders by then: the first interval of three nodes with such disks ends
-// while they are still being made.
+// watch lets an interval pass. Every lagging partition that was being read before it must have
+// advanced, provided that all tablets had leaders by then. With three nodes on such disks, the
+// first interval ends while tablets are still being created.
 func (w *overloaded) watch(interval time.Duration) {
 	for end := time.Now().Add(interval); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		for id, n := range w.c.nodes {
 			b := n.tablets.Budget()
-			// What other nodes have read becomes rows here, too, and what is on its way counts
-			// twice for a moment.
-			others := int64(len(w.c.nodes)) * divide(w.c.config.Node.MemoryBytes).records
+			// Records that other nodes read also become rows here, and data in flight briefly
+			// counts twice.
+			others := int64(len(w.c.nodes)) * divideMemory(w.c.config.Node.MemoryBytes).records
 			w.most = max(w.most, 100*b.Used()/b.Limit())
 			if b.Used() > b.Limit()+b.Limit()/10+others {
 				w.t.Fatalf("%s: %d of %d bytes in use", id, b.Used(), b.Limit())

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 )
 
-// The page shows names that users chose, and what others said to a node, as text.
+// The page escapes names that users chose, and text that others sent to a node.
 func TestPage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)

@@ -1,6 +1,6 @@
 package connector
 
-// Small calls between nodes, over the connections of the log.
+// Small RPCs between nodes, over the log's connections.
 
 import (
 	"context"
@@ -14,23 +14,23 @@ import (
 	"nyala/raftlog"
 )
 
-// hello is a node's answer to peer.MethodHello.
+// hello is a node's response to peer.MethodHello.
 type hello struct {
 	Identity    Identity `json:"identity"`
-	Initialised bool     `json:"initialised"`       // it has, or had, a part of the system group's log
-	Removed     bool     `json:"removed,omitempty"` // the caller was, with the incarnation that it sent
+	Initialised bool     `json:"initialised"`       // it has, or had, part of the system group's log
+	Removed     bool     `json:"removed,omitempty"` // the caller's incarnation was removed
 
 	// Releases before catalog.FormatGuards neither send nor read the fields below.
-	Format  int             `json:"format,omitempty"`  // the newest that the node knows
-	Cluster string          `json:"cluster,omitempty"` // its id
+	Format  int             `json:"format,omitempty"`  // the newest data format that the node knows
+	Cluster string          `json:"cluster,omitempty"` // the cluster's id
 	Created int64           `json:"created,omitempty"`
 	Leader  string          `json:"leader,omitempty"`  // of the system group
-	Silence control.Silence `json:"silence,omitempty"` // as control.Healer.Silence returns them
+	Silence control.Silence `json:"silence,omitempty"` // as returned by control.Healer.Silence
 	Counted bool            `json:"counted,omitempty"`
 }
 
-// answerCall serves the small calls of other nodes. The log listens before this node has all its parts,
-// so a call waits for them.
+// answerCall handles an RPC from another node. The log listens before all of this node's components
+// exist, so a call waits for them.
 func (n *Node) answerCall(ctx context.Context, from string, method uint8, body []byte) ([]byte, error) {
 	if err := n.waitOpened(ctx); err != nil {
 		return nil, err
@@ -46,20 +46,20 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 	case peer.MethodDialBack:
 		return n.admission.answerDialBack(ctx, from, body)
 	case peer.MethodManifest:
-		return peer.Serve(ctx, body, n.replicas.GiveManifest)
+		return peer.Serve(ctx, body, n.replicas.ServeManifest)
 	case peer.MethodClock:
 		return n.clocks.Answer()
 	case peer.MethodRested:
-		return peer.Serve(ctx, body, n.replicas.GiveRested)
-	case peer.MethodRemains:
-		return peer.Serve(ctx, body, n.recoverer.GiveRemains)
-	case peer.MethodGoOn:
-		return nil, n.recoverer.GoOnHere(ctx, body)
+		return peer.Serve(ctx, body, n.replicas.ServeRested)
+	case peer.MethodReplicaState:
+		return peer.Serve(ctx, body, n.recoverer.ServeReplicaState)
+	case peer.MethodForceLeader:
+		return nil, n.recoverer.ForceCatalogLeader(ctx, body)
 	}
-	return nil, fmt.Errorf("connector: call of %s: method %d is unknown, is it a newer nyala?", from, method)
+	return nil, fmt.Errorf("connector: call from %s: unknown method %d: the caller may run a newer nyala", from, method)
 }
 
-// waitOpened waits until all parts that open makes are there, or until ctx is done.
+// waitOpened waits until open has created all components, or until ctx is done.
 func (n *Node) waitOpened(ctx context.Context) error {
 	select {
 	case <-n.opened:

@@ -9,9 +9,8 @@ import (
 	"nyala/connector/api"
 )
 
-// TestNodesAskAtPeerPort has no node answer at its http address: status and reads of other nodes'
-// tablets still work.
-func TestNodesAskAtPeerPort(t *testing.T) {
+// TestNodesUsePeerPort makes all http addresses unreachable. Status and remote reads still work.
+func TestNodesUsePeerPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 1, 1)
 		c.startAll()
@@ -37,5 +36,5 @@ func TestNodesAskAtPeerPort(t *testing.T) {
 type failingTransport struct{}
 
 func (failingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	return nil, fmt.Errorf("%s was asked at the http address", r.URL)
+	return nil, fmt.Errorf("%s was requested at the http address", r.URL)
 }

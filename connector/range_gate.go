@@ -1,7 +1,7 @@
 package connector
 
-// Records that wait at a table's floor: for their range to be dropped, or for a floor that a wrong
-// clock has raised to be repaired.
+// Holds back records at a table's floor until their range is dropped, or until a floor raised by a
+// wrong clock is repaired.
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"nyala/ingest"
 )
 
-// gated returns the layout of a table with the bounds below which records must ask EnsureRange.
+// gated returns a table's layout with the bounds below which records must go through EnsureRange.
 func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layout) *ingest.Layout {
 	if t.Schema.Range == nil {
 		return l
@@ -29,8 +29,8 @@ func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layou
 	return &gated
 }
 
-// closing reports whether records wait for the due ranges of a table to be dropped. They do not if that
-// is hopeless: a tablet sleeps only when all of its replicas answer.
+// closing reports whether records wait for a table's due ranges to be dropped. They do not wait if
+// a replica is unreachable, because a tablet sleeps only when all its replicas respond.
 func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Times) bool {
 	if !t.Closing(at) {
 		return false
@@ -49,8 +49,8 @@ func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Ti
 	return true
 }
 
-// awaitGate waits while the range of a value is being closed, and returns the catalog after that. The
-// error says that the record has to wait for an operator or for the catalog's leader.
+// awaitGate waits while a value's range is being closed, and returns the catalog afterwards. An
+// error means that the record must wait for an operator or for the catalog's leader.
 func (r *router) awaitGate(ctx context.Context, table string, value int64) (*catalog.Snapshot, *catalog.Table, error) {
 	for {
 		view, at := r.catalog.Snapshot(), r.clocks.Times()

@@ -49,9 +49,10 @@ func (c *cluster) produceAt(times ...int64) {
 	c.produceValues(values...)
 }
 
-// TestWildTimes has producers that count in other units than the connector is told, and one whose
-// rows are late. The wild ones make neither ranges nor rows, and keep nothing up.
-func TestWildTimes(t *testing.T) {
+// TestOutOfBoundsTimesCreateNoRanges has producers that use other time units than the connector
+// expects, and one whose rows are late. The wrong units create neither ranges nor rows, and block
+// nothing.
+func TestOutOfBoundsTimesCreateNoRanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 1, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
 		c.startAll()
@@ -71,7 +72,7 @@ func TestWildTimes(t *testing.T) {
 			status = c.nodes["n1"].status(context.Background())
 		}
 		if !calm(&status) {
-			t.Errorf("more than refused records is said: %q", status.Reasons)
+			t.Errorf("got reasons other than rejected records: %q", status.Reasons)
 		}
 		if tablets := len(status.Tablets); tablets > 30 {
 			t.Errorf("%d tablets, want one for each day with rows, and few others", tablets)
@@ -80,8 +81,8 @@ func TestWildTimes(t *testing.T) {
 	})
 }
 
-// TestRangeWaits takes two of three nodes away, so that no range can be made: the status says what
-// the partition waits for.
+// TestRangeWaits stops two of three nodes, so that no range can be created. The status says what
+// the partition is waiting for.
 func TestRangeWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -125,8 +126,9 @@ func TestRangeWaits(t *testing.T) {
 	})
 }
 
-// TestVerifyWhileRangeIsMade: the catalog has a new range, and no node has made its replicas yet.
-func TestVerifyWhileRangeIsMade(t *testing.T) {
+// TestVerifyWhileRangeIsCreated: the catalog has a new range, and no node has created its replicas
+// yet.
+func TestVerifyWhileRangeIsCreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.startAll()

@@ -15,8 +15,8 @@ import (
 	"nyala/store/batch"
 )
 
-// A read in key order of tablets on several nodes is in order, with ranges in turn or all merged,
-// and gives back what it held on each node.
+// An ordered read of tablets on several nodes is sorted, whether ranges are read in turn or merged,
+// and releases its memory on each node.
 func TestOrderedReadOfSeveralNodes(t *testing.T) {
 	for _, key := range []string{"[id, tenant]", "[tenant, id]"} {
 		config := strings.ReplaceAll(clusterConfig, "primary_key: [tenant, id]", "primary_key: "+key+"\n    range: {column: id, every: 500}")
@@ -57,7 +57,7 @@ func TestOrderedReadOfSeveralNodes(t *testing.T) {
 				if err := r.Stream.Close(); err != nil {
 					t.Error(err)
 				}
-				time.Sleep(time.Second) // other nodes see that their answers are no longer read
+				time.Sleep(time.Second) // other nodes notice that their responses are no longer read
 				for id, n := range c.nodes {
 					if lent := n.tablets.Budget().Usage().Lent; lent != 0 {
 						t.Errorf("key %s, limit %d: node %s still counts %d bytes", key, limit, id, lent)

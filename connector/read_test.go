@@ -12,7 +12,7 @@ import (
 	"nyala/store/batch"
 )
 
-// Conditions beyond predicates hold on all nodes, in any order, and for a count.
+// Conditions that tablets cannot evaluate work on all nodes, in any order, and for a count.
 func TestConditions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 1, 5) // one replica: most rows come from other nodes
@@ -61,7 +61,7 @@ func TestConditions(t *testing.T) {
 		}
 		_, err := c.nodes["n3"].reader.Rows(t.Context(), "events", query.Request{At: time.Now().Add(-time.Hour).UnixMicro()})
 		if err == nil || !strings.Contains(err.Error(), "the oldest possible time is 2000-01-01T00:00:") {
-			t.Errorf("before the table was made: got %v", err)
+			t.Errorf("before the table was created: got %v", err)
 		}
 		c.stopAll()
 	})

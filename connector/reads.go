@@ -1,6 +1,6 @@
 package connector
 
-// What reads ask of this node: the interface read.Node.
+// The node's implementation of read.Node.
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"nyala/connector/read"
 )
 
-// readNode is the node as package read sees it.
+// readNode adapts the node for package read.
 type readNode struct {
 	*replicas.Set
 	peers   *peer.Client

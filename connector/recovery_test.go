@@ -16,7 +16,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// recovery asks a node what was lost with others, or has it go on without them.
+// recovery requests a recovery plan from a node, or executes it.
 func (c *cluster) recovery(node, method string, lost ...string) (out api.Recovery, err error) {
 	client := api.Client{Server: node + ":7481", HTTP: c.nodes[node].peers.Users}
 	q := url.Values{}
@@ -31,8 +31,8 @@ func (c *cluster) recovery(node, method string, lost ...string) (out api.Recover
 	return out, json.NewDecoder(res.Body).Decode(&out)
 }
 
-// lag lets a node hear nothing from others, and produces records meanwhile. When the others have written
-// their checkpoints, it lacks what these speak of.
+// lag cuts a node off from others, and produces records meanwhile. Once the others have written
+// their checkpoints, it lacks rows that those cover.
 func (c *cluster) lag(node string, from []string, first, next int) {
 	c.t.Helper()
 	for _, other := range from {
@@ -45,8 +45,8 @@ func (c *cluster) lag(node string, from []string, first, next int) {
 	time.Sleep(5 * time.Second)
 }
 
-// lose finds a tablet of a table whose replicas are on two nodes that the catalog can do without, and on
-// a third one.
+// lose finds a tablet of a table with replicas on two nodes that the catalog can spare, and on a
+// third one.
 func (c *cluster) lose(node, table string) (left string, lost []string) {
 	c.t.Helper()
 	view := c.nodes[node].catalog.Snapshot()
@@ -72,9 +72,9 @@ func (c *cluster) lose(node, table string) (left string, lost []string) {
 	return "", nil
 }
 
-// TestRecoverTablets: two of five nodes are lost for good, and with them two replicas of some tablets.
-// The third one lacks rows that were acknowledged. They are read from Kafka again, and each is there
-// once. The power of that node is cut once more while it takes over.
+// TestRecoverTablets: two of five nodes are permanently lost, and with them two replicas of some
+// tablets. The third replica lacks acknowledged rows. They are re-read from Kafka, exactly once.
+// That node also loses power while it takes over.
 func TestRecoverTablets(t *testing.T) {
 	for _, after := range []time.Duration{0, 100 * time.Millisecond, time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {
@@ -92,7 +92,7 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 	c.await("n1", 1000)
 	c.awaitHealthy("n1")
 	c.awaitFormat("n1")
-	time.Sleep(6 * time.Minute) // the checkpoints are noted in all tablets
+	time.Sleep(6 * time.Minute) // until all tablets have recorded the checkpoints
 	left, lost := c.lose("n1", "events")
 	c.lag(left, lost, 1000, 1500)
 	for _, id := range lost {
@@ -141,7 +141,7 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 	if again, err := c.recovery(alive[0], http.MethodGet); err != nil || len(again.Tablets) != 0 {
 		t.Errorf("afterwards: %+v, %v", again, err)
 	}
-	for _, id := range lost { // they come back all the same
+	for _, id := range lost { // they return after all
 		c.start(id)
 	}
 	c.produce(2000, 2500)
@@ -151,9 +151,9 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 	}
 }
 
-// TestRecoverCatalog: two of three nodes are lost for good, and with them the majority of everything. The
-// third one had not heard from them for a while. Its power is cut while it takes over, and whoever asked
-// asks again. Then the machines come back with empty disks.
+// TestRecoverCatalog: two of three nodes are permanently lost, and with them every quorum. The
+// third had been cut off from them for a while. It loses power while it takes over, and the
+// recovery is retried. Then the machines return with empty disks.
 func TestRecoverCatalog(t *testing.T) {
 	for _, after := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 700 * time.Millisecond, time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {
@@ -214,9 +214,9 @@ func recoverCatalog(t *testing.T, cut time.Duration) {
 	}
 }
 
-// TestRecoverAtOnce: the command comes while the node that is left still believes in a leader, itself or
-// a dead one.
-func TestRecoverAtOnce(t *testing.T) {
+// TestRecoverWithStaleLeader: the command arrives while the remaining node still recognizes a
+// leader, itself or a dead one.
+func TestRecoverWithStaleLeader(t *testing.T) {
 	all := []string{"n1", "n2", "n3"}
 	for i, left := range all {
 		synctest.Test(t, func(t *testing.T) {
@@ -226,8 +226,8 @@ func TestRecoverAtOnce(t *testing.T) {
 	}
 }
 
-// TestCatalogFromOtherNodes: all nodes that vote on the catalog are lost. It is made anew from what the
-// others know.
+// TestCatalogFromOtherNodes: all of the catalog's voters are lost. It is rebuilt from the other
+// nodes' copies.
 func TestCatalogFromOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { newCluster(t, 5, 5, 1).recoverWithout("n5", "n1", "n2", "n3") })
 }

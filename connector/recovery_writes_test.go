@@ -91,7 +91,7 @@ func TestDirectWriteIsRepeatedAfterRecovery(t *testing.T) {
 		defer c.stopAll()
 		var body strings.Builder
 		for id := range 20 {
-			body.WriteString(handRow(id, "direct"))
+			body.WriteString(directRow(id, "direct"))
 		}
 		write := func(node string) { c.postUntilAnswered(node, "source=s&sequence=1", body.String()) }
 		node := c.loseAfter(write)

@@ -1,6 +1,6 @@
 package connector
 
-// Checks the registration of another node before it goes to the catalog.
+// Validates another node's registration before proposing it to the catalog.
 
 import (
 	"context"
@@ -12,10 +12,11 @@ import (
 	"nyala/connector/catalog"
 )
 
-// notAdmitted begins the reason of a rejected registration. The answer to a call is only text.
+// notAdmitted is the prefix of the reason for a rejected registration. RPC errors are only text, so
+// nodes match on it.
 const notAdmitted = "the cluster does not admit this data directory: "
 
-// whyNotAdmitted returns the reason in the answers to a registration, "" if there is none.
+// whyNotAdmitted extracts the rejection reason from a registration's errors, or returns "".
 func whyNotAdmitted(err error) string {
 	_, why, found := strings.Cut(err.Error(), notAdmitted)
 	if !found {
@@ -25,7 +26,7 @@ func whyNotAdmitted(err error) string {
 	return notAdmitted + why
 }
 
-// admit answers peer.MethodRegister.
+// admit handles peer.MethodRegister.
 func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 	var command catalog.RegisterNode
 	if err := json.Unmarshal(body, &command); err != nil {
@@ -42,15 +43,15 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 		command.KeepQuorum = view.Format >= catalog.FormatGuards
 	}
 	_, err := j.system.Propose(ctx, command)
-	if refused := (*catalog.RefusedError)(nil); errors.As(err, &refused) && (refused.Code == catalog.Conflict || refused.Code == catalog.WrongCluster) {
-		return errors.New(notAdmitted + refused.Reason)
+	if rejected := (*catalog.RefusedError)(nil); errors.As(err, &rejected) && (rejected.Code == catalog.Conflict || rejected.Code == catalog.WrongCluster) {
+		return errors.New(notAdmitted + rejected.Reason)
 	}
 	return err
 }
 
 // checkNewcomer checks a data directory that the cluster has not seen. A registration permanently
-// evicts the node's previous directory, so that one must be silent, and the new one must answer at
-// the node's address.
+// evicts the node's previous directory, so that one must be unresponsive, and the new one must
+// respond at the node's address.
 func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
 	name := command.Name
 	old, replaces := view.Node(name)
@@ -63,7 +64,7 @@ func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, comm
 	h, err := j.ask(ctx, name)
 	switch {
 	case err != nil:
-		return fmt.Errorf("connector: node %s cannot reach %s, which asks to join: %w", j.self.ID, name, err)
+		return fmt.Errorf("connector: node %s cannot reach %s, which is trying to join: %w", j.self.ID, name, err)
 	case h.Identity.Incarnation != command.Incarnation:
 		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
 	case h.Initialised && command.Cluster == "" && !j.system.Knows(name, command.Incarnation): // an older release sends no id

@@ -39,21 +39,20 @@ func (c *cluster) changeTo(config *configs.Config, version uint32) {
 	c.t.Fatalf("settings version %d does not come into force", version)
 }
 
-// naming is a configuration where the text comes from another field.
+// naming returns a configuration in which the text comes from another field.
 func naming(c *configs.Config, path string) *configs.Config {
-	out := refusing(c, false)
+	out := rejecting(c, false)
 	out.Connectors[0].Fields = []configs.Field{{Column: "text", Path: path}}
 	return out
 }
 
-// TestReplayAfterChange has records with a field that the settings refuse. They become rows once
-// the settings take them, by a replay that is interrupted behind its claims; then the settings
-// change again, and the replay that finishes it still writes what was claimed. Letters that nobody
-// had claimed are decided on anew.
+// TestReplayAfterChange has records with a field that the settings reject. Once the settings accept
+// them, a replay is interrupted after its claims. The settings then change again, and the replay
+// that finishes it still writes the claimed rows. Unclaimed dead letters are decoded again.
 func TestReplayAfterChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
-		c.config = refusing(c.config, true)
+		c.config = rejecting(c.config, true)
 		c.replays = replay.Breaks{Letters: 30, After: func(_ context.Context, step string) error {
 			if step == "claimed" && c.config.Connectors[0].Fields == nil {
 				return errInterrupted
@@ -67,7 +66,7 @@ func TestReplayAfterChange(t *testing.T) {
 		if got, err := c.replayOn("n2", replay.Request{}); err != nil || got.Replayed != 0 || got.Refused[0].Code != "unknown_field" {
 			t.Fatalf("before the change: got %+v, %v", got, err)
 		}
-		c.changeTo(refusing(c.config, false), 2)
+		c.changeTo(rejecting(c.config, false), 2)
 		if got, err := c.replayOn("n2", replay.Request{}); err == nil || !strings.Contains(err.Error(), errInterrupted.Error()) {
 			t.Fatalf("a replay that is interrupted: got %+v, %v", got, err)
 		}
@@ -102,10 +101,10 @@ func (c *cluster) awaitLetters(id string, want int) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	c.t.Fatalf("no %d letters", want)
+	c.t.Fatalf("did not get %d dead letters", want)
 }
 
-// produceExtra produces records with a field that no column takes.
+// produceExtra produces records with a field that has no column.
 func (c *cluster) produceExtra(n int) {
 	c.t.Helper()
 	var values []string

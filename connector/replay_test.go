@@ -22,8 +22,8 @@ import (
 	"nyala/store/schema"
 )
 
-// lettersOf writes dead letters of partition 0 of the topic, as if a nyala that could not read them
-// had: value(offset) is what each record was.
+// lettersOf writes dead letters for partition 0 of the topic, as a nyala that could not decode the
+// records would. value(offset) is each record's value.
 func (c *cluster) lettersOf(id string, from, to int, value func(offset int) string) {
 	c.t.Helper()
 	rows := ingest.SystemRows(schema.DeadLetters())
@@ -83,7 +83,7 @@ func (c *cluster) awaitTables(id string) {
 	c.t.Fatalf("node %s has no tables", id)
 }
 
-// replayOn replays on a node, with a limit of the bubble's time, and returns the last that it said.
+// replayOn replays on a node, with a timeout in the bubble's time, and returns the final report.
 func (c *cluster) replayOn(id string, request replay.Request) (api.Replay, error) {
 	return c.replayOf(c.nodes[id], request)
 }
@@ -96,8 +96,8 @@ func (c *cluster) replayOf(n *Node, request replay.Request) (api.Replay, error) 
 	return runWithin(n.ctx, r, time.Minute)
 }
 
-// runWithin replays until its end, that of ctx, which is its node's, or the limit. Hooks find the function that
-// cancels it at cancelKey.
+// runWithin replays until it finishes, its node's ctx is done, or the limit expires. Hooks find its
+// cancel function at cancelKey.
 func runWithin(ctx context.Context, r *replay.Replay, limit time.Duration) (api.Replay, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -113,7 +113,7 @@ func goodEvent(at int) string {
 	return fmt.Sprintf(`{"tenant":%d,"id":%d,"text":"letter %d"}`, at%3, at, at)
 }
 
-// mixedEvent is what can be a row, but every fifth.
+// mixedEvent returns a valid record, except for every fifth.
 func mixedEvent(at int) string {
 	if at%5 == 4 {
 		return fmt.Sprintf(`{"tenant":"none","id":%d}`, at)
@@ -161,15 +161,15 @@ func TestReplay(t *testing.T) {
 
 var errInterrupted = errors.New("interrupted by the test")
 
-// replaySeeds are few, as each has four power cuts; -replay.seeds runs more.
+// replaySeeds is small, since each seed has four power cuts; -replay.seeds runs more.
 var (
 	replaySeeds = flag.Int("replay.seeds", 10, "seeds of TestReplayInterrupted")
 	replaySeed  = flag.Int("replay.seed", 0, "the first of them")
 )
 
-// TestReplayInterrupted replays from two nodes at once, again and again, interrupted at random
-// steps, while nodes lose their power. In between rows of replayed letters are overwritten: a
-// letter that was applied twice would bring the old one back.
+// TestReplayInterrupted repeatedly replays from two nodes at once, interrupted at random steps,
+// while nodes lose power. In between, replayed rows are overwritten, so a dead letter that was
+// applied twice would bring the old value back.
 func TestReplayInterrupted(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -211,11 +211,11 @@ type replayTest struct {
 
 type cancelKey struct{}
 
-// lastOf says of each step: one in how many is the last of its replay. There are many entries before
-// a letter is marked.
+// lastOf is, for each step, the n for a 1-in-n chance of interrupting the replay there. There are
+// many entries before a dead letter is marked.
 var lastOf = map[string]int{"judged": 12, "claimed": 12, "entry": 40, "put": 8, "marked": 3}
 
-// after lets some steps be the last, all after a time in which others go on.
+// after delays each step so that others can proceed, and interrupts some replays.
 func (i *replayTest) after(ctx context.Context, step string) error {
 	i.Lock()
 	pause, end, calm := time.Duration(i.rng.IntN(500))*time.Millisecond, i.rng.IntN(lastOf[step]) == 0, i.calm
@@ -233,8 +233,7 @@ func (i *replayTest) after(ctx context.Context, step string) error {
 	return ctx.Err()
 }
 
-// interrupt ends a replay from a hook. The error alone would be tried again where an entry is
-// written.
+// interrupt ends a replay from a hook. An error alone would be retried when writing an entry.
 func interrupt(ctx context.Context) error {
 	ctx.Value(cancelKey{}).(context.CancelFunc)()
 	return errInterrupted
@@ -295,7 +294,7 @@ func (i *replayTest) overwriteFor(id string, times int) {
 	}
 }
 
-// overwrite gives some rows of replayed letters a newer version.
+// overwrite overwrites some rows of replayed dead letters.
 func (i *replayTest) overwrite(id string) {
 	i.t.Helper()
 	old := i.texts(id)
@@ -323,7 +322,7 @@ func (i *replayTest) overwrite(id string) {
 	}
 }
 
-// texts is what each row's text is, by id, on a node once it answers.
+// texts returns each row's text by id, as soon as a node responds.
 func (i *replayTest) texts(id string) map[string]string {
 	i.t.Helper()
 	var rows []string
@@ -367,7 +366,7 @@ func (i *replayTest) check() {
 	}
 	for _, m := range marks {
 		if cells := strings.Split(m, "|"); cells[1] == "NULL" || cells[2] == "NULL" {
-			i.t.Errorf("letter %s is not marked, or has lost its row", cells[0])
+			i.t.Errorf("dead letter %s is not marked, or has lost its row", cells[0])
 		}
 	}
 }

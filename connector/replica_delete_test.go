@@ -11,9 +11,9 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestPowerCutInDeletion: a drained node loses its power between the files of a replica and its log. It must
-// remember that the replica has left, or it takes it for damaged and copies it again. So it deletes
-// nothing while its catalog cannot be saved (seed 294 of healing).
+// TestPowerCutInDeletion: a drained node loses power between deleting a replica's files and its
+// log. It must remember that the replica was removed, or it would treat it as damaged and copy it
+// again. So it deletes nothing while its catalog cannot be saved (seed 294 of healing).
 func TestPowerCutInDeletion(t *testing.T) {
 	for name, failures := range map[string]time.Duration{"saved": 0, "not saved at first": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
@@ -22,7 +22,7 @@ func TestPowerCutInDeletion(t *testing.T) {
 	}
 }
 
-// cutPowerInDeletion lets no file of the drained node get its name for the time of failures.
+// cutPowerInDeletion fails all renames on the drained node for the duration of failures.
 func cutPowerInDeletion(t *testing.T, failures time.Duration) {
 	c := newCluster(t, 5, 3, 1)
 	c.startAll()
@@ -49,7 +49,7 @@ func cutPowerInDeletion(t *testing.T, failures time.Duration) {
 	}
 }
 
-// TestReplicaThatCannotStartLeaves: its files and its fault go when it is given to another node.
+// TestReplicaThatCannotStartLeaves: its files and its error are removed when it is reassigned.
 func TestReplicaThatCannotStartLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 3, 1)
@@ -58,7 +58,7 @@ func TestReplicaThatCannotStartLeaves(t *testing.T) {
 		c.produce(0, 100)
 		c.await("n4", 100)
 		c.awaitFormat("n1")
-		time.Sleep(30 * time.Second) // replicas are evened out
+		time.Sleep(30 * time.Second) // replicas are rebalanced
 		if err := c.nodes["n4"].Checkpoint(t.Context()); err != nil {
 			t.Fatal(err)
 		}

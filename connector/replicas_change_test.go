@@ -8,8 +8,8 @@ import (
 	"nyala/configs"
 )
 
-// TestReplicasChanged changes how many replicas the tables have, from 3 to 5, to 1 and back, while rows
-// come. One table has its own number at last.
+// TestReplicasChanged changes the tables' replication factor from 3 to 5, to 1 and back during
+// ingestion. Finally one table gets its own factor.
 func TestReplicasChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5, 3, 1)
@@ -50,7 +50,8 @@ func TestReplicasChanged(t *testing.T) {
 	})
 }
 
-// haveReplicas tells whether each tablet of these tables has so many replicas, all of which vote.
+// haveReplicas reports whether each tablet of these tables has the given number of replicas, all of
+// them voters.
 func (c *cluster) haveReplicas(want map[string]int) bool {
 	view := c.nodes["n1"].catalog.Snapshot()
 	for _, tablet := range view.Tablets {

@@ -22,8 +22,8 @@ func retainConfig(keys string) string {
 	return strings.Replace(rangedConfig, "every: 1d, ahead: 1", keys, 1)
 }
 
-// awaitDecided waits until the checkpoints of topic app have passed so many records, and returns
-// the connector as the status has it then.
+// awaitDecided waits until the checkpoints of topic app have passed the given number of records,
+// and returns the connector's status.
 func (c *cluster) awaitDecided(id string, records int64) api.Connector {
 	c.t.Helper()
 	var s api.Status
@@ -34,7 +34,7 @@ func (c *cluster) awaitDecided(id string, records int64) api.Connector {
 			passed += p.Checkpoint
 		}
 		if passed == records && s.Connectors[0].LagRecords == 0 {
-			time.Sleep(time.Second) // for the count of what they passed
+			time.Sleep(time.Second) // for the counters to catch up
 			return c.nodes[id].status(context.Background()).Connectors[0]
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -44,7 +44,8 @@ func (c *cluster) awaitDecided(id string, records int64) api.Connector {
 }
 
 // TestBacklogOlderThanRetain reads a year of records into a table that keeps 90 days. The older
-// ones make neither ranges nor rows: they are counted or, if the range says so, dead letters.
+// ones create neither ranges nor rows: they are counted or, if the range is so configured, become
+// dead letters.
 func TestBacklogOlderThanRetain(t *testing.T) {
 	for late, letters := range map[configs.Late]bool{configs.LateSkip: false, configs.LateDeadLetter: true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -80,10 +81,10 @@ func TestBacklogOlderThanRetain(t *testing.T) {
 	}
 }
 
-// TestOldRangesGo lets time go by on three nodes. Some records come on time, some come late, and
-// one producer has a clock that is wrong. A node loses its power meanwhile. Old ranges go, none
-// comes back, and every record is accounted for.
-func TestOldRangesGo(t *testing.T) {
+// TestOldRangesAreDropped lets time pass on three nodes. Some records are on time, some are late,
+// and one producer has a wrong clock. A node loses power meanwhile. Old ranges are dropped, none
+// returns, and every record is accounted for.
+func TestOldRangesAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 20s, ahead: 1, retain: 100s"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
 		c.timings.Heartbeat, c.timings.Commit = 2*time.Second, time.Second
@@ -109,7 +110,7 @@ func TestOldRangesGo(t *testing.T) {
 			floor = table.Floor
 		}
 		got := c.awaitDecided("n1", int64(records))
-		if got.Late > int64(late) || got.Late < int64(late)/2 { // what n2 counted before it died is gone
+		if got.Late > int64(late) || got.Late < int64(late)/2 { // n2's count was lost when it died
 			t.Errorf("%d records were left out, want %d, less those that the killed node counted", got.Late, late)
 		}
 		table, _ := c.nodes["n1"].catalog.Snapshot().Table("events")
@@ -151,7 +152,7 @@ func TestRetainChanged(t *testing.T) {
 		c.await("n1", 30)
 		restart("n3", &week)
 		restart("n1", &week)
-		for range 30 { // ranges go when their tablets sleep
+		for range 30 { // ranges are dropped once their tablets sleep
 			if rows, err := c.rows("n2"); err == nil && len(rows) == 8 {
 				break
 			}
@@ -176,8 +177,9 @@ func TestRetainChanged(t *testing.T) {
 	})
 }
 
-// TestVerifyAfterADrop verifies as of a time at which a dropped range could still be read, since the
-// clock that dropped it was ahead. A late record of the range has no row, and lacks none.
+// TestVerifyAfterADrop verifies at a timestamp at which a dropped range was still readable, because
+// the clock that dropped it was ahead. A late record for that range has no row, which is not a
+// difference.
 func TestVerifyAfterADrop(t *testing.T) {
 	for _, late := range []configs.Late{configs.LateSkip, configs.LateDeadLetter} {
 		synctest.Test(t, func(t *testing.T) {
@@ -205,9 +207,9 @@ func TestVerifyAfterADrop(t *testing.T) {
 	}
 }
 
-// TestWrongClockDropsNothing gives the node that drops old ranges a clock that is a month ahead: rows of
-// today stay, and the status names the node. They go when all clocks say that their time is over, and an
-// operator confirms it.
+// TestWrongClockDropsNothing sets the clock of the node that drops old ranges a month ahead.
+// Today's rows stay, and the status names the node. They are dropped once all clocks agree that
+// they have expired, and an operator confirms it.
 func TestWrongClockDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 1d, ahead: 1, retain: 2d"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -240,8 +242,9 @@ func TestWrongClockDropsNothing(t *testing.T) {
 	})
 }
 
-// TestReadOfDeletedRange: a range is dropped, and deleted after the table's history. A read as of before has
-// all rows or is refused. The other tablets are idle, so their own history still reaches back.
+// TestReadOfDeletedRange: a range is dropped, and deleted after the table's history. A read at an
+// earlier timestamp has all rows or is rejected. The other tablets are idle, so their own history
+// still reaches back.
 func TestReadOfDeletedRange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(retainConfig("every: 1m, ahead: 1, retain: 2m"), "connectors:", "    history: 1m\nconnectors:", 1)

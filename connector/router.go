@@ -1,6 +1,6 @@
 package connector
 
-// Where rows go, out of the catalog; proposes entries.
+// Routes rows to tablets using the catalog, and proposes entries.
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 	"nyala/store"
 )
 
-// router tells ingest where rows go, out of this node's catalog. Layouts are made once for each
-// view of the catalog, since ingest asks once a chunk.
+// router routes rows for ingest, using this node's catalog. It caches the layouts per catalog
+// snapshot, since ingest requests one for every chunk.
 type router struct {
 	catalog  *catalog.Catalog
 	system   *system.Group
@@ -90,12 +90,12 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
 	defer cancel()
-	ask, refused, err := view.PlanRange(t, value, catalog.Micros(r.clocks.Now().UnixMicro()))
+	ask, rejected, err := view.PlanRange(t, value, catalog.Micros(r.clocks.Now().UnixMicro()))
 	if err != nil {
 		return err
 	}
-	if refused {
-		return fmt.Errorf("connector: table %s has its limit of %d ranges from before it was made: %w", table, t.RangesMax, ingest.ErrRangeRefused)
+	if rejected {
+		return fmt.Errorf("connector: table %s has reached its limit of %d ranges that predate its creation: %w", table, t.RangesMax, ingest.ErrRangeRefused)
 	}
 	_, err = r.system.Commit(ctx, ask)
 	var no *catalog.RefusedError
@@ -103,7 +103,7 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	case err == nil:
 		return nil
 	case !errors.As(err, &no):
-		return fmt.Errorf("the catalog cannot be changed, which takes a majority of the nodes that vote on it: start those that are down: %w", err)
+		return fmt.Errorf("the catalog cannot be changed without a quorum of the nodes that vote on it: start those that are down: %w", err)
 	case no.Code == catalog.BelowFloor:
 		return fmt.Errorf("connector: table %s: %w", table, ingest.ErrRangeDropped)
 	case no.Code.Final():
@@ -111,13 +111,13 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	case no.Code == catalog.TooFewNodes:
 		return fmt.Errorf("start the nodes that are down, or add some: %w", err)
 	case no.Code == catalog.RangesFull:
-		return fmt.Errorf("set a shorter future in the range of the table, so that times so far ahead become dead letters: %w", err)
+		return fmt.Errorf("set a shorter `future` in the table's range, so that times this far ahead become dead letters: %w", err)
 	}
 	return err
 }
 
-// writeRows proposes an entry for ingest: it reads the answer. A tablet that sleeps is woken; ingest sends the
-// entry again until it is taken.
+// writeRows proposes an entry for ingest, and parses the result. It wakes a sleeping tablet; ingest
+// resends the entry until it is accepted.
 func (r *router) writeRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 	if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
 		if err := r.replicas.Wake(ctx, t, t.Wakes); err != nil {
@@ -154,8 +154,8 @@ func (r *router) writeRows(ctx context.Context, tablet uint64, entry []byte) (in
 	return a, nil
 }
 
-// sameTables is a Router for rows that were made for the tables of now. One that is dropped and made
-// again does not get them.
+// sameTables returns a Router for rows built for the current tables. A table that is dropped and
+// recreated does not receive them.
 func (r *router) sameTables() ingest.Router {
 	return &sameTables{r, r.catalog.Snapshot()}
 }
@@ -170,12 +170,12 @@ func (s *sameTables) Layout(table string) (*ingest.Layout, error) {
 	l, err := s.router.Layout(table)
 	now, _ := s.catalog.Snapshot().Table(table) // at least as new as the layout
 	if then, ok := s.then.Table(table); err == nil && (!ok || now == nil || now.ID != then.ID) {
-		return nil, fmt.Errorf("connector: table %s was dropped meanwhile", table)
+		return nil, fmt.Errorf("connector: table %s was dropped in the meantime", table)
 	}
 	return l, err
 }
 
-// writeRowsTracked is writeRows for the sender, which retries without end.
+// writeRowsTracked is writeRows for the sender, which retries indefinitely.
 func (r *router) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 	answer, err := r.writeRows(ctx, tablet, entry)
 	failure := err

@@ -1,6 +1,6 @@
 package connector
 
-// Under which settings version a connector decides about each record.
+// The settings version with which a connector decodes each record.
 
 import (
 	"fmt"
@@ -12,24 +12,25 @@ import (
 	"nyala/ingest/decode"
 )
 
-// settingsVersions are those of one connector. ingest asks for them before each chunk of records.
-// They come from the catalog and never from this node's file: the files differ while nodes are
-// restarted one after the other.
+// settingsVersions provides one connector's versions, which ingest requests before each chunk of
+// records. They come from the catalog, never from this node's file, because the files differ during
+// a rolling restart.
 type settingsVersions struct {
 	catalog   *catalog.Catalog
 	connector string
 	life      uint32       // of the connector
-	rules     decode.Rules // the newest of the decoder that this node knows
+	rules     decode.Rules // the newest decoder rules that this node knows
 	last      atomic.Pointer[convertedVersions]
 }
 
-// convertedVersions are the settings versions of a connector as ingest takes them.
+// convertedVersions caches a connector's settings versions in the form that ingest uses.
 type convertedVersions struct {
 	from     *catalog.Connector
 	versions *ingest.SettingsVersions
 }
 
-// get returns the versions. It fails with ingest.ErrSettingsChanging while a new one is on its way.
+// get returns the versions. It fails with ingest.ErrSettingsChanging while a new version is
+// pending.
 func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 	view := s.catalog.Snapshot()
 	c, ok := view.Connector(s.connector)
@@ -37,10 +38,10 @@ func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 		return nil, fmt.Errorf("connector: connector %s is not in the catalog", s.connector)
 	}
 	if c.Life != s.life {
-		return nil, fmt.Errorf("connector: connector %s was dropped with its table, and this is another one", s.connector)
+		return nil, fmt.Errorf("connector: connector %s was dropped with its table, and has been recreated", s.connector)
 	}
 	if c.Coming != nil {
-		return nil, fmt.Errorf("connector: settings version %d is coming: %w", c.Coming.Version, ingest.ErrSettingsChanging)
+		return nil, fmt.Errorf("connector: settings version %d is pending: %w", c.Coming.Version, ingest.ErrSettingsChanging)
 	}
 	if last := s.last.Load(); last != nil && last.from == c {
 		return last.versions, nil

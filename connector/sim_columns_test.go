@@ -11,15 +11,15 @@ import (
 	"nyala/store/batch"
 )
 
-// appendedColumns come to every table, in this order: one that odd records have a field for, one
-// with a default, and one that is filled by a setting of the connector that comes with it.
+// appendedColumns are added to every table, in this order: one that odd records have a field for,
+// one with a default, and one that a new connector setting fills.
 var appendedColumns = []configs.Column{
 	{Name: "more", Type: configs.Type{Kind: "int64"}, Nullable: true},
 	{Name: "most", Type: configs.Type{Kind: "int64"}, Default: int64(7)},
 	{Name: "came", Type: configs.Type{Kind: "int64"}, Nullable: true},
 }
 
-// widened is a configuration with the first n of them.
+// widened returns a configuration with the first n of them.
 func widened(c *configs.Config, n int) *configs.Config {
 	out := *c
 	out.Tables, out.Connectors = slices.Clone(c.Tables), slices.Clone(c.Connectors)
@@ -36,14 +36,14 @@ func widened(c *configs.Config, n int) *configs.Config {
 	return &out
 }
 
-// columnsOf is how many of the columns a decision knows.
+// columnsOf returns how many of the columns a settings version knows.
 func columnsOf(t *catalog.Table, d catalog.SettingsVersion) int {
 	return len(t.SchemaAt(d.Schema).Columns) - len(rowColumns) - 1
 }
 
-// checkColumns reads the columns that came, at a time or now, and wants in each row what the
-// decision on its record made of it: nothing in those that the decision does not know, though they
-// came before the row was read.
+// checkColumns reads the appended columns, at a timestamp or now, and checks each row against its
+// record's settings version. Columns that the version does not know must be empty, even if they
+// were added before the read.
 func (s *simulation) checkColumns(id, table string, at int64, limit time.Duration) error {
 	view := s.nodes[id].catalog.Snapshot()
 	t, ok := view.Table(table)
@@ -76,8 +76,8 @@ func (s *simulation) checkColumns(id, table string, at int64, limit time.Duratio
 	})
 }
 
-// newestView is the catalog of a node, if no other node knows of a newer decision: rows may have
-// been made under one that is still on its way to this node, which reads them where they are.
+// newestView returns a node's catalog, unless another node knows a newer settings version. Rows may
+// have been decoded with a version that has not reached this node, which reads them remotely.
 func (s *simulation) newestView(id string) (*catalog.Snapshot, error) {
 	view := s.nodes[id].catalog.Snapshot()
 	for _, st := range s.streams {
@@ -117,7 +117,8 @@ func (s *simulation) checkAppended(view *catalog.Snapshot, table string, b *batc
 	return nil
 }
 
-// appendedAs says what is wrong if a row was made by a decision that knows so many of the columns.
+// appendedAs describes what is wrong with a row, given that its settings version knows the given
+// number of columns.
 func appendedAs(b *batch.Batch, row int, key int64, at place, known int) string {
 	odd := key&oddKeys != 0
 	for n := range b.Columns[3:] {

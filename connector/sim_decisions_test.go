@@ -18,15 +18,15 @@ import (
 	"nyala/offsets"
 )
 
-// oddKeys is where the keys of odd records begin: records with fields that no column takes at
-// first, which are rows or dead letters, as the settings at their offset want it. For two of the
-// fields columns may come (appendedColumns), so that half of them have no unknown field any more.
+// oddKeys is the first key of odd records. These have fields that initially have no column, and
+// become rows or dead letters depending on the settings at their offset. Columns may be added for
+// two of the fields (appendedColumns), after which half of them have no unknown field.
 const oddKeys = 1 << 31
 
 func (t *topic) oddKey(n int64) int64 { return t.space + oddKeys + n }
 func (t *topic) isOdd(key int64) bool { return key&oddKeys != 0 }
 
-// oddFields begins the value of an odd record.
+// oddFields returns the start of an odd record's value.
 func (t *topic) oddFields(key int64) []byte {
 	if alwaysUnknown(key) {
 		return fmt.Appendf(nil, `{"more":%d,"else":1,"most":%d,`, key, -key)
@@ -36,8 +36,9 @@ func (t *topic) oddFields(key int64) []byte {
 
 func alwaysUnknown(key int64) bool { return key%2 == 0 }
 
-// refusing is a configuration with on_unknown_field: dead_letter, or ignore, for all connectors.
-func refusing(c *configs.Config, on bool) *configs.Config {
+// rejecting returns a configuration with on_unknown_field: dead_letter, or ignore, for all
+// connectors.
+func rejecting(c *configs.Config, on bool) *configs.Config {
 	out := *c
 	out.Connectors = slices.Clone(c.Connectors)
 	for i := range out.Connectors {
@@ -52,10 +53,9 @@ func refusing(c *configs.Config, on bool) *configs.Config {
 	return &out
 }
 
-// changeSettings gives all nodes another file, with other settings, more columns or both, and
-// restarts them one after the other, but not always all of them. Records come in all the while, and
-// often the network is slow: what was decided under the old settings is on its way when the new
-// ones come.
+// changeSettings changes the settings, adds columns or both, and does a rolling restart that does
+// not always reach all nodes. Ingestion continues, often over a slow network, so rows decoded with
+// the old settings are in flight when the new ones take effect.
 func (s *simulation) changeSettings(string) {
 	if s.rng.IntN(2) == 0 {
 		s.note("slow network")
@@ -63,13 +63,13 @@ func (s *simulation) changeSettings(string) {
 	}
 	kind := s.rng.IntN(4)
 	if s.wide == len(appendedColumns) || kind < 2 {
-		s.refuses = !s.refuses
+		s.rejects = !s.rejects
 	}
 	if kind > 0 {
 		s.wide = min(s.wide+1+s.rng.IntN(2), len(appendedColumns))
 	}
-	s.newest = widened(refusing(s.config, s.refuses), s.wide)
-	s.note("the settings change: odd records are dead letters: %v; columns come: %d", s.refuses, s.wide)
+	s.newest = widened(rejecting(s.config, s.rejects), s.wide)
+	s.note("the settings change: odd records are dead letters: %v; new columns: %d", s.rejects, s.wide)
 	ids := s.ids()
 	s.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	for _, id := range ids {
@@ -86,7 +86,7 @@ func (s *simulation) changeSettings(string) {
 	}
 }
 
-// renew restarts a node, which reads its file then. One that cannot stop in order is killed.
+// renew restarts a node, so that it reads its file. One that cannot stop gracefully is killed.
 func (s *simulation) renew(id string, orderly bool) {
 	if orderly {
 		s.stopGracefully(id)
@@ -105,10 +105,10 @@ func (s *simulation) finishSettings() {
 	}
 }
 
-// compareOdd wants each odd record to be what the decision on its offset made of it, and nothing
-// else; and the newest settings to be in force.
+// compareOdd checks each odd record against the settings version at its offset, and that the newest
+// settings are in force.
 func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, letters map[place]bool, claims map[letter]bool, lost []lostRange) error {
-	view, err := s.newestView(id) // settings that changed twice look like those of before
+	view, err := s.newestView(id) // settings that changed twice look like the original ones
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 		d := decisionAt(c, s.source(st, at.partition), at.offset)
 		wanted := takes(t, d, st.odd[at].key)
 		if st.isTooOld(st.odd[at].key) && !isRow && !(letters[at] && wanted) {
-			continue // it was left out, or its row has gone
+			continue // it was skipped, or its row was dropped
 		}
 		switch {
 		case letters[at] && !wanted:
@@ -164,7 +164,7 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 	return nil
 }
 
-// decisionAt is the one that holds at an offset.
+// decisionAt returns the settings version that applies at an offset.
 func decisionAt(c *catalog.Connector, source offsets.Source, offset int64) catalog.SettingsVersion {
 	for i := len(c.Versions) - 1; i > 0; i-- {
 		j := slices.IndexFunc(c.Versions[i].From, func(p catalog.Position) bool { return p.Topic == source.Topic && p.Partition == source.Partition })
@@ -175,9 +175,9 @@ func decisionAt(c *catalog.Connector, source offsets.Source, offset int64) catal
 	return c.Versions[0]
 }
 
-// TestSettingsChange restarts nodes one after the other with other settings: nothing changes before
-// the last one has them, and status says for whom it waits; then the new ones hold behind all that
-// was decided, on all nodes, also on one that comes back with the old file.
+// TestSettingsChange does a rolling restart with other settings. Nothing changes until the last
+// node has them, and the status names the nodes that it waits for. The new settings then apply
+// after all processed records, on all nodes, including one that returns with the old file.
 func TestSettingsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1)
@@ -200,8 +200,8 @@ func TestSettingsChange(t *testing.T) {
 			}
 			t.Errorf("warnings %q, want %q", st.Warnings, words)
 		}
-		first := refusing(s.config, false)
-		s.newest = refusing(s.config, true)
+		first := rejecting(s.config, false)
+		s.newest = rejecting(s.config, true)
 		for i, id := range s.ids() {
 			if i > 0 {
 				warning("waiting for " + strings.Join(s.ids()[i:], ", ") + " to be restarted")

@@ -13,7 +13,7 @@ import (
 
 var errDisk = errors.New("input/output error")
 
-// heal takes all faults of a disk away.
+// heal removes all of a disk's faults.
 func (d *disk) heal() {
 	for _, remove := range d.rules {
 		remove()
@@ -24,7 +24,7 @@ func (d *disk) heal() {
 
 func (d *disk) add(r vfs.Rule) { d.rules = append(d.rules, d.faulty.Add(r)) }
 
-// failDisk makes some calls of one kind fail, now or in a while.
+// failDisk makes some calls of one kind fail, now or later.
 func (s *simulation) failDisk(id string) {
 	ops := []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpRename, vfs.OpCreate, vfs.OpSyncDir, vfs.OpRead, vfs.OpRemove}
 	paths := []string{"", "*.parquet", "*.keys", "*.wal", "manifest*"}
@@ -39,7 +39,7 @@ func (s *simulation) failDisk(id string) {
 	s.disks[id].add(r)
 }
 
-// hangDisk makes one kind of call never come back.
+// hangDisk makes one kind of call hang.
 func (s *simulation) hangDisk(id string) {
 	d := s.disks[id]
 	if d.hang != nil || s.nodes[id] == nil {
@@ -51,8 +51,8 @@ func (s *simulation) hangDisk(id string) {
 	d.add(r)
 }
 
-// hang lets nothing out of a node or into it for a time, or until goOn, as if its process was stopped. What
-// was on the way arrives then.
+// hang blocks all traffic to and from a node for a time, or until resume, as if its process were
+// suspended. Messages in flight arrive afterwards.
 func (c *cluster) hang(id string, limit time.Duration) {
 	ended := make(chan struct{})
 	c.traps.Lock()
@@ -69,15 +69,15 @@ func (c *cluster) hang(id string, limit time.Duration) {
 	remove := disk.faulty.Add(vfs.Rule{Hang: ended})
 	wire.stall(true)
 	c.isolate(id, true)
-	defer time.AfterFunc(limit, func() { c.goOn(id) }).Stop()
+	defer time.AfterFunc(limit, func() { c.resume(id) }).Stop()
 	<-ended
 	remove()
 	wire.stall(false)
 	c.isolate(id, false)
 }
 
-// goOn ends the hang of a node.
-func (c *cluster) goOn(id string) {
+// resume ends a node's hang.
+func (c *cluster) resume(id string) {
 	c.traps.Lock()
 	defer c.traps.Unlock()
 	if ended := c.traps.hung[id]; ended != nil {
@@ -86,15 +86,14 @@ func (c *cluster) goOn(id string) {
 	}
 }
 
-// decisions are points behind which something is carried out that was decided before. Nobody holds a lock
-// there.
+// decisions are the failpoints between a decision and its execution. No lock is held there.
 var decisions = []string{
 	ingest.Proposing.String(), ingest.CheckpointRaising.String(), ingest.CheckpointRaised.String(), store.CommitProposing.String(), store.CompactProposing.String(),
 	control.TabletRested.String(), control.TabletOpening.String(), control.RangesDropping.String(), replicas.TabletWoken.String(), replicas.LogLetGo.String(), replicas.FilesDeleted.String(),
 }
 
-// hangNode has a node hang at the moment at which it has decided something. The others go on without it.
-// Then it carries out what it had decided, and all of its timers have fired.
+// hangNode hangs a node just after it has decided something. The others continue without it. It
+// then executes its stale decision, and all its timers have fired.
 func (s *simulation) hangNode(id string) {
 	t := &trap{point: decisions[s.rng.IntN(len(decisions))], node: []string{id, ""}[s.rng.IntN(2)], after: s.rng.IntN(3), hang: time.Duration(1+s.rng.IntN(40)) * time.Second}
 	s.note("%q will hang for %v at %s", t.node, t.hang, t.point)
@@ -107,9 +106,8 @@ func (s *simulation) hangNode(id string) {
 	}
 }
 
-// cutPower makes every call fail from some call on, wherever that is, of the last write a start and
-// an end done. What the disk holds then is what a power cut there leaves, as soon as somebody
-// notices.
+// cutPower makes every call fail from a random call on, with only the start and the end of the last
+// write done. The disk then holds what a power cut there would leave, once the failure is noticed.
 func (s *simulation) cutPower(id string) {
 	n := s.rng.IntN([]int{3, 30, 300}[s.rng.IntN(3)])
 	s.note("power of %s is cut at its call %d", id, n)

@@ -12,8 +12,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestHungDisk has a disk that never answers again: the node gives up, others take over, and
-// closing it ends although the disk does not, also where a flush, or the copy of one, hangs there.
+// TestHungDisk has a disk that hangs permanently. The node fails, others take over, and Close
+// returns even though the disk does not, also when a flush or its copy hangs there.
 func TestHungDisk(t *testing.T) {
 	for _, flushing := range []bool{false, true} {
 		t.Run(fmt.Sprintf("flushing=%v", flushing), func(t *testing.T) {
@@ -33,7 +33,7 @@ func testHungDisk(t *testing.T, flushing bool) {
 	if flushing {
 		d.add(vfs.Rule{Op: vfs.OpSync, Path: "*.parquet", Hang: d.hang})
 		for _, tb := range c.nodes["n1"].tablets.Tablets() {
-			if c.nodes["n2"].replicas.IsLeader(tb.Spec().ID) { // nobody would end its flush
+			if c.nodes["n2"].replicas.IsLeader(tb.Spec().ID) { // its flush would never finish
 				continue
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -49,12 +49,12 @@ func testHungDisk(t *testing.T, flushing bool) {
 	select {
 	case <-c.nodes["n2"].Done():
 	case <-time.After(time.Minute):
-		t.Error("the node did not give up")
+		t.Error("the node did not fail")
 	}
 	closed := make(chan struct{})
 	go func() {
 		err := c.nodes["n2"].Close()
-		if flushing && (err == nil || !strings.Contains(err.Error(), "its disk hangs")) {
+		if flushing && (err == nil || !strings.Contains(err.Error(), "the disk hangs")) {
 			t.Errorf("closing: %v", err)
 		}
 		close(closed)
@@ -77,7 +77,8 @@ func testHungDisk(t *testing.T, flushing bool) {
 	c.stopAll()
 }
 
-// TestTopicRecreated deletes a topic and makes it again under its name: status says so.
+// TestTopicRecreated deletes a topic and recreates it under the same name, which the status
+// reports.
 func TestTopicRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -111,10 +112,10 @@ func TestTopicRecreated(t *testing.T) {
 	})
 }
 
-// TestWipedNode loses a node's disk: it comes back as another incarnation, is given every replica
-// again, and the old one is nowhere any more.
+// TestWipedNode wipes a node's disk. It returns as a new incarnation and gets all its replicas
+// back, and the old incarnation is removed everywhere.
 func TestWipedNode(t *testing.T) {
-	for _, id := range []string{"n1", "n3"} { // the one that makes clusters, and another
+	for _, id := range []string{"n1", "n3"} { // the one that creates clusters, and another
 		t.Run(id, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSimulation(t, 1)

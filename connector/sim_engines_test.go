@@ -20,8 +20,8 @@ import (
 	"nyala/tools/exported"
 )
 
-// What engines see of the orders after all faults, and whether their space comes back. Rows can be
-// exact while these stand still for a year.
+// Checks what engines see of the orders after all faults, and that their space is reclaimed. Rows
+// can be exact while these stall for a year.
 
 const (
 	liveWithin    = 30 * time.Second // a live table shows a change
@@ -29,8 +29,8 @@ const (
 	exportWithin  = 2 * time.Minute  // the export, which is due every 30 s, shows it
 )
 
-// checkOrders asks the oracles of the table. It changes the table first, so that nothing that was
-// written before the last fault can pass for fresh.
+// checkOrders runs the table's oracles. It changes the table first, so that nothing written before
+// the last fault can pass as fresh.
 func (s *simulation) checkOrders() {
 	if s.orders == nil {
 		return
@@ -138,7 +138,7 @@ func (s *simulation) checkSpace() {
 		}
 		return nil
 	})
-	if s.seed%5 == 0 { // in few seeds, because idle minutes are dear
+	if s.seed%5 == 0 { // in few seeds, because idle minutes are expensive
 		time.Sleep(liveFilesKept)
 		s.await(time.Now().Add(endLimit), func() error { return s.findParquet(tablet) })
 	}

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// What happened in which seeds: a fault that no seed has any more finds nothing, and nobody would notice.
+// Counts the events of each seed. Otherwise a fault that no longer occurs in any seed would go
+// unnoticed.
 
 const eventsPrefix = "events: "
 
@@ -29,10 +30,10 @@ func (r *runner) count(events []string) {
 	}
 }
 
-// seedsForAll is how many seeds must have everything that mustHappen lists.
+// seedsForAll is the number of seeds from which a run must have everything that mustHappen lists.
 const seedsForAll = 250
 
-// mustHappen lists the faults, and the steps of merges and ranges that some seeds must reach.
+// mustHappen lists the faults, and the steps of compactions and ranges, that some seeds must reach.
 func mustHappen() (events []string) {
 	for _, f := range faults {
 		events = append(events, f.name)
@@ -41,7 +42,7 @@ func mustHappen() (events []string) {
 	return append(events, rangePoints...)
 }
 
-// checkEvents prints in how many seeds each event was, and wants all in a run of many seeds.
+// checkEvents prints how many seeds had each event, and requires all events in a run of many seeds.
 func (r *runner) checkEvents(seeds int, wanted []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// fault is one thing that goes wrong.
+// fault is one injected failure.
 type fault struct {
 	name   string
 	weight int
@@ -17,7 +17,8 @@ type fault struct {
 
 const healWeight = 4
 
-// faults is everything that the simulation does to a cluster. What lasts ends with the next heal.
+// faults lists everything that the simulation does to a cluster. Lasting faults end with the next
+// heal.
 var faults = []fault{
 	{"crash", 4, (*simulation).crash},
 	{"all crash", 2, func(s *simulation, _ string) {
@@ -113,8 +114,8 @@ func (s *simulation) crash(id string) {
 	s.killApart(id, blocks, entries)
 }
 
-// wipe takes a node's disk away for good: at most once, and only while the others have everything,
-// for what is promised is to bear the loss of a minority.
+// wipe permanently destroys a node's disk. It does so at most once, and only while the others have
+// everything, because only the loss of a minority is tolerated.
 func (s *simulation) wipe(id string) {
 	if s.wiped || s.nodes[id] == nil || !s.healthyAgain() {
 		return

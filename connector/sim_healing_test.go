@@ -19,8 +19,8 @@ import (
 	"nyala/connector/catalog"
 )
 
-// TestHealingSimulation is TestSimulation with five and seven nodes that come and go. Its faults meet
-// replicas on their way. It takes the same flags.
+// TestHealingSimulation is TestSimulation with five or seven nodes that join and leave, so that
+// faults hit moving replicas. It takes the same flags.
 func TestHealingSimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a seed of many nodes takes too long under the race detector")
@@ -34,11 +34,11 @@ const (
 	simRepairAfter = 30 * time.Second
 )
 
-// healing is a simulation with an operator. n1 is never removed, since the oracles ask it.
+// healing is a simulation with an operator. n1 is never removed, since the oracles query it.
 type healing struct {
 	*simulation
 	spare   []configs.ClusterNode // machines that are in no file yet
-	leaving []string              // nodes that are removed as soon as they have nothing
+	leaving []string              // nodes that are removed as soon as they have no replicas
 	unwatch func()
 }
 
@@ -67,7 +67,7 @@ func simulateHealing(t *testing.T, seed uint64) {
 		h.useOrders()
 		h.phase(step, 1)
 		if h.rng.IntN(2) == 0 {
-			h.healthyAgain() // else most commands would find no majority
+			h.healthyAgain() // otherwise most commands would find no quorum
 		}
 		h.phase(step, 2)
 		changes[h.rng.IntN(len(changes))](h.anyNode())
@@ -75,7 +75,7 @@ func simulateHealing(t *testing.T, seed uint64) {
 		h.phase(step, 3)
 		h.disturb()
 		h.checkStep(step)
-		_ = h.removeLeaving() // it is tried again
+		_ = h.removeLeaving() // it is retried
 	}
 	h.endFaults()
 	h.await(time.Now().Add(endLimit), func() error { return cmp.Or(h.undrainAll(), h.removeLeaving(), h.atRest()) })
@@ -84,7 +84,7 @@ func simulateHealing(t *testing.T, seed uint64) {
 	h.checkEnd()
 }
 
-// ask sends n1 a command about a node. In the middle of faults it may fail, or take effect later.
+// ask sends n1 a command about a node. During faults it may fail, or take effect later.
 func (h *healing) ask(event, method, path string, query url.Values) error {
 	if h.nodes["n1"] == nil {
 		return errors.New("n1 is down")
@@ -101,7 +101,7 @@ func (h *healing) ask(event, method, path string, query url.Values) error {
 	return answer.Body.Close()
 }
 
-// stayAway has a node come back at about the time at which its replicas are given to others.
+// stayAway restarts a node at about the time when its replicas are reassigned.
 func (h *healing) stayAway(id string) {
 	h.note("%s stays away", id)
 	h.traps.happened("away")
@@ -115,7 +115,7 @@ func (h *healing) stayAway(id string) {
 	h.pause(10 * time.Second)
 }
 
-// lose has a node stay away until others have all its replicas. Nobody helps.
+// lose keeps a node down until others have all its replicas, without operator help.
 func (h *healing) lose(id string) {
 	if !h.canSpare(id) || !h.healthyAgain() {
 		return
@@ -144,14 +144,14 @@ func (h *healing) lose(id string) {
 
 func (h *healing) view() *catalog.Snapshot { return h.nodes["n1"].catalog.Snapshot() }
 
-// canSpare tells whether enough nodes stay without this one.
+// canSpare reports whether enough nodes remain without this one.
 func (h *healing) canSpare(id string) bool {
 	return id != "n1" && !slices.Contains(h.leaving, id) && len(h.ids())-len(h.leaving) > h.config.Cluster.Replicas
 }
 
 func (h *healing) drain(id string) { _ = h.ask("drained", http.MethodPost, id+"/drain", nil) }
 
-// undrain calls a drain off while replicas are on their way.
+// undrain cancels a drain while replicas are moving.
 func (h *healing) undrain(id string) {
 	h.drain(id)
 	h.pause(2 * time.Second)
@@ -210,7 +210,7 @@ func (h *healing) remove(id string) {
 	}
 }
 
-// removeLeaving does what nyala node remove does, without waiting. The error says what is left.
+// removeLeaving does what nyala node remove does, without waiting. The error says what remains.
 func (h *healing) removeLeaving() (left error) {
 	if h.nodes["n1"] == nil {
 		return errors.New("n1 is down")
@@ -230,7 +230,8 @@ func (h *healing) removeLeaving() (left error) {
 	return left
 }
 
-// atRest wants all nodes in the catalog, and nothing left to heal or to even out.
+// atRest checks that all nodes are in the catalog, and that nothing is left to re-replicate or
+// rebalance.
 func (h *healing) atRest() error {
 	view := h.view()
 	for id, n := range h.nodes {
@@ -260,7 +261,7 @@ func (h *healing) describeGroup(tablet catalog.TabletID) (text string) {
 
 var idleFor = flag.Duration("idle.for", 6*time.Minute, "how long TestIdleCluster has nothing to do; the default is just over repair_after")
 
-// TestIdleCluster: in a cluster of three with nothing to do no replica moves, and nobody is elected.
+// TestIdleCluster: in an idle cluster of three, no replica moves and no election happens.
 func TestIdleCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("minutes of heartbeats take too long under the race detector")
@@ -273,7 +274,7 @@ func TestIdleCluster(t *testing.T) {
 		c.produce(0, 500)
 		c.await("n1", 500)
 		c.awaitHealthy("n1")
-		time.Sleep(30 * time.Second) // leaders are evened out
+		time.Sleep(30 * time.Second) // leaders are rebalanced
 		groups := func() (text string) {
 			for _, tablet := range c.nodes["n1"].catalog.Snapshot().Tablets {
 				for _, r := range tablet.Replicas {

@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// addPartitions gives a topic without repeated keys one more partition.
+// addPartitions adds a partition to a topic without repeated keys.
 func (s *simulation) addPartitions(string) {
 	for _, t := range topicsOf(s.streams) {
 		if t.repeat || t.partitions > 6 {
 			continue
 		}
 		s.note("a partition for %s", t.name)
-		s.renewClients() // the controller may be another
+		s.renewClients() // the controller may have changed
 		r, err := kadm.NewClient(s.producer()).CreatePartitions(context.Background(), 1, t.name)
 		if err == nil {
 			err = r.Error()
@@ -36,7 +36,7 @@ func (s *simulation) addPartitions(string) {
 	}
 }
 
-// deleteRecords lets Kafka's retention take what may not have been read yet.
+// deleteRecords lets Kafka's retention delete records that may be unread.
 func (s *simulation) deleteRecords(string) {
 	for _, st := range s.streams {
 		if !st.skip {
@@ -46,7 +46,7 @@ func (s *simulation) deleteRecords(string) {
 		for p := range st.partitions {
 			end := st.ends[p]
 			_, read := s.marks[s.source(st, p)]
-			if end <= st.deleted[p] || !read || s.rng.IntN(2) == 0 { // what nobody began to read is not lost
+			if end <= st.deleted[p] || !read || s.rng.IntN(2) == 0 { // records are not lost before reading has started
 				continue
 			}
 			to := st.deleted[p] + 1 + s.rng.Int64N(end-st.deleted[p])
@@ -59,7 +59,7 @@ func (s *simulation) deleteRecords(string) {
 	}
 }
 
-// groupErrors are what a coordinator may answer to each request of a member.
+// groupErrors are the errors that a coordinator may return for each request of a member.
 var groupErrors = map[kmsg.Key][]*kerr.Error{
 	kmsg.OffsetCommit: {kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.UnknownMemberID, kerr.IllegalGeneration,
 		kerr.RebalanceInProgress, kerr.RequestTimedOut},
@@ -71,16 +71,16 @@ var groupErrors = map[kmsg.Key][]*kerr.Error{
 	kmsg.LeaveGroup:      {kerr.NotCoordinator, kerr.UnknownMemberID},
 }
 
-// fetchErrors are what a leader may answer that has lost its place or its disk, or knows nothing
-// yet.
+// fetchErrors are the errors of a broker that has lost its leadership or its disk, or has no
+// metadata yet.
 var fetchErrors = []*kerr.Error{
 	kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.KafkaStorageError, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch,
 	kerr.OffsetNotAvailable, kerr.OffsetOutOfRange, kerr.RequestTimedOut,
 }
 
-// refuse makes Kafka answer with errors until the next heal.
-func (s *simulation) refuse(f kfake.Fault) {
-	s.refusals = append(s.refusals, s.broker.Fault(f))
+// reject makes Kafka return errors until the next heal.
+func (s *simulation) reject(f kfake.Fault) {
+	s.rejections = append(s.rejections, s.broker.Fault(f))
 }
 
 // failGroup makes some requests of a group's members fail.
@@ -91,7 +91,7 @@ func (s *simulation) failGroup(string) {
 		key := keys[s.rng.IntN(len(keys))]
 		f := kfake.Fault{Keys: []kmsg.Key{key}, Group: group, Count: 1 + s.rng.IntN(6), Err: groupErrors[key][s.rng.IntN(len(groupErrors[key]))]}
 		s.note("%d times %s of %s: %s", f.Count, key.Name(), group, f.Err.Message)
-		s.refuse(f)
+		s.reject(f)
 	}
 }
 
@@ -100,15 +100,15 @@ func (s *simulation) failFetch(string) {
 	f := kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: s.streams[s.rng.IntN(len(s.streams))].name, Count: 1 + s.rng.IntN(20)}
 	f.Err = fetchErrors[s.rng.IntN(len(fetchErrors))]
 	s.note("%d fetches of %s: %s", f.Count, f.Topic, f.Err.Message)
-	s.refuse(f)
+	s.reject(f)
 }
 
-// loseCoordinator keeps a node from its groups' coordinators, while it fetches and is heard by its
-// peers: it goes on as an owner of what the group has given to others.
+// loseCoordinator cuts a node off from its groups' coordinators, while it still fetches and reaches
+// its peers. It continues to own partitions that the group has reassigned.
 func (s *simulation) loseCoordinator(id string) {
 	s.note("%s has no coordinator", id)
 	is := func(instance *string) bool { return instance != nil && strings.HasPrefix(*instance, id+".") }
-	s.refuse(kfake.Fault{
+	s.reject(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.OffsetCommit}, Count: -1, Err: kerr.CoordinatorNotAvailable,
 		When: func(r kmsg.Request) bool {
 			switch r := r.(type) {
@@ -126,33 +126,33 @@ func (s *simulation) loseCoordinator(id string) {
 	})
 }
 
-// stopBroker keeps all nodes from one of Kafka's, until the next heal. Its partitions and groups
-// stay there, as if Kafka had nobody to give them to; other faults move them.
+// stopBroker cuts all nodes off from one broker until the next heal. Its partitions and groups stay
+// there, as if Kafka could not fail over; other faults move them.
 func (s *simulation) stopBroker(string) {
 	addr := s.broker.ListenAddrs()[s.rng.IntN(simBrokers)]
 	s.note("broker %s stops", addr)
 	for _, id := range s.ids() {
-		s.wires[id].refuse(addr)
+		s.wires[id].reject(addr)
 	}
 }
 
-// healKafka ends all that Kafka does to us.
+// healKafka ends all Kafka faults.
 func (s *simulation) healKafka() {
-	for _, r := range s.refusals {
+	for _, r := range s.rejections {
 		r.Remove()
 	}
-	s.refusals = nil
+	s.rejections = nil
 	for _, id := range s.ids() {
-		s.wires[id].refuse("")
+		s.wires[id].reject("")
 	}
 }
 
-// groupPatience is longer than any rebalance may take.
-const groupPatience = 90 * time.Second
+// groupTimeout is longer than any rebalance may take.
+const groupTimeout = 90 * time.Second
 
-// freeGroups is for a fault of kfake, not of ours: it begins to wait for the members of a group
-// anew whenever one of them joins again, where Kafka has one deadline, so that members that give up
-// and come back in turn wait for ever. With one of them left the wait has an end.
+// freeGroups works around a bug in kfake. It restarts the wait for a group's members whenever one
+// of them rejoins, whereas Kafka has one deadline, so members that time out and rejoin in turn wait
+// forever. With only one of them left, the wait ends.
 func (s *simulation) freeGroups() {
 	stuck := map[string]int32{}
 	for _, st := range s.streams {
@@ -163,7 +163,7 @@ func (s *simulation) freeGroups() {
 	if len(stuck) == 0 {
 		return
 	}
-	for end := time.Now().Add(groupPatience); time.Now().Before(end); time.Sleep(time.Second) {
+	for end := time.Now().Add(groupTimeout); time.Now().Before(end); time.Sleep(time.Second) {
 		for name, epoch := range stuck {
 			if g := s.broker.GroupInfo(name); g == nil || g.State != "PreparingRebalance" || g.Epoch != epoch {
 				delete(stuck, name)
@@ -177,7 +177,7 @@ func (s *simulation) freeGroups() {
 	for _, id := range s.ids()[1:] {
 		s.kill(id, 1)
 	}
-	time.Sleep(groupPatience)
+	time.Sleep(groupTimeout)
 	for _, id := range s.ids()[1:] {
 		s.boot(id)
 	}

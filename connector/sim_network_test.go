@@ -10,7 +10,7 @@ func links(from, to string) [][2]string {
 	return [][2]string{{from + ":7401", to + ":7401"}, {from + ":7481", to + ":7481"}}
 }
 
-// block holds what goes from one node to another. A node always reaches itself.
+// block holds back the traffic from one node to another. A node always reaches itself.
 func (s *simulation) block(from, to string) {
 	if from == to {
 		return
@@ -20,7 +20,7 @@ func (s *simulation) block(from, to string) {
 	}
 }
 
-// split lets nobody of one part of the nodes reach the other.
+// split partitions the nodes into two sides.
 func (s *simulation) split(string) {
 	ids := s.ids()
 	s.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
@@ -34,7 +34,7 @@ func (s *simulation) split(string) {
 	}
 }
 
-// ring lets each node hear from its neighbor only, or be heard by it.
+// ring lets each node only receive from its neighbor, or only send to it.
 func (s *simulation) ring(string) {
 	ids := s.ids()
 	step := 1 + s.rng.IntN(len(ids)-1)
@@ -48,7 +48,7 @@ func (s *simulation) ring(string) {
 	}
 }
 
-// bridge leaves two nodes that do not reach each other, and both reach the rest.
+// bridge disconnects two nodes from each other, while both still reach the rest.
 func (s *simulation) bridge(id string) {
 	other := s.anyNode()
 	s.note("%s and %s do not reach each other", id, other)
@@ -56,7 +56,7 @@ func (s *simulation) bridge(id string) {
 	s.block(other, id)
 }
 
-// resetLinks breaks all connections of a node with the others; new ones are made at once.
+// resetLinks resets all of a node's connections to the others. New ones succeed immediately.
 func (s *simulation) resetLinks(id string) {
 	s.note("connections of %s are reset", id)
 	for _, other := range s.ids() {
@@ -76,8 +76,7 @@ func (s *simulation) loseOne(id string) {
 	s.net.LoseOne(l[0], l[1], after)
 }
 
-// distance makes all that goes one way to or from a node late, by more than any timeout of an
-// election.
+// distance delays one direction of a node's traffic by more than any election timeout.
 func (s *simulation) distance(id string) {
 	late := []time.Duration{time.Second, 5 * time.Second, 15 * time.Second}[s.rng.IntN(3)]
 	from := s.rng.IntN(2) == 0

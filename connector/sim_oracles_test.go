@@ -42,7 +42,7 @@ func readRows(in query.Stream) (map[int64]row, error) {
 	return rows, err
 }
 
-// wrongRows is a violation that no waiting mends.
+// wrongRows is a violation that waiting cannot fix.
 type wrongRows struct{ text string }
 
 func (e *wrongRows) Error() string { return e.text }
@@ -55,14 +55,14 @@ type lostRange struct {
 
 // expectation says which records of a stream must have had their effect on its table.
 type expectation struct {
-	floor func(partition int32) int64 // all below had it; behind it some had, in the order of their partition
-	begun map[int32]int64             // records below were never meant for the table; 0 where nothing is said
+	floor func(partition int32) int64 // all records below were applied; after it, a prefix may have been
+	begun map[int32]int64             // records below were never meant for the table; 0 if absent
 	gaps  []lostRange
 }
 
 func (s *stream) owns(key int64) bool { return key&^(1<<32-1) == s.space }
 
-// checkTable holds the rows of a table against all its streams.
+// checkTable checks a table's rows against all its streams.
 func (s *simulation) checkTable(table string, rows map[int64]row, of func(*stream) expectation) error {
 	s.followFloors()
 	owned := 0
@@ -89,7 +89,7 @@ func (s *simulation) checkTable(table string, rows map[int64]row, of func(*strea
 	return nil
 }
 
-// check holds the rows of a table against one of its streams.
+// check checks a table's rows against one of its streams.
 func (s *stream) check(rows map[int64]row, want expectation) error {
 	for id := range rows {
 		if _, ok := s.keys[id]; !ok && s.owns(id) && !s.isOdd(id) {
@@ -100,7 +100,7 @@ func (s *stream) check(rows map[int64]row, want expectation) error {
 		history = slices.DeleteFunc(slices.Clone(history), func(r record) bool { return r.offset < want.begun[r.partition] })
 		got, there := rows[id]
 		ok := false
-		settled := 0 // so many records of the key must have had their effect
+		settled := 0 // this many of the key's records must have been applied
 		for settled < len(history) && history[settled].offset < want.floor(history[settled].partition) {
 			settled++
 		}
@@ -122,8 +122,8 @@ func (s *stream) check(rows map[int64]row, want expectation) error {
 	return nil
 }
 
-// checkRival holds the rows of a table against a stream whose keys are deleted by another one: a
-// row is of one of the key's inserts, and a key that nobody deleted is there if it must be.
+// checkRival checks a table's rows against a stream whose keys another stream deletes. A row must
+// come from one of the key's inserts, and a required key that was never deleted must exist.
 func (s *stream) checkRival(rows map[int64]row, want expectation) error {
 	if s.releases {
 		return nil
@@ -149,7 +149,7 @@ func (g lostRange) covers(p place) bool {
 	return g.partition == p.partition && g.first <= p.offset && p.offset < g.next
 }
 
-// after is what is there of a key after some of its records.
+// after returns a key's row after some of its records.
 func (s *stream) after(history []record) (r row, exists bool) {
 	if len(history) == 0 {
 		return row{}, false
@@ -161,7 +161,7 @@ func (s *stream) after(history []record) (r row, exists bool) {
 	return row{last.place, last.hash}, !last.deletes
 }
 
-// everything is the floor of what is complete.
+// everything is the floor of a completely ingested stream.
 func everything(int32) int64 { return 1 << 62 }
 
 func (s *simulation) readAt(id, table string, at int64, columns []string, limit time.Duration) (query.Stream, int64, error) {
@@ -174,7 +174,7 @@ func (s *simulation) readAt(id, table string, at int64, columns []string, limit 
 	return &canceled{r.Stream, cancel}, r.Timestamp, nil
 }
 
-// canceled is a stream that ends its context when it is closed.
+// canceled is a stream that cancels its context when it is closed.
 type canceled struct {
 	query.Stream
 	cancel context.CancelFunc
@@ -190,8 +190,8 @@ func (s *simulation) source(st *stream, partition int32) offsets.Source {
 	return offsets.Source{Connector: st.connector, Topic: s.broker.TopicInfo(st.name).TopicID, Partition: partition}
 }
 
-// begun says where a stream began, by partition: at 0, or where two that wanted to begin it at once
-// agreed on. It is not known when no living node knows it.
+// begun returns a stream's start offset by partition: 0, or the offset that two racing owners
+// agreed on. It is unknown if no running node knows it.
 func (s *simulation) begun(st *stream) (begun map[int32]int64, known bool) {
 	begun, known = map[int32]int64{}, true
 	for p := range st.partitions {
@@ -213,7 +213,7 @@ func (s *simulation) begun(st *stream) (begun map[int32]int64, known bool) {
 	return begun, known
 }
 
-// snapshot is a table as it was read once: it must read so again.
+// snapshot is the result of a read, which must be repeatable.
 type snapshot struct {
 	table string
 	at    int64
@@ -221,12 +221,12 @@ type snapshot struct {
 	from  string
 }
 
-// lookLimit is how much of the bubble's time a look in the middle of faults may take: there may be
-// no majority, and waiting for one is not what a seed is for.
+// lookLimit bounds a read during faults, in the bubble's time. There may be no quorum, and a seed
+// should not be spent waiting for one.
 const lookLimit = time.Second
 
-// takeSnapshot reads a table in the middle of it all, if it can, and holds it against the
-// checkpoints of before.
+// takeSnapshot reads a table during faults, if it can, and checks it against the earlier
+// checkpoints.
 func (s *simulation) takeSnapshot() {
 	table := s.streams[s.rng.IntN(len(s.streams))].table
 	id := s.anyNode()
@@ -236,13 +236,13 @@ func (s *simulation) takeSnapshot() {
 	floors := maps.Clone(s.marks)
 	stream, at, err := s.readAt(id, table, 0, rowColumns, lookLimit)
 	if err != nil {
-		return // there may be no majority
+		return // there may be no quorum
 	}
 	defer stream.Close()
 	rows, err := readRows(stream)
 	var wrong *wrongRows
 	if err != nil && !errors.As(err, &wrong) {
-		return // it ended in the middle
+		return // the read was cut short
 	}
 	if err == nil {
 		err = s.checkSnapshot(table, rows, floors)
@@ -253,8 +253,8 @@ func (s *simulation) takeSnapshot() {
 	s.snapshots = append(s.snapshots, snapshot{table, at, rows, id})
 }
 
-// checkSnapshot holds rows that were read in the middle of it all against the checkpoints of
-// before. They say nothing of records that were lost, or superseded, before they were read.
+// checkSnapshot checks rows that were read during faults against the earlier checkpoints. Those say
+// nothing about records that were lost or superseded before they were read.
 func (s *simulation) checkSnapshot(table string, rows map[int64]row, floors map[offsets.Source]int64) error {
 	for _, st := range s.streams {
 		if _, known := s.begun(st); !known && st.table == table {
@@ -272,7 +272,7 @@ func (s *simulation) checkSnapshot(table string, rows map[int64]row, floors map[
 	})
 }
 
-// repeatSnapshots reads all snapshots again, each on the replicas of some node or by way of it.
+// repeatSnapshots repeats all snapshot reads, each on some node's replicas or through that node.
 func (s *simulation) repeatSnapshots() {
 	for _, old := range s.snapshots {
 		id := s.anyNode()
@@ -299,7 +299,7 @@ func (s *simulation) repeatSnapshots() {
 	}
 }
 
-// tooOld tells whether a read was refused because a short history does not reach so far back.
+// tooOld reports whether a read was rejected because a short history does not reach back that far.
 func (s *simulation) tooOld(table string, err error) bool {
 	short := slices.ContainsFunc(s.streams, func(st *stream) bool { return st.table == table && st.short })
 	return short && (errors.Is(err, store.ErrTooOld) || strings.Contains(err.Error(), "history"))
@@ -317,8 +317,8 @@ func (s *simulation) readAgain(id string, old snapshot) (map[int64]row, error) {
 	return readRows(stream)
 }
 
-// checkMarks reads the checkpoints through the log of the system group, if it can: they never go
-// back.
+// checkMarks reads the checkpoints through the system group's log, if it can, and checks that they
+// never decrease.
 func (s *simulation) checkMarks() {
 	for _, id := range s.ids() {
 		n := s.nodes[id]
@@ -345,24 +345,24 @@ func (s *simulation) checkMarks() {
 	}
 }
 
-// endLimit is how much of the bubble's time may pass from the end of all faults until everything is
-// read.
+// endLimit is how much of the bubble's time may pass between the last fault and the end of
+// ingestion.
 const endLimit = 4 * time.Minute
 
-// awaitTruth waits until every table is what was produced and every checkpoint is at the end of its
-// partition.
+// awaitTruth waits until every table matches what was produced, and every checkpoint is at the end
+// of its partition.
 func (s *simulation) awaitTruth() {
 	s.t.Helper()
 	s.readEnds()
 	s.freeGroups()
 	deadline := time.Now().Add(endLimit)
 	s.await(deadline, func() error { return s.compareAll("n1") })
-	for _, id := range s.ids()[1:] { // their catalogs may still be on the way
+	for _, id := range s.ids()[1:] { // their catalogs may still be catching up
 		s.await(deadline, func() error { return s.compareTables(id) })
 	}
 }
 
-// await waits until there is no error; that rows are wrong no waiting mends.
+// await retries until there is no error. Wrong rows fail immediately.
 func (s *simulation) await(deadline time.Time, try func() error) {
 	s.t.Helper()
 	for {
@@ -425,7 +425,7 @@ func (s *simulation) tables() []string {
 	return tables
 }
 
-// final is what a stream must have come to when all is read.
+// final returns the expectation for a stream that has been read completely.
 func (s *simulation) final(gaps map[flow][]lostRange) func(*stream) expectation {
 	return func(st *stream) expectation {
 		begun, _ := s.begun(st)
@@ -438,8 +438,8 @@ type flow struct{ connector, topic string }
 
 func (s *stream) flow() flow { return flow{s.connector, s.name} }
 
-// compareLetters wants each bad record in nyala.dead_letters once, and of the odd ones those that
-// are no rows; nothing else.
+// compareLetters checks that nyala.dead_letters has exactly the bad records and the odd records
+// without a row, each once.
 func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows map[string]map[int64]row) error {
 	stream, _, err := s.readAt(id, "nyala.dead_letters", 0, letterNames, 20*time.Second)
 	if err != nil {
@@ -466,7 +466,7 @@ func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows m
 	}
 	for l := range claims {
 		if !seen[l] {
-			return fmt.Errorf("dead letter %v is claimed, and not there", l)
+			return fmt.Errorf("dead letter %v is claimed, but does not exist", l)
 		}
 	}
 	for _, st := range s.streams {
@@ -478,7 +478,7 @@ func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows m
 				return fmt.Errorf("dead letter %v is missing", l)
 			}
 			if _, claimed := claims[l]; claimed {
-				return &wrongRows{fmt.Sprintf("dead letter %v is claimed, and can be no row", l)}
+				return &wrongRows{fmt.Sprintf("dead letter %v is claimed, but cannot be a row", l)}
 			}
 			delete(seen, l)
 		}
@@ -493,12 +493,12 @@ func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows m
 		}
 	}
 	for l := range seen {
-		return &wrongRows{fmt.Sprintf("dead letter %v is of a good record", l)}
+		return &wrongRows{fmt.Sprintf("dead letter %v belongs to a good record", l)}
 	}
 	return nil
 }
 
-// readGaps lists what was lost of each stream; each range was really deleted from the log.
+// readGaps lists each stream's lost ranges, and checks that each was really deleted from the log.
 func (s *simulation) readGaps(id string) (map[flow][]lostRange, error) {
 	stream, _, err := s.readAt(id, "nyala.gaps", 0, []string{"connector", "topic", "partition", "first", "next"}, 20*time.Second)
 	if err != nil {

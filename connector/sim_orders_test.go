@@ -19,16 +19,16 @@ import (
 	"nyala/store/vfs"
 )
 
-// orders is the table in which the features meet that the streams lack: Debezium's changes of
-// two shards, changed keys, truncations, columns that evolve, direct writes, an export and live
-// reads. It has its own model. Direct rows have no shard, so every truncation deletes them.
+// orders is the table that combines the features that the streams lack: Debezium changes from two
+// shards, key changes, truncations, evolving columns, direct writes, an export and live reads. It
+// has its own model. Direct rows have no shard, so every truncation deletes them.
 type orders struct {
 	rows      map[int]order // what Kafka's records leave, by id
 	columns   int           // that have evolved: c1 and so on
 	end       int64         // offset after the last record
 	truncated []int64       // offsets of the truncations
 	writes    []*directWrite
-	oldest    int // days ago, of the oldest range
+	oldest    int // age of the oldest range in days
 }
 
 // order is a row that came from Kafka. Its newest evolved column holds its id.
@@ -37,13 +37,13 @@ type order struct {
 	column int
 }
 
-// directWrite is one request with keys of its own. The truncations that were produced before it
-// was acknowledged, and were not known to be over when it began, may or may not delete its rows.
+// directWrite is one request with its own keys. A truncation that was produced before it was
+// acknowledged, and not known to be complete when it began, may or may not delete its rows.
 type directWrite struct {
 	sequence int
 	days     []int // of its rows
 	after    int   // truncations that precede it
-	before   int   // truncations from this number on follow it; -1: it is not acknowledged
+	before   int   // truncations from this number on follow it; -1 if it is not acknowledged
 }
 
 const (
@@ -73,7 +73,8 @@ connectors:
 exports: [{table: orders, to: /lake, every: 30s}]
 `
 
-// prepareOrders gives the table to two of three seeds whose nodes do not begin with an older release.
+// prepareOrders adds the table to two thirds of the seeds whose nodes do not start with an older
+// release.
 func (s *simulation) prepareOrders() {
 	if s.old() || rand.New(rand.NewPCG(s.seed, 6)).IntN(3) == 0 {
 		return
@@ -91,7 +92,7 @@ func (s *simulation) prepareOrders() {
 	s.orders = &orders{rows: map[int]order{}, oldest: orderDays - 1}
 }
 
-// useOrders does some of everything with the table, in the middle of faults.
+// useOrders exercises all of the table's features during faults.
 func (s *simulation) useOrders() {
 	if s.orders == nil {
 		return
@@ -125,7 +126,7 @@ func orderKey(day, id int) string {
 	return fmt.Sprintf(`"at":%q,"id":%d`, changeDay(day).Format(time.RFC3339), id)
 }
 
-// changeOrders produces updates, some of the key, and deletes. Now and then they have a new column.
+// changeOrders produces updates, some of which change the key, and deletes. Some have a new column.
 // It returns the key of the first, which is an update.
 func (s *simulation) changeOrders(n int) (first int) {
 	o := s.orders
@@ -135,7 +136,7 @@ func (s *simulation) changeOrders(n int) (first int) {
 	}
 	var values []string
 	for i := range n {
-		id, other := 1+s.rng.IntN(orderKeys-1), 1+s.rng.IntN(orderKeys-1) // a delete of 0 would pass for incomplete
+		id, other := 1+s.rng.IntN(orderKeys-1), 1+s.rng.IntN(orderKeys-1) // a delete of 0 would look incomplete
 		if i == 0 {
 			first = id
 		}
@@ -204,7 +205,7 @@ func (s *simulation) truncateAndWrite(string) {
 	}
 }
 
-// soon reports whether something holds within some seconds.
+// soon reports whether a condition holds within a few seconds.
 func (s *simulation) soon(holds func() bool) bool {
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if holds() {
@@ -218,8 +219,8 @@ func (s *simulation) ordersSource() offsets.Source {
 	return offsets.Source{Connector: ordersTable, Topic: s.broker.TopicInfo(ordersTable).TopicID}
 }
 
-// writeOrders begins a direct write with a row in each of some days. It returns nil if the write
-// before it is still not acknowledged, which it sends again.
+// writeOrders starts a direct write with one row in each of the given days. If the previous write
+// is still unacknowledged, it resends that instead, and returns nil.
 func (s *simulation) writeOrders(days ...int) *directWrite {
 	o := s.orders
 	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.sendWrite(s.anyNode(), o.writes[n-1]) != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// simCodecs are how batches are compressed, a seed all of its: where records of batches lie in
-// memory, and who gets it next, depends on it.
+// simCodecs are the batch codecs, one per seed. The codec determines where records are in memory,
+// and who reuses that memory.
 var simCodecs = [...]kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.SnappyCompression()}
 
 func (s *simulation) newClient(more ...kgo.Opt) *kgo.Client {
@@ -37,7 +37,8 @@ func (s *simulation) transactional() *kgo.Client {
 	return s.transactor
 }
 
-// renewClients is for topics that changed: a client learns of it in minutes.
+// renewClients recreates the clients after a topic change, which they would otherwise take minutes
+// to notice.
 func (s *simulation) renewClients() {
 	for _, c := range []*kgo.Client{s.client, s.transactor} {
 		if c != nil {
@@ -47,11 +48,12 @@ func (s *simulation) renewClients() {
 	s.client, s.transactor = nil, nil
 }
 
-// makeTopics makes those that newSimulation did not, with a first record that no compaction takes:
-// kfake moves the start of a log to the first record that is left, as Kafka does not.
+// makeTopics creates the topics that newSimulation did not, with a first record that compaction
+// never removes. Unlike Kafka, kfake moves the start of a log to the first remaining record.
 //
-// That record is in a transaction. kfake drops the markers of a producer that has no record left, and
-// still names its aborted transactions. Clients would take all its later ones for aborted, too.
+// That record is in a transaction. kfake drops the markers of a producer that has no record left,
+// but still lists its aborted transactions. Clients would then treat all its later ones as aborted
+// too.
 func (s *simulation) makeTopics() {
 	for _, t := range topicsOf(s.streams) {
 		if !t.compacted {
@@ -87,7 +89,7 @@ func (s *simulation) produceSome() {
 	}
 }
 
-// put produces n records and waits for them; those of an aborted transaction never were.
+// put produces n records and waits for them. The model ignores those of an aborted transaction.
 func (s *simulation) put(client *kgo.Client, t *topic, n int, committed bool) {
 	type made struct {
 		r            *kgo.Record
@@ -127,7 +129,7 @@ func (s *simulation) transact(t *topic, n int) {
 	}
 }
 
-// readEnds asks Kafka where each partition ends.
+// readEnds queries Kafka for each partition's end offset.
 func (s *simulation) readEnds() {
 	for _, t := range topicsOf(s.streams) {
 		ends, err := kadm.NewClient(s.producer()).ListEndOffsets(context.Background(), t.name)

@@ -11,11 +11,11 @@ import (
 	"nyala/store"
 )
 
-// Some seeds have a table with ranges of one minute, of which it keeps ten. In one run they are made,
-// written late, merged, put to sleep, woken and dropped.
+// Some seeds have a table with one-minute ranges, of which it keeps ten. Within one run they are
+// created, written late, compacted, put to sleep, woken and dropped.
 
-// hasMinutes tells whether a seed has such a table, and whether its history is short: dropped ranges are
-// deleted a minute later then.
+// hasMinutes reports whether a seed has such a table, and whether its history is short, in which
+// case dropped ranges are deleted a minute later.
 func hasMinutes(seed uint64) (minutes, short bool) { return seed%7 == 3, seed%14 == 3 }
 
 func minuteStream(short bool) *stream {
@@ -24,21 +24,21 @@ func minuteStream(short bool) *stream {
 	return ticks
 }
 
-// minutesLate is how late records of such a table come: most of them at once, some too late.
+// minutesLate is how late the records of such a table arrive: most on time, some too late.
 var minutesLate = []int64{-1, 0, 0, 0, 0, 0, 0, 1, 2, 3, 5, 8, 9, 12}
 
 const (
-	minutesBefore = 64 // the start, that a key may name
-	minuteBits    = 16 // of a key, below its minute
+	minutesBefore = 64 // minutes before the start that a key may encode
+	minuteBits    = 16 // bits of a key below its minute
 )
 
-// minuteKey puts a minute into a key, for a key has one time.
+// minuteKey encodes a minute in a key, because a key has only one time.
 func minuteKey(rng *rand.Rand, n int64) int64 {
 	minute := int64(time.Since(bubbleStart)/time.Minute) - minutesLate[rng.IntN(len(minutesLate))]
 	return (minute+minutesBefore)<<minuteBits | n&(1<<minuteBits-1)
 }
 
-// minuteOf is the minute that a key names.
+// minuteOf returns the minute that a key encodes.
 func minuteOf(key int64) time.Time {
 	return bubbleStart.Add(time.Duration(key&(oddKeys-1)>>minuteBits-minutesBefore) * time.Minute)
 }
@@ -77,7 +77,7 @@ func (s *simulation) followFloors() {
 	}
 }
 
-// checkFloors wants no range to be dropped before a majority of the clocks allows it.
+// checkFloors checks that no range is dropped before a quorum of the clocks allows it.
 func (s *simulation) checkFloors() {
 	s.readClocks()
 	w := s.eyes
@@ -94,7 +94,7 @@ func (s *simulation) checkFloors() {
 
 func micros(at int64) string { return fmt.Sprint(time.UnixMicro(at).UTC()) }
 
-// rangePoints are the steps of merges, and of tablets that sleep, wake and go.
+// rangePoints are the failpoints of compactions, and of tablets that sleep, wake and are dropped.
 var rangePoints = []string{
 	store.CompactWritten.String(), store.CompactProposing.String(),
 	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), replicas.LogLetGo.String(), replicas.ReplicaStopped.String(),
@@ -102,8 +102,8 @@ var rangePoints = []string{
 	control.RangesDropping.String(), control.RangesDropped.String(), replicas.FilesDeleted.String(), replicas.ReplicaDeleted.String(),
 }
 
-// cutAtRange cuts the power of a node at one of the rangePoints, three times in a seed with ranges of a
-// minute. The seeds take turns, so that some hundreds have each point several times.
+// cutAtRange cuts a node's power at one of the rangePoints, three times in a seed with one-minute
+// ranges. Seeds take turns, so a few hundred cover each failpoint several times.
 func (s *simulation) cutAtRange(step int) {
 	if minutes, _ := hasMinutes(s.seed); !minutes || step%4 != 1 {
 		return
@@ -111,7 +111,7 @@ func (s *simulation) cutAtRange(step int) {
 	point := rangePoints[(int(s.seed)/7*3+step/4)%len(rangePoints)]
 	t := s.arm(point, "", 0, []float64{0, 0.5, 1}[s.rng.IntN(3)])
 	s.note("power will be cut at %s", point)
-	for range 6 { // a range is over each minute
+	for range 6 { // a range ends each minute
 		s.produceSome()
 		if t.await(10 * time.Second) {
 			break

@@ -11,8 +11,8 @@ import (
 )
 
 // loseQuorum cuts a node off while the others acknowledge records, direct writes and replays. Then
-// a majority of the replicas loses its disks, and the operator runs `nyala unsafe recover`. Kafka
-// still has the records, so all oracles hold afterwards, but for those that nothing goes back.
+// a quorum of the replicas loses its disks, and the operator runs `nyala unsafe recover`. Kafka
+// still has the records, so all oracles hold afterwards, except those for monotonicity.
 func (s *simulation) loseQuorum(left string) {
 	if s.wiped || s.old() || s.healing || !s.healthyAgain() {
 		return
@@ -21,7 +21,7 @@ func (s *simulation) loseQuorum(left string) {
 	if s.replaying != nil {
 		s.replaying.wg.Wait()
 	}
-	s.awaitTruth() // no change of settings is under way, and the node has all that snapshots have seen
+	s.awaitTruth() // no settings change is pending, and the node has everything that snapshots have seen
 	if s.orders != nil {
 		s.awaitOrders()
 	}
@@ -63,7 +63,7 @@ func (s *simulation) loseQuorum(left string) {
 	clear(s.ledgers)
 	if s.traps.moments != nil {
 		s.traps.Lock()
-		s.traps.moments.list, s.traps.moments.until = nil, time.Time{} // what was read as of then is gone
+		s.traps.moments.list, s.traps.moments.until = nil, time.Time{} // the history at those moments is lost
 		s.traps.Unlock()
 	}
 	if doubtful != nil {
@@ -79,7 +79,8 @@ func (s *simulation) loseQuorum(left string) {
 	s.awaitTruth()
 }
 
-// forgetHistory is for a recovery: logs go on differently from where the last replicas stood.
+// forgetHistory is called for a recovery, after which logs diverge from where the surviving
+// replicas were.
 func (w *witness) forgetHistory(lost []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

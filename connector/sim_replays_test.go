@@ -19,28 +19,28 @@ import (
 	"nyala/store/schema"
 )
 
-// replays are those of dead letters that a seed has, from any node, several at a time, interrupted
-// at any step. What they do is drawn apart, so that it does not change when other faults do.
+// replays tracks a seed's dead-letter replays: from any node, several at a time, interrupted at any
+// step. They use separate randomness, so they do not change when other faults do.
 type replays struct {
 	rng   *rand.Rand
 	wg    sync.WaitGroup
-	ended bool  // all letters were replayed, behind all faults
-	rows  int64 // that they become, as far as was read
+	ended bool  // all dead letters were replayed after the last fault
+	rows  int64 // replayed rows read so far
 }
 
-// replayLimit is how much of the bubble's time a replay may take in the middle of faults.
+// replayLimit bounds a replay during faults, in the bubble's time.
 const replayLimit = 15 * time.Second
 
-// prepareReplays gives a third of the seeds replays, and settings to begin with that leave
-// something to replay once they have changed.
+// prepareReplays enables replays in a third of the seeds, with initial settings that leave
+// something to replay once they change.
 func (s *simulation) prepareReplays() {
 	if rng := rand.New(rand.NewPCG(s.seed, 4)); rng.IntN(3) == 0 {
 		s.replaying = &replays{rng: rng}
-		s.refuses, s.config = true, refusing(s.config, true)
+		s.rejects, s.config = true, rejecting(s.config, true)
 	}
 }
 
-// replaySome begins a replay now and then.
+// replaySome occasionally starts a replay.
 func (s *simulation) replaySome() {
 	if s.replaying == nil || s.replaying.rng.IntN(2) == 0 {
 		return
@@ -50,8 +50,8 @@ func (s *simulation) replaySome() {
 	}
 }
 
-// replayFrom begins a replay of all letters in small steps that may be cut short, and does not wait
-// for it.
+// replayFrom starts a replay of all dead letters in small steps that may be interrupted, and does
+// not wait for it.
 func (s *simulation) replayFrom(id string) {
 	p := s.replaying
 	n := s.nodes[id]
@@ -59,7 +59,7 @@ func (s *simulation) replayFrom(id string) {
 	o.Breaks.Letters, o.Breaks.EntryRows = 1+p.rng.IntN(20), 1+p.rng.IntN(4)
 	last, rng := p.rng.IntN(40), rand.New(rand.NewPCG(p.rng.Uint64(), 0))
 	s.note("%s replays dead letters, %d steps at most", id, last)
-	var mu sync.Mutex // entries of several tablets are sent at a time
+	var mu sync.Mutex // entries for several tablets are sent concurrently
 	o.Breaks.After = func(ctx context.Context, _ string) error {
 		mu.Lock()
 		last--
@@ -81,15 +81,15 @@ func (s *simulation) replayFrom(id string) {
 	p.wg.Go(func() { _, _ = runWithin(n.ctx, r, replayLimit) })
 }
 
-// replayAll replays on one node until that has come to its end, and on another, which must find
-// nothing to do.
+// replayAll replays on one node until that completes, and then on another, which must find nothing
+// to do.
 func (s *simulation) replayAll() {
 	s.t.Helper()
 	if s.replaying == nil {
 		return
 	}
 	s.replaying.wg.Wait()
-	for range 4 { // the settings hold by now, so that these have something to be cut short in
+	for range 4 { // the settings are in force by now, so these have work to be interrupted in
 		s.replayFrom(s.anyNode())
 	}
 	s.replaying.wg.Wait()
@@ -113,15 +113,15 @@ func (s *simulation) replayAll() {
 	s.await(time.Now().Add(endLimit), func() error { return s.compareTables("n1") })
 }
 
-// carriedOut is how many rows were letters before.
-func (p *replays) carriedOut() int64 {
+// replayedRows returns how many rows came from dead letters.
+func (p *replays) replayedRows() int64 {
 	if p == nil {
 		return 0
 	}
 	return p.rows
 }
 
-// letter names a dead letter.
+// letter identifies a dead letter.
 type letter struct {
 	flow
 	at place
@@ -129,13 +129,13 @@ type letter struct {
 
 var letterNames = []string{"connector", "topic", "partition", "offset"}
 
-// letterAt is the letter that a row names in its first columns, which are letterNames.
+// letterAt returns the dead letter that a row identifies in its first columns, letterNames.
 func letterAt(b *batch.Batch, row int) letter {
 	of := flow{string(b.Columns[0].Bytes(row)), string(b.Columns[1].Bytes(row))}
 	return letter{of, place{int32(b.Columns[2].Int(row)), b.Columns[3].Int(row)}}
 }
 
-// readClaims lists the letters that were taken up, and whether they are marked as carried out.
+// readClaims lists the claimed dead letters, and whether each is marked as applied.
 func (s *simulation) readClaims(id string) (map[letter]bool, error) {
 	if s.replaying == nil {
 		return nil, nil
@@ -160,18 +160,18 @@ func (s *simulation) readClaims(id string) (map[letter]bool, error) {
 	return claims, err
 }
 
-// isTooOld tells whether a dead letter is of a record whose row its table would not keep.
+// isTooOld reports whether retention would drop a dead letter's row.
 func (s *simulation) isTooOld(l letter) bool {
 	return slices.ContainsFunc(s.streams, func(st *stream) bool { return st.flow() == l.flow && st.isTooOld(st.odd[l.at].key) })
 }
 
-// takes tells whether a decision makes a row of an odd record.
+// takes reports whether a settings version accepts an odd record.
 func takes(t *catalog.Table, d catalog.SettingsVersion, key int64) bool {
 	return rulesTake(d, key) && (strings.Contains(d.Settings, `"on_unknown_field":"ignore"`) || columnsOf(t, d) >= 2 && !alwaysUnknown(key))
 }
 
-// retaken are the decisions by which a replay may have made a row of a record that its own decision
-// refused.
+// retaken lists the settings versions with which a replay may have accepted a record that its own
+// version rejected.
 func retaken(c *catalog.Connector, t *catalog.Table, d catalog.SettingsVersion, key int64) []catalog.SettingsVersion {
 	if takes(t, d, key) {
 		return nil
@@ -183,9 +183,9 @@ func retaken(c *catalog.Connector, t *catalog.Table, d catalog.SettingsVersion, 
 	return slices.DeleteFunc(slices.Clone(c.Versions[i:]), func(later catalog.SettingsVersion) bool { return !takes(t, later, key) })
 }
 
-// checkClaim holds what was replayed of a dead letter of an odd record against the settings: claims
-// are made of letters that a later decision takes; marked ones have their row, and only claims have
-// one; in the end all that can be replayed is.
+// checkClaim checks the replay of an odd record's dead letter against the settings. Only dead
+// letters that a later version accepts are claimed. Marked claims have a row, and only claims do.
+// In the end, everything replayable is replayed.
 func (s *simulation) checkClaim(c *catalog.Connector, t *catalog.Table, d catalog.SettingsVersion, l letter, key int64, isRow bool, claims map[letter]bool) error {
 	marked, claimed := claims[l]
 	text := fmt.Sprintf("%s: dead letter %v is claimed: %v, marked: %v, a row: %v, under decision %d of %+v", c.Name, l, claimed, marked, isRow, d.Version, c.Versions)
@@ -195,7 +195,7 @@ func (s *simulation) checkClaim(c *catalog.Connector, t *catalog.Table, d catalo
 	case marked && !isRow:
 		return errors.New(text) // rows are read before claims are
 	case s.replaying != nil && s.replaying.ended && (claimed != marked || takes(t, c.InForce(), key) && !marked):
-		return &wrongRows{text + ", and all letters were replayed"}
+		return &wrongRows{text + ", and all dead letters were replayed"}
 	}
 	return nil
 }

@@ -17,9 +17,9 @@ import (
 	"nyala/store"
 )
 
-// calm tells whether nothing is wrong with a cluster but the records that it was given.
+// calm reports whether a cluster is healthy apart from rejected records.
 func calm(s *api.Status) bool {
-	return !slices.ContainsFunc(s.Reasons, func(r string) bool { return !strings.Contains(r, "were refused") })
+	return !slices.ContainsFunc(s.Reasons, func(r string) bool { return !strings.Contains(r, "were rejected") })
 }
 
 func (s *simulation) isCalm(id string) bool {
@@ -46,8 +46,8 @@ func (s *simulation) awaitCalm(id string) api.Status {
 	}
 }
 
-// compareReplicas holds each replica's rows against the truth; then it flushes everything and holds
-// the replicas' files against each other.
+// compareReplicas checks each replica's rows against the model. It then flushes everything, and
+// compares the replicas' files with each other.
 func (s *simulation) compareReplicas() {
 	s.t.Helper()
 	gaps, err := s.readGaps("n1")
@@ -74,7 +74,7 @@ func (s *simulation) compareReplicas() {
 		}
 	}
 	if slices.ContainsFunc(s.streams, func(st *stream) bool { return st.short }) {
-		time.Sleep(75 * time.Second) // the history of what was read ends, and files leave out what died in it
+		time.Sleep(75 * time.Second) // the history of earlier reads expires, and files omit the rows deleted in it
 	}
 	s.flushAll()
 	status := s.awaitCalm("n1")
@@ -93,8 +93,8 @@ func (s *simulation) compareReplicas() {
 	}
 }
 
-// compareFiles holds the files of replicas against each other that have carried out the same
-// flushes and compactions, and returns how many pairs there were.
+// compareFiles compares the files of replicas that have applied the same flushes and compactions,
+// and returns the number of pairs compared.
 func (s *simulation) compareFiles(status api.Status) (compared int) {
 	for _, tablet := range status.Tablets {
 		slices.SortFunc(tablet.Replicas, func(a, b api.Replica) int { return int(a.DurableIndex) - int(b.DurableIndex) })
@@ -112,7 +112,7 @@ func (s *simulation) compareFiles(status api.Status) (compared int) {
 	return compared
 }
 
-// flushAll has everything in files on every node. To wait for that, up to minutes where flushes are
+// flushAll flushes everything on every node. Waiting for that, up to minutes where flushes are
 // rare, would cost a third of a seed.
 func (s *simulation) flushAll() {
 	s.t.Helper()
@@ -127,8 +127,7 @@ func (s *simulation) flushAll() {
 	}
 }
 
-// checkSums wants no replica to have found itself different from its leader when files were
-// installed.
+// checkSums checks that no replica differed from its leader when files were installed.
 func (s *simulation) checkSums() {
 	s.t.Helper()
 	for _, id := range s.ids() {
@@ -143,8 +142,8 @@ func (s *simulation) checkSums() {
 	}
 }
 
-// checkMembers gives the nodes a moment to agree on the members. Ranges are made and tablets fall
-// asleep in a calm cluster too, and one node hears of it before another.
+// checkMembers allows the nodes a moment to agree on membership. Even in a calm cluster, ranges are
+// created and tablets go to sleep, and nodes learn of that at different times.
 func (s *simulation) checkMembers() {
 	s.t.Helper()
 	for end := time.Now().Add(5 * time.Second); ; time.Sleep(300 * time.Millisecond) {
@@ -158,8 +157,8 @@ func (s *simulation) checkMembers() {
 	}
 }
 
-// compareMembers wants every group to have as many nodes as it should, each as it is now and as a
-// voter, and nobody else but who follows the system group; and the catalog to say so.
+// compareMembers checks that every group has the right number of voters, all current incarnations,
+// and no other members except the system group's followers. The catalog must agree.
 func (s *simulation) compareMembers() error {
 	view := s.nodes["n1"].catalog.Snapshot()
 	for _, t := range view.Tablets {
@@ -207,8 +206,8 @@ func (s *simulation) tablets(id, table string) []catalog.TabletID {
 	return ids
 }
 
-// holder is the node itself if it has a replica of the tablet, else the first that has one. Of a dropped
-// range a node that was wiped gets none again.
+// holder returns the node itself if it has a replica of the tablet, or else the first node that has
+// one. A wiped node gets no new replica of a dropped range.
 func (s *simulation) holder(id string, tablet catalog.TabletID) *Node {
 	t, ok := s.nodes[id].catalog.Snapshot().Tablet(tablet)
 	if !ok {
@@ -223,8 +222,8 @@ func (s *simulation) holder(id string, tablet catalog.TabletID) *Node {
 	return s.nodes[id]
 }
 
-// localRows reads a node's own replicas as of a settled timestamp; of tablets that it has not,
-// another's.
+// localRows reads a node's own replicas at a settled timestamp, and another node's for the tablets
+// that it lacks.
 func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error) {
 	n := s.nodes[id]
 	t, ok := n.catalog.Snapshot().Table(table)
@@ -268,8 +267,8 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 	return rows, nil
 }
 
-// upToDate waits until a node's replica has all rows up to a settled timestamp. Of a tablet that sleeps
-// it has all rows.
+// upToDate waits until a node's replica has all rows up to a settled timestamp. A sleeping tablet
+// always has.
 func upToDate(n *Node, id catalog.TabletID, at int64) (*store.Tablet, error) {
 	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		t, ok := n.catalog.Snapshot().Tablet(id)
@@ -286,8 +285,8 @@ func upToDate(n *Node, id catalog.TabletID, at int64) (*store.Tablet, error) {
 	}
 }
 
-// takeLedger reads the ledger of some tablet through its log, if it can: what was seen there of a
-// source is never unseen.
+// takeLedger reads a random tablet's ledger through its log, if it can, and checks that it never
+// regresses.
 func (s *simulation) takeLedger() {
 	id, table := s.anyNode(), s.streams[s.rng.IntN(len(s.streams))].table
 	n := s.nodes[id]
@@ -334,9 +333,9 @@ func (s *simulation) raiseLedger(tablet catalog.TabletID, now map[offsets.Source
 	return nil
 }
 
-// compareLedgers holds the ledgers of a node's replicas against all that was seen of them before.
-// A note may raise a ledger after the settled time. So seen has the time of the last replica that was
-// asked, and the next one gets there first.
+// compareLedgers checks the ledgers of a node's replicas against all earlier observations. A note
+// may raise a ledger after the settled time, so seen holds the time of the last replica read, which
+// the next one must reach first.
 func (s *simulation) compareLedgers(id string, settled *read.Settled, seen map[catalog.TabletID]int64) error {
 	for _, tablet := range settled.Tablets {
 		r, err := upToDate(s.holder(id, tablet), tablet, max(settled.Timestamp, seen[tablet]))

@@ -13,10 +13,10 @@ import (
 	"nyala/store/vfs"
 )
 
-// What is here favours the few moments in which some rule of the design matters: see mistakes.
+// Faults that target the rare moments in which a design rule matters: see tools/mistakes.
 
-// flushTwice asks all nodes for a flush, and again a moment later: there are Freezes while others
-// are installed.
+// flushTwice requests a flush on all nodes, and again a moment later, so that Freezes overlap with
+// installs.
 func (s *simulation) flushTwice(string) {
 	s.note("flush twice")
 	for range 2 {
@@ -28,7 +28,7 @@ func (s *simulation) flushTwice(string) {
 			go func() {
 				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 				defer cancel()
-				_ = n.Checkpoint(ctx) // there may be no majority
+				_ = n.Checkpoint(ctx) // there may be no quorum
 			}()
 		}
 		for _, t := range topicsOf(s.streams) {
@@ -37,8 +37,8 @@ func (s *simulation) flushTwice(string) {
 	}
 }
 
-// slowFlush makes files take a while: much is applied between a Freeze and its manifest then,
-// members change and leaders move.
+// slowFlush slows file writes, so that entries are applied, members change and leaders move between
+// a Freeze and its manifest.
 func (s *simulation) slowFlush(string) {
 	for _, id := range s.ids() {
 		if s.rng.IntN(3) > 0 {
@@ -49,8 +49,8 @@ func (s *simulation) slowFlush(string) {
 	}
 }
 
-// crashInstalling cuts the power of a node between the Freeze of rows and the manifest that has
-// them, while files take long.
+// crashInstalling cuts a node's power between a Freeze and its manifest, while file writes are
+// slow.
 func (s *simulation) crashInstalling(id string) {
 	s.slowFlush(id)
 	points := []store.Point{store.FilesSynced, store.CommitProposing, store.CommitApplied, store.Renaming, store.Renamed, store.DirectorySynced,
@@ -65,11 +65,11 @@ func (s *simulation) crashInstalling(id string) {
 	}
 }
 
-// sessionEnds is longer than a group waits for a member that is silent.
+// sessionEnds is longer than the consumer group's session timeout.
 const sessionEnds = 15 * time.Second
 
-// lateOwner has a node that goes on as the owner of what the group gave to others, and of whom all
-// comes late: also the checkpoints that it raises, which the new owners have overtaken.
+// lateOwner keeps a node acting as the owner of reassigned partitions, and delays all its messages,
+// including checkpoints that the new owners have overtaken.
 func (s *simulation) lateOwner(id string) {
 	if s.nodes[id] == nil {
 		return
@@ -92,9 +92,9 @@ func (s *simulation) lateOwner(id string) {
 	}
 }
 
-// commitForeign moves the commits of the groups, as an operator's tool does: the checkpoint wins.
-// Kafka allows it while a group has no members. What has no checkpoint yet would begin there, so
-// that is left alone.
+// commitForeign moves the groups' commits, as an operator's tool would; the checkpoint must win.
+// Kafka allows it while a group has no members. It skips partitions without a checkpoint, which
+// would start there.
 func (s *simulation) commitForeign(string) {
 	for _, id := range s.ids() {
 		s.crash(id)
@@ -110,13 +110,13 @@ func (s *simulation) commitForeign(string) {
 			}
 		}
 		_, err := kadm.NewClient(s.producer()).CommitOffsets(context.Background(), "nyala-"+st.connector, commits)
-		s.note("somebody commits for %s: %v", st.connector, err)
+		s.note("foreign commit for %s: %v", st.connector, err)
 	}
 }
 
-// wipeBehind takes a node's disk away for good while another one lags, and then the third one's
-// network for a while: what was acknowledged is then only where nobody comes. Nothing must go on
-// without it.
+// wipeBehind permanently destroys a node's disk while another node lags, and then isolates the
+// third for a while. Acknowledged data is then only on an unreachable node, and nothing may
+// continue without it.
 func (s *simulation) wipeBehind(id string) {
 	if s.wiped || !s.healthyAgain() {
 		return
@@ -154,7 +154,7 @@ func (c *cluster) isolate(id string, on bool) {
 	}
 }
 
-// healthyAgain heals everything and waits until the cluster says that all have everything.
+// healthyAgain heals everything, and waits until the cluster reports that it is fully replicated.
 func (s *simulation) healthyAgain() bool {
 	s.healAll()
 	for end := time.Now().Add(time.Minute); !s.isCalm("n1"); time.Sleep(200 * time.Millisecond) {
@@ -166,8 +166,7 @@ func (s *simulation) healthyAgain() bool {
 	return !slices.ContainsFunc(s.ids(), func(id string) bool { return s.nodes[id] == nil })
 }
 
-// moments are timestamps of entries that were applied soon after an owner began: when things are
-// sent again.
+// moments are the timestamps of entries applied soon after an owner started, when rows are resent.
 type moments struct {
 	nodes map[string]*Node
 	until time.Time
@@ -192,8 +191,8 @@ func (m *moments) observe(id, point string) {
 	}
 }
 
-// lookBack reads tables at some of the moments, of two nodes each: a key never goes back to what it
-// was, for the records of a partition take effect in their order and once, and both have the same.
+// lookBack reads tables at some of the moments, on two nodes each. Both must agree, and no key may
+// revert, because a partition's records are applied once and in order.
 func (s *simulation) lookBack() {
 	s.traps.Lock()
 	list := slices.Clone(s.traps.moments.list)
@@ -214,7 +213,7 @@ func (s *simulation) lookBack() {
 		reached := map[int64]int{}
 		for _, at := range list {
 			if at > settled.Timestamp {
-				break // of another table, whose clock is ahead
+				break // from another table, whose clock is ahead
 			}
 			if err := s.lookAt(st, at, reached); err != nil && !s.tooOld(st.table, err) {
 				s.t.Fatalf("%s at %d: %v", st.table, at, err)
@@ -240,7 +239,7 @@ func (s *simulation) lookAt(st *stream, at int64, reached map[int64]int) error {
 		}
 		n := reached[key]
 		if st.rival != nil {
-			continue // whose records come in no order with ours
+			continue // its records are not ordered relative to ours
 		}
 		if !there && st.isTooOld(key) {
 			continue
@@ -258,8 +257,8 @@ func (s *simulation) lookAt(st *stream, at int64, reached map[int64]int) error {
 	return nil
 }
 
-// checkOnce wants no dead row where keys never come again: whatever was applied twice has left one,
-// although the table reads the same. All is in files when it is called.
+// checkOnce checks for dead rows in tables whose keys never repeat. A record applied twice leaves
+// one, although the table reads the same. Everything must be flushed first.
 func (s *simulation) checkOnce() {
 	for _, table := range s.tables() {
 		if slices.ContainsFunc(s.streams, func(st *stream) bool { return st.table == table && (st.repeat || st.write != "upsert") }) {

@@ -30,24 +30,23 @@ var regressionSeeds = map[string][]uint64{
 }
 
 const (
-	seedsInside  = 4                // so few are not worth a process
-	seedsChunk   = 5                // of one process: what it holds at its end is given back
-	seedPatience = 10 * time.Minute // without a line from a process; a seed takes a second of CPU, and others may want the processors, too
+	seedsInside = 4                // this few are not worth a process
+	seedsChunk  = 5                // seeds per process, whose exit frees their memory
+	seedTimeout = 10 * time.Minute // without output from a process; a seed takes a second of CPU, but the machine may be busy
 )
 
-// runner spreads seeds over processes. One processor each costs less than sharing all of them among
-// the goroutines of a bubble, no memory is kept from seed to seed, and a seed that ends in a panic
-// ends its own process only.
+// runner spreads seeds over processes. One CPU per process is cheaper than sharing all CPUs among a
+// bubble's goroutines, no memory is kept between seeds, and a panic ends only its own process.
 type runner struct {
 	t     *testing.T
 	began time.Time
 	mu    struct {
 		sync.Mutex
-		next, end    uint64   // seeds that nobody took
+		next, end    uint64   // seeds not yet taken
 		regressions  []uint64 // likewise; they are taken last, one at a time
 		done, failed int
 		cpu          time.Duration
-		events       map[string]int // in how many seeds each happened
+		events       map[string]int // number of seeds with each event
 	}
 }
 
@@ -74,7 +73,7 @@ func spread(t *testing.T, first uint64, count int, events []string) {
 	r.checkEvents(count, events)
 }
 
-// take returns the next seeds to run; none are left when from is to.
+// take returns the next seeds to run; from equals to when none is left.
 func (r *runner) take() (from, to uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,7 +101,7 @@ func (r *runner) work() {
 	}
 }
 
-// report prints how far it is now and then: a soak takes an hour.
+// report prints the progress periodically, since a soak takes an hour.
 func (r *runner) report(stop <-chan struct{}) {
 	tick := time.NewTicker(20 * time.Second)
 	defer tick.Stop()
@@ -123,8 +122,8 @@ func (r *runner) print() {
 		r.mu.next, float64(r.mu.done)/time.Since(r.began).Seconds(), r.mu.cpu.Seconds()/float64(max(r.mu.done, 1)))
 }
 
-// run simulates the seeds from, up to to, in one process, and returns the first that it did not
-// come to: a panic ends it.
+// run simulates the seeds in [from, to) in one process, and returns the first that it did not reach
+// because of a panic.
 func (r *runner) run(from, to uint64) (next uint64) {
 	cmd := exec.Command(os.Args[0], "-test.run=^"+r.t.Name()+"$", "-test.v", "-test.timeout=0", "-sim.inside",
 		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.seeds=", to-from))
@@ -139,20 +138,20 @@ func (r *runner) run(from, to uint64) (next uint64) {
 		return to
 	}
 	next = r.read(cmd, pipe, from, to)
-	_ = cmd.Wait() // what failed is in its output
+	_ = cmd.Wait() // failures are in its output
 	r.mu.Lock()
 	r.mu.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	r.mu.Unlock()
 	return next
 }
 
-// verdict is what a process says after each seed; go test prints its own at the end only.
+// verdict is what a process prints after each seed; go test prints its own only at the end.
 const verdict = "simulated: seed %d, passed: %t\n"
 
-// read follows what a process says, seed by seed. One that ends without a verdict on its last seed
-// ended by a panic; one that says nothing for long is asked where it is, which ends it.
+// read follows a process's output, seed by seed. A process that exits without a verdict on its last
+// seed has panicked. One that is silent for too long is made to dump its stacks, which ends it.
 func (r *runner) read(cmd *exec.Cmd, out io.Reader, from, to uint64) (next uint64) {
-	watchdog := time.AfterFunc(seedPatience, func() { _ = cmd.Process.Signal(syscall.SIGQUIT) })
+	watchdog := time.AfterFunc(seedTimeout, func() { _ = cmd.Process.Signal(syscall.SIGQUIT) })
 	defer watchdog.Stop()
 	var said strings.Builder
 	lines := bufio.NewReader(out)
@@ -161,7 +160,7 @@ func (r *runner) read(cmd *exec.Cmd, out io.Reader, from, to uint64) (next uint6
 		if err != nil {
 			break
 		}
-		watchdog.Reset(seedPatience)
+		watchdog.Reset(seedTimeout)
 		if list, ok := strings.CutPrefix(line, eventsPrefix); ok {
 			r.count(strings.Split(strings.TrimSpace(list), ", "))
 			continue
@@ -194,6 +193,6 @@ func (r *runner) ended(seed uint64, passed bool, said string) {
 		return
 	}
 	fmt.Fprintf(os.Stderr, "seed %d failed; again: go test -tags invariants -run '^%s$' ./connector -sim.seed %d\n%s\n",
-		seed, r.t.Name(), seed, said[:min(len(said), 400_000)]) // now, for whoever is watching
+		seed, r.t.Name(), seed, said[:min(len(said), 400_000)]) // immediately, for anyone watching
 	r.t.Errorf("seed %d failed, see above", seed)
 }

@@ -8,8 +8,8 @@ import (
 	"nyala/connector/catalog"
 )
 
-// awaitSleep waits until all tablets sleep whose ranges are over, and no row is there that the table
-// does not keep: in two of three seeds, so that the others end with some awake.
+// awaitSleep waits until the tablets of all past ranges sleep, and all expired rows are dropped. It
+// does so in two of three seeds, so that the others end with some tablets awake.
 func (s *simulation) awaitSleep() {
 	s.t.Helper()
 	if s.seed%3 == 0 {
@@ -23,7 +23,7 @@ func (s *simulation) awaitSleep() {
 			if !ok || of.Schema.Range == nil || t.Asleep != nil {
 				continue
 			}
-			over := !slices.ContainsFunc(clocks, func(now time.Time) bool { // whoever leads it
+			over := !slices.ContainsFunc(clocks, func(now time.Time) bool { // whichever node leads it
 				present, _ := of.IsPresent(t.Low, t.High, catalog.Micros(now.UnixMicro()), sleepsWithin)
 				return present
 			})
@@ -35,11 +35,11 @@ func (s *simulation) awaitSleep() {
 	})
 }
 
-// Ranges go to sleep one after the other while time goes on, and are dropped when they sleep.
+// Ranges go to sleep one by one as time passes, and are dropped once they sleep.
 const sleepsWithin, goneWithin = 90 * time.Second, time.Minute
 
-// findTooOld looks for rows that retention must have removed by a time. A node whose clock is behind
-// may read as of before a drop, and finds the rows of that.
+// findTooOld looks for rows that retention must have removed by a time. A node whose clock is
+// behind may read at a timestamp before a drop, and still find its rows.
 func (s *simulation) findTooOld(now time.Time) error {
 	for _, st := range s.streams {
 		if !st.retained {

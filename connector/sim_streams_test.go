@@ -13,42 +13,42 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// topic is all that was ever produced to a topic.
+// topic is the model of everything produced to a topic.
 type topic struct {
 	name       string
 	space      int64 // its keys begin here, so that those of the topics of a table differ
-	repeat     bool  // keys come again, always in one partition
+	repeat     bool  // keys repeat, always in the same partition
 	deletes    bool  // some records have no value
-	ranged     bool  // the table has a range column; rows are of several days
-	minutes    bool  // the ranges are minutes, of which the table keeps ten; rows are of now, late or early
-	far        bool  // some rows are of a year long past
+	ranged     bool  // the table has a range column; rows span several days
+	minutes    bool  // the table keeps ten one-minute ranges; rows are on time, late or early
+	far        bool  // some rows are from a long-past year
 	retained   bool  // the table keeps its rows for some ranges, and some are older
 	floor      int64 // the table has dropped the ranges below, in microseconds
-	compacted  bool  // the log loses records that others supersede
+	compacted  bool  // the topic is compacted
 	releases   bool  // all records are deletes
 	tame       bool  // no record has a wild time
-	partitions int32 // now
-	begun      int32 // at the start: what decides a key's partition
+	partitions int32 // currently
+	begun      int32 // partitions at the start, which determine a key's partition
 
 	keys    map[int64][]record // what happened to each key, in the order of its partition
 	letters map[place]bool     // records that cannot be rows
-	odd     map[place]record   // records that are rows or dead letters, as the settings want it
-	ends    map[int32]int64    // behind the last record or marker of each partition, as far as produced
+	odd     map[place]record   // records that are rows or dead letters, depending on the settings
+	ends    map[int32]int64    // the offset after each partition's last produced record or marker
 	deleted map[int32]int64    // the log begins here
 	next    int64              // key
 }
 
-// stream is a topic on its way through a connector into a table.
+// stream is a topic flowing through a connector into a table.
 type stream struct {
 	*topic
 	connector string
 	table     string
 	write     string // upsert, insert or changes
 	skip      bool   // offsets that are lost before they are read become rows of nyala.gaps
-	latest    bool   // what was there before the connector is not read
+	latest    bool   // records from before the connector's start are not read
 	regex     bool   // the connector finds its topic by a pattern
-	short     bool   // the table has the shortest history there is
-	rival     *topic // the same keys come by another topic, into the same table: what is there is a question of who was first
+	short     bool   // the table has the shortest possible history
+	rival     *topic // another topic writes the same keys to the same table, so the result depends on timing
 }
 
 type place struct {
@@ -56,7 +56,7 @@ type place struct {
 	offset    int64
 }
 
-// record is what became of one key at one offset.
+// record is what happened to one key at one offset.
 type record struct {
 	place
 	key     int64 // of an odd one
@@ -78,8 +78,7 @@ func streamOf(t *topic, write string) *stream {
 	return &stream{topic: t, connector: t.name, table: t.name, write: write}
 }
 
-// newStreams draws the streams of a seed. The first has unique keys and everything else that a
-// topic can have.
+// newStreams draws a seed's streams. The first has unique keys and every other topic feature.
 func newStreams(rng *rand.Rand) []*stream {
 	of := streamOf
 	events := of(&topic{name: "events", begun: 4}, "upsert")
@@ -121,7 +120,7 @@ func topicsOf(streams []*stream) []*topic {
 	return topics
 }
 
-// streamsConfig has places for replicas, nodes and brokers.
+// streamsConfig returns a configuration with placeholders for replicas, nodes and brokers.
 func streamsConfig(streams []*stream) string {
 	var tables, connectors strings.Builder
 	made := map[string]bool{}
@@ -201,10 +200,10 @@ func (s *stream) connectorConfig(streams []*stream) string {
 `, s.connector, from, s.table, s.write, start, policy)
 }
 
-// keysRepeated is how many keys a topic has whose keys come again.
+// keysRepeated is the number of keys in a topic whose keys repeat.
 const keysRepeated = 60
 
-// make draws one record: of a new key, of an old one, a deletion, or one that cannot be a row.
+// make draws one record: a new key, an old key, a deletion, or a bad record.
 func (t *topic) make(rng *rand.Rand) (r *kgo.Record, key int64, deletes, bad bool) {
 	key = t.space + t.next
 	partition := int32(rng.IntN(int(t.partitions)))
@@ -280,21 +279,21 @@ func (t *topic) millis(key int64) int64 {
 	return bubbleStart.AddDate(0, 0, t.day(key)).UnixMilli() + key%1000
 }
 
-// isBefore tells whether a key's rows are of before a time in microseconds.
+// isBefore reports whether a key's rows are older than a time in microseconds.
 func (t *topic) isBefore(key, bound int64) bool {
 	at := t.millis(key)
 	if t.formOf(key) == oldForm {
-		at = oldFormNumber // the rules that take it read it as milliseconds
+		at = oldFormNumber // the rules that accept it read it as milliseconds
 	}
 	return at*1000 < bound
 }
 
-// isTooOld tells whether the table does not keep a key's rows any more. A read of an earlier time has
-// them.
+// isTooOld reports whether retention has dropped a key's rows. A read at an earlier timestamp still
+// has them.
 func (t *topic) isTooOld(key int64) bool { return t.retained && t.isBefore(key, t.floor) }
 
-// spacings put white space between the tokens of a record, as its producer may: a record is decided
-// alike whatever its neighbours look like.
+// spacings insert white space between a record's tokens, as a producer may. A record must decode
+// the same however its neighbours look.
 var spacings = [...]*strings.Replacer{
 	nil,
 	strings.NewReplacer(`,"`, `, "`, `":`, `": `),                    // Python
@@ -302,8 +301,8 @@ var spacings = [...]*strings.Replacer{
 	strings.NewReplacer(`,"`, " ,\t\"", `":`, "\" :  "),
 }
 
-// wildTimes are values whose times no range is made for: in another unit than is said, and beyond
-// what the table takes.
+// wildTimes returns values whose times get no range: they are in the wrong unit, and outside the
+// table's bounds.
 func (t *topic) wildTimes(key int64) (values [][]byte) {
 	for _, at := range []int64{bubbleStart.Unix(), bubbleStart.UnixMicro(), bubbleStart.AddDate(-11, 0, 0).UnixMilli(), bubbleStart.AddDate(3, 0, 0).UnixMilli()} {
 		values = append(values, fmt.Appendf(nil, `{"id":%d,"at":%d,"text":"wild"}`, key, at))
@@ -314,13 +313,13 @@ func (t *topic) wildTimes(key int64) (values [][]byte) {
 // bubbleStart is when every bubble begins.
 var bubbleStart = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// textOf cuts the text out of what make wrote.
+// textOf extracts the text from a value that make produced.
 func textOf(value []byte) []byte {
 	_, text, _ := bytes.Cut(value, []byte(`"text"`))
 	return bytes.Split(text, []byte(`"`))[1]
 }
 
-// sent remembers a record that is in Kafka.
+// sent adds a record that is in Kafka to the model.
 func (t *topic) sent(r *kgo.Record, key int64, deletes, bad bool) {
 	at := place{r.Partition, r.Offset}
 	if bad {

@@ -28,9 +28,9 @@ var (
 	simDump  = flag.String("sim.dump", "", "write all goroutines to this file when a seed fails: for what is stuck")
 )
 
-// TestSimulation runs whole clusters under faults, a seed each, while records come in: see the
-// table of faults, the streams, and the oracles. A failing seed prints itself and what was done,
-// and is run again with -sim.seed.
+// TestSimulation runs complete clusters under faults during ingestion, one per seed: see the table
+// of faults, the streams, and the oracles. A failing seed prints its number and trace, and can be
+// rerun with -sim.seed.
 func TestSimulation(t *testing.T) {
 	count := 6
 	if testing.Short() {
@@ -67,28 +67,28 @@ type simulation struct {
 	*cluster
 	began      time.Time
 	streams    []*stream
-	client     *kgo.Client // nil: to be made
+	client     *kgo.Client // nil until it is created
 	transactor *kgo.Client
 	marks      map[offsets.Source]int64                      // the last checkpoints seen
 	ledgers    map[catalog.TabletID]map[offsets.Source]int64 // the last ledgers seen
 	snapshots  []snapshot
 	faults     []fault // that this seed may have
 	wiped      bool
-	newest     *configs.Config      // that an operator has given to the nodes; nil: the first one
-	refuses    bool                 // it makes dead letters of odd records
-	wide       int                  // so many columns it appends to every table
-	replaying  *replays             // nil: dead letters are not replayed
-	orders     *orders              // nil: the seed does not have this table
-	healing    bool                 // nodes come and go
-	misclocked string               // the node whose clock is far off; "": none
+	newest     *configs.Config      // the operator's latest configuration; nil means the first
+	rejects    bool                 // it turns odd records into dead letters
+	wide       int                  // the number of columns that it appends to every table
+	replaying  *replays             // nil if dead letters are not replayed
+	orders     *orders              // nil if the seed does not have this table
+	healing    bool                 // nodes join and leave
+	misclocked string               // the node whose clock is far off, or ""
 	dealt      []string             // the faults, each with its node
-	refusals   []*kfake.FaultHandle // what Kafka answers with errors
+	rejections []*kfake.FaultHandle // the errors injected into Kafka
 	trace      []string
 }
 
 const simSteps = 12
 
-// simBrokers is how many nodes Kafka has, simPort the port of the first.
+// simBrokers is the number of Kafka brokers, and simPort the port of the first.
 const simBrokers, simPort = 3, 9092
 
 func newSimulation(t *testing.T, seed uint64) *simulation {
@@ -116,23 +116,23 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	}
 	s.flush = FlushOptions{Bytes: 4 << 10 << (2 * s.rng.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[s.rng.IntN(3)]}
 	if slices.ContainsFunc(streams, func(st *stream) bool { return st.short }) && s.rng.IntN(2) == 0 {
-		s.flush = FlushOptions{Bytes: 1 << 20, Age: 100 * time.Second} // rows die, and their history ends, before they are in a file
+		s.flush = FlushOptions{Bytes: 1 << 20, Age: 100 * time.Second} // rows are deleted, and their history expires, before they are flushed
 	}
 	if seed%2 == 0 { // files are closed and opened again all the time
 		s.openFiles = 2
 	}
-	if seed%3 == 0 { // keys of rows on disk are read when they are looked for
+	if seed%3 == 0 { // keys of rows on disk are read on demand
 		s.flush.Keys = 1
 	}
-	// What groups without work do is the greater part of a seed's cost.
+	// Idle groups account for most of a seed's cost.
 	s.timings.Heartbeat, s.timings.Commit = time.Duration(1+seed%2)*time.Second, time.Second
 	s.beat = 2 * time.Second
 	s.segment = []int64{0, 256 << 10}[s.rng.IntN(2)]
 	s.sleep = []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[seed/2%3] // ranges sleep, and are woken by the next records
-	if s.rng.IntN(2) == 0 {                                                             // those who lag are sent files, not the log
+	if s.rng.IntN(2) == 0 {                                                             // lagging followers are sent files, not the log
 		s.timings.Retain, s.timings.PinGrace = time.Second, time.Second
 	}
-	for _, f := range faults { // each seed has about half of them, so that some meet undisturbed by the others
+	for _, f := range faults { // each seed has about half of them, so that some interact undisturbed by the others
 		if s.rng.IntN(2) == 0 {
 			s.faults = append(s.faults, f)
 		}
@@ -149,8 +149,8 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	return s
 }
 
-// simSize is how many nodes a seed has, and how many replicas each of its tablets. Each node more
-// is dear.
+// simSize returns a seed's number of nodes, and of replicas per tablet. Each additional node is
+// expensive.
 func simSize(rng *rand.Rand) (nodes, replicas int) {
 	switch n := rng.IntN(20); {
 	case n < 2:
@@ -163,8 +163,8 @@ func simSize(rng *rand.Rand) (nodes, replicas int) {
 
 func simulate(t *testing.T, seed uint64) { newSimulation(t, seed).play() }
 
-// phase gives a part of a step random numbers of its own. How many the parts before it drew depends
-// on how goroutines took turns, and must not decide which faults come next.
+// phase reseeds the random numbers for a part of a step. How many the earlier parts drew depends on
+// goroutine scheduling, and must not decide the next faults.
 func (s *simulation) phase(step, part int) {
 	s.rng = rand.New(rand.NewPCG(s.seed, uint64(100+10*step+part)))
 }
@@ -227,7 +227,7 @@ func (s *simulation) play() {
 	s.checkEnd()
 }
 
-// checkStep lets a moment pass, and checks what can be checked in the middle of faults.
+// checkStep lets a moment pass, and checks what can be checked during faults.
 func (s *simulation) checkStep(step int) {
 	s.pause(3 * time.Second)
 	s.tendStopped()
@@ -241,7 +241,7 @@ func (s *simulation) checkStep(step int) {
 	s.checkSums()
 }
 
-// endFaults has all nodes run, with the newest file.
+// endFaults restarts all stopped nodes, with the newest file.
 func (s *simulation) endFaults() {
 	// Unlike Kafka, kfake restarts the rebalance timer at each join. Members that time out and rejoin in
 	// turn can then postpone a rebalance indefinitely, unless the timer is shorter than their intervals.
@@ -252,11 +252,11 @@ func (s *simulation) endFaults() {
 	})
 	s.healAll()
 	time.Sleep(2 * time.Second)
-	s.healAll() // a node asks itself every second whether it can go on, and no supervisor looks after it from here on
+	s.healAll() // a node checks every second for fatal errors, and no supervisor restarts it from here on
 	s.finishSettings()
 }
 
-// checkEnd asks all oracles, and stops the cluster.
+// checkEnd runs all oracles, and stops the cluster.
 func (s *simulation) checkEnd() {
 	s.produceSome()
 	s.awaitTruth()
@@ -277,7 +277,7 @@ func (s *simulation) checkEnd() {
 	s.stopAll()
 }
 
-// end takes apart what a failure has left, or the bubble's end would hide it.
+// end cleans up after a failure, which the end of the bubble would otherwise hide.
 func (s *simulation) end() {
 	s.note("end")
 	s.tellEvents()
@@ -296,7 +296,7 @@ func (s *simulation) end() {
 	s.renewClients()
 	s.net.SetLoss(0)
 	for _, id := range s.ids() {
-		s.goOn(id)
+		s.resume(id)
 		s.wires[id].stall(false)
 		if s.nodes[id] != nil {
 			s.kill(id, 0)
@@ -313,7 +313,7 @@ func (s *simulation) note(format string, args ...any) {
 	}
 }
 
-// talks tells whether somebody watches a seed.
+// talks reports whether the seed's trace is printed live.
 func (s *simulation) talks() bool { return testing.Verbose() && !*simInside }
 
 // pause lets up to limit of the bubble's time pass.
@@ -334,7 +334,7 @@ func (s *simulation) ids() []string {
 	return ids
 }
 
-// disturb does one thing to the cluster, or takes all back.
+// disturb injects one fault, or heals all.
 func (s *simulation) disturb() {
 	total := healWeight
 	for _, f := range s.faults {
@@ -366,7 +366,7 @@ func (s *simulation) restartSome() {
 	}
 }
 
-// boot starts a node; only on a disk that fails it may say that it cannot.
+// boot starts a node. The start may fail only on a failing disk.
 func (s *simulation) boot(id string) {
 	s.note("start %s", id)
 	s.given[id] = s.newest
@@ -381,8 +381,8 @@ func (s *simulation) boot(id string) {
 	s.disks[id] = newDisk(s.disks[id].Crash(s.rng, 0.5))
 }
 
-// tendStopped does what a supervisor of processes does: a node that says that it cannot go on is
-// ended. Some of them lose power on top.
+// tendStopped acts as a process supervisor: it stops the nodes that report a fatal error. Some of
+// them also lose power.
 func (s *simulation) tendStopped() {
 	for _, id := range s.ids() {
 		n := s.nodes[id]
@@ -408,7 +408,7 @@ func (s *simulation) healAll() {
 	s.healNetwork()
 	s.correctClock()
 	for _, id := range s.ids() {
-		s.goOn(id)
+		s.resume(id)
 		s.wires[id].set(false)
 		s.wires[id].stall(false)
 		s.disks[id].heal()

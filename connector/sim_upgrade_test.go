@@ -10,21 +10,21 @@ import (
 	"nyala/ingest/decode"
 )
 
-// Half of the seeds begin with nodes of an older release, which are replaced by today's one after
-// the other, some of them back and forth. Some of the odd records are written in a form that only
-// one of the two takes.
+// Half of the seeds start with nodes of an older release, which are upgraded one at a time, some
+// with rollbacks in between. Some odd records are written in a form that only one of the two
+// releases accepts.
 
-// forms are how an odd record is written.
+// The forms of an odd record.
 const (
-	anyForm   = iota // in one that all rules take
+	anyForm   = iota // accepted by all rules
 	newForm          // its time has a zone that the first rules do not know
-	oldForm          // its time is a number that looks like a written date, which the newest rules refuse
+	oldForm          // its time is a number that looks like a date, which the newest rules reject
 	formCount = 3
 )
 
 const oldFormNumber = 20000101
 
-// formOf is the form of a record; only odd ones have another one.
+// formOf returns a record's form. Only odd records vary.
 func (t *topic) formOf(key int64) int64 {
 	if !t.isOdd(key) {
 		return anyForm
@@ -32,7 +32,7 @@ func (t *topic) formOf(key int64) int64 {
 	return key / 2 % formCount // odd and even keys differ in their fields
 }
 
-// written is how a record of a key writes its time, which is given in milliseconds.
+// written formats the time of a key's record, given in milliseconds.
 func (t *topic) written(key, at int64) string {
 	switch t.formOf(key) {
 	case newForm:
@@ -43,7 +43,7 @@ func (t *topic) written(key, at int64) string {
 	return strconv.FormatInt(at, 10)
 }
 
-// rulesTake tells whether the rules of a decision take the form of an odd record.
+// rulesTake reports whether a settings version's rules accept the form of an odd record.
 func rulesTake(d catalog.SettingsVersion, key int64) bool {
 	switch key / 2 % formCount {
 	case newForm:
@@ -54,8 +54,8 @@ func rulesTake(d catalog.SettingsVersion, key int64) bool {
 	return true
 }
 
-// prepareUpgrade has all nodes of half of the seeds begin with an older release. It knows no
-// bounds of ranges, so wild times would be rows.
+// prepareUpgrade starts all nodes with an older release in half of the seeds. That release has no
+// range bounds, so wild times would become rows.
 func (s *simulation) prepareUpgrade() {
 	if rand.New(rand.NewPCG(s.seed, 5)).IntN(2) == 0 {
 		return
@@ -69,11 +69,11 @@ func (s *simulation) prepareUpgrade() {
 	}
 }
 
-// old tells whether the nodes began with an older release.
+// old reports whether the nodes started with an older release.
 func (s *simulation) old() bool { return s.streams[0].tame }
 
-// upgrade restarts nodes one after the other, most of them with today's nyala, some with the older
-// release again.
+// upgrade restarts nodes one at a time, most with this binary, and some with the older release
+// again.
 func (s *simulation) upgrade(string) {
 	ids := s.ids()
 	s.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })

@@ -16,20 +16,20 @@ import (
 	"nyala/store/vfs"
 )
 
-// witness sees what no reader would: what each node has on its disk and in its catalog at any
-// moment, and what it complains of. Rules that are broken there often do no harm for hours, so the
-// rows alone tell too late or never.
+// witness sees what no reader would: each node's disk and catalog at any moment, and its logged
+// errors. A violation there is often harmless for hours, so the rows alone would reveal it too late
+// or never.
 //
-//   - A manifest is the state as of its durable index and of nothing later, but for the rowsets that
-//     a compaction replaced. So all manifests of a tablet with one durable index and the same last
-//     compaction are equal, whoever writes them and when; its members are not of later; the next one
-//     is further. It may lack compactions behind its durable index, if it is that of another replica
-//     which was idle before them: the log brings them again.
-//   - The log goes no further than the manifest.
-//   - No node ever sees a checkpoint go back, but by a recovery.
-//   - No range is dropped before a majority of the clocks allows it.
-//   - No disk here loses what it has synced, so no node may find its own log or files wanting, and
-//     all make equal files of a flush.
+//   - A manifest is the state at its durable index and no later, except for the rowsets that a
+//     compaction replaced. So all manifests of a tablet with the same durable index and last
+//     compaction are equal, whoever writes them and when. Its members are no newer, and the next
+//     manifest is further. It may lack compactions after its durable index if it came from another
+//     replica that was idle before them; the log then replays them.
+//   - The log is never truncated past the manifest.
+//   - No node ever sees a checkpoint decrease, except in a recovery.
+//   - No range is dropped before a quorum of the clocks allows it.
+//   - No disk here loses synced data, so no node may find its own log or files damaged, and all
+//     produce identical files for a flush.
 type witness struct {
 	mu struct {
 		sync.Mutex
@@ -37,8 +37,8 @@ type witness struct {
 		manifests map[manifestKey]seenManifest
 		newest    map[*Node]map[store.ID]extent
 		marks     map[*Node]map[offsets.Source]int64
-		agreed    time.Time // the latest that a majority of the clocks has shown
-		broken    string    // the first rule that was
+		agreed    time.Time // the latest time that a quorum of the clocks has shown
+		broken    string    // the first violated rule
 	}
 }
 
@@ -47,7 +47,7 @@ type manifestKey struct {
 	extent
 }
 
-// extent is how far a manifest is.
+// extent is how far a manifest reaches.
 type extent struct{ durable, committed uint64 }
 
 type seenManifest struct {
@@ -62,7 +62,7 @@ func newWitness() *witness {
 	return w
 }
 
-// verdict is the first rule that was seen broken; "" is none.
+// verdict returns the first violated rule, or "".
 func (w *witness) verdict() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +75,7 @@ func (w *witness) accuseLocked(format string, args ...any) {
 	}
 }
 
-// follow looks at a node from its start on.
+// follow observes a node from its start.
 func (w *witness) follow(id string, n *Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -84,11 +84,11 @@ func (w *witness) follow(id string, n *Node) {
 	w.mu.nodes[id] = n
 }
 
-// complaints are what nodes say when a disk did not keep what it had synced, or when replicas that
-// applied the same made other files.
+// complaints are what nodes log when a disk lost synced data, or when replicas produced different
+// files from the same entries.
 var complaints = []string{"replica differs from the leader", "replica is damaged", "file is damaged", "the catalog is damaged", "tablet failed"}
 
-// excuses are what disks say that were made to fail.
+// excuses are the errors of injected disk faults.
 var excuses = []string{errDisk.Error(), vfs.ErrCrashed.Error(), syscall.ENOSPC.Error()}
 
 // Write implements io.Writer for a logger of errors: each call is a line.
@@ -102,7 +102,7 @@ func (w *witness) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// reached is told of the points that nodes reach, before a trap there fires.
+// reached is called at each failpoint, before a trap there fires.
 func (w *witness) reached(id, point string) {
 	gone := point == replicas.FilesDeleted.String()
 	if point != "store.swapped" && point != "store.restored" && !gone {
@@ -114,7 +114,7 @@ func (w *witness) reached(id, point string) {
 	if n == nil {
 		return
 	}
-	if gone { // the node may get a replica of the tablet again, which begins anew
+	if gone { // the node may get a new replica of the tablet, which starts empty
 		open := n.tablets.Tablets()
 		maps.DeleteFunc(w.mu.newest[n], func(id store.ID, _ extent) bool {
 			return !slices.ContainsFunc(open, func(t *store.Tablet) bool { return t.Spec().ID == id })
@@ -158,7 +158,7 @@ func (w *witness) manifestLocked(id string, n *Node, t *store.Tablet) {
 	}
 }
 
-// extentOf is how far a manifest says that it is.
+// extentOf returns the extent that a manifest declares.
 func extentOf(body []byte) (e extent) {
 	_, line, _ := strings.Cut(store.DumpManifest(body), "\ndurable ")
 	var term uint64
@@ -175,13 +175,13 @@ func difference(a, b seenManifest) string {
 			return fmt.Sprintf("%s has %q, %s has %q", a.node, x[i], b.node, y[i])
 		}
 	}
-	return fmt.Sprintf("%s and %s have the same rowsets with other deaths", a.node, b.node)
+	return fmt.Sprintf("%s and %s have the same rowsets with different delete times", a.node, b.node)
 }
 
-// watchEvery is how often checkpoints are looked at: owners raise them once a second.
+// watchEvery is how often checkpoints are sampled. Owners raise them once a second.
 const watchEvery = 100 * time.Millisecond
 
-// watch looks at the checkpoints and the floors of all nodes until stop is closed.
+// watch samples the checkpoints and floors of all nodes until stop is closed.
 func (s *simulation) watch(stop <-chan struct{}) {
 	w := s.eyes
 	tick := time.NewTicker(watchEvery)
@@ -217,14 +217,14 @@ func (w *witness) checkpointsLocked(id string, n *Node) {
 	}
 }
 
-// watchNodes begins to watch, and returns what ends it.
+// watchNodes starts watching, and returns a function that stops it.
 func (s *simulation) watchNodes() (end func()) {
 	stop := make(chan struct{})
 	go s.watch(stop)
 	return func() { close(stop) }
 }
 
-// checkSeen ends the run if the witness saw a rule broken.
+// checkSeen fails the run if the witness saw a violation.
 func (s *simulation) checkSeen() {
 	s.t.Helper()
 	if broken := s.eyes.verdict(); broken != "" {

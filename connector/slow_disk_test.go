@@ -8,7 +8,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// leads counts what a node leads.
+// leads counts the groups that a node leads.
 func (c *cluster) leads(id string) (n int) {
 	node := c.nodes[id]
 	for _, t := range node.catalog.Snapshot().Tablets {
@@ -19,10 +19,10 @@ func (c *cluster) leads(id string) (n int) {
 	return n
 }
 
-// TestLeaderDiskHangs hangs the disk of a node that leads and reads Kafka, under writes: rows of
-// all partitions go on being readable within 3 seconds, long before the log's deadline ends the
-// node; when the disk answers again, the node leads again. It hangs as soon as the node leads
-// anything, when leaderships are still being handed to those who should have them.
+// TestLeaderDiskHangs hangs the disk of a node that leads and reads Kafka, under writes. Rows of
+// all partitions still become readable within 3 seconds, long before the log's timeout stops the
+// node. When the disk recovers, the node leads again. The hang starts as soon as the node leads
+// anything, while leaderships are still moving to their preferred nodes.
 func TestLeaderDiskHangs(t *testing.T) {
 	for _, id := range []string{"n1", "n2", "n3"} { // n1 leads the system group
 		synctest.Test(t, func(t *testing.T) {
@@ -73,8 +73,8 @@ func TestLeaderDiskHangs(t *testing.T) {
 	}
 }
 
-// TestSlowDisk has a disk whose every sync takes 2 s: its node leads nothing for longer than a
-// moment, and writes do not wait for it.
+// TestSlowDisk has a disk on which every sync takes 2 s. Its node leads only briefly, and writes do
+// not wait for it.
 func TestSlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -112,10 +112,10 @@ func TestSlowDisk(t *testing.T) {
 	})
 }
 
-// TestAllDisksStandStill has the disks of all nodes answer nothing for a while, as when they are
-// one storage that has a hiccup: rows are readable again soon after. Of the nodes those that led
-// have more in their logs, and count as slow; the others could not win.
-func TestAllDisksStandStill(t *testing.T) {
+// TestAllDisksStall hangs all nodes' disks for a while, as when shared storage has a hiccup. Rows
+// are readable again soon after. The former leaders have longer logs and count as slow, but the
+// others could not win an election.
+func TestAllDisksStall(t *testing.T) {
 	t.Parallel()
 	seeds := uint64(6)
 	if testing.Short() {
@@ -155,8 +155,8 @@ func TestAllDisksStandStill(t *testing.T) {
 	}
 }
 
-// TestAllDisksSlow: when all are slow nobody takes what another gives away, and when they are fast
-// again all goes on.
+// TestAllDisksSlow: when all disks are slow, no node accepts another's leaderships, and everything
+// resumes when they are fast again.
 func TestAllDisksSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -183,9 +183,8 @@ func TestAllDisksSlow(t *testing.T) {
 	})
 }
 
-// TestAllDisksSlowFromTheStart loses the power of all nodes and starts them again on disks whose
-// every sync takes longer than an election's first patience: they elect leaders all the same, and
-// rows come in.
+// TestAllDisksSlowFromTheStart cuts the power of all nodes, and restarts them on disks where every
+// sync takes longer than the initial election timeout. They still elect leaders and ingest rows.
 func TestAllDisksSlowFromTheStart(t *testing.T) {
 	for _, delay := range []time.Duration{500 * time.Millisecond, 900 * time.Millisecond, 1500 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {

@@ -1,7 +1,7 @@
 package connector
 
-// What a connector asks the catalog about its sources: which topics it has read, and which tablets
-// a truncation empties.
+// A connector's catalog queries about its sources: which topics it has read, and which tablets a
+// truncation empties.
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"nyala/offsets"
 )
 
-// sourceNotes answers those questions for one connector.
+// sourceNotes implements those queries for one connector.
 type sourceNotes struct {
 	catalog   *catalog.Catalog
 	system    *system.Group
@@ -62,7 +62,8 @@ func (s sourceNotes) beginTruncation(ctx context.Context, source offsets.Source,
 	return uint64(r.Values[0]), err
 }
 
-// countConnectors counts those that write a table, once this node's catalog has all that was committed.
+// countConnectors counts the connectors that write to a table, after this node's catalog has
+// applied everything committed.
 func (s sourceNotes) countConnectors(ctx context.Context, table string) (count int, err error) {
 	view, err := s.system.Latest(ctx)
 	if err != nil {

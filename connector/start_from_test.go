@@ -95,7 +95,7 @@ func TestTopicCreatedLaterStartsAtItsFirstOffset(t *testing.T) {
 	})
 }
 
-// TestVerifyChecksTheStart has the checkpoint that earlier releases gave an added partition.
+// TestVerifyChecksTheStart has the checkpoint that earlier releases created for an added partition.
 func TestVerifyChecksTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := readingFrom(t, string(configs.StartLatest))

@@ -22,9 +22,9 @@ func (c *cluster) running(id string) (ids []catalog.TabletID) {
 	return ids
 }
 
-// TestStartKnown: a node that starts runs the replicas that it has before there is a leader of the
-// system group, but makes none.
-func TestStartKnown(t *testing.T) {
+// TestReplicasStartBeforeCatalogLeader: a starting node runs its existing replicas before the
+// system group has a leader, but creates none.
+func TestReplicasStartBeforeCatalogLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.startAll()
@@ -57,9 +57,9 @@ func TestStartKnown(t *testing.T) {
 	})
 }
 
-// TestStartKnownOfDropped: a table was dropped, and made again, while a node was away. It runs what
-// it has, until its catalog has caught up, and deletes it then.
-func TestStartKnownOfDropped(t *testing.T) {
+// TestStartAfterTableWasDropped: a table was dropped and recreated while a node was down. The node
+// runs its old replicas until its catalog has caught up, and then deletes them.
+func TestStartAfterTableWasDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.startAll()
@@ -96,9 +96,9 @@ func TestStartKnownOfDropped(t *testing.T) {
 	})
 }
 
-// TestStartKnownOfReplaced: the old data directory of a node that has another one now. It is
-// refused, and what it has ends.
-func TestStartKnownOfReplaced(t *testing.T) {
+// TestStartOfReplacedDirectoryIsRejected starts a node on its old data directory after a new one
+// has registered. It is rejected, and its replicas stop.
+func TestStartOfReplacedDirectoryIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.startAll()

@@ -144,7 +144,8 @@ func (c *cluster) rejectInKafka(key kmsg.Key, reject func(kmsg.Request) kmsg.Res
 	return func() { repaired.Store(true) }
 }
 
-// The password is revoked while the node runs. Its open connections still answer, so Kafka is not silent.
+// The password is revoked while the node runs. Its open connections still work, so Kafka is not
+// silent.
 func TestRejectedLoginIsUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "tables:", "  sasl: {mechanism: PLAIN, username: u, password: p}\ntables:", 1)

@@ -27,9 +27,8 @@ func oneLine(t *testing.T, list []string, want ...string) {
 	}
 }
 
-// TestStatusSeesStrangers has a topic that is not there, and then a consumer of somebody else in
-// the group.
-func TestStatusSeesStrangers(t *testing.T) {
+// TestStatusReportsForeignConsumers has a missing topic, and then a foreign consumer in the group.
+func TestStatusReportsForeignConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.startAll()

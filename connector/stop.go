@@ -1,6 +1,6 @@
 package connector
 
-// How a node ends: by a failure, gracefully, or at once.
+// How a node stops: on a fatal error, gracefully, or immediately.
 
 import (
 	"cmp"
@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// leaveLimit is how long a node that was removed may take to give back what it reads from Kafka.
+// leaveLimit is how long a removed node may take to release its Kafka partitions.
 const leaveLimit = 5 * time.Second
 
-// Done is closed when the node cannot go on, as after a failed fsync.
+// Done is closed when the node cannot continue, for example after a failed fsync.
 func (n *Node) Done() <-chan struct{} { return n.ended }
 
-// Err says why Done is closed; nil while it is not.
+// Err returns the reason why Done is closed, or nil if it is not.
 func (n *Node) Err() error {
 	select {
 	case <-n.ended:
@@ -26,9 +26,8 @@ func (n *Node) Err() error {
 	}
 }
 
-// watch closes ended when the log of the node has failed, or that of the system group could not be
-// read: without the catalog a node is none, and what it has in memory of it cannot be made anew but
-// by a start.
+// watch closes ended when the node's log has failed, or the system group's log cannot be read. A
+// node cannot work without the catalog, and only a restart rebuilds its in-memory state.
 func (n *Node) watch(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -40,7 +39,7 @@ func (n *Node) watch(ctx context.Context) {
 			if n.cause = n.broken(); errors.Is(n.cause, ErrRemoved) {
 				n.leave(ctx)
 			} else if n.cause != nil {
-				n.log.Error("the node cannot go on", "error", n.cause)
+				n.log.Error("the node cannot continue", "error", n.cause)
 			}
 		case <-ctx.Done():
 			return
@@ -49,7 +48,7 @@ func (n *Node) watch(ctx context.Context) {
 	close(n.ended)
 }
 
-// leave gives back what a removed node reads from Kafka, or the others would wait for it.
+// leave releases a removed node's Kafka partitions, so that the other nodes do not wait for it.
 func (n *Node) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
@@ -59,10 +58,10 @@ func (n *Node) leave(ctx context.Context) {
 	n.connectors.stop(ctx)
 }
 
-// ErrRemoved ends a node that a user has removed.
+// ErrRemoved stops a node that a user has removed.
 var ErrRemoved = errors.New("connector: the node was removed from the cluster")
 
-// broken says why the node cannot go on, beside a log that cannot be written.
+// broken returns why the node cannot continue, other than a failed log write.
 func (n *Node) broken() error {
 	if g := n.system.Member(); g != nil && g.Err() != nil {
 		return fmt.Errorf("connector: system group: %w", g.Err())
@@ -75,7 +74,7 @@ func (n *Node) broken() error {
 	}
 	select {
 	case <-n.ready:
-		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a start it is refused, and never ready
+		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a restart it is rejected, and never becomes ready
 			return ErrRemoved
 		}
 	default:
@@ -83,12 +82,12 @@ func (n *Node) broken() error {
 	return n.replicas.Disks.Err()
 }
 
-// stopLimit is how long a graceful stop may take before it becomes a plain one.
+// stopLimit is how long a graceful shutdown may take before the node simply closes.
 const stopLimit = 25 * time.Second
 
-// Stop drains the node: its connectors checkpoint and leave their groups, its leaders are handed
-// over; then it closes. What is not done within the limit is cut short, which costs others a moment
-// and nobody a row.
+// Stop shuts the node down gracefully: its connectors checkpoint and leave their groups, its
+// leaderships are transferred, and then it closes. Work that exceeds stopLimit is aborted, which
+// briefly delays other nodes but loses no rows.
 func (n *Node) Stop(ctx context.Context) error {
 	n.phase.set("stopping")
 	ctx, cancel := context.WithTimeout(ctx, stopLimit)
@@ -96,17 +95,16 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.connectors.stop(ctx)
 	n.groups.HandOver(ctx)
 	if err := n.catalog.Save(ctx); err != nil {
-		n.log.Warn("catalog not saved at the stop, the log has it", "error", err)
+		n.log.Warn("catalog not saved at shutdown, the log has its changes", "error", err)
 	}
 	return n.Close()
 }
 
-// closeLimit is how long the end of a node may take whose log has failed: where that hangs, a flush
-// may hang, too.
-const closeLimit = 3 * diskPatience
+// closeLimit bounds Close after the log has failed: on a hung disk, a flush may hang too.
+const closeLimit = 3 * logWriteTimeout
 
-// Close stops the node at once. What was acknowledged is safe. It waits for all that the node
-// began, unless its log has failed: then for closeLimit at most.
+// Close stops the node immediately. Acknowledged data is safe. It waits for all of the node's
+// goroutines, but at most closeLimit if the log has failed.
 func (n *Node) Close() error {
 	n.cancel(errors.New("connector: the node is closing"))
 	n.raft.Hurry()
@@ -128,7 +126,7 @@ func (n *Node) Close() error {
 	case err := <-closed:
 		return err
 	case <-limit:
-		return fmt.Errorf("connector: some of its work did not end within %s, for its disk hangs: %w", closeLimit, n.raft.Err())
+		return fmt.Errorf("connector: background work did not stop within %s because the disk hangs: %w", closeLimit, n.raft.Err())
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"nyala/connector/internal/routes"
 )
 
-// TestTabletWork: any node has the leader flush a tablet and merge its files, and the other replicas
-// follow.
-func TestTabletWork(t *testing.T) {
+// TestFlushAndCompactFromAnyNode: any node can make the leader flush and compact a tablet, and the
+// other replicas follow.
+func TestFlushAndCompactFromAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
 		c.flush.Age = time.Hour
@@ -44,7 +44,7 @@ func TestTabletWork(t *testing.T) {
 		for _, node := range []string{"n3", "n1"} {
 			for _, done := range work(node, routes.Compact) {
 				if done.Done != (node == "n3") || done.After.DiskRowSets != 1 || done.Node == "" {
-					t.Errorf("merge asked on %s: %+v", node, done)
+					t.Errorf("compaction requested on %s: %+v", node, done)
 				}
 			}
 		}

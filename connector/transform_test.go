@@ -14,8 +14,8 @@ import (
 	"nyala/configs"
 )
 
-// TestTransformsChange: rows leave the condition, the power is cut, and then the format, the condition
-// and the secret change. Verify reads each record as it was read first.
+// TestTransformsChange: rows stop matching the condition, the power is cut, and then the format,
+// the condition and the secret change. Verify decodes each record with its original settings.
 func TestTransformsChange(t *testing.T) {
 	const first, second = "the first of two secrets", "the second of two secrets"
 	row := func(id int, secret, text string) string {

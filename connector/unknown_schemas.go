@@ -1,6 +1,6 @@
 package connector
 
-// The dead letters of records whose schema the registry did not know.
+// Finds the dead letters of records whose schema the registry did not know.
 
 import (
 	"context"

@@ -52,7 +52,7 @@ func TestAvroCluster(t *testing.T) {
 		c.await("n1", 600)
 		c.awaitHealthy("n1")
 		if k, _ := c.nodes["n1"].catalog.Snapshot().Connector("app"); len(k.Versions) != 1 {
-			t.Errorf("two schemas have made %d settings versions", len(k.Versions))
+			t.Errorf("two schemas have created %d settings versions", len(k.Versions))
 		}
 
 		registry.Fail(503)
@@ -70,7 +70,7 @@ func TestAvroCluster(t *testing.T) {
 		registry.Fail(fakeregistry.Works)
 		c.await("n2", 900)
 
-		// Dead letters stay the verdict when the registry learns their schema, until they are replayed.
+		// Records stay dead letters when the registry learns their schema, until they are replayed.
 		c.produceAvro(900, 920, 3, 2)
 		c.await("n3", 910)
 		time.Sleep(10 * time.Second)

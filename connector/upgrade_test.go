@@ -16,7 +16,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-// upgrade is a cluster whose nodes run an older release at the beginning: format 5 and the first rules.
+// upgrade is a cluster whose nodes start with an older release: format 5 and the first rules.
 type upgrade struct {
 	*cluster
 	produced int
@@ -40,8 +40,8 @@ func (u *upgrade) more() {
 	u.produced += 200
 }
 
-// restart stops a node and starts it with a nyala that knows the given rules, 0 the newest, and a
-// file, nil the one of before.
+// restart restarts a node with a nyala that knows the given rules (0 for the newest), and with a
+// file (nil for the previous one).
 func (u *upgrade) restart(id string, knows decode.Rules, file *configs.Config) {
 	u.t.Helper()
 	if err := u.nodes[id].Stop(context.Background()); err != nil {
@@ -55,8 +55,7 @@ func (u *upgrade) restart(id string, knows decode.Rules, file *configs.Config) {
 	u.more()
 }
 
-// says waits until the status of a node has the words in a warning or, for what is unhealthy, in a
-// reason.
+// says waits until a node's status has the words in a warning or, if unhealthy is set, in a reason.
 func (u *upgrade) says(id, words string, unhealthy bool) {
 	u.t.Helper()
 	var st api.Status
@@ -74,7 +73,7 @@ func (u *upgrade) says(id, words string, unhealthy bool) {
 	u.t.Fatalf("%s says %q %q, want %q", id, st.Warnings, st.Reasons, words)
 }
 
-// inForce waits until a connector goes by the given rules, and returns it.
+// inForce waits until a connector uses the given rules, and returns it.
 func (u *upgrade) inForce(id, connector string, rules decode.Rules) *catalog.Connector {
 	u.t.Helper()
 	for range 300 {
@@ -87,7 +86,7 @@ func (u *upgrade) inForce(id, connector string, rules decode.Rules) *catalog.Con
 	return nil
 }
 
-// withLateConnector is a file with one more connector, and a column more.
+// withLateConnector returns a file with one more connector and one more column.
 func withLateConnector(c *configs.Config) *configs.Config {
 	out := *c
 	late := c.Connectors[0]
@@ -100,9 +99,9 @@ func withLateConnector(c *configs.Config) *configs.Config {
 	return &out
 }
 
-// TestRollingUpgrade restarts nodes of an older release one after the other with today's nyala.
-// The rules of before hold until the last one is new, also for a connector that is made meanwhile;
-// and the status speaks of the upgrade, not of the file.
+// TestRollingUpgrade upgrades nodes of an older release one at a time. The old rules apply until
+// the last node is upgraded, also for a connector created meanwhile, and the status blames the
+// upgrade, not the file.
 func TestRollingUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUpgrade(t, 3)
@@ -110,7 +109,7 @@ func TestRollingUpgrade(t *testing.T) {
 		u.restart("n1", 0, file)
 		u.says("n1", "connector app: its settings change with the upgrade of nyala: waiting for n2, n3 to be restarted with the newer nyala that runs on n1", false)
 		u.restart("n2", 0, file)
-		u.restart("n3", decode.FirstRules, file) // another leads the system group, at the latest now
+		u.restart("n3", decode.FirstRules, file) // by now, another node leads the system group
 		if late := u.inForce("n1", "late", decode.FirstRules); strings.Contains(late.InForce().Settings, "rules") {
 			t.Errorf("the older release cannot read the settings %s", late.InForce().Settings)
 		}
@@ -129,17 +128,17 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		u.await("n2", u.produced)
 		if s := u.awaitHealthy("n1"); len(s.Warnings) > 0 {
-			t.Errorf("warnings behind the upgrade: %q", s.Warnings)
+			t.Errorf("warnings after the upgrade: %q", s.Warnings)
 		}
 		if f := u.nodes["n1"].catalog.Snapshot().Format; f != catalog.NewestFormat {
-			t.Errorf("format %d behind the upgrade, want %d", f, catalog.NewestFormat)
+			t.Errorf("format %d after the upgrade, want %d", f, catalog.NewestFormat)
 		}
 		u.stopAll()
 	})
 }
 
-// TestOlderNodeComesBack starts a node with the nyala of before, behind the upgrade: what the group
-// gives it waits, the status says that its nyala is the reason, and nothing is lost.
+// TestOlderNodeComesBack starts a node with the old nyala after the upgrade. The partitions
+// assigned to it wait, the status blames its nyala, and nothing is lost.
 func TestOlderNodeComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUpgrade(t, 3)
@@ -196,7 +195,7 @@ func TestTooOldReleaseRejected(t *testing.T) {
 	})
 }
 
-// TestUpgradeOfOneNode goes over to the newest rules by itself, soon after the start.
+// TestUpgradeOfOneNode: a single node switches to the newest rules by itself, soon after it starts.
 func TestUpgradeOfOneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUpgrade(t, 1)
@@ -212,8 +211,8 @@ func TestUpgradeOfOneNode(t *testing.T) {
 	})
 }
 
-// TestUpgradeWithColumns has new columns in the file that the new nyala is started with: both come
-// at once, when the last node has them.
+// TestUpgradeWithColumns starts the new nyala with new columns in its file. Both take effect
+// together, once the last node has them.
 func TestUpgradeWithColumns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUpgrade(t, 3)

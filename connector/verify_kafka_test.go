@@ -42,7 +42,7 @@ func TestVerifyAfterRetention(t *testing.T) {
 	})
 }
 
-// TestVerifyFromLatest begins in the middle of a topic: what lies below is nobody's business.
+// TestVerifyFromLatest starts in the middle of a topic. Earlier records are not checked.
 func TestVerifyFromLatest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    start_from: latest\n", 1)
@@ -64,8 +64,8 @@ func TestVerifyFromLatest(t *testing.T) {
 	})
 }
 
-// TestVerifyRecreatedTopic cannot read what was there before. That explains rows without a record,
-// but no record without a row.
+// TestVerifyRecreatedTopic cannot read the old topic's records. That explains rows without a
+// record, but not records without a row.
 func TestVerifyRecreatedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    write: insert\n", 1)
@@ -102,8 +102,8 @@ func TestVerifyRecreatedTopic(t *testing.T) {
 	})
 }
 
-// TestVerifyCompacted has a topic out of the middle of which Kafka has deleted records that the
-// table has rows of.
+// TestVerifyCompacted has a topic from which Kafka's compaction has deleted records that have rows
+// in the table.
 func TestVerifyCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    write: insert\n", 1)
@@ -131,8 +131,8 @@ func TestVerifyCompacted(t *testing.T) {
 	})
 }
 
-// TestVerifyBatchThatIsTooLarge has a batch that ingest leaves out as a gap: it must be in
-// nyala.gaps, and is not read here either.
+// TestVerifyBatchThatIsTooLarge has a batch that ingest skips as a gap. It must be in nyala.gaps,
+// and verify does not read it either.
 func TestVerifyBatchThatIsTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 1, 1, 1, clusterConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))

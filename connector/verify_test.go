@@ -34,7 +34,7 @@ type verification struct {
 	result      *api.Verification
 }
 
-// verify asks a node over HTTP to compare a table with its topics.
+// verify requests a table's verification from a node over HTTP.
 func (c *cluster) verify(id, table string) (*verification, error) {
 	return c.verifyWithin(context.Background(), id, table)
 }
@@ -74,7 +74,7 @@ func (c *cluster) verifyWithin(ctx context.Context, id, table string) (*verifica
 	return v, nil
 }
 
-// wantExact verifies and wants everything to be checked and right.
+// wantExact verifies a table, and expects a complete and exact result.
 func (c *cluster) wantExact(id, table string, rows int64) *verification {
 	c.t.Helper()
 	v, err := c.verify(id, table)
@@ -157,12 +157,12 @@ func (c *cluster) writeTo(id string, tablet catalog.TabletID, version uint32, op
 func number(v int64) schema.Value    { return schema.Value{Int: v} }
 func words(text string) schema.Value { return schema.Value{Bytes: []byte(text)} }
 
-// eventAt is the row of the table events that a record makes.
+// eventAt returns the row that a record produces in the table events.
 func eventAt(id int64, text string, partition, offset int64) []schema.Value {
 	return []schema.Value{number(id % 7), number(id), words(text), number(partition), number(offset)}
 }
 
-// where finds a record of produce: partition and offset of an id.
+// where returns the partition and offset of the record that produce wrote for an id.
 func (c *cluster) where(id string, event int64) (partition, offset int64) {
 	c.t.Helper()
 	r, err := c.nodes[id].reader.Rows(context.Background(), "events", query.Request{
@@ -178,7 +178,7 @@ func (c *cluster) where(id string, event int64) (partition, offset int64) {
 	return b.Columns[0].Int(0), b.Columns[1].Int(0)
 }
 
-// TestVerifyNamesDifferences changes, removes, adds and misplaces rows behind the back of ingest.
+// TestVerifyNamesDifferences changes, removes, adds and misplaces rows, bypassing ingest.
 func TestVerifyNamesDifferences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -219,8 +219,7 @@ func TestVerifyNamesDifferences(t *testing.T) {
 	})
 }
 
-// verifySome compares a table with its topic in the middle of it all, if that is possible, and
-// never finds a difference.
+// verifySome verifies a table during faults, if possible, and must never find a difference.
 func (s *simulation) verifySome(step int) {
 	st, id := s.streams[step%len(s.streams)], s.ids()[step%len(s.ids())]
 	if s.nodes[id] == nil {
@@ -239,13 +238,13 @@ func (s *simulation) verifySome(step int) {
 	}
 }
 
-// verifyAll wants every table to be exact; only what Kafka has deleted may be beyond proof, and
-// what was replayed under earlier settings.
+// verifyAll expects every table to be exact. Only records that Kafka has deleted, or that were
+// replayed under earlier settings, may be uncheckable.
 func (s *simulation) verifyAll(id string) {
 	s.t.Helper()
 	for _, st := range s.streams {
 		v, err := s.cluster.verify(id, st.table)
-		for range 3 { // a message may be left to be lost
+		for range 3 { // a message loss may still be pending
 			if err != nil {
 				v, err = s.cluster.verify(id, st.table)
 			}
@@ -257,13 +256,13 @@ func (s *simulation) verifyAll(id string) {
 		for _, source := range v.result.Sources {
 			gone += source.Gone + source.Gaps + source.Compacted
 		}
-		if r := v.result; !r.Exact || r.Open > 0 || r.NotCheckable > s.replaying.carriedOut() && gone == 0 {
+		if r := v.result; !r.Exact || r.Open > 0 || r.NotCheckable > s.replaying.replayedRows() && gone == 0 {
 			s.t.Fatalf("verify %s: %s, differences %s", st.name, text(r), text(v.differences))
 		}
 	}
 }
 
-// differences lists what was found as text: kind, key, place, columns.
+// list formats the differences as text: kind, key, position, columns.
 func (v *verification) list() []string {
 	var out []string
 	for _, d := range v.differences {
@@ -310,7 +309,7 @@ func (c *cluster) sendKeyed(partition int32, key string, values ...string) {
 	}
 }
 
-// awaitRead waits until the checkpoint of a partition of the topic app is there.
+// awaitRead waits until the checkpoint of a partition of the topic app reaches next.
 func (c *cluster) awaitRead(id string, partition int32, next int64) {
 	c.t.Helper()
 	for range 600 {
@@ -356,14 +355,13 @@ func TestVerifyDeadLetters(t *testing.T) {
 		forged[schema.DeadLetters().Position("value")] = words("forged")
 		c.write("n1", schema.DeadLettersTable, batch.Upsert, forged...)
 		c.write("n1", schema.DeadLettersTable, batch.Insert, letter(3)...)
-		c.write("n1", schema.DeadLettersTable, batch.Insert, letter(1000)...) // beyond what was read: not of this snapshot
+		c.write("n1", schema.DeadLettersTable, batch.Insert, letter(1000)...) // beyond what was read, so not part of this snapshot
 		c.wantDifferences("n1", "events", "extra dead letter  at app/0/3", "missing dead letter  at app/0/1", "other dead letter  at app/0/2")
 		c.stopAll()
 	})
 }
 
-// TestVerifyMisplacedRow has a row in a bucket where nobody would look for it: twice there, by its
-// key.
+// TestVerifyMisplacedRow puts a row in the wrong bucket, so that its key exists twice.
 func TestVerifyMisplacedRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
@@ -386,10 +384,8 @@ func TestVerifyMisplacedRow(t *testing.T) {
 	})
 }
 
-// TestVerifyAfterRetention has records that Kafka has deleted: their rows are not checkable, and a
-// row that is wrong among the others is found all the same. TestVerifyCannot is about everything
-// that keeps a verification from beginning.
-func TestVerifyCannot(t *testing.T) {
+// TestVerifyRejectsUnverifiableTables covers everything that keeps a verification from starting.
+func TestVerifyRejectsUnverifiableTables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "connectors:", `  - name: alone
     columns: [{name: id, type: int64}]
@@ -412,7 +408,7 @@ connectors:`, 1)
 			}
 		}
 		c.nodes["n1"].routes.Verifier.Running.Store(true)
-		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "verifies a table already") {
+		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "is already verifying a table") {
 			t.Errorf("a second one: %v", err)
 		}
 		c.nodes["n1"].routes.Verifier.Running.Store(false)
@@ -424,8 +420,8 @@ connectors:`, 1)
 	})
 }
 
-// TestVerifyReplays has rows that come out of dead letters: some are claimed and not carried out
-// yet, the others are marked.
+// TestVerifyReplays has rows from dead letters. Some are claimed but not yet applied, and the
+// others are marked.
 func TestVerifyReplays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
@@ -436,7 +432,7 @@ func TestVerifyReplays(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		topic := c.nodes["n1"].catalog.Checkpoints()[0].Source.Topic
 		rows := ingest.SystemRows(schema.DeadLetters())
-		for at := range int64(30) { // offsets beyond what was read, so that nobody asks Kafka for them
+		for at := range int64(30) { // offsets beyond what was read, so that they are not fetched from Kafka
 			for i, v := range []schema.Value{
 				{Bytes: topic[:]}, {}, number(1000 + at), words("app"), words("app"), number(5_000_000),
 				schema.Null, words(goodEvent(int(1000 + at))), schema.Null, words("decode"), words("bad_type"), number(6_000_000),
@@ -475,8 +471,8 @@ func TestVerifyReplays(t *testing.T) {
 }
 
 // TestVerifyChangedSettings has a connector whose settings change from inserts to upserts, and from
-// refusing unknown fields to ignoring them; letters of the older settings are replayed under the
-// newer.
+// rejecting unknown fields to ignoring them. Dead letters of the older settings are replayed under
+// the newer.
 func TestVerifyChangedSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    write: insert\n    on_unknown_field: dead_letter\n", 1)
@@ -500,7 +496,7 @@ func TestVerifyChangedSettings(t *testing.T) {
 		if v.result.DeadLetters != 2 || v.result.Records != 8 {
 			t.Errorf("result %s", text(v.result))
 		}
-		time.Sleep(2 * time.Minute) // a claim soon after the change might have been decided by the older settings
+		time.Sleep(2 * time.Minute) // a claim soon after the change might have used the older settings
 		if got, err := c.replayOn("n1", replay.Request{}); err != nil || got.Replayed != 2 {
 			t.Fatalf("replay: %+v, %v", got, err)
 		}

@@ -10,8 +10,8 @@ import (
 	"nyala/connector/read/query"
 )
 
-// TestReadAcrossWake: a tablet sleeps when the time of a read is settled, and is woken before the read
-// comes to it. No row follows, as when it is woken to be moved.
+// TestReadAcrossWake: a tablet sleeps when a read's timestamp is settled, and is woken before the
+// read reaches it. No row follows, as when it is woken to be moved.
 func TestReadAcrossWake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))

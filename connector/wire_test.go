@@ -11,14 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// wire is a node's way to Kafka. Cutting it resets its connections and refuses new ones; stalling
-// it holds what is on the way, so that the group gives up a member that does not know: a zombie.
+// wire is a node's link to Kafka. Cutting it resets its connections and rejects new ones. Stalling
+// it holds back traffic, so that the group evicts a member that does not notice: a zombie.
 type wire struct {
-	mu      sync.Mutex
-	cut     bool
-	refused string        // the broker with this address is not reached
-	stalled chan struct{} // closed when it goes on; nil: it does
-	conns   map[*wireConn]bool
+	mu       sync.Mutex
+	cut      bool
+	rejected string        // the broker with this address is unreachable
+	stalled  chan struct{} // closed when the stall ends; nil if there is none
+	conns    map[*wireConn]bool
 }
 
 func (w *wire) set(cut bool) {
@@ -37,7 +37,7 @@ func (w *wire) set(cut bool) {
 	}
 }
 
-// reset ends all connections; new ones are welcome.
+// reset closes all connections, but allows new ones.
 func (w *wire) reset() {
 	w.mu.Lock()
 	cut := w.cut
@@ -46,11 +46,11 @@ func (w *wire) reset() {
 	w.set(cut)
 }
 
-// refuse is for a broker that does not answer any more; "" is for none.
-func (w *wire) refuse(addr string) {
+// reject makes one broker unreachable, or none for "".
+func (w *wire) reject(addr string) {
 	w.mu.Lock()
-	changed := w.refused != addr
-	w.refused = addr
+	changed := w.rejected != addr
+	w.rejected = addr
 	w.mu.Unlock()
 	if changed && addr != "" {
 		w.reset()
@@ -73,7 +73,7 @@ var errCut = errors.New("the way to kafka is cut")
 
 func (w *wire) dial(ctx context.Context, k *kfake.VirtualNetwork, addr string) (net.Conn, error) {
 	w.mu.Lock()
-	cut, stalled := w.cut || w.refused == addr, w.stalled
+	cut, stalled := w.cut || w.rejected == addr, w.stalled
 	w.mu.Unlock()
 	if cut {
 		return nil, errCut
@@ -101,9 +101,9 @@ func (w *wire) dial(ctx context.Context, k *kfake.VirtualNetwork, addr string) (
 	return c, nil
 }
 
-// wireDelay is how long a request is on its way. Without it, time stood still for as long as
-// requests were answered at once by an error after which the client asks again at once, until
-// metadata are old enough to be asked for (FENCED_LEADER_EPOCH): for ever.
+// wireDelay is a request's latency. Without it, time would never advance while the client
+// immediately retries an error that lasts until its metadata is old enough to refresh
+// (FENCED_LEADER_EPOCH).
 const wireDelay = 50 * time.Microsecond
 
 // wireConn is a connection over a wire.
@@ -115,7 +115,7 @@ type wireConn struct {
 	mu     struct {
 		sync.Mutex
 		read, write time.Time     // deadlines
-		changed     chan struct{} // closed and replaced when a deadline is another
+		changed     chan struct{} // closed and replaced when a deadline changes
 	}
 }
 
@@ -180,9 +180,8 @@ func (c *wireConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// travel takes wireDelay, and ends at the deadline or when the connection is closed. The client
-// waits for its writes to end while it holds a lock, and time stands still for as long as somebody
-// waits for that.
+// travel waits for wireDelay, or until the deadline or Close. The client holds a lock while it
+// waits for its writes, and the bubble's time cannot advance while a goroutine waits for that lock.
 func (c *wireConn) travel() error {
 	there := time.NewTimer(wireDelay)
 	defer there.Stop()

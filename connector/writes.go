@@ -1,6 +1,6 @@
 package connector
 
-// What writes by hand ask of this node.
+// Connects direct writes to the node.
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 func (n *Node) newWriteServer() *write.Server {
 	return write.New(write.Options{
 		Tables: n.options.Config.Tables, Now: n.clocks.Now,
-		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { // Now is a time of day, not a timestamp
+		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { // Now is wall-clock time, not a timestamp
 			return n.system.Latest(ctx)
 		},
 		Acquire: n.acquire, Release: n.tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,

@@ -31,7 +31,7 @@ func (c *cluster) outsider() *http.Client {
 	}}}
 }
 
-// posted is the answer to a write.
+// posted is the response to a write.
 type posted struct {
 	api.Written
 	Error  api.ErrorBody
@@ -57,7 +57,7 @@ func (c *cluster) post(id, query, body string, header ...string) (out posted) {
 	return out
 }
 
-// postUntilAnswered sends a request again until it is taken.
+// postUntilAnswered resends a request until it is accepted.
 func (c *cluster) postUntilAnswered(id, query, body string) posted {
 	c.t.Helper()
 	for tries := 0; ; tries++ {
@@ -88,7 +88,7 @@ func (c *cluster) awaitTexts(id string, want ...string) {
 	}
 }
 
-func handRow(id int, text string) string {
+func directRow(id int, text string) string {
 	return fmt.Sprintf(`{"tenant":0,"id":%d,"text":%q,"kafka_partition":0,"kafka_offset":0}`+"\n", id, text)
 }
 
@@ -97,19 +97,19 @@ func TestWriteRequests(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		c.startAll()
 		defer c.stopAll()
-		body := handRow(1, "a") + handRow(2, "b") + handRow(3, "c")
+		body := directRow(1, "a") + directRow(2, "b") + directRow(3, "c")
 		first := c.postUntilAnswered("n1", "source=s&sequence=5", body)
 		if rows, _ := c.count("n1", first.Timestamp); rows != 3 || first.header.Get(api.TimestampHeader) != strconv.FormatInt(first.Timestamp, 10) {
 			t.Errorf("got %d rows as of the answer %+v, want 3", rows, first)
 		}
 		for _, k := range [][]string{ // query, body, error, header
-			{"sequence=5", handRow(9, "x"), "sequence_reused"},
+			{"sequence=5", directRow(9, "x"), "sequence_reused"},
 			{"sequence=5&op=delete", body, "sequence_reused"},
-			{"sequence=4", handRow(9, "x"), "sequence_out_of_order"},
+			{"sequence=4", directRow(9, "x"), "sequence_out_of_order"},
 			{"op=upsert", body, `bad_request: sequence ""`},
 			{"sequence=6&op=merge", body, `bad_request: op "merge"`},
-			{"sequence=6", handRow(9, "x"), "from_browser", "Origin", "http://other.test"},
-			{"sequence=6", handRow(9, "x") + "\n" + `{"tenant":"x"}`, `bad_row: line 3: column tenant: got "x"`},
+			{"sequence=6", directRow(9, "x"), "from_browser", "Origin", "http://other.test"},
+			{"sequence=6", directRow(9, "x") + "\n" + `{"tenant":"x"}`, `bad_row: line 3: column tenant: got "x"`},
 			{"sequence=6", `{"tenant":0,"txt":1}`, `bad_row: line 1: the table has no column "txt": did you mean text?`},
 			{"sequence=6&op=update", `{"tenant":0,"text":"x"}`, "bad_row: line 1: column id: got no value"},
 			{"sequence=6&op=update", `{"tenant":0,"id":1,"kafka_offset":null}`, "bad_row: line 1: column kafka_offset: got null"},
@@ -121,8 +121,8 @@ func TestWriteRequests(t *testing.T) {
 			}
 		}
 		for i, k := range [][2]string{
-			{"update", `{"tenant":0,"id":1,"kafka_offset":7}` + "\r\n" + `{"tenant":0,"id":2,"text":null}` + "\n" + handRow(8, "none")},
-			{"insert", handRow(1, "second") + handRow(4, "d")},
+			{"update", `{"tenant":0,"id":1,"kafka_offset":7}` + "\r\n" + `{"tenant":0,"id":2,"text":null}` + "\n" + directRow(8, "none")},
+			{"insert", directRow(1, "second") + directRow(4, "d")},
 			{"delete", `{"tenant":0,"id":3}` + "\n" + `{"tenant":0,"id":8}`},
 		} {
 			if got := c.post("n1", fmt.Sprintf("source=s&sequence=%d&op=%s", 6+i, k[0]), k[1]); got.Ignored != 1 {
@@ -138,8 +138,8 @@ func TestWriteRequests(t *testing.T) {
 
 var writeRounds = flag.Int("write-rounds", 6, "how many requests TestWritesSurvivePowerCuts interrupts")
 
-// TestWritesSurvivePowerCuts cuts the power in the middle of requests. Another source then changes the
-// rows that got through: a repetition that applied them again would undo that.
+// TestWritesSurvivePowerCuts cuts the power in the middle of requests. Another source then changes
+// the rows that were written, which a retry that reapplied them would undo.
 func TestWritesSurvivePowerCuts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -152,7 +152,7 @@ func TestWritesSurvivePowerCuts(t *testing.T) {
 			const rows = 60
 			query, body, fix := fmt.Sprint("source=a&sequence=", round), "", ""
 			for i := range rows {
-				body += handRow(round*rows+i, "first")
+				body += directRow(round*rows+i, "first")
 				fix += fmt.Sprintf(`{"tenant":0,"id":%d,"text":"fixed"}`+"\n", round*rows+i)
 			}
 			c.awaitHealthy("n1")
@@ -178,7 +178,7 @@ func TestWritesSurvivePowerCuts(t *testing.T) {
 			if lacking > 0 && lacking < rows {
 				halves++
 				if got := c.post(other, fmt.Sprint("source=a&sequence=", round+1), body); got.Error.Code != "sequence_unfinished" {
-					t.Fatalf("got %+v for the next request, want a refusal", got)
+					t.Fatalf("got %+v for the next request, want a rejection", got)
 				}
 			}
 			for i := range rows {
@@ -197,9 +197,9 @@ func TestWritesSurvivePowerCuts(t *testing.T) {
 	})
 }
 
-// TestWritesAndTheRest: tablets that were written by hand sleep, are exported and verified, and their
-// connector's settings change.
-func TestWritesAndTheRest(t *testing.T) {
+// TestDirectWritesWithSleepExportAndVerify: directly written tablets sleep, are exported and
+// verified, and their connector's settings change.
+func TestDirectWritesWithSleepExportAndVerify(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.sleep = 20 * time.Second
@@ -226,16 +226,16 @@ func TestWritesAndTheRest(t *testing.T) {
 		c.changeTo(naming(c.config, "other"), 2)
 		c.awaitTexts("n1", "1|a", "2|b")
 		if v, err := c.verify("n1", "events"); err != nil || !v.result.Exact || v.result.ByHand != 1 {
-			t.Fatalf("verify: %+v %v, want one row by hand", v, err)
+			t.Fatalf("verify: %+v %v, want one directly written row", v, err)
 		}
 		c.write("n1", "events", batch.Delete, schema.Value{Int: now.UnixMilli() * 1000}, schema.Value{Int: 2}, schema.Null, schema.Null, schema.Null)
 		if v, err := c.verify("n1", "events"); err != nil || v.result.Kinds[api.MissingRow] != 1 {
-			t.Fatalf("verify: %+v %v, want a missing row: nobody deleted one by hand", v, err)
+			t.Fatalf("verify: %+v %v, want a missing row: no direct write deleted one", v, err)
 		}
 	})
 }
 
-func TestLoadGoesOn(t *testing.T) {
+func TestLoadResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		c.flush.Bytes = 64 << 20

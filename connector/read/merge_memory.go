@@ -16,23 +16,23 @@ const (
 )
 
 const (
-	mergeShare = 16      // one read in key order may hold this part of the memory for rows: a sixteenth
+	mergeShare = 16      // one read in key order may use a sixteenth of the memory for rows
 	mergeLeast = 1 * mib // or this much, if that is more
 
-	// mergeUnsaid is for a tablet that another node reads without saying how much memory it may take.
-	mergeUnsaid = 4 * mib
+	// mergeDefault applies when another node reads a tablet without passing a memory limit.
+	mergeDefault = 4 * mib
 )
 
-// mergeBytes is the memory of a read in key order, which holds rows of all files whose keys overlap.
-// It includes the memory on other nodes: the read tells each of them its part.
+// mergeBytes returns the memory of a read in key order, which holds rows of all files whose keys
+// overlap. It includes the memory on other nodes: the read passes each of them its share.
 func (r *Reader) mergeBytes() int64 {
 	return min(max(r.Budget.Limit()/mergeShare, mergeLeast), store.MergeBytes)
 }
 
-// memoryOf reads the parameter memory= of another node's read: the bytes that it may hold here.
+// memoryOf parses the memory= parameter of another node's read: the bytes that it may hold here.
 func memoryOf(text string) (int64, error) {
 	if text == "" {
-		return mergeUnsaid, nil
+		return mergeDefault, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 || n > store.MergeBytes {
@@ -41,10 +41,10 @@ func memoryOf(text string) (int64, error) {
 	return n, nil
 }
 
-// releasing is a stream that gives back the memory of its read when it is closed.
+// releasing is a stream that releases its read's memory when it is closed.
 type releasing struct {
 	query.Stream
-	release func() // nil: it is given back
+	release func() // nil once released
 }
 
 // Close implements query.Stream.

@@ -1,6 +1,6 @@
 package rowfile
 
-// Arrow's stream and file.
+// Reads Arrow's stream and file formats.
 
 import (
 	"bytes"
@@ -16,19 +16,19 @@ import (
 	"nyala/store/parquetin"
 )
 
-// ArrowFileMagic begins Arrow's file, which is also called Feather, and not its stream.
+// ArrowFileMagic starts Arrow's file format (Feather), but not its stream format.
 const ArrowFileMagic = "ARROW1"
 
-// arrowFile reads batch after batch.
+// arrowFile reads one record batch at a time.
 type arrowFile struct {
 	typedRows
 	in interface {
 		Schema() *arrow.Schema
 		Read() (arrow.RecordBatch, error)
 	}
-	batch arrow.RecordBatch
-	at    int // the next row of it
-	room  int // bytes that the values of the row at hand may still take
+	batch     arrow.RecordBatch
+	at        int // the next row in batch
+	remaining int // bytes still available for the current row's values
 }
 
 func (r *Reader) openArrow(file *io.SectionReader, head []byte) (err error) {
@@ -58,13 +58,13 @@ func (f *arrowFile) read() (_ Row, err error) {
 			return Row{}, f.damaged(err)
 		}
 	}
-	f.at, f.room = f.at+1, f.options.BatchBytes/2
+	f.at, f.remaining = f.at+1, f.options.BatchBytes/2
 	return f.nextRow(func(field int) any { return f.value(f.batch.Column(field), f.at-1) })
 }
 
-// take counts the memory of a value. Dictionaries and nulls make a row larger than its batch.
+// take accounts for a value's memory. Dictionaries and nulls can make a row larger than its batch.
 func (f *arrowFile) take(bytes int) {
-	if f.room -= bytes; f.room < 0 {
+	if f.remaining -= bytes; f.remaining < 0 {
 		panic(fmt.Sprintf("row %d takes more than %d bytes", f.row.Place, f.options.BatchBytes/2))
 	}
 }
@@ -110,7 +110,7 @@ func (f *arrowFile) value(column arrow.Array, i int) any {
 	return fixedValue(column, i)
 }
 
-// fixedValue is a value of a type of fixed width.
+// fixedValue returns a value of a fixed-width type.
 func fixedValue(column arrow.Array, i int) any {
 	switch c := column.(type) {
 	case *array.Float16:
@@ -137,7 +137,7 @@ func fixedValue(column arrow.Array, i int) any {
 		return c.Value(i).ToTime(t.Unit)
 	}
 	if _, fixed := column.DataType().(arrow.FixedWidthDataType); !fixed {
-		panic("columns of type " + column.DataType().Name() + " are not read")
+		panic("columns of type " + column.DataType().Name() + " are not supported")
 	}
 	return column.GetOneForMarshal(i)
 }

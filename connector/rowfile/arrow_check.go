@@ -1,6 +1,6 @@
 package rowfile
 
-// The counts in the metadata of an Arrow stream.
+// Validates the counts in an Arrow stream's metadata.
 
 import (
 	"encoding/binary"
@@ -12,14 +12,14 @@ import (
 var le = binary.LittleEndian
 
 const (
-	metadataMax = 4 << 20 // bytes, of one message
+	metadataMax = 4 << 20 // bytes per message
 	itemsMax    = 1 << 16 // in all lists of one message
 	nestingMax  = 64
 )
 
-// checkArrowStream walks through the messages of a stream. The library allocates lists by the counts
-// that it finds, outside of its allocator: one damaged byte would end the process. Like the library
-// it panics at an offset that leads nowhere.
+// checkArrowStream validates the messages of a stream. The library allocates lists from the counts
+// that it reads, bypassing its allocator, so one corrupt byte could kill the process. Like the
+// library, it panics on an invalid offset.
 func checkArrowStream(file *io.SectionReader) error {
 	for at := int64(0); at < file.Size(); {
 		var head [8]byte
@@ -28,7 +28,7 @@ func checkArrowStream(file *io.SectionReader) error {
 		}
 		size := int64(le.Uint32(head[4:]))
 		if at += 8; size == 0 && at < file.Size() {
-			return errors.New("something follows the end of the stream")
+			return errors.New("unexpected data after the end of the stream")
 		} else if size == 0 {
 			return nil
 		}
@@ -45,8 +45,8 @@ func checkArrowStream(file *io.SectionReader) error {
 	return nil
 }
 
-// flatBuffer is the metadata of a message. The numbers of fields are those of Arrow's Message.fbs
-// and Schema.fbs. Positions of 0 stand for what is absent.
+// flatBuffer is the metadata of a message. Field numbers are those of Arrow's Message.fbs and
+// Schema.fbs. Position 0 means absent.
 type flatBuffer struct {
 	b           []byte
 	items, text int // seen so far
@@ -69,7 +69,7 @@ func (m *flatBuffer) message() (body int64) {
 		header = m.follow(m.field(header, 1))
 		fallthrough
 	default:
-		for _, at := range m.list(header, 4, 8) { // how many buffers each column of views has
+		for _, at := range m.list(header, 4, 8) { // the buffer count of each view column
 			m.count(le.Uint64(m.b[at:]))
 		}
 	}
@@ -98,7 +98,7 @@ func (m *flatBuffer) pairs(table, number int) {
 	}
 }
 
-// name counts a string, which the library copies each time that it is named.
+// name accounts for a string, which the library copies once per reference.
 func (m *flatBuffer) name(table, number int) {
 	if at := m.follow(m.field(table, number)); at != 0 {
 		if m.text += int(le.Uint32(m.b[at:])); m.text > metadataMax {
@@ -107,7 +107,7 @@ func (m *flatBuffer) name(table, number int) {
 	}
 }
 
-// list returns where the items of a list are.
+// list returns the positions of a list's items.
 func (m *flatBuffer) list(table, number, width int) (items []int) {
 	at := m.follow(m.field(table, number))
 	if at == 0 {
@@ -121,7 +121,7 @@ func (m *flatBuffer) list(table, number, width int) (items []int) {
 
 func (m *flatBuffer) count(n uint64) int {
 	if n > uint64(itemsMax-m.items) {
-		panic(fmt.Sprintf("its metadata list more than %d items", itemsMax))
+		panic(fmt.Sprintf("its metadata lists more than %d items", itemsMax))
 	}
 	m.items += int(n)
 	return int(n)

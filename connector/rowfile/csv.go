@@ -1,6 +1,6 @@
 package rowfile
 
-// CSV as people and spreadsheets save it.
+// Reads CSV as written by people and spreadsheets.
 
 import (
 	"bytes"
@@ -15,22 +15,22 @@ import (
 	"nyala/store/schema"
 )
 
-// csvFile reads the records below a header. encoding/csv would not do: it tells no empty text ("")
-// from null (nothing), and changes line ends in quotes.
+// csvFile reads the records below a header. encoding/csv does not distinguish an empty string ("")
+// from null (an empty field), and changes line endings inside quotes.
 type csvFile struct {
 	*Reader
 	lines     *lines
 	separator byte
-	names     []string      // of the header
-	padded    bool          // they have spaces around them, so those around values mean nothing either
+	names     []string      // from the header
+	padded    bool          // the names are padded with spaces, so values are trimmed too
 	line      csvline.Line  // the current record
 	more      func() []byte // continueLine, bound once to avoid an allocation per row
 	moreErr   error         // why continueLine found no line
 	record    []csvField
 	cells     [][]byte
 
-	decimalComma bool   // a number had one
-	decimalPoint bool   // a number had a point that cannot separate thousands
+	decimalComma bool   // some number had a decimal comma
+	decimalPoint bool   // some number had a point that cannot be a thousands separator
 	doubtful     string // a number such as 1.234, which was read with a decimal point
 }
 
@@ -49,7 +49,8 @@ const (
 
 var space = []byte{' '}
 
-// openCSV finds the header: the first line in which a separator gives names of the table's columns.
+// openCSV finds the header: the first line that some separator splits into names of the table's
+// columns.
 func (r *Reader) openCSV(l *lines) error {
 	f := &csvFile{Reader: r, lines: l}
 	f.more = f.continueLine
@@ -106,7 +107,7 @@ func isPadded(header []csvField) (padded bool) {
 	return padded
 }
 
-// split cuts a record into fields. more gives the next line, where one ends in quotes.
+// split splits a record into fields. more returns the next line when a quoted field spans lines.
 func (f *csvFile) split(line []byte, more func() []byte) error {
 	l := &f.line
 	data := append(l.Data[:0], bytes.TrimPrefix(line, []byte(byteOrderMark))...) // reading the next line overwrites this one
@@ -124,7 +125,7 @@ func (f *csvFile) split(line []byte, more func() []byte) error {
 	case l.Fault == csvline.OpenQuote:
 		return fmt.Errorf("the quote that opens field %d is not closed", len(f.record)+1)
 	case l.Fault == csvline.AfterQuote:
-		return fmt.Errorf(`field %d goes on behind its closing quote: write a quote in quotes as ""`, len(f.record)+1)
+		return fmt.Errorf(`field %d continues after its closing quote: write a quote inside quotes as ""`, len(f.record)+1)
 	}
 	return nil
 }
@@ -141,8 +142,7 @@ func (f *csvFile) nextRow() (Row, error) {
 	for {
 		line, err := f.lines.next()
 		if err == io.EOF && f.options.RejectThousands && f.separator == ';' && f.doubtful != "" && !f.decimalPoint {
-			err = fmt.Errorf("the point of %q may separate thousands, as is usual in files with semicolons: "+
-				"pass --decimal-comma if it does, or --decimal-point if it does not", f.doubtful)
+			err = fmt.Errorf("the point of %q may separate thousands, as is usual in files with semicolons: pass --decimal-comma if it does, or --decimal-point if it does not", f.doubtful)
 		}
 		if err != nil {
 			return Row{}, err
@@ -183,8 +183,8 @@ func (f *csvFile) fillCells() error {
 	return nil
 }
 
-// cell is the value of a field for a column. In a column of text only the word that the options
-// name is null: NA may be Namibia.
+// cell returns a field's value for a column. In a text column, only the configured null word is
+// null, since NA may be Namibia.
 func (f *csvFile) cell(field csvField, c *schema.Column) ([]byte, error) {
 	text, kind := field.text, c.Type.Kind
 	if !field.quoted && (f.padded || kind != schema.String) {
@@ -218,7 +218,8 @@ var (
 	maybeThousands = regexp.MustCompile(`^[+-]?[1-9]\d{0,2}[,.]\d{3}$`)
 )
 
-// number writes a decimal comma as a point, if the options say so or it can be nothing else.
+// number converts a decimal comma to a point, if the options require it or the comma is
+// unambiguous.
 func (f *csvFile) number(text []byte) ([]byte, error) {
 	told := f.options.DecimalComma
 	switch {
@@ -232,14 +233,14 @@ func (f *csvFile) number(text []byte) ([]byte, error) {
 			f.doubtful = string(text)
 		}
 	case !told && maybeThousands.Match(text):
-		return nil, fmt.Errorf("the comma of %q may stand before decimals or thousands: for decimals use nyala load --decimal-comma, else save numbers without it", text)
+		return nil, fmt.Errorf("the comma of %q may separate decimals or thousands: for decimals use nyala load --decimal-comma, otherwise save the numbers without it", text)
 	case withComma.Match(text):
 		text, f.decimalComma = bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1), true
 	case told && bytes.IndexByte(text, '.') >= 0:
 		return nil, fmt.Errorf("got %.60q, want a number with a decimal comma", text)
 	}
 	if f.decimalComma && f.doubtful != "" {
-		return nil, fmt.Errorf("the file has decimal commas, and also %q: if that point stands before thousands, use nyala load --decimal-comma", f.doubtful)
+		return nil, fmt.Errorf("the file has decimal commas, and also %q: if that point separates thousands, use nyala load --decimal-comma", f.doubtful)
 	}
 	return text, nil
 }

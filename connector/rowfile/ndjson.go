@@ -1,6 +1,6 @@
 package rowfile
 
-// NDJSON.
+// Reads NDJSON.
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"nyala/store/schema"
 )
 
-// openNDJSON takes from the path the columns that the first line lacks.
+// openNDJSON starts reading NDJSON. Columns that the first line lacks may come from the path.
 func (r *Reader) openNDJSON(l *lines, first []byte) {
 	r.bindPartition(func(column int) bool { return hasMember(first, r.options.Columns[column].Name) })
 	var dates []string
@@ -36,11 +36,11 @@ func (l *lines) nextObject() (Row, error) {
 	switch {
 	case err != nil:
 	case line[0] == '[':
-		err = fmt.Errorf("line %d: got an array, want one JSON object a line: jq -c '.[]' writes that", l.number)
+		err = fmt.Errorf("line %d: got an array, want one JSON object per line: jq -c '.[]' writes that", l.number)
 	case line[0] != '{':
-		err = fmt.Errorf("line %d: got %.20q, want one JSON object a line; CSV over HTTP needs Content-Type: text/csv", l.number, line)
+		err = fmt.Errorf("line %d: got %.20q, want one JSON object per line; CSV over HTTP needs Content-Type: text/csv", l.number, line)
 	case line[len(line)-1] != '}':
-		err = fmt.Errorf("line %d: it does not end with }, want one whole JSON object a line: jq -c . writes that", l.number)
+		err = fmt.Errorf("line %d: it does not end with }, want one complete JSON object per line: jq -c . writes that", l.number)
 	}
 	return Row{Place: l.number, Object: line}, err
 }
@@ -57,7 +57,7 @@ func hasMember(object []byte, wanted string) bool {
 // daysMax is 9999-12-31. A date column reads numbers up to it as days since 1970.
 const daysMax = 2_932_896
 
-// midnightsAsDates rewrites the members of date columns that are timestamps of a midnight.
+// midnightsAsDates rewrites the values of date columns that are midnight timestamps as dates.
 func midnightsAsDates(object []byte, dates []string, dayLength int64) []byte {
 	var out []byte
 	copied := 0

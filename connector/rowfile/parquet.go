@@ -1,6 +1,6 @@
 package rowfile
 
-// Parquet.
+// Reads Parquet.
 
 import (
 	"io"

@@ -14,15 +14,15 @@ import (
 	"nyala/store/schema"
 )
 
-// PartitionValue is what a folder's name says of a column.
+// PartitionValue is a column's value, taken from a directory name.
 type PartitionValue struct {
 	Column int // position in the table
 	Text   string
 	Null   bool
 }
 
-// bindPartition finds the folders that name a column which the file lacks. Other folders are
-// ignored, such as those of the ranges of an export. The innermost folder of a name wins.
+// bindPartition finds the directories that name a column that the file lacks. Others are ignored,
+// such as the range directories of an export. The innermost directory for a column wins.
 func (r *Reader) bindPartition(inFile func(column int) bool) {
 	for _, folder := range slices.Backward(strings.Split(filepath.ToSlash(filepath.Dir(r.options.Path)), "/")) {
 		name, text, ok := strings.Cut(folder, "=")

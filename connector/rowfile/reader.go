@@ -1,6 +1,6 @@
 package rowfile
 
-// Reader: the format of a file, and the table's columns in it.
+// Reader detects a file's format, and maps its columns to the table's.
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Format is how a file is written.
+// Format is a file format.
 type Format string
 
 // The formats.
@@ -27,31 +27,32 @@ const (
 	Arrow   Format = "arrow"
 )
 
-// Options say how a file is read.
+// Options control how a file is read.
 type Options struct {
-	Columns       []schema.Column // of the table
-	Format        Format          // of text; "": NDJSON if it begins with a bracket, else CSV
-	IgnoreUnknown bool            // leave out columns that the table lacks
-	TimeZone      string          // "": typed times without a zone are UTC; else they stay without one
+	Columns       []schema.Column // rows in the table
+	Format        Format          // of a text file; "" means NDJSON if it starts with a bracket, and otherwise CSV
+	IgnoreUnknown bool            // skip columns that the table lacks
+	TimeZone      string          // if empty, typed times without a zone are UTC; otherwise they stay without one
 	Encoding      string          // of text without a byte order mark; "" means UTF-8
 	Null          string          // the unquoted word for null in CSV
-	DecimalComma  bool            // numbers in CSV have a comma in front of their decimals
-	BatchBytes    int             // of memory for one batch of Arrow
+	DecimalComma  bool            // CSV numbers use a decimal comma
+	BatchBytes    int             // memory limit for one Arrow batch
 
-	// RejectThousands rejects a CSV file with semicolons whose points may all separate thousands.
+	// RejectThousands rejects a semicolon-separated file in which every point could be a thousands
+	// separator.
 	RejectThousands bool
-	// Path is that of the file. A folder name=value in it fills a column that the file lacks.
+	// Path is the file's path. A directory name=value in it fills a column that the file lacks.
 	Path string
-	// DayLength is a day in the unit of numeric timestamps. If it is set, a date column of NDJSON
-	// also takes the timestamp of a midnight, as pandas writes dates.
+	// DayLength is the length of a day in the unit of numeric timestamps. If it is set, an NDJSON
+	// date column also accepts a midnight timestamp, which is how pandas writes dates.
 	DayLength int64
 }
 
 // Row is one row of a file. It is valid until the next one is read.
 type Row struct {
-	Place  int64    // its line, or its number in a file without lines, from 1
-	Object []byte   // of NDJSON
-	Cells  [][]byte // of other formats, as Reader.Columns; nil is null
+	Place  int64    // its 1-based line number, or row number in a binary file
+	Object []byte   // set for NDJSON
+	Cells  [][]byte // set for other formats, ordered as Reader.Columns; nil is null
 	// Values are the cells of Parquet and Arrow with their types: nil, bool, int64, float32, float64,
 	// string or []byte. Other types, such as times, decimals and lists, are the string of the cell.
 	Values []any
@@ -69,7 +70,7 @@ type Reader struct {
 	next    func() (Row, error)
 }
 
-// ByMagic is the format that a file's first bytes name; "": it may be text.
+// ByMagic detects a format from a file's first bytes. It returns "" if the file may be text.
 func ByMagic(head []byte) Format {
 	switch {
 	case bytes.HasPrefix(head, []byte("PAR1")):
@@ -110,7 +111,7 @@ func (r *Reader) Next() (_ Row, err error) {
 	return row, err
 }
 
-// recoverDamage makes an error of a panic: the libraries trust the offsets in a file.
+// recoverDamage converts a panic to an error, because the libraries trust the offsets in a file.
 func (r *Reader) recoverDamage(err *error) {
 	if r.Format != Parquet && r.Format != Arrow {
 		return
@@ -135,22 +136,22 @@ func (r *Reader) Unit() string {
 	return "line"
 }
 
-// bind finds the table's columns for those of the file. One without a name has none.
+// bind maps the file's columns to the table's. Unnamed columns are skipped.
 func (r *Reader) bind(names []string) error {
 	for field, name := range names {
 		i := r.position(name)
 		switch {
-		case i < 0 && (name == "" || r.options.IgnoreUnknown || strings.HasPrefix(name, "__index_level_")): // of pandas
+		case i < 0 && (name == "" || r.options.IgnoreUnknown || strings.HasPrefix(name, "__index_level_")): // a pandas index
 		case i < 0:
 			return UnknownColumn(name, r.options.Columns)
 		case slices.Contains(r.Columns, i):
-			return fmt.Errorf("column %s is there twice, want it once", r.options.Columns[i].Name)
+			return fmt.Errorf("column %s appears twice, want it once", r.options.Columns[i].Name)
 		default:
 			r.Columns, r.fields = append(r.Columns, i), append(r.fields, field)
 		}
 	}
 	if len(r.Columns) == 0 {
-		return errors.New("none of its columns is one of the table's")
+		return errors.New("none of its columns is in the table")
 	}
 	r.bindPartition(func(column int) bool { return slices.Contains(r.Columns, column) })
 	for _, p := range r.Partition {
@@ -159,8 +160,8 @@ func (r *Reader) bind(names []string) error {
 	return nil
 }
 
-// position finds a column by its name or, if only one fits, by its letters and digits: "Event Time"
-// is event_time. -1: there is none.
+// position finds a column by its exact name, or by a unique match that ignores case and separators:
+// "Event Time" matches event_time. It returns -1 if there is none.
 func (r *Reader) position(name string) int {
 	found, fitting, letters := -1, 0, fold(name)
 	for i, c := range r.options.Columns {
@@ -193,7 +194,7 @@ func namesOf(columns []schema.Column) (names []string) {
 	return names
 }
 
-// UnknownColumn is the error of a name that none of the table's columns has.
+// UnknownColumn returns the error for a name that is not a column of the table.
 func UnknownColumn(name string, columns []schema.Column) error {
 	name = fmt.Sprintf("%.100s", name)
 	if near := configs.Nearest(name, namesOf(columns)); near != "" {

@@ -10,7 +10,7 @@ import (
 	"nyala/store/schema"
 )
 
-// readAll prints the rows of a file, each behind its place, and then the error.
+// readAll prints the rows of a file, each after its position, and then the error.
 func readAll(file string, o Options) (out string) {
 	for name, kind := range map[string]schema.Kind{
 		"id": schema.Int64, "text": schema.String, "event_time": schema.Timestamp, "day": schema.Date,
@@ -99,7 +99,7 @@ func TestText(t *testing.T) {
 		{file: "id,text\n1,\"a\n2,b", want: "line 2: the quote that opens field 2 is not closed"},
 		{file: "id,txt\n1,a", want: `line 1: the table has no column "txt": did you mean text?`},
 		{file: "id,txt\n1,a", want: "2:1|EOF", options: Options{IgnoreUnknown: true}},
-		{file: "id,ID\n1,2", want: "line 1: column id is there twice"},
+		{file: "id,ID\n1,2", want: "line 1: column id appears twice"},
 		{file: "1,a\n2,b", want: "found no header"},
 		{file: "\ufeff{\"id\":1}\r\n\r\n {}", want: `1:{"id":1}3:{}EOF`},
 		{file: `[{"id":1}]`, want: "line 1: got an array"},
@@ -151,20 +151,20 @@ func TestPartitionColumnsComeFromThePath(t *testing.T) {
 	}
 }
 
-// TestDamagedArrow makes each number of a stream huge in turn. The process must live.
+// TestDamagedArrow makes each number of a stream huge in turn. The process must survive.
 func TestDamagedArrow(t *testing.T) {
 	file, counts := sample(t, "polars.arrows"), 0
 	for at := 7; at < len(file); at += 4 {
-		if strings.Contains(readAll(file[:at]+"\x7f"+file[at+1:], Options{}), "its metadata list more") {
+		if strings.Contains(readAll(file[:at]+"\x7f"+file[at+1:], Options{}), "its metadata lists more") {
 			counts++
 		}
 	}
 	if counts == 0 {
-		t.Error("no count was refused")
+		t.Error("no count was rejected")
 	}
 }
 
-// FuzzBody reads the formats that a node takes.
+// FuzzBody reads the formats that a node accepts.
 func FuzzBody(f *testing.F) {
 	f.Add(sample(f, "polars.arrows"))
 	f.Add(sample(f, "pyarrow.arrows"))

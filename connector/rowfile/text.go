@@ -1,6 +1,6 @@
 package rowfile
 
-// Text as it is saved: compression, encodings and line ends.
+// Reads text files: compression, encodings and line endings.
 
 import (
 	"bufio"
@@ -21,7 +21,7 @@ import (
 	"nyala/connector/api"
 )
 
-// GzipMagic begins text that is compressed.
+// GzipMagic starts a gzip stream.
 const GzipMagic = "\x1f\x8b"
 
 const byteOrderMark = "\ufeff"
@@ -29,8 +29,8 @@ const byteOrderMark = "\ufeff"
 // lines reads text line by line.
 type lines struct {
 	in     *bufio.Scanner
-	number int64 // of the last one
-	again  bool  // next gives the last one once more
+	number int64 // of the last line read
+	again  bool  // next returns the last line again
 }
 
 func (r *Reader) openText(file io.Reader, head []byte) (err error) {
@@ -57,8 +57,8 @@ func (r *Reader) openText(file io.Reader, head []byte) (err error) {
 	return nil
 }
 
-// decompress recognizes compressed text by its first bytes. Only a file whose format is to be
-// detected may be in zstd or bzip2: a node must not expand the body of a request.
+// decompress detects compressed text by its first bytes. It accepts zstd and bzip2 only if the
+// format is auto-detected, because a node must not expand a request body.
 func (r *Reader) decompress(file io.Reader, head []byte) (io.Reader, error) {
 	is := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
 	zstandard, bzip := is("\x28\xb5\x2f\xfd"), is("BZh") && bytes.HasSuffix(head, []byte("1AY&"))
@@ -79,11 +79,11 @@ func (r *Reader) decompress(file io.Reader, head []byte) (io.Reader, error) {
 	return file, nil
 }
 
-// asUTF8 decodes text by its byte order mark, or else by the name of its encoding. UTF-8 is left as
-// it is: a decoder would put another character in place of a wrong byte.
+// asUTF8 decodes text by its byte order mark, or else by the named encoding. UTF-8 is passed
+// through, because a decoder would silently replace invalid bytes.
 func asUTF8(file io.Reader, name string) (io.Reader, error) {
 	in := bufio.NewReader(file)
-	head, _ := in.Peek(3) // an error comes again with the first line
+	head, _ := in.Peek(3) // an error recurs when the first line is read
 	if bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff")) {
 		return transform.NewReader(in, unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder()), nil
 	}
@@ -97,7 +97,7 @@ func asUTF8(file io.Reader, name string) (io.Reader, error) {
 	return transform.NewReader(in, e.NewDecoder()), nil
 }
 
-// splitLines cuts behind LF, CRLF and CR, and keeps them.
+// splitLines splits after LF, CRLF and CR, and keeps the line endings.
 func splitLines(data []byte, atEOF bool) (int, []byte, error) {
 	end := bytes.IndexAny(data, "\r\n") + 1
 	switch {
@@ -111,7 +111,7 @@ func splitLines(data []byte, atEOF bool) (int, []byte, error) {
 	return end, data[:end], nil
 }
 
-// next returns the next line with its end, or io.EOF.
+// next returns the next line, including its line ending, or io.EOF.
 func (l *lines) next() ([]byte, error) {
 	if l.again {
 		l.again = false
@@ -127,12 +127,12 @@ func (l *lines) next() ([]byte, error) {
 	case !more:
 		return nil, io.EOF
 	case !utf8.Valid(l.in.Bytes()), l.number == 1 && bytes.IndexByte(l.in.Bytes(), 0) >= 0:
-		return nil, fmt.Errorf("line %d: the text is not UTF-8: save it so, or tell nyala load what it is, such as --encoding windows-1252", l.number)
+		return nil, fmt.Errorf("line %d: the text is not UTF-8: save it as UTF-8, or pass its encoding to nyala load, such as --encoding windows-1252", l.number)
 	}
 	return l.in.Bytes(), nil
 }
 
-// nextFilled returns the next line that is not empty, without the space around it.
+// nextFilled returns the next non-blank line, trimmed.
 func (l *lines) nextFilled() ([]byte, error) {
 	for {
 		line, err := l.next()

@@ -1,6 +1,6 @@
 package rowfile
 
-// Typed values as text.
+// Converts typed values to text.
 
 import (
 	"bytes"
@@ -16,15 +16,15 @@ import (
 	"nyala/store/schema"
 )
 
-// typedRows makes cells of the values of Parquet and Arrow. A value is nil, a string, bytes, an
-// integer, a float, a time.Time, a parquetin.LocalTime, or anything that has a form in JSON.
+// typedRows converts Parquet and Arrow values to cells. A value is nil, a string, bytes, an
+// integer, a float, a time.Time, a parquetin.LocalTime, or anything that can be encoded as JSON.
 type typedRows struct {
 	*Reader
 	text []byte
 	row  Row
 }
 
-// nextRow makes the next row. value gives that of a column of the file.
+// nextRow builds the next row. value returns the value of one of the file's columns.
 func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 	t.text, t.row.Cells = append(t.text[:0], 0), t.row.Cells[:0] // never nil, which is null
 	t.row.Place, t.row.Values = t.row.Place+1, t.row.Values[:0]
@@ -36,7 +36,7 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
 			}
 			if cell = t.text[from:]; !utf8.Valid(cell) {
-				return Row{}, fmt.Errorf("row %d: column %s: got bytes that are no UTF-8, want %s", t.row.Place, c.Name, c.Type)
+				return Row{}, fmt.Errorf("row %d: column %s: got bytes that are not UTF-8, want %s", t.row.Place, c.Name, c.Type)
 			}
 		}
 		switch v.(type) {
@@ -49,7 +49,7 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 	return t.row, nil
 }
 
-// appendText appends a value as a column of a kind reads it.
+// appendText appends a value in the form that a column of the given kind accepts.
 func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, error) {
 	switch v := value.(type) {
 	case string:
@@ -63,7 +63,7 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 		}
 		return t.appendText(b, string(v), kind)
 	}
-	if kind == schema.Binary { // its text might pass for base64
+	if kind == schema.Binary { // its text could be misread as base64
 		return b, fmt.Errorf("got %.60s, want bytes or text", fmt.Sprint(value))
 	}
 	switch v := value.(type) {
@@ -82,7 +82,7 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 		}
 		return v.AppendText(b)
 	case time.Time:
-		if kind == schema.Date && v.Equal(v.Truncate(24*time.Hour)) { // pandas has no other dates
+		if kind == schema.Date && v.Equal(v.Truncate(24*time.Hour)) { // pandas stores dates as midnight timestamps
 			return v.AppendFormat(b, time.DateOnly), nil
 		}
 		return v.AppendFormat(b, time.RFC3339Nano), nil
@@ -96,7 +96,7 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 	return out.Bytes()[:out.Len()-1], nil // without the line end
 }
 
-// withoutNaN replaces, in place, the floats that JSON lacks by the strings that nyala scan prints.
+// withoutNaN replaces non-finite floats, in place, with the strings that nyala scan prints.
 func withoutNaN(value any) any {
 	switch v := value.(type) {
 	case []any:
@@ -124,7 +124,8 @@ func withoutNaN(value any) any {
 	return value
 }
 
-// appendFloat writes whole numbers without an exponent: pandas keeps integers with nulls as floats.
+// appendFloat writes integral values without an exponent, because pandas stores nullable integers
+// as floats.
 func appendFloat(b []byte, v float64, bits int) []byte {
 	if v > -1e19 && v < 1e19 && (v >= 1 || v <= -1) {
 		return strconv.AppendFloat(b, v, 'f', -1, bits)

@@ -315,7 +315,7 @@ func (r *Run) addRows(b *batch.Batch, partition, bucket int) error {
 	return nil
 }
 
-// checkPlaces checks that rows are in the tablet where a reader would look for their key.
+// checkPlacement checks that rows are in the tablet where a reader would look for their key.
 func (r *Run) checkPlacement(b *batch.Batch, partition, bucket int) {
 	s, p := r.o.Table.Schema, &r.o.Table.Partitions[partition]
 	r.place(b)

@@ -76,7 +76,7 @@ func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) err
 		}
 	}
 	if !s.Running.CompareAndSwap(false, true) {
-		return web.Errorf(http.StatusConflict, "verify_running", "node %s verifies a table already: wait for its end, or ask another node", s.node())
+		return web.Errorf(http.StatusConflict, "verify_running", "node %s is already verifying a table: wait for it to finish, or use another node", s.node())
 	}
 	defer s.Running.Store(false)
 	return s.verify(req.Context(), web.NewAnswer(w, req), req.PathValue("table"), o)

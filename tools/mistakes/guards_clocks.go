@@ -6,7 +6,7 @@ func clockGuards() []guard {
 	const clock, retention = "connector/internal/clustertime/clock.go", "connector/catalog/retention_clock.go"
 	return []guard{
 		{rule{"a node stamps with its own clock", []edit{{clock,
-			`m.wall = c.majorityLocked(own)`, `$code
+			`m.wall = c.medianLocked(own)`, `$code
 			if $broken {
 				m.wall = own
 			}`}}}, "connector", "TestOneWrongClockStampsNothing", "has a timestamp that is off|ahead: got 200"},

@@ -30,13 +30,13 @@ func limitGuards() []guard {
 		{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if format == ""`, `$code || $broken`}}},
 			"connector", "TestStalledReadersHoldBoundedMemoryForABoundedTime", `readers hold`},
 		{rule{"a column may be repeated", []edit{{"connector/read/query/request.go", `if p.repeated != nil`, `$code && !$broken`}}},
-			"connector", "TestColumnIsAskedForOnce", `want 400`},
+			"connector", "TestRepeatedColumnsAreRejected", `want 400`},
 		{rule{"a stalled reader keeps its connection", []edit{{conns + "/conn.go", `time.Since(moved) < StallTimeout`, `$code || $broken`}}},
 			conns, "TestStalledClientsAreClosed", `still open`},
 		{rule{"a stalled body keeps its connection", []edit{{conns + "/conn.go", `if !c.inBody.Load()`, `$code || $broken`}}},
 			conns, "TestStalledClientsAreClosed", `still open`},
 		{rule{"idle connections lock out new ones", []edit{{conns + "/listener.go", `l.longestWaiting(); c != nil`, `$code && !$broken`}}},
-			conns, "TestWaitingConnectionsGiveWay", `locked out`},
+			conns, "TestIdleConnectionsAreEvicted", `locked out`},
 		{rule{"an upload holds a write slot", []edit{{"connector/write/server.go", `defer body.release()`, `$code
 			if $broken && r.ContentLength == api.WriteBytesMax {
 				s.places <- struct{}{}

@@ -1,7 +1,7 @@
 package clocks
 
-// The node's part in the cluster's time: it compares clocks with its peers and watches stored
-// timestamps. Package clustertime has the rules.
+// The node's role in cluster time: it compares clocks with its peers and watches stored timestamps.
+// Package clustertime defines the rules.
 
 import (
 	"cmp"
@@ -25,13 +25,13 @@ import (
 
 const (
 	Interval    = 5 * time.Second
-	clocksRetry = 100 * time.Millisecond // instead, until a quorum has answered
+	clocksRetry = 100 * time.Millisecond // used instead until a quorum has responded
 )
 
-// clockReading is a node's answer to peer.MethodClock, in microseconds since 1970.
+// clockReading is a node's response to peer.MethodClock, in microseconds since 1970.
 type clockReading struct {
-	Clock     int64 `json:"clock"`     // the machine's
-	Timestamp int64 `json:"timestamp"` // the cluster's, as the node knows it
+	Clock     int64 `json:"clock"`     // the machine's clock
+	Timestamp int64 `json:"timestamp"` // the cluster's timestamp, as the node knows it
 }
 
 // Options are the dependencies of a Keeper.
@@ -54,10 +54,10 @@ type Keeper struct {
 	agreed  chan struct{} // closed when the clocks of a quorum were first compared
 	mu      struct {      // order: mu, then the Clock's
 		sync.Mutex
-		asked     map[string]bool                // peers that were asked since the start, with or without an answer
+		asked     map[string]bool                // peers queried since startup, whether or not they responded
 		retention catalog.Micros                 // the stored retention clock
 		seen      time.Time                      // when this node first saw that value
-		overdue   map[catalog.TabletID]time.Time // since when each table's oldest range is due, by its first tablet
+		overdue   map[catalog.TabletID]time.Time // when each table's oldest range became due, keyed by its first tablet
 	}
 }
 
@@ -70,7 +70,7 @@ func New(clock *clustertime.Clock, o Options) *Keeper {
 	return c
 }
 
-// Run works until ctx is done.
+// Run loops until ctx is done.
 func (c *Keeper) Run(ctx context.Context) {
 	c.resume(ctx)
 	var peers sync.WaitGroup
@@ -80,8 +80,9 @@ func (c *Keeper) Run(ctx context.Context) {
 			peers.Go(func() { c.compareWith(ctx, node) })
 		}
 	}
-	// A timestamp that is ahead counts one round later: the clocks may pass it meanwhile. Each round also
-	// reads the retention clock, which runs from when this node first sees its stored value.
+	// A timestamp that is ahead counts one round later, since the clocks may pass it meanwhile.
+	// Each round also reads the retention clock, which runs from when this node first sees its
+	// stored value.
 	for stored := int64(0); ctx.Err() == nil; wait.Sleep(ctx, Interval) {
 		c.count(c.self)
 		c.Observe(stored)
@@ -105,7 +106,7 @@ func (c *Keeper) resume(ctx context.Context) {
 	c.Resume(int64(c.catalog.Clock()))
 }
 
-// compareWith asks a peer for its clock until ctx is done.
+// compareWith polls a peer's clock until ctx is done.
 func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
 	for retry := wait.Doubling(clocksRetry, Interval); ctx.Err() == nil; {
 		began := time.Now()
@@ -138,13 +139,13 @@ func (c *Keeper) ask(ctx context.Context, node configs.ClusterNode) (r clockRead
 	return clockReading{Clock: older.Clock}, err
 }
 
-// Answer answers peer.MethodClock.
+// Answer handles peer.MethodClock.
 func (c *Keeper) Answer() ([]byte, error) {
 	return json.Marshal(clockReading{Clock: c.Own().UnixMicro(), Timestamp: c.Timestamp().UnixMicro()})
 }
 
-// count notes that a node was asked, and decides whether the clocks that are known are a quorum: most
-// of all nodes, or, when all were asked, most of those that vote on the catalog.
+// count records that a node was queried, and decides whether the known clocks form a quorum: more
+// than half of all nodes or, once all were queried, of the catalog's voters.
 func (c *Keeper) count(asked string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -169,7 +170,7 @@ func (c *Keeper) count(asked string) {
 	}
 }
 
-// LatestStored is the latest timestamp in the catalog and in the replicas that run here.
+// LatestStored returns the latest timestamp in the catalog and in this node's running replicas.
 func (c *Keeper) LatestStored() int64 {
 	latest := int64(c.catalog.Clock())
 	for _, r := range c.Replicas.All() {
@@ -178,7 +179,7 @@ func (c *Keeper) LatestStored() int64 {
 	return latest
 }
 
-// noteOverdue remembers since when ranges have waited for their drop.
+// noteOverdue records since when ranges have been waiting to be dropped.
 func (c *Keeper) noteOverdue(at catalog.Times) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -192,7 +193,7 @@ func (c *Keeper) noteOverdue(at catalog.Times) {
 	c.mu.overdue = overdue
 }
 
-// overdueFor is how long the oldest range of a table has been due.
+// overdueFor returns how long the oldest range of a table has been due.
 func (c *Keeper) overdueFor(t *catalog.Table) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -212,8 +213,8 @@ func (c *Keeper) AwaitAgreed(ctx context.Context) {
 	}
 }
 
-// AwaitAgreedBriefly gives up soon: a node that reaches only some of the others must still start. Its
-// timestamps follow theirs meanwhile.
+// AwaitAgreedBriefly times out quickly, because a node that reaches only some of its peers must
+// still start. Its timestamps follow theirs meanwhile.
 func (c *Keeper) AwaitAgreedBriefly(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, peer.CallLimit)
 	defer cancel()

@@ -1,6 +1,6 @@
 package clocks
 
-// Times of day in reads, while the cluster's timestamps differ from them.
+// Converts wall-clock times in reads while the cluster's timestamps differ from the wall clock.
 
 import (
 	"net/http"
@@ -14,13 +14,13 @@ import (
 	"nyala/store/where"
 )
 
-// WithTimestamps converts the parameters at and since of a read to timestamps where they are times of
-// day. A number is a timestamp already.
+// WithTimestamps converts a read's at and since parameters from wall-clock times to timestamps. A
+// number is already a timestamp.
 func (c *Keeper) WithTimestamps(next func(http.ResponseWriter, *http.Request) error) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		values, err := url.ParseQuery(r.URL.RawQuery)
 		if err != nil {
-			return next(w, r) // it reports that
+			return next(w, r) // next reports the error
 		}
 		for _, key := range []string{"at", "since"} {
 			if len(values[key]) != 1 {
@@ -40,8 +40,8 @@ func (c *Keeper) WithTimestamps(next func(http.ResponseWriter, *http.Request) er
 	}
 }
 
-// timestampText converts a time of day to a timestamp, and returns all other text as it is. "5m ago"
-// counts from the cluster's time.
+// timestampText converts a wall-clock time to a timestamp, and returns any other text unchanged.
+// "5m ago" is relative to the cluster's time.
 func (c *Keeper) timestampText(text string) (string, error) {
 	t, err := where.TimeOf(text, c.Now())
 	if err != nil || t <= 0 || !query.IsTimeOfDay(text) {
@@ -49,8 +49,7 @@ func (c *Keeper) timestampText(text string) (string, error) {
 	}
 	timestamp, ok := c.TimestampAt(t)
 	if !ok {
-		return text, web.Errorf(http.StatusBadRequest, "history_too_old", "the cluster's timestamps are ahead of its clocks, and this node "+
-			"does not know which one it had at %s: pass a later time, or a timestamp in microseconds", timeOfDay(catalog.Micros(t)).Format(time.RFC3339))
+		return text, web.Errorf(http.StatusBadRequest, "history_too_old", "the cluster's timestamps are ahead of its clocks, and this node does not know the timestamp at %s: pass a later time, or a timestamp in microseconds", timeOfDay(catalog.Micros(t)).Format(time.RFC3339))
 	}
 	return strconv.FormatInt(timestamp, 10), nil
 }

@@ -1,6 +1,6 @@
 package clocks
 
-// What operators see of the cluster's time, and how they confirm it.
+// Reports the cluster's time to operators, and lets them confirm it.
 
 import (
 	"fmt"
@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	clocksNoted   = time.Minute     // timestamps and retention may differ so much from the time of day without a note
-	OverdueNoted  = 5 * time.Minute // and a range may stay so long after it is due
-	confirmWithin = time.Hour       // of the time that the operator has seen
+	clocksNoted   = time.Minute     // allowed skew of timestamps and retention from the wall clock, without a note
+	OverdueNoted  = 5 * time.Minute // how long a range may be overdue without a note
+	confirmWithin = time.Hour       // allowed difference from the time that the operator checked
 )
 
 func span(m catalog.Micros) time.Duration {
@@ -26,7 +26,7 @@ func span(m catalog.Micros) time.Duration {
 
 func timeOfDay(m catalog.Micros) time.Time { return time.UnixMicro(int64(m)).UTC() }
 
-// AddToStatus adds what is wrong with the cluster's time.
+// AddToStatus adds problems with the cluster's time to the status.
 func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 	if !c.Agreed() {
 		return
@@ -49,14 +49,13 @@ func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 		case t.FloorAhead(at):
 			remedy := remedy
 			if view.Format < catalog.FormatGuards {
-				remedy = "if the clocks are wrong, correct them; if they are right, this is repaired when every node runs this version"
+				remedy = "if the clocks are wrong, correct them; if they are right, this is repaired once every node is upgraded to data format 6"
 			}
 			s.Healthy = false
-			s.Reasons = append(s.Reasons, fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records wait: %s",
+			s.Reasons = append(s.Reasons, fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
 				t.Name, t.KeptFrom(), now, remedy))
 		case c.overdueFor(t) > OverdueNoted:
-			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: "+
-				"its tablets need all their replicas, and checkpoints past their rows", t.Name)
+			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: its tablets need all their replicas, and checkpoints past their rows", t.Name)
 		case lag > clocksNoted:
 			warn("table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
 				t.Name, lag, now, remedy)
@@ -67,7 +66,7 @@ func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 	}
 }
 
-// describe says what confirming the time would do.
+// describe reports what confirming the time would do.
 func (c *Keeper) describe(at catalog.Times) api.Clock {
 	out := api.Clock{Time: timeOfDay(at.Now), Timestamp: timeOfDay(at.Timestamp), Retention: timeOfDay(at.Retention)}
 	view := c.catalog.Snapshot()
@@ -87,7 +86,7 @@ func (c *Keeper) describe(at catalog.Times) api.Clock {
 	return out
 }
 
-// ServeClock answers GET /api/v1/clock.
+// ServeClock handles GET /api/v1/clock.
 func (c *Keeper) ServeClock(w http.ResponseWriter, r *http.Request) error {
 	values, err := web.Parameters(r, "at")
 	if err != nil {
@@ -104,8 +103,8 @@ func (c *Keeper) ServeClock(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, out)
 }
 
-// ServeConfirm answers POST /api/v1/clock/confirm. The request names the time that the operator has
-// checked, so a clock that jumps meanwhile is not confirmed with it.
+// ServeConfirm handles POST /api/v1/clock/confirm. The request names the time that the operator
+// checked, so a clock jump in the meantime is not confirmed by accident.
 func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
 	values, err := web.Parameters(r, "time")
 	if err != nil {
@@ -113,7 +112,7 @@ func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
 	}
 	checked, err := time.Parse(time.RFC3339, values.Get("time"))
 	if err != nil {
-		return web.BadRequest("invalid time %s: want the present time, as 2026-11-20T10:00:00Z", strconv.Quote(values.Get("time")))
+		return web.BadRequest("invalid time %s: want the current time, such as 2026-11-20T10:00:00Z", strconv.Quote(values.Get("time")))
 	}
 	if !c.Agreed() {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready",
@@ -126,14 +125,14 @@ func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := c.describe(at)
 	if c.catalog.Snapshot().Format < catalog.FormatGuards {
-		return web.Errorf(http.StatusConflict, "not_ready", "the time can be confirmed as soon as every node has run this version of nyala")
+		return web.Errorf(http.StatusConflict, "not_ready", "the time cannot be confirmed until every node has been upgraded to data format 6")
 	}
 	done, err := c.System.ProposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
 	if err == nil {
 		_, err = c.catalog.Await(r.Context(), done.Generation)
 	}
 	if err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the time may not be confirmed, try again: %v", err)
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the confirmation may have failed, try again: %v", err)
 	}
 	c.Observe(int64(at.Now))
 	c.Logger.Warn("time confirmed by an operator", "confirmed", out.Time, "retention_clock", out.Retention)

@@ -1,6 +1,6 @@
 package clustertime
 
-// Clock: the majority's time of day, and the timestamps that follow it.
+// Clock: the median wall-clock time of the nodes, and the timestamps that follow it.
 
 import (
 	"slices"
@@ -13,13 +13,13 @@ const (
 	second = int64(time.Second / time.Microsecond)
 	minute = 60 * second
 
-	// ownWithin is how far a node's own clock may be from the majority's and still be used as it is.
+	// ownWithin is how far a node's own clock may be from the median and still be used directly.
 	ownWithin = second
 	// slack is how far a stored timestamp may be ahead before timestamps continue from it.
 	slack = 2 * ownWithin
-	// stepMax is the largest step forward that timestamps follow at once.
+	// stepMax is the largest forward step that timestamps follow immediately.
 	stepMax = 15 * minute
-	// outageMax replaces stepMax at a start, when the step is the time for which the node was down.
+	// outageMax replaces stepMax at startup, when the step is the node's downtime.
 	outageMax = 30 * 24 * 60 * minute
 	// stepHeld is how long a larger step must last before timestamps follow it.
 	stepHeld = 60 * minute
@@ -27,11 +27,11 @@ const (
 	voteValid = 20 * second
 )
 
-// slowed is how far timestamps that are ahead advance in a span of time. It is well below the drift
-// of any clock, so nodes that observe each other cannot push their timestamps up.
+// slowed returns how far timestamps that are ahead advance during span. The slowdown far exceeds
+// any clock's drift, so nodes that observe each other cannot ratchet their timestamps up.
 func slowed(span int64) int64 { return span - span/10 }
 
-// Clock is a node's view of the cluster's time. Any number of goroutines may use it.
+// Clock is a node's view of the cluster's time. It is safe for concurrent use.
 type Clock struct {
 	own   func() time.Time
 	start time.Time // uptimes count from here, on the monotonic clock
@@ -39,24 +39,24 @@ type Clock struct {
 		sync.Mutex
 		votes  map[string]vote // by peer
 		quorum bool            // enough nodes have voted; otherwise the time runs on the monotonic clock
-		agreed bool            // there was a quorum at some time
+		agreed bool            // there has been a quorum at some point
 
-		wall int64 // Now less the uptime
-		base int64 // the same of the time that timestamps follow; it differs while a step is held
+		wall int64 // Now minus the uptime
+		base int64 // likewise for the time that timestamps follow; differs while a step is held
 
 		held       bool  // a step of Now is not followed yet
 		heldSince  int64 // uptime
-		lead       int64 // the latest observed timestamp that was ahead; 0: none was
+		lead       int64 // the latest observed timestamp that was ahead; 0 if none
 		leadAt     int64 // uptime at which it was observed
-		apartSince int64 // uptime since which Timestamp less Now has changed only gradually
+		apartSince int64 // uptime since which Timestamp minus Now has changed only gradually
 	}
 }
 
-// vote is a peer's clock less the uptime here. The peer has read its clock at some moment of a call,
-// so only an interval is known.
+// vote is a peer's clock minus the local uptime. The peer read its clock at some point during a
+// call, so only an interval is known.
 type vote struct{ low, high, at int64 }
 
-// New makes the Clock of a node. own is the machine's clock.
+// New creates a node's Clock. own is the machine's clock.
 func New(own func() time.Time) *Clock {
 	c := &Clock{own: own, start: time.Now()}
 	c.mu.votes = map[string]vote{}
@@ -77,7 +77,8 @@ func (c *Clock) Resume(stored int64) {
 // Own reads the machine's clock.
 func (c *Clock) Own() time.Time { return c.own() }
 
-// Now is the time of day by the majority of the clocks, and by this node's until they have agreed.
+// Now returns the wall-clock time by the median of the nodes' clocks, or by this node's own until a
+// quorum has been compared.
 func (c *Clock) Now() time.Time {
 	now, _ := c.Read()
 	return time.UnixMicro(now)
@@ -103,7 +104,7 @@ func (c *Clock) Agreed() bool {
 	return c.mu.agreed
 }
 
-// Vote records the clock of a peer, which it read during a call that has just ended.
+// Vote records a peer's clock, read during a call that has just ended.
 func (c *Clock) Vote(peer string, clock int64, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,7 +127,7 @@ func (c *Clock) Voters() (peers []string) {
 	return peers
 }
 
-// SetQuorum says whether this node and the Voters are enough to decide the time.
+// SetQuorum sets whether this node and the Voters are enough to decide the time.
 func (c *Clock) SetQuorum(enough bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,8 +148,8 @@ func (c *Clock) Observe(used int64) {
 	}
 }
 
-// TimestampAt converts a time of day to the timestamp that the cluster had then. ok is false if
-// timestamps are far ahead, and this node has not watched them since that time.
+// TimestampAt converts a wall-clock time to the cluster's timestamp at that time. ok is false if
+// timestamps are far ahead, and this node has not observed them since that time.
 func (c *Clock) TimestampAt(t int64) (timestamp int64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,7 +159,7 @@ func (c *Clock) TimestampAt(t int64) (timestamp int64, ok bool) {
 	switch {
 	case timestamp < now-slack:
 		return min(t, timestamp-min(age, watched)), true
-	case timestamp <= now+slack || t > now+slack: // a time that has not come yet can only be a timestamp
+	case timestamp <= now+slack || t > now+slack: // a future time can only be a timestamp
 		return t, true
 	case age > watched:
 		return t, timestamp <= now+stepMax
@@ -166,7 +167,7 @@ func (c *Clock) TimestampAt(t int64) (timestamp int64, ok bool) {
 	return timestamp - slowed(age), true
 }
 
-// TimeOf converts a recent timestamp to the time of day at which the cluster had it.
+// TimeOf converts a recent timestamp to the wall-clock time at which the cluster had it.
 func (c *Clock) TimeOf(t int64) int64 {
 	now, timestamp := c.Read()
 	if max(timestamp-now, now-timestamp) <= slack {
@@ -180,7 +181,7 @@ func (c *Clock) uptime() int64 { return time.Since(c.start).Microseconds() }
 func (c *Clock) readLocked(up int64) (now, timestamp int64) {
 	m, own := &c.mu, c.own().UnixMicro()-up
 	if m.quorum {
-		m.wall = c.majorityLocked(own)
+		m.wall = c.medianLocked(own)
 		c.followLocked(up)
 		m.agreed = true
 	} else if !m.agreed {
@@ -197,9 +198,9 @@ func (c *Clock) timestampLocked(up int64) int64 {
 	return max(m.base+up, m.lead+slowed(up-m.leadAt))
 }
 
-// majorityLocked is the median of the clocks, less the uptime. Of an even number it is the middle one
-// that is nearer to the time so far.
-func (c *Clock) majorityLocked(own int64) int64 {
+// medianLocked returns the median of the clocks, minus the uptime. For an even count it picks the
+// middle clock that is nearer to the previous time.
+func (c *Clock) medianLocked(own int64) int64 {
 	var buffer [16]int64
 	all := append(buffer[:0], own)
 	for _, v := range c.mu.votes {
@@ -219,7 +220,7 @@ func (c *Clock) majorityLocked(own int64) int64 {
 	return median
 }
 
-// followLocked moves the base of timestamps to the time of day, unless that is a step to be held.
+// followLocked moves the base of timestamps to the wall-clock time, unless that step must be held.
 func (c *Clock) followLocked(up int64) {
 	m, limit := &c.mu, stepMax
 	if !m.agreed {

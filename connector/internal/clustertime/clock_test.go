@@ -14,7 +14,8 @@ type machine struct {
 	off time.Duration
 }
 
-// start starts the only node of a cluster, whose last stored timestamp is so far from now.
+// start starts the only node of a cluster, whose last stored timestamp has the given offset from
+// now.
 func start(off, stored time.Duration) *machine {
 	m := &machine{off: off}
 	m.Clock = New(func() time.Time { return time.Now().Add(m.off) })
@@ -32,7 +33,7 @@ func (m *machine) want(t *testing.T, now, timestamp time.Duration) {
 	}
 }
 
-func TestMajorityDecides(t *testing.T) {
+func TestMedianDecides(t *testing.T) {
 	for name, c := range map[string]struct {
 		own   time.Duration
 		peers []time.Duration

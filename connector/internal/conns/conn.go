@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// writePoll is how often a blocked write is tried again. The kernel wakes a writer only when much of
+// writePoll is how often a blocked write is retried. The kernel wakes a writer only when much of
 // the socket's buffer is free, which takes a slow client longer than StallTimeout.
 const writePoll = time.Second
 
@@ -20,8 +20,8 @@ type conn struct {
 	listener *Listener
 	opened   time.Time
 
-	// evictable is the time after opened from which the listener may close the connection; 0: the
-	// node is working on a request.
+	// evictable is the time after opened from which the listener may close the connection, or 0
+	// while the node is working on a request.
 	evictable atomic.Int64
 	inBody    atomic.Bool // reads are of a request's body
 	writing   atomic.Bool
@@ -79,11 +79,11 @@ func (c *conn) Write(b []byte) (written int, _ error) {
 	return written, fmt.Errorf("the client has read nothing for %s: %w", StallTimeout, os.ErrDeadlineExceeded)
 }
 
-// evict closes the connection. An unfinished answer ends with a reset, because an HTTP/1.0 client
-// would take a normal close for its end.
+// evict closes the connection. An unfinished response ends with a reset, because an HTTP/1.0 client
+// would treat a normal close as the end of the body.
 func (c *conn) evict() {
 	if c.writing.Load() {
-		_ = c.SetLinger(0) // fails only if the connection is broken already
+		_ = c.SetLinger(0) // fails only if the connection is already broken
 	}
 	c.Close()
 }
@@ -94,7 +94,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// SetLinger is that of net.TCPConn.
+// SetLinger forwards to net.TCPConn.
 func (c *conn) SetLinger(seconds int) error {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		return tcp.SetLinger(seconds)
@@ -102,8 +102,8 @@ func (c *conn) SetLinger(seconds int) error {
 	return nil
 }
 
-// CloseWrite is that of net.TCPConn. net/http uses it so that a client that is still sending gets
-// the error's text.
+// CloseWrite forwards to net.TCPConn. net/http uses it so that a client that is still sending
+// receives the error text.
 func (c *conn) CloseWrite() error {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		return tcp.CloseWrite()

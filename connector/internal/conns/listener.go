@@ -1,6 +1,6 @@
 package conns
 
-// Listener: a bounded number of connections, of which the idle ones give way to new ones.
+// Listener limits the number of connections, and evicts idle ones for new clients.
 
 import (
 	"context"
@@ -14,13 +14,13 @@ import (
 const (
 	HeaderTimeout = 10 * time.Second // for the header of a request
 	IdleTimeout   = 2 * time.Minute  // between requests
-	StallTimeout  = 30 * time.Second // without a byte of a body or an answer
+	StallTimeout  = 30 * time.Second // without a byte of a request body or a response
 )
 
 // When all connections are in use, one may be closed early for a new client.
 const (
-	idleGrace  = 500 * time.Millisecond // after so long without a request: its header may be on the way
-	stallGrace = 5 * time.Second        // after so long without a byte of a body or an answer
+	idleGrace  = 500 * time.Millisecond // after this long without a request, whose header may be in flight
+	stallGrace = 5 * time.Second        // after this long without a byte of a request body or a response
 	fullPoll   = 20 * time.Millisecond  // between searches for such a connection
 )
 

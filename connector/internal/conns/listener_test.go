@@ -15,7 +15,8 @@ import (
 	"nyala/raftlog/simnet"
 )
 
-// serve starts a server of n connections in a bubble, and returns what sends text on a new connection.
+// serve starts a server with n connections in a bubble, and returns a function that sends text on a
+// new connection.
 func serve(t *testing.T, n int, h http.HandlerFunc) (send func(text string) net.Conn) {
 	network := simnet.New(1)
 	server := &http.Server{Handler: h}
@@ -96,7 +97,7 @@ func TestSlowRequestsFinish(t *testing.T) {
 	})
 }
 
-func TestWaitingConnectionsGiveWay(t *testing.T) {
+func TestIdleConnectionsAreEvicted(t *testing.T) {
 	for name, request := range map[string]string{"silent": "", "idle": get, "half a header": get[:9], "body": halfPost, "answer": getLarge} {
 		synctest.Test(t, func(t *testing.T) {
 			send := serve(t, 2, answer)

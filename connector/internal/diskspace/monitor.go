@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// Interval is how often the node looks how full its disks are. In a second not much comes in.
+	// Interval is how often the node checks disk usage. Little data arrives in one second.
 	Interval = time.Second
-	// diskResume is how many percent less than node.disk must be in use until ingestion goes on, or a
-	// disk at the limit would stop and start it all the time.
+	// diskResume is how many percentage points usage must fall below node.disk before ingestion
+	// resumes. Without this hysteresis, a disk at the limit would pause and resume it constantly.
 	diskResume = 5
 )
 
@@ -27,27 +27,27 @@ type Options struct {
 	FS     vfs.FS
 	Data   string          // the data directory
 	WAL    string          // the name of the log's directory in Data
-	Homes  func() []string // the directories of tablets
+	Homes  func() []string // the tablet directories
 	Limit  int64           // percent in use
 	Stats  func() raftlog.Stats
 	Logger *slog.Logger
 }
 
-// Monitor knows how full the disks of the node's data are. Reads, flushes and merges never wait for
-// it: they need little, or give room back.
+// Monitor tracks the usage of the node's data disks. Reads, flushes and compactions never wait for
+// it, because they need little space or free some.
 type Monitor struct {
 	Options
 	mu struct {
 		sync.Mutex
-		disks  []Usage
-		full   string        // why ingestion waits; empty: it does not
-		goesOn chan struct{} // closed when it goes on; nil: it does not wait
+		disks   []Usage
+		full    string        // why ingestion is paused; empty if it is not
+		resumed chan struct{} // closed when ingestion resumes; nil unless it is paused
 	}
 }
 
-// Usage is how full the disk of one directory of the data is.
+// Usage is the usage of the disk that holds one directory.
 type Usage struct {
-	Name string // of the directory in data, or its whole path on another disk
+	Name string // relative to data, or the full path on another disk
 	vfs.Space
 	full bool
 }
@@ -59,7 +59,7 @@ func New(o Options) *Monitor {
 	return d
 }
 
-// Watch looks until ctx is done.
+// Watch polls until ctx is done.
 func (d *Monitor) Watch(ctx context.Context) {
 	tick := time.NewTicker(Interval)
 	defer tick.Stop()
@@ -73,8 +73,8 @@ func (d *Monitor) Watch(ctx context.Context) {
 	}
 }
 
-// look finds out how full the disks are, and has ingestion wait or go on. The log and the tablets may
-// be on several disks. Where nobody knows how full a disk is, nothing waits for it, unless the log does.
+// look measures disk usage, and pauses or resumes ingestion. The log and the tablets may be on
+// different disks. A disk of unknown usage pauses ingestion only if the log is out of space.
 func (d *Monitor) look() {
 	log := d.Stats().WAL
 	d.mu.Lock()
@@ -93,7 +93,7 @@ func (d *Monitor) look() {
 		}
 		use, own := Usage{Name: name, Space: space}, int64(0)
 		if name == d.WAL {
-			own = log.FreeBytes // it writes over these first
+			own = log.FreeBytes // the log reuses these first
 		}
 		limit := d.Limit
 		for _, b := range before {
@@ -105,12 +105,12 @@ func (d *Monitor) look() {
 		use.full = used >= limit
 		disks = append(disks, use)
 		if use.full && full == "" {
-			full = fmt.Sprintf("the disk of %s is %d %% full, with %d MiB free: make room on it, or give it more; reading from Kafka goes on below %d %%",
+			full = fmt.Sprintf("the disk of %s is %d %% full, with %d MiB free: free up space or enlarge the disk; reading from Kafka resumes below %d %%",
 				dir, used, space.Free>>20, d.Limit-diskResume)
 		}
 	}
 	if full == "" && log.Full != nil {
-		full = fmt.Sprintf("the log waits for room on its disk: make some: %v", log.Full)
+		full = fmt.Sprintf("the log is out of disk space: free up space on its disk: %v", log.Full)
 	}
 	d.set(disks, full)
 }
@@ -119,25 +119,25 @@ func (d *Monitor) set(disks []Usage, full string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.disks, d.mu.full = disks, full
-	switch waits := d.mu.goesOn != nil; {
+	switch waits := d.mu.resumed != nil; {
 	case full != "" && !waits:
-		d.mu.goesOn = make(chan struct{})
+		d.mu.resumed = make(chan struct{})
 		d.Logger.Warn("disk nearly full, reading from Kafka waits", "reason", full)
 	case full == "" && waits:
-		close(d.mu.goesOn)
-		d.mu.goesOn = nil
-		d.Logger.Info("disk has room again, reading from Kafka goes on")
+		close(d.mu.resumed)
+		d.mu.resumed = nil
+		d.Logger.Info("disk has free space again, reading from Kafka resumes")
 	}
 }
 
-// Reason says why ingestion waits; it is empty if it does not.
+// Reason returns why ingestion is paused, or "" if it is not.
 func (d *Monitor) Reason() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mu.full
 }
 
-// Disks returns how full the disks are that say so.
+// Disks returns the usage of the disks that report it.
 func (d *Monitor) Disks() []Usage {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -147,13 +147,13 @@ func (d *Monitor) Disks() []Usage {
 // Await waits until no disk is full, or ctx is done.
 func (d *Monitor) Await(ctx context.Context) error {
 	d.mu.Lock()
-	goesOn := d.mu.goesOn
+	resumed := d.mu.resumed
 	d.mu.Unlock()
-	if goesOn == nil {
+	if resumed == nil {
 		return nil
 	}
 	select {
-	case <-goesOn:
+	case <-resumed:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

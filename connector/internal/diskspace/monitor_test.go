@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// twoDisks says how much of the disks of tablets and of the log is in use, in percent.
+// twoDisks reports the usage of the tablets' disk and the log's disk, in percent.
 type twoDisks struct {
 	vfs.FS
 	tablets, wal int64
@@ -25,9 +25,9 @@ func (d *twoDisks) Space(name string) (vfs.Space, error) {
 	return vfs.Space{Free: 100 - used, Total: 100}, nil
 }
 
-// TestDiskRoom: reading waits from the limit on, and goes on at 5 % less. The log's own free files
-// count as room for the log alone. A log that waits is reason enough.
-func TestDiskRoom(t *testing.T) {
+// TestDiskLimitPausesAndResumes: reading pauses at the limit, and resumes 5 % below it. The log's
+// recycled files count as free space only for the log. A blocked log also pauses reading.
+func TestDiskLimitPausesAndResumes(t *testing.T) {
 	fs, log := &twoDisks{}, raftlog.Stats{}
 	d := &Monitor{Options: Options{
 		FS: fs, Data: "data", WAL: "wal", Homes: func() []string { return []string{"data/tablets"} }, Limit: 90,
@@ -48,9 +48,9 @@ func TestDiskRoom(t *testing.T) {
 		{10, 99, 10, nil, ""},
 		{10, 99, 9, nil, "the disk of data/wal is 90 % full"},
 		{10, 99, 15, nil, ""},
-		{10, 10, 0, syscall.ENOSPC, "the log waits for room"},
+		{10, 10, 0, syscall.ENOSPC, "the log is out of disk space"},
 		{-1, -1, 0, nil, ""},
-		{-1, -1, 0, syscall.ENOSPC, "the log waits for room"},
+		{-1, -1, 0, syscall.ENOSPC, "the log is out of disk space"},
 	} {
 		fs.tablets, fs.wal, log.WAL.FreeBytes, log.WAL.Full = step.tablets, step.wal, step.own, step.full
 		d.look()

@@ -10,11 +10,11 @@ import (
 	"unicode/utf8"
 )
 
-// textMark, in front of a cell, makes a spreadsheet take it as text.
+// textMark is the prefix that makes a spreadsheet treat a cell as text.
 const textMark = '\''
 
-// isFormula reports whether a spreadsheet may evaluate a cell of CSV. Some trim the cell first, and
-// East Asian ones also take the full-width signs.
+// isFormula reports whether a spreadsheet may evaluate a CSV cell. Some trim the cell first, and
+// East Asian ones also accept the full-width signs.
 func isFormula(cell []byte) bool {
 	first, _ := utf8.DecodeRune(bytes.TrimLeftFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }))
 	return strings.ContainsRune("=+-@＝＋－＠", first)

@@ -33,7 +33,7 @@ func AppendEscaped(b, text []byte) []byte {
 	return b
 }
 
-// Terminal is a writer that escapes as AppendEscaped does. Several goroutines may use it.
+// Terminal is a writer that escapes as AppendEscaped does. It is safe for concurrent use.
 type Terminal struct {
 	Raw io.Writer // the terminal itself, for the program's own colors and progress lines
 

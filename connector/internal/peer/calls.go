@@ -1,6 +1,6 @@
 package peer
 
-// Small calls between nodes, over the connections of the log.
+// Small RPCs between nodes, over the log's connections.
 
 import (
 	"context"
@@ -13,21 +13,21 @@ import (
 	"nyala/raftlog"
 )
 
-// The methods of small calls between nodes (raftlog.Log.Call).
+// The RPC methods (raftlog.Log.Call).
 const (
-	MethodHello    = 1 // asks who a node is and whether it knows a cluster
-	MethodRegister = 2 // asks a member of the system group to register the caller
-	MethodManifest = 3 // asks for the durable manifest of a group
-	MethodRested   = 4 // asks which tablets are ready to sleep
-	MethodRemains  = 5 // asks what a node has of groups that lost a majority
-	MethodGoOn     = 6 // has a node go on with its catalog alone
-	MethodClock    = 7 // asks for a node's clock
-	MethodDialBack = 8 // has a node connect to the caller
+	MethodHello        = 1 // returns a node's identity and whether it knows a cluster
+	MethodRegister     = 2 // registers the caller through a member of the system group
+	MethodManifest     = 3 // returns the durable manifest of a group
+	MethodRested       = 4 // returns which tablets are ready to sleep
+	MethodReplicaState = 5 // returns the state of a node's replicas after quorum loss
+	MethodForceLeader  = 6 // makes a node the catalog's only voter
+	MethodClock        = 7 // returns a node's clock
+	MethodDialBack     = 8 // makes a node connect to the caller
 )
 
 const (
-	CallLimit = 3 * time.Second  // of a call that writes nothing, and of one that does while disks are fast
-	CallMost  = 30 * time.Second // no call waits longer: it is made again
+	CallLimit = 3 * time.Second  // timeout of a call that writes nothing, or that writes to fast disks
+	CallMost  = 30 * time.Second // upper bound of the timeout; the call is then retried
 )
 
 // Call sends a request to a node and decodes its JSON response, within CallLimit. A []byte is sent as
@@ -60,8 +60,9 @@ func Serve[Q, A any](ctx context.Context, body []byte, handle func(context.Conte
 	return json.Marshal(response)
 }
 
-// AskEach queries nodes in parallel, within a time limit. Each node is in exactly one of the results.
-func AskEach[T any](ctx context.Context, nodes []string, limit time.Duration,
+// QueryEach queries nodes in parallel, within a time limit. Each node is in exactly one of the
+// results.
+func QueryEach[T any](ctx context.Context, nodes []string, limit time.Duration,
 	ask func(context.Context, string) (T, error)) (answers map[string]T, failed map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -84,7 +85,8 @@ func AskEach[T any](ctx context.Context, nodes []string, limit time.Duration,
 	return answers, failed
 }
 
-// ConnectedFirst puts replicas into the order in which to ask them, and keeps it otherwise.
+// ConnectedFirst moves the replicas on connected nodes to the front, and otherwise preserves the
+// order.
 func ConnectedFirst(log *raftlog.Log, replicas []catalog.Replica) []catalog.Replica {
 	var first, last []catalog.Replica
 	for _, r := range replicas {

@@ -42,15 +42,13 @@ func (h *Handshakes) Explain(r *raftlog.RejectedError) error {
 	case r.Objection == raftlog.OlderCopy:
 		return olderCopy(peer, "it", self)
 	case r.Objection == raftlog.Duplicate && r.Self:
-		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: "+
-			"stop this one. A new node needs its own id and an empty directory", self, h.Self.Data, peer)
+		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: stop this one. A new node needs its own id and an empty directory", self, h.Self.Data, peer)
 	case r.Objection == raftlog.Duplicate:
 		return fmt.Errorf("two processes run as %s with copies of one data directory: stop the one that was started last", peer)
 	case r.Objection == raftlog.OlderRelease:
 		return fmt.Errorf("an older nyala runs on %s, and the cluster has been upgraded: start the newer nyala there", peer)
 	}
-	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: "+
-		"if that lasts, check that its volume is mounted", peer)
+	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: if this persists, check that its volume is mounted", peer)
 }
 
 // OtherCluster returns the error for two nodes whose data directories belong to different clusters.
@@ -72,7 +70,7 @@ func olderCopy(node, dir, witness string) error {
 		"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover", node, dir, witness)
 }
 
-// explainSilence adds to the error of a request why the node may not have answered.
+// explainSilence adds to a request's error a likely reason why the node did not respond.
 func (h *Handshakes) explainSilence(node, address string, err error) error {
 	if known, ok := h.Catalog.Snapshot().Node(node); ok && h.Log.Hears(node, known.Incarnation) && !h.Log.Connected(node) {
 		return fmt.Errorf("%w; it connects to %s but cannot be reached at %s: check its `peer` address in every node's configuration",

@@ -18,31 +18,32 @@ import (
 )
 
 const (
-	peerDialLimit = 500 * time.Millisecond // for the peer port of another node to answer
-	peerAskAgain  = time.Minute            // after it did not, the node is asked at its http address for so long
+	peerDialLimit = 500 * time.Millisecond // timeout for connecting to another node's peer port
+	peerAskAgain  = time.Minute            // after a failure, the node's http address is used for this long
 )
 
-// Client asks other nodes by HTTP. It asks at the peer port first, and at the http address if
-// that fails: the node may be opening its files, or run a release that has to be rejected.
+// Client sends HTTP requests to other nodes. It tries the peer port first, and falls back to the
+// http address, because the node may be opening its files, or run a release that has to be
+// rejected.
 type Client struct {
 	nodes      []configs.ClusterNode
-	peers      *http.Client // over connections of the peer port
-	Users      *http.Client // to http addresses
-	handshakes *Handshakes  // nil: no node is ever rejected
+	peers      *http.Client // connects to peer ports
+	Users      *http.Client // connects to http addresses
+	handshakes *Handshakes  // if nil, no node is ever rejected
 	mu         struct {
 		sync.Mutex
-		silent map[string]time.Time // when the peer port of a node last did not answer HTTP, by node
+		silent map[string]time.Time // when each node's peer port last failed to serve HTTP
 	}
 }
 
-// errPeerSilent is a peer port that does not answer HTTP. It hides its cause, so that api.Client
-// does not take it for a node that is down.
+// errPeerSilent means that a peer port does not serve HTTP. It hides its cause, so that api.Client
+// does not conclude that the node is down.
 type errPeerSilent struct{ cause error }
 
 func (e *errPeerSilent) Error() string { return e.cause.Error() }
 
-// NewClient makes a client for the nodes of the configuration. dial opens a connection to an
-// address, and dialPeer one for HTTP to the peer port of a node.
+// NewClient creates a client for the configured nodes. dial connects to an address, and dialPeer
+// opens an HTTP connection to a node's peer port.
 func NewClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr string) (net.Conn, error),
 	dialPeer func(ctx context.Context, node string) (net.Conn, error), handshakes *Handshakes) *Client {
 	c := &Client{nodes: nodes, handshakes: handshakes}
@@ -54,7 +55,7 @@ func NewClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr 
 		}}}
 	}
 	c.Users = client(func(ctx context.Context, addr string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, CallLimit) // then another replica is asked
+		ctx, cancel := context.WithTimeout(ctx, CallLimit) // then another replica is tried
 		defer cancel()
 		return dial(ctx, addr)
 	})
@@ -71,14 +72,15 @@ func NewClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr 
 				return conn, nil
 			}
 		}
-		return nil, fmt.Errorf("connector: no node of the configuration has the peer address %s", addr)
+		return nil, fmt.Errorf("connector: no configured node has the peer address %s", addr)
 	})
 	return c
 }
 
-// Ask sends a GET to a node with an http address. The caller closes the answer's body.
+// Ask sends a GET request to a node with the given http address. The caller closes the response
+// body.
 func (c *Client) Ask(ctx context.Context, node, address, path string, query url.Values) (*http.Response, error) {
-	// A node whose handshake was rejected is not asked at its http address either.
+	// A node whose handshake was rejected is not contacted at its http address either.
 	port := Address(c.nodes, node)
 	if port != "" && (!c.isSilent(node) || c.handshakes.Rejection(node) != nil) {
 		client := api.Client{Server: port, HTTP: c.peers}
@@ -104,8 +106,8 @@ func (c *Client) Ask(ctx context.Context, node, address, path string, query url.
 	return res, err
 }
 
-// ClusterHeader carries the cluster id in HTTP requests between nodes. Those to a node's http address
-// pass no handshake.
+// ClusterHeader carries the cluster id in HTTP requests between nodes, because requests to a node's
+// http address bypass the handshake.
 const ClusterHeader = "Nyala-Cluster-Id"
 
 // clusterTransport adds the cluster id to requests.
@@ -130,7 +132,7 @@ func (c *Client) isSilent(node string) bool {
 	return ok && time.Since(at) < peerAskAgain
 }
 
-// Get reads a JSON answer into out.
+// Get decodes a JSON response into out.
 func (c *Client) Get(ctx context.Context, node, address, path string, out any) error {
 	res, err := c.Ask(ctx, node, address, path, nil)
 	if err != nil {
@@ -139,8 +141,8 @@ func (c *Client) Get(ctx context.Context, node, address, path string, out any) e
 	return decode(res, node, path, out)
 }
 
-// Post has another node do something, and reads its JSON answer into out. Only the peer port takes
-// it.
+// Post sends a POST request to another node, and decodes the JSON response into out. Only the peer
+// port accepts it.
 func (c *Client) Post(ctx context.Context, node, path string, out any) error {
 	client := api.Client{Server: Address(c.nodes, node), HTTP: c.peers}
 	if client.Server == "" {
@@ -156,7 +158,7 @@ func (c *Client) Post(ctx context.Context, node, path string, out any) error {
 func decode(res *http.Response, node, path string, out any) error {
 	defer res.Body.Close()
 	if err := json.NewDecoder(res.Body).Decode(out); err != nil {
-		return fmt.Errorf("connector: node %s: answer of %s: %w", node, path, err)
+		return fmt.Errorf("connector: node %s: response to %s: %w", node, path, err)
 	}
 	return nil
 }

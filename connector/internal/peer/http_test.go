@@ -12,8 +12,8 @@ import (
 	"nyala/configs"
 )
 
-// TestPeerClient asks a node that answers HTTP at its peer port, and one of the first release,
-// which refuses it there.
+// TestPeerClient queries a node that serves HTTP at its peer port, and one of release 9e26a73,
+// which does not.
 func TestPeerClient(t *testing.T) {
 	server := func(text string) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "%q", text) }))
@@ -24,11 +24,11 @@ func TestPeerClient(t *testing.T) {
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
-	refused := 0
+	rejected := 0
 	c := NewClient([]configs.ClusterNode{{ID: "new", Peer: "10.0.0.1:7401"}, {ID: "old", Peer: "10.0.0.2:7401"}}, dial,
 		func(ctx context.Context, node string) (net.Conn, error) {
 			if node == "old" {
-				refused++
+				rejected++
 				return nil, errors.New("connection purpose 3 is not known")
 			}
 			return dial(ctx, peers)
@@ -42,7 +42,7 @@ func TestPeerClient(t *testing.T) {
 			}
 		}
 	}
-	if refused != 1 {
-		t.Errorf("the peer port of the old node was tried %d times, want once a minute", refused)
+	if rejected != 1 {
+		t.Errorf("the peer port of the old node was tried %d times, want once a minute", rejected)
 	}
 }

@@ -1,6 +1,6 @@
 package recovery
 
-// Goes on after a majority of replicas is lost for good.
+// Recovery from permanent quorum loss.
 
 import (
 	"cmp"
@@ -41,16 +41,17 @@ type Options struct {
 	Logger    *slog.Logger
 }
 
-// Recoverer finds out what machines took with them that are lost for good, and has the rest go on.
+// Recoverer determines what was lost with permanently failed machines, and lets the remaining nodes
+// continue.
 //
-// Each step may be interrupted and repeated. If the system group lost its majority, the node with the
-// newest log of it goes on alone (GoOnHere). Then one command of the catalog does the rest
-// (catalog.Recover): the nodes carry out what it says of their replicas (package replicas).
+// Each step may be interrupted and repeated. If the system group lost its quorum, the node with its
+// newest log continues alone (ForceCatalogLeader). A single catalog command (catalog.Recover) then
+// does the rest: each node applies it to its replicas (package replicas).
 type Recoverer struct {
 	Options
 	catalog    *catalog.Catalog
-	nodes      []string    // of the configuration
-	recovering atomic.Bool // GoOnHere is under way
+	nodes      []string    // all configured nodes
+	recovering atomic.Bool // ForceCatalogLeader is running
 }
 
 // New returns a Recoverer.
@@ -62,28 +63,28 @@ func New(o Options) *Recoverer {
 	return r
 }
 
-// remain is what a node has of a group.
-type remain struct {
-	Index  uint64               `json:"index"` // of its last entry
+// replicaState is the state of a node's replica of a group.
+type replicaState struct {
+	Index  uint64               `json:"index"` // of its last log entry
 	Term   uint64               `json:"term"`
-	Ledger []catalog.Checkpoint `json:"ledger,omitempty"` // of a tablet: it has all records of its own below
+	Ledger []catalog.Checkpoint `json:"ledger,omitempty"` // of a tablet, which has all its records below these offsets
 }
 
-// remains is a node's answer to peer.MethodRemains.
-type remains struct {
-	Member  catalog.Member              `json:"member"` // who answers
-	System  remain                      `json:"system"`
-	Tablets map[catalog.TabletID]remain `json:"tablets"` // that run here
-	Next    catalog.TabletID            `json:"next"`    // above all tablets that the node has anything of
+// nodeState is a node's response to peer.MethodReplicaState.
+type nodeState struct {
+	Member  catalog.Member                    `json:"member"` // the responding node
+	System  replicaState                      `json:"system"`
+	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those running on the node
+	Next    catalog.TabletID                  `json:"next"`    // higher than every tablet that the node has data of
 }
 
-// GiveRemains answers peer.MethodRemains.
-func (r *Recoverer) GiveRemains(_ context.Context, ids []catalog.TabletID) (remains, error) {
+// ServeReplicaState handles peer.MethodReplicaState.
+func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID) (nodeState, error) {
 	system := r.System.Member()
 	if system == nil {
-		return remains{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.System.Self.Node)
+		return nodeState{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.System.Self.Node)
 	}
-	out := remains{Member: r.System.Self, Tablets: map[catalog.TabletID]remain{}}
+	out := nodeState{Member: r.System.Self, Tablets: map[catalog.TabletID]replicaState{}}
 	out.System.Index, out.System.Term = system.Last()
 	for _, id := range r.Log.Stored() {
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
@@ -93,7 +94,7 @@ func (r *Recoverer) GiveRemains(_ context.Context, ids []catalog.TabletID) (rema
 		if running == nil || running.Tablet.Err() != nil {
 			continue
 		}
-		var has remain
+		var has replicaState
 		has.Index, has.Term = running.Group.Last()
 		for s, next := range running.Tablet.Ledger().All() {
 			has.Ledger = append(has.Ledger, catalog.Checkpoint{Source: s, Next: next})
@@ -105,30 +106,30 @@ func (r *Recoverer) GiveRemains(_ context.Context, ids []catalog.TabletID) (rema
 	return out, nil
 }
 
-// recoveryPlan is what a recovery will do.
+// recoveryPlan describes what a recovery will do.
 type recoveryPlan struct {
 	api.Recovery
 	command catalog.Recover
 	left    []leftTablet
 }
 
-// leftTablet is what is left of a tablet that may lack records.
+// leftTablet is a surviving replica of a tablet that may lack records.
 type leftTablet struct {
 	table  string
 	ledger map[offsets.Source]int64
 }
 
-// holds tells whether the tablet has what becomes of a connector's records.
+// holds reports whether the tablet stores a connector's rows, dead letters or gaps.
 func (t *leftTablet) holds(k *catalog.Connector) bool {
 	return t.table == k.Table || t.table == schema.DeadLettersTable || t.table == schema.GapsTable
 }
 
-// plan finds out what the lost nodes took with them. Without names these are the nodes that do not
-// answer.
+// plan determines what was lost with the given nodes. If none is given, it assumes the unresponsive
+// nodes.
 func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
 	view := r.catalog.Snapshot()
 	if view.Format < catalog.FormatMembers {
-		return nil, web.Errorf(http.StatusConflict, "not_ready", "a recovery needs that every node has run this version of nyala, and the cluster has not noted that")
+		return nil, web.Errorf(http.StatusConflict, "not_ready", "recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
 	}
 	said, silent := r.askAll(ctx, view)
 	lost, err := checkLost(view, said, silent, lost)
@@ -144,7 +145,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	for _, s := range said {
 		p.command.NextTablet = max(p.command.NextTablet, s.Next)
 	}
-	if !hasMajority(r.System.Member().Members(), said) {
+	if !hasQuorum(r.System.Member().Members(), said) {
 		for _, name := range r.nodes {
 			if s, ok := said[name]; ok && (p.Catalog == "" || s.System.newer(said[p.Catalog].System)) {
 				p.Catalog = name
@@ -152,7 +153,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		}
 	}
 	for _, t := range view.Tablets {
-		if t.ID != catalog.SystemTablet && !hasMajority(raftMembers(t), said) {
+		if t.ID != catalog.SystemTablet && !hasQuorum(raftMembers(t), said) {
 			p.add(view, t, said)
 		}
 	}
@@ -166,25 +167,26 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	return p, nil
 }
 
-// newer tells whether a replica has more of what was agreed than another one.
-func (m remain) newer(o remain) bool {
+// newer reports whether a replica's log is more up to date than another's.
+func (m replicaState) newer(o replicaState) bool {
 	return cmp.Or(cmp.Compare(m.Term, o.Term), cmp.Compare(m.Index, o.Index)) > 0
 }
 
-// askAll asks all nodes what they have. silent says why some did not answer.
-func (r *Recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said map[string]remains, silent map[string]error) {
+// askAll queries all nodes for the state of their replicas. silent holds the errors of those that
+// did not respond.
+func (r *Recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said map[string]nodeState, silent map[string]error) {
 	ids := []catalog.TabletID{}
 	for _, t := range view.Tablets {
 		ids = append(ids, t.ID)
 	}
-	return peer.AskEach(ctx, r.nodes, peer.CallLimit, func(ctx context.Context, node string) (remains, error) {
-		return peer.Call[remains](ctx, r.Log, node, peer.MethodRemains, ids)
+	return peer.QueryEach(ctx, r.nodes, peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
+		return peer.Call[nodeState](ctx, r.Log, node, peer.MethodReplicaState, ids)
 	})
 }
 
-// checkLost returns the nodes that are lost: those that do not answer, or have lost their data. If some
-// are named, these must be all of them.
-func checkLost(view *catalog.Snapshot, said map[string]remains, silent map[string]error, named []string) (lost []string, err error) {
+// checkLost returns the lost nodes: those that do not respond or have lost their data. If any are
+// named, the names must match them exactly.
+func checkLost(view *catalog.Snapshot, said map[string]nodeState, silent map[string]error, named []string) (lost []string, err error) {
 	for _, node := range view.Nodes {
 		if !runs(said, node.Member()) {
 			lost = append(lost, node.Name)
@@ -198,21 +200,21 @@ func checkLost(view *catalog.Snapshot, said map[string]remains, silent map[strin
 			return nil, web.Errorf(http.StatusNotFound, "node_not_found", "there is no node %q", name)
 		}
 		if !slices.Contains(lost, name) {
-			return nil, web.Errorf(http.StatusConflict, "node_up", "node %s answers, and has its data: it is not lost", name)
+			return nil, web.Errorf(http.StatusConflict, "node_up", "node %s answers and has its data: it is not lost", name)
 		}
 	}
 	for _, name := range lost {
 		if !slices.Contains(named, name) {
-			return nil, web.Errorf(http.StatusConflict, "node_down", "node %s does not answer: start it, for it may have what the others took with them, or name it as lost, too (%v)", name, silent[name])
+			return nil, web.Errorf(http.StatusConflict, "node_down", "node %s does not answer: start it, since it may have data that the others lost, or name it as lost too (%v)", name, silent[name])
 		}
 	}
 	return lost, nil
 }
 
-// runs tells whether a member answered: a node that lost its data is another one.
-func runs(said map[string]remains, m catalog.Member) bool { return said[m.Node].Member == m }
+// runs reports whether a member responded. A node that lost its data is a different member.
+func runs(said map[string]nodeState, m catalog.Member) bool { return said[m.Node].Member == m }
 
-// raftMembers are the replicas of a tablet that vote.
+// raftMembers converts a tablet's replicas to Raft members.
 func raftMembers(t *catalog.Tablet) (members []raftlog.Member) {
 	for _, r := range t.Replicas {
 		members = append(members, raftlog.Member{Node: r.Node, Incarnation: r.Incarnation, Voter: r.Voter})
@@ -220,8 +222,8 @@ func raftMembers(t *catalog.Tablet) (members []raftlog.Member) {
 	return members
 }
 
-// hasMajority tells whether a majority of a group's voters answered.
-func hasMajority(members []raftlog.Member, said map[string]remains) bool {
+// hasQuorum reports whether a quorum of a group's voters responded.
+func hasQuorum(members []raftlog.Member, said map[string]nodeState) bool {
 	voters, left := 0, 0
 	for _, m := range members {
 		if m.Voter {
@@ -234,13 +236,13 @@ func hasMajority(members []raftlog.Member, said map[string]remains) bool {
 	return left > voters/2
 }
 
-// add plans how a tablet goes on that lost its majority. One that sleeps lacks nothing: all of its
-// replicas had the same rows.
-func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[string]remains) {
+// add plans the recovery of a tablet that lost its quorum. A sleeping tablet lacks nothing, because
+// all its replicas had the same rows.
+func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[string]nodeState) {
 	table, _ := view.TableByID(t.Table)
 	partition, _ := table.PartitionOf(t)
 	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket, Whole: t.Asleep != nil}
-	var best remain
+	var best replicaState
 	var from catalog.Member
 	for _, m := range t.Replicas {
 		has, open := said[m.Node].Tablets[t.ID]
@@ -262,7 +264,8 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[s
 	}
 }
 
-// fall is how far the checkpoints of a connector must fall, nil if no tablet may lack its records.
+// fall returns how far a connector's checkpoints must be rewound, or nil if no tablet can lack its
+// records.
 func (p *recoveryPlan) fall(k *catalog.Connector, checkpoints []catalog.Checkpoint) *catalog.Fallen {
 	var left []leftTablet
 	for _, t := range p.left {
@@ -287,8 +290,8 @@ func (p *recoveryPlan) fall(k *catalog.Connector, checkpoints []catalog.Checkpoi
 	return f
 }
 
-// missing lists the records of a connector that some tablets may lack, and asks Kafka which of them it
-// still has.
+// missing lists the records of a connector that some tablets may lack, and checks which of them
+// Kafka still has.
 func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, from []catalog.Position) []api.MissingRecord {
 	var sources []ingest.RereadSource
 	for _, p := range from {
@@ -320,7 +323,7 @@ func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *cata
 	return out
 }
 
-// askKafka fills in what Kafka has of the sources of a connector.
+// askKafka fills in the offsets that Kafka still has for a connector's sources.
 func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
 	configured := r.Config.Connectors
 	i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name })
@@ -340,7 +343,7 @@ func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *cat
 	return kafka.Sources(), nil
 }
 
-// ServePlan answers what a recovery would do.
+// ServePlan responds with what a recovery would do.
 func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
 	plan, err := r.asked(req)
 	if err != nil {
@@ -361,10 +364,10 @@ func (r *Recoverer) asked(req *http.Request) (*recoveryPlan, error) {
 	return r.plan(req.Context(), lost)
 }
 
-// ServeRecover carries a recovery out. The lost nodes must be named.
+// ServeRecover executes a recovery. The request must name the lost nodes.
 func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error {
 	if req.URL.Query().Get("lost") == "" {
-		return web.BadRequest("name the nodes that are lost for good: lost=n2,n3")
+		return web.BadRequest("name the permanently lost nodes: lost=n2,n3")
 	}
 	plan, err := r.asked(req)
 	if err != nil {
@@ -375,19 +378,19 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 		if err := r.recoverCatalog(req.Context(), plan); err != nil {
 			return err
 		}
-		if plan, err = r.asked(req); err != nil { // with all that the newest catalog has
+		if plan, err = r.asked(req); err != nil { // plan again with the newest catalog
 			return err
 		}
 	}
-	if len(plan.Tablets) > 0 { // also if none has a replica left: empty directories wait for this to join
-		if err := r.carryOut(req.Context(), plan); err != nil {
+	if len(plan.Tablets) > 0 { // even if none has a replica left: empty directories cannot join until then
+		if err := r.apply(req.Context(), plan); err != nil {
 			return err
 		}
 	}
 	return web.WriteJSON(w, out)
 }
 
-// recoverCatalog has the node with the newest catalog go on with it, and waits until it leads.
+// recoverCatalog makes the node with the newest catalog continue alone, and waits until it leads.
 func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) error {
 	body, err := json.Marshal(catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet})
 	if err != nil {
@@ -395,22 +398,22 @@ func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
 	defer cancel()
-	if _, err := r.Log.Call(ctx, plan.Catalog, peer.MethodGoOn, body); err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s does not go on with its catalog yet, try again: %v", plan.Catalog, err)
+	if _, err := r.Log.Call(ctx, plan.Catalog, peer.MethodForceLeader, body); err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v", plan.Catalog, err)
 	}
 	_, err = r.System.Latest(ctx)
 	return err
 }
 
-// GoOnHere answers peer.MethodGoOn: this node goes on with its catalog alone. The body is the first command
-// that the catalog gets then.
-func (r *Recoverer) GoOnHere(ctx context.Context, body []byte) error {
+// ForceCatalogLeader handles peer.MethodForceLeader: this node becomes the system group's only
+// voter. The body is the first command that the catalog then applies.
+func (r *Recoverer) ForceCatalogLeader(ctx context.Context, body []byte) error {
 	var command catalog.Recover
 	if err := json.Unmarshal(body, &command); err != nil {
 		return fmt.Errorf("connector: recovery of the catalog: %w", err)
 	}
 	if !r.recovering.CompareAndSwap(false, true) {
-		return errors.New("connector: the catalog is being recovered already")
+		return errors.New("connector: the catalog is already being recovered")
 	}
 	defer r.recovering.Store(false)
 	if err := r.awaitNoLeader(ctx); err != nil {
@@ -420,14 +423,14 @@ func (r *Recoverer) GoOnHere(ctx context.Context, body []byte) error {
 	if err := r.System.StartAlone(ctx, r.Log, command); err != nil {
 		return err
 	}
-	r.Logger.Warn("the catalog goes on after a majority was lost", "lost", command.Lost)
+	r.Logger.Warn("catalog recovered after quorum loss", "lost", command.Lost)
 	return nil
 }
 
-// leaderLapse is longer than a node believes in a leader that has lost its majority.
+// leaderLapse exceeds the time for which a node follows a leader that has lost its quorum.
 const leaderLapse = 10 * time.Second
 
-// awaitNoLeader refuses if the system group keeps a leader.
+// awaitNoLeader fails if the system group keeps its leader.
 func (r *Recoverer) awaitNoLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderLapse)
 	defer cancel()
@@ -442,13 +445,13 @@ func (r *Recoverer) awaitNoLeader(ctx context.Context) error {
 	}
 }
 
-// carryOut has the catalog go on without what is lost, and waits until this node knows.
-func (r *Recoverer) carryOut(ctx context.Context, plan *recoveryPlan) error {
+// apply proposes the recovery to the catalog, and waits until this node has applied it.
+func (r *Recoverer) apply(ctx context.Context, plan *recoveryPlan) error {
 	done, err := r.System.Propose(ctx, plan.command)
 	if err != nil {
 		return system.AsConflict(err)
 	}
-	r.Logger.Warn("tablets go on after a majority was lost", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
+	r.Logger.Warn("tablets recovered after quorum loss", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
 	_, err = r.catalog.Await(ctx, done.Generation)
 	return err
 }

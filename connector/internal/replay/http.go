@@ -15,8 +15,8 @@ import (
 	"nyala/connector/web"
 )
 
-// ServeReplay replays dead letters and streams how far it is. What fails after the first line is in
-// the last one.
+// ServeReplay replays dead letters and streams the progress. An error after the first line is
+// reported in the last line.
 func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
 	q, err := web.Parameters(req, "connector", "topic", "partition", "from", "to", "limit", "dry_run")
 	if err != nil {
@@ -29,7 +29,7 @@ func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
 	out := json.NewEncoder(w)
 	r, err := s.Begin(request, func(p api.Replay) error {
 		if err := out.Encode(p); err != nil {
-			return fmt.Errorf("connector: the one who asked for the replay is gone: %w", err)
+			return fmt.Errorf("connector: the replay's client has disconnected: %w", err)
 		}
 		return http.NewResponseController(w).Flush()
 	})
@@ -39,12 +39,12 @@ func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	last := r.RunAll(req.Context())
 	if err := out.Encode(last); err != nil {
-		s.Logger.Warn("replay ended, and who asked for it is gone", "run", last.Run, "replayed", last.Replayed)
+		s.Logger.Warn("replay ended after its client disconnected", "run", last.Run, "replayed", last.Replayed)
 	}
 	return nil
 }
 
-// RunAll replays, and returns the last that is to be said.
+// RunAll executes the replay, and returns the final report.
 func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	log := r.Logger.With("run", r.progress.Run)
 	log.Info("replay begins", "where", strings.Join(r.request.Where, " and "), "dry", r.request.Dry)
@@ -60,12 +60,12 @@ func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	return last
 }
 
-// textIs is the condition that a column has a value.
+// textIs returns the condition that a column equals text.
 func textIs(column, text string) string {
 	return column + " = '" + strings.ReplaceAll(text, "'", "''") + "'"
 }
 
-// parseReplay reads the selection out of a URL.
+// parseReplay parses the selection from a URL's query.
 func parseReplay(q url.Values) (r Request, err error) {
 	number := func(key string, bits int) (int64, bool) {
 		text := q.Get(key)

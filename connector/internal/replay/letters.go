@@ -1,6 +1,6 @@
 package replay
 
-// Letters that nobody has taken up; rows of nyala.replays.
+// Unclaimed dead letters, and the rows of nyala.replays.
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ import (
 	"nyala/store/schema"
 )
 
-// columns of nyala.replays, in its schema's order. The first four are the key, and the same as in
+// Columns of nyala.replays, in schema order. The first four are the key, the same as in
 // nyala.dead_letters.
 const (
 	replayTopicID = iota
@@ -40,7 +40,7 @@ const (
 	replayNote
 )
 
-// columns of nyala.dead_letters behind the key, in the order in which they are read.
+// Columns of nyala.dead_letters after the key, in the order in which they are read.
 const (
 	letterTopic = iota + 4
 	letterTimestamp
@@ -70,17 +70,16 @@ func names(s *schema.Schema) []string {
 	return out
 }
 
-// freshLetters are the selected dead letters that nobody has taken up, in the order of their keys,
-// as of one timestamp. A claim that is made afterwards is met when ours is written: the first one
-// wins.
-type freshLetters struct {
+// unclaimedLetters iterates over the selected unclaimed dead letters in key order, as of one
+// timestamp. A later claim conflicts with ours when that is written, and the first one wins.
+type unclaimedLetters struct {
 	letters *query.Cursor
 	claims  *query.Cursor
-	ended   bool // there are no more claims
+	ended   bool // claims is exhausted
 	streams []query.Stream
 }
 
-func (r *Replay) letters(ctx context.Context) (*freshLetters, error) {
+func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
 	letters, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.Where, Order: query.OrderKey})
 	if err != nil {
 		return nil, err
@@ -89,15 +88,15 @@ func (r *Replay) letters(ctx context.Context) (*freshLetters, error) {
 	if err != nil {
 		return nil, errors.Join(err, letters.Stream.Close())
 	}
-	return &freshLetters{
+	return &unclaimedLetters{
 		letters: query.NewCursor(schema.DeadLetters(), letters.Columns, letters.Stream),
 		claims:  query.NewCursor(schema.Replays(), claims.Columns, claims.Stream),
 		streams: []query.Stream{letters.Stream, claims.Stream},
 	}, nil
 }
 
-// next goes to the next letter without a claim; io.EOF: there is none.
-func (f *freshLetters) next() error {
+// next advances to the next unclaimed dead letter, or returns io.EOF.
+func (f *unclaimedLetters) next() error {
 	for {
 		if err := f.letters.Next(); err != nil {
 			return err
@@ -109,7 +108,7 @@ func (f *freshLetters) next() error {
 	}
 }
 
-func (f *freshLetters) taken() (bool, error) {
+func (f *unclaimedLetters) taken() (bool, error) {
 	for !f.ended {
 		if f.claims.Rows != nil {
 			switch c := bytes.Compare(f.claims.Key(), f.letters.Key()); {
@@ -128,22 +127,22 @@ func (f *freshLetters) taken() (bool, error) {
 	return false, nil
 }
 
-// Close ends both reads.
-func (f *freshLetters) Close() {
+// Close closes both reads.
+func (f *unclaimedLetters) Close() {
 	for _, s := range f.streams {
 		s.Close()
 	}
 }
 
-func (f *freshLetters) connector() string { return string(f.letters.Value(replayConnector).Bytes) }
+func (f *unclaimedLetters) connector() string { return string(f.letters.Value(replayConnector).Bytes) }
 
-// bytes is what taking up the letter may take: its own bytes, and its row's.
-func (f *freshLetters) bytes() int64 {
+// bytes estimates the memory needed to claim the dead letter: its own size plus its row's.
+func (f *unclaimedLetters) bytes() int64 {
 	return 2*int64(len(f.letters.Value(letterKey).Bytes)+len(f.letters.Value(letterValue).Bytes)+len(f.letters.Value(letterHeaders).Bytes)) + 256
 }
 
-// letter is valid until next.
-func (f *freshLetters) letter() *ingest.DeadLetter {
+// letter returns the current dead letter, which is valid until next is called.
+func (f *unclaimedLetters) letter() *ingest.DeadLetter {
 	v := f.letters.Value
 	return &ingest.DeadLetter{
 		Topic: string(v(letterTopic).Bytes), Partition: int32(v(replayPartition).Int), Offset: v(replayOffset).Int, Timestamp: v(letterTimestamp).Int,
@@ -151,7 +150,7 @@ func (f *freshLetters) letter() *ingest.DeadLetter {
 	}
 }
 
-// bytesOrNil tells a value of no bytes from none: a tombstone has none.
+// bytesOrNil distinguishes an empty value from a null one, as in a tombstone.
 func bytesOrNil(v schema.Value) []byte {
 	if v.Null {
 		return nil
@@ -159,7 +158,7 @@ func bytesOrNil(v schema.Value) []byte {
 	return append([]byte{}, v.Bytes...)
 }
 
-func sampleOf(f *freshLetters, table string, v *ingest.Verdict) api.ReplayLetter {
+func sampleOf(f *unclaimedLetters, table string, v *ingest.Verdict) api.ReplayLetter {
 	l := f.letter()
 	s := api.ReplayLetter{Connector: f.connector(), Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Stage: v.Stage, Reason: v.Reason}
 	if v.Row != nil {
@@ -168,8 +167,8 @@ func sampleOf(f *freshLetters, table string, v *ingest.Verdict) api.ReplayLetter
 	return s
 }
 
-// appendClaim appends the row of nyala.replays by which run r takes a letter up.
-func appendClaim(rows *batch.Builder, f *freshLetters, r *Replay, table string, v *ingest.Verdict) {
+// appendClaim appends the row of nyala.replays with which run r claims a dead letter.
+func appendClaim(rows *batch.Builder, f *unclaimedLetters, r *Replay, table string, v *ingest.Verdict) {
 	k := rows.Columns
 	for i := range replayTopic {
 		k[i].AppendValue(f.letters.Value(i))
@@ -185,10 +184,10 @@ func appendClaim(rows *batch.Builder, f *freshLetters, r *Replay, table string, 
 	k[replayNote].AppendNull()
 }
 
-// openClaims are rows of nyala.replays that have their row.
+// openClaims are rows of nyala.replays whose row column is set.
 type openClaims struct{ *batch.Batch }
 
-// nextClaims takes the next rows of a stream of all columns.
+// nextClaims returns the next non-empty batch of a stream of all columns.
 func nextClaims(in query.Stream) (*openClaims, error) {
 	for {
 		b, err := in.Next()
@@ -201,7 +200,7 @@ func nextClaims(in query.Stream) (*openClaims, error) {
 	}
 }
 
-// byTable gives the claims of each table, in their order.
+// byTable yields the claims of each table, in order.
 func (o *openClaims) byTable() iter.Seq2[string, []int] {
 	of := map[string][]int{}
 	for row := range o.Rows {
@@ -227,7 +226,7 @@ func (o *openClaims) claim(row int) (ingest.Claim, error) {
 	name := string(o.Columns[replayOperation].Bytes(row))
 	op, ok := operationOf(name)
 	if !ok {
-		return ingest.Claim{}, web.Errorf(http.StatusInternalServerError, "claim_unknown", "table %s: operation %q is unknown: was it written by a newer nyala?", schema.ReplaysTable, name)
+		return ingest.Claim{}, web.Errorf(http.StatusInternalServerError, "claim_unknown", "table %s: unknown operation %q: it may have been written by a newer nyala", schema.ReplaysTable, name)
 	}
 	return ingest.Claim{
 		Source:   offsets.Source{Connector: read.ReplayPrefix + string(o.Columns[replayConnector].Bytes(row)), Topic: o.run(row)},
@@ -235,7 +234,7 @@ func (o *openClaims) claim(row int) (ingest.Claim, error) {
 	}, nil
 }
 
-// appendMark appends a claim's row as it is once it is carried out.
+// appendMark appends a claim's row, marked as applied.
 func (o *openClaims) appendMark(rows *batch.Builder, row int, now int64, note string) {
 	for i := range rows.Columns {
 		k := &rows.Columns[i]

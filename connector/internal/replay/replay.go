@@ -1,6 +1,6 @@
 package replay
 
-// Replay: dead letters become rows, once: judge, claim, carry out, mark.
+// Replay turns dead letters into rows exactly once: judge, claim, apply, mark.
 
 import (
 	"cmp"
@@ -27,38 +27,39 @@ import (
 	"nyala/store/schema"
 )
 
-// Replay puts dead letters in again: those that their connector would take today become rows of its
-// table, once, whatever is interrupted or done twice.
+// Replay reprocesses dead letters. Those that their connector would now accept become rows of its
+// table exactly once, even if steps are interrupted or repeated.
 //
-// It decides first, and carries out then.
+// It first decides, and then applies the decision.
 //
-//  1. Judge. A letter that nobody has taken up is decoded by its connector's present settings. One
-//     that is still no row is only counted.
-//  2. Claim. What it becomes - the very row - goes into nyala.replays under the letter's key,
-//     together with the run's random id and a sequence number. It is an insert: the first one wins,
-//     so a letter is taken up once for ever, by one run, as one row. The next claims of a run are
-//     written only after the last ones were acknowledged.
-//  3. Carry out. Claims are read back and sent to their tablets as rows of the source
-//     (replay:connector, run, 0) with the sequence number as the offset. A replay begins with the
-//     claims of all runs, and sends those that a tablet's ledger lacks. Then it sends its own.
-//  4. Mark. The claim gets the time. It keeps the row, which a tablet may lose in a recovery.
+//  1. Judge. An unclaimed dead letter is decoded with its connector's current settings. If it still
+//     fails, it is only counted.
+//  2. Claim. The resulting row is stored in nyala.replays under the dead letter's key, with the
+//     run's random id and a sequence number. This is an insert, so the first claim wins: a dead
+//     letter is claimed only once, by one run, as one row. A run writes its next claims only after
+//     the previous ones were acknowledged.
+//  3. Apply. Claims are read back and sent to their tablets as rows of the source
+//     (replay:connector, run, 0), with the sequence number as the offset. A replay starts with the
+//     claims of all runs, and sends those missing from a tablet's ledger. Then it sends its own.
+//  4. Mark. The claim is stamped with the time. It keeps the row, which a tablet may lose in a
+//     recovery.
 //
-// Why this is exactly once. A row's tablet and bytes are fixed by its claim, not by what is
-// configured when it is sent: so all who ever send it, the run itself, one that finishes it, one
-// that wakes up after hours, send the same rows at the same offsets of the same source, which is
-// all that the ledger needs. What a reader sees of a run's claims is all below some sequence
-// number, so its segments never speak for a claim that it does not know. A mark is only a report:
-// what is sent depends on the ledgers alone (ingest.ClaimWriter).
+// This is exactly-once because a row's tablet and bytes are fixed by its claim, not by the settings
+// at send time. Every sender (the run itself, one that finishes it, or one that resumes after
+// hours) sends the same rows at the same offsets of the same source, which is all that the ledger
+// needs. A reader sees a prefix of a run's claims by sequence number, so its segments never cover a
+// claim that it has not seen. A mark is only informational: what is sent depends on the ledgers
+// alone (ingest.ClaimWriter).
 //
-// Deciding when a letter is sent, and only noting that it is being worked on, was rejected:
-// settings that change between two attempts could send one letter to two keys, and which of them
-// was applied would be a question to all tablets.
+// Decoding at send time, and only recording that work is in progress, would not be enough. Settings
+// that change between two attempts could send one dead letter to two keys, and only a query of all
+// tablets could show which was applied.
 type Replay struct {
 	*Replayer
 	request  Request
 	run      offsets.TopicID
 	writer   *ingest.ClaimWriter
-	judges   map[string]*ingest.Judge // by connector; nil: there is none, see why
+	judges   map[string]*ingest.Judge // by connector; nil if there is none, with the reason in why
 	why      map[string]string
 	sequence int64
 	progress api.Replay
@@ -75,7 +76,7 @@ type Options struct {
 	Reader     *read.Reader
 	Router     func() ingest.Router // for the tables that exist at the time of the call
 	WriteRows  func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
-	Acquire    func(ctx context.Context, bytes int64) error // takes memory for what is read
+	Acquire    func(ctx context.Context, bytes int64) error // reserves memory for the data read
 	Release    func(bytes int64)
 	Faults     *control.Faults
 	Now        func() time.Time
@@ -90,34 +91,33 @@ type Replayer struct{ Options }
 // New returns a Replayer.
 func New(o Options) *Replayer { return &Replayer{o} }
 
-// Breaks is how tests make the steps of replays small and interrupt them; zero values are
-// those of users.
+// Breaks lets tests shrink and interrupt the steps of replays. It is zero in production.
 type Breaks struct {
-	Letters   int // of one step
+	Letters   int // dead letters per step
 	EntryRows int
 	After     func(ctx context.Context, step string) error // called after each step; an error ends the replay there
 }
 
-// Request selects letters; the zero value is all of them.
+// Request selects dead letters; the zero value selects all.
 type Request struct {
 	Where []string // conditions on nyala.dead_letters
-	ours  []string // conditions on nyala.replays: whose earlier claims are carried out
-	Limit int64    // letters looked at; 0: all
+	ours  []string // conditions on nyala.replays that select the earlier claims to apply
+	Limit int64    // maximum number of dead letters to examine; 0 means all
 	Dry   bool
 }
 
 const (
-	replayLetters = 2048    // of one step: each costs a read of nyala.replays
-	replayBytes   = 1 << 20 // likewise, of what they hold
-	replaySample  = 1000    // letters that a dry run lists
+	replayLetters = 2048    // per step; each step costs a read of nyala.replays
+	replayBytes   = 1 << 20 // bytes of dead letters per step
+	replaySample  = 1000    // dead letters that a dry run lists
 )
 
-// Begin makes a replay that tells report how far it is. RunAll carries it out.
+// Begin creates a replay that passes its progress to report. RunAll executes it.
 func (s *Replayer) Begin(request Request, report func(api.Replay) error) (*Replay, error) {
 	r := s.newReplay(request)
 	r.report = report
 	if _, err := io.ReadFull(s.Entropy, r.run[:]); err != nil {
-		return nil, fmt.Errorf("connector: id of a replay: %w", err)
+		return nil, fmt.Errorf("connector: replay id: %w", err)
 	}
 	r.progress.Run, r.progress.Dry = read.TopicID(r.run), request.Dry
 	return r, nil
@@ -130,13 +130,13 @@ func (s *Replayer) newReplay(request Request) *Replay {
 	return r
 }
 
-// all replays what is selected, step by step.
+// all replays the selected dead letters, step by step.
 func (r *Replay) all(ctx context.Context) error {
-	if _, err := r.System.Latest(ctx); err != nil { // a node whose catalog is behind would judge by older settings
+	if _, err := r.System.Latest(ctx); err != nil { // a lagging catalog would judge by outdated settings
 		return err
 	}
 	if !r.request.Dry {
-		if err := r.carryOut(ctx, r.request.ours...); err != nil {
+		if err := r.apply(ctx, r.request.ours...); err != nil {
 			return err
 		}
 	}
@@ -154,7 +154,7 @@ func (r *Replay) all(ctx context.Context) error {
 		}
 		if err == nil && claims.Rows() > 0 {
 			if err = r.claim(ctx, claims); err == nil {
-				err = r.carryOut(ctx, textIs("run", r.progress.Run), fmt.Sprint("sequence >= ", first))
+				err = r.apply(ctx, textIs("run", r.progress.Run), fmt.Sprint("sequence >= ", first))
 			}
 		}
 		r.Release(held)
@@ -170,9 +170,9 @@ func (r *Replay) all(ctx context.Context) error {
 	}
 }
 
-// step judges the next letters, and returns the claims on those that are rows, and the memory that
-// was taken for them. The error is io.EOF behind the last letter.
-func (r *Replay) step(ctx context.Context, letters *freshLetters) (claims *batch.Builder, held int64, err error) {
+// step judges the next dead letters. It returns claims for those that decode to rows, and the
+// memory reserved for them. The error is io.EOF after the last dead letter.
+func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (claims *batch.Builder, held int64, err error) {
 	claims = ingest.SystemRows(schema.Replays())
 	for seen := 0; seen < cmp.Or(r.Breaks.Letters, replayLetters) && held < replayBytes; seen++ {
 		if r.request.Limit > 0 && r.progress.Letters >= r.request.Limit {
@@ -194,7 +194,7 @@ func (r *Replay) step(ctx context.Context, letters *freshLetters) (claims *batch
 		}
 		switch {
 		case verdict.Row == nil:
-			r.refuse(letters.connector(), &verdict)
+			r.reject(letters.connector(), &verdict)
 		case r.request.Dry:
 			r.progress.Replayed++
 		default:
@@ -208,7 +208,7 @@ func (r *Replay) step(ctx context.Context, letters *freshLetters) (claims *batch
 	return claims, held, nil
 }
 
-// judge decides on a letter, if this node knows how.
+// judge decodes a dead letter, if this node has its connector.
 func (r *Replay) judge(ctx context.Context, connector string, l *ingest.DeadLetter) (ingest.Verdict, string, error) {
 	j, ok := r.judges[connector]
 	if !ok {
@@ -225,12 +225,12 @@ func (r *Replay) judge(ctx context.Context, connector string, l *ingest.DeadLett
 	return v, j.Table(), err
 }
 
-// judgeOf makes the judge of a connector. It decides by the settings in force, which are the same
-// on all nodes.
+// judgeOf creates a connector's judge. It uses the settings in force, which are the same on all
+// nodes.
 func (s *Replayer) judgeOf(name string) (*ingest.Judge, error) {
 	i := slices.IndexFunc(s.Connectors, func(c configs.Connector) bool { return c.Name == name })
 	if i < 0 {
-		return nil, fmt.Errorf("connector %s is not in the configuration of node %s: who took its records can no longer be asked", name, s.Node)
+		return nil, fmt.Errorf("connector %s is not in the configuration of node %s: cannot decode its dead letters", name, s.Node)
 	}
 	o, err := s.OptionsOf(s.Connectors[i])
 	if err != nil {
@@ -239,7 +239,7 @@ func (s *Replayer) judgeOf(name string) (*ingest.Judge, error) {
 	return ingest.NewJudge(o), nil
 }
 
-func (r *Replay) refuse(connector string, v *ingest.Verdict) {
+func (r *Replay) reject(connector string, v *ingest.Verdict) {
 	for i := range r.progress.Refused {
 		if f := &r.progress.Refused[i]; f.Connector == connector && f.Stage == v.Stage && f.Code == v.Code {
 			f.Letters++
@@ -249,7 +249,7 @@ func (r *Replay) refuse(connector string, v *ingest.Verdict) {
 	r.progress.Refused = append(r.progress.Refused, api.ReplayRefusal{Connector: connector, Stage: v.Stage, Code: v.Code, Letters: 1, Reason: v.Reason})
 }
 
-// claim writes claims down. Those whose letter has one already change nothing.
+// claim writes claims. A claim for an already claimed dead letter has no effect.
 func (r *Replay) claim(ctx context.Context, claims *batch.Builder) error {
 	if err := r.hook(ctx, "judged"); err != nil {
 		return err
@@ -260,9 +260,10 @@ func (r *Replay) claim(ctx context.Context, claims *batch.Builder) error {
 	return r.hook(ctx, "claimed")
 }
 
-// carryOut sends the rows of the selected claims and marks them, in the order of the letters' keys,
-// which is that of each run's sequence too. Claims that an older release marked have no row.
-func (r *Replay) carryOut(ctx context.Context, where ...string) error {
+// apply sends the rows of the selected claims and marks them. It works in the order of the dead
+// letters' keys, which is also each run's sequence order. Claims marked by an older release have no
+// row.
+func (r *Replay) apply(ctx context.Context, where ...string) error {
 	out, err := r.Reader.Rows(ctx, schema.ReplaysTable, query.Request{
 		Columns: names(schema.Replays()), Where: append([]string{"row is not null"}, where...), Order: query.OrderKey,
 	})
@@ -284,7 +285,7 @@ func (r *Replay) carryOut(ctx context.Context, where ...string) error {
 	}
 }
 
-// put sends some claims, table by table, and marks those that are not marked.
+// put sends a batch of claims, table by table, and marks the unmarked ones.
 func (r *Replay) put(ctx context.Context, open *openClaims) error {
 	for table, rows := range open.byTable() {
 		outcomes, err := r.send(ctx, table, open, rows)
@@ -305,7 +306,7 @@ func (r *Replay) put(ctx context.Context, open *openClaims) error {
 	return nil
 }
 
-// send has the rows of some claims on a table applied, and returns the outcome of each.
+// send writes the rows of some claims to a table, and returns the outcome of each.
 func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows []int) (outcomes []ingest.ClaimOutcome, err error) {
 	claims := make([]ingest.Claim, len(rows))
 	for i, row := range rows {
@@ -315,7 +316,7 @@ func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows 
 	}
 	outcomes, err = r.writer.Send(ctx, table, claims)
 	if errors.Is(err, ingest.ErrClaim) {
-		return nil, web.Errorf(http.StatusConflict, "claim_does_not_fit", "%v: the table %s has changed so that a letter that was taken up before does not fit any more", err, table)
+		return nil, web.Errorf(http.StatusConflict, "claim_does_not_fit", "%v: table %s has changed, and a previously claimed dead letter no longer fits it", err, table)
 	}
 	if err != nil {
 		return nil, err
@@ -323,14 +324,14 @@ func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows 
 	return outcomes, r.hook(ctx, "put")
 }
 
-// mark says of claims that they are carried out. A claim whose range is gone gives up its row.
+// mark marks claims as applied. A claim whose range was dropped loses its row.
 func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
 	marks := ingest.SystemRows(schema.Replays())
 	for i, row := range rows {
 		switch {
 		case open.marked(row):
 		case outcomes[i] == ingest.ClaimUnplaced:
-			open.appendMark(marks, row, r.Now().UnixMicro(), "its range is no longer kept: there is no row")
+			open.appendMark(marks, row, r.Now().UnixMicro(), "its range is no longer kept: no row was written")
 		default:
 			open.appendMark(marks, row, r.Now().UnixMicro(), "")
 		}
@@ -354,8 +355,8 @@ func (s *Replayer) ledger(ctx context.Context, tablet uint64) (map[offsets.Sourc
 	return next, err
 }
 
-// write proposes an entry. The error of an interruption leaves its fate open, as that of a lost
-// connection does.
+// write proposes an entry. After an injected interruption the outcome is unknown, as after a lost
+// connection.
 func (r *Replay) write(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 	answer, err := r.WriteRows(ctx, tablet, entry)
 	if err == nil {
@@ -364,7 +365,7 @@ func (r *Replay) write(ctx context.Context, tablet uint64, entry []byte) (ingest
 	return answer, err
 }
 
-// hook is where tests interrupt.
+// hook lets tests interrupt a replay.
 func (r *Replay) hook(ctx context.Context, step string) error {
 	if r.Breaks.After == nil {
 		return nil

@@ -1,6 +1,6 @@
 package replay
 
-// After a recovery, replayed dead letters that a tablet lost are written again.
+// Rewrites the replayed dead letters that a tablet lost in a recovery.
 
 import (
 	"context"
@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	restoreEvery = 5 * time.Second // between two looks at the connectors
-	restoreLimit = time.Hour       // of one attempt
+	restoreEvery = 5 * time.Second // between checks of the connectors
+	restoreLimit = time.Hour       // timeout of one attempt
 	restoreFault = "replayed dead letters of connector "
 )
 
-// Restore runs on each node until it stops. A recovery gives a connector a new life, and the
-// leader of the system group then applies its claims once more. Kafka's records are read again from
-// the checkpoints, but nothing else would bring these rows back.
+// Restore runs on each node until it stops. A recovery starts a new life of a connector, and the
+// system group's leader then reapplies its claims. Kafka's records are re-read from the
+// checkpoints, but nothing else would restore these rows.
 func (s *Replayer) Restore(ctx context.Context) {
 	restored := map[string]uint32{} // connector -> life
 	for ; ctx.Err() == nil; wait.Sleep(ctx, restoreEvery) {
@@ -34,19 +34,19 @@ func (s *Replayer) Restore(ctx context.Context) {
 			if err == nil {
 				restored[k.Name] = k.Life
 			} else if ctx.Err() == nil {
-				err = fmt.Errorf("rows that a recovery lost may be missing; this is retried: %w", err)
+				err = fmt.Errorf("rows lost in a recovery may be missing; retrying: %w", err)
 			}
 			s.Faults.Set(restoreFault+k.Name, err)
 		}
 	}
 }
 
-// restore applies the claims of a connector, and claims nothing new.
+// restore applies a connector's existing claims, and creates no new ones.
 func (s *Replayer) restore(ctx context.Context, connector string) error {
 	ctx, cancel := context.WithTimeout(ctx, restoreLimit)
 	defer cancel()
 	r := s.newReplay(Request{})
-	err := r.carryOut(ctx, textIs("connector", connector))
+	err := r.apply(ctx, textIs("connector", connector))
 	if r.progress.Finished > 0 {
 		s.Logger.Info("replayed dead letters restored", "connector", connector, "rows", r.progress.Finished)
 	}

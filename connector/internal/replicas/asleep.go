@@ -1,6 +1,7 @@
 package replicas
 
-// This node's replicas of tablets that sleep: their group does not run, reads open their files.
+// This node's replicas of sleeping tablets. Their Raft groups are stopped, and reads open their
+// files on demand.
 
 import (
 	"cmp"
@@ -20,38 +21,38 @@ import (
 )
 
 const (
-	asleepOpen   = 256              // sleeping tablets whose files are open at a time
-	asleepIdle   = time.Minute      // since the last read, after which they are closed
-	asleepAtMost = 30 * time.Second // that a group may go on to get rid of its log
+	asleepOpen      = 256              // maximum number of sleeping tablets with open files
+	asleepIdle      = time.Minute      // their files are closed this long after the last read
+	sleepLogTimeout = 30 * time.Second // how long a group may keep running to truncate its log
 )
 
-// asleepReplica is a replica whose files somebody has opened.
+// asleepReplica is a sleeping replica whose files are open or being opened.
 type asleepReplica struct {
-	opened chan struct{} // closed by who opened the files, when tablet and err are there
-	tablet *store.Tablet // nil: it could not be opened
+	opened chan struct{} // closed by the opener once tablet and err are set
+	tablet *store.Tablet // nil if opening failed
 	err    error
-	used   time.Time // when somebody asked for it last; under Set.mu
+	used   time.Time // time of the last use; guarded by Set.mu
 }
 
-// putToSleep stops a replica that runs although its tablet sleeps. First it lets the log forget the
-// tablet's entries: they would keep a segment of the log for as long as the tablet sleeps.
+// putToSleep stops a running replica of a sleeping tablet. It first truncates the tablet's log
+// entries, which would otherwise pin a log segment for as long as the tablet sleeps.
 func (r *Set) putToSleep(running *Replica) {
 	if running.sleepy.IsZero() {
 		running.sleepy = time.Now()
 	}
 	if err := running.Tablet.Rest(); err != nil {
-		r.Logger.Warn("tablet sleeps, and its manifest cannot be written yet", "tablet", running.ID, "error", err)
+		r.Logger.Warn("manifest of a sleeping tablet cannot be written yet", "tablet", running.ID, "error", err)
 	}
 	running.Group.Cut()
-	if r.Log.Bytes(raftlog.GroupID(running.ID), 0) > 0 && time.Since(running.sleepy) < asleepAtMost {
-		return // run looks again soon
+	if r.Log.Bytes(raftlog.GroupID(running.ID), 0) > 0 && time.Since(running.sleepy) < sleepLogTimeout {
+		return // Run retries soon
 	}
 	if running.told.IsZero() && running.Group.IsLeader() {
 		running.Group.TellFollowers()
 		running.told = time.Now()
 	}
 	if time.Since(running.told) < ReconcileInterval {
-		return // the followers let go of their logs first
+		return // let the followers truncate their logs first
 	}
 	failpoint.Reach(r.Reached, LogLetGo)
 	if err := r.stop(running.ID); err != nil {
@@ -59,13 +60,13 @@ func (r *Set) putToSleep(running *Replica) {
 		return
 	}
 	failpoint.Reach(r.Reached, ReplicaStopped)
-	r.noteSleeps(running.ID)
+	r.markAsleep(running.ID)
 	r.Logger.Info("replica sleeps", "tablet", running.ID)
 }
 
-// noteSleeps has run pass over a replica while its tablet sleeps. Its last repair would never end then, so
-// openMissing looks whether the files are whole.
-func (r *Set) noteSleeps(id catalog.TabletID) {
+// markAsleep makes Run skip a replica while its tablet sleeps. A pending repair would then never
+// finish, so openMissing checks whether the files are intact.
+func (r *Set) markAsleep(id catalog.TabletID) {
 	r.slept[id] = true
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,8 +75,8 @@ func (r *Set) noteSleeps(id catalog.TabletID) {
 	}
 }
 
-// Asleep opens the files of a tablet that sleeps. It returns nil if the tablet is awake or has no
-// replica here.
+// Asleep opens the files of a sleeping tablet. It returns nil if the tablet is awake or has no
+// replica on this node.
 func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) {
 	view := r.catalog.Snapshot()
 	t, ok := view.Tablet(id)
@@ -118,7 +119,7 @@ func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) {
 	return a.tablet, a.err
 }
 
-// allAsleep lists the tablets with a replica here that sleep, for whoever looks for damaged files.
+// allAsleep lists this node's replicas of sleeping tablets, for the scan for damaged files.
 func (r *Set) allAsleep() map[store.ID]func() (*store.Tablet, error) {
 	all := map[store.ID]func() (*store.Tablet, error){}
 	for _, t := range r.catalog.Snapshot().ReplicasOn(r.self) {
@@ -129,7 +130,7 @@ func (r *Set) allAsleep() map[store.ID]func() (*store.Tablet, error) {
 	return all
 }
 
-// OpenTablet returns this node's replica of a tablet, whether it runs or sleeps.
+// OpenTablet returns this node's replica of a tablet, running or sleeping.
 func (r *Set) OpenTablet(id catalog.TabletID) (*store.Tablet, error) {
 	if running := r.Get(id); running != nil {
 		return running.Tablet, nil
@@ -141,22 +142,22 @@ func (r *Set) OpenTablet(id catalog.TabletID) (*store.Tablet, error) {
 	return tablet, err
 }
 
-// closeUnread closes the files of sleeping tablets that nobody has read for a while, and of the longest
-// unread if there are too many. Reads that have begun go on. run calls it.
-func (r *Set) closeUnread() {
+// closeIdle closes the files of sleeping tablets that have not been read for a while, and of the
+// least recently read if too many are open. Reads in progress continue. Run calls it.
+func (r *Set) closeIdle() {
 	r.mu.Lock()
-	unread := r.unreadLocked()
+	unread := r.idleLocked()
 	r.mu.Unlock()
 	for _, id := range unread {
 		if a := r.takeAsleep(id); a != nil && a.tablet != nil {
 			if err := r.Tablets.CloseTablet(store.ID(id)); err != nil {
-				r.Logger.Warn("files of a sleeping tablet not closed", "tablet", id, "error", err)
+				r.Logger.Warn("closing the files of a sleeping tablet failed", "tablet", id, "error", err)
 			}
 		}
 	}
 }
 
-func (r *Set) unreadLocked() (unread []catalog.TabletID) {
+func (r *Set) idleLocked() (unread []catalog.TabletID) {
 	ids := slices.Collect(maps.Keys(r.mu.asleep))
 	slices.SortFunc(ids, func(a, b catalog.TabletID) int {
 		return cmp.Or(r.mu.asleep[a].used.Compare(r.mu.asleep[b].used), cmp.Compare(a, b))
@@ -169,8 +170,8 @@ func (r *Set) unreadLocked() (unread []catalog.TabletID) {
 	return unread
 }
 
-// takeAsleep takes out a tablet that was opened for reads, so that it can run or be closed; nil: there
-// is none.
+// takeAsleep removes a tablet from those opened for reads, so that it can be started or closed. It
+// returns nil if the tablet is not among them.
 func (r *Set) takeAsleep(id catalog.TabletID) *asleepReplica {
 	r.mu.Lock()
 	a := r.mu.asleep[id]
@@ -182,19 +183,19 @@ func (r *Set) takeAsleep(id catalog.TabletID) *asleepReplica {
 	return a
 }
 
-// restedRequest asks a node which of these tablets are ready to sleep there.
+// restedRequest queries which of these tablets are ready to sleep on a node.
 type restedRequest struct {
 	Tablets []catalog.TabletID `json:"tablets"`
 }
 
-// restedAnswer has the index of the Close behind which each tablet has everything on the disk and
-// nothing left to merge; 0: it is not ready.
+// restedAnswer holds, for each tablet, the index of the Close entry after which all rows are on
+// disk and nothing is left to compact, or 0 if the tablet is not ready.
 type restedAnswer struct {
 	Closed []uint64 `json:"closed"`
 }
 
-// GiveRested answers a restedRequest.
-func (r *Set) GiveRested(_ context.Context, q restedRequest) (restedAnswer, error) {
+// ServeRested handles a restedRequest.
+func (r *Set) ServeRested(_ context.Context, q restedRequest) (restedAnswer, error) {
 	closed := make([]uint64, len(q.Tablets))
 	for i, id := range q.Tablets {
 		if running := r.Get(id); running != nil {
@@ -206,24 +207,24 @@ func (r *Set) GiveRested(_ context.Context, q restedRequest) (restedAnswer, erro
 	return restedAnswer{closed}, nil
 }
 
-// Rested asks a node which tablets are ready to sleep there.
+// Rested queries a node for the tablets that are ready to sleep there.
 func (r *Set) Rested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
 	if node == r.self.Node {
-		a, err := r.GiveRested(ctx, restedRequest{ids})
+		a, err := r.ServeRested(ctx, restedRequest{ids})
 		return a.Closed, err
 	}
 	a, err := peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
 	if err == nil && len(a.Closed) != len(ids) {
-		err = errors.New("its answer is of another length")
+		err = errors.New("response has the wrong length")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connector: node %s: tablets that may sleep: %w", node, err)
+		return nil, fmt.Errorf("connector: node %s: tablets ready to sleep: %w", node, err)
 	}
 	return a.Closed, nil
 }
 
-// Wake has the catalog wake a tablet that has to take rows. wakes is how often it was woken, as far as
-// the caller knows.
+// Wake proposes to wake a tablet that has to accept rows. wakes is the tablet's wake count as the
+// caller knows it.
 func (r *Set) Wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error {
 	result, err := r.System.Propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
 	if err == nil {

@@ -1,19 +1,19 @@
 package replicas
 
-// The named steps of a node around tablets that sleep or go, for tests that cut its power at each.
+// Failpoints for tablets that sleep or are deleted. Tests cut the power at each.
 
 import "nyala/internal/failpoint"
 
-// Point is such a step.
+// Point is a failpoint.
 type Point int
 
-// In the order in which a tablet reaches them.
+// The failpoints, in the order in which a tablet reaches them.
 const (
-	LogLetGo       Point = iota // a tablet sleeps, and the log has nothing of it any more; its replica runs
-	ReplicaStopped              // the replica does not run
-	TabletWoken                 // the catalog has woken the tablet for a late row, and this node does not know it
-	FilesDeleted                // the catalog places no replica here any more, and only its log is left
-	ReplicaDeleted              // nothing of it is left
+	LogLetGo       Point = iota // a sleeping tablet's log is truncated; its replica still runs
+	ReplicaStopped              // the replica has stopped
+	TabletWoken                 // the catalog has woken the tablet for a late row; this node does not know yet
+	FilesDeleted                // the replica is no longer assigned here, and only its log remains
+	ReplicaDeleted              // nothing of it remains
 )
 
 // PointNames lists the names of the failpoints.
@@ -22,5 +22,5 @@ var PointNames = failpoint.Names[Point]{
 	"connector.replica-deleted",
 }
 
-// String names the point in the whole program.
+// String returns the failpoint's globally unique name.
 func (p Point) String() string { return PointNames[p] }

@@ -1,6 +1,6 @@
 package replicas
 
-// The files of replicas that went with a disk, or that the node has given away.
+// Files of replicas that were lost with a disk, or reassigned to another node.
 
 import (
 	"time"
@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	missingAtOnce = 4 // sleeping tablets that are copied at a time: a disk may have held thousands
-	// returnedFor is how long after its start a node may still learn that others took its replicas.
+	missingAtOnce = 4 // sleeping tablets copied concurrently; a disk may have held thousands
+	// returnedFor is how long after startup a node may still learn that its replicas were
+	// reassigned.
 	returnedFor = time.Minute
-	// spareFor is how long it keeps their files after the last use: it is about to get its share again.
+	// spareFor is how long it keeps their files after the last use, since rebalancing is about to
+	// give it replicas again.
 	spareFor = time.Hour
 )
 
-// leaveFailedDisks stops the replicas whose disk has failed. When they are opened again they get
-// another disk, find nothing there, and are repaired.
+// leaveFailedDisks stops the replicas whose disk has failed. When reopened, they are assigned
+// another disk, find no files there, and are repaired.
 func (r *Set) leaveFailedDisks() {
 	for _, lost := range r.Disks.Lost() {
 		id := catalog.TabletID(lost)
@@ -26,22 +28,22 @@ func (r *Set) leaveFailedDisks() {
 			continue
 		}
 		err := r.stop(id)
-		r.Disks.Forget(lost) // before the files are closed: a read opens them again at any time
+		r.Disks.Forget(lost) // before closing the files, since a read may reopen them at any time
 		if a := r.takeAsleep(id); a != nil && a.tablet != nil {
 			err = r.Tablets.CloseTablet(lost)
 		}
-		r.Logger.Warn("replica went with its disk", "tablet", id, "error", err)
+		r.Logger.Warn("replica lost with its disk", "tablet", id, "error", err)
 		r.mu.Lock()
 		r.mu.missing[id] = true
 		r.mu.Unlock()
 	}
 }
 
-// openMissing opens some of the sleeping tablets that have no files, which has them repaired. Else
-// they would lack a replica until somebody reads them.
+// openMissing opens some of the sleeping tablets that have no files, which triggers their repair.
+// Otherwise they would stay under-replicated until they are read.
 func (r *Set) openMissing() {
 	for _, id := range r.nextMissing() {
-		if tablet, err := r.Asleep(id); err == nil { // also if it is awake, or not placed here
+		if tablet, err := r.Asleep(id); err == nil { // also if it is awake, or not assigned here
 			if tablet != nil {
 				r.endRepair(id)
 			}
@@ -74,8 +76,8 @@ func (r *Set) Missing() int {
 	return len(r.mu.missing)
 }
 
-// dropFiles deletes the files of a replica that is not placed here. A node that has just returned
-// sets them aside.
+// dropFiles deletes the files of a replica that is not assigned here. A node that has just
+// restarted sets them aside instead.
 func (r *Set) dropFiles(view *catalog.Snapshot, id catalog.TabletID) error {
 	drop := r.Tablets.Drop
 	node, known := view.Node(r.self.Node)
@@ -89,7 +91,7 @@ func (r *Set) dropFiles(view *catalog.Snapshot, id catalog.TabletID) error {
 	return nil
 }
 
-// dropSpares deletes spare files when their time is over, or a disk is full.
+// dropSpares deletes spare files when they expire or a disk is full.
 func (r *Set) dropSpares() {
 	if _, reused := r.Tablets.Refilled(); reused != r.reused {
 		r.reused, r.sparesUntil = reused, time.Now().Add(spareFor)

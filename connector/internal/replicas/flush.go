@@ -1,6 +1,6 @@
 package replicas
 
-// Turns all rows of this node into files at once.
+// Flushes all rows on this node on request.
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 	"nyala/store"
 )
 
-// Checkpoint turns all rows that the replicas of this node have applied into files, and returns
-// when that is durable here. It goes through the logs, so other replicas do the same.
+// Checkpoint flushes all rows that this node's replicas have applied, and returns when they are
+// durable locally. The flush is replicated through the logs, so the other replicas flush too.
 func (r *Set) Checkpoint(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, running := range r.All() {
@@ -25,12 +25,12 @@ func (r *Set) Checkpoint(ctx context.Context) error {
 			err := wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
 				err := r.Tablets.Flush(ctx, store.ID(running.ID))
 				if errors.Is(err, raftlog.ErrUnavailable) || errors.Is(err, raftlog.ErrUnknown) {
-					return err // who leads is changing; a Freeze that was proposed twice freezes nothing the second time
+					return err // leadership is changing; a repeated Freeze is a no-op
 				}
 				if err != nil && r.Get(running.ID) == running {
 					return backoff.Permanent(err)
 				}
-				return nil // a tablet that sleeps by now has everything in files
+				return nil // a tablet that has gone to sleep is fully flushed
 			})
 			if err != nil {
 				return fmt.Errorf("connector: checkpoint of tablet %d: %w", running.ID, err)

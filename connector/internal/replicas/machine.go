@@ -1,6 +1,6 @@
 package replicas
 
-// A tablet as raftlog's state machine.
+// Adapts a tablet to raftlog.StateMachine.
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"nyala/store"
 )
 
-// The rooms below do not know each other: a tablet knows no log, and the log no tablet. These
-// adapters are the seam; they translate entries and durable states and nothing else.
+// Packages store and raftlog do not import each other. These adapters connect them, and only
+// translate entries and durable states.
 
 // tabletMachine is a tablet as raftlog's state machine.
 type tabletMachine struct {

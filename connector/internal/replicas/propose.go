@@ -14,7 +14,7 @@ import (
 	"nyala/store"
 )
 
-// Group returns this node's member of a Raft group, nil if it does not run here.
+// Group returns this node's member of a Raft group, or nil if it does not run here.
 func (r *Set) Group(id catalog.TabletID) *raftlog.Group {
 	if id == catalog.SystemTablet {
 		return r.System.Member()
@@ -33,8 +33,8 @@ func (r *Set) Tablet(id catalog.TabletID) *store.Tablet {
 	return nil
 }
 
-// Propose proposes an entry to a tablet's group, wherever its leader is, and returns what applying it
-// answered.
+// Propose proposes an entry to a tablet's group, wherever its leader is, and returns the result of
+// applying it.
 func (r *Set) Propose(ctx context.Context, id catalog.TabletID, entry []byte) ([]byte, error) {
 	if running := r.Get(id); running != nil {
 		return running.Group.Propose(ctx, entry)
@@ -43,7 +43,7 @@ func (r *Set) Propose(ctx context.Context, id catalog.TabletID, entry []byte) ([
 	if !ok {
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog: %w", id, ingest.ErrTabletGone)
 	}
-	errs := []error{fmt.Errorf("connector: no replica of tablet %d took the entry: a majority of the nodes that have one must run", id)}
+	errs := []error{fmt.Errorf("connector: no replica of tablet %d accepted the entry: a quorum of its nodes must be running", id)}
 	for _, other := range peer.ConnectedFirst(r.Log, t.Replicas) {
 		if other.Member == r.self {
 			continue // it is being opened

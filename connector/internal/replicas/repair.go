@@ -1,6 +1,7 @@
 package replicas
 
-// Repairs damaged replicas from other nodes, and gives these what they need for their own.
+// Repairs damaged replicas from other nodes, and serves the files that those need for their
+// repairs.
 
 import (
 	"context"
@@ -17,23 +18,23 @@ import (
 	"nyala/store"
 )
 
-// repair is the repair of a replica whose files are damaged. Set.mu guards its fields.
+// repair tracks the repair of a replica with damaged files. Set.mu guards its fields.
 type repair struct {
 	reason   error
-	from     string // the node that gave the last file, "" as long as there is none
+	from     string // the node that supplied the last file, or ""
 	tries    int
 	pauses   wait.Backoff // one for each try
-	retryAt  time.Time    // the replica is left alone until then
+	retryAt  time.Time    // no retry before this time
 	underway bool
 }
 
 const (
 	repairPauseMin = time.Second
 	RepairPauseMax = time.Minute
-	repairHolds    = 10 * time.Minute // a replica that ran for so long after a repair is whole
+	repairHolds    = 10 * time.Minute // a replica that has run this long after a repair counts as intact
 )
 
-// underRepair tells whether a replica must be left alone.
+// underRepair reports whether a replica's repair is running or backing off.
 func (r *Set) underRepair(id catalog.TabletID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -41,7 +42,7 @@ func (r *Set) underRepair(id catalog.TabletID) bool {
 	return p != nil && (p.underway || time.Now().Before(p.retryAt))
 }
 
-// forgetRepair forgets the repair of a replica that has held.
+// forgetRepair drops the repair state of a replica that has run for repairHolds.
 func (r *Set) forgetRepair(running *Replica) {
 	if time.Since(running.began) < repairHolds {
 		return
@@ -51,8 +52,8 @@ func (r *Set) forgetRepair(running *Replica) {
 	delete(r.mu.repairs, running.ID)
 }
 
-// endRepair forgets the repair and the fault of a replica that will not be started: it sleeps and is
-// whole, or it was deleted.
+// endRepair clears the repair state and the error of a replica that will not be started, because it
+// is asleep and intact, or was deleted.
 func (r *Set) endRepair(id catalog.TabletID) {
 	r.Faults.Set(Fault(id), nil)
 	r.mu.Lock()
@@ -60,8 +61,8 @@ func (r *Set) endRepair(id catalog.TabletID) {
 	delete(r.mu.repairs, id)
 }
 
-// repair makes the files of a stopped replica whole again, in a goroutine of its own. run starts
-// the replica afterwards. Each further repair of the same replica waits longer.
+// repair repairs the files of a stopped replica in a new goroutine. Run starts the replica
+// afterwards. Repeated repairs of the same replica back off.
 func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 	spec, err := specOf(view, t)
 	if err != nil {
@@ -74,7 +75,7 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 		p = &repair{pauses: wait.Doubling(repairPauseMin, RepairPauseMax)}
 		r.mu.repairs[t.ID] = p
 	}
-	if p.underway { // two reads of a sleeping tablet have found the same
+	if p.underway { // two reads of a sleeping tablet found the same damage
 		r.mu.Unlock()
 		return
 	}
@@ -84,7 +85,7 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 	p.reason, p.underway, p.from = reason, true, ""
 	p.tries++
 	r.mu.Unlock()
-	r.Logger.Error("replica is damaged, it is repaired", "tablet", t.ID, "try", p.tries, "error", reason)
+	r.Logger.Error("replica is damaged, repairing it", "tablet", t.ID, "try", p.tries, "error", reason)
 	r.Go(func(ctx context.Context) {
 		err := r.Tablets.Repair(ctx, spec, r.Log.Begin(raftlog.GroupID(t.ID)))
 		r.mu.Lock()
@@ -122,9 +123,9 @@ func (r *Set) Damaged() map[catalog.TabletID]api.Replica {
 	return out
 }
 
-// otherReplicas lists the other nodes that have a replica of a tablet. Each call begins with
-// another node: what one gives may be damaged. Nodes that are down come last, or each file might wait
-// for seconds.
+// otherReplicas lists the other nodes with a replica of a tablet. Each call starts with a different
+// node, because one node's copy may be damaged. Nodes that are down come last, or each file could
+// wait for seconds.
 func (r *Set) otherReplicas(id store.ID) ([]string, error) {
 	t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(id))
 	if !ok {
@@ -154,13 +155,14 @@ func (r *Set) otherReplicas(id store.ID) ([]string, error) {
 	return append(up, down...), nil
 }
 
-// fetchFile reads a tablet's file from offset off on, from the first other replica that has it.
+// fetchFile reads a tablet's file, starting at offset off, from the first other replica that has
+// it.
 func (r *Set) fetchFile(ctx context.Context, id store.ID, name string, off int64) (io.ReadCloser, error) {
 	nodes, err := r.otherReplicas(id)
 	if err != nil {
 		return nil, err
 	}
-	errs := []error{fmt.Errorf("connector: tablet %d: no other replica gave file %s", id, name)}
+	errs := []error{fmt.Errorf("connector: tablet %d: no other replica supplied file %s", id, name)}
 	for _, node := range nodes {
 		f, err := r.Log.Fetch(ctx, node, raftlog.GroupID(id), name, off)
 		if err == nil {
@@ -172,8 +174,8 @@ func (r *Set) fetchFile(ctx context.Context, id store.ID, name string, off int64
 	return nil, errors.Join(errs...)
 }
 
-// fetchManifest gets a tablet's manifest from another replica. It is durable at least up to the
-// given index.
+// fetchManifest fetches a tablet's manifest, durable up to at least the given index, from another
+// replica.
 func (r *Set) fetchManifest(ctx context.Context, id store.ID, least uint64) ([]byte, error) {
 	nodes, err := r.otherReplicas(id)
 	if err != nil {
@@ -191,7 +193,7 @@ func (r *Set) fetchManifest(ctx context.Context, id store.ID, least uint64) ([]b
 	return nil, errors.Join(errs...)
 }
 
-// repairedFrom remembers for the status which node gives the files.
+// repairedFrom records, for the status, which node supplies the files.
 func (r *Set) repairedFrom(id catalog.TabletID, node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -208,8 +210,7 @@ func (r *Set) OpenFile(group raftlog.GroupID, name string, off int64) (io.ReadCl
 	return r.Tablets.OpenFile(store.ID(group), name, off)
 }
 
-// manifestRequest asks a node for the manifest of a group. It must be durable at least up to an
-// index.
+// manifestRequest requests a group's manifest that is durable up to at least a given index.
 type manifestRequest struct {
 	Group raftlog.GroupID `json:"group"`
 	Least uint64          `json:"least"`
@@ -226,8 +227,8 @@ func AskManifest(ctx context.Context, raft *raftlog.Log, node string, id raftlog
 	return peer.Call[Manifest](ctx, raft, node, peer.MethodManifest, manifestRequest{id, least})
 }
 
-// GiveManifest answers a manifestRequest of another node. It gives only what serves reads here.
-func (r *Set) GiveManifest(ctx context.Context, q manifestRequest) (a Manifest, err error) {
+// ServeManifest handles a manifestRequest. It serves only replicas that can serve reads.
+func (r *Set) ServeManifest(ctx context.Context, q manifestRequest) (a Manifest, err error) {
 	if q.Group == raftlog.GroupID(catalog.SystemTablet) {
 		a.Durable, a.Manifest, err = r.System.Manifest(ctx, q.Least)
 	} else {

@@ -1,7 +1,6 @@
 package replicas
 
-// The replicas of tablets that run on this node: starts, stops and deletes them as the catalog
-// says.
+// Starts, stops and deletes this node's tablet replicas to match the catalog.
 
 import (
 	"context"
@@ -24,15 +23,15 @@ import (
 	"nyala/store/vfs"
 )
 
-// Replica is a tablet that runs on this node.
+// Replica is a tablet replica running on this node.
 type Replica struct {
 	ID      catalog.TabletID
 	Tablet  *store.Tablet
 	Group   *raftlog.Group
-	Applied *atomic.Int64 // bytes of entries since began
+	Applied *atomic.Int64 // bytes of entries applied since began
 	began   time.Time
-	sleepy  time.Time // since when the catalog says that the tablet sleeps; of run
-	told    time.Time // when this node, as its leader, has told the others that all is committed; of run
+	sleepy  time.Time // when the tablet was first seen asleep in the catalog; owned by the Run goroutine
+	told    time.Time // when this leader announced that all is committed; owned by the Run goroutine
 }
 
 // Options are the dependencies of a Set.
@@ -46,40 +45,42 @@ type Options struct {
 	Logger *slog.Logger
 
 	Go         func(func(context.Context)) // runs a function in a goroutine that the node waits for
-	LogDamaged func(error)                 // is told of damage in the log, which ends the node
-	DiskFull   func() string               // says why a disk is full, "" if none is
-	Reached    func(Point)                 // is told of each step; tests end the node there
+	LogDamaged func(error)                 // called on log damage, which stops the node
+	DiskFull   func() string               // returns why a disk is full, or ""
+	Reached    func(Point)                 // called at each failpoint
 }
 
-// Set runs the replicas that the catalog places on this node. It repairs damaged ones from
-// other nodes, and gives other nodes the files that they need.
+// Set runs the replicas that the catalog assigns to this node. It repairs damaged ones from other
+// nodes, and serves files to other nodes.
 type Set struct {
 	Options
 	Tablets *store.Manager // the caller closes it, after the log
 	self    catalog.Member
 	catalog *catalog.Catalog
 
-	look chan struct{} // holds an element when run has to look at the replicas now
-	// held are the tablets of which something may be here: they were on the disk at the start, or were placed
-	// here since, and are not deleted. Of run.
+	look chan struct{} // signals Run to reconcile immediately
+	// held lists the tablets that may have data here: those on disk at startup or assigned since,
+	// and not yet deleted. It is owned by the Run goroutine.
 	held map[catalog.TabletID]bool
-	// slept are the replicas that do not run because their tablets sleep; of run.
+	// slept lists the replicas stopped because their tablets sleep. It is owned by the Run
+	// goroutine.
 	slept map[catalog.TabletID]bool
-	// placed are the replicas that run has to look at as long as the catalog is view; of run.
+	// placed caches the replicas to reconcile while the catalog is view. It is owned by the Run
+	// goroutine.
 	placed []*catalog.Tablet
 	view   *catalog.Snapshot
-	tidy   *catalog.Snapshot // by which there was no replica to delete; of run
+	tidy   *catalog.Snapshot // the last view with no replica to delete; owned by the Run goroutine
 
-	began       time.Time // of run
-	sparesUntil time.Time // when spare files are deleted; zero: there are none. Of run
-	reused      int64     // bytes of spare files that were used when run looked last
+	began       time.Time // when Run started
+	sparesUntil time.Time // when spare files expire; zero if none; owned by the Run goroutine
+	reused      int64     // bytes reused from spare files, as of Run's last check
 
 	mu struct {
 		sync.Mutex
 		running map[catalog.TabletID]*Replica
 		repairs map[catalog.TabletID]*repair
-		asleep  map[catalog.TabletID]*asleepReplica // whose files are open
-		missing map[catalog.TabletID]bool           // that have a log and no files, or sleep after a repair, until they are opened
+		asleep  map[catalog.TabletID]*asleepReplica // sleeping replicas with open files
+		missing map[catalog.TabletID]bool           // have a log but no files, or sleep after a repair; until opened
 		fetches int                                 // counts calls of otherReplicas
 	}
 }
@@ -117,11 +118,11 @@ func Open(o Options) (r *Set, err error) {
 	return r, err
 }
 
-// ReconcileInterval is how often a node tries again what failed. A change of the catalog wakes it
-// at once.
+// ReconcileInterval is how often a node retries failed work. A catalog change triggers a retry
+// immediately.
 const ReconcileInterval = time.Second
 
-// Get returns a replica, nil if it does not run here.
+// Get returns a replica, or nil if it does not run here.
 func (r *Set) Get(id catalog.TabletID) *Replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,15 +143,16 @@ func (r *Set) Counts() (openAsleep, repairs int) {
 	return len(r.mu.asleep), len(r.mu.repairs)
 }
 
-// StartSaved starts the replicas that have a log here, by the catalog as this node last saved it.
-// What the catalog says by now is known only when the system group has a leader. The tablets need
-// not wait for that to elect their own leaders.
+// StartSaved starts the replicas that have a local log, according to the last saved catalog. The
+// current catalog is known only once the system group has a leader, and tablets need not wait for
+// that to elect their own leaders.
 //
-// This is as safe as a node that runs and has not heard yet of a change of the catalog: what a
-// tablet is made with never changes, and the group's own log says who votes. A group without a log
-// is not made here. It may have been deleted after it acknowledged entries.
+// This is as safe as a running node that has not yet seen a catalog change: a tablet's creation
+// parameters never change, and the group's own log defines its voters. A group without a log is not
+// created here, because it may have been deleted after it acknowledged entries.
 //
-// run stops what the catalog no longer places here, and tries again what cannot be started.
+// Run later stops the replicas that are no longer assigned here, and retries those that failed to
+// start.
 func (r *Set) StartSaved(ctx context.Context) {
 	view := r.catalog.Snapshot()
 	for _, t := range view.ReplicasOn(r.self) {
@@ -164,7 +166,7 @@ func (r *Set) StartSaved(ctx context.Context) {
 	}
 }
 
-// StopAll stops all replicas: the cluster has refused this node.
+// StopAll stops all replicas after the cluster has rejected this node.
 func (r *Set) StopAll() {
 	for _, running := range r.All() {
 		if err := r.stop(running.ID); err != nil {
@@ -173,10 +175,10 @@ func (r *Set) StopAll() {
 	}
 }
 
-// Run keeps the replicas as the catalog says until ctx is done. No other goroutine starts or stops
-// replicas meanwhile.
+// Run reconciles the replicas with the catalog until ctx is done. No other goroutine starts or
+// stops replicas meanwhile.
 func (r *Set) Run(ctx context.Context) {
-	r.began, r.sparesUntil = time.Now(), time.Now() // an earlier start may have left some
+	r.began, r.sparesUntil = time.Now(), time.Now() // an earlier process may have left spare files
 	for ctx.Err() == nil {
 		view := r.catalog.Snapshot()
 		r.leaveFailedDisks()
@@ -184,7 +186,7 @@ func (r *Set) Run(ctx context.Context) {
 		r.openMissing()
 		r.dropSpares()
 		r.deleteUnplaced(ctx, view)
-		r.closeUnread()
+		r.closeIdle()
 		select {
 		case <-view.Superseded():
 		case <-r.look:
@@ -194,7 +196,7 @@ func (r *Set) Run(ctx context.Context) {
 	}
 }
 
-// lookNow has run look at the replicas at once.
+// lookNow makes Run reconcile immediately.
 func (r *Set) lookNow() {
 	select {
 	case r.look <- struct{}{}:
@@ -202,9 +204,9 @@ func (r *Set) lookNow() {
 	}
 }
 
-// startPlaced starts the replicas that the catalog places here and that do not run. One whose log
-// could not be read is started again, since a disk's error may pass. One that stopped applying, or
-// cannot be opened, is repaired first.
+// startPlaced starts the replicas that are assigned here and not running. One whose log could not
+// be read is restarted, since disk errors may be transient. One that stopped applying, or cannot be
+// opened, is repaired first.
 func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 	if r.view != view {
 		r.view, r.placed = view, view.ReplicasOn(r.self)
@@ -236,10 +238,11 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 				continue
 			}
 		}
-		// After a crash the log may still have what it had let go. It runs once more for that.
+		// After a crash, the log may still hold truncated entries. The replica then runs once more
+		// to truncate them.
 		if t.Asleep != nil && r.Log.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
-			r.noteSleeps(t.ID)
-			r.Faults.Set(Fault(t.ID), nil) // nobody tries to start it any more
+			r.markAsleep(t.ID)
+			r.Faults.Set(Fault(t.ID), nil) // no further start is attempted
 			continue
 		}
 		err := r.start(view, t)
@@ -250,14 +253,14 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 	}
 }
 
-// Fault names the fault of a replica.
+// Fault returns a replica's key in control.Faults.
 func Fault(id catalog.TabletID) string { return fmt.Sprintf("tablet %d", id) }
 
-// specOf is what the store must know of a tablet.
+// specOf returns the store's specification of a tablet.
 func specOf(view *catalog.Snapshot, t *catalog.Tablet) (store.Spec, error) {
 	table, ok := view.TableByID(t.Table)
 	if !ok {
-		return store.Spec{}, fmt.Errorf("connector: tablet %d is of table %d, which is not in the catalog", t.ID, t.Table)
+		return store.Spec{}, fmt.Errorf("connector: tablet %d belongs to table %d, which is not in the catalog", t.ID, t.Table)
 	}
 	partition, ok := table.PartitionOf(t)
 	if !ok {
@@ -270,16 +273,16 @@ func specOf(view *catalog.Snapshot, t *catalog.Tablet) (store.Spec, error) {
 	}, nil
 }
 
-// start opens a tablet and its group. A tablet that was made a moment ago has no files, and its
-// group begins with the members that the catalog names. One that was lost, or comes from another
-// node, has no files either, and waits for its leader.
+// start opens a tablet and starts its group. A newly created tablet has no files, and its group
+// starts with the members listed in the catalog. A lost or reassigned replica has no files either,
+// and waits for its leader.
 func (r *Set) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	spec, err := specOf(view, t)
 	if err != nil {
 		return err
 	}
 	var tablet *store.Tablet
-	if a := r.takeAsleep(t.ID); a != nil && a.tablet != nil { // somebody has read it while it slept
+	if a := r.takeAsleep(t.ID); a != nil && a.tablet != nil { // it was read while it slept
 		tablet = a.tablet
 	} else if tablet, err = r.Tablets.OpenAbove(spec, r.Log.Begin(raftlog.GroupID(t.ID))); err != nil {
 		return err
@@ -310,8 +313,8 @@ func (r *Set) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	return nil
 }
 
-// recoveryOf is the recovery by which this node's replica goes on alone, nil if there is none, or if it
-// was carried out.
+// recoveryOf returns the recovery under which this node's replica continues alone, or nil if there
+// is none or it was already applied.
 func (r *Set) recoveryOf(t *catalog.Tablet) *raftlog.Recovery {
 	if t.Recovered == nil || t.Recovered.Member != r.self || t.Recovered.Number == r.Log.Recovered(raftlog.GroupID(t.ID)) {
 		return nil
@@ -330,7 +333,7 @@ func (r *Set) stop(id catalog.TabletID) error {
 	return errors.Join(r.Log.StopGroup(raftlog.GroupID(id)), r.Tablets.CloseTablet(store.ID(id)))
 }
 
-// findUnplaced lists the replicas that are held, and that the catalog does not place here.
+// findUnplaced lists the held replicas that the catalog does not assign to this node.
 func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 	if r.tidy == view {
 		return nil
@@ -340,7 +343,7 @@ func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 		if ok {
 			_, ok = t.Replica(r.self)
 		}
-		return ok || id >= view.NextTablet // this node's catalog is behind
+		return ok || id >= view.NextTablet // this node's catalog is lagging
 	}
 	found := slices.DeleteFunc(slices.Collect(maps.Keys(r.held)), placed)
 	if len(found) == 0 {
@@ -350,9 +353,8 @@ func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 	return slices.DeleteFunc(found, r.underRepair)
 }
 
-// deleteUnplaced deletes the replicas that the catalog no longer places here. This node's catalog
-// may be behind. So it stops them, and asks the system group through its log before it deletes a
-// byte.
+// deleteUnplaced deletes the replicas that are no longer assigned here. The local catalog may be
+// lagging, so it stops them and confirms through the system group's log before deleting anything.
 func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	ids := r.findUnplaced(view)
 	if len(ids) == 0 {
@@ -367,10 +369,11 @@ func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	result, err := r.System.Propose(ctx, catalog.AskFates{Member: r.self, Tablets: ids})
 	if err != nil {
 		r.Logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
-		return // run starts them again if the catalog still places them here
+		return // Run restarts them if they are still assigned here
 	}
-	// After a crash an older catalog would take what is half deleted for damage, and have it copied again.
-	if err := r.catalog.Save(ctx); vfs.IsFull(err) { // the disk may wait for this very room
+	// After a crash, an older catalog would treat a half-deleted replica as damaged, and copy it
+	// again.
+	if err := r.catalog.Save(ctx); vfs.IsFull(err) { // the deletion may be what frees the space
 		r.Logger.Warn("catalog not saved before replicas are deleted", "error", err)
 	} else if err != nil {
 		r.Logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
@@ -378,7 +381,7 @@ func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	}
 	for _, id := range result.Tablets {
 		r.takeAsleep(id)
-		err := r.dropFiles(view, id) // before its log: a manifest without a log is a sign of a log that was lost
+		err := r.dropFiles(view, id) // before the log: a manifest without a log would look like a lost log
 		if err == nil {
 			failpoint.Reach(r.Reached, FilesDeleted)
 			err = r.Log.DropGroup(raftlog.GroupID(id))
@@ -396,7 +399,7 @@ func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	}
 }
 
-// What the store and the log ask of each other.
+// Callbacks between the store and the log.
 
 // proposeEntry proposes an entry to the group of a tablet that runs here.
 func (r *Set) proposeEntry(ctx context.Context, id store.ID, entry []byte) ([]byte, error) {
@@ -416,14 +419,14 @@ func (r *Set) IsLeader(id store.ID) bool {
 	return running != nil && running.Group.IsLeader()
 }
 
-// cutLog removes the entries of a tablet's log that its files have.
+// cutLog truncates the log entries that a tablet has flushed.
 func (r *Set) cutLog(id store.ID) {
 	if running := r.Get(catalog.TabletID(id)); running != nil {
 		running.Group.Cut()
 	}
 }
 
-// passedInLog returns how far the log of a tablet has nothing more for it (raftlog.Group.Passed).
+// passedInLog returns how far a tablet's log has no further entries for it (raftlog.Group.Passed).
 func (r *Set) passedInLog(id store.ID, index uint64) (last, term uint64) {
 	running := r.Get(catalog.TabletID(id))
 	if running == nil {

@@ -15,9 +15,9 @@ import (
 	"nyala/connector/web"
 )
 
-const clearLimit = 20 * time.Second // that the answer to a drop waits for the dead letters to go
+const clearLimit = 20 * time.Second // how long a drop request waits for the dead letters to be deleted
 
-// deleteTable drops a table that is in the file of no node.
+// deleteTable drops a table that no node's configuration file lists.
 func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
 	if _, err := web.Parameters(r); err != nil {
 		return err
@@ -61,10 +61,10 @@ func clearing(view *catalog.Snapshot, table string) bool {
 	return slices.ContainsFunc(view.Clearing(), func(d catalog.DroppedConnector) bool { return d.Table == table })
 }
 
-// mayDrop refuses to drop a table that a node would make again, or go on writing.
+// mayDrop rejects dropping a table that a node would recreate or keep writing to.
 func (s *Routes) mayDrop(ctx context.Context, table string, connectors []string) error {
 	if slices.ContainsFunc(catalog.SystemTables(1), func(t catalog.TableSpec) bool { return t.Name == table }) {
-		return web.Errorf(http.StatusBadRequest, "system_table", "table %s belongs to nyala itself and cannot be dropped", table)
+		return web.Errorf(http.StatusBadRequest, "system_table", "table %s is a system table and cannot be dropped", table)
 	}
 	nodes := s.Cluster.Nodes(ctx)
 	var have, silent []string
@@ -79,13 +79,13 @@ func (s *Routes) mayDrop(ctx context.Context, table string, connectors []string)
 	if len(have) > 0 {
 		what := ""
 		if len(connectors) > 0 {
-			what = " and what writes it (" + strings.Join(connectors, ", ") + ")"
+			what = " and its connectors (" + strings.Join(connectors, ", ") + ")"
 		}
-		return web.Errorf(http.StatusConflict, "table_in_file", "table %s is still in the configuration file of %s: take it%s out of the file, restart these nodes one after the other, and drop it then",
+		return web.Errorf(http.StatusConflict, "table_in_file", "table %s is still in the configuration file of %s: remove it%s from the file, restart these nodes one at a time, and then drop it",
 			table, strings.Join(have, ", "), what)
 	}
 	if len(silent) > 0 {
-		return web.Errorf(http.StatusConflict, "node_down", "%s cannot be asked whether table %s is still in its configuration file: start it with the present file, and drop the table then", strings.Join(silent, ", "), table)
+		return web.Errorf(http.StatusConflict, "node_down", "%s is down, and table %s may still be in its configuration file: start it with the current file, and then drop the table", strings.Join(silent, ", "), table)
 	}
 	return nil
 }

@@ -15,15 +15,15 @@ import (
 	"nyala/connector/web"
 )
 
-// postExports has the exports of the configuration written now. A request cannot name another place:
-// it would write with the node's keys.
+// postExports runs the configured exports now. A request cannot name another destination, because
+// the node would write there with its own credentials.
 func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
 	values, err := web.Parameters(r, "table")
 	if err != nil {
 		return err
 	}
 	if r.ContentLength != 0 {
-		return web.BadRequest("the request has a body, want none: it runs the exports of the configuration, all or those of ?table=NAME")
+		return web.BadRequest("the request must have no body: it runs the configured exports, all or those of ?table=NAME")
 	}
 	var done []api.Export
 	var failed []error
@@ -40,7 +40,7 @@ func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
 		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", errors.Join(failed...))
 	}
 	if len(done) == 0 {
-		return web.Errorf(http.StatusNotFound, "export_not_found", "the configuration has no such export: nyala status lists those of its section exports")
+		return web.Errorf(http.StatusNotFound, "export_not_found", "the configuration has no such export: nyala status lists the configured exports")
 	}
 	return web.WriteJSON(w, done)
 }
@@ -57,7 +57,7 @@ func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Expo
 	return done, err
 }
 
-// postExportHere answers exportNow of other nodes.
+// postExportHere handles exportNow requests from other nodes.
 func (s *Routes) postExportHere(w http.ResponseWriter, r *http.Request) error {
 	location, err := hex.DecodeString(r.PathValue("location"))
 	if err != nil {

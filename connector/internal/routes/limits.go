@@ -1,6 +1,6 @@
 package routes
 
-// Limits of the HTTP routes. Package conns has those of connections, and package read those of rows.
+// Limits of the HTTP routes. Package conns limits connections, and package read limits row reads.
 
 import (
 	"net/http"
@@ -12,23 +12,23 @@ import (
 )
 
 const (
-	// connectionBytes of node.memory allow one connection of a user. That is a few times what an idle
-	// one takes.
+	// One user connection is allowed per connectionBytes of node.memory, a few times what an idle
+	// connection uses.
 	connectionBytes = 128 << 10
-	answerBytes     = 256 << 10 // about the memory of a snapshot, or of a piece of an object
-	ReplaysMax      = 2         // at once on a node: each holds two reads in key order
+	answerBytes     = 256 << 10 // approximate memory of a snapshot, or of a piece of an object
+	ReplaysMax      = 2         // concurrent replays per node; each holds two reads in key order
 )
 
-// route answers a request, or returns the error to answer with.
+// route handles a request, or returns the error to respond with.
 type route = func(http.ResponseWriter, *http.Request) error
 
-// UserConnections is how many connections the http address serves at once. Users get a quarter of the
-// file descriptors, tablets half, and the rest is for the log, the peers and Kafka.
+// UserConnections returns the limit of concurrent connections at the http address. Users get a
+// quarter of the file descriptors, tablets half, and the rest is for the log, the peers and Kafka.
 func UserConnections(memoryBytes int64) int {
 	return max(2, min(vfs.FileLimit()/4, int(memoryBytes/connectionBytes)))
 }
 
-// admitted makes a route take its memory from the budget.
+// admitted makes a route reserve its memory from the budget.
 func (s *Routes) admitted(next route) route {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		release, err := s.Reader.Admit(r.Context(), answerBytes)
@@ -40,7 +40,7 @@ func (s *Routes) admitted(next route) route {
 	}
 }
 
-// atMost lets n requests of a route run at once. Others wait as long as a read does.
+// atMost limits a route to n concurrent requests. Further requests wait as long as a read would.
 func atMost(n int, what string, next route) route {
 	running := make(chan struct{}, n)
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -56,7 +56,7 @@ func atMost(n int, what string, next route) route {
 	}
 }
 
-// sameOrigin rejects requests that change something and that a browser sends for another site's page.
+// sameOrigin rejects state-changing cross-origin requests from browsers.
 func (s *Server) sameOrigin(next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -1,6 +1,6 @@
 package routes
 
-// Lists the nodes, drains them, takes them back, replaces and removes them.
+// Routes that list, drain, undrain, replace and remove nodes.
 
 import (
 	"context"
@@ -23,7 +23,7 @@ func (s *Routes) getNodes(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, s.Cluster.Status(r.Context()).Nodes)
 }
 
-// drainNode has a node give away what it has, and get nothing new.
+// drainNode moves a node's replicas and leaderships away, and keeps new ones off it.
 func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
 	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
 		if node.State == catalog.NodeDraining {
@@ -36,7 +36,7 @@ func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// undrainNode takes a node back that was drained.
+// undrainNode returns a drained node to service.
 func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 	return s.changeNode(w, r, func(ctx context.Context, _ *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
 		if node.State != catalog.NodeDraining {
@@ -46,7 +46,7 @@ func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// replaceNode has another node take all that a node has.
+// replaceNode moves all of a node's replicas to another node.
 func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, given url.Values) error {
 		nodes, by := s.Cluster.Status(ctx).Nodes, given.Get("by")
@@ -55,7 +55,7 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 			return noNode(nodes, by)
 		}
 		if by == node.Name || nodes[i].Draining || nodes[i].State == api.StateDown {
-			return web.Errorf(http.StatusConflict, "bad_successor", "node %s cannot take what %s has: want another node, that is up and not drained", by, node.Name)
+			return web.Errorf(http.StatusConflict, "bad_successor", "node %s cannot replace %s: want a different node that is up and not drained", by, node.Name)
 		}
 		if why := cannotSpare(view, nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be replaced: %s", node.Name, why)
@@ -64,7 +64,7 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 	}, "by")
 }
 
-// removeNode takes a node that has nothing any more out of the cluster for good.
+// removeNode permanently removes a node that has no replicas from the cluster.
 func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	if _, err := web.Parameters(r); err != nil {
 		return err
@@ -83,13 +83,13 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	err := s.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation})
-	if err != nil && !s.catalog.Snapshot().IsRemoved(node.Member()) { // a second try finds no such node
+	if err != nil && !s.catalog.Snapshot().IsRemoved(node.Member()) { // a retry finds no such node
 		return err
 	}
 	return web.WriteJSON(w, api.RemovedNode{ID: node.Name})
 }
 
-// changeNode changes the node that a request names, and answers how it is then.
+// changeNode applies a change to the node that a request names, and responds with its new status.
 func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, change func(context.Context, *catalog.Snapshot, *catalog.Node, url.Values) error, parameters ...string) error {
 	given, err := web.Parameters(r, parameters...)
 	if err != nil {
@@ -111,7 +111,7 @@ func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, change func(
 	return web.WriteJSON(w, nodes[i])
 }
 
-// noNode says that there is no such node, or that it was never there.
+// noNode returns the error for a node that is unknown or has never joined.
 func noNode(nodes []api.Node, name string) error {
 	var names []string
 	for _, node := range nodes {
@@ -123,28 +123,29 @@ func noNode(nodes []api.Node, name string) error {
 	return web.Errorf(http.StatusNotFound, "node_not_found", "there is no node %q, want one of %s", name, strings.Join(names, ", "))
 }
 
-// electionLimit is how long a user's command is tried again. A drain itself may move the catalog's leader.
+// electionLimit is how long a user's command is retried. A drain itself may move the catalog's
+// leader.
 const electionLimit = 5 * time.Second
 
-// changeCatalog carries out a command of a user, and waits until this node's catalog has it. The command may
-// be applied twice.
+// changeCatalog proposes a user's command, and waits until this node's catalog has applied it. The
+// command may be applied twice.
 func (s *Routes) changeCatalog(ctx context.Context, c catalog.Command) error {
-	var refused *catalog.RefusedError
+	var rejected *catalog.RefusedError
 	done, err := s.System.Propose(ctx, c)
-	for end := time.Now().Add(electionLimit); err != nil && !errors.As(err, &refused) && ctx.Err() == nil && time.Now().Before(end); {
+	for end := time.Now().Add(electionLimit); err != nil && !errors.As(err, &rejected) && ctx.Err() == nil && time.Now().Before(end); {
 		wait.Sleep(ctx, 100*time.Millisecond)
 		done, err = s.System.Propose(ctx, c)
 	}
 	if err != nil {
 		return system.AsConflict(err)
 	}
-	s.Logger.Info("a user changes the nodes", "command", c.Kind(), "what", c)
+	s.Logger.Info("node change requested by a user", "command", c.Kind(), "what", c)
 	_, err = s.catalog.Await(ctx, done.Generation)
 	return err
 }
 
-// cannotSpare says why the cluster cannot do without a node, "" if it can: whoever drains a node is
-// about to stop it. The nodes that are left must be a majority for each tablet, and for the catalog.
+// cannotSpare returns why the cluster cannot spare a node, or "" if it can. A drained node is about
+// to be stopped, so the remaining nodes must form a quorum for each tablet and for the catalog.
 func cannotSpare(view *catalog.Snapshot, nodes []api.Node, name string) string {
 	replicas := 1
 	for _, t := range view.Tables {
@@ -168,7 +169,7 @@ func cannotSpare(view *catalog.Snapshot, nodes []api.Node, name string) string {
 	if len(left) > replicas/2 {
 		return ""
 	}
-	why := fmt.Sprintf("of %d replicas more than half must run", replicas)
+	why := fmt.Sprintf("more than half of %d replicas must run", replicas)
 	if replicas == 1 {
 		why = "a replica must run"
 	}
@@ -182,8 +183,8 @@ func cannotSpare(view *catalog.Snapshot, nodes []api.Node, name string) string {
 	return why
 }
 
-// cannotLose says why the cluster cannot do without a node for good, "" if it can: each tablet has its
-// replicas on different nodes.
+// cannotLose returns why a node cannot be removed permanently, or "" if it can. The replicas of a
+// tablet must be on different nodes.
 func cannotLose(view *catalog.Snapshot, name string) string {
 	left := len(view.Nodes) - 1
 	if left == 0 {
@@ -194,7 +195,7 @@ func cannotLose(view *catalog.Snapshot, name string) string {
 		most = max(most, t.Replicas)
 	}
 	if most > left {
-		return fmt.Sprintf("tables have %d replicas, each on another node, and %d nodes would be left: first add a node, or change `replicas`", most, left)
+		return fmt.Sprintf("tables have %d replicas, each on a different node, and %d nodes would be left: first add a node, or change `replicas`", most, left)
 	}
 	return ""
 }

@@ -1,6 +1,6 @@
 package routes
 
-// GET /: the page for browsers, in page.html.
+// GET /: the status page for browsers, rendered from page.html.
 
 import (
 	"bytes"
@@ -19,8 +19,7 @@ var pageText string
 // pageTemplate escapes names that users have chosen.
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"count": grouped, "mib": mebibytes, "mark": stateMark}).Parse(pageText))
 
-// getPage is what a browser shows at the address of a node: how the cluster is, and links to more.
-// It has no scripts.
+// getPage serves the cluster's status page, with links to more detail. It has no scripts.
 func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
 	var out bytes.Buffer
 	err := pageTemplate.Execute(&out, struct {
@@ -34,7 +33,7 @@ func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'")
-	_, _ = out.WriteTo(w) // a client that is gone needs no page
+	_, _ = out.WriteTo(w) // fails only if the client has disconnected
 	return nil
 }
 
@@ -47,7 +46,7 @@ func stateMark(state string) string {
 	return "bad"
 }
 
-// grouped writes a number with a thin space every three digits.
+// grouped formats a number with a thin space every three digits.
 func grouped(n any) string {
 	s := fmt.Sprint(n)
 	for i := len(s) - 3; i > 0; i -= 3 {

@@ -152,7 +152,7 @@ func plain(h http.Handler) route {
 // serveObject serves the files of live tables, whose paths fit no pattern.
 func (s *Routes) serveObject(w http.ResponseWriter, r *http.Request) error {
 	if !live.IsObject(r) {
-		return web.Errorf(http.StatusNotFound, "not_found", "there is nothing at %s %s", r.Method, r.URL.Path)
+		return web.Errorf(http.StatusNotFound, "not_found", "no route for %s %s", r.Method, r.URL.Path)
 	}
 	return plain(s.Engines.Admitted(http.HandlerFunc(s.Engines.ServeObject)))(w, r)
 }

@@ -15,16 +15,16 @@ import (
 	"nyala/connector/web"
 )
 
-// Server answers what is asked of a node over HTTP: by users at its http address, and by other nodes
-// over connections of its peer port.
+// Server serves a node's HTTP requests: from users at its http address, and from other nodes over
+// connections to its peer port.
 type Server struct {
 	log       *slog.Logger
 	routes    atomic.Pointer[Routes] // nil until Serve
-	fromPeers *handedConns           // takes the connections that the log has accepted
+	fromPeers *handedConns           // receives the connections that the log has accepted
 }
 
-// Listen begins to listen. Until the node has opened its files, it answers that the node is alive
-// and not ready. It stops when ctx is done, and work counts its goroutines.
+// Listen starts listening. Until the node has opened its files, it reports that the node is alive
+// but not ready. It stops when ctx is done, and work counts its goroutines.
 func Listen(ctx context.Context, work *sync.WaitGroup, l net.Listener, connections int, log *slog.Logger) *Server {
 	s := &Server{log: log, fromPeers: newHandedConns(l.Addr())}
 	serve := func(server *http.Server, l net.Listener) {
@@ -40,7 +40,8 @@ func Listen(ctx context.Context, work *sync.WaitGroup, l net.Listener, connectio
 	}
 	server := s.newServer(ctx, users)
 	serve(server, conns.Limit(server, l, connections))
-	// Peers get no stall timeout: a merge leaves a tablet's rows unread for as long as others come first.
+	// Peers get no stall timeout, because a merging read leaves one tablet's rows unread while
+	// other tablets' rows sort first.
 	serve(s.newServer(ctx, peers), s.fromPeers)
 	return s
 }
@@ -58,8 +59,8 @@ func (s *Server) newServer(ctx context.Context, at port) *http.Server {
 	}
 }
 
-// onceOpened answers for a node that is still opening its files, which may take a while after a
-// crash.
+// onceOpened responds on behalf of a node that is still opening its files, which may take a while
+// after a crash.
 func (s *Server) onceOpened(at port) http.Handler {
 	return withErrors(s.log, func(w http.ResponseWriter, r *http.Request) error {
 		routes := s.routes.Load()
@@ -86,7 +87,7 @@ func withErrors(log *slog.Logger, next route) http.Handler {
 	})
 }
 
-// handedConns is a net.Listener for connections that something else has accepted.
+// handedConns is a net.Listener for connections that were accepted elsewhere.
 type handedConns struct {
 	addr   net.Addr
 	conns  chan net.Conn
@@ -98,7 +99,7 @@ func newHandedConns(addr net.Addr) *handedConns {
 	return &handedConns{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-// take gives a connection to Accept, or closes it if nobody accepts any more.
+// take passes a connection to Accept, or closes it if the listener is closed.
 func (h *handedConns) take(conn net.Conn) {
 	select {
 	case h.conns <- conn:

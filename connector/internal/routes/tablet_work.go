@@ -1,6 +1,6 @@
 package routes
 
-// Flushes and merges of a tablet's files that a user asks for.
+// Flushes and compactions of a tablet on a user's request.
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 	"nyala/store"
 )
 
-// Work is something that the leader of a tablet does with its files. It is the last part of
-// the routes' paths.
+// Work is an operation that a tablet's leader performs on its files. It is the last element of the
+// route's path.
 type Work string
 
 // The kinds of Work.
@@ -27,7 +27,7 @@ const (
 	Compact Work = "compact"
 )
 
-const codeNotLeader = "not_leader" // of a node that was asked for work that the leader does
+const codeNotLeader = "not_leader" // a follower received work that only the leader does
 
 // postWork applies do to the tablet that a request names.
 func (s *Routes) postWork(w Work, do func(context.Context, *catalog.Snapshot, *catalog.Tablet, Work) (api.TabletWork, error)) route {
@@ -50,13 +50,13 @@ func (s *Routes) postWork(w Work, do func(context.Context, *catalog.Snapshot, *c
 }
 
 func noTablet(id string) error {
-	return web.Errorf(http.StatusNotFound, "tablet_not_found", "there is no tablet %q; GET /api/v1/status lists them", id)
+	return web.Errorf(http.StatusNotFound, "tablet_not_found", "there is no tablet %q; GET /api/v1/status lists the tablets", id)
 }
 
-// AskLeader does the work here if this node leads the tablet. Otherwise it asks the nodes that have
-// a replica, one after the other.
+// AskLeader does the work locally if this node leads the tablet. Otherwise it tries each node with
+// a replica in turn.
 func (s *Routes) AskLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
-	if t.Asleep != nil { // its files were merged before, and nobody writes it
+	if t.Asleep != nil { // it was compacted before it slept, and receives no writes
 		done = workOf(view, t)
 		done.Before.Bytes, done.After.Bytes = t.Asleep.Bytes, t.Asleep.Bytes
 		return done, nil
@@ -64,9 +64,9 @@ func (s *Routes) AskLeader(ctx context.Context, view *catalog.Snapshot, t *catal
 	if s.Replicas.IsLeader(store.ID(t.ID)) {
 		return s.workOn(ctx, view, t, w)
 	}
-	errs := []error{fmt.Errorf("no node leads tablet %d just now: ask again", t.ID)}
+	errs := []error{fmt.Errorf("tablet %d currently has no leader: try again", t.ID)}
 	replicas := slices.Clone(t.Replicas)
-	slices.SortStableFunc(replicas, func(a, b catalog.Replica) int { // most often the preferred leader leads
+	slices.SortStableFunc(replicas, func(a, b catalog.Replica) int { // the preferred leader usually leads
 		if a.Node == t.Leader {
 			return -1
 		} else if b.Node == t.Leader {
@@ -85,7 +85,7 @@ func (s *Routes) AskLeader(ctx context.Context, view *catalog.Snapshot, t *catal
 			return done, nil
 		case !errors.As(err, &remote):
 		case remote.Code == "not_found":
-			err = errors.New("its nyala is too old for this: update it")
+			err = errors.New("its nyala is too old for this: upgrade it")
 		case remote.Code != codeNotLeader:
 			return done, web.Errorf(remote.Status, remote.Code, "node %s: %s", r.Node, remote.Message)
 		}
@@ -116,7 +116,7 @@ func (s *Routes) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.
 	return out, nil
 }
 
-// workOf names a tablet of which nothing was done yet.
+// workOf returns an empty result that identifies a tablet.
 func workOf(view *catalog.Snapshot, t *catalog.Tablet) api.TabletWork {
 	out := api.TabletWork{Tablet: status.TabletID(t.ID), Bucket: t.Bucket}
 	if table, ok := view.TableByID(t.Table); ok {

@@ -21,7 +21,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Timeout is how long a node may take to say how it is before it counts as down.
+// Timeout is how long a node may take to report its status before it counts as down.
 const Timeout = 2 * time.Second
 
 // ClusterOptions are the dependencies of a Cluster.
@@ -36,14 +36,14 @@ type ClusterOptions struct {
 	Own     func() api.Local // this node's report
 }
 
-// Cluster reports the state of the whole cluster.
+// Cluster reports the state of the entire cluster.
 type Cluster struct{ ClusterOptions }
 
 // NewCluster returns a Cluster.
 func NewCluster(o ClusterOptions) *Cluster { return &Cluster{o} }
 
-// Nodes asks every node of the configuration how it is; one that does not answer is down. One that was
-// removed from the cluster is none.
+// Nodes queries the status of every configured node that was not removed from the cluster. A node
+// that does not respond is reported as down.
 func (n *Cluster) Nodes(ctx context.Context) control.Nodes {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
@@ -72,7 +72,7 @@ func (n *Cluster) Nodes(ctx context.Context) control.Nodes {
 	return out
 }
 
-// Status asks all nodes how they are, and merges that into the status of the cluster.
+// Status queries all nodes, and merges their responses into the cluster's status.
 func (n *Cluster) Status(ctx context.Context) api.Status {
 	s := clusterStatus{
 		config: n.Config, wanted: n.Wanted.Tables, view: n.Catalog.Snapshot(), nodes: n.Nodes(ctx), checkpoints: n.Catalog.Checkpoints(),
@@ -83,7 +83,7 @@ func (n *Cluster) Status(ctx context.Context) api.Status {
 	return s.Status
 }
 
-// TabletID is a tablet's id as the status has it.
+// TabletID formats a tablet's id for the status.
 func TabletID(id catalog.TabletID) string { return strconv.FormatUint(uint64(id), 10) }
 
 // RangeText formats the bounds of a range. It returns "" for a table without ranges.
@@ -96,8 +96,8 @@ func RangeText(s *schema.Schema, p catalog.Partition) string {
 	return string(append(schema.AppendText(append(low, ", "...), t, schema.Value{Int: p.High}), ')'))
 }
 
-// Offsets lists where every source stands: its checkpoint from the catalog, the rest from the node
-// that reads it.
+// Offsets lists the position of every source. The checkpoint comes from the catalog, and the rest
+// from the node that reads the source.
 func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 	type place struct {
 		connector, topic string
@@ -124,7 +124,7 @@ func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 	return out
 }
 
-// TableDetail is a table as GET /api/v1/tables/{t} shows it.
+// TableDetail describes a table for GET /api/v1/tables/{t}.
 func TableDetail(t *catalog.Table) api.TableDetail {
 	out := api.TableDetail{Name: t.Name, Schema: export.Schema(t.Schema), Replicas: t.Replicas, Buckets: t.Schema.Buckets, History: t.History.String()}
 	for _, h := range t.Schema.Hash {

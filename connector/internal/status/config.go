@@ -1,7 +1,7 @@
 package status
 
-// Notes about the nodes' configuration files: where they differ, and what they no longer have.
-// Rolling changes and dropping a table pass through both states, so neither is unhealthy.
+// Notes about configuration files that differ between nodes, or that no longer list a connector.
+// Rolling changes and table drops pass through these states, so neither is unhealthy.
 
 import (
 	"fmt"
@@ -75,12 +75,12 @@ func (s *clusterStatus) noteDifferentFiles() {
 		splits[split] = append(splits[split], part)
 	}
 	for _, split := range slices.Sorted(maps.Keys(splits)) {
-		s.warn("the configuration files differ (%s) in %s: give all nodes the same file, and restart them one after the other",
+		s.warn("the configuration files differ (%s) in %s: copy the same file to all nodes, and restart them one at a time",
 			split, shorten(splits[split]))
 	}
 }
 
-// noteUnreadTables adds a note for each table whose connectors are in the file of no node any more.
+// noteUnreadTables adds a note for each table whose connectors are no longer in any node's file.
 func (s *clusterStatus) noteUnreadTables() {
 	for _, t := range s.view.Tables {
 		var names []string

@@ -1,6 +1,6 @@
 package status
 
-// Connectors in the status: what this node says of its own, and what all nodes say, merged.
+// Connector status: this node's own, and that merged from all nodes.
 
 import (
 	"cmp"
@@ -17,10 +17,10 @@ import (
 	"nyala/offsets"
 )
 
-// ConnectorFault begins the name of a connector's fault.
+// ConnectorFault is the prefix of a connector's key in control.Faults.
 const ConnectorFault = "connector "
 
-// ConnectorStatus is what this node says of its connectors.
+// ConnectorStatus returns the status of this node's connectors.
 func (n *Local) ConnectorStatus() map[string]api.NodeConnector {
 	out := map[string]api.NodeConnector{}
 	for what, reason := range n.Faults.All() {
@@ -62,7 +62,7 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		feed.Absent[t.Topic] = t.Why
 	}
 	if silence := s.Silence; silence >= ingest.SilentAfter {
-		feed.Silent = fmt.Sprintf("Kafka has not answered it for %s: %s", silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
+		feed.Silent = fmt.Sprintf("Kafka has not responded for %s: %s", silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
 	}
 	feed.Recent = api.Recent{Records: s.Recent.Records, Refused: s.Recent.Refused}
 	for _, r := range s.Recent.Refusals {
@@ -71,10 +71,11 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 	return feed
 }
 
-// unreadPartition is one that no node reads; its lag is unknown as long as its end is.
+// unreadPartition describes a partition that no node reads. Its lag is unknown while its end offset
+// is.
 func unreadPartition(topic, id string, partition int32, next, end int64) api.Partition {
 	p := api.Partition{
-		Topic: topic, TopicID: id, Partition: partition, State: api.ConnectorUnassigned, Reason: "no node reads it just now",
+		Topic: topic, TopicID: id, Partition: partition, State: api.ConnectorUnassigned, Reason: "no node is currently reading it",
 		Position: next, Watermark: next, Checkpoint: next, End: end,
 	}
 	if next < 0 || end < 0 {
@@ -83,7 +84,7 @@ func unreadPartition(topic, id string, partition int32, next, end int64) api.Par
 	return p
 }
 
-// mergeConnectors adds the connectors: each is in the worst of the states that nodes have it in.
+// mergeConnectors adds the connectors, each with the worst state that any node reports.
 func (s *clusterStatus) mergeConnectors() {
 	for _, c := range s.config.Connectors {
 		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, State: api.ConnectorUnassigned, Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
@@ -118,8 +119,8 @@ func (s *clusterStatus) mergeConnectors() {
 	}
 }
 
-// checkpointed lists the partitions of a connector that have a checkpoint: some node has read them.
-// Their topics are known by id only.
+// checkpointed lists a connector's partitions that have a checkpoint, which means that some node
+// has read them. Their topics are known by id only.
 func (s *clusterStatus) checkpointed(connector string) (list []api.Partition) {
 	for _, c := range s.checkpoints {
 		if c.Source.Connector == connector {
@@ -129,14 +130,14 @@ func (s *clusterStatus) checkpointed(connector string) (list []api.Partition) {
 	return list
 }
 
-// mergedConnector is a connector, put together from what each node says of its share.
+// mergedConnector is a connector's status, merged from each node's share.
 type mergedConnector struct {
 	api.Connector
 	group  string
-	unread []api.Partition // as surveys have them
+	unread []api.Partition // as reported by the surveys
 	absent map[string]string
 	silent []string
-	least  float64 // of the lag in seconds while no partition is known
+	least  float64 // lower bound of the lag in seconds while no partition is known
 	recent api.Recent
 	filled api.Filled
 }
@@ -171,10 +172,9 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 	m.filled.Rows += f.Filled.Rows
 }
 
-// addUnread adds the partitions that no node reads: what the nodes' surveys found, and what has a
-// checkpoint, for as long as the consumer group takes to give the partitions of a node that is gone
-// to another one. Of these only topics count of which some partition is known: a topic that was
-// deleted has checkpoints too.
+// addUnread adds the partitions that no node reads. The nodes' surveys find some. Checkpoints
+// reveal the rest while the consumer group reassigns a lost node's partitions. A checkpoint counts
+// only if another partition of its topic is known, because deleted topics have checkpoints too.
 func (m *mergedConnector) addUnread(checkpointed []api.Partition) {
 	topics, have := map[string]string{}, map[string]int{}
 	key := func(p *api.Partition) string { return p.TopicID + strconv.Itoa(int(p.Partition)) }
@@ -190,7 +190,7 @@ func (m *mergedConnector) addUnread(checkpointed []api.Partition) {
 		case !known:
 			have[key(&p)] = len(m.Partitions)
 			m.Partitions = append(m.Partitions, p)
-		case i >= read && p.End > m.Partitions[i].End: // of two surveys the later one
+		case i >= read && p.End > m.Partitions[i].End: // prefer the later survey
 			m.Partitions[i] = p
 		}
 	}
@@ -206,8 +206,8 @@ func (m *mergedConnector) addUnread(checkpointed []api.Partition) {
 	})
 }
 
-// sum adds the lags up. One that is not known is never 0, for scripts wait for 0 to know that all
-// is in.
+// sum adds up the lags. An unknown lag is never 0, because scripts wait for 0 to know that
+// ingestion has caught up.
 func (m *mergedConnector) sum() {
 	if m.unreadable() {
 		m.State = api.ConnectorStarting

@@ -11,9 +11,9 @@ import (
 	"nyala/connector/control"
 )
 
-var descExportLag = describe("export_lag_seconds", "Age of the last export, told by the node that writes it.", "table", "to")
+var descExportLag = describe("export_lag_seconds", "Age of the last export, reported by the node that writes it.", "table", "to")
 
-// Export returns what the node that writes an export says of it.
+// Export returns an export's status as reported by the node that writes it.
 func Export(e configs.Export, nodes control.Nodes) api.Export {
 	for _, name := range nodes.Names {
 		said := nodes.Said[name].Exports
@@ -26,10 +26,10 @@ func Export(e configs.Export, nodes control.Nodes) api.Export {
 		writer = "node " + e.Node
 	}
 	return api.Export{Table: e.Table, To: e.Location(), EverySeconds: e.Every.Seconds(), State: api.ExportUnassigned,
-		Reason: "no node writes it: the table must exist, and " + writer + " must run with this export in its file"}
+		Reason: "no node writes it: the table must exist, and " + writer + " must be running with this export in its configuration"}
 }
 
-// exportOverdueLimit is how long an export that fails may be overdue before the cluster is unhealthy.
+// exportOverdueLimit is how long a failing export may be overdue before the cluster is unhealthy.
 const exportOverdueLimit = time.Minute
 
 // exportOverdue returns how long ago an export became due. Exports run at multiples of their interval.
@@ -42,8 +42,8 @@ func exportOverdue(e api.Export, every time.Duration) time.Duration {
 	return (lag - last.Truncate(every).Add(every).Sub(last)).Round(time.Second)
 }
 
-// mergeExports adds the exports to the status. A failure is only a note at first: a short outage of a
-// bucket must not hold up a rolling restart.
+// mergeExports adds the exports to the status. A failure is only a note at first, because a brief
+// bucket outage must not block a rolling restart.
 func (s *clusterStatus) mergeExports() {
 	for _, wanted := range s.config.Exports {
 		e := Export(wanted, s.nodes)

@@ -1,6 +1,6 @@
 package status
 
-// Background work that keeps failing: it is retried without end, so only the status can report it.
+// Background work that keeps failing. It is retried indefinitely, so only the status can report it.
 
 import (
 	"cmp"
@@ -62,7 +62,7 @@ var workKinds = map[string]workKind{
 }
 
 // Failures tracks background work whose latest attempts have all failed. A single failure is never
-// reported: elections and restarts cause those. Any goroutine may use it.
+// reported, because elections and restarts cause those. It is safe for concurrent use.
 type Failures struct {
 	tracked atomic.Bool // streaks is not empty; successes skip the lock otherwise
 	mu      struct {
@@ -71,7 +71,7 @@ type Failures struct {
 	}
 }
 
-// workItem is a kind of work and what it is done for, such as a tablet's id.
+// workItem is a kind of work and its subject, such as a tablet's id.
 type workItem struct{ kind, subject string }
 
 type streak struct {
@@ -105,7 +105,7 @@ func (f *Failures) Attempted(kind, subject string, err error) {
 	f.tracked.Store(len(f.mu.streaks) > 0)
 }
 
-// TabletAttempted is attempted for work on a tablet.
+// TabletAttempted is Attempted for work on a tablet.
 func (f *Failures) TabletAttempted(kind string, id store.ID, err error) {
 	if err != nil || f.tracked.Load() {
 		f.Attempted(kind, strconv.FormatUint(uint64(id), 10), err)
@@ -144,13 +144,13 @@ func (f *Failures) reasons() (list []string) {
 func remedyOf(err error) string {
 	switch errno, _ := errors.AsType[syscall.Errno](err); errno {
 	case syscall.ENOSPC, syscall.EDQUOT:
-		return "free space or inodes on that disk (df -h, df -i)"
+		return "free up space or inodes on that disk (df -h, df -i)"
 	case syscall.EMFILE, syscall.ENFILE:
 		return "raise the limit of open files (LimitNOFILE, ulimit -n) and restart the node"
 	case syscall.EROFS:
 		return "repair the file system and mount it writable"
 	case syscall.EACCES, syscall.EPERM:
-		return "give the node's user permission for it"
+		return "grant the node's user permission to access it"
 	}
 	return ""
 }

@@ -1,6 +1,6 @@
 package status
 
-// What the status and the metrics say of the files of tablets.
+// Status and metrics of tablet files.
 
 import (
 	"fmt"
@@ -13,13 +13,13 @@ import (
 
 var (
 	descRowSets      = describe("rowsets", "Parquet files of the tablets on this node.", "table")
-	descHeight       = describe("rowset_height", "The most files of a tablet that a lookup of one key may have to ask.", "table")
-	descDeadBytes    = describe("reclaimable_bytes", "About what dead rows take of the files: merging gives it back.", "table")
-	descWrittenAgain = describe("compaction_written_bytes_total", "Bytes of files that took the place of others.")
+	descHeight       = describe("rowset_height", "Maximum number of a tablet's files that a lookup of one key may have to search.", "table")
+	descDeadBytes    = describe("reclaimable_bytes", "Estimated bytes of dead rows in files, which compaction reclaims.", "table")
+	descWrittenAgain = describe("compaction_written_bytes_total", "Bytes of files written by compaction.")
 )
 
-// ObserveMerge records a compaction.
-func (m *Metrics) ObserveMerge(took time.Duration) { m.compaction.Observe(took.Seconds()) }
+// ObserveCompaction records a compaction.
+func (m *Metrics) ObserveCompaction(took time.Duration) { m.compaction.Observe(took.Seconds()) }
 
 // collectFiles reports the files of each table on this node.
 func (c *collector) collectFiles(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string), l api.Local) {
@@ -47,14 +47,14 @@ func (c *collector) collectFiles(ch chan<- prometheus.Metric, gauge func(*promet
 	ch <- prometheus.MustNewConstMetric(descWrittenAgain, prometheus.CounterValue, float64(c.node.tablets.WrittenAgain()))
 }
 
-// mergesBehind gathers the tablets of a table whose files are not merged as they come.
-type mergesBehind struct {
+// compactionBacklog collects the tablets of a table whose compaction is lagging.
+type compactionBacklog struct {
 	tablets int
-	first   string // of them, and why
+	first   string // the first such tablet, and why
 }
 
-// add looks at a tablet. Its leader merges the files, so only what that one says counts.
-func (b *mergesBehind) add(t *api.Tablet) {
+// add examines a tablet. The leader does the compaction, so only its report counts.
+func (b *compactionBacklog) add(t *api.Tablet) {
 	for _, r := range t.Replicas {
 		if !r.Leader || r.MergesBehind == "" {
 			continue
@@ -65,11 +65,11 @@ func (b *mergesBehind) add(t *api.Tablet) {
 	}
 }
 
-func (b *mergesBehind) text() string {
+func (b *compactionBacklog) text() string {
 	if b.tablets == 0 {
 		return ""
 	}
-	text := "merging its files is behind in " + b.first
+	text := "compaction is behind in " + b.first
 	if b.tablets > 1 {
 		text += fmt.Sprintf("; and in %d more", b.tablets-1)
 	}

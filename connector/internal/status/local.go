@@ -1,6 +1,6 @@
 package status
 
-// What this node says of itself.
+// This node's own status.
 
 import (
 	"encoding/hex"
@@ -61,7 +61,7 @@ func NewLocal(o LocalOptions) *Local {
 	return &Local{o, o.System.Catalog, o.Replicas.Tablets, configParts(o.Config)}
 }
 
-// NotReady says why this node does not serve yet, "" if it does.
+// NotReady returns why this node is not ready to serve, or "" if it is.
 func (n *Local) NotReady() string {
 	if phase := n.Phase(); phase != "" {
 		return phase
@@ -69,7 +69,7 @@ func (n *Local) NotReady() string {
 	view := n.catalog.Snapshot()
 	for _, spec := range n.Wanted.Tables {
 		if _, ok := view.Table(spec.Name); !ok {
-			return fmt.Sprintf("table %s is not made yet", spec.Name)
+			return fmt.Sprintf("table %s has not been created yet", spec.Name)
 		}
 	}
 	for _, t := range view.ReplicasOn(n.System.Self) {
@@ -88,11 +88,11 @@ func (n *Local) NotReady() string {
 			return fmt.Sprintf("tablet %d has no leader yet", t.ID)
 		} else if s.Handled < s.Commit {
 			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Handled, s.Commit)
-		} else if g.Replaying() { // it may not have been told yet that they are committed
+		} else if g.Replaying() { // it may not know yet that they are committed
 			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Applied, s.Last)
 		}
 		if !g.Arrived() && slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && r.Member == n.System.Self }) {
-			return fmt.Sprintf("tablet %d gets what was written while it was away", t.ID)
+			return fmt.Sprintf("tablet %d is catching up on writes that it missed", t.ID)
 		}
 	}
 	for what, reason := range n.Faults.All() {
@@ -101,7 +101,7 @@ func (n *Local) NotReady() string {
 	return ""
 }
 
-// Report is what this node knows of itself. describe is Status or Brief of a tablet.
+// Report returns this node's own status. describe is a tablet's Status or Brief method.
 func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out := api.Local{
 		Replicas: map[string]api.Replica{}, Connectors: n.ConnectorStatus(), Failures: n.Faults.All(),
@@ -125,8 +125,8 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		out.Node.State, out.Node.Reason = api.StateStarting, reason
 	}
 	out.Node.Disk = n.Space.Reason()
-	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that waits for room is slow, too
-		out.Node.Reason = "the disk of its log is slow: it leads nothing until writes take less than a second again"
+	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that is out of disk space is slow too
+		out.Node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the disk's load and health"
 	}
 	out.Exports, out.Failing, out.Config = n.Scheduler.Status(), n.Failures.reasons(), n.configParts
 	out.Node.Reads = n.Reader.Waiting()
@@ -146,7 +146,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	budget := n.tablets.Budget()
 	out.Node.MemoryUsed, out.Node.MemoryLimit = budget.Used(), budget.Limit()
 	if u := budget.Usage(); u.Crowded {
-		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk take %d MiB of memory, node.memory of %d MiB leaves %d MiB for them: give it more, or add nodes",
+		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk use %d MiB of memory, but node.memory of %d MiB leaves only %d MiB for them: raise node.memory, or add nodes",
 			u.Resident/mib, n.Config.Node.MemoryBytes/mib, budget.Limit()*3/4/mib)
 	}
 	if excess := memoryExcess(n.Machine, n.Config.Node.MemoryBytes); excess != "" {
@@ -179,7 +179,7 @@ func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica
 	case t.Failed != nil:
 		out.State, out.Reason = api.ReplicaFailed, t.Failed.Error()
 	case t.Damage != nil:
-		out.State, out.Reason = api.ReplicaDamaged, "a file is copied from another replica: "+t.Damage.Error()
+		out.State, out.Reason = api.ReplicaDamaged, "copying a file from another replica: "+t.Damage.Error()
 	case t.Fault != nil:
 		out.Reason = t.Fault.Error()
 	case t.Differs != nil:
@@ -188,8 +188,8 @@ func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica
 	return out
 }
 
-// definitionOf is the fingerprint of a table in this node's file. It is the same whether or not the
-// file names what records have made of the table.
+// definitionOf returns the fingerprint of a table in this node's configuration. It does not depend
+// on whether the file lists the changes made by schema evolution.
 func (n *Local) definitionOf(spec catalog.TableSpec) string {
 	if t, ok := n.catalog.Snapshot().Table(spec.Name); ok {
 		return control.DefinitionOf(t.Completed(spec.Schema))

@@ -13,8 +13,8 @@ import (
 
 const mib = 1 << 20
 
-// memoryExcess says why the process cannot have want bytes. It returns "" if it can, or if that is
-// unknown. root is the machine's root directory; only Linux has the files that are read.
+// memoryExcess explains why the process cannot have want bytes. It returns "" if it can, or if that
+// is unknown. root is the machine's root directory; the files read exist only on Linux.
 func memoryExcess(root fs.FS, want int64) string {
 	if root == nil {
 		return ""

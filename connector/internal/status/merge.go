@@ -1,6 +1,6 @@
 package status
 
-// The status of the cluster, merged from what each node says of itself.
+// The cluster's status, merged from each node's own.
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"nyala/connector/control"
 )
 
-// clusterStatus is the status of the cluster. The fields below Status are what it is merged from.
+// clusterStatus builds the cluster's status. The fields after Status are its inputs.
 type clusterStatus struct {
 	api.Status
 	config      *configs.Config
@@ -28,12 +28,12 @@ func (s *clusterStatus) unhealthy(format string, args ...any) {
 	s.Reasons = append(s.Reasons, fmt.Sprintf(format, args...))
 }
 
-// warn adds what is worth a look, although the cluster is healthy.
+// warn adds a note, which does not make the cluster unhealthy.
 func (s *clusterStatus) warn(format string, args ...any) {
 	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }
 
-// merge fills the status in.
+// merge fills in the status.
 func (s *clusterStatus) merge() {
 	s.Cluster, s.Durability = s.config.Cluster.Name, string(s.config.Node.Durability)
 	if s.config.Node.Durability == configs.PageCache {
@@ -57,10 +57,10 @@ func (s *clusterStatus) merge() {
 			}
 		}
 		if node.Missing > 0 {
-			s.unhealthy("node %s lacks the files of %d of its replicas, and copies them from other nodes", node.ID, node.Missing)
+			s.unhealthy("node %s lacks the files of %d of its replicas, and is copying them from other nodes", node.ID, node.Missing)
 		}
 		if node.Draining {
-			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until nyala node undrain %s", node.ID, node.Since.Format(time.RFC3339), node.ID)
+			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s", node.ID, node.Since.Format(time.RFC3339), node.ID)
 		}
 	}
 	for _, known := range s.view.Nodes {
@@ -68,11 +68,11 @@ func (s *clusterStatus) merge() {
 			node := api.Node{ID: known.Name, State: api.StateDown, Reason: "it is not in the configuration file", HTTP: known.HTTP, Peer: known.Peer, Rack: known.Rack}
 			placed.describe(s.view, &node)
 			s.Nodes = append(s.Nodes, node)
-			s.unhealthy("node %s has joined the cluster and is not in the configuration file: put it there, or take it out of the cluster with nyala node remove %s", node.ID, node.ID)
+			s.unhealthy("node %s has joined the cluster and is not in the configuration file: add it to the file, or remove it from the cluster with nyala node remove %s", node.ID, node.ID)
 		}
 	}
 	if s.view.Cluster.ID == "" {
-		s.unhealthy("the cluster is not made yet")
+		s.unhealthy("the cluster has not been created yet: start every node in the configuration file")
 	} else if what := s.nodes.FormatWait(s.view); what != "" {
 		s.warn("%s", what)
 	}
@@ -111,7 +111,7 @@ func (s *clusterStatus) mergeTables() {
 		if what := s.nodes.FilesBehind(table); what != "" {
 			s.unhealthy("table %s: %s", table.Name, what)
 		}
-		var behind mergesBehind
+		var behind compactionBacklog
 		for _, p := range table.Partitions {
 			for bucket, id := range p.Tablets {
 				t, ok := s.view.Tablet(id)
@@ -150,14 +150,14 @@ func (s *clusterStatus) mergeTables() {
 	}
 	for _, spec := range s.wanted {
 		if _, ok := s.view.Table(spec.Name); !ok {
-			s.unhealthy("table %s is not made yet", spec.Name)
+			s.unhealthy("table %s has not been created yet", spec.Name)
 		}
 	}
 }
 
-// replacements says which replicas of a group are being replaced. One that is lost for good keeps
-// its vote until it is removed, and never gives it. With its successor there are four votes, and
-// two are no majority.
+// replacements reports the replicas of a group that are being replaced. A permanently lost replica
+// keeps its vote until it is removed, but never casts it. With its successor there are four votes,
+// and two are not a quorum.
 func replacements(what string, t *catalog.Tablet) (reasons []string) {
 	for _, r := range t.Replicas {
 		if r.Leaving {
@@ -167,8 +167,8 @@ func replacements(what string, t *catalog.Tablet) (reasons []string) {
 	return reasons
 }
 
-// mergeTablet merges what the nodes say of a tablet's replicas. Rows and bytes are the leader's, or
-// those of the replica that has applied most.
+// mergeTablet merges the nodes' reports on a tablet's replicas. Rows and bytes come from the
+// leader, or else from the replica that has applied the most.
 func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catalog.Tablet, locals map[string]api.Local) api.Tablet {
 	out := api.Tablet{ID: TabletID(t.ID), Table: table.Name, Bucket: bucket, Range: RangeText(table.Schema, p), Asleep: t.Asleep != nil}
 	var best api.Replica
@@ -177,9 +177,9 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 		have, runs := l.Replicas[out.ID]
 		switch {
 		case r.Leaving:
-			have = api.Replica{Node: r.Node, State: api.ReplicaLeaving, Reason: "it was replaced"} // what runs on the node may be its successor
+			have = api.Replica{Node: r.Node, State: api.ReplicaLeaving, Reason: "it was replaced"} // the replica running on that node may be its successor
 		case !r.Voter:
-			have = api.Replica{Node: r.Node, State: api.ReplicaJoining, Reason: "it gets the files and the log"}
+			have = api.Replica{Node: r.Node, State: api.ReplicaJoining, Reason: "receiving the files and the log"}
 		case !known || l.Node.State == api.StateDown:
 			have = api.Replica{Node: r.Node, State: api.ReplicaUnknown, Reason: l.Node.Reason}
 		case out.Asleep && have.State != api.ReplicaDamaged:

@@ -12,8 +12,8 @@ import (
 	"nyala/store/schema"
 )
 
-// A node that lost its disk is back under another incarnation, which votes already; its old self
-// still votes, too, until it is removed. Four votes of which one is never given bear no further
+// A node that lost its disk is back as a new incarnation, which already votes. The old incarnation
+// also votes until it is removed. Four votes, of which one is never cast, tolerate no further
 // failure, so the cluster is not healthy yet.
 func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 	for name, tablet := range map[string]catalog.TabletID{"tablet 7": 7, "system group": catalog.SystemTablet} {
@@ -47,7 +47,7 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 	}
 }
 
-// merged is a connector of three nodes, put together as the status does it.
+// merged merges a connector's status from three nodes, as the cluster status does.
 func merged(feeds ...api.NodeConnector) *mergedConnector {
 	m := &mergedConnector{Connector: api.Connector{Name: "app", Table: "events", State: api.ConnectorRunning}, group: "nyala-app", absent: map[string]string{}}
 	for i, f := range feeds {
@@ -59,10 +59,10 @@ func merged(feeds ...api.NodeConnector) *mergedConnector {
 	return m
 }
 
-func TestRefusedRecordsInTheStatus(t *testing.T) {
-	feed := func(records int64, refused ...int64) api.NodeConnector {
+func TestRejectedRecordsInTheStatus(t *testing.T) {
+	feed := func(records int64, rejected ...int64) api.NodeConnector {
 		f := api.NodeConnector{State: api.ConnectorRunning, Recent: api.Recent{Records: records}}
-		for i, n := range refused {
+		for i, n := range rejected {
 			f.Recent.Refused += n
 			f.Recent.Refusals = append(f.Recent.Refusals, api.Refusal{Stage: "decode", Reason: []string{"bad_type", "bad_syntax"}[i], Records: n, Example: []string{"bad_type: column a", "bad_syntax"}[i]})
 		}
@@ -74,11 +74,11 @@ func TestRefusedRecordsInTheStatus(t *testing.T) {
 		want      string
 	}{
 		{[]api.NodeConnector{feed(1000), feed(500)}, false, ""},
-		{[]api.NodeConnector{feed(1000, 1), feed(500)}, false, "1 of 1500 records of the last 5 minutes was refused for bad_type: column a. To see them: nyala dead-letters list"},
+		{[]api.NodeConnector{feed(1000, 1), feed(500)}, false, "1 of 1500 records of the last 5 minutes was rejected for bad_type: column a. To see them: nyala dead-letters list"},
 		{[]api.NodeConnector{feed(10, 1)}, false, "1 of 10 records"},
 		{[]api.NodeConnector{feed(1, 1)}, true, "1 of 1 records"},
-		{[]api.NodeConnector{feed(100, 1), feed(100, 4, 9)}, true, "14 of 200 records of the last 5 minutes were refused, 9 of them for bad_syntax."},
-		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false, "10 of 200 records of the last 5 minutes were refused for bad_type: column a."},
+		{[]api.NodeConnector{feed(100, 1), feed(100, 4, 9)}, true, "14 of 200 records of the last 5 minutes were rejected, 9 of them for bad_syntax."},
+		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false, "10 of 200 records of the last 5 minutes were rejected for bad_type: column a."},
 	} {
 		m := merged(c.feeds...)
 		reasons, hints := m.reasons(), m.hints()
@@ -107,7 +107,8 @@ func TestColumnsWithoutValuesInTheStatus(t *testing.T) {
 	}
 }
 
-// Nodes ask Kafka at different times, and a partition moves in between: who reads it is right.
+// Nodes query Kafka at different times, and a partition moves in between. The node that reads it
+// takes precedence.
 func TestUnreadPartitionsInTheStatus(t *testing.T) {
 	own := func(p int32) api.Partition {
 		return api.Partition{Topic: "app", TopicID: "t", Partition: p, State: api.ConnectorRunning, LagRecords: 5, LagSeconds: 2, End: 10}
@@ -127,7 +128,7 @@ func TestUnreadPartitionsInTheStatus(t *testing.T) {
 	if m.LagRecords != 5+5+16+6 || m.LagSeconds != 60 || m.LagUnknown || len(m.Partitions) != 4 {
 		t.Errorf("got %+v", m.Connector)
 	}
-	oneLine(t, m.reasons(), "partitions 2, 3 of app are read by another consumer of its group nyala-app, "+console, "stop that one")
+	oneLine(t, m.reasons(), "partitions 2, 3 of app are read by another consumer of its group nyala-app, "+console, "stop that consumer")
 
 	m = merged(api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(0)}})
 	m.addUnread([]api.Partition{unreadPartition("", "t", 0, 3, -1), unreadPartition("", "t", 1, 3, -1), unreadPartition("", "deleted", 0, 3, -1)})
@@ -135,7 +136,7 @@ func TestUnreadPartitionsInTheStatus(t *testing.T) {
 	if len(m.Partitions) != 2 || !m.LagUnknown || m.LagRecords != 6 {
 		t.Errorf("got %+v", m.Connector)
 	}
-	oneLine(t, m.reasons(), "partition 1 of app is read by no node just now")
+	oneLine(t, m.reasons(), "partition 1 of app is currently read by no node")
 }
 
 func oneLine(t *testing.T, list []string, want ...string) {
@@ -151,9 +152,10 @@ func oneLine(t *testing.T, list []string, want ...string) {
 	}
 }
 
-// TestMergesBehindInTheStatus: what the leader of a tablet says counts, once for a table.
-func TestMergesBehindInTheStatus(t *testing.T) {
-	var b mergesBehind
+// TestCompactionBacklogInTheStatus: only the leader's report counts, and each table is reported
+// once.
+func TestCompactionBacklogInTheStatus(t *testing.T) {
+	var b compactionBacklog
 	add := func(id, leaderSays string) {
 		b.add(&api.Tablet{ID: id, Replicas: []api.Replica{{Node: "n1", MergesBehind: "it waits for files"}, {Node: "n2", Leader: true, MergesBehind: leaderSays}}})
 	}
@@ -163,7 +165,7 @@ func TestMergesBehindInTheStatus(t *testing.T) {
 	}
 	add("5", "the disk is full")
 	add("6", "so is this one")
-	if got, want := b.text(), "merging its files is behind in tablet 5 on n2: the disk is full; and in 1 more"; got != want {
+	if got, want := b.text(), "compaction is behind in tablet 5 on n2: the disk is full; and in 1 more"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

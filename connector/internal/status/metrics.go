@@ -1,6 +1,6 @@
 package status
 
-// What /metrics shows.
+// The Prometheus metrics.
 
 import (
 	"net/http"
@@ -17,8 +17,8 @@ import (
 	"nyala/store"
 )
 
-// Metrics are what GET /metrics shows. Counters and gauges that a room keeps by itself are read
-// when they are asked for; only what is a distribution is observed as it happens.
+// Metrics serves GET /metrics. Counters and gauges that other packages keep are read at scrape
+// time; only histograms are observed as events happen.
 type Metrics struct {
 	onFreshness func(seconds float64, rows int) // may be nil
 	Registry    *prometheus.Registry
@@ -35,16 +35,16 @@ var fastBuckets = prometheus.ExponentialBuckets(50e-6, 2, 18) // 50 us to 6.5 s
 func NewMetrics(onFreshness func(seconds float64, rows int)) *Metrics {
 	m := &Metrics{onFreshness: onFreshness, Registry: prometheus.NewRegistry()}
 	m.Duplicates = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "nyala_duplicates_dropped_total", Help: "Rows that a tablet had already and dropped."})
+		Name: "nyala_duplicates_dropped_total", Help: "Rows that a tablet already had and deduplicated."})
 	m.Scanned = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "nyala_scan_rows_total", Help: "Rows given to readers."})
+		Name: "nyala_scan_rows_total", Help: "Rows returned to readers."})
 	m.freshness = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "nyala_ingest_freshness_seconds", Help: "From a record's timestamp to its row being readable.",
 		Buckets: prometheus.ExponentialBuckets(1e-3, 2, 20)}, []string{"connector"})
 	m.fsync = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "nyala_wal_fsync_seconds", Help: "Duration of an fsync of the write-ahead log.", Buckets: fastBuckets})
 	m.compaction = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: "nyala_compaction_seconds", Help: "Duration of a merge of files that this node made.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
+		Name: "nyala_compaction_seconds", Help: "Duration of a compaction performed by this node.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
 	m.Registry.MustRegister(m.Duplicates, m.Scanned, m.freshness, m.fsync, m.compaction,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
@@ -70,7 +70,7 @@ func (m *Metrics) ObserveFreshness(connector string) func(seconds float64, rows 
 // ObserveSync records an fsync of the log.
 func (m *Metrics) ObserveSync(took time.Duration, _ int64) { m.fsync.Observe(took.Seconds()) }
 
-// collector reads the state of the node when Prometheus asks for it.
+// collector reads the node's state at scrape time.
 type collector struct{ node *Local }
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
@@ -78,27 +78,27 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descRecords     = describe("ingest_records_total", "Offsets taken from Kafka.", "connector")
-	descBytes       = describe("ingest_bytes_total", "Bytes of records taken from Kafka.", "connector")
+	descRecords     = describe("ingest_records_total", "Offsets consumed from Kafka.", "connector")
+	descBytes       = describe("ingest_bytes_total", "Bytes of records consumed from Kafka.", "connector")
 	descRows        = describe("ingest_rows_total", "Rows acknowledged.", "connector")
 	descLag         = describe("ingest_lag_records", "Offsets from the watermark to the end of the partition.", "connector", "topic", "partition")
-	descLagSeconds  = describe("ingest_lag_seconds", "Age of the oldest record that may be undecided.", "connector", "topic", "partition")
-	descPaused      = describe("paused_partitions", "Partitions paused because memory is short, or a disk nearly full.", "connector")
-	descDeadLetters = describe("dead_letters_total", "Records that could not be rows.", "connector", "stage", "reason")
-	descSkipped     = describe("skipped_records_total", "Records left out on purpose, such as heartbeats and those that a filter drops.", "connector", "table")
-	descLate        = describe("late_records_total", "Records left out because the table no longer keeps their ranges.", "connector", "table")
-	descGaps        = describe("gap_records_total", "Offsets that were gone before they were read.", "connector")
+	descLagSeconds  = describe("ingest_lag_seconds", "Age of the oldest record that may be unprocessed.", "connector", "topic", "partition")
+	descPaused      = describe("paused_partitions", "Partitions paused because memory is exhausted or a disk is nearly full.", "connector")
+	descDeadLetters = describe("dead_letters_total", "Records that could not be converted to rows.", "connector", "stage", "reason")
+	descSkipped     = describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.", "connector", "table")
+	descLate        = describe("late_records_total", "Records skipped because retention has dropped their range.", "connector", "table")
+	descGaps        = describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
 	descLeaders     = describe("raft_leaders", "Groups that this node leads.")
-	descMemoryUsed  = describe("memory_used_bytes", "Memory held because of rows.")
-	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is for rows.")
-	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of a directory of the data.", "directory")
-	descDiskTotal   = describe("disk_total_bytes", "Size of that disk.", "directory")
-	descRefilled    = describe("repair_bytes_total", "Bytes that new, lagging and damaged replicas got: from other nodes, or from files that this node still had.", "from")
+	descMemoryUsed  = describe("memory_used_bytes", "Memory in use for rows.")
+	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
+	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of a data directory.", "directory")
+	descDiskTotal   = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
+	descRefilled    = describe("repair_bytes_total", "Bytes received by new, lagging and damaged replicas, from other nodes or from files that this node still had.", "from")
 	descTablets     = describe("tablets", "Replicas on this node.", "state")
-	descUnder       = describe("under_replicated_tablets", "Tablets with fewer replicas on nodes that are up than they should have, told by the node that leads the catalog.")
-	descMoving      = describe("moving_replicas", "Replicas that are being made on another node, told by the node that leads the catalog.")
+	descUnder       = describe("under_replicated_tablets", "Tablets with too few replicas on running nodes, reported by the node that leads the catalog.")
+	descMoving      = describe("moving_replicas", "Replicas being created on another node, reported by the node that leads the catalog.")
 	descWALBytes    = describe("wal_bytes", "Bytes of write-ahead log segments in use.")
-	descWALPinned   = describe("wal_pinned_bytes", "Bytes of the log that are kept for tablets that are not flushed further.")
+	descWALPinned   = describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
 )
 
 // Describe implements prometheus.Collector.
@@ -168,7 +168,7 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 		count(descSkipped, s.Counters.Skipped, name, wanted.Table)
 		count(descLate, s.Counters.Late, name, wanted.Table)
 		letters := s.Counters.DeadLetters
-		for _, letter := range ingest.Letters() { // at 0 as well: an increase from nothing is none
+		for _, letter := range ingest.Letters() { // export zeros too, or Prometheus would miss the first increase
 			if _, some := letters[letter]; !some {
 				count(descDeadLetters, 0, name, letter.Stage, letter.Reason)
 			}
@@ -183,7 +183,7 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 			}
 		}
 		gauge(descPaused, float64(paused), name)
-		if s.LagUnknown && len(s.Partitions)+len(s.Survey.Unread) == 0 { // Kafka may not have answered yet at all
+		if s.LagUnknown && len(s.Partitions)+len(s.Survey.Unread) == 0 { // Kafka may never have responded
 			gauge(descLagSeconds, s.LagSeconds, name, "", "")
 		}
 		collectLag(&s, func(topic string, partition int32, records, seconds float64) {
@@ -195,9 +195,9 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 	}
 }
 
-// collectLag reports the lag of each partition that this node reads, and of those that nobody reads
-// and this node counts. How many records wait is left out (-1) while it is not known; for how long
-// is then the time for which it is not known, so that an alert comes.
+// collectLag reports the lag of each partition that this node reads, and of the unread partitions
+// that it counts. While the lag is unknown, records is -1 and seconds is how long it has been
+// unknown, so that alerts still fire.
 func collectLag(s *ingest.ConnectorStatus, report func(topic string, partition int32, records, seconds float64)) {
 	now := time.Now()
 	read := map[string]bool{}
@@ -223,7 +223,7 @@ func collectLag(s *ingest.ConnectorStatus, report func(topic string, partition i
 	}
 }
 
-// pinned is what the group that holds on to the oldest segment keeps from being recycled.
+// pinned returns the bytes that the group pinning the oldest segment keeps from being recycled.
 func pinned(pins []raftlog.Pin) int64 {
 	if len(pins) == 0 {
 		return 0

@@ -1,6 +1,6 @@
 package status
 
-// What the catalog knows of each node, for the status.
+// The catalog's view of each node, for the status.
 
 import (
 	"slices"
@@ -10,16 +10,16 @@ import (
 	"nyala/connector/catalog"
 )
 
-// placements are what the catalog places on each node, by name.
+// placements counts what the catalog assigns to each node, by name.
 type placements map[string]*placement
 
 type placement struct {
 	replicas, joining, leaving int
 	toMove                     int   // as api.Node.ToMove
-	bytes                      int64 // as the node says, or as they were when the tablets fell asleep
+	bytes                      int64 // as reported by the node, or as recorded when the tablets went to sleep
 }
 
-// placedOn counts what each node has. said is what the nodes say of themselves.
+// placedOn counts each node's replicas. said holds the nodes' own reports.
 func placedOn(view *catalog.Snapshot, said map[string]api.Local) placements {
 	out := placements{}
 	for _, n := range view.Nodes {
@@ -29,7 +29,7 @@ func placedOn(view *catalog.Snapshot, said map[string]api.Local) placements {
 		for _, r := range t.Replicas {
 			p := out[r.Node]
 			if p == nil {
-				continue // of a node that was removed
+				continue // the node was removed
 			}
 			if n, _ := view.Node(r.Node); n.State == catalog.NodeDraining && (r.Leaving || canMove(view, t)) {
 				p.toMove++
@@ -55,14 +55,14 @@ func placedOn(view *catalog.Snapshot, said map[string]api.Local) placements {
 	return out
 }
 
-// canMove tells whether there is a node that could take a replica of a tablet.
+// canMove reports whether any node could accept a replica of a tablet.
 func canMove(view *catalog.Snapshot, t *catalog.Tablet) bool {
 	return slices.ContainsFunc(view.Nodes, func(n *catalog.Node) bool {
 		return n.State == catalog.NodeUp && !slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Node == n.Name })
 	})
 }
 
-// describe adds to a node what the catalog knows of it.
+// describe adds the catalog's information to a node's status.
 func (p placements) describe(view *catalog.Snapshot, node *api.Node) {
 	if has := p[node.ID]; has != nil {
 		node.Placed, node.Joining, node.Leaving, node.ToMove, node.Bytes = has.replicas, has.joining, has.leaving, has.toMove, has.bytes

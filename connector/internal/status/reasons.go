@@ -1,6 +1,6 @@
 package status
 
-// What is wrong with a connector, a sentence each.
+// Status reasons and notes for a connector, one sentence each.
 
 import (
 	"fmt"
@@ -15,22 +15,22 @@ import (
 	"nyala/ingest"
 )
 
-// What makes a connector unhealthy, or is worth a hint: each says what is wrong, where, and what to
-// do.
+// Thresholds for a connector's reasons and notes. Each message says what is wrong, where, and what
+// to do.
 
 const (
-	refusedShare = 20    // one record in so many may be refused without making the cluster unhealthy
-	filledRows   = 1_000 // from so many rows on a column without any value is worth a hint
-	namedMost    = 8     // partitions or columns in a sentence
+	rejectedShare = 20    // one record in this many may be rejected without making the cluster unhealthy
+	filledRows    = 1_000 // after this many rows, a column without any value gets a note
+	namedMost     = 8     // partitions or columns named in one message
 )
 
-// reasons say why a connector is not healthy; each follows its name.
+// reasons returns why a connector is unhealthy. Each text is appended to the connector's name.
 func (m *mergedConnector) reasons() (list []string) {
 	for _, topic := range slices.Sorted(maps.Keys(m.absent)) {
 		list = append(list, fmt.Sprintf(": topic %s cannot be read: %s", topic, m.absent[topic]))
 	}
 	if m.State == api.ConnectorStarting && m.Reason == "" {
-		m.Reason = "the consumer group has not given it partitions yet"
+		m.Reason = "the consumer group has not assigned it any partitions yet"
 	}
 	if m.unreadable() {
 		m.Reason = "none of its topics can be read"
@@ -38,7 +38,7 @@ func (m *mergedConnector) reasons() (list []string) {
 		list = append(list, fmt.Sprintf(" is %s: %s", m.State, m.Reason))
 	}
 	for _, silent := range m.silent {
-		list = append(list, fmt.Sprintf(": %s; rows do not come, or the lag is not known: check the brokers and the way to them", silent))
+		list = append(list, fmt.Sprintf(": %s; ingestion is stalled, or the lag is unknown: check the brokers and the network", silent))
 	}
 	list = append(list, m.unreadReasons()...)
 	for _, p := range m.Partitions {
@@ -46,25 +46,25 @@ func (m *mergedConnector) reasons() (list []string) {
 			list = append(list, fmt.Sprintf(": partition %d of %s %s", p.Partition, p.Topic, p.Reason))
 		}
 	}
-	if m.refusesMany() {
-		list = append(list, ": "+m.refused())
+	if m.rejectsMany() {
+		list = append(list, ": "+m.rejected())
 	}
 	return list
 }
 
-// unreadable tells whether a connector has no partition because its topics cannot be read.
+// unreadable reports whether a connector has no partitions because its topics cannot be read.
 func (m *mergedConnector) unreadable() bool {
 	return len(m.absent) > 0 && len(m.Partitions) == 0 && (m.State == api.ConnectorRunning || m.State == api.ConnectorStarting)
 }
 
-// unreadReasons has a sentence for each topic and reader.
+// unreadReasons returns one reason for each topic and reader.
 func (m *mergedConnector) unreadReasons() (list []string) {
 	type share struct{ topic, reader string }
 	shares := map[share][]string{}
 	var order []share
 	for _, p := range m.Partitions {
 		if p.State != api.ConnectorUnassigned || p.Reader == "" && m.State == api.ConnectorStarting {
-			continue // that the connector starts is said
+			continue // already reported as starting
 		}
 		k := share{p.Topic, p.Reader}
 		if shares[k] == nil {
@@ -79,18 +79,18 @@ func (m *mergedConnector) unreadReasons() (list []string) {
 		}
 		what += shorten(shares[k]) + " of " + k.topic + " " + verb
 		if k.reader == "" {
-			list = append(list, fmt.Sprintf(": %s read by no node just now: the consumer group finds one within a minute", what))
+			list = append(list, fmt.Sprintf(": %s currently read by no node: the consumer group should assign one within a minute", what))
 			continue
 		}
-		list = append(list, fmt.Sprintf(": %s read by another consumer of its group %s, %s, so the rows do not come here: stop that one, or give it a group of its own", what, m.group, k.reader))
+		list = append(list, fmt.Sprintf(": %s read by another consumer of its group %s, %s, so those rows do not reach the table: stop that consumer, or move it to its own group", what, m.group, k.reader))
 	}
 	return list
 }
 
-// hints are worth a look, though the connector is as healthy as without them.
+// hints returns notes that do not affect the connector's health.
 func (m *mergedConnector) hints() (list []string) {
-	if m.recent.Refused > 0 && !m.refusesMany() {
-		list = append(list, m.refused())
+	if m.recent.Refused > 0 && !m.rejectsMany() {
+		list = append(list, m.rejected())
 	}
 	if f := &m.filled; f.Rows >= filledRows && len(f.Empty) > 0 {
 		noun, path := "column ", "its path"
@@ -102,7 +102,7 @@ func (m *mergedConnector) hints() (list []string) {
 	return list
 }
 
-// matchedInPart names the topics that are read because the pattern matches somewhere in their
+// matchedInPart names the topics that are read because the pattern matches only part of their
 // names.
 func (m *mergedConnector) matchedInPart(pattern string) []string {
 	whole, err := regexp.Compile(configs.WholePattern(pattern))
@@ -118,24 +118,24 @@ func (m *mergedConnector) matchedInPart(pattern string) []string {
 	if len(topics) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("its `topics_regex` matches only a part of the names of %s; if they are not meant, write %s", shorten(topics), whole)}
+	return []string{fmt.Sprintf("its `topics_regex` matches only a part of the names of %s; if that is not intended, write %s", shorten(topics), whole)}
 }
 
-// refusesMany tells whether too many records are refused: more than a single one, unless there was
-// no other.
-func (m *mergedConnector) refusesMany() bool {
+// rejectsMany reports whether too many records were rejected. A single one counts only if it was
+// the only record.
+func (m *mergedConnector) rejectsMany() bool {
 	r := &m.recent
-	return r.Refused*refusedShare > r.Records && (r.Refused > 1 || r.Records == 1)
+	return r.Refused*rejectedShare > r.Records && (r.Refused > 1 || r.Records == 1)
 }
 
-// refused says how many records were refused, and why most of them.
-func (m *mergedConnector) refused() string {
+// rejected describes how many records were rejected, and the most common reason.
+func (m *mergedConnector) rejected() string {
 	r := &m.recent
 	verb := "were"
 	if r.Refused == 1 {
 		verb = "was"
 	}
-	text := fmt.Sprintf("%d of %d records of the last %d minutes %s refused", r.Refused, r.Records, int(ingest.RecentSpan.Minutes()), verb)
+	text := fmt.Sprintf("%d of %d records of the last %d minutes %s rejected", r.Refused, r.Records, int(ingest.RecentSpan.Minutes()), verb)
 	if len(r.Refusals) > 0 {
 		top := slices.MaxFunc(r.Refusals, func(a, b api.Refusal) int { return int(a.Records - b.Records) })
 		if len(r.Refusals) > 1 {
@@ -146,7 +146,7 @@ func (m *mergedConnector) refused() string {
 	return text + ". To see them: nyala dead-letters list --state new"
 }
 
-// shorten names the first of a list, and how many more there are.
+// shorten joins the first items of a list, and counts the rest.
 func shorten(list []string) string {
 	if len(list) <= namedMost {
 		return strings.Join(list, ", ")

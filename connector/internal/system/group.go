@@ -1,6 +1,6 @@
 package system
 
-// The system group as this node reaches it: commands to the catalog go through its log.
+// This node's access to the system group, whose log carries the catalog's commands.
 
 import (
 	"context"
@@ -29,7 +29,7 @@ type Options struct {
 // Group proposes commands to the catalog, wherever the group's leader is.
 type Group struct {
 	Options
-	member atomic.Pointer[raftlog.Group] // this node's; Start stores it, and StartAlone replaces it
+	member atomic.Pointer[raftlog.Group] // this node's; set by Start, replaced by StartAlone
 }
 
 // ID is the id of the system group in the log.
@@ -54,12 +54,12 @@ func (s *Group) StartAlone(ctx context.Context, log *raftlog.Log, first catalog.
 	if err != nil {
 		return err
 	}
-	if log.Group(ID) != nil { // an attempt that failed has stopped it already
+	if log.Group(ID) != nil { // a failed attempt has already stopped it
 		if err := log.StopGroup(ID); err != nil {
 			return err
 		}
 	}
-	// The group begins behind what the file has, and the catalog takes no entry twice.
+	// The group restarts after the saved index, and the catalog must not apply an entry twice.
 	if err := s.Catalog.Save(ctx); err != nil {
 		return err
 	}
@@ -76,26 +76,27 @@ func (s *Group) Leads() bool {
 	return g != nil && g.IsLeader()
 }
 
-// what goes through a log writes here, on its leader and on a voter, and each may wait for another's write
+// callWrites bounds the disk writes that a proposal waits for. It is written here, on the leader and
+// on a voter, and each write may queue after another.
 const callWrites = 8
 
-// Timeout is how long to wait for what goes through a log. It follows the speed of this node's
-// disk: a call that is given up before the disks can write is made again behind itself, and nothing
-// moves any more. It is no longer than that, so that the caller soon asks another leader.
+// Timeout returns how long to wait for a proposal. It scales with this node's disk latency: if a
+// call is abandoned before the disks can write, its retry queues after it, and progress stops. It
+// is no longer than necessary, so that the caller soon tries a new leader.
 func (s *Group) Timeout() time.Duration {
 	return min(peer.CallLimit+callWrites*s.SlowestWrite(), peer.CallMost)
 }
 
-// Member returns this node's member of the group, nil until it runs.
+// Member returns this node's member of the group, or nil until it runs.
 func (s *Group) Member() *raftlog.Group { return s.member.Load() }
 
-// Propose runs a command through the group's log. A refusal is a *catalog.RefusedError.
+// Propose replicates a command through the group's log. A rejection is a *catalog.RefusedError.
 func (s *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	return s.ProposeAt(ctx, s.Now().UnixMicro(), c)
 }
 
-// ProposeAt proposes a command that is stamped with a time, in microseconds since 1970. What later
-// commands make gets a later stamp.
+// ProposeAt proposes a command with a timestamp in microseconds since 1970. Anything that later
+// commands create gets a later timestamp.
 func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {
 	g := s.Member()
 	if g == nil {
@@ -145,7 +146,7 @@ func (s *Group) Barrier(ctx context.Context, at int64) (view *catalog.Snapshot, 
 	})
 	if err != nil {
 		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable",
-			"the catalog cannot be asked, which takes a majority of the nodes that vote on it: start those that are down: %v", err)
+			"the catalog is unavailable without a quorum of the nodes that vote on it: start those that are down: %v", err)
 	}
 	return view, nil
 }
@@ -155,8 +156,8 @@ func (s *Group) Latest(ctx context.Context) (*catalog.Snapshot, error) {
 	return s.Barrier(ctx, s.Now().UnixMicro())
 }
 
-// CreateCheckpoints gives sources their first checkpoints, and returns what they are. A source that
-// has one keeps it. life is that of their connector.
+// CreateCheckpoints creates the sources' first checkpoints, and returns their values. An existing
+// checkpoint is kept. life is the life of the sources' connector.
 func (s *Group) CreateCheckpoints(ctx context.Context, life uint32, sources []offsets.Source, starts []int64) ([]int64, error) {
 	c := catalog.CreateCheckpoints{}
 	for i, source := range sources {
@@ -166,12 +167,12 @@ func (s *Group) CreateCheckpoints(ctx context.Context, life uint32, sources []of
 	defer cancel()
 	r, err := s.Propose(ctx, c)
 	if err == nil && len(r.Values) != len(sources) {
-		err = fmt.Errorf("connector: the catalog answered with %d checkpoints, want %d", len(r.Values), len(sources))
+		err = fmt.Errorf("connector: the catalog returned %d checkpoints, want %d", len(r.Values), len(sources))
 	}
 	return r.Values, err
 }
 
-// RaiseCheckpoints moves the checkpoints of sources forward. None moves back.
+// RaiseCheckpoints advances the checkpoints of sources. It never moves one back.
 func (s *Group) RaiseCheckpoints(ctx context.Context, life uint32, next map[offsets.Source]int64) error {
 	c := catalog.RaiseCheckpoints{}
 	for source, at := range next {

@@ -32,7 +32,7 @@ func (m catalogMachine) Manifest() (raftlog.Durable, []byte, error) {
 	return raftlog.Durable(d), b, err
 }
 
-// Prepare implements raftlog.StateMachine: the catalog's manifest is the whole of it.
+// Prepare implements raftlog.StateMachine. The catalog's manifest is its entire state.
 func (m catalogMachine) Prepare(ctx context.Context, manifest []byte, _ raftlog.Fetcher) error {
 	return m.Catalog.Prepare(ctx, manifest)
 }
@@ -71,17 +71,17 @@ func (s *Group) Knows(node, incarnation string) bool {
 	return g != nil && slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
 }
 
-// RejectsOlder is raftlog.Options.RejectOlder. Releases before FormatGuards show no credentials, and
-// would skip the commands that they do not know.
+// RejectsOlder is raftlog.Options.RejectOlder. Releases before FormatGuards present no credentials,
+// and would skip commands that they do not know.
 func (s *Group) RejectsOlder() bool { return s.Catalog.Snapshot().Format >= catalog.FormatGuards }
 
-// IsGone tells whether a node was replaced with this incarnation, or declared lost.
+// IsGone reports whether this incarnation of a node was replaced or declared lost.
 func (s *Group) IsGone(node, incarnation string) bool {
 	return s.Catalog.Snapshot().IsGone(catalog.Member{Node: node, Incarnation: incarnation})
 }
 
-// VotesFrom is raftlog.Options.VotesFrom. A replica is deleted only after the catalog has the members
-// without it. The log of the system group is never deleted.
+// VotesFrom is raftlog.Options.VotesFrom. A replica is deleted only after the catalog records a
+// membership without it. The system group's log is never deleted.
 func (s *Group) VotesFrom(id raftlog.GroupID) uint64 {
 	t, ok := s.Catalog.Snapshot().Tablet(catalog.TabletID(id))
 	if !ok || t.ID == catalog.SystemTablet {
@@ -93,8 +93,8 @@ func (s *Group) VotesFrom(id raftlog.GroupID) uint64 {
 	return t.MembersIndex
 }
 
-// PreferredLeader names the node that should lead a tablet, "" if this node's catalog does not know
-// it.
+// PreferredLeader returns the node that should lead a tablet, or "" if the local catalog lacks the
+// tablet.
 func (s *Group) PreferredLeader(id raftlog.GroupID) string {
 	t, ok := s.Catalog.Snapshot().Tablet(catalog.TabletID(id))
 	if !ok {
