@@ -171,7 +171,7 @@ func (c *cluster) exportThroughAFailure(records int) {
 		err = json.NewDecoder(res.Body).Decode(&done)
 		return done, err
 	}
-	mend := c.shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("the disk is full")})
+	repair := c.shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("the disk is full")})
 	time.Sleep(2 * *exportEvery)
 	c.wantWarning("n1", "the disk is full")
 	e := c.nodes["n1"].status(c.t.Context()).Exports[0]
@@ -187,7 +187,7 @@ func (c *cluster) exportThroughAFailure(records int) {
 			c.t.Errorf("%s: got %v, want the cause", id, err)
 		}
 	}
-	mend()
+	repair()
 	for id := range c.nodes {
 		time.Sleep(time.Second)
 		asked := time.Now().UnixMicro()

@@ -39,8 +39,8 @@ func limitGuards() []guard {
 			conns, "TestIdleConnectionsAreEvicted", `locked out`},
 		{rule{"an upload holds a write slot", []edit{{"connector/write/server.go", `defer body.release()`, `$code
 			if $broken && r.ContentLength == api.WriteBytesMax {
-				s.places <- struct{}{}
-				defer func() { <-s.places }()
+				s.slots <- struct{}{}
+				defer func() { <-s.slots }()
 			}`}}},
 			"connector", "TestStalledUploadsBlockNoWrite", `beside stalled uploads`},
 		{rule{"cross-site requests may change state", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
