@@ -210,9 +210,24 @@ func (d *damageRun) revive(id, what, file string) {
 		!regexp.MustCompile(` at (group )?\d+|not this node's log`).MatchString(text) || !strings.Contains(text, "move data/"+id+" away") {
 		d.t.Fatalf("%s: rejected without file, position and remedy: %v", what, err)
 	}
+	d.startEmpty(id)
+}
+
+func (d *damageRun) startEmpty(id string) {
 	d.disks[id] = newDisk(vfs.NewMem())
 	time.Sleep(time.Second) // the time that an operator would take
 	d.start(id)
+}
+
+// replaceIfStale applies the remedy in the status of a node whose log has lost its end. Only a peer
+// that saw the lost writes can detect that, so the node starts and then does not join.
+func (d *damageRun) replaceIfStale(id string) {
+	reasons := strings.Join(d.nodes[id].status(context.Background()).Reasons, "\n")
+	if strings.Contains(reasons, "directory of "+id+" is an older copy of itself") && strings.Contains(reasons, "move data/"+id+" away") {
+		d.found["rejected by a peer"]++
+		d.kill(id, 1)
+		d.startEmpty(id)
+	}
 }
 
 // judge is the oracle: no read is wrong, and the original state is eventually restored.
@@ -231,6 +246,7 @@ func (d *damageRun) judge(what string) {
 			if whole = d.readAll(id, what); whole || d.t.Failed() {
 				break
 			}
+			d.replaceIfStale(id)
 			time.Sleep(200 * time.Millisecond)
 		}
 		if !whole {
