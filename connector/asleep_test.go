@@ -257,7 +257,7 @@ func TestForgottenConnectorKeepsRangesAwake(t *testing.T) {
 		if asleep, _ := c.asleep("n1"); asleep != 0 {
 			t.Fatalf("%d tablets sleep", asleep)
 		}
-		const want = "old ranges can neither sleep nor go until app has read some records again"
+		const want = "old ranges cannot sleep or be dropped until app has reread some records"
 		if s := c.nodes["n1"].status(context.Background()); !strings.Contains(strings.Join(s.Warnings, "\n"), want) {
 			t.Errorf("got warnings %q, want %q", s.Warnings, want)
 		}

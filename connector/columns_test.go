@@ -138,7 +138,7 @@ func TestColumnsAppended(t *testing.T) {
 		}
 		c.wantExact("n2", "events", 600)
 		c.awaitHealthy("n1")
-		c.wantReason("n1", "n3", old, "table events: the configuration of n3 is from before the table got its columns extra, level")
+		c.wantReason("n1", "n3", old, "table events: the configuration of n3 predates the table's columns extra, level")
 		c.stopAll()
 	})
 }
@@ -220,12 +220,12 @@ func TestInvalidColumnChangesAreRejected(t *testing.T) {
 		c.awaitTables("n1")
 		first := c.config
 		for want, change := range map[string]func(columns []configs.Column) []configs.Column{
-			"column text is gone": func(l []configs.Column) []configs.Column { return slices.Delete(l, 2, 3) },
+			"column text is missing": func(l []configs.Column) []configs.Column { return slices.Delete(l, 2, 3) },
 			"column text binary nullable (it has text string nullable)": func(l []configs.Column) []configs.Column {
 				l[2].Type.Kind = "binary"
 				return l
 			},
-			"new column extra, which is not behind all others": func(l []configs.Column) []configs.Column {
+			"new column extra, which is not after all existing ones": func(l []configs.Column) []configs.Column {
 				return slices.Insert(l, 2, configs.Column{Name: "extra", Type: configs.Type{Kind: "string"}, Nullable: true})
 			},
 			"column extra was added but is not nullable and has no default": func(l []configs.Column) []configs.Column {

@@ -148,7 +148,7 @@ func TestRetainChanged(t *testing.T) {
 		}
 		restart("n2", &week)
 		time.Sleep(5 * time.Second)
-		c.wantWarning("n1", "table events: `retain` differs between the nodes (for ever on n1, n3; for 7 days on n2): its rows are kept for ever")
+		c.wantWarning("n1", "table events: `retain` differs between the nodes (forever on n1, n3; for 7 days on n2): its rows are kept forever")
 		c.await("n1", 30)
 		restart("n3", &week)
 		restart("n1", &week)

@@ -148,7 +148,7 @@ func TestOlderNodeComesBack(t *testing.T) {
 		u.inForce("n1", "app", decode.NewestRules)
 		u.await("n1", u.produced)
 		u.restart("n3", decode.FirstRules, nil)
-		u.says("n1", "connector app: n3 cannot decide about its records: an older nyala runs there", true)
+		u.says("n1", "connector app: n3 cannot decode its records: its nyala is older than the settings require", true)
 		time.Sleep(time.Minute)
 		u.more()
 		if c := u.inForce("n1", "app", decode.NewestRules); c.InForce().Version != 2 {

@@ -19,7 +19,7 @@ func TestRepeatedWarningsAreLoggedAtDebug(t *testing.T) {
 		for range 100 {
 			for group := range 40 {
 				l := newHCLogger(logger.With("group", group), all)
-				l.Error("failed to heartbeat to", "peer", "n2", "error", errors.New("refused"))
+				l.Error("failed to heartbeat to", "peer", "n2", "error", errors.New("unreachable"))
 				l.With("peer", "n2").Named("x").Error("failed to appendEntries to")
 			}
 			time.Sleep(100 * time.Millisecond)

@@ -1,6 +1,6 @@
 package catalog
 
-// Runs commands on a copy; connectors and checkpoints.
+// Applies commands to a copy of the state, including those for connectors and checkpoints.
 
 import (
 	"fmt"
@@ -8,17 +8,17 @@ import (
 	"nyala/offsets"
 )
 
-// change is a batch of commands being applied. It copies what it changes, so that views stay as
-// they are.
+// change is a batch of commands being applied. It copies on write, so that existing views stay
+// immutable.
 type change struct {
 	base        *Snapshot
-	work        *Snapshot // a copy of base, made at the first change; nil until then
+	work        *Snapshot // a copy of base, created on the first write; nil until then
 	checkpoints *offsets.Checkpoints
-	index       uint64 // of the entry being applied
-	now         Micros // of the entry: its proposer's clock, and never below an earlier one
+	index       uint64 // index of the entry being applied
+	now         Micros // the proposer's clock for that entry, but never below an earlier entry's
 }
 
-// view is the state as of the command before.
+// view returns the state as of the previous command.
 func (c *change) view() *Snapshot {
 	if c.work != nil {
 		return c.work
@@ -26,7 +26,7 @@ func (c *change) view() *Snapshot {
 	return c.base
 }
 
-// edit is the state to change. A command calls it only when it can no longer be refused.
+// edit returns the mutable state. A command calls it only once it can no longer be rejected.
 func (c *change) edit() *Snapshot {
 	if c.work == nil {
 		c.work = c.base.edit()
@@ -39,11 +39,11 @@ func (c *change) edit() *Snapshot {
 func (c *change) run(index uint64, data []byte) Result {
 	now, command, err := Parse(data)
 	if err != nil {
-		return refuse(Malformed, "%v", err)
+		return reject(Malformed, "%v", err)
 	}
 	c.index, c.now = index, max(c.now, now)
 	if _, first := command.(InitCluster); !first && c.view().Cluster.ID == "" {
-		return refuse(NotReady, "the cluster was not initialised yet")
+		return reject(NotReady, "the cluster is not initialised yet")
 	}
 	return command.apply(c)
 }
@@ -51,35 +51,35 @@ func (c *change) run(index uint64, data []byte) Result {
 func (c *change) done() Result      { return Result{Generation: c.view().Generation} }
 func (c *change) unchanged() Result { return Result{Code: Unchanged, Generation: c.view().Generation} }
 
-// withTablet ends a command that changed one tablet.
+// withTablet completes a command that changed one tablet.
 func (c *change) withTablet(next *Tablet) Result {
 	s := c.edit()
 	s.Tablets = put(s.Tablets, next, tabletID)
 	return c.done()
 }
 
-// withTable ends a command that changed one table.
+// withTable completes a command that changed one table.
 func (c *change) withTable(next *Table) Result {
 	s := c.edit()
 	s.Tables = put(s.Tables, next, tableID)
 	return c.done()
 }
 
-// withNode ends a command that changed one node.
+// withNode completes a command that changed one node.
 func (c *change) withNode(next *Node) Result {
 	s := c.edit()
 	s.Nodes = put(s.Nodes, next, func(n *Node) string { return n.Name })
 	return c.done()
 }
 
-func refuse(code Code, format string, args ...any) Result {
+func reject(code Code, format string, args ...any) Result {
 	return Result{Code: code, Reason: fmt.Sprintf(format, args...)}
 }
 
 func (cmd CreateCheckpoints) apply(c *change) Result {
-	list, refused := c.living(cmd.Checkpoints)
-	if refused.Err() != nil {
-		return refused
+	list, rejected := c.liveCheckpoints(cmd.Checkpoints)
+	if rejected.Err() != nil {
+		return rejected
 	}
 	r := Result{Code: Unchanged, Values: make([]int64, len(list))}
 	for i, p := range list {
@@ -93,9 +93,9 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 }
 
 func (cmd RaiseCheckpoints) apply(c *change) Result {
-	list, refused := c.living(cmd.Checkpoints)
-	if refused.Err() != nil {
-		return refused
+	list, rejected := c.liveCheckpoints(cmd.Checkpoints)
+	if rejected.Err() != nil {
+		return rejected
 	}
 	r := Result{Values: make([]int64, len(list))}
 	for i, p := range list {
@@ -108,7 +108,7 @@ func connectorName(c *Connector) string { return c.Name }
 
 func (cmd SetConnector) apply(c *change) Result {
 	if cmd.Name == "" || len(cmd.Name) > nameMax || (cmd.Desired != Running && cmd.Desired != Paused) {
-		return refuse(Malformed, "connector %q: got desired state %q, want %q or %q, and a name of 1 to %d bytes", cmd.Name, cmd.Desired, Running, Paused, nameMax)
+		return reject(Malformed, "connector %q: got desired state %q, want %q or %q, and a name of 1 to %d bytes", cmd.Name, cmd.Desired, Running, Paused, nameMax)
 	}
 	next := &Connector{Name: cmd.Name, Table: cmd.Table}
 	t, hasTable := c.view().Table(cmd.Table)
@@ -116,14 +116,14 @@ func (cmd SetConnector) apply(c *change) Result {
 		*next = *old
 		switch {
 		case old.InForce().Settings != cmd.Settings || old.Table != cmd.Table:
-			return refuse(SettingsChanged, "connector %s: its settings are not those of version %d", cmd.Name, old.InForce().Version)
+			return reject(SettingsChanged, "connector %s: its settings differ from version %d", cmd.Name, old.InForce().Version)
 		case old.Desired == cmd.Desired:
 			return c.unchanged()
 		}
 	} else if hasTable && t.Change != nil {
-		return refuse(Conflict, "connector %s: the columns of table %s are being changed to schema version %d", cmd.Name, t.Name, t.Change.Schema.Version)
+		return reject(Conflict, "connector %s: the columns of table %s are being changed to schema version %d", cmd.Name, t.Name, t.Change.Schema.Version)
 	} else if c.view().clearing(func(d DroppedConnector) bool { return d.Connector == cmd.Name }) {
-		return refuse(Conflict, "connector %s: what is left of the dropped one is being deleted", cmd.Name)
+		return reject(Conflict, "connector %s: a dropped connector of this name is still being cleaned up", cmd.Name)
 	} else if hasTable {
 		last := c.view().lastVersion(cmd.Name)
 		if last > 0 {
@@ -133,7 +133,7 @@ func (cmd SetConnector) apply(c *change) Result {
 	}
 	next.Desired, next.Since = cmd.Desired, c.now
 	if !hasTable {
-		return refuse(TableNotFound, "connector %s: there is no table %s", cmd.Name, cmd.Table)
+		return reject(TableNotFound, "connector %s: there is no table %s", cmd.Name, cmd.Table)
 	}
 	return c.withConnector(next)
 }

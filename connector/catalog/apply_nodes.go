@@ -1,6 +1,6 @@
 package catalog
 
-// The cluster's name, nodes and their states.
+// Commands for the cluster's identity, its nodes and their states.
 
 import (
 	"slices"
@@ -10,22 +10,22 @@ import (
 
 func (cmd InitCluster) apply(c *change) Result {
 	if cmd.Name == "" || cmd.ID == "" || len(cmd.System) == 0 || len(cmd.System) > replicasMax {
-		return refuse(Malformed, "cluster %q, id %q with %d members", cmd.Name, cmd.ID, len(cmd.System))
+		return reject(Malformed, "cluster %q, id %q with %d members", cmd.Name, cmd.ID, len(cmd.System))
 	}
 	if old := c.view().Cluster; old.ID != "" {
 		if old.Name != cmd.Name {
-			return refuse(WrongCluster, "this is cluster %s, not %s", old.Name, cmd.Name)
+			return reject(WrongCluster, "this is cluster %s, not %s", old.Name, cmd.Name)
 		}
 		return c.unchanged()
 	}
 	members := slices.Clone(cmd.System)
 	slices.SortFunc(members, Member.compare)
 	if len(slices.Compact(slices.Clone(members))) != len(members) {
-		return refuse(Malformed, "a member of the system group is doubled")
+		return reject(Malformed, "the system group has a duplicate member")
 	}
 	s := c.edit()
 	s.Cluster = Cluster{Name: cmd.Name, ID: cmd.ID, Created: c.now}
-	// Its group exists already, so there is no Bootstrap.
+	// The system group already exists, so it has no Bootstrap.
 	system := &Tablet{ID: SystemTablet, Leader: members[0].Node}
 	for _, m := range members {
 		system.Replicas = append(system.Replicas, Replica{Member: m, Voter: true})
@@ -38,12 +38,12 @@ func (cmd RegisterNode) apply(c *change) Result {
 	cluster := c.view().Cluster
 	switch {
 	case cmd.Name == "" || cmd.Incarnation == "" || len(cmd.Name) > nameMax || len(cmd.Incarnation) > nameMax:
-		return refuse(Malformed, "node %q, incarnation %q", cmd.Name, cmd.Incarnation)
+		return reject(Malformed, "node %q, incarnation %q", cmd.Name, cmd.Incarnation)
 	case cmd.Cluster != "" && cmd.Cluster != cluster.ID:
-		return refuse(WrongCluster, "node %s has data of the cluster with id %s; this is %s with id %s", cmd.Name, cmd.Cluster, cluster.Name, cluster.ID)
+		return reject(WrongCluster, "node %s has data of the cluster with id %s; this is %s with id %s", cmd.Name, cmd.Cluster, cluster.Name, cluster.ID)
 	}
 	if c.view().IsRemoved(Member{cmd.Name, cmd.Incarnation}) {
-		return refuse(NodeReplaced, "node %s: it was removed from the cluster, and may not come back with its data directory %s", cmd.Name, cmd.Incarnation)
+		return reject(NodeReplaced, "node %s: it was removed from the cluster, and cannot rejoin with its data directory %s", cmd.Name, cmd.Incarnation)
 	}
 	next := &Node{
 		Name: cmd.Name, Incarnation: cmd.Incarnation, Peer: cmd.Peer, HTTP: cmd.HTTP, Rack: cmd.Rack,
@@ -51,7 +51,7 @@ func (cmd RegisterNode) apply(c *change) Result {
 	}
 	if old, ok := c.view().Node(cmd.Name); ok {
 		if slices.Contains(old.Past, cmd.Incarnation) {
-			return refuse(NodeReplaced, "node %s: its data directory %s was replaced by %s, and may not come back", cmd.Name, cmd.Incarnation, old.Incarnation)
+			return reject(NodeReplaced, "node %s: its data directory %s was replaced by %s, and cannot rejoin", cmd.Name, cmd.Incarnation, old.Incarnation)
 		}
 		next.Past = old.Past
 		if old.State == NodeDraining {
@@ -62,7 +62,7 @@ func (cmd RegisterNode) apply(c *change) Result {
 		}
 		if old.Incarnation != cmd.Incarnation {
 			if n := c.view().quorumsNeeding(old.Member()); n > 0 && cmd.KeepQuorum {
-				return refuse(Conflict, "it is empty, and %s would have no quorum without the previous data directory of %s: mount its volume "+
+				return reject(Conflict, "it is empty, and %s would have no quorum without the previous data directory of %s: mount its volume "+
 					"and restart the node. If that is lost permanently, run nyala unsafe recover %[2]s", english.Plural(n, "tablet", ""), cmd.Name)
 			}
 			next.Past = append(slices.Clone(old.Past), old.Incarnation)
@@ -74,7 +74,7 @@ func (cmd RegisterNode) apply(c *change) Result {
 		}
 	}
 	s := c.edit()
-	s.comeBack(next)
+	s.rejoin(next)
 	s.Nodes = put(s.Nodes, next, func(n *Node) string { return n.Name })
 	return c.done()
 }
@@ -106,11 +106,11 @@ func (s *Snapshot) quorumsNeeding(m Member) (tablets int) {
 
 func (cmd SetNodeState) apply(c *change) Result {
 	if cmd.State != NodeUp && cmd.State != NodeDown && cmd.State != NodeDraining {
-		return refuse(Malformed, "node %s: state %q", cmd.Name, cmd.State)
+		return reject(Malformed, "node %s: state %q", cmd.Name, cmd.State)
 	}
 	old, ok := c.view().Node(cmd.Name)
 	if !ok || old.Incarnation != cmd.Incarnation {
-		return refuse(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)
+		return reject(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)
 	}
 	if old.State == cmd.State || cmd.From != "" && cmd.From != old.State {
 		return c.unchanged()

@@ -1,26 +1,26 @@
 package catalog
 
-// Replacing replicas, and what groups report.
+// Commands that replace replicas, and that report a group's membership.
 
 import "slices"
 
 func (cmd ReplaceReplica) apply(c *change) Result {
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
-		return refuse(TabletNotFound, "there is no tablet %d", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	if n, ok := c.view().Node(cmd.New.Node); !ok || n.Incarnation != cmd.New.Incarnation {
-		return refuse(NodeNotFound, "there is no node %s", cmd.New)
+		return reject(NodeNotFound, "there is no node %s", cmd.New)
 	}
 	old, has := t.Replica(cmd.Old)
 	if r, ok := t.Replica(cmd.New); ok {
 		if !r.Leaving && (!has || old.Leaving) && cmd.New != cmd.Old {
 			return c.unchanged()
 		}
-		return refuse(Conflict, "tablet %d: %s is among its replicas already", t.ID, cmd.New)
+		return reject(Conflict, "tablet %d: %s is already one of its replicas", t.ID, cmd.New)
 	}
 	if !has || old.Leaving {
-		return refuse(Conflict, "tablet %d: %s is no replica that could be replaced", t.ID, cmd.Old)
+		return reject(Conflict, "tablet %d: %s is not a replaceable replica", t.ID, cmd.Old)
 	}
 	next := *t
 	next.Replicas = slices.Clone(t.Replicas)
@@ -30,9 +30,9 @@ func (cmd ReplaceReplica) apply(c *change) Result {
 			next.Replicas[i].Leaving = true
 		case r.Leaving:
 		case !r.Voter:
-			return refuse(Conflict, "tablet %d: %s is still joining", t.ID, r.Member)
+			return reject(Conflict, "tablet %d: %s is still joining", t.ID, r.Member)
 		case r.Node == cmd.New.Node:
-			return refuse(Conflict, "tablet %d: node %s has a replica already", t.ID, r.Node)
+			return reject(Conflict, "tablet %d: node %s already has a replica", t.ID, r.Node)
 		}
 	}
 	next.Replicas = append(next.Replicas, Replica{Member: cmd.New})
@@ -48,11 +48,11 @@ func compareReplicas(a, b Replica) int { return a.Member.compare(b.Member) }
 func (cmd UpdateReplicas) apply(c *change) Result {
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
-		return refuse(TabletNotFound, "there is no tablet %d", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	switch {
 	case cmd.Index < t.MembersIndex:
-		return refuse(Stale, "tablet %d: got its members as of %d, and has them as of %d", t.ID, cmd.Index, t.MembersIndex)
+		return reject(Stale, "tablet %d: got its members as of index %d, but already has them as of %d", t.ID, cmd.Index, t.MembersIndex)
 	case cmd.Index == t.MembersIndex && !c.view().Forgets(t, cmd.Group):
 		return c.unchanged()
 	}
@@ -61,17 +61,17 @@ func (cmd UpdateReplicas) apply(c *change) Result {
 	voters := 0
 	for i, r := range group {
 		if r.Node == "" || r.Incarnation == "" || (i > 0 && group[i-1].Member == r.Member) {
-			return refuse(Malformed, "tablet %d: member %q is empty or doubled", t.ID, r.Member)
+			return reject(Malformed, "tablet %d: member %q is empty or a duplicate", t.ID, r.Member)
 		}
 		if r.Voter {
 			voters++
 		}
 	}
 	if voters == 0 || len(group) > 2*replicasMax {
-		return refuse(Malformed, "tablet %d: a group of %d members with %d voters", t.ID, len(group), voters)
+		return reject(Malformed, "tablet %d: a group of %d members with %d voters", t.ID, len(group), voters)
 	}
 	if t.Recovered != nil && slices.ContainsFunc(group, func(r Replica) bool { return c.view().IsGone(r.Member) }) {
-		return refuse(Stale, "tablet %d: got its members from before its recovery", t.ID)
+		return reject(Stale, "tablet %d: got its members from before its recovery", t.ID)
 	}
 	next := *t
 	next.Replicas = merge(t.Replicas, group)
@@ -83,18 +83,18 @@ func (cmd UpdateReplicas) apply(c *change) Result {
 	return c.withTablet(&next)
 }
 
-// Forgets tells whether a replica was told to leave before the group had it. The group's membership
-// does not change then. So it is reported again, and the replica is forgotten.
+// Forgets reports whether a replica was told to leave before it joined the group. The group's
+// membership does not change in that case, so the same membership is reported again to remove the
+// replica from the catalog.
 func (s *Snapshot) Forgets(t *Tablet, group []Replica) bool {
 	return s.Format >= FormatMembers && slices.ContainsFunc(t.Replicas, func(r Replica) bool {
 		return r.Leaving && !slices.ContainsFunc(group, func(g Replica) bool { return g.Member == r.Member })
 	})
 }
 
-// merge takes the group's members as they are. Of the others it keeps those that were told to join
-// and are not yet in the group: all else that is listed here and missing there was removed. A
-// member that does not vote and that nobody told to join leaves again: a leader whose catalog was
-// behind had added it.
+// merge combines the catalog's replicas with the group's actual members. A listed replica that is
+// not in the group is kept only if it has yet to join; any other was removed. An unlisted non-voter
+// is marked as leaving, because it was added by a leader with a stale catalog.
 func merge(listed, group []Replica) []Replica {
 	merged := make([]Replica, 0, len(group)+1)
 	for _, r := range group {
@@ -117,7 +117,7 @@ func (cmd AskFates) apply(c *change) Result {
 	r := c.unchanged()
 	for _, id := range cmd.Tablets {
 		if id < SystemTablet || id >= s.NextTablet {
-			continue // made by a command that this log does not have: not ours to judge
+			continue // created by a command that is not in this log, so its fate is unknown
 		}
 		if t, ok := s.Tablet(id); ok {
 			if _, listed := t.Replica(cmd.Member); listed {

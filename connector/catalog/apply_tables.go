@@ -1,6 +1,6 @@
 package catalog
 
-// Tables and range partitions.
+// Commands for tables and range partitions.
 
 import (
 	"cmp"
@@ -16,7 +16,7 @@ func tableID(t *Table) TableID    { return t.ID }
 
 func (cmd CreateTable) apply(c *change) Result {
 	if err := cmd.Spec.Validate(); err != nil {
-		return refuse(Malformed, "%v", err)
+		return reject(Malformed, "%v", err)
 	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := differences(cmd.Spec, old.TableSpec)
@@ -24,18 +24,18 @@ func (cmd CreateTable) apply(c *change) Result {
 			d = append(d, "new column "+n.Name)
 		}
 		if len(d) > 0 {
-			return refuse(TableExists, "table %s exists, and differs in %s", old.Name, strings.Join(d, ", "))
+			return reject(TableExists, "table %s exists, and differs in %s", old.Name, strings.Join(d, ", "))
 		}
 		r := c.unchanged()
 		r.Table = old.ID
 		return r
 	}
 	if c.view().clearing(func(d DroppedConnector) bool { return d.Table == cmd.Spec.Name }) {
-		return refuse(Conflict, "table %s: what is left of the dropped one is being deleted", cmd.Spec.Name)
+		return reject(Conflict, "table %s: a dropped table of this name is still being cleaned up", cmd.Spec.Name)
 	}
 	t := &Table{ID: c.view().NextTable, Created: c.now, TableSpec: cmd.Spec, Partitions: []Partition{}, Floor: math.MinInt64}
 	if cmd.Spec.Schema.Range == nil {
-		if r, ok := c.makePartition(t, 0, 0); !ok {
+		if r, ok := c.createPartition(t, 0, 0); !ok {
 			return r
 		}
 	}
@@ -47,12 +47,12 @@ func (cmd CreateTable) apply(c *change) Result {
 	return r
 }
 
-// makePartition puts the partition into t, which no view has yet, and its tablets into the state.
-// When it refuses, nothing has changed.
-func (c *change) makePartition(t *Table, low, high int64) (refusal Result, ok bool) {
+// createPartition adds the partition to t, which must not be in any view yet, and its tablets to
+// the state. A rejection changes nothing.
+func (c *change) createPartition(t *Table, low, high int64) (rejection Result, ok bool) {
 	placed, err := Place(c.view().Nodes, t.Replicas, t.Schema.Buckets, c.view().Tablets)
 	if err != nil {
-		return refuse(TooFewNodes, "table %s: %v", t.Name, err), false
+		return reject(TooFewNodes, "table %s: %v", t.Name, err), false
 	}
 	s := c.edit()
 	p := Partition{Low: low, High: high, Created: c.now}
@@ -77,32 +77,32 @@ func (c *change) makePartition(t *Table, low, high int64) (refusal Result, ok bo
 func (cmd EnsureRange) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	if !ok {
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	}
 	if p, ok := t.Partition(cmd.Value); ok {
 		return partitionResult(c.unchanged(), t, p)
 	}
 	low := t.Schema.Range.RangeOf(cmd.Value)
 	high := low + t.Schema.Range.Every
-	_, refused := slices.BinarySearch(t.Refused, low)
+	_, rejected := slices.BinarySearch(t.Refused, low)
 	switch {
-	case low > cmd.Value || high <= low: // one of them wrapped around
-		return refuse(OutOfBounds, "table %s: the range of %d has no bounds", t.Name, cmd.Value)
+	case low > cmd.Value || high <= low: // one of them overflowed
+		return reject(OutOfBounds, "table %s: the range of %d has no bounds", t.Name, cmd.Value)
 	case low < t.Floor:
-		return refuse(BelowFloor, "table %s: the range of %d is below %d, where rows are no longer kept", t.Name, cmd.Value, t.Floor)
-	case refused:
-		return refuse(TooManyRanges, "table %s: the range from %d was refused when the table had %d ranges", t.Name, low, t.RangesMax)
+		return reject(BelowFloor, "table %s: the range of %d is below the retention floor %d", t.Name, cmd.Value, t.Floor)
+	case rejected:
+		return reject(TooManyRanges, "table %s: the range from %d was rejected when the table had %d ranges", t.Name, low, t.RangesMax)
 	case len(t.Partitions) >= t.RangesMax && !cmd.Scheduled:
-		return c.refuseRange(t, low)
+		return c.rejectRange(t, low)
 	}
 	next := *t
-	if r, ok := c.makePartition(&next, low, high); !ok {
+	if r, ok := c.createPartition(&next, low, high); !ok {
 		return r
 	}
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
 	p, ok := next.Partition(cmd.Value)
-	assert.That(ok, "catalog: table %s: no range for %d after it was made", t.Name, cmd.Value)
+	assert.That(ok, "catalog: table %s: no range for %d after it was created", t.Name, cmd.Value)
 	return partitionResult(c.done(), t, p)
 }
 
@@ -111,22 +111,22 @@ func partitionResult(r Result, t *Table, p Partition) Result {
 	return r
 }
 
-// refuseRange remembers the refusal, so that it holds for ever.
-func (c *change) refuseRange(t *Table, low int64) Result {
-	if len(t.Refused) >= refusedMax {
-		return refuse(RangesFull, "table %s has its limit of %d ranges, and refused %d others", t.Name, t.RangesMax, refusedMax)
+// rejectRange records the rejection, which makes it permanent.
+func (c *change) rejectRange(t *Table, low int64) Result {
+	if len(t.Refused) >= rejectedMax {
+		return reject(RangesFull, "table %s has reached its limit of %d ranges, and rejected %d others", t.Name, t.RangesMax, rejectedMax)
 	}
 	next := *t
 	i, _ := slices.BinarySearch(t.Refused, low)
 	next.Refused = slices.Insert(slices.Clone(t.Refused), i, low)
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
-	r := refuse(TooManyRanges, "table %s has its limit of %d ranges", t.Name, t.RangesMax)
+	r := reject(TooManyRanges, "table %s has reached its limit of %d ranges", t.Name, t.RangesMax)
 	r.Generation = s.Generation
 	return r
 }
 
-// dropTablets works on a copy that edit gave.
+// dropTablets must be called on a copy returned by edit.
 func (s *Snapshot) dropTablets(ids []TabletID) {
 	for _, id := range ids {
 		i, ok := search(s.Tablets, id, tabletID)

@@ -1,6 +1,6 @@
 package catalog
 
-// Evens out how many replicas the nodes have, with the least movement.
+// Balances the number of replicas per node, with as few moves as possible.
 
 import (
 	"cmp"
@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	replicasSlack = 2 // new ranges even it out by themselves, and each move copies files
+	replicasSlack = 2 // new ranges even out small differences, and each move copies files
 	leadersSlack  = 1
 )
 
-// pair is two nodes of which one carries much more than the other.
-type pair struct{ most, least *carrier }
+// pair is two nodes, one of which has a much higher load than the other.
+type pair struct{ most, least *nodeLoad }
 
-// unevenPairs lists the pairs of nodes between which something should move, the most uneven first.
-// slack is a difference that stays, and so does one of a tenth.
-func unevenPairs(nodes []*carrier, slack int, carries func(*carrier) int) (pairs []pair) {
+// unevenPairs lists the pairs of nodes that should be balanced, the most uneven first. It tolerates
+// a difference of slack plus 10%.
+func unevenPairs(nodes []*nodeLoad, slack int, carries func(*nodeLoad) int) (pairs []pair) {
 	for _, a := range nodes {
 		for _, b := range nodes {
 			if a.takes() && b.takes() && carries(a)-carries(b) > slack+carries(b)/10 {
@@ -41,22 +41,22 @@ func (h *healer) balance() {
 	}
 }
 
-// replicaToMove finds the replica that helps most: one that shares its rack with another of its tablet,
-// then one of a partition that the old node has more of than the new one, then one whose files the new
-// node still has, then one that is awake.
+// replicaToMove finds the best replica to move. It prefers one that shares a rack with another
+// replica of its tablet, then one whose partition has more replicas on the old node than on the new
+// one, then one whose files the new node still has, and then one that is awake.
 //
-// While a node is away, only one that has less than half is filled: it is new. The others would have to
-// be evened out again when the node returns.
-func (h *healer) replicaToMove() (found *Tablet, old Member, to *carrier) {
-	away := slices.ContainsFunc(h.nodes, func(c *carrier) bool { return c.silent > 0 })
-	for _, p := range unevenPairs(h.nodes, replicasSlack, func(c *carrier) int { return c.replicas }) {
+// While a node is down, replicas move only to a node with less than half as many, which must be
+// new. Other moves would have to be rebalanced again when the node returns.
+func (h *healer) replicaToMove() (found *Tablet, old Member, to *nodeLoad) {
+	away := slices.ContainsFunc(h.nodes, func(c *nodeLoad) bool { return c.silent > 0 })
+	for _, p := range unevenPairs(h.nodes, replicasSlack, func(c *nodeLoad) int { return c.replicas }) {
 		if away && p.most.replicas <= 2*(p.least.replicas+replicasSlack) {
 			continue
 		}
 		from := p.most.Member()
 		var best [4]int
 		for _, t := range h.Tablets {
-			if !h.mayMove(t, p) || !h.hasRoom(t, p) || burdens(p.most.applied, p.least.applied, h.Load.Rates[t.ID]) {
+			if !h.mayMove(t, p) || !h.hasCapacity(t, p) || worsensLoad(p.most.applied, p.least.applied, h.Load.Rates[t.ID]) {
 				continue
 			}
 			worse := h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most)
@@ -78,8 +78,8 @@ func (h *healer) replicaToMove() (found *Tablet, old Member, to *carrier) {
 	return nil, old, nil
 }
 
-// mayMove tells whether a replica of t can go from one node to the other, and share its rack with no
-// more replicas than before.
+// mayMove reports whether a replica of t can move between the pair without sharing a rack with more
+// replicas than before.
 func (h *healer) mayMove(t *Tablet, p pair) bool {
 	from := p.most.Member()
 	r, ok := t.Replica(from)

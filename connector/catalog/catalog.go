@@ -1,6 +1,6 @@
 package catalog
 
-// Catalog: apply, views, checkpoints, its file.
+// Catalog: applies entries, publishes views, and saves its file.
 
 import (
 	"context"
@@ -22,22 +22,22 @@ import (
 // fileName is the catalog's file in its directory.
 const fileName = "catalog"
 
-// Options says where a catalog lives and how often it is written.
+// Options configure where a catalog is stored and how often it is saved.
 type Options struct {
 	FS          vfs.FS
 	Dir         string
-	SaveEntries int           // write the file after so many entries; 0 means 10,000
-	SaveBytes   int64         // or so many bytes of entries; 0 means 4 MiB
+	SaveEntries int           // save after this many entries; 0 means 10,000
+	SaveBytes   int64         // or after this many bytes of entries; 0 means 4 MiB
 	SaveAge     time.Duration // or after this time, so that the log can be cut; 0 means 30s
-	SaveSoon    time.Duration // or so long after a change of the view: a start begins with what is in the file; 0 means 2s
+	SaveSoon    time.Duration // or this long after the view changes, because a start uses the file; 0 means 2s
 	Logger      *slog.Logger  // nil means slog.Default
-	Reached     func(Point)   // told of each step; only tests set it
+	Reached     func(Point)   // called at each failpoint; only tests set it
 }
 
 func (o *Options) validate() error {
 	var faults []error
 	if o.FS == nil || o.Dir == "" {
-		faults = append(faults, errors.New("catalog: options: a file system and a directory are needed"))
+		faults = append(faults, errors.New("catalog: options: a file system and a directory are required"))
 	}
 	if o.SaveEntries < 0 || o.SaveBytes < 0 || o.SaveAge < 0 || o.SaveSoon < 0 {
 		faults = append(faults, fmt.Errorf("catalog: options: save entries %d, bytes %d, age %s or soon %s is negative", o.SaveEntries, o.SaveBytes, o.SaveAge, o.SaveSoon))
@@ -63,45 +63,46 @@ func (o *Options) validate() error {
 // Entry is one committed entry of the system group's log.
 type Entry struct {
 	Index, Term uint64
-	Membership  bool // Data is the group's membership, opaque here, not a command
+	Membership  bool // Data is the group's opaque membership, not a command
 	Data        []byte
 }
 
-// Durable says up to where the file has the state. Index 0 means that there is no file.
+// Durable is the log position that the file covers. Index is 0 if there is no file.
 type Durable struct {
 	Index, Term  uint64
 	Members      []byte // data of the newest membership entry at or below Index
 	MembersIndex uint64
 }
 
-// Catalog is the system group's state machine, as raftlog wants it: Apply, Durable, Manifest,
-// Prepare, Restore, Stamp. One goroutine at a time calls Apply and Restore; all else is for anyone.
+// Catalog is the system group's state machine for raftlog: Apply, Durable, Manifest, Prepare,
+// Restore and Stamp. Apply and Restore must not be called concurrently. All other methods are safe
+// for concurrent use.
 //
-// Its state is durable as of the file, which Save writes beside the applies; entries above stay in
-// the log and are applied again after a restart. A write for each command would be simpler, but
-// checkpoints of sources arrive every second, and the log has them already.
+// The durable state is the file, which Save writes concurrently with Apply. Later entries stay in
+// the log, and are replayed after a restart. Saving after every command would be simpler, but
+// checkpoints arrive every second, and the log already makes them durable.
 type Catalog struct {
 	options Options
 	file    string
 	view    atomic.Pointer[Snapshot]
-	saving  chan struct{} // holds one element while somebody writes the file
-	due     chan struct{} // one element when enough has gathered for a Save
-	changed chan struct{} // one element when the view has changed
+	saving  chan struct{} // holds one element while the file is being written
+	due     chan struct{} // signals that enough entries have accumulated for a Save
+	changed chan struct{} // signals that the view has changed
 	mu      struct {
 		sync.Mutex
 		checkpoints *offsets.Checkpoints
-		clock       Micros  // the latest of all commands applied
-		applied     Durable // what Durable would be if all were saved
+		clock       Micros  // the latest time of any applied command
+		applied     Durable // what Durable would return if everything were saved
 		durable     Durable
 		manifest    []byte // the file's content
-		entries     int    // applied and not saved
+		entries     int    // applied but not saved
 		bytes       int64
 	}
 }
 
-// Open reads the catalog of a directory, which it makes if it is absent. Without a file the catalog
-// is empty, and the log begins at its first entry. The error wraps ErrCorrupt when the file is not
-// what was written, and vfs.ErrNewerFormat when a later release wrote it.
+// Open reads the catalog in a directory, and creates the directory if necessary. Without a file,
+// the catalog is empty and the log is replayed from its first entry. The error wraps ErrCorrupt if
+// the file is corrupt, and vfs.ErrNewerFormat if a later release wrote it.
 func Open(o Options) (*Catalog, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -110,8 +111,8 @@ func Open(o Options) (*Catalog, error) {
 	if err := vfs.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("catalog: directory %s: %w", o.Dir, err)
 	}
-	// After a crash the temporary name may lead to the very file that the other name leads to; the
-	// next write would empty both.
+	// After a crash, the temporary name may refer to the same file as the final name, and the next
+	// write would truncate both.
 	if err := o.FS.Remove(c.file + ".tmp"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("catalog: file %s.tmp: %w", c.file, err)
 	}
@@ -135,7 +136,7 @@ func Open(o Options) (*Catalog, error) {
 	return c, nil
 }
 
-// swap takes over the state of a file that has just been read or written.
+// swap adopts the state of a file that has just been read or written.
 func (c *Catalog) swap(saved image, manifest []byte) {
 	c.mu.Lock()
 	c.mu.checkpoints, c.mu.clock = saved.checkpoints, saved.state.Clock
@@ -147,11 +148,11 @@ func (c *Catalog) swap(saved image, manifest []byte) {
 	close(old.superseded)
 }
 
-// Snapshot is the newest view.
+// Snapshot returns the latest view.
 func (c *Catalog) Snapshot() *Snapshot { return c.view.Load() }
 
-// Await returns the first view that has the generation, or a later one. A follower applies a little
-// after the leader answered: who got a Result waits here for its Generation.
+// Await returns the first view with at least the given generation. A follower applies a command
+// slightly after the leader has responded, so a caller with a Result waits here for its Generation.
 func (c *Catalog) Await(ctx context.Context, generation uint64) (*Snapshot, error) {
 	for {
 		s := c.Snapshot()
@@ -166,38 +167,38 @@ func (c *Catalog) Await(ctx context.Context, generation uint64) (*Snapshot, erro
 	}
 }
 
-// Applied is the index of the last entry applied.
+// Applied returns the index of the last applied entry.
 func (c *Catalog) Applied() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.applied.Index
 }
 
-// Clock is the latest time of all commands applied here. What a later command makes has this time or
-// a later one.
+// Clock returns the latest time of any command applied here. Objects created by later commands
+// never have an earlier time.
 func (c *Catalog) Clock() Micros {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.clock
 }
 
-// Checkpoint is the checkpoint of a source, if there is one. It may be stale, and that there is
-// none may be wrong: whoever would start then proposes CreateCheckpoints first.
+// Checkpoint returns the checkpoint of a source, if it has one. The result may be stale, including
+// its absence, so a caller that would start a new source must propose CreateCheckpoints first.
 func (c *Catalog) Checkpoint(s offsets.Source) (next int64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.checkpoints.Get(s)
 }
 
-// Decided is the offset below which every record of a source was decided once. It may be stale, as
-// Checkpoint.
+// Decided returns the offset below which every record of a source has been processed once. Like
+// Checkpoint, it may be stale.
 func (c *Catalog) Decided(s offsets.Source) int64 {
 	next, _ := c.Checkpoint(s)
 	return c.Snapshot().Decided(s, next)
 }
 
-// Begun is where a source began: records below were never meant for a table. It may be stale, as
-// Checkpoint.
+// Begun returns the offset at which a source started. Records below it were never meant to be
+// ingested. Like Checkpoint, it may be stale.
 func (c *Catalog) Begun(s offsets.Source) (first int64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -216,12 +217,12 @@ func (c *Catalog) Checkpoints() []Checkpoint {
 	return list
 }
 
-// Stamp does nothing: commands carry their proposer's clock. It decides nothing but when what is
-// made was made: never before a command that was applied earlier, whosever clock that had.
+// Stamp does nothing, because commands carry their proposer's clock. That clock only sets
+// timestamps in the state, and Apply never lets it fall below that of an earlier command.
 func (c *Catalog) Stamp([]byte) {}
 
-// Apply applies committed entries and returns one encoded Result for each command, nil for each
-// membership. It touches memory only.
+// Apply applies committed entries in memory. It returns an encoded Result for each command, and nil
+// for each membership entry.
 func (c *Catalog) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	c.mu.Lock()
@@ -250,35 +251,34 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 	c.mu.Unlock()
 	if batch.work != nil {
 		close(base.superseded)
-		tell(c.changed)
+		signal(c.changed)
 	}
 	if due {
-		tell(c.due)
+		signal(c.due)
 	}
 	return results
 }
 
-// dueLocked tells whether enough has gathered for a save.
+// dueLocked reports whether enough entries have accumulated for a save.
 func (c *Catalog) dueLocked() bool {
 	return c.mu.entries >= c.options.SaveEntries || c.mu.bytes >= c.options.SaveBytes
 }
 
-func tell(c chan struct{}) {
+func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // it is known already
+	default: // already signalled
 	}
 }
 
-// Durable is what the file has.
+// Durable returns the log position that the file covers.
 func (c *Catalog) Durable() Durable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.durable
 }
 
-// Manifest is the durable state as bytes: the file's content, which nobody may change. Without a
-// file it is nil.
+// Manifest returns the file's content, or nil if there is no file. The caller must not modify it.
 func (c *Catalog) Manifest() (Durable, []byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -293,20 +293,20 @@ func (c *Catalog) Prepare(_ context.Context, manifest []byte) error {
 	return nil
 }
 
-// Restore makes the state that of a manifest, first in the file and then in memory. It refuses to
-// go back.
+// Restore installs a manifest as the state, first in the file and then in memory. It rejects a
+// manifest that is older than the applied state.
 func (c *Catalog) Restore(d Durable, manifest []byte) error {
 	saved, err := parseImage(manifest)
 	if err != nil {
 		return fmt.Errorf("catalog: manifest: %w", err)
 	}
 	if got := saved.durable; got.Index != d.Index || got.Term != d.Term || got.MembersIndex != d.MembersIndex {
-		return fmt.Errorf("catalog: manifest: is of index %d, term %d, members %d, want %d, %d, %d", got.Index, got.Term, got.MembersIndex, d.Index, d.Term, d.MembersIndex)
+		return fmt.Errorf("catalog: manifest: has index %d, term %d, members %d, want %d, %d, %d", got.Index, got.Term, got.MembersIndex, d.Index, d.Term, d.MembersIndex)
 	}
 	c.saving <- struct{}{}
 	defer func() { <-c.saving }()
 	if applied := c.Applied(); d.Index < applied {
-		return fmt.Errorf("catalog: manifest: is of index %d, and %d is applied", d.Index, applied)
+		return fmt.Errorf("catalog: manifest: has index %d, but %d is already applied", d.Index, applied)
 	}
 	manifest = slices.Clone(manifest)
 	if err := vfs.ReplaceFile(c.options.FS, c.file, manifest); err != nil {
@@ -316,8 +316,8 @@ func (c *Catalog) Restore(d Durable, manifest []byte) error {
 	return nil
 }
 
-// Save writes what is applied to the file, unless the file has it. On an error the durable state is
-// what it was before, or newer.
+// Save writes the applied state to the file, unless the file is current. After an error, the
+// durable state is the previous one or a newer one.
 func (c *Catalog) Save(ctx context.Context) error {
 	select {
 	case c.saving <- struct{}{}:
@@ -353,11 +353,11 @@ func (c *Catalog) Save(ctx context.Context) error {
 	return nil
 }
 
-// hangLimit is how long a Save may go on when its owner wants to end.
+// hangLimit is how long a shutdown waits for a Save.
 const hangLimit = 5 * time.Second
 
-// saveInTime is Save. One on a disk that hangs is left behind when ctx has been done for a while:
-// the process is about to end with it.
+// saveInTime is Save, except that it abandons a write that still hangs hangLimit after ctx is done.
+// The process is about to exit then.
 func (c *Catalog) saveInTime(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() { done <- c.Save(ctx) }()
@@ -376,10 +376,10 @@ func (c *Catalog) saveInTime(ctx context.Context) error {
 	}
 }
 
-// Run saves whenever enough entries, bytes or time have gathered, or a little after a change of the
-// view, and calls saved when the durable index has moved, so that the log is cut. It returns nil
-// when ctx is done, or the first error. It does not save on its way out: the owner of a graceful
-// stop calls Save.
+// Run saves after enough entries, bytes or time, and shortly after a change of the view. It calls
+// saved when the durable index has advanced, so that the log can be cut. It returns nil when ctx is
+// done, or the first error. It does not save before it returns: for a graceful stop, the caller
+// calls Save.
 func (c *Catalog) Run(ctx context.Context, saved func()) error {
 	ticker := time.NewTicker(c.options.SaveAge)
 	defer ticker.Stop()
@@ -400,7 +400,7 @@ func (c *Catalog) Run(ctx context.Context, saved func()) error {
 			c.mu.Lock()
 			due := c.dueLocked()
 			c.mu.Unlock()
-			if !due { // said by entries that a save took along which had begun before them
+			if !due { // a save in progress has already covered the entries that signalled
 				continue
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// commands is one of each kind.
+// commands returns one command of each kind.
 func commands() []Command {
 	m := Member{"n1", "00000001"}
 	return []Command{
@@ -30,9 +30,8 @@ func commands() []Command {
 	}
 }
 
-// FuzzCommand: any body under a right checksum is parsed or refused; what is parsed has one
-// encoding that is parsed to the same, and can be applied and printed. The state stays whole, and
-// its file readable.
+// FuzzCommand: any body with a valid checksum is parsed or rejected. A parsed command round-trips,
+// and can be applied and printed. The state stays valid, and its file readable.
 func FuzzCommand(f *testing.F) {
 	for _, c := range commands() {
 		b, err := Encode(5, c)
@@ -103,7 +102,7 @@ func FuzzResult(f *testing.F) {
 	})
 }
 
-// FuzzImage: a file of any content is refused, or gives the same bytes again.
+// FuzzImage: any file is either rejected, or encodes to the same bytes again.
 func FuzzImage(f *testing.F) {
 	r := newReplica(f, vfs.NewMem())
 	r.initialise(3)
@@ -112,7 +111,7 @@ func FuzzImage(f *testing.F) {
 	f.Add(bytesOf(f, r.Catalog))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) >= imageHeader {
-			b = bytes.Clone(b) // the fuzzer's own may not change
+			b = bytes.Clone(b) // the fuzzer's input must not be modified
 			le.PutUint32(b[12:], imageSum(b))
 		}
 		m, err := parseImage(b)

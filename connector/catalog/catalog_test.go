@@ -20,7 +20,7 @@ import (
 	"nyala/store/vfs"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // golden compares text with a file of testdata.
 func golden(t *testing.T, name, got string) {
@@ -45,7 +45,7 @@ type replica struct {
 	*Catalog
 	t   testing.TB
 	log []Entry
-	now Micros // the clock of proposers, if it is past a second for each entry
+	now Micros // the proposers' clock, if it is later than one second per entry
 }
 
 func newReplica(t testing.TB, fsys vfs.FS) *replica {
@@ -77,7 +77,7 @@ func (r *replica) propose(c Command) Result {
 	return result
 }
 
-// want proposes a command and demands a code.
+// want proposes a command and expects a code.
 func (r *replica) want(code Code, c Command) Result {
 	r.t.Helper()
 	result := r.propose(c)
@@ -98,7 +98,7 @@ func (r *replica) initialise(nodes int) {
 	}
 }
 
-// register is node n of incarnation i; there are three racks.
+// register registers incarnation i of node n, in one of three racks.
 func register(n, i int) RegisterNode {
 	return RegisterNode{
 		Name: fmt.Sprintf("n%d", n), Incarnation: fmt.Sprintf("%08x", i), Cluster: "c0ffee",
@@ -127,7 +127,7 @@ func events(name string, buckets, every int) TableSpec {
 	return spec.WithDefaults()
 }
 
-func TestLifeOfATable(t *testing.T) {
+func TestTableLifecycle(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.want(NotReady, CreateTable{events("events", 4, 1)})
 	r.initialise(2)
@@ -184,7 +184,7 @@ func TestLifeOfATable(t *testing.T) {
 	}
 }
 
-func TestRangesAreRefusedForEver(t *testing.T) {
+func TestRangeRejectionIsPermanent(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
 	spec := events("events", 1, 1)
@@ -196,7 +196,7 @@ func TestRangesAreRefusedForEver(t *testing.T) {
 	r.want(Done, EnsureRange{Table: "events", Value: day(2)})
 	first := r.want(TooManyRanges, EnsureRange{Table: "events", Value: day(3)})
 	if !first.Code.Final() || first.Generation != r.Snapshot().Generation {
-		t.Errorf("refusal: got %+v at %d", first, r.Snapshot().Generation)
+		t.Errorf("rejection: got %+v at %d", first, r.Snapshot().Generation)
 	}
 	r.want(Done, EnsureRange{Table: "events", Value: day(4), Scheduled: true})
 	r.putToSleep("events")
@@ -204,15 +204,15 @@ func TestRangesAreRefusedForEver(t *testing.T) {
 	r.want(TooManyRanges, EnsureRange{Table: "events", Value: day(3)})
 	r.want(TooManyRanges, EnsureRange{Table: "events", Value: day(3), Scheduled: true})
 	r.want(Done, EnsureRange{Table: "events", Value: day(5)})
-	for i := range refusedMax - 1 {
+	for i := range rejectedMax - 1 {
 		r.propose(EnsureRange{Table: "events", Value: day(10 + i)})
 	}
 	if full := r.want(RangesFull, EnsureRange{Table: "events", Value: day(9)}); full.Code.Final() {
-		t.Error("a refusal that nobody remembers is final")
+		t.Error("an unrecorded rejection is final")
 	}
 }
 
-func TestNodesComeBackAsOthers(t *testing.T) {
+func TestNodesRejoinAsNewIncarnations(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
 	r.want(WrongCluster, InitCluster{Name: "other", ID: "1", System: []Member{{"n1", "1"}}})
@@ -272,7 +272,7 @@ func TestNodesComeBackAsOthers(t *testing.T) {
 		t.Errorf("replicas: got %s", got)
 	}
 
-	// A leader whose catalog was behind added the old one again.
+	// A leader with a stale catalog added the old one again.
 	r.want(Done, UpdateReplicas{2, 15, []Replica{n1, n2, {Member: old.Member}, {Member: fresh, Voter: true}}})
 	tablet, _ = r.Snapshot().Tablet(2)
 	if got := replicasText(tablet.Replicas); got != "n1#00000001 n2#00000002 n3#00000003(leaving) n3#00000033" {
@@ -332,8 +332,8 @@ func (r *replica) connector(name string) *Connector {
 	return c
 }
 
-// TestChangeOfSettings takes a connector through two changes: what each step needs, and what it
-// leaves.
+// TestChangeOfSettings takes a connector through two changes, and checks each step's preconditions
+// and results.
 func TestChangeOfSettings(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -367,7 +367,7 @@ func TestChangeOfSettings(t *testing.T) {
 	for _, tablet := range r.Snapshot().Tablets {
 		table, _ := r.Snapshot().TableByID(tablet.Table)
 		if fenced := slices.Equal(tablet.Fences, []offsets.SettingsFloor{{Connector: "app", Version: 2}}); table != nil && fenced != (table.Name == "events") {
-			t.Errorf("tablet %d of %s is made with the fences %v", tablet.ID, table.Name, tablet.Fences)
+			t.Errorf("tablet %d of %s is created with the fences %v", tablet.ID, table.Name, tablet.Fences)
 		}
 	}
 	if got, want := len(r.Snapshot().TabletsHolding("events")), 2; got != want { // of the table and of the dead letters
@@ -378,7 +378,7 @@ func TestChangeOfSettings(t *testing.T) {
 	r.want(Done, RaiseCheckpoints{[]Checkpoint{at(0, 40), at(1, 95)}})
 	r.want(Conflict, ForgetSettings{"app", 2}) // partition 2 has no checkpoint yet
 	r.want(Done, ChangeSettings{"app", 3, "a"})
-	r.want(Done, SettleSettings{Connector: "app", Version: 3}) // a dropped tablet took its ledger along
+	r.want(Done, SettleSettings{Connector: "app", Version: 3}) // a dropped tablet's ledger is gone
 	if c = r.connector("app"); !slices.Equal(c.InForce().From, []Position{{Partition: 0, Next: 40}, {Partition: 1, Next: 95}, {Partition: 2, Next: 4}}) {
 		t.Errorf("got %+v", c)
 	}
@@ -419,7 +419,7 @@ func TestCheckpoints(t *testing.T) {
 	}
 }
 
-func TestForeignCommandsAreRefused(t *testing.T) {
+func TestForeignCommandsAreRejected(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(1)
 	before := r.Snapshot()
@@ -449,7 +449,7 @@ func TestForeignCommandsAreRefused(t *testing.T) {
 		}
 	}
 	if r.Snapshot() != before {
-		t.Error("a refused command changed the state")
+		t.Error("a rejected command changed the state")
 	}
 }
 
@@ -484,9 +484,9 @@ func TestAwait(t *testing.T) {
 	})
 }
 
-func TestRefusalIsAnError(t *testing.T) {
-	var refused *RefusedError
-	if err := refuse(TooFewNodes, "got %d", 1).Err(); !errors.As(err, &refused) || refused.Code != TooFewNodes || err.Error() != "catalog: too_few_nodes: got 1" {
+func TestRejectionIsAnError(t *testing.T) {
+	var rejected *RefusedError
+	if err := reject(TooFewNodes, "got %d", 1).Err(); !errors.As(err, &rejected) || rejected.Code != TooFewNodes || err.Error() != "catalog: too_few_nodes: got 1" {
 		t.Errorf("got %v", err)
 	}
 	if err := (Result{Code: Unchanged}).Err(); err != nil {

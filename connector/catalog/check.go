@@ -1,6 +1,6 @@
 package catalog
 
-// Every invariant of a state.
+// Checks the invariants of a state.
 
 import (
 	"errors"
@@ -15,8 +15,8 @@ import (
 // File is the name of the catalog's file in its directory.
 const File = fileName
 
-// Check reads the catalog's file in a directory and returns what is wrong with it. No file is no
-// fault: the node may not have saved yet.
+// Check verifies the catalog's file in a directory. A missing file is not an error, because the
+// node may not have saved yet.
 func Check(fsys vfs.FS, dir string) []error {
 	file := path.Join(dir, fileName)
 	data, err := vfs.ReadFile(fsys, file)
@@ -32,8 +32,8 @@ func Check(fsys vfs.FS, dir string) []error {
 	return nil
 }
 
-// ReadDurable reads up to where the catalog's file in a directory has the state: index 0 if there
-// is no file.
+// ReadDurable returns the log position that the catalog's file in a directory covers, or index 0 if
+// there is no file.
 func ReadDurable(fsys vfs.FS, dir string) (Durable, error) {
 	data, err := vfs.ReadFile(fsys, path.Join(dir, fileName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -46,26 +46,26 @@ func ReadDurable(fsys vfs.FS, dir string) (Durable, error) {
 	return m.durable, err
 }
 
-// Check returns every invariant of the state that does not hold.
+// Check returns an error for each invariant that the state violates.
 func (s *Snapshot) Check() []error {
 	var faults []error
 	fault := func(format string, args ...any) {
 		faults = append(faults, fmt.Errorf("catalog: "+format, args...))
 	}
 	if s.Format < FirstFormat || s.Format > NewestFormat {
-		fault("format %d, want at most %d: it is of a newer nyala", s.Format, NewestFormat)
+		fault("format %d, want at most %d: it was written by a newer nyala", s.Format, NewestFormat)
 	}
 	if !ascending(s.Nodes, func(n *Node) string { return n.Name }) ||
 		!ascending(s.Connectors, func(c *Connector) string { return c.Name }) ||
 		!ascending(s.Tables, tableID) || !ascending(s.Tablets, tabletID) {
-		fault("a list is not sorted, or has an element twice or nil")
+		fault("a list is not sorted, or has a duplicate or nil element")
 		return faults // all lookups below rely on it
 	}
 	names := map[string]bool{}
 	owned := map[TabletID]*Table{}
 	for _, t := range s.Tables {
 		if t.ID == 0 || t.ID >= s.NextTable || names[t.Name] {
-			fault("table %d %s: the id is not below %d, or the name is doubled", t.ID, t.Name, s.NextTable)
+			fault("table %d %s: the id is not below %d, or the name is a duplicate", t.ID, t.Name, s.NextTable)
 		}
 		names[t.Name] = true
 		if err := t.Validate(); err != nil {
@@ -107,12 +107,12 @@ func (s *Snapshot) checkPartitions(t *Table, owned map[TabletID]*Table, fault fu
 		fault("table %s: %d partitions without a range, want 1", t.Name, len(t.Partitions))
 	}
 	if !slices.IsSorted(t.Refused) {
-		fault("table %s: its refused ranges are not sorted", t.Name)
+		fault("table %s: its rejected ranges are not sorted", t.Name)
 	}
 	for _, d := range t.Dropped {
 		for _, id := range d.Tablets {
 			if tablet, ok := s.Tablet(id); !ok || owned[id] != nil || tablet.Asleep == nil || d.High > t.Floor {
-				fault("table %s: tablet %d of a dropped range is absent or doubled, does not sleep, or is above the floor %d", t.Name, id, t.Floor)
+				fault("table %s: tablet %d of a dropped range is missing, a duplicate, awake, or above the floor %d", t.Name, id, t.Floor)
 			}
 			owned[id] = t
 		}
@@ -124,10 +124,10 @@ func (s *Snapshot) checkPartitions(t *Table, owned map[TabletID]*Table, fault fu
 		case r != nil && (r.RangeOf(p.Low) != p.Low || p.High-p.Low != r.Every || p.High < p.Low || p.Low < t.Floor):
 			fault("table %s: partition [%d,%d) is not aligned to %d, or below the floor %d", t.Name, p.Low, p.High, r.Every, t.Floor)
 		case i > 0 && t.Partitions[i-1].High > p.Low:
-			fault("table %s: partition [%d,%d) overlaps the one before", t.Name, p.Low, p.High)
+			fault("table %s: partition [%d,%d) overlaps the previous one", t.Name, p.Low, p.High)
 		}
-		if _, refused := slices.BinarySearch(t.Refused, p.Low); refused {
-			fault("table %s: partition [%d,%d) was refused and exists", t.Name, p.Low, p.High)
+		if _, rejected := slices.BinarySearch(t.Refused, p.Low); rejected {
+			fault("table %s: partition [%d,%d) was rejected but exists", t.Name, p.Low, p.High)
 		}
 		if len(p.Tablets) != t.Schema.Buckets {
 			fault("table %s: partition [%d,%d) has %d tablets, want %d", t.Name, p.Low, p.High, len(p.Tablets), t.Schema.Buckets)
@@ -135,10 +135,10 @@ func (s *Snapshot) checkPartitions(t *Table, owned map[TabletID]*Table, fault fu
 		for bucket, id := range p.Tablets {
 			tablet, ok := s.Tablet(id)
 			if !ok || owned[id] != nil || tablet.Table != t.ID || tablet.Bucket != bucket || tablet.Low != p.Low || tablet.High != p.High {
-				fault("table %s: partition [%d,%d) bucket %d: tablet %d is absent, doubled or another's", t.Name, p.Low, p.High, bucket, id)
+				fault("table %s: partition [%d,%d) bucket %d: tablet %d is missing, a duplicate, or belongs elsewhere", t.Name, p.Low, p.High, bucket, id)
 			}
 			if ok && tablet.Schema > t.Newest().Version {
-				fault("tablet %d: made with schema version %d, table %s has %d", id, tablet.Schema, t.Name, t.Newest().Version)
+				fault("tablet %d: created with schema version %d, table %s has %d", id, tablet.Schema, t.Name, t.Newest().Version)
 			}
 			owned[id] = t
 		}
@@ -149,7 +149,7 @@ func (s *Snapshot) checkReplicas(t *Tablet, fault func(string, ...any)) {
 	leader := false
 	for i, r := range t.Replicas {
 		if i > 0 && compareReplicas(t.Replicas[i-1], r) >= 0 {
-			fault("tablet %d: its replicas are not sorted, or %s is there twice", t.ID, r.Member)
+			fault("tablet %d: its replicas are not sorted, or %s is a duplicate", t.ID, r.Member)
 		}
 		if t.ID != SystemTablet && r.Voter && !r.Leaving && len(t.Bootstrap) > 0 {
 			if _, ok := s.Node(r.Node); !ok {
@@ -159,11 +159,11 @@ func (s *Snapshot) checkReplicas(t *Tablet, fault func(string, ...any)) {
 		leader = leader || r.Node == t.Leader
 	}
 	if !leader {
-		fault("tablet %d: node %s should lead and has no replica", t.ID, t.Leader)
+		fault("tablet %d: the preferred leader %s has no replica", t.ID, t.Leader)
 	}
 	for _, m := range t.Bootstrap {
 		if _, ok := t.Replica(m); !ok {
-			fault("tablet %d: %s creates the group and has no replica", t.ID, m)
+			fault("tablet %d: the bootstrap member %s has no replica", t.ID, m)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestCheckFinds breaks one invariant after the other.
-func TestCheckFinds(t *testing.T) {
+// TestCheckFindsViolations breaks one invariant after the other.
+func TestCheckFindsViolations(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
 	r.want(Done, CreateTable{events("flat", 2, 0)})
@@ -39,7 +39,7 @@ func TestCheckFinds(t *testing.T) {
 		{"alignment", func(s *Snapshot) { s.Tables[1].Partitions[1].Low++ }},
 		{"overlap", func(s *Snapshot) { s.Tables[1].Partitions[1] = s.Tables[1].Partitions[0] }},
 		{"floor", func(s *Snapshot) { s.Tables[1].Floor = 2 * microsPerDay }},
-		{"refused and there", func(s *Snapshot) { s.Tables[1].Refused = []int64{microsPerDay, 0} }},
+		{"rejected but present", func(s *Snapshot) { s.Tables[1].Refused = []int64{microsPerDay, 0} }},
 		{"bucket", func(s *Snapshot) { s.Tables[1].Partitions[0].Tablets = []TabletID{4} }},
 		{"tablet gone", func(s *Snapshot) { s.Tablets = s.Tablets[:6] }},
 		{"replica twice", func(s *Snapshot) { s.Tablets[1].Replicas[1] = s.Tablets[1].Replicas[0] }},

@@ -1,6 +1,6 @@
 package catalog
 
-// New columns of a table: what may be appended, and the commands that bring them into force.
+// Adding columns to a table: what may be appended, and the commands that activate the new schema.
 
 import (
 	"fmt"
@@ -10,17 +10,16 @@ import (
 	"nyala/store/schema"
 )
 
-// TableChange is a version of a table's schema on its way into force. Every tablet is being given
-// its columns, and made to refuse rows of older settings versions. Reads show the columns, and
-// records are decoded with them, once all tablets have them.
+// TableChange is a pending version of a table's schema. Every tablet is being given its columns,
+// and fenced against rows of older settings versions. Once all tablets have the columns, reads show
+// them and records are decoded with them.
 type TableChange struct {
 	Schema *schema.Schema `json:"schema"`
 	Since  Micros         `json:"since"`
 }
 
-// Newest is the schema on its way into force or, if there is none, the one in force. New tablets
-// begin with it: the leader gives the columns only to the tablets that exist when the change
-// begins.
+// Newest returns the pending schema, or the active one if none is pending. New tablets start with
+// it, because the leader adds the columns only to tablets that existed when the change began.
 func (t *Table) Newest() *schema.Schema {
 	if t.Change != nil {
 		return t.Change.Schema
@@ -28,7 +27,7 @@ func (t *Table) Newest() *schema.Schema {
 	return t.Schema
 }
 
-// SchemaAt is the schema as of one of its versions. The newest is no copy, so that all tablets of a
+// SchemaAt returns the schema as of a version. The newest is not copied, so that all tablets of a
 // table share it.
 func (t *Table) SchemaAt(version uint32) *schema.Schema {
 	s := t.Newest()
@@ -38,7 +37,7 @@ func (t *Table) SchemaAt(version uint32) *schema.Schema {
 	return s
 }
 
-// writers are the connectors that write a table, by name.
+// writers returns the connectors that write a table, sorted by name.
 func (s *Snapshot) writers(table string) (list []*Connector) {
 	for _, c := range s.Connectors {
 		if c.Table == table {
@@ -48,12 +47,13 @@ func (s *Snapshot) writers(table string) (list []*Connector) {
 	return list
 }
 
-// Grown is the table's newest schema with the columns that its definition has behind it. It is nil
-// if there are none. The error says how else the two differ, or why a column cannot be appended.
+// Grown returns the table's newest schema extended by the columns that its definition appends, or
+// nil if there are none. The error describes any other difference, or why a column cannot be
+// appended.
 func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 	is := t.TableSpec
 	is.Schema, spec.Schema = t.Newest(), t.Completed(spec.Schema)
-	// Values that have no effect may be corrected: `config check` asks for that.
+	// Values that have no effect may be corrected, as `config check` recommends.
 	if max(spec.History, schema.HistoryMin) == max(is.History, schema.HistoryMin) {
 		spec.History = is.History
 	}
@@ -80,7 +80,7 @@ func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 		next.Columns = append(next.Columns, c)
 	}
 	if strings.HasPrefix(t.Name, systemPrefix) {
-		return nil, fmt.Errorf("catalog: table %s belongs to the system, and differs from its definition: new column %s", t.Name, fresh[0].Name)
+		return nil, fmt.Errorf("catalog: table %s is a system table, and differs from its definition: new column %s", t.Name, fresh[0].Name)
 	}
 	if err := next.Follows(is.Schema); err != nil {
 		return nil, fmt.Errorf("catalog: table %s differs from its definition in the configuration, and cannot be changed to it: %w", t.Name, err)
@@ -92,36 +92,36 @@ func (cmd ChangeTable) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case cmd.Schema == nil || strings.HasPrefix(t.Name, systemPrefix):
-		return refuse(Malformed, "table %s: it belongs to the system, or the new schema is missing", t.Name)
+		return reject(Malformed, "table %s: it is a system table, or the new schema is missing", t.Name)
 	case t.Change != nil && t.Change.Schema.Equal(cmd.Schema) && cmd.begun(c.view().writers(t.Name)):
 		return c.unchanged()
 	case t.Change != nil:
-		return refuse(Conflict, "table %s: its columns are being changed to schema version %d", t.Name, t.Change.Schema.Version)
+		return reject(Conflict, "table %s: its columns are being changed to schema version %d", t.Name, t.Change.Schema.Version)
 	case cmd.Schema.Version != t.Schema.Version+1:
-		return refuse(Stale, "table %s: got schema version %d, want %d", t.Name, cmd.Schema.Version, t.Schema.Version+1)
+		return reject(Stale, "table %s: got schema version %d, want %d", t.Name, cmd.Schema.Version, t.Schema.Version+1)
 	}
 	spec := t.TableSpec
 	spec.Schema = cmd.Schema
 	if err := spec.Validate(); err != nil {
-		return refuse(Malformed, "%v", err)
+		return reject(Malformed, "%v", err)
 	}
 	if err := cmd.Schema.Follows(t.Schema); err != nil {
-		return refuse(Malformed, "table %s: %v", t.Name, err)
+		return reject(Malformed, "table %s: %v", t.Name, err)
 	}
 	writers := c.view().writers(t.Name)
 	if len(writers) != len(cmd.Connectors) {
-		return refuse(Stale, "table %s: got %d connectors, want the %d that write it", t.Name, len(cmd.Connectors), len(writers))
+		return reject(Stale, "table %s: got %d connectors, want the %d that write it", t.Name, len(cmd.Connectors), len(writers))
 	}
 	for i, k := range writers {
 		switch got := cmd.Connectors[i]; {
 		case got.Connector != k.Name || got.Version != k.InForce().Version+1:
-			return refuse(Stale, "table %s: got connector %s with settings version %d, want %s with %d", t.Name, got.Connector, got.Version, k.Name, k.InForce().Version+1)
+			return reject(Stale, "table %s: got connector %s with settings version %d, want %s with %d", t.Name, got.Connector, got.Version, k.Name, k.InForce().Version+1)
 		case k.Coming != nil:
-			return refuse(Conflict, "connector %s: its settings are being changed to version %d", k.Name, k.Coming.Version)
+			return reject(Conflict, "connector %s: its settings are being changed to version %d", k.Name, k.Coming.Version)
 		case got.Settings == "":
-			return refuse(Malformed, "connector %s: settings version %d has no settings", k.Name, got.Version)
+			return reject(Malformed, "connector %s: settings version %d has no settings", k.Name, got.Version)
 		}
 	}
 	next := *t
@@ -136,7 +136,7 @@ func (cmd ChangeTable) apply(c *change) Result {
 	return c.done()
 }
 
-// begun tells whether the connectors change to what the command says.
+// begun reports whether the connectors' pending settings match the command.
 func (cmd ChangeTable) begun(writers []*Connector) bool {
 	return slices.EqualFunc(cmd.Connectors, writers, func(want ChangeSettings, k *Connector) bool {
 		return k.Coming != nil && want == ChangeSettings{k.Name, k.Coming.Version, k.Coming.Settings}
@@ -147,18 +147,18 @@ func (cmd SettleTable) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case t.Change == nil && t.Schema.Version == cmd.Version:
 		return c.unchanged()
 	case t.Change == nil || t.Change.Schema.Version != cmd.Version:
-		return refuse(Stale, "table %s: schema version %d is not what it changes to", t.Name, cmd.Version)
+		return reject(Stale, "table %s: schema version %d is not pending", t.Name, cmd.Version)
 	}
 	writers := c.view().writers(t.Name)
 	same := slices.EqualFunc(cmd.Connectors, writers, func(got SettleSettings, k *Connector) bool {
 		return got.Connector == k.Name && k.Coming != nil && got.Version == k.Coming.Version
 	})
 	if !same {
-		return refuse(Stale, "table %s: the %d connectors are not what its %d change to", t.Name, len(cmd.Connectors), len(writers))
+		return reject(Stale, "table %s: the %d connectors do not match the pending versions of its %d", t.Name, len(cmd.Connectors), len(writers))
 	}
 	next := *t
 	next.Schema, next.Change = t.Change.Schema, nil
@@ -170,11 +170,11 @@ func (cmd SettleTable) apply(c *change) Result {
 	return c.done()
 }
 
-// checkChange is what must hold of a table whose columns change: all its connectors change with it,
-// and no others.
+// checkChange verifies that the connectors of a table have a pending schema version exactly if the
+// table has one.
 func (s *Snapshot) checkChange(t *Table, fault func(string, ...any)) {
 	if t.Change != nil && (t.Change.Schema == nil || t.Change.Schema.Follows(t.Schema) != nil) {
-		fault("table %s: what it changes to does not follow schema version %d", t.Name, t.Schema.Version)
+		fault("table %s: the pending schema does not follow schema version %d", t.Name, t.Schema.Version)
 		return
 	}
 	for _, k := range s.writers(t.Name) {
@@ -183,7 +183,7 @@ func (s *Snapshot) checkChange(t *Table, fault func(string, ...any)) {
 		}
 		comes := k.Coming != nil && k.Coming.Schema != k.InForce().Schema
 		if comes != (t.Change != nil) || comes && k.Coming.Schema != t.Change.Schema.Version {
-			fault("table %s: connector %s does not change with its columns", t.Name, k.Name)
+			fault("table %s: connector %s does not match the table's pending schema", t.Name, k.Name)
 		}
 	}
 }

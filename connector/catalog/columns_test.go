@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// wider is s with one more column.
+// wider returns s with one more column.
 func wider(s *schema.Schema, name string) *schema.Schema {
 	next := *s
 	next.Version++
@@ -21,8 +21,8 @@ func wider(s *schema.Schema, name string) *schema.Schema {
 	return &next
 }
 
-// TestChangeOfColumns takes a table with two connectors through a change: what each step needs, and
-// what it leaves.
+// TestChangeOfColumns takes a table with two connectors through a change, and checks each step's
+// preconditions and results.
 func TestChangeOfColumns(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -96,7 +96,7 @@ func TestChangeOfColumns(t *testing.T) {
 		}
 	}
 	if want := fmt.Sprintf("%d%v %d%v ", 1, []offsets.SettingsFloor(nil), 2, []offsets.SettingsFloor{{Connector: "app", Version: 2}, {Connector: "web", Version: 3}}); born != want {
-		t.Errorf("tablets are made with %s, want %s", born, want)
+		t.Errorf("tablets are created with %s, want %s", born, want)
 	}
 	r.want(Done, SetConnector{Name: "new", Table: "events", Settings: "a", Desired: Running})
 	if got := r.connector("new").InForce().Schema; got != 2 {
@@ -104,7 +104,7 @@ func TestChangeOfColumns(t *testing.T) {
 	}
 }
 
-// TestPlanOfColumns appends columns by way of the definition, and lists what is refused.
+// TestPlanOfColumns appends columns through the definition, and lists what is rejected.
 func TestPlanOfColumns(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -120,10 +120,10 @@ func TestPlanOfColumns(t *testing.T) {
 		}
 	}
 	number := schema.Type{Kind: schema.Int64}
-	r.carryOut(spec(func(*schema.Schema) {}), 0)
+	r.reconcile(spec(func(*schema.Schema) {}), 0)
 
 	w := spec(add(schema.Column{Name: "extra", Type: number, Default: &schema.Value{Int: 5}}))
-	w.Connectors = []ConnectorSpec{{"app", "events", "c"}, {"new", "events", "a"}} // "old" is no longer there, and goes on as it is
+	w.Connectors = []ConnectorSpec{{"app", "events", "c"}, {"new", "events", "a"}} // "old" is no longer configured, and continues unchanged
 	commands, errs := Plan(w, r.Snapshot(), 0)
 	if len(errs) > 0 || len(commands) != 1 {
 		t.Fatalf("got %+v, %v", commands, errs)
@@ -137,13 +137,13 @@ func TestPlanOfColumns(t *testing.T) {
 		t.Errorf("while it changes: %+v, %v", commands, errs)
 	}
 	r.want(Done, SettleTable{"events", 2, []SettleSettings{{"app", 2, nil}, {"old", 2, nil}}})
-	if got := r.carryOut(w, 0); len(got) != 1 || !strings.HasPrefix(got[0], "set_connector {Name:new") {
+	if got := r.reconcile(w, 0); len(got) != 1 || !strings.HasPrefix(got[0], "set_connector {Name:new") {
 		t.Errorf("afterwards: %v", got)
 	}
 
 	var text strings.Builder
 	for _, change := range []func(*schema.Schema){
-		func(*schema.Schema) {}, // the definition of before
+		func(*schema.Schema) {}, // the previous definition
 		add(schema.Column{Name: "extra", Type: number, Nullable: true}),
 		add(schema.Column{Name: "other", Type: number, Default: &schema.Value{Int: 5}}),
 		func(s *schema.Schema) {
@@ -169,7 +169,7 @@ func TestPlanOfColumns(t *testing.T) {
 		fmt.Fprintf(&text, "%v\n", errs)
 		for _, c := range commands {
 			if c.Kind() != KindChangeSettings {
-				t.Errorf("a definition that is refused gave %+v", c)
+				t.Errorf("a rejected definition gave %+v", c)
 			}
 		}
 	}

@@ -1,6 +1,6 @@
 package catalog
 
-// Dropping a table with its connectors, so that their names can begin anew.
+// Dropping a table with its connectors, so that their names can be reused.
 
 import (
 	"cmp"
@@ -12,18 +12,19 @@ import (
 	"nyala/store/schema"
 )
 
-// DroppedConnector is a connector that went with its table. What it sent may arrive long after that: a node
-// may have hung meanwhile. Nothing of it may come into a table or a checkpoint of the same name.
+// DroppedConnector is a connector that was dropped with its table. Its entries may arrive much
+// later, for example from a node that hung. They must not reach a new table or checkpoint of the
+// same name.
 //
-// A connector never uses a settings version again that one of its name has had. So the version tells
-// them apart: new tablets refuse rows of the versions up to Version, as they do after any change of
-// settings, and the catalog refuses checkpoints of an earlier connector (splitLife).
+// A connector never reuses a settings version of an earlier connector with the same name, so the
+// version distinguishes them. New tablets reject rows of versions up to Version, as after any
+// change of settings, and the catalog rejects an earlier connector's checkpoints (liveCheckpoints).
 type DroppedConnector struct {
 	Connector string `json:"connector"`
 	Table     string `json:"table"`
 	Version   uint32 `json:"version"` // its last settings version
-	// Clearing lasts until its dead letters, gaps and replays are deleted. Neither name can be used
-	// before: they would be taken for those of the next one.
+	// Clearing is set until its dead letters, gaps and replays are deleted. Neither name can be
+	// reused before that, because those rows would be attributed to the new connector.
 	Clearing bool `json:"clearing,omitempty"`
 }
 
@@ -38,11 +39,11 @@ func (cmd DropTable) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case strings.HasPrefix(t.Name, systemPrefix):
-		return refuse(TableInUse, "table %s belongs to the system", t.Name)
+		return reject(TableInUse, "table %s is a system table", t.Name)
 	case c.view().Format < FormatSleep:
-		return refuse(NotReady, "tables can be dropped as soon as every node has run this version of nyala")
+		return reject(NotReady, "tables cannot be dropped until every node has been upgraded to data format 3")
 	}
 	s := c.edit()
 	for _, p := range t.Partitions {
@@ -70,7 +71,7 @@ func (cmd DropTable) apply(c *change) Result {
 	return r
 }
 
-// applyCleared notes that nothing is left of the table's connectors.
+// applyCleared records that the table's connectors have been cleaned up.
 func (cmd DropTable) applyCleared(c *change) Result {
 	if !c.view().clearing(func(d DroppedConnector) bool { return d.Table == cmd.Table }) {
 		return c.unchanged()
@@ -85,7 +86,7 @@ func (cmd DropTable) applyCleared(c *change) Result {
 	return c.done()
 }
 
-// Clearing lists the connectors of which something is left to delete.
+// Clearing lists the dropped connectors that still need cleanup.
 func (s *Snapshot) Clearing() (list []DroppedConnector) {
 	for _, d := range s.DroppedConnectors {
 		if d.Clearing {
@@ -95,12 +96,12 @@ func (s *Snapshot) Clearing() (list []DroppedConnector) {
 	return list
 }
 
-// clearing tells whether something is left of a dropped connector.
+// clearing reports whether a matching dropped connector still needs cleanup.
 func (s *Snapshot) clearing(of func(DroppedConnector) bool) bool {
 	return slices.ContainsFunc(s.Clearing(), of)
 }
 
-// lastVersion is the last settings version that a connector of this name had, 0 if there was none.
+// lastVersion returns the last settings version of a dropped connector with this name, or 0.
 func (s *Snapshot) lastVersion(connector string) (last uint32) {
 	for _, d := range s.DroppedConnectors {
 		if d.Connector == connector {
@@ -110,7 +111,7 @@ func (s *Snapshot) lastVersion(connector string) (last uint32) {
 	return last
 }
 
-// floorsOfDropped are the settings floors that keep the rows of dropped connectors out of a new
+// floorsOfDropped returns the settings floors that keep the rows of dropped connectors out of a new
 // tablet.
 func (s *Snapshot) floorsOfDropped(table string) (list []offsets.SettingsFloor) {
 	for _, d := range s.DroppedConnectors {
@@ -121,11 +122,11 @@ func (s *Snapshot) floorsOfDropped(table string) (list []offsets.SettingsFloor) 
 	return list
 }
 
-// lifeMark stands between a connector's name and its life. No name has it.
+// lifeMark separates a connector's name from its life. Names cannot contain it.
 const lifeMark = "@"
 
-// WithLife is a source as the commands of its checkpoints name it. They say which of all connectors
-// of that name they are of, by its Life.
+// WithLife returns a source as checkpoint commands name it. The suffix is Connector.Life, which
+// distinguishes connectors of the same name.
 func WithLife(s offsets.Source, life uint32) offsets.Source {
 	if life > 0 {
 		s.Connector += lifeMark + strconv.FormatUint(uint64(life), 10)
@@ -133,31 +134,31 @@ func WithLife(s offsets.Source, life uint32) offsets.Source {
 	return s
 }
 
-// living are the checkpoints with their sources as the catalog names them. They are refused if one
-// is of a connector that was dropped.
-func (c *change) living(list []Checkpoint) ([]Checkpoint, Result) {
+// liveCheckpoints strips the life from the checkpoints' sources. It rejects the list if any of them
+// belongs to a dropped connector.
+func (c *change) liveCheckpoints(list []Checkpoint) ([]Checkpoint, Result) {
 	list = slices.Clone(list)
 	for i := range list {
 		s := &list[i].Source
 		name, text, _ := strings.Cut(s.Connector, lifeMark)
-		life, _ := strconv.ParseUint(text, 10, 32) // without a mark it is 0, that of the first connector
+		life, _ := strconv.ParseUint(text, 10, 32) // 0 without a mark, as for the first connector of a name
 		k, ok := c.view().Connector(name)
 		if ok && k.Life != uint32(life) || !ok && c.view().lastVersion(name) > 0 {
-			return nil, refuse(ConnectorNotFound, "connector %s was dropped with its table", name)
+			return nil, reject(ConnectorNotFound, "connector %s was dropped with its table", name)
 		}
 		s.Connector = name
 	}
 	return list, Result{}
 }
 
-// checkDropped reports what is wrong with the connectors that were dropped.
+// checkDropped verifies the dropped connectors.
 func (s *Snapshot) checkDropped(fault func(string, ...any)) {
 	for i, d := range s.DroppedConnectors {
 		if d.Version == 0 || i > 0 && compareDropped(s.DroppedConnectors[i-1], d) >= 0 {
 			fault("dropped connector %s of table %s: settings version %d, or not sorted", d.Connector, d.Table, d.Version)
 		}
 		if k, ok := s.Connector(d.Connector); ok && (k.Life <= d.Version || d.Clearing) {
-			fault("connector %s: its life %d, while an earlier one had settings version %d, or is still being cleared", k.Name, k.Life, d.Version)
+			fault("connector %s: has life %d, but an earlier one had settings version %d, or is still being cleared", k.Name, k.Life, d.Version)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package catalog
 
-// Retention: old ranges are dropped.
+// Retention: dropping old ranges.
 
 import (
 	"cmp"
@@ -8,38 +8,39 @@ import (
 	"time"
 )
 
-// DropRanges removes the range partitions that lie wholly below Below, and keeps them from being
-// made again. All of their tablets must sleep. So the checkpoints are above all that they hold, and
-// an owner that begins again at a checkpoint never asks for a record of them.
+// DropRanges removes the range partitions that lie entirely below Below, and prevents their
+// recreation. All of their tablets must be asleep. The checkpoints are then past all their records,
+// so an owner that resumes at a checkpoint never reads one of them again.
 //
-// Reads of the past may ask for the rows until the table's history has gone by. Then the same command
-// once more forgets the ranges, and the nodes delete their replicas.
+// Historical reads can see the rows until the table's history has passed. Repeating the command
+// after that removes the ranges from the catalog, and the nodes delete their replicas.
 type DropRanges struct {
 	Table string `json:"table"`
-	Below int64  `json:"below"` // a bound between two partitions
+	Below int64  `json:"below"` // a partition boundary
 }
 
-// DroppedRange is a range partition that is no longer there for writers and new reads.
+// DroppedRange is a range partition that writers and new reads no longer see.
 type DroppedRange struct {
 	Partition
-	Dropped Micros `json:"dropped"` // the catalog's clock then: reads up to this time have its rows
+	Dropped Micros `json:"dropped"` // the catalog's clock at the drop; reads up to this time see its rows
 }
 
-// droppedAtLeast is how long a dropped range stays for reads that chose their time before.
+// droppedAtLeast is how long a dropped range is kept for reads that chose their timestamp before
+// the drop.
 const droppedAtLeast = Micros(time.Minute / time.Microsecond)
 
 func (cmd DropRanges) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case t.Schema.Range == nil || t.Schema.Range.RangeOf(cmd.Below) != cmd.Below:
-		return refuse(Malformed, "table %s: no range begins at %d", t.Name, cmd.Below)
+		return reject(Malformed, "table %s: no range starts at %d", t.Name, cmd.Below)
 	}
 	kept, _ := slices.BinarySearchFunc(t.Partitions, cmd.Below, func(p Partition, v int64) int { return cmp.Compare(p.Low, v) })
 	gone := t.Partitions[:kept]
 	if i := slices.IndexFunc(gone, func(p Partition) bool { return !c.view().Sleeps(p) }); i >= 0 {
-		return refuse(TableInUse, "table %s: a tablet of the range from %d does not sleep", t.Name, gone[i].Low)
+		return reject(TableInUse, "table %s: a tablet of the range from %d is not asleep", t.Name, gone[i].Low)
 	}
 	old, _ := slices.BinarySearchFunc(t.Dropped, c.now, func(d DroppedRange, now Micros) int {
 		if c.view().isForgotten(t, d, now) {
@@ -57,7 +58,7 @@ func (cmd DropRanges) apply(c *change) Result {
 	for _, p := range gone {
 		next.Dropped = append(next.Dropped, DroppedRange{p, c.now})
 	}
-	if len(t.Refused) < refusedMax/2 { // from there on their number decides about others (PlanRange)
+	if len(t.Refused) < rejectedMax/2 { // above that, their count affects other ranges (PlanRange)
 		above, _ := slices.BinarySearch(t.Refused, next.Floor)
 		next.Refused = slices.Clone(t.Refused[above:])
 	}
@@ -72,14 +73,16 @@ func (cmd DropRanges) apply(c *change) Result {
 	return c.done()
 }
 
-// IsDropped tells whether a tablet is of a dropped range: it sleeps for ever, with the replicas that it has.
+// IsDropped reports whether a tablet belongs to a dropped range. Such a tablet sleeps permanently,
+// and its replicas do not change.
 func (s *Snapshot) IsDropped(t *Tablet) bool {
 	table, ok := s.TableByID(t.Table)
 	return ok && table.Schema.Range != nil && t.Low < table.Floor
 }
 
-// WithoutDropped is the view without the tablets of dropped ranges. Nobody moves their replicas any more,
-// and a node may leave with one: what is lost are reads of the past, until their history has ended.
+// WithoutDropped returns the view without the tablets of dropped ranges. Their replicas are no
+// longer moved, and a node may be removed while it has one. That only affects historical reads,
+// until the history has passed.
 func (s *Snapshot) WithoutDropped() *Snapshot {
 	if !slices.ContainsFunc(s.Tables, func(t *Table) bool { return len(t.Dropped) > 0 }) {
 		return s
@@ -89,7 +92,7 @@ func (s *Snapshot) WithoutDropped() *Snapshot {
 	return &rest
 }
 
-// isForgotten tells whether no read may ask for a dropped range any more.
+// isForgotten reports whether no read can need a dropped range any more.
 func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 	if held := s.Held(now); held != 0 && held <= d.Dropped {
 		return false
@@ -97,14 +100,14 @@ func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 	return now-d.Dropped > max(Micros(t.History.Microseconds()), droppedAtLeast)
 }
 
-// planDrops drops the ranges whose time is over, as far as they sleep, and forgets those that were
-// dropped long ago.
+// planDrops drops the expired ranges up to the first that is awake, and removes dropped ranges
+// whose history has passed.
 func (s *Snapshot) planDrops(t *Table, at Times) []Command {
 	if t.Schema.Range == nil {
 		return nil
 	}
 	if t.FloorAhead(at) {
-		return nil // LowerFloor brings back what is not deleted yet
+		return nil // LowerFloor restores what is not deleted yet
 	}
 	below := t.Due(at)
 	for _, p := range t.Partitions {
@@ -119,12 +122,12 @@ func (s *Snapshot) planDrops(t *Table, at Times) []Command {
 	return nil
 }
 
-// Retained is the lower bound of the ranges that are to stay, by the table's retention and the time
-// now. Ranges below it go as soon as they sleep.
+// Retained returns the lower bound of the ranges that the table's retention keeps at a time. Ranges
+// below it are dropped as soon as they sleep.
 func (t *Table) Retained(now Micros) int64 { return max(t.Floor, t.FloorAt(now)) }
 
-// AsOf is the table with the partitions that a read as of a time finds: those that were dropped since
-// are among them.
+// AsOf returns the table with the partitions that a read at the given time sees, including those
+// dropped since.
 func (t *Table) AsOf(at int64) *Table {
 	first := slices.IndexFunc(t.Dropped, func(d DroppedRange) bool { return int64(d.Dropped) >= at })
 	if first < 0 {
@@ -139,7 +142,7 @@ func (t *Table) AsOf(at int64) *Table {
 	return &as
 }
 
-// PartitionOf finds the partition of a tablet, also if it was dropped.
+// PartitionOf finds the partition of a tablet, even if it was dropped.
 func (t *Table) PartitionOf(tablet *Tablet) (Partition, bool) {
 	if p, ok := t.Partition(tablet.Low); ok {
 		return p, true

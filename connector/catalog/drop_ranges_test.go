@@ -7,8 +7,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestRetention lets two weeks go by: each day the oldest range goes, as soon as it sleeps, and reads
-// of before still find it for as long as the table's history.
+// TestRetention simulates two weeks. Each day the oldest range is dropped as soon as it sleeps, and
+// historical reads still see it for the table's history.
 func TestRetention(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -17,11 +17,11 @@ func TestRetention(t *testing.T) {
 	spec.Ahead, spec.Retain, spec.History = 1, 3*microsPerDay, time.Hour
 	wanted := Wanted{Tables: []TableSpec{spec}}
 	table := func() *Table { t, _ := r.Snapshot().Table("events"); return t }
-	r.carryOut(wanted, Micros(day(10)))
-	r.carryOut(wanted, Micros(day(10)))
+	r.reconcile(wanted, Micros(day(10)))
+	r.reconcile(wanted, Micros(day(10)))
 	for d := 11; d < 24; d++ {
 		floor := int64(d-3) * microsPerDay
-		r.carryOut(wanted, Micros(day(d)))
+		r.reconcile(wanted, Micros(day(d)))
 		if got := table().Floor; d > 13 && got != floor-microsPerDay {
 			t.Fatalf("day %d: the floor is %s while the oldest range is awake", d, table().bound(got))
 		}
@@ -33,7 +33,7 @@ func TestRetention(t *testing.T) {
 			}
 		}
 		before, held := r.Clock(), len(table().Partitions)
-		r.carryOut(wanted, Micros(day(d)))
+		r.reconcile(wanted, Micros(day(d)))
 		if got := table().Floor; got != floor {
 			t.Fatalf("day %d: got floor %s", d, table().bound(got))
 		}
@@ -44,7 +44,7 @@ func TestRetention(t *testing.T) {
 		if n := len(table().AsOf(int64(r.now)).Partitions); n != len(table().Partitions) || n > 5 {
 			t.Errorf("day %d: a read of now finds %d ranges, want %d", d, n, len(table().Partitions))
 		}
-		r.carryOut(wanted, r.now)
+		r.reconcile(wanted, r.now)
 		if n := len(table().Dropped); n != 0 {
 			t.Errorf("day %d: %d dropped ranges are still there after their history", d, n)
 		}

@@ -9,8 +9,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestDropTable: a table goes with its connectors and their checkpoints, and the names begin anew.
-// Nothing that the old connector sends counts for the new one.
+// TestDropTable: a table is dropped with its connectors and their checkpoints, and the names can be
+// reused. Nothing that the old connector sends affects the new one.
 func TestDropTable(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -23,7 +23,7 @@ func TestDropTable(t *testing.T) {
 	r.want(Done, SetConnector{Name: "else", Table: "other", Settings: "a", Desired: Running})
 	r.want(Done, ChangeSettings{"app", 2, "b"})
 	r.want(Done, SettleSettings{Connector: "app", Version: 2})
-	r.want(Done, ChangeSettings{"app", 3, "c"}) // it never comes into force, but tablets may refuse older ones already
+	r.want(Done, ChangeSettings{"app", 3, "c"}) // it is never activated, but tablets may already reject older versions
 	source := func(connector string) offsets.Source {
 		return offsets.Source{Connector: connector, Topic: offsets.TopicID{7}}
 	}
@@ -50,7 +50,7 @@ func TestDropTable(t *testing.T) {
 		t.Errorf("got %v\n%s", err, text.String())
 	}
 
-	// Neither name can be used until all that is left of the connector is deleted.
+	// Neither name can be reused until the connector has been cleaned up.
 	r.want(Conflict, CreateTable{events("events", 2, 0)})
 	r.want(Conflict, SetConnector{Name: "app", Table: "other", Settings: "a", Desired: Running})
 	r.want(Done, DropTable{Table: "events", Cleared: true})
@@ -77,7 +77,7 @@ func TestDropTable(t *testing.T) {
 		t.Errorf("the checkpoint is %d, want 3", next)
 	}
 
-	// Once more: the second connector is as dead as the first.
+	// Again: the second connector is fenced like the first.
 	r.want(Done, DropTable{Table: "events"})
 	r.want(Done, DropTable{Table: "events", Cleared: true})
 	app.Table = "other"

@@ -18,7 +18,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// Dump prints the catalog's file in a directory, for people.
+// Dump prints the catalog's file in a directory in human-readable form.
 func Dump(fsys vfs.FS, dir string, w io.Writer) error {
 	file := path.Join(dir, fileName)
 	data, err := vfs.ReadFile(fsys, file)
@@ -41,14 +41,14 @@ func DumpManifest(manifest []byte, w io.Writer) error {
 	return p.flush()
 }
 
-// Dump prints the view, for people.
+// Dump prints the view in human-readable form.
 func (s *Snapshot) Dump(w io.Writer) error {
 	p := &printer{w: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
 	p.snapshot(s)
 	return p.flush()
 }
 
-// DumpCommand prints one command of the log, for people.
+// DumpCommand prints one command of the log in human-readable form.
 func DumpCommand(data []byte, w io.Writer) error {
 	now, c, err := Parse(data)
 	if err != nil {
@@ -156,7 +156,7 @@ func (p *printer) table(t *Table) {
 		if t.Floor != math.MinInt64 {
 			floor = t.bound(t.Floor)
 		}
-		p.line("  ahead %d, retain %s, at most %d ranges, floor %s, refused %d", t.Ahead, intervalText(t.Schema, t.Retain), t.RangesMax, floor, len(t.Refused))
+		p.line("  ahead %d, retain %s, at most %d ranges, floor %s, rejected %d", t.Ahead, intervalText(t.Schema, t.Retain), t.RangesMax, floor, len(t.Refused))
 	}
 	for _, c := range t.Newest().Columns {
 		since := ""

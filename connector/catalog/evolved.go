@@ -1,6 +1,7 @@
 package catalog
 
-// Columns that records brought or widened, and how a definition is compared with them.
+// Schema evolution: columns that records added or widened, and how a definition is compared with
+// them.
 
 import (
 	"fmt"
@@ -9,9 +10,9 @@ import (
 	"nyala/store/schema"
 )
 
-// PlanEvolution is the command that gives a connector's table the schema that a record needs.
-// version is the settings version under which the record was read. There is no command if that is
-// no longer the newest: the record must be read again.
+// PlanEvolution returns the command that gives a connector's table the schema that a record needs.
+// version is the settings version with which the record was decoded. If that is no longer the
+// newest, there is no command, and the record must be decoded again.
 func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.Schema) (Command, error) {
 	k, ok := s.Connector(connector)
 	if !ok || k.floor().Version != version {
@@ -25,9 +26,9 @@ func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.
 	return c, nil
 }
 
-// Completed is a definition with what records have made of the table. A definition may leave out a
-// column that records brought, or name it at any place. It may give a widened column either type.
-// All else stays as the definition has it, so that differences are found.
+// Completed returns a definition with the table's evolved columns merged in. A definition may omit
+// a column that records added, or list it at any position. It may give a widened column either
+// type. Everything else is left as defined, so that differences are still detected.
 func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
 	is := t.Newest()
 	if !slices.ContainsFunc(is.Columns, func(c schema.Column) bool { return c.Field != "" || c.Widened > 0 }) {
@@ -59,20 +60,21 @@ func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
 	return withColumns(definition, append(columns, declared...))
 }
 
-// evolvedLike is a column of a definition with the history of the table's column of its name.
+// evolvedLike returns a column of a definition with the evolution history of the table's column of
+// the same name.
 func evolvedLike(c, is schema.Column) schema.Column {
 	c.Field = is.Field
 	if is.Widened == 0 || c.Type.Wide() != is.Type {
 		return c
 	}
 	c.Type, c.Widened = is.Type, is.Widened
-	if c.Default != nil && c.Type.Kind == schema.Float64 { // the table's was rounded when it was made
+	if c.Default != nil && c.Type.Kind == schema.Float64 { // the table's default was rounded to float32 when it was created
 		c.Default = &schema.Value{Float: float64(float32(c.Default.Float))}
 	}
 	return c
 }
 
-// withColumns is s with its columns in another order, and maybe more of them.
+// withColumns returns s with reordered, and possibly additional, columns.
 func withColumns(s *schema.Schema, columns []schema.Column) *schema.Schema {
 	out := *s
 	out.Columns = columns

@@ -1,22 +1,22 @@
 package catalog
 
-// The named steps at which tests cut the power.
+// The failpoints at which tests cut the power.
 
 import "nyala/internal/failpoint"
 
-// Point is a step of the catalog's way to its file at which a test cuts the power of a node: see
-// Options.Reached. Each is crossed by a test of its name.
+// Point is a failpoint in saving the catalog, at which a test cuts the power of a node; see
+// Options.Reached. Each has a test of the same name.
 type Point int
 
-// The points.
+// The failpoints.
 const (
 	Saving Point = iota // the file is about to be replaced
-	Saved               // it is, and memory has the durable state before
+	Saved               // the file is replaced, but memory still has the previous durable state
 )
 
 var pointNames = failpoint.Names[Point]{"catalog.saving", "catalog.saved"}
 
-// String names the point in the whole program.
+// String returns the failpoint's globally unique name.
 func (p Point) String() string { return pointNames[p] }
 
 // Points lists all of them.

@@ -1,6 +1,6 @@
 package catalog
 
-// Decides which replicas and leaders move, so that the cluster stays whole without a hand on it.
+// Plans the moves of replicas and leaders by which the cluster repairs itself.
 
 import (
 	"cmp"
@@ -10,34 +10,34 @@ import (
 	"time"
 )
 
-// Presence is what the leader of the system group knows of the nodes by their heartbeats.
+// Presence is what the leader of the system group knows about the nodes from their heartbeats.
 type Presence struct {
-	// Silent says how long a node has not answered. A node that answers is not in it.
+	// Silent is how long each unresponsive node has been silent. Responsive nodes are not listed.
 	Silent      map[string]time.Duration
-	RepairAfter time.Duration // the replicas of a node that is silent for so long are made anew on others
+	RepairAfter time.Duration // the replicas of a node that is silent for this long are re-replicated
 	Storage     Storage
 	Load        Load
 }
 
-// Healing is what is to be done now, and what waits.
+// Healing is the result of Heal: the commands to propose now, and what is blocked.
 type Healing struct {
 	Commands []Command
-	Changing int      // tablets that get other replicas at present
-	Waits    []string // why something is not done yet, a sentence each
+	Changing int      // number of tablets whose replicas are changing
+	Waits    []string // one sentence for each thing that is blocked, with the reason
 }
 
 const (
-	joiningMost   = 2                // replicas that join on a node at a time: each copies files
-	downAfter     = 30 * time.Second // a silent node gets no new replicas; a restart is quicker
-	leadersAtOnce = 16               // tablets that get another leader in a round
+	joiningMax    = 2                // replicas joining on one node at a time; each copies files
+	downAfter     = 30 * time.Second // a node that is silent for this long gets no new replicas; a restart is faster
+	leadersAtOnce = 16               // leader changes per round
 )
 
-// Heal decides the next steps: first replicas of nodes that are gone, then those of nodes that are
-// drained, then tables with another number of replicas than they want. Only when nothing of that is
-// left it evens out space, load, replicas and leaders.
+// Heal plans the next steps: first for the replicas of lost nodes, then for those of drained nodes,
+// and then for tables whose replica count differs from their setting. Only when none of that is
+// pending does it balance disk space, load, replicas and leaders.
 //
-// Each step is decided from the catalog as it is, and the present heartbeats. So whoever leads next
-// goes on, and a node that returns keeps what was not given away yet.
+// Each step depends only on the current catalog and heartbeats. So a new leader continues where the
+// old one stopped, and a node that returns keeps the replicas that have not been moved yet.
 func Heal(s *Snapshot, p Presence) Healing {
 	h := newHealer(s.WithoutDropped(), p)
 	h.noteStates()
@@ -45,7 +45,7 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.repair()
 	h.drain()
 	h.fitCounts()
-	if len(h.out.Waits) == 0 && !h.uneasy {
+	if len(h.out.Waits) == 0 && !h.repairing {
 		h.relieve()
 		h.relieveBusy()
 		h.balance()
@@ -55,31 +55,31 @@ func Heal(s *Snapshot, p Presence) Healing {
 	return h.out
 }
 
-// healer gathers the steps of a round. Its counts are those of the time when all steps are done.
+// healer collects the steps of one round. Its counts include the effect of those steps.
 type healer struct {
 	*Snapshot
 	Presence
-	nodes    []*carrier    // in the order of the catalog
-	spread   map[place]int // replicas of a partition on a node; here makes it
-	changing int           // tablets whose replicas change, or are about to
-	uneasy   bool          // something is to be repaired, drained, added or removed
-	touched  map[TabletID]bool
-	out      Healing
+	nodes     []*nodeLoad   // in the order of the catalog
+	spread    map[place]int // replicas per partition and node; built lazily by here
+	changing  int           // tablets whose replicas are changing, or are about to
+	repairing bool          // something needs to be repaired, drained, added or removed
+	touched   map[TabletID]bool
+	out       Healing
 }
 
-// carrier is a node with what it carries.
-type carrier struct {
+// nodeLoad is a node with its replicas, leaders and load.
+type nodeLoad struct {
 	*Node
 	silent   time.Duration
-	replicas int // that stay or join
+	replicas int // staying or joining
 	joining  int
-	leads    int   // tablets that are awake
-	applied  int64 // the rates of its replicas together
-	led      int64 // those of the tablets that it leads
+	leads    int   // awake tablets only
+	applied  int64 // total write rate of its replicas
+	led      int64 // total write rate of the tablets that it leads
 	storage  NodeStorage
 }
 
-// place is a node as a partition sees it.
+// place identifies a partition on a node.
 type place struct {
 	table TableID
 	low   int64
@@ -89,11 +89,11 @@ type place struct {
 func newHealer(s *Snapshot, p Presence) *healer {
 	h := &healer{Snapshot: s, Presence: p, touched: map[TabletID]bool{}}
 	for _, n := range s.Nodes {
-		h.nodes = append(h.nodes, &carrier{Node: n, silent: p.Silent[n.Name], storage: p.Storage.Nodes[n.Name]})
+		h.nodes = append(h.nodes, &nodeLoad{Node: n, silent: p.Silent[n.Name], storage: p.Storage.Nodes[n.Name]})
 	}
 	for _, t := range s.Tablets {
 		for _, r := range t.Replicas {
-			if c := h.carrier(r.Node); c != nil && !r.Leaving {
+			if c := h.nodeLoad(r.Node); c != nil && !r.Leaving {
 				c.replicas++
 				c.applied += p.Load.Rates[t.ID]
 				if r.isJoining() {
@@ -101,7 +101,7 @@ func newHealer(s *Snapshot, p Presence) *healer {
 				}
 			}
 		}
-		if c := h.carrier(t.Leader); c != nil && t.Asleep == nil {
+		if c := h.nodeLoad(t.Leader); c != nil && t.Asleep == nil {
 			c.leads++
 			c.led += p.Load.Rates[t.ID]
 		}
@@ -112,7 +112,7 @@ func newHealer(s *Snapshot, p Presence) *healer {
 	return h
 }
 
-// here counts the replicas of each partition on each node. Most rounds have no use for it.
+// here counts the replicas of each partition on each node. Most rounds do not need it.
 func (h *healer) here() map[place]int {
 	if h.spread == nil {
 		h.spread = map[place]int{}
@@ -125,24 +125,24 @@ func (h *healer) here() map[place]int {
 	return h.spread
 }
 
-func (h *healer) carrier(name string) *carrier {
-	i, ok := slices.BinarySearchFunc(h.nodes, name, func(c *carrier, name string) int { return cmp.Compare(c.Name, name) })
+func (h *healer) nodeLoad(name string) *nodeLoad {
+	i, ok := slices.BinarySearchFunc(h.nodes, name, func(c *nodeLoad, name string) int { return cmp.Compare(c.Name, name) })
 	if !ok {
 		return nil
 	}
 	return h.nodes[i]
 }
 
-// takes tells whether the node may get replicas.
-func (c *carrier) takes() bool { return c.silent == 0 && c.State != NodeDraining }
+// takes reports whether the node may receive replicas.
+func (c *nodeLoad) takes() bool { return c.silent == 0 && c.State != NodeDraining }
 
-// answers tells whether a replica's node runs, with the data that the replica had.
+// answers reports whether a replica's node is up, with the same data directory.
 func (h *healer) answers(r Replica) bool {
-	c := h.carrier(r.Node)
+	c := h.nodeLoad(r.Node)
 	return c != nil && c.silent == 0 && c.Incarnation == r.Incarnation
 }
 
-// canChange tells whether enough of a tablet's voters answer to change its replicas.
+// canChange reports whether a tablet has a responsive quorum, which a membership change needs.
 func (h *healer) canChange(t *Tablet) bool {
 	voters, answer := 0, 0
 	for _, r := range t.Replicas {
@@ -156,7 +156,8 @@ func (h *healer) canChange(t *Tablet) bool {
 	return answer > voters/2
 }
 
-// noteStates tells the catalog which nodes are down, for new ranges. Drained nodes stay so.
+// noteStates records which nodes are down, for the placement of new ranges. Drained nodes stay
+// drained.
 func (h *healer) noteStates() {
 	for _, c := range h.nodes {
 		switch {
@@ -168,12 +169,12 @@ func (h *healer) noteStates() {
 	}
 }
 
-// noteState does not end a drain that has begun since the catalog was looked at.
-func (h *healer) noteState(c *carrier, to NodeState) {
+// noteState does not cancel a drain that started after the catalog was read.
+func (h *healer) noteState(c *nodeLoad, to NodeState) {
 	h.out.Commands = append(h.out.Commands, SetNodeState{Name: c.Name, Incarnation: c.Incarnation, State: to, From: c.State})
 }
 
-// replaceLost is for nodes that came back without their data, and for changes that cannot go on.
+// replaceLost handles nodes that returned without their data, and changes that are stuck.
 func (h *healer) replaceLost() {
 	for _, command := range Replacements(h.Snapshot) {
 		switch c := command.(type) {
@@ -183,17 +184,17 @@ func (h *healer) replaceLost() {
 			h.touched[c.Tablet] = true
 		}
 		h.out.Commands = append(h.out.Commands, command)
-		h.uneasy = true
+		h.repairing = true
 	}
-	for _, t := range h.Tablets { // one fell asleep while its replicas were about to change
+	for _, t := range h.Tablets { // a tablet may have fallen asleep just before its replicas changed
 		if t.Asleep != nil && t.replicasChange() && !h.touched[t.ID] {
 			h.do(t, Wake{t.ID, t.Wakes})
 		}
 	}
 }
 
-// awakeFirst lists the tablets in the order in which their replicas are changed: a tablet that was
-// woken for it does not wait behind others that sleep.
+// awakeFirst lists the tablets in the order in which their replicas are changed, so that a tablet
+// that was woken for a change does not wait for sleeping ones.
 func (h *healer) awakeFirst() []*Tablet {
 	list := slices.Clone(h.Tablets)
 	slices.SortStableFunc(list, func(a, b *Tablet) int {
@@ -208,16 +209,17 @@ func (h *healer) awakeFirst() []*Tablet {
 	return list
 }
 
-// nodeFor is where a replica of t goes that replaces old: to the successor of its node, if that has one.
-// Else in the rack that the others use least, to the node with the fewest replicas of the partition,
-// then of all. It is nil if no node can take one.
-func (h *healer) nodeFor(t *Tablet, old Member) (best *carrier) {
-	if from := h.carrier(old.Node); from != nil {
-		if next := h.carrier(from.Successor); next != nil && h.mayJoin(t, old, next) {
+// nodeFor chooses the node for a replica of t that replaces old. That is the successor of old's
+// node, if it has one. Otherwise it prefers the rack that the other replicas use least, then the
+// fewest replicas of the partition, and then the fewest in total. It returns nil if no node is
+// eligible.
+func (h *healer) nodeFor(t *Tablet, old Member) (best *nodeLoad) {
+	if from := h.nodeLoad(old.Node); from != nil {
+		if next := h.nodeLoad(from.Successor); next != nil && h.mayJoin(t, old, next) {
 			return next
 		}
 	}
-	compare := func(a, b *carrier) int {
+	compare := func(a, b *nodeLoad) int {
 		return cmp.Or(
 			cmp.Compare(h.rackUse(t, old, a), h.rackUse(t, old, b)),
 			cmp.Compare(h.here()[place{t.Table, t.Low, a.Name}], h.here()[place{t.Table, t.Low, b.Name}]),
@@ -232,28 +234,28 @@ func (h *healer) nodeFor(t *Tablet, old Member) (best *carrier) {
 	return best
 }
 
-// mayJoin tells whether a node can take a replica of t that replaces old.
-func (h *healer) mayJoin(t *Tablet, old Member, c *carrier) bool {
+// mayJoin reports whether a node can take a replica of t that replaces old.
+func (h *healer) mayJoin(t *Tablet, old Member, c *nodeLoad) bool {
 	return c.takes() && !slices.ContainsFunc(t.Replicas, func(r Replica) bool {
 		return r.Member == c.Member() || r.Node == c.Name && !r.Leaving && r.Member != old
 	})
 }
 
-// rackUse counts the replicas of t, without old, in the rack of a node. A node without a rack is one
-// of its own.
-func (h *healer) rackUse(t *Tablet, old Member, c *carrier) (n int) {
+// rackUse counts the replicas of t, except old, in a node's rack. A node without a rack counts as
+// its own rack.
+func (h *healer) rackUse(t *Tablet, old Member, c *nodeLoad) (n int) {
 	for _, r := range t.Replicas {
-		if o := h.carrier(r.Node); o != nil && !r.Leaving && r.Member != old && c.Rack != "" && o.Rack == c.Rack {
+		if o := h.nodeLoad(r.Node); o != nil && !r.Leaving && r.Member != old && c.Rack != "" && o.Rack == c.Rack {
 			n++
 		}
 	}
 	return n
 }
 
-// change has a replica join t on a node, instead of old if that is given. A tablet that sleeps is
-// woken first. It returns false if that has to wait for others.
-func (h *healer) change(t *Tablet, old Member, to *carrier) bool {
-	if to.joining >= joiningMost || h.changing >= changedAtOnce && !t.replicasChange() {
+// change adds a replica of t on a node, replacing old if that is set. A sleeping tablet is woken
+// first. It returns false if too many other changes are in progress.
+func (h *healer) change(t *Tablet, old Member, to *nodeLoad) bool {
+	if to.joining >= joiningMax || h.changing >= changedAtOnce && !t.replicasChange() {
 		return false
 	}
 	var command Command = ReplaceReplica{Tablet: t.ID, Old: old, New: to.Member()}
@@ -269,7 +271,7 @@ func (h *healer) change(t *Tablet, old Member, to *carrier) bool {
 	to.applied += h.Load.Rates[t.ID]
 	to.storage.Used += h.bytesOf(t)
 	h.here()[place{t.Table, t.Low, to.Name}]++
-	if from := h.carrier(old.Node); from != nil {
+	if from := h.nodeLoad(old.Node); from != nil {
 		from.replicas--
 		from.applied -= h.Load.Rates[t.ID]
 		from.storage.Used -= h.bytesOf(t)
@@ -278,7 +280,7 @@ func (h *healer) change(t *Tablet, old Member, to *carrier) bool {
 	return true
 }
 
-// do notes a command that changes the replicas of t.
+// do records a command that changes the replicas of t.
 func (h *healer) do(t *Tablet, c Command) {
 	h.out.Commands = append(h.out.Commands, c)
 	h.touched[t.ID] = true
@@ -291,7 +293,7 @@ func (h *healer) wait(format string, args ...any) {
 	h.out.Waits = append(h.out.Waits, fmt.Sprintf(format, args...))
 }
 
-func namesOf(nodes []*carrier) string {
+func namesOf(nodes []*nodeLoad) string {
 	list := make([]string, len(nodes))
 	for i, c := range nodes {
 		list[i] = c.Name

@@ -7,7 +7,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// BenchmarkHeal looks at a cluster with 10,000 tablets and nothing to do.
+// BenchmarkHeal plans for a healthy cluster with 10,000 tablets.
 func BenchmarkHeal(b *testing.B) {
 	r := newReplica(b, vfs.NewMem())
 	r.initialise(3)

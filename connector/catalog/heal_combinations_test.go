@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// nodeCase is how a node can be for Heal.
+// nodeCase is a possible state of a node for Heal.
 type nodeCase struct {
 	state  NodeState
 	silent time.Duration
@@ -16,13 +16,13 @@ type nodeCase struct {
 const gone = 5 * time.Minute
 
 var nodeCases = []nodeCase{
-	{NodeUp, 0}, {NodeDown, 0}, {NodeDraining, 0}, // it answers
-	{NodeUp, time.Second}, {NodeUp, time.Minute}, // it restarts, or is away
+	{NodeUp, 0}, {NodeDown, 0}, {NodeDraining, 0}, // it responds
+	{NodeUp, time.Second}, {NodeUp, time.Minute}, // it is restarting, or down
 	{NodeDown, gone}, {NodeDraining, gone},
 }
 
-// TestEveryCombination gives Heal every combination of nodeCases for three to five nodes, with and without racks.
-// Some tablets sleep.
+// TestEveryCombination gives Heal every combination of nodeCases for three to five nodes, with and
+// without racks. Some tablets sleep.
 func TestEveryCombination(t *testing.T) {
 	for nodes := 3; nodes <= 5; nodes++ {
 		for _, racks := range []int{0, 3} {
@@ -44,7 +44,7 @@ func TestEveryCombination(t *testing.T) {
 	}
 }
 
-// wrongHealing says which rule of docs/cluster.md Heal breaks; "": none.
+// wrongHealing returns the rule of docs/cluster.md that Heal violates, or "".
 func wrongHealing(s Snapshot, cases []nodeCase) string {
 	p, is := Presence{Silent: map[string]time.Duration{}, RepairAfter: gone}, map[string]nodeCase{}
 	s.Nodes = slices.Clone(s.Nodes)

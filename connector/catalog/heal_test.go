@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// healed is a cluster whose leader carries out what Heal decides.
+// healed is a cluster whose leader applies Heal's plans.
 type healed struct {
 	*replica
 	silent  map[string]time.Duration
@@ -21,7 +21,7 @@ type healed struct {
 	load    Load
 }
 
-// newHealed makes a cluster with a flat table and some ranges.
+// newHealed creates a cluster with a flat table and some ranges.
 func newHealed(t *testing.T, nodes, racks, buckets, replicas int) *healed {
 	h := &healed{replica: newReplica(t, vfs.NewMem()), silent: map[string]time.Duration{}, left: map[string]bool{}}
 	h.storage = func() Storage { return Storage{} }
@@ -41,7 +41,7 @@ func newHealed(t *testing.T, nodes, racks, buckets, replicas int) *healed {
 	return h
 }
 
-// join adds node n to one of so many racks; 0: to none.
+// join adds node n to one of the racks, or to none if racks is 0.
 func (h *healed) join(n, racks int) {
 	r := register(n, n)
 	r.Rack = ""
@@ -51,7 +51,7 @@ func (h *healed) join(n, racks int) {
 	h.want(Done, r)
 }
 
-// settle carries out what Heal decides until nothing is left to do, and returns what still waits.
+// settle applies Heal's plans until nothing is left to do, and returns what is still blocked.
 func (h *healed) settle() []string {
 	h.t.Helper()
 	for range 2000 {
@@ -80,7 +80,7 @@ func (h *healed) settle() []string {
 			}
 		}
 		for node, n := range joining {
-			if n > joiningMost {
+			if n > joiningMax {
 				h.t.Fatalf("%d replicas join on %s at a time", n, node)
 			}
 		}
@@ -92,7 +92,7 @@ func (h *healed) settle() []string {
 	return nil
 }
 
-// follow has a tablet's group take over the members that the catalog wants.
+// follow makes a tablet's group adopt the catalog's desired members.
 func (h *healed) follow(t *Tablet) {
 	h.t.Helper()
 	group := []Replica{}
@@ -113,7 +113,7 @@ func (h *healed) follow(t *Tablet) {
 	h.want(Done, UpdateReplicas{t.ID, t.MembersIndex + 1, group})
 }
 
-// loads is how many replicas each node has.
+// loads returns how many replicas each node has.
 func (h *healed) loads() (loads map[string]int, sum int) {
 	loads = map[string]int{}
 	for _, t := range h.Snapshot().Tablets {
@@ -140,8 +140,8 @@ func (h *healed) doubledRacks() (n int) {
 	return n
 }
 
-// TestLeastMovement: a node that dies moves only its own replicas, one that comes gets its share and
-// no more, and then nothing moves any more.
+// TestLeastMovement: a dead node moves only its own replicas, a new one gets its share and no more,
+// and then nothing else moves.
 func TestLeastMovement(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 17))
@@ -174,7 +174,7 @@ func TestLeastMovement(t *testing.T) {
 			waits := h.settle()
 			loads, _ = h.loads()
 			if lost {
-				if len(waits) != 1 || !strings.Contains(waits[0], "most of those that they have do not answer") {
+				if len(waits) != 1 || !strings.Contains(waits[0], "no quorum of their replicas responds") {
 					t.Errorf("%s had the only replicas of tablets: got %q", dead, waits)
 				}
 				return
@@ -187,7 +187,7 @@ func TestLeastMovement(t *testing.T) {
 	}
 }
 
-// TestLeadersSpread: leaders are evened out when nothing else is to be done.
+// TestLeadersSpread: leaders are balanced when there is nothing else to do.
 func TestLeadersSpread(t *testing.T) {
 	h := newHealed(t, 4, 0, 6, 3)
 	for _, tablet := range h.Snapshot().Tablets {

@@ -1,11 +1,12 @@
 package catalog
 
-// Long reads keep the history that they need.
+// History holds for long-running reads.
 
 import "slices"
 
-// HoldHistory keeps what reads as of At need, until the time Until. A node proposes it for its
-// longest read, and again while that goes on. One that ends tells nobody: its hold is over soon.
+// HoldHistory retains the history for reads as of At, until the time Until. A node proposes it for
+// its longest read, and renews it while that runs. A hold is never released explicitly; it soon
+// expires.
 type HoldHistory struct {
 	Node  string `json:"node"`
 	At    Micros `json:"at"`
@@ -16,11 +17,11 @@ type HoldHistory struct {
 func (HoldHistory) Kind() Kind { return KindHoldHistory }
 
 func (cmd HoldHistory) apply(c *change) Result {
-	if r, ok := c.knowsMembers(); !ok {
+	if r, ok := c.requireFormatMembers(); !ok {
 		return r
 	}
 	if _, known := c.view().Node(cmd.Node); !known || cmd.At <= 0 {
-		return refuse(Malformed, "history as of %d is held by node %q", cmd.At, cmd.Node)
+		return reject(Malformed, "history as of %d is held by node %q", cmd.At, cmd.Node)
 	}
 	s := c.edit()
 	s.Holds = slices.DeleteFunc(slices.Clone(s.Holds), func(h HoldHistory) bool { return h.Node == cmd.Node || h.Until <= c.now })
@@ -30,7 +31,7 @@ func (cmd HoldHistory) apply(c *change) Result {
 	return c.done()
 }
 
-// Held is the earliest time that a long read still needs, 0 if there is none.
+// Held returns the earliest time that a long read still needs, or 0.
 func (s *Snapshot) Held(now Micros) (at Micros) {
 	for _, h := range s.Holds {
 		if h.Until > now && (at == 0 || h.At < at) {
@@ -40,7 +41,7 @@ func (s *Snapshot) Held(now Micros) (at Micros) {
 	return at
 }
 
-// HeldBy is until when a node holds the time at, 0 if it does not.
+// HeldBy returns when a node's hold on the time at expires, or 0 if it has none.
 func (s *Snapshot) HeldBy(node string, at Micros) (until Micros) {
 	for _, h := range s.Holds {
 		if h.Node == node && h.At <= at {

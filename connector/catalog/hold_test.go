@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestHeld: the earliest time that a node holds counts, until its hold is over.
+// TestHeld: the earliest held time applies, until its hold expires.
 func TestHeld(t *testing.T) {
 	r := flat(t)
 	now := r.Clock()

@@ -1,6 +1,6 @@
 package catalog
 
-// A whole state as bytes.
+// Encoding of the complete state.
 
 import (
 	"bytes"
@@ -21,14 +21,14 @@ const (
 	imageHeader  = 56
 )
 
-// image is a whole state as the file and the manifest have it; doc.go has the byte table.
+// image is the complete state, as stored in the file and the manifest. doc.go specifies the format.
 type image struct {
 	durable     Durable
 	state       *Snapshot
 	checkpoints *offsets.Checkpoints
 }
 
-// encode gives the same bytes for the same state on every replica.
+// encode returns the same bytes for the same state on every replica.
 func (m image) encode() ([]byte, error) {
 	state, err := json.Marshal(m.state)
 	if err != nil {
@@ -96,13 +96,13 @@ func readImage(b []byte) (image, error) {
 		return image{}, err
 	}
 	if m.durable.MembersIndex > m.durable.Index || m.state.Generation > m.durable.Index {
-		return image{}, fmt.Errorf("index %d is below its members' %d or its state's %d", m.durable.Index, m.durable.MembersIndex, m.state.Generation)
+		return image{}, fmt.Errorf("index %d is below the members' index %d or the generation %d", m.durable.Index, m.durable.MembersIndex, m.state.Generation)
 	}
 	return m, nil
 }
 
-// parseState reads a state whose checksum holds. So a format or a field that is not known here was
-// written that way.
+// parseState parses a state whose checksum is valid. An unknown format or field is therefore not
+// corruption.
 func parseState(b []byte) (*Snapshot, error) {
 	s := &Snapshot{superseded: make(chan struct{})}
 	d := json.NewDecoder(bytes.NewReader(b))
@@ -110,13 +110,13 @@ func parseState(b []byte) (*Snapshot, error) {
 	switch err := d.Decode(s); {
 	case s.Format > NewestFormat: // it is the first field
 		return nil, fmt.Errorf("format %d, want at most %d: %w", s.Format, NewestFormat, vfs.ErrNewerFormat)
-	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"): // the library has no type for it
+	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"): // the library has no error type for it
 		return nil, fmt.Errorf("%w: %w", err, vfs.ErrNewerFormat)
 	case err != nil:
 		return nil, err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, errors.New("something follows it")
+		return nil, errors.New("trailing data")
 	}
 	return s, errors.Join(s.Check()...)
 }

@@ -1,8 +1,8 @@
 package catalog
 
-// Who should lead a tablet: the command SetLeader, and when it is sent.
+// Preferred leaders: the SetLeader command, and when it is planned.
 
-// SetLeader decides which node should lead a tablet, so that leaders are spread.
+// SetLeader sets a tablet's preferred leader, to balance leaders across nodes.
 type SetLeader struct {
 	Tablet TabletID `json:"tablet"`
 	Node   string   `json:"node"`
@@ -12,15 +12,15 @@ type SetLeader struct {
 func (SetLeader) Kind() Kind { return KindSetLeader }
 
 func (cmd SetLeader) apply(c *change) Result {
-	if refused, ok := c.knowsMembers(); !ok {
-		return refused
+	if rejected, ok := c.requireFormatMembers(); !ok {
+		return rejected
 	}
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
-		return refuse(TabletNotFound, "there is no tablet %d", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	if !t.votesOn(cmd.Node) {
-		return refuse(Conflict, "tablet %d: node %s has no replica that votes and stays", t.ID, cmd.Node)
+		return reject(Conflict, "tablet %d: node %s has no voting replica that is staying", t.ID, cmd.Node)
 	}
 	if t.Leader == cmd.Node {
 		return c.unchanged()
@@ -30,7 +30,7 @@ func (cmd SetLeader) apply(c *change) Result {
 	return c.withTablet(&next)
 }
 
-// votesOn tells whether a node has a replica that votes and stays.
+// votesOn reports whether a node has a voting replica that is not leaving.
 func (t *Tablet) votesOn(node string) bool {
 	for _, r := range t.Replicas {
 		if r.Node == node && r.Voter && !r.Leaving {
@@ -40,9 +40,9 @@ func (t *Tablet) votesOn(node string) bool {
 	return false
 }
 
-// spreadLeaders evens out how many tablets each node should lead. It comes last: moving a replica
-// moves a leader as well. Tablets that sleep have no leader, and do not count: beside a year of them,
-// one node could lead all that are written.
+// spreadLeaders balances the number of tablets that each node should lead. It runs last, because
+// moving a replica also moves a leader. Sleeping tablets have no leader and do not count: with a
+// year of them, one node could otherwise lead all active tablets.
 func (h *healer) spreadLeaders() {
 	if h.changing > 0 {
 		return
@@ -56,7 +56,7 @@ func (h *healer) spreadLeaders() {
 	}
 }
 
-// mayLead tells whether the lead of t can go from one node to the other.
+// mayLead reports whether the leadership of t can move between the pair.
 func (h *healer) mayLead(t *Tablet, p pair) bool {
 	return t.ID != SystemTablet && t.Asleep == nil && t.Leader == p.most.Name && !h.touched[t.ID] && t.votesOn(p.least.Name)
 }
@@ -70,11 +70,12 @@ func (h *healer) setLeader(t *Tablet, p pair) {
 	p.least.led += h.Load.Rates[t.ID]
 }
 
-// leaderToMove finds a tablet of the node that leads the most, for the one that leads the fewest.
+// leaderToMove finds a tablet to move from the node that leads the most to the one that leads the
+// fewest.
 func (h *healer) leaderToMove() (*Tablet, pair) {
-	for _, p := range unevenPairs(h.nodes, leadersSlack, func(c *carrier) int { return c.leads }) {
+	for _, p := range unevenPairs(h.nodes, leadersSlack, func(c *nodeLoad) int { return c.leads }) {
 		for _, t := range h.Tablets {
-			if h.mayLead(t, p) && !burdens(p.most.led, p.least.led, h.Load.Rates[t.ID]) {
+			if h.mayLead(t, p) && !worsensLoad(p.most.led, p.least.led, h.Load.Rates[t.ID]) {
 				return t, p
 			}
 		}

@@ -14,8 +14,8 @@ func TestSetLeader(t *testing.T) {
 	r.want(Conflict, SetLeader{2, "n4"}) // it has no vote yet
 }
 
-// TestLeadersOfAwakeTablets: most tablets of an old table sleep, and one node leads all others. Those are
-// spread. The sleeping ones stay as they are, however uneven.
+// TestLeadersOfAwakeTablets: most tablets of an old table sleep, and one node leads all the others.
+// Those are balanced, and the sleeping ones are left alone.
 func TestLeadersOfAwakeTablets(t *testing.T) {
 	h := newHealed(t, 3, 0, 4, 3)
 	young := h.Snapshot().NextTablet

@@ -1,43 +1,44 @@
 package catalog
 
-// Relieves nodes whose tablets are written much more than those of others.
+// Moves load off nodes whose tablets receive far more writes than those of other nodes.
 
-// Load is how much the tablets were written lately.
+// Load is the recent write rate of the tablets.
 type Load struct {
-	Rates map[TabletID]int64 // bytes a second, through the tablet's log
-	Fresh bool               // they were measured just now: each measurement moves one tablet at most
+	Rates map[TabletID]int64 // bytes per second through the tablet's log
+	Fresh bool               // the rates were just measured; each measurement moves at most one tablet
 }
 
 const (
-	busyFrom = 4 << 20 // bytes a second, of about 30,000 events; below it a node is not worth a move
-	busierBy = 1.5     // how many times another node's load is too much
-	gainMin  = 0.1     // the share of its load that a busy node must lose by a move
+	busyFrom = 4 << 20 // bytes per second, about 30,000 events; a lower load is not worth a move
+	busierBy = 1.5     // load ratio between two nodes that triggers a move
+	gainMin  = 0.1     // the fraction of a busy node's load that a move must remove
 )
 
-// gain is how much the higher of two loads falls when a rate goes from the first to the second.
+// gain returns how much the higher of two loads falls when rate moves from the first to the second.
 func gain(from, to, rate int64) int64 { return max(from, to) - max(from-rate, to+rate) }
 
-// burdens tells whether a move that only evens out numbers would make loads worse. It would be taken back.
-func burdens(from, to, rate int64) bool { return to+rate >= busyFrom && gain(from, to, rate) < 0 }
+// worsensLoad reports whether a move that only balances counts would unbalance the load, and would
+// therefore be reverted.
+func worsensLoad(from, to, rate int64) bool { return to+rate >= busyFrom && gain(from, to, rate) < 0 }
 
-// relieveBusy moves a replica away from a node that applies much more than another one. If there is none,
-// it does the same for leaders: they write the files.
+// relieveBusy moves a replica off a node that applies far more than another. If there is no such
+// move, it does the same for leaders, which write the files.
 func (h *healer) relieveBusy() {
 	if !h.Load.Fresh || h.changing > 0 {
 		return
 	}
-	fits := func(t *Tablet, p pair) bool { return h.mayMove(t, p) && h.hasRoom(t, p) }
-	if t, p := h.busiestToMove(func(c *carrier) int64 { return c.applied }, fits); t != nil {
+	fits := func(t *Tablet, p pair) bool { return h.mayMove(t, p) && h.hasCapacity(t, p) }
+	if t, p := h.busiestToMove(func(c *nodeLoad) int64 { return c.applied }, fits); t != nil {
 		h.change(t, p.most.Member(), p.least)
-	} else if t, p := h.busiestToMove(func(c *carrier) int64 { return c.led }, h.mayLead); t != nil {
+	} else if t, p := h.busiestToMove(func(c *nodeLoad) int64 { return c.led }, h.mayLead); t != nil {
 		h.setLeader(t, p)
 	}
 }
 
-// busiestToMove finds the move that gains the most.
-func (h *healer) busiestToMove(load func(*carrier) int64, may func(*Tablet, pair) bool) (found *Tablet, between pair) {
+// busiestToMove finds the move with the highest gain.
+func (h *healer) busiestToMove(load func(*nodeLoad) int64, may func(*Tablet, pair) bool) (found *Tablet, between pair) {
 	var best int64
-	for _, p := range unevenPairs(h.nodes, 0, func(c *carrier) int { return int(load(c)) }) {
+	for _, p := range unevenPairs(h.nodes, 0, func(c *nodeLoad) int { return int(load(c)) }) {
 		from, to := load(p.most), load(p.least)
 		if from < busyFrom || float64(from) <= busierBy*float64(to) {
 			continue

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestBusyNodeIsRelieved: all tablets that one node leads are written, and no others. Replicas and leaders
-// move until no node has much more than another one, and then nothing does. A trickle moves nothing.
+// TestBusyNodeIsRelieved: only the tablets that one node leads are written. Replicas and leaders
+// move until the load is balanced, and then stop. A trickle moves nothing.
 func TestBusyNodeIsRelieved(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 19))
@@ -45,8 +45,9 @@ func TestBusyNodeIsRelieved(t *testing.T) {
 	}
 }
 
-// TestLoadsComeToRest: whatever the rates are, evening out loads and evening out numbers do not undo each other.
-func TestLoadsComeToRest(t *testing.T) {
+// TestBalancingConverges: for any rates, balancing loads and balancing counts do not undo each
+// other.
+func TestBalancingConverges(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 20))
 		h := newHealed(t, 3+rng.IntN(5), rng.IntN(4), 1+rng.IntN(8), 1+2*rng.IntN(2))

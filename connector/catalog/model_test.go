@@ -16,9 +16,10 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestModel feeds one log to three catalogs: one just applies it, one in batches and crashes now
-// and then, one is given the manifest of the first now and then. They stay equal byte for byte,
-// every invariant holds, old views stay as they were, and what was promised to callers is kept.
+// TestModel feeds one log to three catalogs. The first just applies it, the second applies it in
+// batches and sometimes crashes, and the third sometimes installs the first's manifest. They stay
+// byte-identical, every invariant holds, old views do not change, and all guarantees to callers are
+// kept.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first, crashing, installed := newModel(t), newModel(t), newModel(t)
@@ -28,13 +29,13 @@ func TestModel(t *testing.T) {
 		steps := rapid.IntRange(5, 120).Draw(t, "steps")
 		for i := range steps {
 			c := drawCommand(t)
-			if i < 4 { // logs begin as a cluster does
+			if i < 4 { // every log starts with a cluster's initialization
 				c = []Command{InitCluster{"tracking", "c0ffee", []Member{{"n1", "1"}}}, register(1, 1), register(2, 2), register(3, 3)}[i]
 			}
 			if i == 4 && rapid.Bool().Draw(t, "newest format") {
 				c = RaiseFormat{NewestFormat}
 			}
-			if ask, ok := c.(EnsureRange); ok { // as older nodes ask, and as present ones do
+			if ask, ok := c.(EnsureRange); ok { // as older nodes request it, and as current ones do
 				if table, ok := first.Snapshot().Table(ask.Table); ok && rapid.Bool().Draw(t, "by a record") {
 					c, _, _ = first.Snapshot().PlanRange(table, ask.Value, Micros(day(rapid.IntRange(0, 3).Draw(t, "today"))))
 				}
@@ -76,7 +77,8 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// modelReplica is a replica on a disk that crashes. rapid.T is no testing.TB for newReplica.
+// modelReplica is a replica on a crashing disk. It cannot use newReplica, because rapid.T is not a
+// testing.TB.
 type modelReplica struct {
 	*Catalog
 	mem *vfs.Mem
@@ -164,7 +166,7 @@ func (r *modelReplica) install(t *rapid.T, leader *modelReplica) {
 
 // promises is what callers were told and rely on.
 type promises struct {
-	ranges      map[string]Result // by table id and lower bound: tablets that exist, or a final refusal
+	ranges      map[string]Result // by table id and lower bound: the existing tablets, or a final rejection
 	checkpoints map[offsets.Source]int64
 	owners      map[TabletID]string
 	versions    map[string]uint32 // by connector: the newest that any of its name had
@@ -177,7 +179,7 @@ func (p *promises) check(t *rapid.T, s *Snapshot, c Command, r Result) {
 	case DropTable:
 		for source := range p.checkpoints {
 			if _, ok := s.Connector(source.Connector); !ok && s.lastVersion(source.Connector) > 0 {
-				delete(p.checkpoints, source) // it may begin anew
+				delete(p.checkpoints, source) // it may start again
 			}
 		}
 	case CreateTable:
@@ -201,11 +203,11 @@ func (p *promises) check(t *rapid.T, s *Snapshot, c Command, r Result) {
 		switch {
 		case !known:
 		case before.Code.Final() && !r.Code.Final():
-			t.Fatalf("range %s was refused for ever (%s), and is made", key, before.Reason)
+			t.Fatalf("range %s was permanently rejected (%s), but is created", key, before.Reason)
 		case !before.Code.Final() && r.Code <= Unchanged && !slices.Equal(before.Tablets, r.Tablets):
 			t.Fatalf("range %s has tablets %v, had %v", key, r.Tablets, before.Tablets)
 		case !before.Code.Final() && r.Code.Final() && low >= table.Floor:
-			t.Fatalf("range %s existed and is refused: %s", key, r.Reason)
+			t.Fatalf("range %s existed and is rejected: %s", key, r.Reason)
 		}
 		p.ranges[key] = r
 		if r.Code == Done {
@@ -222,13 +224,13 @@ func (p *promises) check(t *rapid.T, s *Snapshot, c Command, r Result) {
 func (p *promises) checkLives(t *rapid.T, s *Snapshot) {
 	for _, k := range s.Connectors {
 		if first := k.Versions[0].Version; k.Life != p.lives[k.Name] && first <= p.versions[k.Name] {
-			t.Fatalf("connector %s begins anew with settings version %d, one of its name had %d", k.Name, first, p.versions[k.Name])
+			t.Fatalf("connector %s restarts with settings version %d, an earlier one of its name had %d", k.Name, first, p.versions[k.Name])
 		}
 		p.lives[k.Name], p.versions[k.Name] = k.Life, max(p.versions[k.Name], k.floor().Version)
 	}
 }
 
-// own records who a new tablet was made for; an id is never given twice.
+// own records the owner of new tablets, and checks that no id is reused.
 func (p *promises) own(t *rapid.T, owner string, ids []TabletID) {
 	for _, id := range ids {
 		if o, known := p.owners[id]; known {

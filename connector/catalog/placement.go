@@ -1,6 +1,6 @@
 package catalog
 
-// Where new replicas go, and which leaders should move.
+// Placement of new replicas, and leadership transfers.
 
 import (
 	"cmp"
@@ -8,17 +8,17 @@ import (
 	"slices"
 )
 
-// Placement is where one tablet goes.
+// Placement is the set of nodes chosen for one tablet.
 type Placement struct {
 	Replicas []Member // sorted
-	Leader   string   // the node that should lead
+	Leader   string   // the preferred leader
 }
 
-// candidate is a node with what it would have to carry.
+// candidate is a node with its prospective replica and leader counts.
 type candidate struct {
 	node          *Node
-	total, leads  int // of all tablets
-	here, leadsIn int // of the tablets being placed now, which are written together
+	total, leads  int // across all tablets
+	here, leadsIn int // across the tablets being placed, which are written together
 }
 
 func (c *candidate) rank() int {
@@ -31,14 +31,15 @@ func (c *candidate) rank() int {
 	return 2
 }
 
-// Place chooses nodes for count tablets of one partition. A replica goes to a node that is up, in
-// the rack that this tablet uses least, that has the fewest of this partition's replicas, then the
-// fewest of all, then the first by name. Nodes that are down or being drained are taken only when
-// there are no others, and never so many that a tablet could not start. Of its nodes the one that
-// leads the fewest of this partition, then of all, should lead. Nothing that exists is moved.
+// Place chooses nodes for count tablets of one partition. For each replica, it prefers a node that
+// is up, then the rack that this tablet uses least, the fewest replicas of this partition, the
+// fewest in total, and finally the first name. Down or draining nodes are used only if there are no
+// others, and never so many that a tablet could not start. The preferred leader is the replica's
+// node that leads the fewest tablets of this partition, and then in total. Existing replicas are
+// never moved.
 //
-// Apply calls it: it depends on its arguments only, and what it answers belongs to command version
-// 1.
+// Apply calls it, so it must depend only on its arguments, and its results are part of command
+// version 1.
 func Place(nodes []*Node, replicas, count int, existing []*Tablet) ([]Placement, error) {
 	candidates := load(nodes, existing)
 	up := 0
@@ -57,7 +58,7 @@ func Place(nodes []*Node, replicas, count int, existing []*Tablet) ([]Placement,
 	return placed, nil
 }
 
-// load counts what each node carries; the result is in the order of nodes.
+// load counts each node's replicas and leaders. The result is in the order of nodes.
 func load(nodes []*Node, existing []*Tablet) []*candidate {
 	candidates := make([]*candidate, len(nodes))
 	byName := make(map[string]*candidate, len(nodes)) // looked up only, never iterated
@@ -121,7 +122,7 @@ func compareLeader(a, b *candidate) int {
 	)
 }
 
-// rackUse counts the chosen nodes in c's rack; a node without a rack is one of its own.
+// rackUse counts the chosen nodes in c's rack. A node without a rack counts as its own rack.
 func rackUse(c *candidate, chosen []*candidate) int {
 	n := 0
 	for _, o := range chosen {
@@ -132,16 +133,16 @@ func rackUse(c *candidate, chosen []*candidate) int {
 	return n
 }
 
-// Transfer proposes that a tablet's leadership moves.
+// Transfer is a planned leadership transfer of a tablet.
 type Transfer struct {
 	Tablet   TabletID
 	From, To string // nodes
 }
 
-// Rebalance lists the tablets that are led by another node than they should be, at most limit of
-// them, by id. leaders says who leads now; tablets that are not in it are left alone, and so is a
-// leader whose successor is not up, not a voter, or on its way out. A node that is drained gives all
-// its leaders away. Whoever carries it out first asks the group whether the successor has the log.
+// Rebalance lists up to limit tablets, by id, that are not led by their preferred leader. leaders
+// has the current leaders. It skips tablets that are not in that map, and those whose preferred
+// leader is not up, is not a voter, or is leaving. A drained node gives up all its leaderships.
+// Before a transfer, the caller must check with the group that the target has caught up.
 func Rebalance(s *Snapshot, leaders map[TabletID]string, limit int) []Transfer {
 	var transfers []Transfer
 	for _, t := range s.Tablets {
@@ -158,7 +159,7 @@ func Rebalance(s *Snapshot, leaders map[TabletID]string, limit int) []Transfer {
 		switch {
 		case slices.Contains(may, t.Leader):
 			transfers = append(transfers, Transfer{t.ID, now, t.Leader})
-		case s.drains(now) && len(may) > 0: // the tablets' numbers spread the leaders over the others
+		case s.drains(now) && len(may) > 0: // the tablet id spreads the leaders over the other nodes
 			transfers = append(transfers, Transfer{t.ID, now, may[int(t.ID)%len(may)]})
 		}
 	}

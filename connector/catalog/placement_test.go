@@ -10,12 +10,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestPlaceGolden pins placements: Apply calls Place, so another answer would make replicas differ.
+// TestPlaceGolden pins placements. Apply calls Place, so a different result would make replicas
+// diverge.
 func TestPlaceGolden(t *testing.T) {
 	var text strings.Builder
 	for _, c := range []struct {
 		name            string
-		racks, states   string // a letter a node: its rack (- for none); u, d, or r for draining
+		racks, states   string // one character per node: its rack (- for none); u, d, or r for draining
 		replicas, count int
 	}{
 		{"three nodes", "abc", "uuu", 3, 4},
@@ -57,8 +58,8 @@ func TestPlaceGolden(t *testing.T) {
 	golden(t, "place", text.String())
 }
 
-// TestPlaceIsEven: with all nodes up, replicas and leaders of many tablets differ by little, every
-// tablet uses as many racks as it can, and a new partition moves nothing.
+// TestPlaceIsEven: with all nodes up, replicas and leaders are nearly balanced, every tablet uses
+// as many racks as it can, and a new partition moves nothing.
 func TestPlaceIsEven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		racks := rapid.IntRange(0, 3).Draw(t, "racks")

@@ -1,6 +1,7 @@
 package catalog
 
-// The commands that a configuration still needs; lost replicas.
+// Plans the commands that reconcile the catalog with a configuration, and that replace lost
+// replicas.
 
 import (
 	"errors"
@@ -11,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-// systemPrefix begins the names of the tables that every cluster has; users' tables may not use it.
+// systemPrefix is the prefix of the system tables' names. User tables may not use it.
 const systemPrefix = "nyala."
 
 // SystemTables are the tables that every cluster has.
@@ -23,34 +24,33 @@ func SystemTables(replicas int) []TableSpec {
 	}
 }
 
-// ConnectorSpec is a connector as the configuration has it.
+// ConnectorSpec is a connector as defined in the configuration.
 type ConnectorSpec struct {
 	Name     string
 	Table    string
-	Settings string // all that take part in decisions on records, in one fixed form
+	Settings string // all settings that affect how records are decoded, in canonical form
 }
 
-// Wanted is what the configuration file asks for.
+// Wanted is what the configuration file declares.
 type Wanted struct {
 	Tables     []TableSpec
 	Connectors []ConnectorSpec
 }
 
-// Plan lists the commands that bring the state to what is wanted at a time: tables and connectors
-// that are absent, ranges whose time comes, ranges whose time is over. Tables and connectors that
-// are not wanted are left alone. What differs from its definition is an error that names the
-// difference: changing it is another operation's work. Errors do not keep the other commands from
-// being run, in their order. The leader of the system group plans again when the view changed, and
-// from time to time: a plan for a new table only creates it. Settings of a connector that are not
-// those in force become a ChangeSettings, and columns that were appended to a table a ChangeTable
-// with the settings of its connectors; the caller runs these once all nodes have them.
+// Plan lists the commands that reconcile the state with w at a time. They create missing tables and
+// connectors and upcoming ranges, and drop expired ranges. Tables and connectors that are not in w
+// are left alone. Changed connector settings become a ChangeSettings, and appended columns a
+// ChangeTable that includes the connectors' settings; the caller proposes these once all nodes have
+// them. Any other difference from a definition is reported as an error, and the commands should
+// still be proposed, in order. A plan for a new table only creates it, so the leader of the system
+// group plans again when the view changes, and periodically.
 func Plan(w Wanted, s *Snapshot, now Micros) ([]Command, []error) { return PlanAt(w, s, TimesAt(now)) }
 
-// PlanAt is Plan for a cluster whose clocks may differ from each other.
+// PlanAt is Plan for a cluster whose clocks may differ.
 func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 	var commands []Command
 	var errs []error
-	differ := map[string]bool{} // tables: settings may speak of columns that they do not have, or not yet
+	differ := map[string]bool{} // by table: settings may refer to columns that it does not have yet
 	for _, spec := range w.Tables {
 		t, exists := s.Table(spec.Name)
 		if exists && spec.RangesMax == 0 && spec.Schema != nil && spec.Schema.Range != nil {
@@ -61,7 +61,7 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			errs = append(errs, err)
 			continue
 		}
-		if !exists { // its ranges and connectors come with the next plan: there may be too few nodes yet
+		if !exists { // its ranges and connectors follow in the next plan, as there may be too few nodes yet
 			commands = append(commands, CreateTable{spec})
 			continue
 		}
@@ -83,7 +83,7 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			commands = append(commands, SetRetain{t.Name, spec.Retain})
 		}
 		ranges, err := planRanges(t, at.Now)
-		if counted := t.RetentionTime(at); counted != at.Now { // either may be the present
+		if counted := t.RetentionTime(at); counted != at.Now { // either may be the correct time
 			more, _ := planRanges(t, counted)
 			ranges = append(ranges, more...)
 		}
@@ -105,7 +105,7 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 		case !exists:
 			commands = append(commands, SetConnector{Name: spec.Name, Table: spec.Table, Settings: spec.Settings, Desired: Running})
 		case c.Table != spec.Table:
-			errs = append(errs, fmt.Errorf("catalog: connector %s writes table %s, and the configuration says %s", c.Name, c.Table, spec.Table))
+			errs = append(errs, fmt.Errorf("catalog: connector %s writes table %s, but the configuration says %s", c.Name, c.Table, spec.Table))
 		case c.Coming == nil && c.InForce().Settings != spec.Settings && !differ[spec.Table]:
 			commands = append(commands, ChangeSettings{Connector: c.Name, Version: c.InForce().Version + 1, Settings: spec.Settings})
 		}
@@ -113,8 +113,8 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 	return commands, errs
 }
 
-// planColumns changes a table and all its connectors in one step. It waits while one of them
-// changes.
+// planColumns changes a table and all its connectors in one step. It returns false while any of
+// them has a pending change.
 func planColumns(w Wanted, s *Snapshot, t *Table, next *schema.Schema) (ChangeTable, bool) {
 	c := ChangeTable{Table: t.Name, Schema: next}
 	if t.Change != nil {
@@ -133,8 +133,8 @@ func planColumns(w Wanted, s *Snapshot, t *Table, next *schema.Schema) (ChangeTa
 	return c, true
 }
 
-// planRanges is for tables that are partitioned by time; others get their ranges when records need
-// them.
+// planRanges creates upcoming ranges of tables that are partitioned by time. Other tables get their
+// ranges on demand.
 func planRanges(t *Table, now Micros) ([]Command, error) {
 	value, timed := t.timeOf(now)
 	if !timed {
@@ -146,14 +146,14 @@ func planRanges(t *Table, now Micros) ([]Command, error) {
 	}
 	var commands []Command
 	var errs []error
-	for i := range t.Ahead + 1 { // the current one too
+	for i := range t.Ahead + 1 { // including the current range
 		low := r.RangeOf(value)
 		_, exists := t.Partition(value)
-		_, refused := slices.BinarySearch(t.Refused, low)
+		_, rejected := slices.BinarySearch(t.Refused, low)
 		switch {
-		case refused:
-			errs = append(errs, fmt.Errorf("catalog: table %s: the range from %d, %d ahead of now, was refused when the table had too many", t.Name, low, i))
-		case !exists && low >= t.Floor: // a clock may go back
+		case rejected:
+			errs = append(errs, fmt.Errorf("catalog: table %s: the range from %d, %d ahead of now, was rejected when the table had too many", t.Name, low, i))
+		case !exists && low >= t.Floor: // the clock may move backwards
 			commands = append(commands, EnsureRange{Table: t.Name, Value: value, Scheduled: true})
 		}
 		if value > math.MaxInt64-2*r.Every {
@@ -167,13 +167,13 @@ func planRanges(t *Table, now Micros) ([]Command, error) {
 // changedAtOnce is how many tablets are woken at a time to change their replicas.
 const changedAtOnce = 16
 
-// Replacements lists what to replace because a node came back with an empty data directory: each of
-// its replicas of an earlier incarnation, once. It is carried out only while the group has a
-// healthy majority. So tablets that sleep are woken for it, a few at a time. Those of dropped ranges are
-// not: they go when the history of their rows has ended.
+// Replacements lists the commands for nodes that returned with an empty data directory: one
+// replacement for each replica of an earlier incarnation. A replacement needs a running group with
+// a quorum, so sleeping tablets are woken, a few at a time. Tablets of dropped ranges are skipped,
+// because they are deleted once their history has passed.
 func Replacements(s *Snapshot) []Command {
 	var commands []Command
-	changing := 0 // tablets that are awake and get another replica
+	changing := 0 // awake tablets whose replicas are changing
 	for _, t := range s.Tablets {
 		_, due := s.replicaToReplace(t)
 		if t.ID != SystemTablet && t.Asleep == nil && (due || t.replicasChange()) {
@@ -198,9 +198,8 @@ func Replacements(s *Snapshot) []Command {
 	return commands
 }
 
-// replicaToReplace finds a replica whose node came back without its data, as a new incarnation that
-// has no replica of t yet. One that was still joining comes first: a tablet takes no second one
-// while it waits for it.
+// replicaToReplace finds a replica whose node returned as a new incarnation that has no replica of
+// t yet. It prefers one that was still joining, because that blocks any other change of the tablet.
 func (s *Snapshot) replicaToReplace(t *Tablet) (found Replica, ok bool) {
 	for _, r := range t.Replicas {
 		n, known := s.Node(r.Node)
@@ -214,14 +213,14 @@ func (s *Snapshot) replicaToReplace(t *Tablet) (found Replica, ok bool) {
 	return found, ok
 }
 
-// isCurrent tells whether the member is the node's present incarnation.
+// isCurrent reports whether the member is the node's current incarnation.
 func (s *Snapshot) isCurrent(m Member) bool {
 	n, ok := s.Node(m.Node)
 	return ok && n.Incarnation == m.Incarnation
 }
 
-// differences names the parts of a definition in which two differ, but for those that can be
-// changed: columns that were appended, how long rows are kept, and how many replicas there are.
+// differences describes how two definitions differ. It ignores what can be changed: appended
+// columns, retention, and the replica count.
 func differences(got, want TableSpec) []string {
 	var d []string
 	note := func(same bool, format string, args ...any) {
@@ -243,19 +242,19 @@ func differences(got, want TableSpec) []string {
 			continue
 		}
 		if p < 0 {
-			note(false, "new column %s, which is not behind all others", c.Name)
+			note(false, "new column %s, which is not after all existing ones", c.Name)
 			continue
 		}
 		note(p == i, "position %d of column %s (it has %d)", i+1, c.Name, p+1)
 		note(columnText(c) == columnText(w.Columns[p]), "column %s (it has %s)", columnText(c), columnText(w.Columns[p]))
 	}
 	for _, c := range w.Columns {
-		note(g.Position(c.Name) >= 0, "column %s is gone", c.Name)
+		note(g.Position(c.Name) >= 0, "column %s is missing", c.Name)
 	}
 	return d
 }
 
-// appended are the columns that got has behind as many as want has, and want has not.
+// appended returns the new columns of got that come after the positions of want's columns.
 func appended(got, want TableSpec) []schema.Column {
 	fresh := got.Schema.Columns[min(len(want.Schema.Columns), len(got.Schema.Columns)):]
 	return slices.DeleteFunc(slices.Clone(fresh), func(c schema.Column) bool { return want.Schema.Position(c.Name) >= 0 })
@@ -276,7 +275,7 @@ func rangeText(s *schema.Schema) string {
 	return fmt.Sprintf("%s every %s", s.Columns[s.Range.Column].Name, intervalText(s, s.Range.Every))
 }
 
-// intervalText prints a distance between values of the range column.
+// intervalText formats a distance between values of the range column.
 func intervalText(s *schema.Schema, n int64) string {
 	if s.Range != nil && s.Columns[s.Range.Column].Type.Kind == schema.Timestamp {
 		if n%microsPerDay == 0 {
@@ -290,7 +289,7 @@ func intervalText(s *schema.Schema, n int64) string {
 	return fmt.Sprint(n)
 }
 
-// columnText leaves the id out: a definition does not choose it.
+// columnText omits the id, which a definition does not choose.
 func columnText(c schema.Column) string {
 	text := c.Name + " " + c.Type.String()
 	if c.Nullable {

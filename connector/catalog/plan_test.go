@@ -11,8 +11,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// carryOut plans and proposes until nothing is left, and returns what was proposed.
-func (r *replica) carryOut(w Wanted, now Micros) []string {
+// reconcile plans and proposes until nothing is left, and returns what was proposed.
+func (r *replica) reconcile(w Wanted, now Micros) []string {
 	r.t.Helper()
 	r.now = now
 	var done []string
@@ -33,7 +33,7 @@ func (r *replica) carryOut(w Wanted, now Micros) []string {
 	return nil
 }
 
-// lows is the days on which the table's ranges begin.
+// lows returns the days on which the table's ranges start.
 func (r *replica) lows(table string) string {
 	t, _ := r.Snapshot().Table(table)
 	days := make([]string, len(t.Partitions))
@@ -53,25 +53,25 @@ func TestPlanFollowsTime(t *testing.T) {
 		Tables:     append(SystemTables(3), spec),
 		Connectors: []ConnectorSpec{{Name: "app", Table: "events", Settings: "a"}},
 	}
-	r.carryOut(wanted, Micros(day(100)))
+	r.reconcile(wanted, Micros(day(100)))
 	if got := r.lows("events"); got != "100 101 102" {
 		t.Errorf("ranges on day 100: got %s", got)
 	}
-	if got := r.carryOut(wanted, Micros(day(100))); len(got) != 0 {
+	if got := r.reconcile(wanted, Micros(day(100))); len(got) != 0 {
 		t.Errorf("again: %v", got)
 	}
 	r.want(Done, EnsureRange{Table: "events", Value: day(98)})
 	r.want(BelowFloor, EnsureRange{Table: "events", Value: day(96)})
-	r.carryOut(wanted, Micros(day(102)))
+	r.reconcile(wanted, Micros(day(102)))
 	if got := r.lows("events"); got != "98 100 101 102 103 104" { // the oldest is awake
 		t.Errorf("ranges on day 102: got %s", got)
 	}
 	r.putToSleep("events")
-	r.carryOut(wanted, Micros(day(110)))
+	r.reconcile(wanted, Micros(day(110)))
 	if got := r.lows("events"); got != "110 111 112" {
 		t.Errorf("ranges on day 110: got %s", got)
 	}
-	r.carryOut(wanted, Micros(day(50))) // a clock that goes back drops nothing, and brings nothing back
+	r.reconcile(wanted, Micros(day(50))) // a clock that moves backwards neither drops nor restores anything
 	if got := r.lows("events"); got != "110 111 112" {
 		t.Errorf("ranges after the clock went back: got %s", got)
 	}
@@ -87,15 +87,15 @@ func TestPlanOfOtherRanges(t *testing.T) {
 	dates.Schema.Columns[1].Type.Kind, dates.Schema.Range.Every = schema.Date, 7
 	numbers.Schema.Columns[1].Type.Kind, numbers.Schema.Range.Every = schema.Int64, 1000
 	numbers.Ahead = 0
-	r.carryOut(Wanted{Tables: []TableSpec{dates, numbers}}, -1)
+	r.reconcile(Wanted{Tables: []TableSpec{dates, numbers}}, -1)
 	got, _ := r.Snapshot().Table("dates")
 	if len(got.Partitions) != 3 || got.Partitions[0].Low != -7 || got.Partitions[0].High != 0 || got.Partitions[2].Low != 7 {
 		t.Errorf("weeks around 1970: got %+v", got.Partitions)
 	}
 	if got := r.lows("numbers"); got != "" {
-		t.Errorf("ranges of numbers were made ahead: %s", got)
+		t.Errorf("numeric ranges were created ahead: %s", got)
 	}
-	// At the ends of time nothing wraps around.
+	// Extreme times do not overflow.
 	spec := events("edge", 1, 1)
 	spec.Retain = math.MaxInt64
 	for _, now := range []Micros{math.MinInt64, math.MaxInt64} {
@@ -118,7 +118,7 @@ func TestPlanNamesDifferences(t *testing.T) {
 	r.want(Done, CreateTable{events("other", 2, 0)})
 	r.want(Done, SetConnector{Name: "app", Table: "events", Settings: "a", Desired: Running})
 	now := Micros(day(7))
-	r.carryOut(Wanted{Tables: []TableSpec{events("events", 2, 1)}}, now)
+	r.reconcile(Wanted{Tables: []TableSpec{events("events", 2, 1)}}, now)
 	var text strings.Builder
 	for _, change := range []func(*TableSpec, *schema.Schema){
 		func(s *TableSpec, _ *schema.Schema) { s.History = 0 },
@@ -163,7 +163,7 @@ func TestPlanReplicas(t *testing.T) {
 	spec := events("events", 2, 0)
 	w := Wanted{Tables: []TableSpec{spec}}
 	r.want(Done, RaiseFormat{FormatRecords})
-	r.carryOut(w, 0)
+	r.reconcile(w, 0)
 	for _, step := range []struct {
 		replicas int
 		want     string
@@ -194,7 +194,7 @@ func TestDefaultLimitOfRanges(t *testing.T) {
 	}
 }
 
-func TestPlanSaysWhatItCannotMake(t *testing.T) {
+func TestPlanReportsWhatItCannotCreate(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
 	spec := events("events", 1, 1)

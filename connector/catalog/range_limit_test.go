@@ -8,22 +8,22 @@ import (
 	"nyala/store/vfs"
 )
 
-// ask gets the range of a value as a record does, at a time in days.
+// ask requests the range for a value as a record would, at a time in days.
 func (r *replica) ask(value int64, today int) Code {
 	r.t.Helper()
 	t, _ := r.Snapshot().Table("events")
-	cmd, refused, err := r.Snapshot().PlanRange(t, value, Micros(day(today)))
+	cmd, rejected, err := r.Snapshot().PlanRange(t, value, Micros(day(today)))
 	if err != nil {
 		return RangesFull
 	}
-	if refused {
+	if rejected {
 		return TooManyRanges
 	}
 	return r.propose(cmd).Code
 }
 
-// agedTable is a table that was made on day 0 and is so many days old, with a range for each of
-// them but those of an outage.
+// agedTable returns a table that was created on day 0 and is days old, with a range for each day
+// outside an outage.
 func agedTable(t *testing.T, days, outage int) *replica {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -36,9 +36,9 @@ func agedTable(t *testing.T, days, outage int) *replica {
 	return r
 }
 
-// TestOrdinaryDays wants a range for every day of the table's life, however many are awake. Other
-// ranges wait until some sleep.
-func TestOrdinaryDays(t *testing.T) {
+// TestScheduledRangesAreAlwaysCreated expects a range for every day of the table's life, however
+// many are awake. Other ranges wait until some sleep.
+func TestScheduledRangesAreAlwaysCreated(t *testing.T) {
 	r := agedTable(t, awakeTablets+10, 10)
 	const today = awakeTablets + 10
 	for _, d := range []int{-1000, today + remoteRanges + 1} {
@@ -56,27 +56,27 @@ func TestOrdinaryDays(t *testing.T) {
 	}
 }
 
-// TestRefusedForEver asks for ranges in any order while time goes on: what was refused without
-// being remembered stays refused.
-func TestRefusedForEver(t *testing.T) {
+// TestUnrecordedRejectionIsPermanent requests ranges in any order as time passes. An unrecorded
+// rejection is still permanent.
+func TestUnrecordedRejectionIsPermanent(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := agedTable(t, 3, 0)
 		table, _ := r.Snapshot().Table("events")
 		next := *table
-		for i := range refusedMax/2 + rapid.IntRange(-3, 3).Draw(rt, "remembered") { // far below what is asked for here
+		for i := range rejectedMax/2 + rapid.IntRange(-3, 3).Draw(rt, "remembered") { // far below the ranges requested here
 			next.Refused = append(next.Refused, day(i-100_000)-microsPerDay/2)
 		}
 		work := r.Snapshot().edit()
 		work.Tables = put(work.Tables, &next, tableID)
 		r.view.Store(work)
-		refused := map[int]bool{}
+		rejected := map[int]bool{}
 		for today := 3; today < 60; today++ {
 			for _, d := range rapid.SliceOfN(rapid.IntRange(-60, today), 0, 4).Draw(rt, "days") {
 				code := r.ask(day(d), today)
-				if final := code.Final(); refused[d] && !final || final && d >= 0 {
-					rt.Fatalf("day %d on day %d: got %s, refused before: %v", d, today, code, refused[d])
+				if final := code.Final(); rejected[d] && !final || final && d >= 0 {
+					rt.Fatalf("day %d on day %d: got %s, rejected before: %v", d, today, code, rejected[d])
 				}
-				refused[d] = code.Final()
+				rejected[d] = code.Final()
 			}
 		}
 	})

@@ -1,6 +1,6 @@
 package catalog
 
-// Recovery: tablets of which a majority is lost for good go on from what is left.
+// Recovery of tablets from permanent quorum loss.
 
 import (
 	"maps"
@@ -9,56 +9,59 @@ import (
 	"nyala/offsets"
 )
 
-// Recover declares machines lost for good, and goes on without them. It is the only command that lets
-// checkpoints fall, and it does so together with all that has to change with them:
+// Recover declares machines permanently lost, and continues without them. It is the only command
+// that lowers checkpoints, and it atomically makes all the changes that this requires:
 //
-//   - Each connector whose checkpoints fall gets a new settings version with the same settings, and a new
-//     life. The recovered tablets refuse older versions from their first entry on. Otherwise an owner
-//     that began at a higher checkpoint would send what lies behind it, and hide what is missing.
-//   - The new version begins at the former checkpoints, and no later one begins below. So what sleeping
-//     tablets hold was decided for good, although their ledgers are above the checkpoints now.
+//   - Each connector whose checkpoints are lowered gets a new settings version with the same
+//     settings, and a new life. The recovered tablets reject older versions from their first entry
+//     on. Otherwise an owner that started at a higher checkpoint would send later records, and hide
+//     the missing ones.
+//   - The new version starts at the former checkpoints, and no later version starts below them. So
+//     the contents of sleeping tablets stay final, although their ledgers are now above the
+//     checkpoints.
 //   - Connector.Reread has the former checkpoints.
 //
-// Tablets that lost nothing drop by their ledgers what comes again.
+// Tablets that lost nothing deduplicate the resent records by their ledgers.
 type Recover struct {
 	Lost       []Member   `json:"lost"`
 	Tablets    []Survivor `json:"tablets,omitempty"`
 	Connectors []Fallen   `json:"connectors,omitempty"`
-	// NextTablet is above all tablets that any node has files of. A catalog that lost its end might
-	// give their ids once more.
+	// NextTablet is above every tablet id for which any node has files. A catalog that lost its
+	// latest entries could otherwise reuse those ids.
 	NextTablet TabletID `json:"nextTablet,omitempty"`
 }
 
-// Survivor is the replica from which a tablet goes on. It has the newest log of those that are left.
+// Survivor is the replica from which a tablet is recovered. It has the newest log of the surviving
+// replicas.
 type Survivor struct {
 	Tablet TabletID `json:"tablet"`
 	Member Member   `json:"member"`
 }
 
-// Fallen is how far the tablets that are recovered have the records of a connector.
+// Fallen is the offsets up to which the recovered tablets have a connector's records.
 type Fallen struct {
 	Connector string `json:"connector"`
-	// From are the new checkpoints, sorted by source. A source that is not listed is read again from
-	// where it began.
+	// From are the new checkpoints, sorted by source. A source that is not listed is read again
+	// from where it started.
 	From []Position `json:"from,omitempty"`
 }
 
-// Recovered says that a tablet's group goes on with one member, whatever its log says. The group's
-// first report of its members ends that.
+// Recovered forces a tablet's group to continue with one member, regardless of its log. The group's
+// first membership report clears it.
 type Recovered struct {
 	Member Member `json:"member"`
-	Number uint64 `json:"number"` // of this recovery: the index of its command
+	Number uint64 `json:"number"` // identifies the recovery: the index of its command
 }
 
 // Kind implements Command.
 func (Recover) Kind() Kind { return KindRecover }
 
 func (cmd Recover) apply(c *change) Result {
-	if refused, ok := c.knowsMembers(); !ok {
-		return refused
+	if rejected, ok := c.requireFormatMembers(); !ok {
+		return rejected
 	}
-	if refused := cmd.check(c.view()); refused.Err() != nil {
-		return refused
+	if rejected := cmd.check(c.view()); rejected.Err() != nil {
+		return rejected
 	}
 	s := c.edit()
 	s.NextTablet = max(s.NextTablet, cmd.NextTablet)
@@ -93,22 +96,22 @@ func (cmd Recover) check(s *Snapshot) Result {
 	for _, r := range cmd.Tablets {
 		t, ok := s.Tablet(r.Tablet)
 		if !ok {
-			return refuse(TabletNotFound, "there is no tablet %d", r.Tablet)
+			return reject(TabletNotFound, "there is no tablet %d", r.Tablet)
 		}
 		if _, has := t.Replica(r.Member); !has && t.ID != SystemTablet || slices.Contains(cmd.Lost, r.Member) || s.IsGone(r.Member) {
-			return refuse(Conflict, "tablet %d: %s has no replica that could go on", t.ID, r.Member)
+			return reject(Conflict, "tablet %d: %s has no replica to recover from", t.ID, r.Member)
 		}
 	}
 	return Result{}
 }
 
-// IsGone tells whether a member was replaced, removed or declared lost: it never comes back.
+// IsGone reports whether a member was replaced, removed or declared lost. It can never rejoin.
 func (s *Snapshot) IsGone(m Member) bool {
 	n, ok := s.Node(m.Node)
 	return ok && slices.Contains(n.Past, m.Incarnation) || s.IsRemoved(m)
 }
 
-// readAgain lets the checkpoints of a connector fall to new ones, where these are lower.
+// readAgain lowers a connector's checkpoints to the given ones, where those are lower.
 func (c *change) readAgain(old *Connector, from []Position) *Connector {
 	next := *old
 	last := old.InForce()
@@ -133,8 +136,8 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 		}
 		reread[s] = max(reread[s], at)
 		if lower := c.checkpoints.Lower(s, to[s]); lower < next.Versions[0].beginning(s) {
-			// Versions that decided about records below were forgotten. The oldest one that is left
-			// decides about them now: better than no row.
+			// The versions for the records below were forgotten. Use the oldest remaining one for
+			// them, which is better than losing the rows.
 			next.Versions[0].From = nil
 		}
 	}
@@ -145,7 +148,7 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 	return &next
 }
 
-// beginning is the offset of a source where the version begins.
+// beginning returns the offset at which the version starts in a source.
 func (v *SettingsVersion) beginning(s offsets.Source) int64 {
 	for _, p := range v.From {
 		if p.source(s.Connector) == s {
@@ -155,8 +158,9 @@ func (v *SettingsVersion) beginning(s offsets.Source) int64 {
 	return 0
 }
 
-// Decided is the offset below which every record of a source was decided once: its checkpoint, or the
-// one from before a recovery. Only what a recovered tablet lost of them is missing.
+// Decided returns the offset below which every record of a source has been processed once: its
+// checkpoint, or the one from before a recovery. Of those records, only the ones that a recovered
+// tablet lost are missing.
 func (s *Snapshot) Decided(source offsets.Source, checkpoint int64) int64 {
 	if c, ok := s.Connector(source.Connector); ok {
 		for _, p := range c.Reread {

@@ -8,8 +8,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestRecover: two of three nodes are lost. Tablets go on with the third one, the checkpoints fall, and
-// nothing that was decided or sent before counts any more.
+// TestRecover: two of three nodes are lost. Tablets continue on the third, the checkpoints are
+// lowered, and commands from before the recovery are rejected.
 func TestRecover(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -21,7 +21,7 @@ func TestRecover(t *testing.T) {
 	r.want(Done, CreateCheckpoints{[]Checkpoint{{source(0), 0}, {source(1), 30}, {source(2), 0}}})
 	r.want(Done, RaiseCheckpoints{[]Checkpoint{{source(0), 100}, {source(1), 200}, {source(2), 300}}})
 	r.want(Done, ForgetSettings{Connector: "app", Below: 2})
-	r.want(Done, ChangeSettings{"app", 3, "c"}) // it cannot come into force: a tablet has no leader
+	r.want(Done, ChangeSettings{"app", 3, "c"}) // it cannot be activated: a tablet has no leader
 	table, _ := r.Snapshot().Table("events")
 	id := table.Partitions[0].Tablets[0]
 	n1, n2, n3 := Member{"n1", "00000001"}, Member{"n2", "00000002"}, Member{"n3", "00000003"}
@@ -44,7 +44,7 @@ func TestRecover(t *testing.T) {
 	if want := []Replica{{Member: n1, Voter: true}}; !slices.Equal(tablet.Replicas, want) || tablet.Recovered == nil || tablet.Recovered.Member != n1 || r.Snapshot().NextTablet != 99 {
 		t.Errorf("the tablet: %+v, next %d", tablet, r.Snapshot().NextTablet)
 	}
-	for partition, want := range map[int32]int64{0: 20, 1: 30, 2: 300} { // one that is not listed begins where it began
+	for partition, want := range map[int32]int64{0: 20, 1: 30, 2: 300} { // an unlisted source restarts from its first offset
 		if got, _ := r.Checkpoint(source(partition)); got != want {
 			t.Errorf("partition %d: checkpoint %d, want %d", partition, got, want)
 		}
@@ -57,12 +57,12 @@ func TestRecover(t *testing.T) {
 		t.Errorf("the connector: %+v, in force %+v, coming %+v", k, k.InForce(), k.Coming)
 	}
 	if v := k.Versions[0]; v.Version != 2 || v.From != nil {
-		t.Errorf("nobody decides about records below 40: %+v", v)
+		t.Errorf("no version applies to records below 40: %+v", v)
 	}
 	if floors := r.Snapshot().Floors("events"); len(floors) != 1 || floors[0].Version != 5 {
 		t.Errorf("floors %v", floors)
 	}
-	r.want(ConnectorNotFound, RaiseCheckpoints{[]Checkpoint{{source(0), 101}}}) // of an owner from before
+	r.want(ConnectorNotFound, RaiseCheckpoints{[]Checkpoint{{source(0), 101}}}) // from an owner before the recovery
 	r.want(Done, RaiseCheckpoints{[]Checkpoint{{WithLife(source(0), 4), 21}}})
 	r.want(NodeReplaced, register(2, 2))
 	r.want(Stale, UpdateReplicas{id, 51, []Replica{{Member: n1, Voter: true}, {Member: n2, Voter: true}, {Member: n3, Voter: true}}})

@@ -26,7 +26,7 @@ func TestRemoveNode(t *testing.T) {
 	r.want(NodeReplaced, register(3, 3))
 	r.want(Done, register(3, 0x33))
 	if n, _ := r.Snapshot().Node("n3"); !slices.Equal(n.Past, []string{"00000003"}) || r.Snapshot().IsRemoved(member(3)) {
-		t.Errorf("joined anew: got %+v", n)
+		t.Errorf("rejoined: got %+v", n)
 	}
 	r.want(NodeReplaced, register(3, 3))
 	r.want(Done, RemoveNode{"n3", "00000033"})

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestRepair: when the replicas of silent nodes are made anew, and why not.
+// TestRepair checks when the replicas of silent nodes are re-replicated, and the reasons if not.
 func TestRepair(t *testing.T) {
 	const soon, long, restart = time.Minute, 5 * time.Minute, 3 * time.Second
 	type silent map[string]time.Duration
@@ -16,22 +16,22 @@ func TestRepair(t *testing.T) {
 		nodes, racks int
 		silent       silent
 		moves        bool
-		waits        string // "" if nothing does
+		waits        string // "" if nothing is blocked
 	}{
 		{"all answer", 4, 0, nil, false, ""},
 		{"one restarts", 4, 0, silent{"n1": restart}, false, ""},
-		{"one is away for a minute", 4, 0, silent{"n1": soon}, false, "n1 does not answer: if it stays away for 5 minutes, other nodes get its"},
+		{"one is away for a minute", 4, 0, silent{"n1": soon}, false, "n1 is not responding: if it stays down for 5 minutes, other nodes get its"},
 		{"one is gone", 4, 0, silent{"n1": long}, true, ""},
-		{"one is gone, and another restarts", 4, 0, silent{"n1": long, "n2": restart}, false, "only 2 of 4 nodes answer"},
-		{"one of three is gone", 3, 0, silent{"n1": long}, false, "n1 stays away, and no other node can take 9 replicas: start it again, or add a node"},
-		{"two of three are gone", 3, 0, silent{"n1": long, "n2": long}, false, "only 1 of 3 nodes answer"},
-		{"two of five are gone", 5, 0, silent{"n1": long, "n2": long}, true, "cannot get other replicas"},
-		{"three of five are gone", 5, 0, silent{"n1": long, "n2": long, "n3": long}, false, "only 2 of 5 nodes answer"},
-		{"a rack of two is gone", 6, 3, silent{"n1": long, "n4": long}, false, "the whole rack b failed together"},
-		{"a rack of two is gone, one of them just now", 6, 3, silent{"n1": long, "n4": restart}, false, "the whole rack b failed together"},
+		{"one is gone, and another restarts", 4, 0, silent{"n1": long, "n2": restart}, false, "only 2 of 4 nodes respond"},
+		{"one of three is gone", 3, 0, silent{"n1": long}, false, "n1 is still down, and no other node can take 9 replicas: restart it, or add a node"},
+		{"two of three are gone", 3, 0, silent{"n1": long, "n2": long}, false, "only 1 of 3 nodes respond"},
+		{"two of five are gone", 5, 0, silent{"n1": long, "n2": long}, true, "cannot be re-replicated"},
+		{"three of five are gone", 5, 0, silent{"n1": long, "n2": long, "n3": long}, false, "only 2 of 5 nodes respond"},
+		{"a rack of two is gone", 6, 3, silent{"n1": long, "n4": long}, false, "all of rack b failed together"},
+		{"a rack of two is gone, one of them just now", 6, 3, silent{"n1": long, "n4": restart}, false, "all of rack b failed together"},
 		{"one of a rack of two is gone", 6, 3, silent{"n1": long}, true, ""},
 		{"a rack of one is gone", 5, 5, silent{"n1": long}, true, ""},
-		{"nodes of two racks are gone", 6, 3, silent{"n1": long, "n2": long}, false, "cannot get other replicas"},
+		{"nodes of two racks are gone", 6, 3, silent{"n1": long, "n2": long}, false, "cannot be re-replicated"},
 	} {
 		h := newHealed(t, c.nodes, c.racks, 2, 3)
 		now := Heal(h.Snapshot(), Presence{Silent: c.silent, RepairAfter: long})
@@ -46,8 +46,7 @@ func TestRepair(t *testing.T) {
 	}
 }
 
-// TestNodesDieInTurn: a node that is gone and has no replicas any more does not keep the next one from
-// being repaired.
+// TestNodesDieInTurn: a lost node without replicas does not block the repair of the next one.
 func TestNodesDieInTurn(t *testing.T) {
 	h := newHealed(t, 6, 0, 3, 3)
 	for _, dead := range []string{"n1", "n2", "n3"} {
@@ -61,7 +60,7 @@ func TestNodesDieInTurn(t *testing.T) {
 		}
 	}
 	h.silent["n4"] = time.Hour
-	if waits := h.settle(); len(waits) != 1 || !strings.Contains(waits[0], "n4 stays away, and no other node can take") {
+	if waits := h.settle(); len(waits) != 1 || !strings.Contains(waits[0], "n4 is still down, and no other node can take") {
 		t.Errorf("n4: got %q", waits)
 	}
 	delete(h.silent, "n1") // it returns with its data
@@ -70,7 +69,7 @@ func TestNodesDieInTurn(t *testing.T) {
 	}
 }
 
-// TestNodeReturnsInTime: what has not begun is given up, and what has begun ends.
+// TestNodeReturnsInTime: moves that have not started are cancelled, and started ones complete.
 func TestNodeReturnsInTime(t *testing.T) {
 	h := newHealed(t, 5, 0, 8, 3)
 	before, _ := h.loads()
@@ -82,12 +81,12 @@ func TestNodeReturnsInTime(t *testing.T) {
 	delete(h.silent, "n1")
 	h.left = map[string]bool{}
 	h.settle()
-	if after, _ := h.loads(); after["n1"] < before["n1"]-4*joiningMost {
+	if after, _ := h.loads(); after["n1"] < before["n1"]-4*joiningMax {
 		t.Errorf("n1 had %d replicas, and has %d", before["n1"], after["n1"])
 	}
 }
 
-// TestJoiningNodeDies: the replica that was to be replaced stays if nobody else can take its place.
+// TestJoiningNodeDies: the replica that was to be replaced stays if no other node can take it.
 func TestJoiningNodeDies(t *testing.T) {
 	h := newHealed(t, 4, 0, 1, 3)
 	tablet := h.Snapshot().Tablets[1]
@@ -103,7 +102,7 @@ func TestJoiningNodeDies(t *testing.T) {
 	}
 }
 
-// TestSleepingTabletsAreRepaired: they are woken for it, a few at a time.
+// TestSleepingTabletsAreRepaired: they are woken for the repair, a few at a time.
 func TestSleepingTabletsAreRepaired(t *testing.T) {
 	h := newHealed(t, 5, 0, 8, 3)
 	h.putToSleep("ranged")

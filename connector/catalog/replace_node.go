@@ -1,8 +1,8 @@
 package catalog
 
-// One node takes all that another has: the command ReplaceNode.
+// Moving all replicas of one node to another: the ReplaceNode command.
 
-// ReplaceNode drains a node, and names the one that takes what it has. SetNodeState calls it off.
+// ReplaceNode drains a node, and names the node that takes its replicas. SetNodeState cancels it.
 type ReplaceNode struct {
 	Name        string `json:"name"`
 	Incarnation string `json:"incarnation"`
@@ -13,15 +13,15 @@ type ReplaceNode struct {
 func (ReplaceNode) Kind() Kind { return KindReplaceNode }
 
 func (cmd ReplaceNode) apply(c *change) Result {
-	if refused, ok := c.knowsMembers(); !ok {
-		return refused
+	if rejected, ok := c.requireFormatMembers(); !ok {
+		return rejected
 	}
 	old, ok := c.view().Node(cmd.Name)
 	if !ok || old.Incarnation != cmd.Incarnation {
-		return refuse(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)
+		return reject(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)
 	}
 	if by, ok := c.view().Node(cmd.By); !ok || by == old || by.State == NodeDraining {
-		return refuse(Conflict, "node %s: %s cannot take what it has", cmd.Name, cmd.By)
+		return reject(Conflict, "node %s: %s cannot take its replicas", cmd.Name, cmd.By)
 	}
 	if old.State == NodeDraining && old.Successor == cmd.By {
 		return c.unchanged()

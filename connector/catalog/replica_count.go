@@ -1,6 +1,6 @@
 package catalog
 
-// How many replicas a table has: the commands AddReplica, RemoveReplica and SetReplicas.
+// A table's replica count: the commands AddReplica, RemoveReplica and SetReplicas.
 
 import (
 	"slices"
@@ -8,25 +8,25 @@ import (
 	"github.com/dustin/go-humanize/english"
 )
 
-// systemReplicas is how many votes the system group wants, if there are so many nodes.
+// systemReplicas is the target number of voters in the system group, if there are enough nodes.
 const systemReplicas = 3
 
-// AddReplica decides that New joins a tablet that has fewer replicas than its table wants. One
-// that was told to leave and has not left yet stays.
+// AddReplica adds New to a tablet that has fewer replicas than its table wants. If New is still
+// leaving, it stays instead.
 type AddReplica struct {
 	Tablet TabletID `json:"tablet"`
 	New    Member   `json:"new"`
 }
 
-// RemoveReplica decides that Old leaves a tablet, and that nobody takes its place. If Old is still
-// joining, the replica that it was to replace stays.
+// RemoveReplica removes Old from a tablet without a replacement. If Old is still joining, the
+// replica that it was to replace stays.
 type RemoveReplica struct {
 	Tablet TabletID `json:"tablet"`
 	Old    Member   `json:"old"`
 }
 
-// SetReplicas changes how many replicas a table wants. New ranges begin with so many. Those of the
-// tablets that exist are added and removed by other commands, one after the other.
+// SetReplicas changes a table's replica count, which new ranges start with. Other commands adjust
+// the existing tablets, one replica at a time.
 type SetReplicas struct {
 	Table    string `json:"table"`
 	Replicas int    `json:"replicas"`
@@ -41,7 +41,7 @@ func (RemoveReplica) Kind() Kind { return KindRemoveReplica }
 // Kind implements Command.
 func (SetReplicas) Kind() Kind { return KindSetReplicas }
 
-// replicasOf is how many replicas a tablet should have.
+// replicasOf returns how many replicas a tablet should have.
 func (s *Snapshot) replicasOf(t *Tablet) int {
 	if table, ok := s.TableByID(t.Table); ok {
 		return table.Replicas
@@ -49,24 +49,24 @@ func (s *Snapshot) replicasOf(t *Tablet) int {
 	return systemReplicas
 }
 
-// staying are the replicas that were not told to leave.
+// staying returns the replicas that are not leaving.
 func (t *Tablet) staying() []Replica {
 	return slices.DeleteFunc(slices.Clone(t.Replicas), func(r Replica) bool { return r.Leaving })
 }
 
-// isJoining tells whether the replica should get a vote, and has none yet.
+// isJoining reports whether the replica is waiting to become a voter.
 func (r Replica) isJoining() bool { return !r.Voter && !r.Leaving }
 
 func (cmd AddReplica) apply(c *change) Result {
-	if refused, ok := c.knowsMembers(); !ok {
-		return refused
+	if rejected, ok := c.requireFormatMembers(); !ok {
+		return rejected
 	}
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
-		return refuse(TabletNotFound, "there is no tablet %d", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	if !c.view().isCurrent(cmd.New) {
-		return refuse(NodeNotFound, "there is no node %s", cmd.New)
+		return reject(NodeNotFound, "there is no node %s", cmd.New)
 	}
 	at := slices.IndexFunc(t.Replicas, func(r Replica) bool { return r.Member == cmd.New })
 	if at >= 0 && !t.Replicas[at].Leaving {
@@ -74,14 +74,14 @@ func (cmd AddReplica) apply(c *change) Result {
 	}
 	staying := t.staying()
 	if want := c.view().replicasOf(t); len(staying) >= want {
-		return refuse(Conflict, "tablet %d: has %d replicas already, and wants %d", t.ID, len(staying), want)
+		return reject(Conflict, "tablet %d: already has %d replicas, and wants %d", t.ID, len(staying), want)
 	}
 	for _, r := range staying {
 		switch {
 		case r.Node == cmd.New.Node:
-			return refuse(Conflict, "tablet %d: node %s has a replica already", t.ID, r.Node)
+			return reject(Conflict, "tablet %d: node %s already has a replica", t.ID, r.Node)
 		case r.isJoining():
-			return refuse(Conflict, "tablet %d: %s is still joining", t.ID, r.Member)
+			return reject(Conflict, "tablet %d: %s is still joining", t.ID, r.Member)
 		}
 	}
 	next := *t
@@ -96,12 +96,12 @@ func (cmd AddReplica) apply(c *change) Result {
 }
 
 func (cmd RemoveReplica) apply(c *change) Result {
-	if refused, ok := c.knowsMembers(); !ok {
-		return refused
+	if rejected, ok := c.requireFormatMembers(); !ok {
+		return rejected
 	}
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
-		return refuse(TabletNotFound, "there is no tablet %d", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	at := slices.IndexFunc(t.Replicas, func(r Replica) bool { return r.Member == cmd.Old })
 	if at < 0 || t.Replicas[at].Leaving {
@@ -118,10 +118,10 @@ func (cmd RemoveReplica) apply(c *change) Result {
 	}
 	staying := next.staying()
 	if i := slices.IndexFunc(staying, Replica.isJoining); i >= 0 {
-		return refuse(Conflict, "tablet %d: %s is still joining", t.ID, staying[i].Member)
+		return reject(Conflict, "tablet %d: %s is still joining", t.ID, staying[i].Member)
 	}
 	if len(staying) == 0 {
-		return refuse(Conflict, "tablet %d: %s is its last replica", t.ID, cmd.Old)
+		return reject(Conflict, "tablet %d: %s is its last replica", t.ID, cmd.Old)
 	}
 	if next.Leader == cmd.Old.Node {
 		next.Leader = staying[0].Node
@@ -130,28 +130,28 @@ func (cmd RemoveReplica) apply(c *change) Result {
 }
 
 func (cmd SetReplicas) apply(c *change) Result {
-	if refused, ok := c.knowsMembers(); !ok {
-		return refused
+	if rejected, ok := c.requireFormatMembers(); !ok {
+		return rejected
 	}
 	t, ok := c.view().Table(cmd.Table)
 	if !ok {
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	}
 	next := *t
 	next.Replicas = cmd.Replicas
 	if err := next.Validate(); err != nil {
-		return refuse(Malformed, "%v", err)
+		return reject(Malformed, "%v", err)
 	}
 	if t.Replicas == cmd.Replicas {
 		return c.unchanged()
 	}
-	if n := len(c.view().Nodes); n < cmd.Replicas { // its next range could not be made
-		return refuse(TooFewNodes, "table %s: %d replicas need as many nodes, got %d", t.Name, cmd.Replicas, n)
+	if n := len(c.view().Nodes); n < cmd.Replicas { // its next range could not be created
+		return reject(TooFewNodes, "table %s: %d replicas need as many nodes, got %d", t.Name, cmd.Replicas, n)
 	}
 	return c.withTable(&next)
 }
 
-// fitCounts adds and removes replicas where a table wants another number of them.
+// fitCounts adds and removes replicas to match each table's replica count.
 func (h *healer) fitCounts() {
 	short := 0
 	for _, t := range h.awakeFirst() {
@@ -162,7 +162,7 @@ func (h *healer) fitCounts() {
 		if h.touched[t.ID] || len(staying) == want {
 			continue
 		}
-		h.uneasy = true
+		h.repairing = true
 		if slices.ContainsFunc(staying, Replica.isJoining) || !h.canChange(t) {
 			continue
 		}
@@ -179,13 +179,13 @@ func (h *healer) fitCounts() {
 	}
 }
 
-// removeOne removes the replica that a tablet misses the least.
+// removeOne removes the least valuable replica of a tablet.
 func (h *healer) removeOne(t *Tablet, staying []Replica) {
 	if h.changing >= changedAtOnce && !t.replicasChange() {
 		return
 	}
-	worth := func(r Replica) [3]int { // the smallest goes
-		c := h.carrier(r.Node)
+	worth := func(r Replica) [3]int { // the smallest is removed
+		c := h.nodeLoad(r.Node)
 		if c == nil || !c.takes() || !h.answers(r) {
 			return [3]int{-1, 0, 0}
 		}
@@ -200,7 +200,7 @@ func (h *healer) removeOne(t *Tablet, staying []Replica) {
 		return
 	}
 	h.do(t, RemoveReplica{t.ID, old.Member})
-	if c := h.carrier(old.Node); c != nil {
+	if c := h.nodeLoad(old.Node); c != nil {
 		c.replicas--
 		h.here()[place{t.Table, t.Low, c.Name}]--
 	}

@@ -6,10 +6,10 @@ import (
 	"nyala/store/vfs"
 )
 
-// member is node n in its first life.
+// member returns the first incarnation of node n.
 func member(n int) Member { return Member{register(n, n).Name, register(n, n).Incarnation} }
 
-// has demands the replicas of a tablet and who should lead it.
+// has checks the replicas and the preferred leader of a tablet.
 func (r *replica) has(id TabletID, replicas, leader string) {
 	r.t.Helper()
 	t, _ := r.Snapshot().Tablet(id)
@@ -18,8 +18,8 @@ func (r *replica) has(id TabletID, replicas, leader string) {
 	}
 }
 
-// flat is a cluster of five nodes in the newest format, with table flat: its only tablet, 2, has the
-// replicas n1, n2 and n3, and n1 should lead it.
+// flat is a cluster of five nodes in the newest format, with table flat: its only tablet, 2, has
+// the replicas n1, n2 and n3, and n1 should lead it.
 func flat(t *testing.T) *replica {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -68,8 +68,9 @@ func TestNumberOfReplicas(t *testing.T) {
 	r.has(2, "n2#00000002 n4#00000004", "n2")
 }
 
-// TestJoinIsGivenUp: a node that should join died before the group had it. Nothing of it is left.
-func TestJoinIsGivenUp(t *testing.T) {
+// TestJoinIsAbandoned: a joining node died before it was added to the group. No trace of it
+// remains.
+func TestJoinIsAbandoned(t *testing.T) {
 	r := flat(t)
 	group := []Replica{{member(1), true, false}, {member(2), true, false}, {member(3), true, false}}
 	r.want(Done, UpdateReplicas{2, 10, group})
@@ -83,7 +84,7 @@ func TestJoinIsGivenUp(t *testing.T) {
 	r.has(2, "n1#00000001 n2#00000002 n3#00000003", "n1")
 }
 
-// TestOlderNodesSkipCommands: until all nodes know these commands, nobody carries them out.
+// TestOlderNodesSkipCommands: these commands are rejected until all nodes support them.
 func TestOlderNodesSkipCommands(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(4)

@@ -1,9 +1,9 @@
 package catalog
 
-// How many replicas are lacking, and how many move, for the metrics.
+// Counts missing and moving replicas, for the metrics.
 
-// ReplicaTotals counts the tablets that have fewer replicas on nodes that are up than they should, and
-// the replicas that are joining. A node counts as down half a minute after its last answer.
+// ReplicaTotals counts the under-replicated tablets and the joining replicas. Replicas on down
+// nodes do not count, and a node is down 30 seconds after its last response.
 func (s *Snapshot) ReplicaTotals() (under, joining int) {
 	for _, t := range s.Tablets {
 		have := 0

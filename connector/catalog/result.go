@@ -1,36 +1,36 @@
 package catalog
 
-// Codes and results, and their bytes.
+// Result codes, results and their encoding.
 
 import (
 	"encoding/binary"
 	"fmt"
 )
 
-// Code says what became of a command. The numbers travel between nodes: never renumber.
+// Code is the outcome of a command. The values are sent between nodes: never renumber them.
 type Code uint8
 
-// The codes. All from Malformed on are refusals. They changed nothing, but for the first
-// TooManyRanges of a partition, which is remembered.
+// The codes. Malformed and all later ones are rejections. A rejection changes nothing, except that
+// a partition's first TooManyRanges is recorded.
 const (
 	Done              Code = 0  // the state changed
-	Unchanged         Code = 1  // it was so already
-	Malformed         Code = 2  // the command makes no sense
+	Unchanged         Code = 1  // the state already was as requested
+	Malformed         Code = 2  // the command is invalid
 	NotReady          Code = 3  // the cluster has no InitCluster yet
-	WrongCluster      Code = 4  // of another cluster
-	NodeNotFound      Code = 5  // no such node, or of another incarnation
-	NodeReplaced      Code = 6  // an incarnation that a newer one has taken over from
-	TooFewNodes       Code = 7  // fewer registered, or up, than replicas need; later there may be more
+	WrongCluster      Code = 4  // the node or name belongs to another cluster
+	NodeNotFound      Code = 5  // no such node, or a different incarnation
+	NodeReplaced      Code = 6  // the incarnation was superseded by a newer one
+	TooFewNodes       Code = 7  // too few nodes are registered or up for the replicas; may succeed later
 	TableNotFound     Code = 8  // no such table
-	TableExists       Code = 9  // with another definition
-	TableInUse        Code = 10 // a running connector writes it, or the system does
+	TableExists       Code = 9  // with a different definition
+	TableInUse        Code = 10 // a running connector or the system writes it
 	TabletNotFound    Code = 11 // no such tablet
-	TooManyRanges     Code = 12 // the partition was refused for ever
-	RangesFull        Code = 13 // so many were refused that no more can be remembered: the source must stop
-	OutOfBounds       Code = 14 // the value's partition has no bounds in an int64
+	TooManyRanges     Code = 12 // the partition was permanently rejected
+	RangesFull        Code = 13 // no more rejections can be recorded, so the source must stop
+	OutOfBounds       Code = 14 // the bounds of the value's partition overflow an int64
 	BelowFloor        Code = 15 // the partition is, or would have been, dropped by retention
-	SettingsChanged   Code = 16 // a connector's settings are not those of its settings version
-	Conflict          Code = 17 // something else is under way
+	SettingsChanged   Code = 16 // a connector's settings differ from its settings version
+	Conflict          Code = 17 // another change is in progress
 	Stale             Code = 18 // something newer was reported
 	ConnectorNotFound Code = 19 // no such connector
 )
@@ -44,7 +44,7 @@ var codeNames = [...]string{
 	SettingsChanged: "settings_changed", Conflict: "conflict", Stale: "stale", ConnectorNotFound: "connector_not_found",
 }
 
-// String is the code as the HTTP interface writes it.
+// String returns the code as it appears in the HTTP API.
 func (c Code) String() string {
 	if int(c) >= len(codeNames) {
 		return fmt.Sprintf("code(%d)", uint8(c))
@@ -52,15 +52,15 @@ func (c Code) String() string {
 	return codeNames[c]
 }
 
-// Final tells whether EnsureRange will answer the same for ever: the record may become a dead
-// letter.
+// Final reports whether EnsureRange will always return this code, so that the record may become a
+// dead letter.
 func (c Code) Final() bool { return c == TooManyRanges || c == OutOfBounds || c == BelowFloor }
 
-// Result is what applying a command gave. Only the fields that its command names are set.
+// Result is the result of applying a command. Only the fields that the command documents are set.
 type Result struct {
 	Code   Code
-	Reason string // of a refusal, for people
-	// Generation of the first snapshot that shows what the result speaks of: see Catalog.Await.
+	Reason string // human-readable reason for a rejection
+	// Generation is that of the first snapshot that reflects the result; see Catalog.Await.
 	Generation uint64
 	Table      TableID
 	Low, High  int64
@@ -68,7 +68,7 @@ type Result struct {
 	Values     []int64
 }
 
-// RefusedError is a refusal as an error.
+// RefusedError is a rejected command as an error.
 type RefusedError struct {
 	Code   Code
 	Reason string
@@ -76,7 +76,7 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("catalog: %s: %s", e.Code, e.Reason) }
 
-// Err is a *RefusedError, or nil when the command did what it should.
+// Err returns a *RefusedError, or nil if the command succeeded.
 func (r Result) Err() error {
 	if r.Code <= Unchanged {
 		return nil
@@ -132,13 +132,13 @@ func ParseResult(b []byte) (Result, error) {
 	}
 	n := d.count()
 	if d.bad || n != len(d.b) {
-		return Result{}, fmt.Errorf("catalog: result of %d bytes: cut short, or too long: %w", len(b), ErrMalformed)
+		return Result{}, fmt.Errorf("catalog: result of %d bytes: truncated, or too long: %w", len(b), ErrMalformed)
 	}
 	r.Reason = string(d.b)
 	return r, nil
 }
 
-// varints reads from the front of b; after the first that is not there everything is 0.
+// varints reads from the front of b. After the first missing value, everything reads as 0.
 type varints struct {
 	b   []byte
 	bad bool
@@ -170,7 +170,7 @@ func (d *varints) advance(n int) {
 	d.b = d.b[n:]
 }
 
-// count reads the length of what follows; each element has at least one byte.
+// count reads the length of a list whose elements have at least one byte each.
 func (d *varints) count() int {
 	n := d.unsigned()
 	if n > uint64(len(d.b)) {

@@ -1,6 +1,6 @@
 package catalog
 
-// How long a table keeps its rows, and the command that changes it.
+// A table's retention, and the command that changes it.
 
 import (
 	"math"
@@ -8,11 +8,11 @@ import (
 	"nyala/store/schema"
 )
 
-// SetRetain changes how long a table keeps its rows. A longer time brings nothing back: the table's
-// floor only rises.
+// SetRetain changes a table's retention. A longer one restores no rows, because it does not lower
+// the table's floor.
 type SetRetain struct {
 	Table  string `json:"table"`
-	Retain int64  `json:"retain"` // in the range column's unit; 0 keeps for ever
+	Retain int64  `json:"retain"` // in the range column's unit; 0 means forever
 }
 
 // Kind implements Command.
@@ -21,10 +21,10 @@ func (SetRetain) Kind() Kind { return KindSetRetain }
 func (cmd SetRetain) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	if !ok {
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	}
 	if _, timed := t.timeOf(c.now); cmd.Retain < 0 || !timed {
-		return refuse(Malformed, "table %s: got retain %d, want 0 or more, and a range column that is a time", t.Name, cmd.Retain)
+		return reject(Malformed, "table %s: got retain %d, want 0 or more, and a range column that is a time", t.Name, cmd.Retain)
 	}
 	if t.Retain == cmd.Retain {
 		return c.unchanged()
@@ -34,8 +34,8 @@ func (cmd SetRetain) apply(c *change) Result {
 	return c.withTable(&next)
 }
 
-// keepingFor is t if it keeps its rows at least for so long, and otherwise a copy that does. While
-// a longer retention is on its way, nothing is dropped that it would keep.
+// keepingFor returns t if its retention is at least retain, and otherwise a copy with that
+// retention. While a longer retention is pending, nothing that it would keep is dropped.
 func (t *Table) keepingFor(retain int64) *Table {
 	if t.Retain == 0 || retain != 0 && retain <= t.Retain {
 		return t
@@ -45,23 +45,23 @@ func (t *Table) keepingFor(retain int64) *Table {
 	return &next
 }
 
-// KeptFrom is the first value of the range column whose rows the table has kept, for people. It is
-// "" as long as no range was dropped.
+// KeptFrom formats the first value of the range column for which the table still has rows. It
+// returns "" if no range was dropped.
 func (t *Table) KeptFrom() string {
 	if t.Floor == math.MinInt64 {
 		return ""
 	}
 	from := t.Floor
-	if len(t.Partitions) > 0 { // a table as of the past has ranges below the floor
+	if len(t.Partitions) > 0 { // a historical view of a table has ranges below the floor
 		from = min(from, t.Partitions[0].Low)
 	}
 	return string(schema.AppendText(nil, t.Schema.Columns[t.Schema.Range.Column].Type, schema.Value{Int: from}))
 }
 
-// RetainText says for how long rows are kept, for people.
+// RetainText formats a retention for messages.
 func (t *Table) RetainText(retain int64) string {
 	if retain == 0 {
-		return "for ever"
+		return "forever"
 	}
 	return "for " + intervalText(t.Schema, retain)
 }

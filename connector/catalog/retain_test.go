@@ -8,8 +8,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestRetainChanges follows a table whose retention is added, made longer, shorter, and removed:
-// none of it asks for a new table, and what is gone stays gone.
+// TestRetainChanges adds, extends, shortens and removes a table's retention. None of that needs a
+// new table, and dropped ranges stay dropped.
 func TestRetainChanges(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -17,9 +17,9 @@ func TestRetainChanges(t *testing.T) {
 	spec.RangesMax, spec.Ahead = 0, 0
 	plan := func(days, today int64) string {
 		spec.Retain = days * microsPerDay
-		return fmt.Sprint(r.carryOut(Wanted{Tables: []TableSpec{spec}}, Micros(day(int(today)))))
+		return fmt.Sprint(r.reconcile(Wanted{Tables: []TableSpec{spec}}, Micros(day(int(today)))))
 	}
-	r.carryOut(Wanted{Tables: []TableSpec{spec}}, 0)
+	r.reconcile(Wanted{Tables: []TableSpec{spec}}, 0)
 	for d := 90; d < 100; d++ {
 		r.want(Done, EnsureRange{Table: "events", Value: day(d)})
 	}

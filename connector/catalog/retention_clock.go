@@ -1,7 +1,7 @@
 package catalog
 
-// The retention clock: it keeps a wrong time of day from dropping ranges. LowerFloor repairs a table
-// in which that has happened.
+// The retention clock, which keeps a wrong wall clock from dropping ranges. LowerFloor repairs a
+// table in which that has happened.
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 
 // Times are a node's clocks at one moment. They are equal unless some clock is or was wrong.
 type Times struct {
-	Now       Micros // the time of day, by the majority of the nodes
-	Timestamp Micros // what rows, reads and commands are stamped with
+	Now       Micros // the wall-clock time, as agreed by a quorum of the nodes
+	Timestamp Micros // the timestamp for rows, reads and commands
 	Retention Micros // the retention clock
 }
 
@@ -23,20 +23,20 @@ type Times struct {
 func TimesAt(now Micros) Times { return Times{now, now, now} }
 
 const (
-	// RetentionGrace is how far the time of day may be ahead of the retention clock and still count. It
-	// covers restarts and ordinary corrections of clocks.
+	// RetentionGrace is how far the wall clock may be ahead of the retention clock and still be
+	// trusted. It covers restarts and ordinary clock corrections.
 	RetentionGrace = Micros(30 * time.Minute / time.Microsecond)
-	// retentionSlew bounds the speed of the retention clock: it follows the time of day, but gains or
-	// loses no more than one part in so many against the monotonic clock.
+	// retentionSlew bounds the speed of the retention clock. It follows the wall clock, but gains
+	// or loses at most one part in retentionSlew against the monotonic clock.
 	retentionSlew = 100
-	// retentionSaved is how often the retention clock is stored at least. A restart of all nodes loses
-	// what it has advanced since.
+	// retentionSaved is the maximum interval at which the retention clock is stored. A restart of
+	// all nodes loses the progress since then.
 	retentionSaved = Micros(5 * time.Minute / time.Microsecond)
 )
 
-// RetentionClockAfter is what the retention clock shows when elapsed monotonic time has passed since
-// this node first saw its stored value. The time during which all nodes were down is not counted:
-// nothing but the time of day could measure it.
+// RetentionClockAfter returns the retention clock after elapsed monotonic time since this node
+// first saw its stored value. Time during which all nodes were down does not count, because only
+// the wall clock could measure it.
 func (s *Snapshot) RetentionClockAfter(elapsed time.Duration, now, timestamp Micros) Micros {
 	if s.RetentionClock == 0 {
 		return min(now, timestamp)
@@ -45,7 +45,7 @@ func (s *Snapshot) RetentionClockAfter(elapsed time.Duration, now, timestamp Mic
 	return min(max(now, s.RetentionClock+span-span/retentionSlew), s.RetentionClock+span+span/retentionSlew)
 }
 
-// micros converts a value or a span of the range column, which is a time.
+// micros converts a value or span of a time-typed range column to microseconds.
 func (t *Table) micros(v int64) Micros {
 	if t.Schema.Columns[t.Schema.Range.Column].Type.Kind == schema.Date {
 		return Micros(min(v, math.MaxInt64/microsPerDay) * microsPerDay)
@@ -53,8 +53,8 @@ func (t *Table) micros(v int64) Micros {
 	return Micros(v)
 }
 
-// RetentionTime is the time by which the table drops ranges. The grace is never longer than the
-// retention, so a clock that is ahead cannot drop the range of the present.
+// RetentionTime returns the time by which the table drops ranges. The grace is never longer than
+// the retention, so a clock that is ahead cannot drop the current range.
 func (t *Table) RetentionTime(at Times) Micros {
 	if t.Retain > 0 && at.Now-at.Retention > min(RetentionGrace, t.micros(t.Retain)) {
 		return at.Retention
@@ -62,8 +62,8 @@ func (t *Table) RetentionTime(at Times) Micros {
 	return at.Now
 }
 
-// FloorAhead reports whether the floor is above the present, so that new records would count as late.
-// Either a clock was ahead when ranges were dropped, or the clocks are far behind now.
+// FloorAhead reports whether the floor is above the present, so that new records would count as
+// late. Either a clock was ahead when ranges were dropped, or the clocks are far behind now.
 func (t *Table) FloorAhead(at Times) bool {
 	now := at.Now
 	if at.Retention-at.Now <= RetentionGrace {
@@ -77,7 +77,8 @@ func (t *Table) floorAbove(now Micros) bool {
 	return timed && t.Floor > present
 }
 
-// FloorAt is the floor that the table's retention gives at a time, whatever was dropped so far.
+// FloorAt returns the floor that the table's retention implies at a time, regardless of what has
+// been dropped.
 func (t *Table) FloorAt(now Micros) int64 {
 	value, timed := t.timeOf(now)
 	if !timed || t.Retain == 0 || value <= math.MinInt64+t.Retain {
@@ -86,11 +87,11 @@ func (t *Table) FloorAt(now Micros) int64 {
 	return t.Schema.Range.RangeOf(value - t.Retain)
 }
 
-// SetRetentionClock stores the retention clock. The catalog's leader advances it, and an operator who
-// confirms the time of day sets it to that.
+// SetRetentionClock stores the retention clock. The catalog's leader advances it, and an operator
+// can set it by confirming the wall-clock time.
 type SetRetentionClock struct {
 	From      Micros `json:"from"`                // the stored value that the proposer knows
-	To        Micros `json:"to"`                  // 0: no table has a retention
+	To        Micros `json:"to"`                  // 0 if no table has a retention
 	Confirmed bool   `json:"confirmed,omitempty"` // by an operator: From is not compared
 }
 
@@ -100,7 +101,7 @@ func (SetRetentionClock) Kind() Kind { return KindSetRetentionClock }
 func (cmd SetRetentionClock) apply(c *change) Result {
 	switch s := c.view(); {
 	case s.Format < FormatGuards:
-		return refuse(NotReady, "the retention clock starts as soon as every node has run this version of nyala")
+		return reject(NotReady, "the retention clock does not start until every node has been upgraded to data format 6")
 	case s.RetentionClock != cmd.From && !cmd.Confirmed:
 		return c.unchanged()
 	}
@@ -108,7 +109,7 @@ func (cmd SetRetentionClock) apply(c *change) Result {
 	return c.done()
 }
 
-// PlanClocks lowers floors that are above both the time of day and the retention clock. It also
+// PlanClocks lowers floors that are above both the wall clock and the retention clock. It also
 // starts, stores or stops that clock, which runs only while a table has a retention.
 func (s *Snapshot) PlanClocks(at Times) (commands []Command) {
 	if s.Format < FormatGuards {
@@ -130,7 +131,8 @@ func (s *Snapshot) PlanClocks(at Times) (commands []Command) {
 }
 
 // LowerFloor repairs a table whose floor a wrong clock has raised above the present. Dropped ranges
-// from Floor on that are not deleted yet return with their rows, and the others can be created again.
+// from Floor on that are not deleted yet return with their rows, and the others can be created
+// again.
 //
 // It is the only exception to the rule that a dropped range never returns. Nodes skip no record
 // while the floor is ahead (Table.FloorAhead), so none is both skipped and written.
@@ -147,11 +149,11 @@ func (cmd LowerFloor) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
 	case c.view().Format < FormatGuards:
-		return refuse(NotReady, "a floor can be lowered as soon as every node has run this version of nyala")
+		return reject(NotReady, "a floor cannot be lowered until every node has been upgraded to data format 6")
 	case !ok:
-		return refuse(TableNotFound, "there is no table %s", cmd.Table)
+		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case t.Schema.Range == nil || cmd.Floor != math.MinInt64 && t.Schema.Range.RangeOf(cmd.Floor) != cmd.Floor:
-		return refuse(Malformed, "table %s: no range begins at %d", t.Name, cmd.Floor)
+		return reject(Malformed, "table %s: no range starts at %d", t.Name, cmd.Floor)
 	case t.Floor != cmd.From || cmd.Floor >= t.Floor:
 		return c.unchanged()
 	}

@@ -29,10 +29,10 @@ func TestRetentionClockCommands(t *testing.T) {
 	r.want(NotReady, lower)
 	r.want(Done, RaiseFormat{FormatGuards})
 	r.want(Done, SetRetentionClock{To: 5})
-	r.want(Unchanged, SetRetentionClock{To: 6}) // of a leader that has not seen the last one
+	r.want(Unchanged, SetRetentionClock{To: 6}) // from a leader that has not seen the last one
 	r.want(Done, SetRetentionClock{To: 3, Confirmed: true})
 	r.want(Malformed, LowerFloor{Table: "events", From: 9 * microsPerDay, Floor: 7})
 	r.want(Done, lower)
 	r.want(Done, DropRanges{"events", 2 * microsPerDay})
-	r.want(Unchanged, lower) // a late copy
+	r.want(Unchanged, lower) // a late duplicate
 }

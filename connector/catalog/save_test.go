@@ -59,7 +59,7 @@ func (r *replica) restart(t testing.TB, fsys vfs.FS) *replica {
 	return next
 }
 
-// bytesOf is a catalog's state as a file would have it.
+// bytesOf encodes a catalog's state as its file would.
 func bytesOf(t rapid.TB, c *Catalog) []byte {
 	t.Helper()
 	c.mu.Lock()
@@ -132,7 +132,7 @@ func TestSaveAfterAFailedOne(t *testing.T) {
 	}
 }
 
-func TestCorruptFilesAreRefused(t *testing.T) {
+func TestCorruptFilesAreRejected(t *testing.T) {
 	mem := vfs.NewMem()
 	r := newReplica(t, mem)
 	r.initialise(3)
@@ -141,7 +141,7 @@ func TestCorruptFilesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, good, _ := r.Manifest()
-	refused := func(what string, b []byte) {
+	rejected := func(what string, b []byte) {
 		t.Helper()
 		if err := vfs.ReplaceFile(mem, "node/system/catalog", b); err != nil {
 			t.Fatal(err)
@@ -163,14 +163,14 @@ func TestCorruptFilesAreRefused(t *testing.T) {
 		if i%7 == 0 || i < imageHeader {
 			b := bytes.Clone(good)
 			b[i] ^= 0x20
-			refused(fmt.Sprintf("byte %d", i), b)
+			rejected(fmt.Sprintf("byte %d", i), b)
 		}
 	}
-	refused("empty", nil)
-	refused("cut", good[:len(good)-1])
-	refused("longer", append(bytes.Clone(good), 0))
+	rejected("empty", nil)
+	rejected("cut", good[:len(good)-1])
+	rejected("longer", append(bytes.Clone(good), 0))
 
-	// A state that its checksum vouches for, but that no log gives.
+	// A state with a valid checksum that no log could produce.
 	bad, err := parseImage(good)
 	if err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestCorruptFilesAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused("invariant", b)
+	rejected("invariant", b)
 }
 
 func TestRestoreNeverGoesBack(t *testing.T) {
@@ -240,7 +240,7 @@ func TestRun(t *testing.T) {
 		}
 		synctest.Wait()
 		r.propose(raise(12))
-		tell(c.due) // by an entry that came while the last save had begun and not ended
+		signal(c.due) // as by an entry that arrived during the last save
 		synctest.Wait()
 		if len(cuts) != 2 {
 			t.Errorf("saved %d times, want 2", len(cuts))
@@ -255,9 +255,9 @@ func TestRun(t *testing.T) {
 	})
 }
 
-// TestRunSoon: what a start begins with is in the file soon; checkpoints, which move every second,
-// are not.
-func TestRunSoon(t *testing.T) {
+// TestRunSavesViewChangesSoon: changes of the view, which a start depends on, are saved soon.
+// Checkpoints, which change every second, are not.
+func TestRunSavesViewChangesSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplica(t, vfs.NewMem())
 		ctx, cancel := context.WithCancel(t.Context())
@@ -287,9 +287,8 @@ func TestRunSoon(t *testing.T) {
 	})
 }
 
-// TestRunEnds: Run ends although the disk does not answer, which only the end of the process helps
-// against.
-func TestRunEnds(t *testing.T) {
+// TestRunReturnsDespiteHungDisk: Run returns although the disk hangs until the process exits.
+func TestRunReturnsDespiteHungDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := make(chan struct{})
 		faulty := vfs.NewFaulty(vfs.NewMem())
@@ -322,7 +321,7 @@ func TestRunReportsErrors(t *testing.T) {
 	})
 }
 
-// TestSlowDisk checks that nobody waits for a file but those who write it.
+// TestSlowDisk checks that only the file's writers wait for the disk.
 func TestSlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := make(chan struct{})

@@ -1,13 +1,13 @@
 package catalog
 
-// Hides the secrets of settings where those are printed.
+// Redacts secrets in printed settings.
 
 import "regexp"
 
-// secretSetting finds a secret, which is in base64, also in settings that are a string of JSON.
+// secretSetting matches a base64 secret, even in settings that are embedded in a JSON string.
 var secretSetting = regexp.MustCompile(`(hash_secret\\?":\\?")[A-Za-z0-9+/=]*`)
 
-// withoutSecrets is a connector's settings, or a command, with *** for each secret.
+// withoutSecrets replaces each secret in a connector's settings, or in a command, with ***.
 func withoutSecrets(settings string) string {
 	return secretSetting.ReplaceAllString(settings, "${1}***")
 }

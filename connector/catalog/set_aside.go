@@ -1,6 +1,6 @@
 package catalog
 
-// Takes back an intact catalog that an older release set aside.
+// Restores an intact catalog that an older release set aside.
 
 import (
 	"errors"
@@ -10,12 +10,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// DamagedSuffix ends the name of a catalog file that a node could not read, and set aside.
+// DamagedSuffix is appended to the name of a catalog file that a node could not read and set aside.
 const DamagedSuffix = ".damaged"
 
-// reinstate renames the set-aside file back if it is intact and nothing better has replaced it.
-// Releases before FormatGuards take a newer format for damage. They may also have rebuilt a catalog
-// from the log without the commands that they do not know: that one has an older format.
+// reinstate renames the set-aside file back if it is intact and no better one has replaced it.
+// Releases before FormatGuards treat a newer format as corruption. They may also have rebuilt a
+// catalog from the log without the commands that they do not know; such a catalog has an older
+// format.
 func (c *Catalog) reinstate() error {
 	aside := c.file + DamagedSuffix
 	kept, err := readFile(c.options.FS, aside)
@@ -37,7 +38,7 @@ func (c *Catalog) reinstate() error {
 	if err != nil {
 		return fmt.Errorf("catalog: file %s: %w", aside, err)
 	}
-	c.options.Logger.Warn("catalog that an older nyala set aside is intact, and is used again", "file", aside, "index", kept.durable.Index)
+	c.options.Logger.Warn("restored an intact catalog that an older nyala had set aside", "file", aside, "index", kept.durable.Index)
 	return nil
 }
 

@@ -10,18 +10,18 @@ import (
 	"nyala/store/schema"
 )
 
-// SettingsVersion is one version of the settings that decide what a connector makes of a record:
-// which row, or a dead letter.
+// SettingsVersion is one version of the settings that determine which row, or dead letter, a
+// connector produces from a record.
 type SettingsVersion struct {
-	Version  uint32 `json:"version"`  // entries carry it, tablets refuse those of an older one
-	Settings string `json:"settings"` // in one fixed form: under equal text every record becomes the same
-	Schema   uint32 `json:"schema"`   // version of the table's schema that records are decoded under
+	Version  uint32 `json:"version"`  // entries carry it, and tablets reject older versions
+	Settings string `json:"settings"` // in canonical form: equal text decodes every record identically
+	Schema   uint32 `json:"schema"`   // version of the table's schema with which records are decoded
 	Since    Micros `json:"since"`
-	// From is the offset in each source where the version begins, sorted by source. Below it an
-	// older version decides. In a source that is not listed this version decides about all records.
+	// From is the offset at which the version starts in each source, sorted by source. An older
+	// version applies below that offset. A source that is not listed starts at offset 0.
 	From []Position `json:"from,omitempty"`
-	// Replaced are the settings of the version before. They stay when that version is forgotten: a
-	// node with these in its file has an old file, not a new one.
+	// Replaced are the settings of the previous version. They are kept after that version is
+	// forgotten, so that a configuration file with them is recognized as old rather than new.
 	Replaced string `json:"replaced,omitempty"`
 }
 
@@ -36,8 +36,8 @@ func (p Position) source(connector string) offsets.Source {
 	return offsets.Source{Connector: connector, Topic: p.Topic, Partition: p.Partition}
 }
 
-// ComingSettings is a settings version on its way into force. Every tablet is being made to refuse
-// rows of older versions. Nodes decide under it once its beginning in each source is known.
+// ComingSettings is a pending settings version. Every tablet is being fenced against rows of older
+// versions. Nodes use it once its starting offset in each source is known.
 type ComingSettings struct {
 	Version  uint32 `json:"version"`
 	Settings string `json:"settings"`
@@ -45,11 +45,11 @@ type ComingSettings struct {
 	Since    Micros `json:"since"`
 }
 
-// InForce is the version in force.
+// InForce returns the active version.
 func (c *Connector) InForce() SettingsVersion { return c.Versions[len(c.Versions)-1] }
 
-// floor is the oldest settings version of the connector that tablets take: the newest one, also if
-// it is not in force yet.
+// floor returns the oldest settings version of the connector that tablets accept. That is the
+// newest version, even if it is still pending.
 func (c *Connector) floor() offsets.SettingsFloor {
 	f := offsets.SettingsFloor{Connector: c.Name, Version: c.InForce().Version}
 	if c.Coming != nil {
@@ -58,9 +58,9 @@ func (c *Connector) floor() offsets.SettingsFloor {
 	return f
 }
 
-// Floors are the settings floors that a new tablet of the table begins with, and one that was woken.
-// The leader prepares the tablets that are awake when a version begins to come, and not those that
-// are made or woken later.
+// Floors returns the settings floors that a new or woken tablet of the table starts with. The
+// leader fences only the tablets that are awake when a version becomes pending, not those created
+// or woken later.
 func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 	var list []offsets.SettingsFloor
 	for _, c := range s.Connectors {
@@ -71,9 +71,9 @@ func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 	return append(list, s.floorsOfDropped(table)...)
 }
 
-// TabletsHolding lists the tablets that hold what becomes of records for a table: the table's own
-// and those of the dead letters. Those that sleep are left out: the checkpoints are above all that
-// they hold, and they get the present settings floors and columns before they take rows again.
+// TabletsHolding lists the tablets that store a table's records: its own and those of the dead
+// letters. It omits sleeping tablets. The checkpoints are past all their records, and they get the
+// current settings floors and columns before they accept rows again.
 func (s *Snapshot) TabletsHolding(table string) []TabletID {
 	var list []TabletID
 	for _, t := range s.Tables {
@@ -91,8 +91,8 @@ func (s *Snapshot) TabletsHolding(table string) []TabletID {
 	return list
 }
 
-// OldestNeeded is the oldest version that may still decide about a record. Older ones decide only
-// about records below checkpoints.
+// OldestNeeded returns the oldest version that may still apply to a record. Older ones cover only
+// records below the checkpoints.
 func (c *Connector) OldestNeeded(checkpoint func(offsets.Source) (int64, bool)) uint32 {
 	for i := len(c.Versions) - 1; i > 0; i-- {
 		past := true
@@ -111,15 +111,15 @@ func (cmd ChangeSettings) apply(c *change) Result {
 	old, ok := c.view().Connector(cmd.Connector)
 	switch {
 	case !ok:
-		return refuse(ConnectorNotFound, "there is no connector %s", cmd.Connector)
+		return reject(ConnectorNotFound, "there is no connector %s", cmd.Connector)
 	case old.Coming != nil && *old.Coming == ComingSettings{cmd.Version, cmd.Settings, old.InForce().Schema, old.Coming.Since}:
 		return c.unchanged()
 	case old.Coming != nil:
-		return refuse(Conflict, "connector %s: its settings are being changed to version %d", old.Name, old.Coming.Version)
+		return reject(Conflict, "connector %s: its settings are being changed to version %d", old.Name, old.Coming.Version)
 	case cmd.Version != old.InForce().Version+1:
-		return refuse(Stale, "connector %s: got settings version %d, want %d", old.Name, cmd.Version, old.InForce().Version+1)
+		return reject(Stale, "connector %s: got settings version %d, want %d", old.Name, cmd.Version, old.InForce().Version+1)
 	case cmd.Settings == "" || cmd.Settings == old.InForce().Settings:
-		return refuse(Malformed, "connector %s: settings version %d has the settings of the one before", old.Name, cmd.Version)
+		return reject(Malformed, "connector %s: settings version %d is identical to the previous one", old.Name, cmd.Version)
 	}
 	next := *old
 	next.Coming = &ComingSettings{cmd.Version, cmd.Settings, old.InForce().Schema, c.now}
@@ -132,13 +132,13 @@ func (cmd SettleSettings) apply(c *change) Result {
 	old, ok := c.view().Connector(cmd.Connector)
 	switch {
 	case !ok:
-		return refuse(ConnectorNotFound, "there is no connector %s", cmd.Connector)
+		return reject(ConnectorNotFound, "there is no connector %s", cmd.Connector)
 	case old.Coming == nil && old.InForce().Version == cmd.Version:
 		return c.unchanged()
 	case old.Coming == nil || old.Coming.Version != cmd.Version:
-		return refuse(Stale, "connector %s: settings version %d is not what it changes to", old.Name, cmd.Version)
+		return reject(Stale, "connector %s: settings version %d is not pending", old.Name, cmd.Version)
 	case old.Coming.Schema != old.InForce().Schema:
-		return refuse(Conflict, "connector %s: settings version %d comes into force with the columns of table %s", old.Name, cmd.Version, old.Table)
+		return reject(Conflict, "connector %s: settings version %d must be activated with the columns of table %s", old.Name, cmd.Version, old.Table)
 	}
 	next := c.settled(old, cmd.From)
 	s := c.edit()
@@ -146,8 +146,8 @@ func (cmd SettleSettings) apply(c *change) Result {
 	return c.done()
 }
 
-// settled is the connector with its coming version in force. It begins behind the records that
-// tablets hold.
+// settled returns the connector with its pending version activated. The version starts after the
+// last stored record.
 func (c *change) settled(old *Connector, held []Position) *Connector {
 	next := *old
 	next.Versions = append(slices.Clone(old.Versions), SettingsVersion{
@@ -158,8 +158,8 @@ func (c *change) settled(old *Connector, held []Position) *Connector {
 	return &next
 }
 
-// beginnings is where the next settings version begins in each source: behind all records that
-// tablets hold, and not below a checkpoint or the beginning of an older version.
+// beginnings returns where the next settings version starts in each source: after all stored
+// records, and not below a checkpoint or the start of an older version.
 func (c *change) beginnings(old *Connector, held []Position) []Position {
 	from := map[offsets.Source]int64{}
 	raise := func(s offsets.Source, next int64) {
@@ -187,10 +187,10 @@ func (c *change) beginnings(old *Connector, held []Position) []Position {
 func (cmd ForgetSettings) apply(c *change) Result {
 	old, ok := c.view().Connector(cmd.Connector)
 	if !ok {
-		return refuse(ConnectorNotFound, "there is no connector %s", cmd.Connector)
+		return reject(ConnectorNotFound, "there is no connector %s", cmd.Connector)
 	}
 	if settled := old.OldestNeeded(c.checkpoints.Get); cmd.Below > settled {
-		return refuse(Conflict, "connector %s: records are left that settings version %d decides", old.Name, settled)
+		return reject(Conflict, "connector %s: settings version %d still applies to unprocessed records", old.Name, settled)
 	}
 	i, _ := slices.BinarySearchFunc(old.Versions, cmd.Below, func(d SettingsVersion, v uint32) int { return cmp.Compare(d.Version, v) })
 	if i == 0 {
@@ -203,7 +203,7 @@ func (cmd ForgetSettings) apply(c *change) Result {
 	return c.done()
 }
 
-// check reports what is wrong with a connector.
+// check verifies a connector.
 func (c *Connector) check(fault func(string, ...any)) {
 	if len(c.Versions) == 0 || c.Desired != Running && c.Desired != Paused {
 		fault("connector %s: %d settings versions, desired %q", c.Name, len(c.Versions), c.Desired)
@@ -211,13 +211,13 @@ func (c *Connector) check(fault func(string, ...any)) {
 	}
 	for i, d := range c.Versions {
 		if d.Version == 0 || i > 0 && d.Version <= c.Versions[i-1].Version {
-			fault("connector %s: settings version %d is 0, or not above the one before", c.Name, d.Version)
+			fault("connector %s: settings version %d is 0, or not above the previous one", c.Name, d.Version)
 		}
 		if i > 0 && d.Schema < c.Versions[i-1].Schema {
-			fault("connector %s: settings version %d is under schema version %d, the one before under %d", c.Name, d.Version, d.Schema, c.Versions[i-1].Schema)
+			fault("connector %s: settings version %d has schema version %d, but the previous one has %d", c.Name, d.Version, d.Schema, c.Versions[i-1].Schema)
 		}
 		if !slices.IsSortedFunc(d.From, func(a, b Position) int { return a.source("").Compare(b.source("")) }) {
-			fault("connector %s: the beginnings of settings version %d are not sorted", c.Name, d.Version)
+			fault("connector %s: the start offsets of settings version %d are not sorted", c.Name, d.Version)
 		}
 	}
 	if c.Coming != nil && c.Coming.Version != c.InForce().Version+1 {

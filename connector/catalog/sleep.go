@@ -1,42 +1,41 @@
 package catalog
 
-// Tablets that sleep: the commands Sleep and Wake.
+// Sleeping tablets: the commands Sleep and Wake.
 
 import (
 	"slices"
 	"time"
 )
 
-// A tablet that nobody writes sleeps: its Raft group does not run, and costs neither memory nor
-// heartbeats. Its leader has made the tablet's log refuse rows before (store/sleep.go), and all
-// replicas have the same rows in files. So any of them can answer a read.
+// An idle tablet sleeps: its Raft group does not run, and costs neither memory nor heartbeats. Its
+// leader has first closed the tablet's log to new rows (store/sleep.go), and all replicas have the
+// same rows in files, so any of them can serve a read.
 //
-// Rows that come late wake it. Then the leader opens the log again, with the catalog's clock as of the
-// Wake: whoever read the tablet while it slept was promised that no row is added up to that time.
-// Each Sleep and each Wake names how often the tablet was woken before. One that arrives too late
-// changes nothing.
+// Late rows wake it. The leader then reopens the log with the catalog's clock as of the Wake,
+// because readers of the sleeping tablet rely on no row being added up to that time. Each Sleep and
+// Wake carries the tablet's wake count, so a stale one has no effect.
 
-// Content is what a sleeping tablet has.
+// Content summarizes the data of a sleeping tablet.
 type Content struct {
-	Closed uint64 `json:"closed"` // index of the log entry behind which there are no rows
-	Last   Micros `json:"last"`   // no row is younger
+	Closed uint64 `json:"closed"` // index of the log entry after which there are no rows
+	Last   Micros `json:"last"`   // no row has a later timestamp
 	Rows   int64  `json:"rows"`
 	Dead   int64  `json:"dead,omitempty"` // rows in its files that were replaced or deleted
-	Bytes  int64  `json:"bytes"`          // of one replica's files
+	Bytes  int64  `json:"bytes"`          // size of one replica's files
 }
 
-// Sleep says that a tablet sleeps. It raises the catalog's clock to Content.Last: what is made later is
-// younger than all rows.
+// Sleep records that a tablet sleeps. It raises the catalog's clock to Content.Last, so that
+// everything created later is newer than all its rows.
 type Sleep struct {
 	Tablet  TabletID `json:"tablet"`
-	Wakes   uint32   `json:"wakes"` // the tablet's, as its log knows them
+	Wakes   uint32   `json:"wakes"` // the wake count according to the tablet's log
 	Content Content  `json:"content"`
 }
 
-// Wake wakes a tablet that has to take rows. The Result says how often it was woken, in Values.
+// Wake wakes a tablet so that it can accept rows.
 type Wake struct {
 	Tablet TabletID `json:"tablet"`
-	Wakes  uint32   `json:"wakes"` // as often as the proposer knows of; if it was woken since, nothing happens
+	Wakes  uint32   `json:"wakes"` // the wake count known to the proposer; if it is stale, nothing happens
 }
 
 // Kind implements Command.
@@ -49,13 +48,13 @@ func (cmd Sleep) apply(c *change) Result {
 	t, ok := c.view().Tablet(cmd.Tablet)
 	switch {
 	case !ok || t.ID == SystemTablet:
-		return refuse(TabletNotFound, "there is no tablet %d that may sleep", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d that may sleep", cmd.Tablet)
 	case t.Wakes != cmd.Wakes:
-		return refuse(Stale, "tablet %d: was woken %d times, got %d", t.ID, t.Wakes, cmd.Wakes)
+		return reject(Stale, "tablet %d: was woken %d times, got %d", t.ID, t.Wakes, cmd.Wakes)
 	case t.Asleep != nil:
 		return c.unchanged()
 	case t.replicasChange():
-		return refuse(Conflict, "tablet %d: its replicas are being changed", t.ID)
+		return reject(Conflict, "tablet %d: its replicas are being changed", t.ID)
 	}
 	next := *t
 	next.Asleep = &cmd.Content
@@ -66,11 +65,11 @@ func (cmd Sleep) apply(c *change) Result {
 func (cmd Wake) apply(c *change) Result {
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok || t.ID == SystemTablet {
-		return refuse(TabletNotFound, "there is no tablet %d that could be woken", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d that could be woken", cmd.Tablet)
 	}
 	switch {
 	case c.view().IsDropped(t):
-		return refuse(TabletNotFound, "the range of tablet %d was dropped", cmd.Tablet)
+		return reject(TabletNotFound, "the range of tablet %d was dropped", cmd.Tablet)
 	case t.Wakes != cmd.Wakes:
 		return c.unchanged()
 	}
@@ -79,9 +78,9 @@ func (cmd Wake) apply(c *change) Result {
 	return c.withTablet(&next)
 }
 
-// IsPresent tells whether records of now may belong to a range: it is not further ahead than ranges are
-// made, and ended less than a range or the given time ago. timed is false if the table's ranges are no
-// times.
+// IsPresent reports whether current records may belong to a range: it is no further ahead than
+// ranges are created, and it ended less than one range or the given duration ago. timed is false if
+// the table is not partitioned by time.
 func (t *Table) IsPresent(low, high int64, now Micros, after time.Duration) (present, timed bool) {
 	value, timed := t.timeOf(now)
 	if !timed {
@@ -92,8 +91,8 @@ func (t *Table) IsPresent(low, high int64, now Micros, after time.Duration) (pre
 	return value >= low-int64(t.Ahead+1)*every && min(before, value-every) < high, true
 }
 
-// planCleaning wakes tablets with many dead rows when their history has ended, so that their files are
-// written again. Each plan wakes a few, and none while the table has many ranges awake.
+// planCleaning wakes tablets with many dead rows once those have left the history, so that their
+// files are compacted. Each plan wakes only a few, and none while the table has many ranges awake.
 func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
 	if t.Schema.Range == nil {
 		return nil
@@ -117,22 +116,22 @@ func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
 
 const (
 	cleanedAtOnce = 4
-	staleShare    = 0.35                                      // of dead rows, as in store
-	staleAfter    = 10 * Micros(time.Minute/time.Microsecond) // behind the end of their history
+	staleShare    = 0.35                                      // fraction of dead rows, as in package store
+	staleAfter    = 10 * Micros(time.Minute/time.Microsecond) // after the end of their history
 )
 
-// isStale tells whether so many rows are dead that the files should be written again, and all of them
-// were dead at the horizon.
+// isStale reports whether enough rows are dead to warrant a compaction, and all of them were dead
+// at the horizon.
 func (c *Content) isStale(horizon Micros) bool {
 	return c.Last+staleAfter < horizon && float64(c.Dead) > staleShare*float64(c.Rows+c.Dead)
 }
 
-// replicasChange tells whether a replica is joining or leaving.
+// replicasChange reports whether a replica is joining or leaving.
 func (t *Tablet) replicasChange() bool {
 	return slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.Leaving || !r.Voter })
 }
 
-// Sleeps tells whether all tablets of a partition sleep.
+// Sleeps reports whether all tablets of a partition are asleep.
 func (s *Snapshot) Sleeps(p Partition) bool {
 	return !slices.ContainsFunc(p.Tablets, func(id TabletID) bool {
 		t, ok := s.Tablet(id)

@@ -81,9 +81,9 @@ func TestSleepingTabletIsWokenForNewMembers(t *testing.T) {
 	}
 }
 
-// TestDroppedRangesKeepNoOneUp: ranges that were dropped stay asleep until their history has ended. When a
-// node has lost its data, those that the table keeps get its new replicas all the same.
-func TestDroppedRangesKeepNoOneUp(t *testing.T) {
+// TestDroppedRangesDoNotBlockRepair: dropped ranges stay asleep until their history has passed.
+// When a node has lost its data, the retained ranges still get its new replicas.
+func TestDroppedRangesDoNotBlockRepair(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(4)
 	r.want(Done, CreateTable{events("events", 1, 1)})
@@ -105,8 +105,8 @@ func TestDroppedRangesKeepNoOneUp(t *testing.T) {
 	}
 }
 
-// TestDeadRowsAreCleaned: a tablet that went to sleep with many dead rows is woken when their history
-// has ended, and only then.
+// TestDeadRowsAreCleaned: a tablet that went to sleep with many dead rows is woken when their
+// history has ended, and only then.
 func TestDeadRowsAreCleaned(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -121,10 +121,10 @@ func TestDeadRowsAreCleaned(t *testing.T) {
 		dead[id] = n
 	}
 	wanted := Wanted{Tables: []TableSpec{spec}}
-	if got := r.carryOut(wanted, Micros(day(5))+Micros(time.Hour.Microseconds())); len(got) != 0 {
-		t.Errorf("while readers may ask for the dead rows: got %s", got)
+	if got := r.reconcile(wanted, Micros(day(5))+Micros(time.Hour.Microseconds())); len(got) != 0 {
+		t.Errorf("while readers may need the dead rows: got %s", got)
 	}
-	r.carryOut(wanted, Micros(day(5))+Micros(2*time.Hour.Microseconds()))
+	r.reconcile(wanted, Micros(day(5))+Micros(2*time.Hour.Microseconds()))
 	for id, n := range dead {
 		if tablet, _ := r.Snapshot().Tablet(id); (tablet.Asleep == nil) != (n == 9) {
 			t.Errorf("with %d dead rows for 10 others: got asleep %v", n, tablet.Asleep)
@@ -132,9 +132,9 @@ func TestDeadRowsAreCleaned(t *testing.T) {
 	}
 }
 
-// TestDroppedRangesKeepNoNode: a node is drained and removed while it has replicas of ranges that were
-// dropped, and are kept for reads of the past.
-func TestDroppedRangesKeepNoNode(t *testing.T) {
+// TestDroppedRangesDoNotBlockNodeRemoval: a node is drained and removed while it has replicas of
+// dropped ranges that are kept for historical reads.
+func TestDroppedRangesDoNotBlockNodeRemoval(t *testing.T) {
 	h := newHealed(t, 4, 0, 2, 3)
 	h.settle()
 	for _, t := range h.Snapshot().Tablets {

@@ -11,29 +11,30 @@ import (
 	"nyala/store/schema"
 )
 
-// TabletID is a tablet's number and its Raft group's. Ids are never given twice.
+// TabletID identifies a tablet and its Raft group. Ids are never reused.
 type TabletID uint64
 
 // SystemTablet is the group that replicates the catalog itself.
 const SystemTablet TabletID = 1
 
-// TableID numbers tables for ever: a table that was dropped and made again has another one.
+// TableID identifies a table. Ids are never reused, so a table that is dropped and recreated gets a
+// new one.
 type TableID uint64
 
 // Micros is a time in microseconds since 1970 UTC.
 type Micros int64
 
-// NodeState is what the cluster last knew of a node.
+// NodeState is the last known state of a node.
 type NodeState string
 
-// The states of a node. Draining lasts until it is taken back, also over restarts of the node.
+// The states of a node. Draining lasts until it is cancelled, even across restarts of the node.
 const (
 	NodeUp       NodeState = "up"
 	NodeDown     NodeState = "down"
 	NodeDraining NodeState = "draining"
 )
 
-// Desired is what a connector should do.
+// Desired is the desired state of a connector.
 type Desired string
 
 // The desired states of a connector.
@@ -42,14 +43,15 @@ const (
 	Paused  Desired = "paused"
 )
 
-// Cluster names the cluster. ID is random, made at the first start; data of another one is refused.
+// Cluster identifies the cluster. ID is generated randomly at the first start, and data with
+// another ID is rejected.
 type Cluster struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
 	Created Micros `json:"created"`
 }
 
-// Member is one replica as Raft names it: a node's name and the incarnation of its data directory.
+// Member identifies a replica in Raft: a node's name and the incarnation of its data directory.
 type Member struct {
 	Node        string `json:"node"`
 	Incarnation string `json:"incarnation"`
@@ -65,58 +67,58 @@ func (m Member) compare(o Member) int {
 // Node is one machine of the cluster.
 type Node struct {
 	Name        string    `json:"name"`
-	Incarnation string    `json:"incarnation"` // of the data directory it runs on
+	Incarnation string    `json:"incarnation"` // identifies its current data directory
 	Peer        string    `json:"peer"`
 	HTTP        string    `json:"http"`
 	Rack        string    `json:"rack,omitempty"`
-	Registered  Micros    `json:"registered"` // this incarnation, the first time
+	Registered  Micros    `json:"registered"` // when this incarnation first registered
 	State       NodeState `json:"state"`
-	Since       Micros    `json:"since"`               // of State
-	Past        []string  `json:"past,omitempty"`      // incarnations that were replaced; they never come back
-	Successor   string    `json:"successor,omitempty"` // the node that takes what this one has; "" means any. Only of one that is drained
+	Since       Micros    `json:"since"`               // when State last changed
+	Past        []string  `json:"past,omitempty"`      // replaced incarnations, which can never rejoin
+	Successor   string    `json:"successor,omitempty"` // for a draining node: the node that takes its replicas, or "" for any
 }
 
 // Member is the node as a member of groups.
 func (n *Node) Member() Member { return Member{n.Name, n.Incarnation} }
 
-// TableSpec is what a table was defined as.
+// TableSpec is a table's definition.
 type TableSpec struct {
 	Name      string         `json:"name"`
 	Schema    *schema.Schema `json:"schema"` // columns with ids, key, hash, range
 	Replicas  int            `json:"replicas"`
 	History   time.Duration  `json:"history,omitempty"`
-	Ahead     int            `json:"ahead,omitempty"`     // range partitions made before their time comes
-	Retain    int64          `json:"retain,omitempty"`    // in the range column's unit; 0 keeps for ever
-	RangesMax int            `json:"rangesMax,omitempty"` // partitions the table may have; 0 means as WithDefaults sets it
+	Ahead     int            `json:"ahead,omitempty"`     // number of range partitions to create ahead of time
+	Retain    int64          `json:"retain,omitempty"`    // in the range column's unit; 0 means forever
+	RangesMax int            `json:"rangesMax,omitempty"` // maximum number of partitions; 0 means the value from WithDefaults
 }
 
-// Table is a table as it is.
+// Table is the current state of a table.
 type Table struct {
 	ID      TableID `json:"id"`
 	Created Micros  `json:"created"`
 	TableSpec
-	// Partitions, by Low. A table without ranges has exactly one.
+	// Partitions are sorted by Low. A table without ranges has exactly one.
 	Partitions []Partition `json:"partitions"`
-	// Floor is where rows begin to be kept: below it partitions were dropped and are never made
-	// again. It is the smallest int64 at first.
+	// Floor is the lower bound of the retained rows. Partitions below it were dropped, and are
+	// never recreated. It starts as the smallest int64.
 	Floor int64 `json:"floor"`
-	// Refused are lower bounds of range partitions that were refused because the table had too
-	// many. They stay refused: their records are dead letters, and would be there twice if a replay
-	// found room.
+	// Refused are the lower bounds of range partitions that were rejected because the table had too
+	// many. The rejection is permanent: their records are dead letters, and would be duplicated if
+	// a later attempt to ingest them succeeded.
 	Refused []int64 `json:"refused,omitempty"`
-	// Dropped are ranges below Floor that reads of the past may still ask for, the oldest first.
+	// Dropped are the ranges below Floor that historical reads may still need, oldest first.
 	Dropped []DroppedRange `json:"dropped,omitempty"`
-	// Forgotten is when the last range was dropped that is deleted by now. A read as of then or before would
-	// lack its rows. It is noted from FormatRecords on.
+	// Forgotten is the drop time of the most recently deleted range. A read at or before that time
+	// would lack its rows. It is recorded from FormatRecords on.
 	Forgotten Micros `json:"forgotten,omitempty"`
-	// Writers have written the table by hand. The one that wrote last is the last.
+	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
-	// Change is a new version of the schema on its way; nil when none is.
+	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
 }
 
-// Partition is one range partition: rows whose range column is in [Low, High), one tablet a bucket.
-// The only partition of a table without ranges has Low = High = 0.
+// Partition is one range partition: the rows whose range column is in [Low, High), with one tablet
+// per bucket. The only partition of a table without ranges has Low = High = 0.
 type Partition struct {
 	Low     int64      `json:"low"`
 	High    int64      `json:"high"`
@@ -140,8 +142,8 @@ func (t *Table) Partition(v int64) (Partition, bool) {
 	return t.Partitions[i], true
 }
 
-// Replica is one copy of a tablet. It is joining until Voter is true, and then leaving once its
-// replacement was decided.
+// Replica is one copy of a tablet. It is joining until Voter is true, and leaving once its
+// replacement has been decided.
 type Replica struct {
 	Member
 	Voter   bool `json:"voter,omitempty"`
@@ -155,31 +157,32 @@ type Tablet struct {
 	Bucket int      `json:"bucket,omitempty"`
 	Low    int64    `json:"low,omitempty"`
 	High   int64    `json:"high,omitempty"`
-	// Replicas is the union of what the group has and what it should have, by member: a node runs
-	// the tablet as long as it is listed. The group's leader adds those that join, and removes
-	// those that leave.
+	// Replicas is the union of the group's actual and desired members, sorted by member. A node
+	// runs the tablet as long as it is listed. The group's leader adds the joining replicas, and
+	// removes the leaving ones.
 	Replicas []Replica `json:"replicas"`
-	// Bootstrap are the members that create the group, all with this same list. It is empty as soon
-	// as the group reported its membership, for then a replica with no log joins: one that created
-	// it anew could vote for a log without entries that it had acknowledged in an earlier life.
+	// Bootstrap lists the members that create the group, each with this same list. It is cleared
+	// once the group has reported its membership, after which a replica without a log must join. If
+	// it bootstrapped the group again, it could vote for a log that lacks entries that it had
+	// acknowledged earlier.
 	Bootstrap []Member `json:"bootstrap,omitempty"`
-	// Fences are the decisions that the tablet refused from its birth. They never change: every
-	// replica begins with them.
+	// Fences are the settings floors that the tablet was created with. They never change, and every
+	// replica starts with them.
 	Fences []offsets.SettingsFloor `json:"fences,omitempty"`
-	// Schema is the version of the table's schema that the tablet was made with. It never changes:
-	// what came later is in its log.
+	// Schema is the schema version that the tablet was created with. It never changes; later
+	// versions are in the tablet's log.
 	Schema uint32 `json:"schema"`
-	// MembersIndex is the index of the membership that was last reported; older reports are
-	// refused.
+	// MembersIndex is the index of the last reported membership. Older reports are rejected.
 	MembersIndex uint64 `json:"membersIndex,omitempty"`
-	// Leader is the node that should lead, so that leaders are spread.
+	// Leader is the preferred leader, chosen to balance leaders across nodes.
 	Leader string `json:"leader"`
-	// Asleep is what the tablet has if its group does not run (sleep.go); nil: it is awake.
+	// Asleep summarizes the tablet while its group is stopped (sleep.go). It is nil if the tablet
+	// is awake.
 	Asleep *Content `json:"asleep,omitempty"`
-	// Wakes is how often it was woken, and Woken the catalog's clock at the last time.
+	// Wakes counts how often it was woken, and Woken is the catalog's clock at the last wake.
 	Wakes uint32 `json:"wakes,omitempty"`
 	Woken Micros `json:"woken,omitempty"`
-	// Recovered is set while the tablet goes on from its last replica (recover.go).
+	// Recovered is set while the tablet is recovering from its last replica (recover.go).
 	Recovered *Recovered `json:"recovered,omitempty"`
 }
 
@@ -192,8 +195,8 @@ func (t *Tablet) Replica(m Member) (Replica, bool) {
 	return t.Replicas[i], true
 }
 
-// BootstrapFor is what the member m must create the group with if it has no log of it: nil means
-// that it joins, and waits for the leader.
+// BootstrapFor returns the members with which m must create the group if it has no log for it. nil
+// means that m joins, and waits for the leader.
 func (t *Tablet) BootstrapFor(m Member) []Member {
 	if !slices.Contains(t.Bootstrap, m) {
 		return nil
@@ -201,53 +204,53 @@ func (t *Tablet) BootstrapFor(m Member) []Member {
 	return t.Bootstrap
 }
 
-// Connector is what the cluster keeps of a connector: those of its settings that decide about
-// records. The others, such as its topics, are in the configuration file only.
+// Connector is the replicated state of a connector, with the settings that affect how records are
+// decoded. Other settings, such as its topics, are only in the configuration file.
 type Connector struct {
 	Name    string  `json:"name"`
 	Table   string  `json:"table"`
 	Desired Desired `json:"desired"`
-	Since   Micros  `json:"since"` // of Desired
-	// Life is the first settings version of the connector, if one of its name was dropped before;
-	// else 0. It tells the two apart.
+	Since   Micros  `json:"since"` // when Desired last changed
+	// Life is the connector's first settings version if an earlier connector of the same name was
+	// dropped, and otherwise 0. It distinguishes the two.
 	Life uint32 `json:"life,omitempty"`
-	// Versions are the versions of its settings that may still decide on a record, oldest first.
-	// The last one is in force; nodes go by it and not by their file, so that all of them decide
-	// alike while they are restarted one after the other.
+	// Versions are the settings versions that may still apply to a record, oldest first. The last
+	// one is active. Nodes use it instead of their configuration files, so that they all decode
+	// alike during a rolling restart.
 	Versions []SettingsVersion `json:"decisions"`
-	Coming   *ComingSettings   `json:"change,omitempty"` // to the next version; nil when none is under way
-	// Reread are the checkpoints from before a recovery, sorted by source. Below them records are read
-	// again that were decided before.
+	Coming   *ComingSettings   `json:"change,omitempty"` // the pending version, or nil
+	// Reread are the checkpoints from before a recovery, sorted by source. Records below them were
+	// already processed once, and are being read again.
 	Reread []Position `json:"reread,omitempty"`
-	// Topics are the names of the topics that it has read, sorted. Truncations has the recent ones of
-	// each source, oldest first. Both are noted from FormatGuards on.
+	// Topics are the sorted names of the topics that it has read. Truncations has each source's
+	// recent truncations, oldest first. Both are recorded from FormatGuards on.
 	Topics      []string     `json:"topics,omitempty"`
 	Truncations []Truncation `json:"truncations,omitempty"`
 }
 
-// Snapshot is an immutable view of the catalog: nothing that is reachable from it ever changes, and
-// nobody may change it. All lists are sorted by name or id.
+// Snapshot is an immutable view of the catalog. Nothing reachable from it ever changes, and callers
+// must not modify it. All lists are sorted by name or id.
 type Snapshot struct {
-	Format     int     `json:"format"`     // what all nodes know (format.go); RaiseFormat raises it
-	Generation uint64  `json:"generation"` // index of the entry that made the last change
+	Format     int     `json:"format"`     // the format that all nodes support (format.go); raised by RaiseFormat
+	Generation uint64  `json:"generation"` // index of the last entry that changed the view
 	Cluster    Cluster `json:"cluster"`
 	NextTable  TableID `json:"nextTable"`
-	// NextTablet is above every tablet that this view knows of. A lower one that is not in Tablets
-	// was dropped.
+	// NextTablet is above every tablet id in this view. A lower id that is not in Tablets was
+	// dropped.
 	NextTablet TabletID     `json:"nextTablet"`
 	Nodes      []*Node      `json:"nodes"`
 	Tables     []*Table     `json:"tables"`
 	Tablets    []*Tablet    `json:"tablets"`
 	Connectors []*Connector `json:"connectors"`
-	// DroppedConnectors went with their tables. They are sorted by name and table.
+	// DroppedConnectors were dropped with their tables. They are sorted by name and table.
 	DroppedConnectors []DroppedConnector `json:"droppedConnectors,omitempty"`
-	// Holds are the times of long reads, one a node.
+	// Holds are the history holds of long reads, one per node.
 	Holds []HoldHistory `json:"holds,omitempty"`
-	// RemovedNodes left the cluster for good. They are sorted by name.
+	// RemovedNodes were permanently removed from the cluster. They are sorted by name.
 	RemovedNodes []RemovedNode `json:"removedNodes,omitempty"`
-	// RetentionClock is how far retention has counted (retention_clock.go); 0: it does not run.
+	// RetentionClock is the stored retention clock (retention_clock.go), or 0 if it is not running.
 	RetentionClock Micros `json:"retentionClock,omitempty"`
-	// Clock is in the file only: the latest clock of all commands applied.
+	// Clock is the latest time of any applied command. It is set only in the file.
 	Clock Micros `json:"clock,omitempty"`
 
 	superseded chan struct{}
@@ -257,7 +260,7 @@ func newSnapshot() *Snapshot {
 	return &Snapshot{Format: FirstFormat, NextTable: 1, NextTablet: SystemTablet + 1, superseded: make(chan struct{})}
 }
 
-// edit is a copy whose lists may be changed; what they point to may not.
+// edit returns a shallow copy. Its lists may be modified, but not their elements.
 func (s *Snapshot) edit() *Snapshot {
 	c := *s
 	c.superseded = make(chan struct{})
@@ -290,8 +293,8 @@ func (s *Snapshot) Table(name string) (*Table, bool) {
 	return s.Tables[i], true
 }
 
-// Tablet finds a tablet by its id. Ids rise by at least one, so the first and the last say where it can
-// be. Few are missing, and loops ask for each of 40,000.
+// Tablet finds a tablet by its id. Ids are strictly increasing, so the first and last id bound its
+// position. This matters because few ids are missing, and loops look up each of 40,000 tablets.
 func (s *Snapshot) Tablet(id TabletID) (*Tablet, bool) {
 	n := TabletID(len(s.Tablets))
 	if n == 0 || id < s.Tablets[0].ID || id > s.Tablets[n-1].ID {
@@ -329,7 +332,7 @@ func find[T any, K cmp.Ordered](list []*T, key K, of func(*T) K) (*T, bool) {
 	return list[i], true
 }
 
-// put replaces the element with e's key, or inserts e at its place.
+// put replaces the element with e's key, or inserts e in sorted order.
 func put[T any, K cmp.Ordered](list []*T, e *T, of func(*T) K) []*T {
 	i, ok := search(list, of(e), of)
 	if ok {

@@ -1,11 +1,12 @@
 package catalog
 
-// What a connector remembers of its sources besides checkpoints: topic names and truncations.
+// A connector's state for its sources, other than checkpoints: topic names and truncations.
 
 import "slices"
 
-// NoteTopic records that a connector has read a topic of this name. Checkpoints know topics by id
-// only, so they cannot tell a recreated or migrated topic from one that is read for the first time.
+// NoteTopic records that a connector has read a topic of this name. Checkpoints identify topics by
+// id only, so they cannot distinguish a recreated or migrated topic from one that is read for the
+// first time.
 type NoteTopic struct {
 	Connector string `json:"connector"`
 	Topic     string `json:"topic"`
@@ -19,12 +20,12 @@ type BeginTruncation struct {
 	At        Position `json:"at"` // Next is the offset after the truncation
 }
 
-// Truncation is remembered until the checkpoint has passed it and its source has a newer one. A
-// recovery may send a forgotten one again. It takes the bound of the next: the tablets in between
-// have applied that, so their ledgers deduplicate it.
+// Truncation is kept until the checkpoint has passed it and its source has a newer one. A recovery
+// may resend a forgotten truncation, which then gets the next one's bound. The tablets in between
+// have applied that next one, so their ledgers deduplicate it.
 type Truncation struct {
 	Position
-	Below TabletID `json:"below"` // it empties the tablets with a lower id
+	Below TabletID `json:"below"` // the truncation empties the tablets with a lower id
 }
 
 // Kind implements Command.
@@ -38,9 +39,9 @@ func (k *Connector) HasRead(topic string) bool {
 }
 
 func (cmd NoteTopic) apply(c *change) Result {
-	old, refused := c.connectorToNote(cmd.Connector)
+	old, rejected := c.connectorToNote(cmd.Connector)
 	if old == nil {
-		return refused
+		return rejected
 	}
 	i, found := slices.BinarySearch(old.Topics, cmd.Topic)
 	if found {
@@ -51,7 +52,7 @@ func (cmd NoteTopic) apply(c *change) Result {
 	return c.withConnector(&next)
 }
 
-// apply returns the bound of the tablets as the only value.
+// apply returns the tablet bound as the only value.
 func (cmd BeginTruncation) apply(c *change) Result {
 	old, r := c.connectorToNote(cmd.Connector)
 	if old == nil {
@@ -73,19 +74,19 @@ func (cmd BeginTruncation) apply(c *change) Result {
 	return r
 }
 
-// connectorToNote finds the connector of these commands, or rejects them.
+// connectorToNote finds the connector for NoteTopic and BeginTruncation, or returns a rejection.
 func (c *change) connectorToNote(name string) (*Connector, Result) {
 	if c.view().Format < FormatGuards {
-		return nil, refuse(NotReady, "connector %s: not every node has run this version of nyala yet", name)
+		return nil, reject(NotReady, "connector %s: not every node has been upgraded to data format 6 yet", name)
 	}
 	k, ok := c.view().Connector(name)
 	if !ok {
-		return nil, refuse(ConnectorNotFound, "there is no connector %s", name)
+		return nil, reject(ConnectorNotFound, "there is no connector %s", name)
 	}
 	return k, Result{}
 }
 
-// withConnector ends a command that changed one connector.
+// withConnector completes a command that changed one connector.
 func (c *change) withConnector(next *Connector) Result {
 	s := c.edit()
 	s.Connectors = put(s.Connectors, next, connectorName)

@@ -1,32 +1,34 @@
 package catalog
 
-// Relieves nodes whose disks are much fuller than others.
+// Moves replicas off nodes whose disks are much fuller than others.
 
-// Storage is what the nodes have said of their disks.
+// Storage is the disk usage that the nodes have reported.
 type Storage struct {
-	Nodes map[string]NodeStorage // one that did not answer is not in it
-	Bytes map[TabletID]int64     // of a replica of each tablet that is awake
-	// Fresh says that no replica has moved since shortly before the nodes were asked.
+	Nodes map[string]NodeStorage // omits nodes that did not respond
+	Bytes map[TabletID]int64     // size of one replica of each awake tablet
+	// Fresh means that no replica has moved since shortly before the nodes were queried.
 	Fresh bool
-	// Returning says that a node is back after its repair, and may not have told its spare files yet.
+	// Returning means that a node is back after its replicas were re-replicated, and may not have
+	// reported its spare files yet.
 	Returning bool
 }
 
-// NodeStorage is the disks of a node's tablets together.
+// NodeStorage is the combined usage of a node's tablet disks.
 type NodeStorage struct {
 	Used, Limit int64             // bytes; at Limit the node stops reading from Kafka
-	Spare       map[TabletID]bool // tablets of which it still has files
+	Spare       map[TabletID]bool // tablets for which it still has files
 }
 
-// Shares of NodeStorage.Limit. The gaps between them keep a replica from going back and forth.
+// Fractions of NodeStorage.Limit. The gaps between them keep a replica from moving back and forth.
 const (
-	crowdedFrom = 0.9  // a node gives replicas away
-	roomyBelow  = 0.8  // a node takes them, as long as it stays below
-	fullerBy    = 0.05 // two nodes that differ by less are equally full
+	crowdedFrom  = 0.9  // a node sheds replicas from this level
+	receiveBelow = 0.8  // a node receives replicas as long as it stays below this level
+	fullerBy     = 0.05 // nodes that differ by less count as equally full
 )
 
-// fill is the share of its limit that a node uses with so many more bytes, 0 if nobody knows.
-func (c *carrier) fill(more int64) float64 {
+// fill returns the fraction of its limit that a node would use with more additional bytes, or 0 if
+// unknown.
+func (c *nodeLoad) fill(more int64) float64 {
 	if c.storage.Limit <= 0 {
 		return 0
 	}
@@ -40,13 +42,14 @@ func (h *healer) bytesOf(t *Tablet) int64 {
 	return h.Storage.Bytes[t.ID]
 }
 
-// hasRoom tells whether a replica may move only to even out the numbers.
-func (h *healer) hasRoom(t *Tablet, p pair) bool {
+// hasCapacity reports whether the target has enough disk space for a move that only balances the
+// nodes.
+func (h *healer) hasCapacity(t *Tablet, p pair) bool {
 	after := p.least.fill(h.bytesOf(t))
-	return after < roomyBelow || after < p.most.fill(-h.bytesOf(t))+fullerBy
+	return after < receiveBelow || after < p.most.fill(-h.bytesOf(t))+fullerBy
 }
 
-// relieve moves the largest replicas of crowded nodes to nodes with room.
+// relieve moves the largest replicas of nearly full nodes to nodes with free space.
 func (h *healer) relieve() {
 	if !h.Storage.Fresh || h.changing > 0 {
 		return
@@ -60,13 +63,13 @@ func (h *healer) relieve() {
 	}
 }
 
-func (h *healer) largestToMove(from *carrier) (found *Tablet, to *carrier) {
+func (h *healer) largestToMove(from *nodeLoad) (found *Tablet, to *nodeLoad) {
 	var most int64
 	for _, t := range h.Tablets {
 		bytes := h.bytesOf(t)
 		for _, c := range h.nodes {
 			better := bytes > most || t == found && c.fill(bytes) < to.fill(bytes)
-			if better && c.storage.Limit > 0 && c.fill(bytes) < roomyBelow && h.mayMove(t, pair{from, c}) {
+			if better && c.storage.Limit > 0 && c.fill(bytes) < receiveBelow && h.mayMove(t, pair{from, c}) {
 				found, to, most = t, c, bytes
 			}
 		}

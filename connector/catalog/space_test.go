@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestCrowdedNodeIsRelieved: one node has a small disk, and tablets have all sizes. Replicas leave it
-// until it has room, and then nothing moves any more. If all disks are as full, nothing moves at all.
+// TestCrowdedNodeIsRelieved: one node has a small disk, and tablets vary in size. Replicas leave it
+// until it has free space, and then stop. If all disks are equally full, nothing moves.
 func TestCrowdedNodeIsRelieved(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 18))

@@ -1,6 +1,6 @@
 package catalog
 
-// What a table may be: bounds and defaults.
+// Limits and defaults of table definitions.
 
 import (
 	"fmt"
@@ -9,46 +9,46 @@ import (
 	"nyala/store/schema"
 )
 
-// Bounds of what a table may be. Apply refuses beyond them, so they belong to command version 1.
+// Limits of a table definition. Apply enforces them, so they are part of command version 1.
 const (
-	nameMax       = 255
-	replicasMax   = 15
-	bucketsMax    = 4096
-	aheadMax      = 1000
-	rangesMaxMost = 100_000
-	// refusedMax bounds Table.Refused, which every state file carries: 32 KiB a table.
-	refusedMax = 4096
-	// tabletsOfRanges is how many tablets a table with ranges may have before WithDefaults stops
-	// it: each costs every node that holds it memory and heartbeats, and wrong times in records can
-	// ask for any number.
+	nameMax        = 255
+	replicasMax    = 15
+	bucketsMax     = 4096
+	aheadMax       = 1000
+	rangesMaxLimit = 100_000
+	// rejectedMax bounds Table.Refused, which is in every state file: 32 KiB per table.
+	rejectedMax = 4096
+	// tabletsOfRanges is the default limit on the tablets of a table with ranges (WithDefaults).
+	// Each costs memory and heartbeats on every node that holds it, and wrong times in records
+	// could create any number.
 	tabletsOfRanges = 1024
 )
 
 const microsPerDay = 24 * 60 * 60 * 1_000_000
 
-// WithDefaults fills what a definition leaves open. The proposer does it, never Apply: a later
-// release may choose otherwise.
+// WithDefaults fills in the fields that a definition omits. The proposer calls it, never Apply,
+// because a later release may choose other defaults.
 func (s TableSpec) WithDefaults() TableSpec {
 	if s.RangesMax == 0 && s.Schema != nil && s.Schema.Range != nil {
 		s.RangesMax = max(tabletsOfRanges/max(s.Schema.Buckets, 1), 16)
 		if every := s.Schema.Range.Every; s.Retain > 0 && every > 0 {
-			kept := min(s.Retain/every, rangesMaxMost/2) + int64(s.Ahead)
+			kept := min(s.Retain/every, rangesMaxLimit/2) + int64(s.Ahead)
 			s.RangesMax = max(s.RangesMax, int(kept+kept/4)+2) // a quarter more for late data
 		}
-		s.RangesMax = min(s.RangesMax, rangesMaxMost)
+		s.RangesMax = min(s.RangesMax, rangesMaxLimit)
 	}
 	return s
 }
 
-// Validate returns what is wrong with s, or nil. RangesMax must have been set.
+// Validate returns an error if s is invalid. RangesMax must be set.
 func (s TableSpec) Validate() error {
 	switch {
 	case s.Name == "" || len(s.Name) > nameMax:
 		return fmt.Errorf("catalog: table %q: the name has %d bytes, want 1 to %d", s.Name, len(s.Name), nameMax)
 	case s.Schema == nil:
-		return fmt.Errorf("catalog: table %s: a schema is needed", s.Name)
+		return fmt.Errorf("catalog: table %s: a schema is required", s.Name)
 	case s.Replicas < 1 || s.Replicas > replicasMax || s.Replicas%2 == 0:
-		return fmt.Errorf("catalog: table %s: got %d replicas, want an odd number of 1 to %d", s.Name, s.Replicas, replicasMax)
+		return fmt.Errorf("catalog: table %s: got %d replicas, want an odd number from 1 to %d", s.Name, s.Replicas, replicasMax)
 	case s.Schema.Buckets > bucketsMax:
 		return fmt.Errorf("catalog: table %s: got %d buckets, want at most %d", s.Name, s.Schema.Buckets, bucketsMax)
 	case s.History < 0 || s.Retain < 0 || s.Ahead < 0 || s.Ahead > aheadMax:
@@ -59,8 +59,8 @@ func (s TableSpec) Validate() error {
 	}
 	if hasRange := s.Schema.Range != nil; !hasRange && (s.Ahead != 0 || s.Retain != 0 || s.RangesMax != 0) {
 		return fmt.Errorf("catalog: table %s: ahead, retain and a limit of ranges need a range", s.Name)
-	} else if hasRange && (s.RangesMax < 1 || s.RangesMax > rangesMaxMost) {
-		return fmt.Errorf("catalog: table %s: got a limit of %d ranges, want 1 to %d", s.Name, s.RangesMax, rangesMaxMost)
+	} else if hasRange && (s.RangesMax < 1 || s.RangesMax > rangesMaxLimit) {
+		return fmt.Errorf("catalog: table %s: got a limit of %d ranges, want 1 to %d", s.Name, s.RangesMax, rangesMaxLimit)
 	}
 	for _, c := range s.Schema.Columns {
 		if err := validateDefault(c); err != nil {
@@ -70,23 +70,23 @@ func (s TableSpec) Validate() error {
 	return nil
 }
 
-// validateDefault refuses what would not come back out of the state's JSON as it went in, or could
-// not be printed.
+// validateDefault rejects a default that would not survive a round trip through the state's JSON,
+// or could not be printed.
 func validateDefault(c schema.Column) error {
 	if c.Default == nil {
 		return nil
 	}
 	if n := len(c.Default.Bytes); c.Type.Kind == schema.UUID && !c.Default.Null && n != 16 {
-		return fmt.Errorf("column %s: default of %d bytes, want the 16 of a uuid", c.Name, n)
+		return fmt.Errorf("column %s: default of %d bytes, want 16 for a uuid", c.Name, n)
 	}
 	f := c.Default.Float
 	if math.IsNaN(f) || math.IsInf(f, 0) || (f == 0 && math.Signbit(f)) {
-		return fmt.Errorf("column %s: default %v cannot be kept, want a finite number that is not -0", c.Name, f)
+		return fmt.Errorf("column %s: default %v cannot be stored, want a finite number that is not -0", c.Name, f)
 	}
 	return nil
 }
 
-// timeOf is the value that time t has in the range column, if the table is partitioned by time.
+// timeOf converts t to a value of the range column, if the table is partitioned by time.
 func (s TableSpec) timeOf(t Micros) (int64, bool) {
 	if s.Schema.Range == nil {
 		return 0, false

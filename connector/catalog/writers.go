@@ -1,32 +1,32 @@
 package catalog
 
-// Sources that write a table by hand, and their last requests.
+// Sources of direct writes, and their recent requests.
 
 import "slices"
 
-// The catalog is saved as a whole, so it remembers within bounds.
+// The catalog is saved in full, so the number of recorded writes is bounded.
 const (
-	WritersMax    = 10_000 // of a table
-	WritesKept    = 32     // of a writer
-	activeWriters = 100    // that wrote last; of the others only the last write is kept
+	WritersMax    = 10_000 // per table
+	WritesKept    = 32     // per writer
+	activeWriters = 100    // the most recent writers; the others keep only their last write
 )
 
-// Writer is a source of requests that write a table. Its sequence numbers rise.
+// Writer is a source of direct writes to a table. Its sequence numbers increase.
 type Writer struct {
 	Name    string  `json:"name"`
-	Writes  []Write `json:"writes"`            // the last ones, oldest first; only the very last may be unfinished
-	Written int64   `json:"written,omitempty"` // rows of all its requests that insert or update
-	Deleted int64   `json:"deleted,omitempty"` // and of those that delete
-	Next    int64   `json:"next,omitempty"`    // the offset after the writes that a recovery made it forget
+	Writes  []Write `json:"writes"`            // the most recent ones, oldest first; only the last may be unfinished
+	Written int64   `json:"written,omitempty"` // total rows of its insert and update requests
+	Deleted int64   `json:"deleted,omitempty"` // total rows of its delete requests
+	Next    int64   `json:"next,omitempty"`    // the offset after the writes that a recovery discarded
 }
 
 // Write is one request of a Writer.
 type Write struct {
 	Sequence  int64  `json:"sequence"`
-	Sum       string `json:"sum"` // of its body, and of all that says how to read it
+	Sum       string `json:"sum"` // checksum of its body and of the options for parsing it
 	Rows      int64  `json:"rows"`
 	First     int64  `json:"first"`               // the offset of its first row in the ledgers
-	Timestamp Micros `json:"timestamp,omitempty"` // as of which all rows are there; 0: it is unfinished
+	Timestamp Micros `json:"timestamp,omitempty"` // the time at which all rows are visible; 0 while it is unfinished
 	Ignored   int64  `json:"ignored,omitempty"`   // rows that are known to have changed nothing
 }
 
@@ -49,7 +49,7 @@ func (w Writer) Find(sequence int64) (Write, bool) {
 	return w.Writes[i], true
 }
 
-// Last is the newest write.
+// Last returns the most recent write.
 func (w Writer) Last() (Write, bool) {
 	if len(w.Writes) == 0 {
 		return Write{}, false
@@ -57,9 +57,9 @@ func (w Writer) Last() (Write, bool) {
 	return w.Writes[len(w.Writes)-1], true
 }
 
-// BeginWrite gives a sequence number to one body for ever, before any of its rows is sent. It is
-// refused with Conflict unless the number is the writer's highest and all before is finished, or if
-// the table has too many writers.
+// BeginWrite permanently binds a sequence number to one request body, before any of its rows are
+// sent. It is rejected with Conflict if the number is not the writer's highest, if an earlier write
+// is unfinished, or if the table has too many writers.
 type BeginWrite struct {
 	Table    TableID `json:"table"`
 	Writer   string  `json:"writer"`
@@ -69,7 +69,7 @@ type BeginWrite struct {
 	Deletes  bool    `json:"deletes,omitempty"`
 }
 
-// FinishWrite says that all rows of a write are applied. The first one counts.
+// FinishWrite records that all rows of a write are applied. Repeats are ignored.
 type FinishWrite struct {
 	Table     TableID `json:"table"`
 	Writer    string  `json:"writer"`
@@ -86,19 +86,19 @@ func (cmd BeginWrite) apply(c *change) Result {
 	t, ok := c.view().TableByID(cmd.Table)
 	switch {
 	case c.view().Format < FormatRecords:
-		return refuse(NotReady, "rows can be written as soon as every node has run this version of nyala")
+		return reject(NotReady, "rows cannot be written directly until every node has been upgraded to data format 5")
 	case !ok:
-		return refuse(TableNotFound, "there is no table with id %d", cmd.Table)
+		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	case cmd.Writer == "" || len(cmd.Writer) > nameMax || cmd.Sequence < 0 || cmd.Rows < 0:
-		return refuse(Malformed, "write %d of %q with %d rows", cmd.Sequence, cmd.Writer, cmd.Rows)
+		return reject(Malformed, "write %d of %q with %d rows", cmd.Sequence, cmd.Writer, cmd.Rows)
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
 	if wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0) || !wrote && len(t.Writers) >= WritersMax {
-		return refuse(Conflict, "write %d of %s cannot begin", cmd.Sequence, cmd.Writer)
+		return reject(Conflict, "write %d of %s cannot begin", cmd.Sequence, cmd.Writer)
 	}
-	// Offsets follow the clock. A catalog that was recovered from an older replica must not give out
-	// those that ledgers have seen: the rows would be dropped.
+	// Offsets follow the clock. A catalog recovered from an older replica must not reuse offsets
+	// that ledgers have seen, or the rows would be dropped as duplicates.
 	next := Write{Sequence: cmd.Sequence, Sum: cmd.Sum, Rows: cmd.Rows, First: max(last.First+last.Rows, w.Next, int64(c.now))}
 	w.Writes = append(slices.Clone(w.Writes[max(0, len(w.Writes)-WritesKept+1):]), next)
 	if cmd.Deletes {
@@ -112,21 +112,21 @@ func (cmd BeginWrite) apply(c *change) Result {
 func (cmd FinishWrite) apply(c *change) Result {
 	t, ok := c.view().TableByID(cmd.Table)
 	if !ok {
-		return refuse(TableNotFound, "there is no table with id %d", cmd.Table)
+		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
 	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 {
 		return c.unchanged()
 	}
-	if last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored; last.Timestamp <= 0 { // no tablet got a row
+	if last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored; last.Timestamp <= 0 { // no tablet received a row
 		last.Timestamp = c.now
 	}
 	w.Writes = append(slices.Clone(w.Writes[:len(w.Writes)-1]), last)
 	return c.withTable(t.withWriter(w))
 }
 
-// withWriter is a copy of the table in which w wrote last.
+// withWriter returns a copy of the table with w as the most recent writer.
 func (t *Table) withWriter(w Writer) *Table {
 	next := *t
 	next.Writers = append(slices.DeleteFunc(slices.Clone(t.Writers), func(o Writer) bool { return o.Name == w.Name }), w)
@@ -137,8 +137,8 @@ func (t *Table) withWriter(w Writer) *Table {
 	return &next
 }
 
-// withoutWrites is a copy of the table that remembers no request. A recovered tablet may have lost
-// their rows, so a request that is sent again must be written, not deduplicated.
+// withoutWrites returns a copy of the table without its recorded requests. A recovered tablet may
+// have lost their rows, so a repeated request must be written, not deduplicated.
 func (t *Table) withoutWrites() *Table {
 	next := *t
 	next.Writers = slices.Clone(t.Writers)

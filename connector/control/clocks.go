@@ -1,6 +1,6 @@
 package control
 
-// The clocks of the nodes: what old ranges are dropped by, and a warning when they differ.
+// The nodes' clocks: the time by which old ranges are dropped, and a warning about clock skew.
 
 import (
 	"fmt"
@@ -11,11 +11,12 @@ import (
 	"nyala/connector/catalog"
 )
 
-// clocksApart is how much the clocks of two nodes may differ before the status says so. The nodes do not
-// answer at the same moment.
+// clocksApart is the clock skew that the status reports. It allows for nodes responding at
+// different moments.
 const clocksApart = 10 * time.Second
 
-// clocks returns the nodes with the earliest and the latest clock; both are "" if less than two say.
+// clocks returns the nodes with the earliest and the latest clock, or "" if fewer than two report
+// one.
 func (n Nodes) clocks() (earliest, latest string) {
 	told := 0
 	for _, name := range n.up() {
@@ -39,8 +40,8 @@ func (n Nodes) clocks() (earliest, latest string) {
 	return earliest, latest
 }
 
-// agreedTime is the time by which ranges are dropped: the earliest that a node has, of a majority. One
-// wrong clock must not delete rows. Without a majority it is ok false.
+// agreedTime returns the time by which ranges are dropped: the earliest clock of any responding
+// node, so that one wrong clock cannot delete rows. ok is false without a quorum.
 func (n Nodes) agreedTime(now catalog.Micros) (at catalog.Micros, ok bool) {
 	if !n.allHave(func(api.Local) bool { return true }) {
 		return 0, false
@@ -51,8 +52,8 @@ func (n Nodes) agreedTime(now catalog.Micros) (at catalog.Micros, ok bool) {
 	return now, true
 }
 
-// withoutLateClocks ignores the clocks that are far behind the time of the majority. One of them
-// would otherwise stop retention.
+// withoutLateClocks ignores clocks that lag far behind the cluster's time. One such clock would
+// otherwise stop retention.
 func (n Nodes) withoutLateClocks(now catalog.Micros) Nodes {
 	n.Said = maps.Clone(n.Said)
 	for name, l := range n.Said {
@@ -64,7 +65,7 @@ func (n Nodes) withoutLateClocks(now catalog.Micros) Nodes {
 	return n
 }
 
-// timesOf reads a node's clocks. Without times, now stands for all of them.
+// timesOf reads a node's clocks. If times is nil, now is used for all of them.
 func timesOf(times func() catalog.Times, now func() time.Time) catalog.Times {
 	if times != nil {
 		return times()
@@ -74,7 +75,7 @@ func timesOf(times func() catalog.Times, now func() time.Time) catalog.Times {
 
 func isDrop(c catalog.Command) bool { return c.Kind() == catalog.KindDropRanges }
 
-// ClocksApart says that the clocks of the nodes differ; "": they do not.
+// ClocksApart returns a warning if the nodes' clocks differ, and otherwise "".
 func (n Nodes) ClocksApart() string {
 	earliest, latest := n.clocks()
 	if earliest == "" {
@@ -84,5 +85,5 @@ func (n Nodes) ClocksApart() string {
 	if apart < clocksApart {
 		return ""
 	}
-	return fmt.Sprintf("the clock of %s is %s ahead of that of %s: let NTP set them", latest, apart.Round(time.Second), earliest)
+	return fmt.Sprintf("the clock of %s is %s ahead of that of %s: synchronize them with NTP", latest, apart.Round(time.Second), earliest)
 }

@@ -10,15 +10,15 @@ import (
 func TestClocks(t *testing.T) {
 	const minute, hour = 60_000_000, 3_600_000_000
 	for name, c := range map[string]struct {
-		clocks []int64 // 0: the node is of an older release, -1: it is down
+		clocks []int64 // 0 for an older release, -1 for a node that is down
 		at     catalog.Micros
 		ok     bool
 		says   string
 	}{
 		"all alike":                       {[]int64{7 * hour, 7*hour + 1, 7*hour + 2}, 7 * hour, true, ""},
-		"one is ahead":                    {[]int64{7 * hour, 8 * hour, 7 * hour}, 7 * hour, true, "the clock of n2 is 1h0m0s ahead of that of n1: let NTP set them"},
-		"the leader is ahead":             {[]int64{9 * hour, 7 * hour, -1}, 7 * hour, true, "the clock of n1 is 2h0m0s ahead of that of n2: let NTP set them"},
-		"one is behind":                   {[]int64{7 * hour, 7 * hour, 7*hour - minute}, 7*hour - minute, true, "the clock of n1 is 1m0s ahead of that of n3: let NTP set them"},
+		"one is ahead":                    {[]int64{7 * hour, 8 * hour, 7 * hour}, 7 * hour, true, "the clock of n2 is 1h0m0s ahead of that of n1: synchronize them with NTP"},
+		"the leader is ahead":             {[]int64{9 * hour, 7 * hour, -1}, 7 * hour, true, "the clock of n1 is 2h0m0s ahead of that of n2: synchronize them with NTP"},
+		"one is behind":                   {[]int64{7 * hour, 7 * hour, 7*hour - minute}, 7*hour - minute, true, "the clock of n1 is 1m0s ahead of that of n3: synchronize them with NTP"},
 		"two are down":                    {[]int64{7 * hour, -1, -1}, 0, false, ""},
 		"the others are of older release": {[]int64{7 * hour, 0, 0}, 8 * hour, true, ""},
 	} {

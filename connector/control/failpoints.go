@@ -1,26 +1,26 @@
 package control
 
-// The named steps at which tests cut the power.
+// The failpoints at which tests cut the power.
 
 import "nyala/internal/failpoint"
 
-// Point is a step on the way of new settings or columns into force, or of a tablet that goes to sleep,
-// wakes or goes. A test cuts the power of the node that leads at each of them.
+// Point is a failpoint in the activation of new settings or columns, or in a tablet's sleep, wake
+// or drop. A test cuts the leader's power at each of them.
 type Point int
 
-// The points.
+// The failpoints.
 const (
-	VersionBegun    Point = iota // the catalog says that a version is coming, and no tablet knows of it
-	ColumnsAdded                 // a tablet has the new columns, and still takes rows of older versions
-	TabletsPrepared              // all tablets are ready for the version, and the catalog does not know it
-	VersionInForce               // the catalog knows it
-	TabletClosed                 // a tablet takes no rows any more, and the catalog does not know it
-	TabletRested                 // all its replicas have all rows in files, and the catalog does not know it
-	TabletAsleep                 // the catalog says that it sleeps
-	TabletOpening                // a tablet was woken, and does not take rows yet
-	TabletOpened                 // it does, and has the columns of now
+	VersionBegun    Point = iota // the catalog has a pending version, but no tablet knows of it
+	ColumnsAdded                 // a tablet has the new columns, but still accepts rows of older versions
+	TabletsPrepared              // all tablets are ready for the version, but the catalog has not activated it
+	VersionInForce               // the catalog has activated it
+	TabletClosed                 // a tablet accepts no more rows, but the catalog does not know that
+	TabletRested                 // all its replicas have flushed all rows, but the catalog does not know that
+	TabletAsleep                 // the catalog lists it as asleep
+	TabletOpening                // a tablet was woken, but does not accept rows yet
+	TabletOpened                 // it accepts rows, and has the current columns
 	RangesDropping               // the catalog is about to drop old ranges, or to forget dropped ones
-	RangesDropped                // it has
+	RangesDropped                // the catalog has done so
 )
 
 var pointNames = failpoint.Names[Point]{
@@ -29,7 +29,7 @@ var pointNames = failpoint.Names[Point]{
 	"control.ranges-dropped",
 }
 
-// String names the point in the whole program.
+// String returns the failpoint's globally unique name.
 func (p Point) String() string { return pointNames[p] }
 
 // Points lists all of them.

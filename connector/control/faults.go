@@ -1,6 +1,6 @@
 package control
 
-// What does not work on a node, for its status and for GET /ready.
+// A node's current failures, for its status and for GET /ready.
 
 import (
 	"log/slog"
@@ -9,20 +9,20 @@ import (
 	"sync"
 )
 
-// Faults is what does not work on a node: for each thing, such as "tablet 12" or "connector app",
-// the error that it had last. Any number of goroutines may use it.
+// Faults holds the last error of each failing component of a node, such as "tablet 12" or
+// "connector app". It is safe for concurrent use.
 type Faults struct {
 	logger *slog.Logger
 	mu     sync.Mutex
-	errors map[string]string // by thing
+	errors map[string]string // by component
 }
 
-// NewFaults makes an empty list. It logs each fault once.
+// NewFaults returns an empty list that logs each fault once.
 func NewFaults(logger *slog.Logger) *Faults {
 	return &Faults{logger: logger, errors: map[string]string{}}
 }
 
-// Set says that something does not work. A nil error says that it works again.
+// Set records a component's error. A nil error clears it.
 func (f *Faults) Set(what string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -36,21 +36,21 @@ func (f *Faults) Set(what string, err error) {
 	}
 }
 
-// Clear forgets the faults of all things whose names begin with the prefix.
+// Clear clears the faults of all components whose names start with the prefix.
 func (f *Faults) Clear(prefix string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.errors, func(what, _ string) bool { return strings.HasPrefix(what, prefix) })
 }
 
-// Get is the fault of a thing, "" if it has none.
+// Get returns a component's fault, or "".
 func (f *Faults) Get(what string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.errors[what]
 }
 
-// All is a copy of the list.
+// All returns a copy of all faults.
 func (f *Faults) All() map[string]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -1,6 +1,6 @@
 package control
 
-// What a node does for the Raft groups that it leads: members, and who leads.
+// Reconciles the members and leaders of the Raft groups that a node leads.
 
 import (
 	"context"
@@ -13,21 +13,20 @@ import (
 
 const (
 	transferTimeout = 3 * time.Second
-	transfersAtOnce = 2 // leaders handed over in a round, so that ingestion never stands still everywhere
+	transfersAtOnce = 2 // leadership transfers per round, so that ingestion never stalls everywhere at once
 )
 
-// Groups brings the groups that a node leads to what the catalog says: their members, and who leads
-// them.
+// Groups reconciles the members and leaders of the groups that a node leads with the catalog.
 type Groups struct {
 	Node   Node
-	Name   string // the node's
+	Name   string // the node's name
 	Faults *Faults
 	Logger *slog.Logger
 
-	notes notes // of Run
+	notes notes // owned by the Run goroutine
 }
 
-// Run works until ctx is done.
+// Run loops until ctx is done.
 func (g *Groups) Run(ctx context.Context) {
 	every(ctx, g.Node, func(view *catalog.Snapshot) {
 		leaders := map[catalog.TabletID]string{}
@@ -54,8 +53,8 @@ func (g *Groups) leads(id catalog.TabletID) *raftlog.Group {
 	return nil
 }
 
-// keepMembers takes a step towards the members that the catalog wants, and tells the catalog which
-// the group has.
+// keepMembers takes one step towards the catalog's desired membership, and reports the actual one
+// to the catalog.
 func (g *Groups) keepMembers(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, group *raftlog.Group) {
 	changeMembers(ctx, g.Node, g.Logger, group, planMembers(t, group.Members()))
 	members, index := group.Committed()
@@ -64,15 +63,15 @@ func (g *Groups) keepMembers(ctx context.Context, view *catalog.Snapshot, t *cat
 	}
 }
 
-// changeMembers carries out changes of a group's membership. One that fails is planned again in the
-// next round.
+// changeMembers applies membership changes to a group. A failed change is planned again in the next
+// round.
 func changeMembers(ctx context.Context, n Node, logger *slog.Logger, group *raftlog.Group, changes []memberChange) {
 	for _, c := range changes {
-		carryOut := map[memberAction]func(context.Context, raftlog.Member) error{
+		apply := map[memberAction]func(context.Context, raftlog.Member) error{
 			addFollower: group.AddNonvoter, promoteToVoter: group.Promote, removeMember: group.Remove,
 		}[c.action]
 		ctx, cancel := context.WithTimeout(ctx, n.LogTimeout())
-		if err := carryOut(ctx, c.member); err != nil {
+		if err := apply(ctx, c.member); err != nil {
 			logger.Debug("membership not changed yet", "tablet", group.ID(), "member", c.member.Node, "error", err)
 		}
 		cancel()
@@ -89,7 +88,8 @@ func (g *Groups) transfer(ctx context.Context, id catalog.TabletID, to string) {
 	}
 }
 
-// HandOver gives all leaderships of a stopping node to other voters. It gives up when ctx is done.
+// HandOver transfers all leaderships of a stopping node to other voters. It returns early when ctx
+// is done.
 func (g *Groups) HandOver(ctx context.Context) {
 	for _, t := range g.Node.Catalog().Tablets {
 		group := g.leads(t.ID)

@@ -1,6 +1,6 @@
 package control
 
-// Moves replicas and leaders so that the cluster stays whole: catalog.Heal decides, by the heartbeats.
+// Self-repair: proposes the replica and leader moves that catalog.Heal plans from the heartbeats.
 
 import (
 	"context"
@@ -14,43 +14,43 @@ import (
 )
 
 const (
-	silentAfter = 3 * time.Second // without an answer to a heartbeat of the system group
-	longRound   = 5 * time.Second // a round that took longer counts as this: the leader itself may have stood still
+	silentAfter = 3 * time.Second // time without a response to the system group's heartbeats
+	longRound   = 5 * time.Second // cap on a round's duration, because the leader itself may have been paused
 )
 
-// Healer has the replicas of nodes that are gone, drained or overfull move to others. Each node runs
-// one. It acts while its node leads the system group, which all nodes follow: so its heartbeats tell
-// who answers.
+// Healer moves replicas off nodes that are lost, drained or nearly full. Each node runs one, but it
+// acts only while its node leads the system group. All nodes follow that group, so its heartbeats
+// show which of them respond.
 type Healer struct {
 	Node        Node
-	Name        string        // the node's
-	RepairAfter time.Duration // a node that is away for so long is replaced
-	DiskPercent int64         // in use on a disk, from which on its node stops reading from Kafka
+	Name        string        // the node's name
+	RepairAfter time.Duration // a node that is down for this long is replaced
+	DiskPercent int64         // disk usage at which a node stops reading from Kafka
 	Logger      *slog.Logger
 
-	silent map[string]time.Duration // how long each node has not answered; of Run
-	last   time.Time                // when it was noted; zero while another node leads
-	whole  *catalog.Snapshot        // in which there was nothing to do while all nodes answered
-	status atomic.Pointer[catalog.Healing]
-	memory silenceMemory
+	silent  map[string]time.Duration // how long each node has been silent; owned by the Run goroutine
+	last    time.Time                // when silent was updated; zero while another node leads
+	healthy *catalog.Snapshot        // the last view that needed no action while all nodes responded
+	status  atomic.Pointer[catalog.Healing]
+	memory  silenceMemory
 
-	storage  catalog.Storage // as the nodes said it last; of Run
-	asked    time.Time       // when they did
-	moved    time.Time       // when a round last had something to do
-	returned time.Time       // when a node whose replicas were given away answered again
+	storage  catalog.Storage // as last reported by the nodes; owned by the Run goroutine
+	asked    time.Time       // when storage was queried
+	moved    time.Time       // when a round last had work to do
+	returned time.Time       // when a node whose replicas were re-replicated responded again
 	load     loadMeter
 }
 
-// Status is what the cluster does to stay whole, and what waits, for the status of the cluster. It is
-// nil on all nodes but the leader of the system group.
+// Status returns the repairs that are in progress or blocked, for the cluster's status. It is nil
+// except on the leader of the system group.
 func (h *Healer) Status() *catalog.Healing { return h.status.Load() }
 
-// Run works until ctx is done.
+// Run loops until ctx is done.
 func (h *Healer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		view := h.Node.Catalog()
 		h.round(ctx, view)
-		var changed <-chan struct{} // a catalog may be large: it is only looked at so often while something moves
+		var changed <-chan struct{} // the catalog may be large, so react to every change only while something is moving
 		if s := h.Status(); s != nil && len(s.Commands)+s.Changing > 0 {
 			changed = view.Superseded()
 		}
@@ -72,20 +72,20 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	}
 	h.listen(view, system.Status().Peers, time.Now())
 	h.load.ask(ctx, h.Node)
-	if !h.askStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.whole == view && h.Status() != nil {
+	if !h.askStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
 		return
 	}
 	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load})
 	h.status.Store(&healing)
-	if h.whole = nil; len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
-		h.whole = view
+	if h.healthy = nil; len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
+		h.healthy = view
 	}
 	for _, c := range healing.Commands {
 		h.propose(ctx, c)
 	}
 }
 
-// propose has the catalog carry out a step. One that fails, or comes too late, is decided again in the next
+// propose proposes one step to the catalog. A failed or stale step is planned again in the next
 // round.
 func (h *Healer) propose(ctx context.Context, c catalog.Command) {
 	ctx, cancel := context.WithTimeout(ctx, h.Node.LogTimeout())
@@ -97,11 +97,13 @@ func (h *Healer) propose(ctx context.Context, c catalog.Command) {
 	h.Logger.Info("healing", "command", c.Kind(), "what", c)
 }
 
-// listen adds up how long each node has been silent. Only time counts in which this node listened: after
-// it has stood still itself, all others seem to be away for as long.
+// listen accumulates how long each node has been silent. Only time during which this node was
+// listening counts: after a pause of its own, all others would appear to have been down for as
+// long.
 //
-// Only an answer ends silence. A node that a new leader has not heard yet may have been gone for weeks.
-// So may one that gets no heartbeats: a voter that was replaced is no member until it follows again.
+// Only a response ends a silence. A node that a new leader has not heard from yet may have been
+// down for weeks. So may one that receives no heartbeats: a replaced voter is not a member until it
+// follows again.
 func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now time.Time) {
 	passed := time.Duration(0)
 	if !h.last.IsZero() {
@@ -118,7 +120,7 @@ func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now 
 		}
 	}
 	for name, away := range h.memory.merge(silent, true) {
-		if silent[name] >= silentAfter { // what earlier leaders counted applies once this one has given it time to answer
+		if silent[name] >= silentAfter { // earlier leaders' counts apply once this leader has given the node time to respond
 			silent[name] = away
 		}
 	}

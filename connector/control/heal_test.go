@@ -9,7 +9,7 @@ import (
 	"nyala/raftlog"
 )
 
-// TestListen: silence is added up while this node listens, and ends only with an answer.
+// TestListen: silence accumulates while this node listens, and only a response ends it.
 func TestListen(t *testing.T) {
 	view := &catalog.Snapshot{Nodes: []*catalog.Node{{Name: "a", Incarnation: "2"}, {Name: "self", Incarnation: "1"}}}
 	a := raftlog.Member{Node: "a", Incarnation: "2"}
@@ -17,7 +17,7 @@ func TestListen(t *testing.T) {
 	now := time.Unix(1_000, 0)
 	for i, c := range []struct {
 		name  string
-		after time.Duration // since the round before
+		after time.Duration // since the previous round
 		peer  raftlog.PeerStatus
 		want  map[string]time.Duration
 	}{

@@ -1,6 +1,6 @@
 package control
 
-// What the leader of the system group does for the cluster.
+// The work of the system group's leader.
 
 import (
 	"context"
@@ -16,28 +16,29 @@ import (
 	"nyala/raftlog"
 )
 
-// Leader names the cluster, makes the tables, ranges and connectors that the configuration asks
-// for, and brings new settings and columns into force. Each node runs one. It acts while its node leads the system group.
+// Leader initializes the cluster, creates the tables, ranges and connectors that the configuration
+// declares, and activates new settings and columns. Each node runs one, but it acts only while its
+// node leads the system group.
 //
-// Each step is a command in a log, and a command that is carried out twice changes nothing. So the
-// next leader goes on wherever this one stopped.
+// Each step is an idempotent command in a log, so the next leader resumes wherever this one
+// stopped.
 type Leader struct {
 	Node    Node
-	Cluster string         // its name
-	Wanted  catalog.Wanted // what the configuration asks for
+	Cluster string         // the cluster's name
+	Wanted  catalog.Wanted // what the configuration declares
 	Faults  *Faults
 	Logger  *slog.Logger
 	Now     func() time.Time
-	Times   func() catalog.Times // nil: Now is right for all of them
+	Times   func() catalog.Times // if nil, Now is used for all clocks
 	Entropy io.Reader
 
-	VersionsKept int         // settings versions of a connector that are remembered; 0 means the default
-	Reached      func(Point) // is told of each step; nil outside of tests
+	VersionsKept int         // settings versions to keep per connector; 0 means the default
+	Reached      func(Point) // called at each failpoint; nil outside of tests
 
-	prepared map[string]*prepared // by the name of the coming version
+	prepared map[string]*prepared // by the name of the pending version
 }
 
-// Beginnings of the names of the leader's faults.
+// Prefixes of the names of the leader's faults.
 const (
 	clusterFault       = "cluster"
 	configurationFault = "configuration"
@@ -45,14 +46,14 @@ const (
 	columnsFault       = "columns of "
 )
 
-// Run works until ctx is done.
+// Run loops until ctx is done.
 func (l *Leader) Run(ctx context.Context) {
 	l.prepared = map[string]*prepared{}
 	every(ctx, l.Node, func(view *catalog.Snapshot) {
 		system := l.Node.Group(catalog.SystemTablet)
 		if !system.IsLeader() {
 			for _, kind := range []string{commandFault, configurationFault, settingsFault, columnsFault} {
-				l.Faults.Clear(kind) // the node that leads now has its own
+				l.Faults.Clear(kind) // the current leader reports its own
 			}
 			return
 		}
@@ -73,7 +74,7 @@ func (l *Leader) propose(ctx context.Context, c catalog.Command) {
 	propose(ctx, l.Node, l.Faults, l.Logger, c)
 }
 
-// initCluster gives a new cluster its random id.
+// initCluster assigns a random id to a new cluster.
 func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 	var id [8]byte
 	if _, err := io.ReadFull(l.Entropy, id[:]); err != nil {
@@ -87,9 +88,9 @@ func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 	l.propose(ctx, c)
 }
 
-// followConfiguration proposes what the catalog lacks of the configuration.
+// followConfiguration proposes the commands that reconcile the catalog with the configuration.
 func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot) {
-	l.Faults.Clear(commandFault)             // a command that is no longer planned is no fault any more
+	l.Faults.Clear(commandFault)             // a command that is no longer planned no longer counts as failing
 	if view.Format < catalog.FormatRecords { // a new cluster, or the data of an old release: plans assume this format
 		if known := l.Node.Nodes(ctx).format(view.Format); known > view.Format {
 			l.propose(ctx, catalog.RaiseFormat{Format: known})
@@ -107,7 +108,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	drops := slices.ContainsFunc(commands, isDrop)
 	if older := view.Format < catalog.NewestFormat; older || drops || needAgreement(commands) {
 		nodes := l.Node.Nodes(ctx)
-		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent: the clocks are read again
+		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent, so read the clocks again
 			times.Now = at
 			commands, errs = catalog.PlanAt(l.Wanted, view, times)
 		} else if drops {
@@ -116,7 +117,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		agreed, faults := nodes.agreed(commands)
 		commands, errs = agreed, append(errs, faults...)
 		if known := nodes.format(view.Format); known > view.Format {
-			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // more can be planned then
+			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // the new format may allow further commands
 		}
 	}
 	commands, waiting := withKnownSettings(commands, view.Format)

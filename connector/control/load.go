@@ -1,6 +1,6 @@
 package control
 
-// Asks the nodes how much their tablets are written, for the Healer.
+// Queries the nodes for their tablets' write rates, for the Healer.
 
 import (
 	"context"
@@ -12,14 +12,14 @@ import (
 // loadEvery is long enough that a burst moves no replica.
 const loadEvery = 5 * time.Minute
 
-// loadMeter measures from one question to the next.
+// loadMeter measures the rates between two queries.
 type loadMeter struct {
 	catalog.Load
 	said  Nodes
 	asked time.Time
 }
 
-// ask asks the nodes if it is time.
+// ask queries the nodes if a measurement is due.
 func (m *loadMeter) ask(ctx context.Context, n Node) {
 	passed := time.Since(m.asked)
 	if m.Fresh = passed >= loadEvery; m.Fresh {
@@ -29,7 +29,8 @@ func (m *loadMeter) ask(ctx context.Context, n Node) {
 	}
 }
 
-// ratesSince is the rate of each tablet, by the replica that applied least: others may have caught up.
+// ratesSince returns each tablet's rate. It uses the replica that applied the least, because others
+// may have been catching up.
 func (n Nodes) ratesSince(before Nodes, passed time.Duration) map[catalog.TabletID]int64 {
 	rates := map[catalog.TabletID]int64{}
 	for name, l := range n.Said {

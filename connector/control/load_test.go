@@ -9,7 +9,7 @@ import (
 	"nyala/connector/catalog"
 )
 
-// TestRates: n2 catches up with tablet 2, has started tablet 3 again, and has got tablet 4.
+// TestRates: n2 is catching up on tablet 2, has restarted tablet 3, and has received tablet 4.
 func TestRates(t *testing.T) {
 	type bytes = map[uint64]int64
 	said := func(n1, n2 bytes) Nodes {

@@ -1,6 +1,6 @@
 package control
 
-// Which nodes a Raft group must add, promote and remove to have the members that the catalog names.
+// Plans the membership changes that make a Raft group match the catalog.
 
 import (
 	"cmp"
@@ -16,18 +16,18 @@ type memberChange struct {
 	member raftlog.Member
 }
 
-// memberAction is what a change does with a member.
+// memberAction is the kind of a membership change.
 type memberAction int
 
 const (
-	addFollower    memberAction = iota // it gets the log and has no vote
-	promoteToVoter                     // raftlog refuses that until the member has caught up
+	addFollower    memberAction = iota // add it as a non-voter
+	promoteToVoter                     // raftlog rejects this until the member has caught up
 	removeMember
 )
 
-// planMembers lists how a group comes from the members that it has to those that the catalog wants.
-// A replica is replaced in three steps: a fourth member follows, it gets a vote, and then the old
-// one leaves. So nobody leaves while somebody is joining.
+// planMembers lists the changes from a group's current members to the catalog's. A replica is
+// replaced in three steps: the new member joins as a non-voter, it is promoted, and then the old
+// one is removed. No member is removed while another is joining.
 func planMembers(t *catalog.Tablet, have []raftlog.Member) (changes []memberChange) {
 	for _, r := range t.Replicas {
 		i := indexMember(have, r.Member)
@@ -50,8 +50,8 @@ func planMembers(t *catalog.Tablet, have []raftlog.Member) (changes []memberChan
 	return changes
 }
 
-// planFollowers lists which nodes begin to follow the system group, and which stop. Every node
-// routes rows by its own copy of the catalog. So those that have no vote in the group follow it.
+// planFollowers lists the non-voters to add to and remove from the system group. Every node routes
+// rows by its own copy of the catalog, so every node that is not a voter must follow the group.
 func planFollowers(view *catalog.Snapshot, have []raftlog.Member) (changes []memberChange) {
 	system, ok := view.Tablet(catalog.SystemTablet)
 	if !ok {
@@ -73,14 +73,14 @@ func planFollowers(view *catalog.Snapshot, have []raftlog.Member) (changes []mem
 	return changes
 }
 
-// reportMembers is the command that tells the catalog which members a group has. There is none if
-// the catalog knows them. index is the log entry that set the members.
+// reportMembers returns the command that reports a group's members to the catalog, and whether the
+// catalog needs it. index is that of the membership's log entry.
 func reportMembers(view *catalog.Snapshot, t *catalog.Tablet, members []raftlog.Member, index uint64) (report catalog.UpdateReplicas, changed bool) {
 	report = catalog.UpdateReplicas{Tablet: t.ID, Index: index}
 	for _, m := range members {
 		r := catalog.Replica{Member: catalogMember(m), Voter: m.Voter}
 		if _, listed := t.Replica(r.Member); m.Voter || listed || t.ID != catalog.SystemTablet {
-			report.Group = append(report.Group, r) // nodes that only follow the system group are no replicas
+			report.Group = append(report.Group, r) // nodes that only follow the system group are not replicas
 		}
 	}
 	slices.SortFunc(report.Group, func(a, b catalog.Replica) int {

@@ -9,8 +9,8 @@ import (
 	"nyala/raftlog"
 )
 
-// replicas reads members such as "a b+ c-": + has a vote, - is leaving. Nodes have one letter, and
-// a digit where an incarnation is not the first.
+// replicas parses members such as "a b+ c-", where + is a voter and - is leaving. A node's name is
+// one character, followed by a digit if it is not the first incarnation.
 func replicas(text string) (list []catalog.Replica) {
 	for _, word := range strings.Fields(text) {
 		m := catalog.Member{Node: word[:1], Incarnation: strings.TrimRight(word[1:], "+-")}
@@ -88,7 +88,7 @@ func TestReportMembers(t *testing.T) {
 		{"the catalog knows it", 7, "a+ b+ c", "a+ b+ c+", 10, ""},
 		{"c has a vote now", 7, "a+ b+ c", "c+ b+ a+", 11, "a+ b+ c+"},
 		{"x only follows the system group", catalog.SystemTablet, "a+ b+ c", "c+ b+ a+ x", 11, "a+ b+ c+"},
-		{"x was added by a leader whose catalog was behind", 7, "a+ b+ c", "c+ b+ a+ x", 11, "a+ b+ c+ x"},
+		{"x was added by a leader with a stale catalog", 7, "a+ b+ c", "c+ b+ a+ x", 11, "a+ b+ c+ x"},
 		{"d leaves before the group had it", 7, "a+ b+ c+ d-", "a+ b+ c+", 10, "a+ b+ c+"},
 		{"an earlier leader", 7, "a+ b+ c+ d-", "a+ b+ c+", 9, ""},
 	} {

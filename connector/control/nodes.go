@@ -1,6 +1,6 @@
 package control
 
-// What the nodes say of their files and their nyala, and whether they agree.
+// The nodes' reports of their configurations and binaries, and whether they agree.
 
 import (
 	"encoding/json"
@@ -13,13 +13,13 @@ import (
 	"nyala/store/schema"
 )
 
-// Nodes is what every node of the configuration says of itself at one moment.
+// Nodes holds the reports of all configured nodes at one moment.
 type Nodes struct {
 	Names []string             // in the order of the configuration
-	Said  map[string]api.Local // by name; one that did not answer is down
+	Said  map[string]api.Local // by name; a node that did not respond is down
 }
 
-// up lists the nodes that answered.
+// up lists the nodes that responded.
 func (n Nodes) up() (names []string) {
 	for _, name := range n.Names {
 		if l, ok := n.Said[name]; ok && l.Node.State != api.StateDown {
@@ -29,19 +29,19 @@ func (n Nodes) up() (names []string) {
 	return names
 }
 
-// allHave tells whether a majority of the nodes is up, and has holds for all that are.
+// allHave reports whether a quorum of the nodes is up, and has is true for all that are up.
 func (n Nodes) allHave(has func(api.Local) bool) bool {
 	up := n.up()
 	return len(up) > len(n.Names)/2 && !slices.ContainsFunc(up, func(name string) bool { return !has(n.Said[name]) })
 }
 
-// haveSettings tells whether all nodes have these settings of a connector in their files.
+// haveSettings reports whether all nodes' configuration files have these settings for a connector.
 func (n Nodes) haveSettings(connector, settings string) bool {
 	return n.allHave(func(l api.Local) bool { return l.Settings[connector] == Fingerprint(settings) })
 }
 
-// haveColumns tells whether all nodes have the table as the command has it in their files, and all
-// the same settings of its connectors.
+// haveColumns reports whether all nodes' configuration files define the table as the command does,
+// and agree on its connectors' settings.
 func (n Nodes) haveColumns(c catalog.ChangeTable) bool {
 	return n.allHave(func(l api.Local) bool {
 		first := n.Said[n.up()[0]]
@@ -51,7 +51,7 @@ func (n Nodes) haveColumns(c catalog.ChangeTable) bool {
 	})
 }
 
-// needAgreement tells whether agreed has to look at one of the commands.
+// needAgreement reports whether any of the commands must be checked by agreed.
 func needAgreement(commands []catalog.Command) bool {
 	return slices.ContainsFunc(commands, func(c catalog.Command) bool {
 		switch c.(type) {
@@ -62,9 +62,10 @@ func needAgreement(commands []catalog.Command) bool {
 	})
 }
 
-// agreed drops the commands that have to wait until the files of all nodes say the same: new
-// settings, new columns, another retention or number of replicas. The status says for whom they wait. A new connector
-// does not wait. It begins with rules of the decoder that every node knows.
+// agreed drops the commands that must wait until all nodes' configuration files agree: new
+// settings, new columns, and a different retention or replica count. The status names the nodes
+// that they wait for. A new connector does not wait; it starts with decoding rules that every node
+// supports.
 func (n Nodes) agreed(commands []catalog.Command) (agreed []catalog.Command, errs []error) {
 	for _, c := range commands {
 		switch command := c.(type) {
@@ -97,9 +98,8 @@ func (n Nodes) agreed(commands []catalog.Command) (agreed []catalog.Command, err
 	return agreed, errs
 }
 
-// readableSettings is the text of the same settings with rules of the decoder that all nodes know.
-// The connector gets the newest rules when all nodes know them: that is a settings version like any
-// other.
+// readableSettings returns the same settings with decoding rules that all nodes support. The
+// connector gets the newest rules once all nodes support them, as an ordinary new settings version.
 func (n Nodes) readableSettings(text string) (string, error) {
 	var s settings
 	if err := json.Unmarshal([]byte(text), &s); err != nil {
@@ -109,8 +109,7 @@ func (n Nodes) readableSettings(text string) (string, error) {
 	return s.text(max(known, s.oldestRules()))
 }
 
-// rules is the newest version of the decoder's rules that all nodes know, and the newest that any
-// knows.
+// rules returns the newest decoding rules that all nodes support, and the newest that any supports.
 func (n Nodes) rules() (all, any decode.Rules) {
 	for _, name := range n.up() {
 		r := rulesOfNode(n.Said[name])
@@ -122,10 +121,10 @@ func (n Nodes) rules() (all, any decode.Rules) {
 	return max(all, decode.FirstRules), max(any, decode.FirstRules)
 }
 
-// format returns the format to which a catalog of the current one may be raised: the newest that all
-// nodes know. A node that is down may run the previous release, so a rolling upgrade waits for it.
-// There is no rolling upgrade below FormatRecords: if all nodes that are up run this release, the
-// format is raised at once, and from then on the handshake rejects any older release.
+// format returns the newest format that all nodes support, to which the catalog may be raised. A
+// node that is down may run the previous release, so a rolling upgrade waits for it. There is no
+// rolling upgrade below FormatRecords: if all nodes that are up run this binary, the format is
+// raised immediately, and the handshake then rejects any older release.
 func (n Nodes) format(current int) int {
 	up, known := n.up(), catalog.NewestFormat
 	for _, name := range up {
@@ -138,12 +137,11 @@ func (n Nodes) format(current int) int {
 	return known
 }
 
-// rulesOfNode is the newest version of the decoder's rules that a node knows. The first release
-// does not say it.
+// rulesOfNode returns the newest decoding rules that a node supports. Binaries of data format 1 do
+// not report them.
 func rulesOfNode(l api.Local) decode.Rules { return max(decode.Rules(l.Rules), decode.FirstRules) }
 
-// byRules lists the nodes that are up and do not know a version of the decoder's rules, and those
-// that do.
+// byRules splits the nodes that are up by whether they support a version of the decoding rules.
 func (n Nodes) byRules(rules decode.Rules) (older, newer []string) {
 	for _, name := range n.up() {
 		if rulesOfNode(n.Said[name]) < rules {
@@ -155,9 +153,8 @@ func (n Nodes) byRules(rules decode.Rules) (older, newer []string) {
 	return older, newer
 }
 
-// DefinitionOf is a fingerprint of a table as a configuration file has it: without the versions in
-// which its columns came, and without what records made of it. Nodes exchange it to compare their
-// files.
+// DefinitionOf returns a fingerprint of a table as a configuration file defines it, without column
+// versions and evolved columns. Nodes exchange it to compare their files.
 func DefinitionOf(s *schema.Schema) string {
 	d := *s
 	d.Version = 1

@@ -10,7 +10,7 @@ import (
 	"nyala/store/schema"
 )
 
-// said is what a node says whose file has some settings and columns; state "" is up.
+// said is the report of a node whose file has some settings and columns. State "" means up.
 type said struct {
 	state    string
 	settings string
@@ -34,7 +34,7 @@ func nodesOf(list ...said) Nodes {
 	return n
 }
 
-// columns is a schema in which one column came with each version.
+// columns returns a schema in which each version added one column.
 func columns(count int) *schema.Schema {
 	s := &schema.Schema{Version: uint32(count), Buckets: 1, Key: []int{0}, Hash: []int{0}}
 	for i := range count {
@@ -56,11 +56,11 @@ func TestAgreed(t *testing.T) {
 		"all have the settings":                {nodesOf(fresh, fresh, fresh), settings, true},
 		"one has the old settings":             {nodesOf(fresh, fresh, old), settings, false},
 		"one is down":                          {nodesOf(fresh, fresh, down), settings, true},
-		"no majority is up":                    {nodesOf(fresh, down, down), settings, false},
+		"no quorum is up":                      {nodesOf(fresh, down, down), settings, false},
 		"all have the columns":                 {nodesOf(fresh, fresh, fresh), table, true},
 		"one has the old columns":              {nodesOf(fresh, fresh, said{settings: fresh.settings, columns: 1}), table, false},
 		"the columns, but other settings":      {nodesOf(fresh, fresh, said{settings: `{}`, columns: 2}), table, false},
-		"columns, and no majority is up":       {nodesOf(fresh, down, down), table, false},
+		"columns, and no quorum is up":         {nodesOf(fresh, down, down), table, false},
 		"what needs no agreement is always in": {nodesOf(down, down, down), catalog.CreateTable{}, true},
 	} {
 		got, errs := c.nodes.agreed([]catalog.Command{c.command})
@@ -79,7 +79,7 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 		want     string
 	}{
 		"all nodes are new":                  {nodesOf(said{rules: 2}, said{rules: 2}), `{"format":"json","rules":2}`, `"rules":2`},
-		"the first release runs on one":      {nodesOf(said{rules: 2}, said{}), `{"format":"json","past":7,"rules":2}`, ""},
+		"one runs data format 1":             {nodesOf(said{rules: 2}, said{}), `{"format":"json","past":7,"rules":2}`, ""},
 		"the settings need the newest rules": {nodesOf(said{rules: 2}, said{}), `{"format":"json","time_zone":"UTC","rules":2}`, `"rules":2`},
 	} {
 		got, errs := c.nodes.agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: c.settings}})
@@ -100,7 +100,7 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 func TestFormatOfAll(t *testing.T) {
 	const first, previous, newest = catalog.FirstFormat, catalog.FormatRecords, catalog.NewestFormat
 	fresh, older, down := said{format: newest}, said{format: previous}, said{state: api.StateDown}
-	const guards, all = "the guards against wrong clocks and the connectors of edition 2", "all changes of tables, connectors and replicas"
+	const guards, all = "the guards against wrong clocks and connectors of edition 2 are unavailable", "all changes of tables, connectors and replicas wait"
 	for name, c := range map[string]struct {
 		nodes         Nodes
 		current, want int
@@ -113,7 +113,7 @@ func TestFormatOfAll(t *testing.T) {
 		"after the upgrade, one is down":        {nodesOf(fresh, fresh, down), newest, newest, ""},
 		"new cluster of two releases":           {nodesOf(fresh, fresh, older), first, previous, all},
 		"first format, one is down":             {nodesOf(fresh, fresh, down), first, newest, all},
-		"first format, the first release is up": {nodesOf(fresh, fresh, said{}), first, first, all},
+		"first format, one of format 1 is up":   {nodesOf(fresh, fresh, said{}), first, first, all},
 		"first format, one knows only format 4": {nodesOf(fresh, fresh, said{format: catalog.FormatMembers}), first, first, all},
 	} {
 		if got := c.nodes.format(c.current); got != c.want {
@@ -121,7 +121,7 @@ func TestFormatOfAll(t *testing.T) {
 		}
 		got, want := c.nodes.FormatWait(&catalog.Snapshot{Format: c.current}), ""
 		if c.waiting != "" {
-			want = c.waiting + " wait until n3 has run this version of nyala"
+			want = c.waiting + " until n3 has run the upgraded nyala"
 		}
 		if got != want {
 			t.Errorf("%s: the status says %q, want %q", name, got, want)
@@ -151,7 +151,7 @@ func TestSettingsWait(t *testing.T) {
 		"all have the new file":             {nodesOf(two, two, two), version("1", ""), "are about to change"},
 		"one has the file of before":        {nodesOf(two, two, one), version("2", "1"), "waiting for n3 to be restarted with the configuration that n1, n2 has"},
 		"all have the file of before":       {nodesOf(one, one, one), version("2", "1"), "are about to change back"},
-		"a version is coming":               {nodesOf(two, two, two), coming, "change to version 2"},
+		"a version is coming":               {nodesOf(two, two, two), coming, "are changing to version 2"},
 		"an older nyala runs on n2 and n3":  {nodesOf(said{settings: "1", rules: 2}, one, one), version("1", ""), "waiting for n2, n3 to be restarted with the newer nyala that runs on n1"},
 		"an older nyala cannot read them":   {nodesOf(said{rules: 2}, said{}), version(`{"rules":2}`, ""), ""},
 		"a connector that no file has":      {nodesOf(one, one, one), &catalog.Connector{Name: "other", Versions: version("1", "").Versions}, ""},
@@ -176,9 +176,9 @@ func TestColumnsWait(t *testing.T) {
 	}{
 		"all files have those in force": {nodesOf(said{columns: 2}, said{columns: 2}), table(2), "", ""},
 		"one node was restarted":        {nodesOf(said{columns: 2}, said{columns: 1}), table(1), "waiting for n2 to be restarted", ""},
-		"they are coming":               {nodesOf(said{columns: 2}, said{columns: 2}), changing, "change to schema version 2", ""},
-		"one has an old file":           {nodesOf(said{columns: 3}, said{columns: 1}), table(3), "", "the configuration of n2 is from before the table got its columns b, c"},
-		"two have old files":            {nodesOf(said{columns: 3}, said{columns: 2}, said{columns: 2}), table(3), "", "of n2, n3 is from before the table got its columns c:"},
+		"they are coming":               {nodesOf(said{columns: 2}, said{columns: 2}), changing, "are changing to schema version 2", ""},
+		"one has an old file":           {nodesOf(said{columns: 3}, said{columns: 1}), table(3), "", "the configuration of n2 predates the table's columns b, c"},
+		"two have old files":            {nodesOf(said{columns: 3}, said{columns: 2}, said{columns: 2}), table(3), "", "of n2, n3 predates the table's columns c:"},
 	} {
 		if got := c.nodes.ColumnsWait(nil, c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -193,7 +193,7 @@ func TestOutdated(t *testing.T) {
 	c := &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: `{"rules":2}`}}}
 	for want, nodes := range map[string]Nodes{
 		"":                                    nodesOf(said{rules: 2}, said{rules: 2}),
-		"n2 cannot decide about its records":  nodesOf(said{rules: 2}, said{}),
+		"n2 cannot decode its records":        nodesOf(said{rules: 2}, said{}),
 		"newer nyala that runs on n1, n3":     nodesOf(said{rules: 2}, said{}, said{rules: 3}),
 		"restart n1, n2 with the newer nyala": nodesOf(said{}, said{rules: 1}),
 	} {

@@ -1,6 +1,6 @@
 package control
 
-// Notes in the logs of tablets how far the checkpoints have come.
+// Records the progress of checkpoints in the tablets' logs.
 
 import (
 	"context"
@@ -14,20 +14,20 @@ import (
 
 const (
 	noteEvery   = 5 * time.Minute
-	notesAtOnce = 16 // tablets in a round
+	notesAtOnce = 16 // tablets per round
 )
 
-// notes are entries without rows by which a tablet's ledger follows the checkpoints. All records below
-// a checkpoint are decided, so a note says nothing new.
+// notes are entries without rows that advance a tablet's ledger to the checkpoints. All records
+// below a checkpoint have been processed, so a note is normally redundant.
 //
-// They matter when a majority of a tablet's replicas is lost for good. What is left of it may lack any
-// record from its ledger on, and all of these are read again. Without notes a tablet that seldom gets a
-// row, such as one of the dead letters, would have its partitions read again from their beginning.
+// Notes matter after a tablet permanently loses its quorum. The surviving replica may lack any
+// record after its ledger, so all of those are read again. Without notes, a tablet that rarely gets
+// a row, such as one for dead letters, would have its partitions read again from the beginning.
 type notes struct {
-	last map[catalog.TabletID]time.Time // when this leader wrote one, or began to lead
+	last map[catalog.TabletID]time.Time // when this leader last wrote one, or became leader
 }
 
-// write notes the checkpoints in the tablets that this node leads, where it is time for that.
+// write writes a note to each tablet that this node leads and that is due for one.
 func (n *notes) write(ctx context.Context, g *Groups, view *catalog.Snapshot, leads []*catalog.Tablet) {
 	last, now := map[catalog.TabletID]time.Time{}, time.Now()
 	var due []*catalog.Tablet
@@ -45,8 +45,8 @@ func (n *notes) write(ctx context.Context, g *Groups, view *catalog.Snapshot, le
 	if len(due) == 0 {
 		return
 	}
-	// The view is older than the checkpoints. So a settings version never vouches for checkpoints from
-	// before it came into force.
+	// The checkpoints are read after the view, so a settings version never vouches for checkpoints
+	// from before its activation.
 	checkpoints := g.Node.Checkpoints()
 	ctx, cancel := context.WithTimeout(ctx, g.Node.LogTimeout())
 	defer cancel()
@@ -67,9 +67,8 @@ func (n *notes) write(ctx context.Context, g *Groups, view *catalog.Snapshot, le
 	}
 }
 
-// planNote lists the sources of which a tablet has all records up to a checkpoint that its ledger does
-// not know. Connectors whose settings change are left out: the tablet may refuse their present version
-// already.
+// planNote lists the sources whose checkpoint is ahead of a tablet's ledger. It skips connectors
+// with pending settings, because the tablet may already reject their current version.
 func planNote(view *catalog.Snapshot, t *catalog.Tablet, ledger *offsets.Ledger, checkpoints []catalog.Checkpoint) (note []offsets.Segment) {
 	table, ok := view.TableByID(t.Table)
 	if !ok {

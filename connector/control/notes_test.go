@@ -9,8 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// TestPlanNote: a note has the sources that the tablet's rows come from, as far as its ledger does not
-// know their checkpoints.
+// TestPlanNote: a note lists the tablet's sources whose checkpoints are ahead of its ledger.
 func TestPlanNote(t *testing.T) {
 	source := func(connector string, partition int32) offsets.Source {
 		return offsets.Source{Connector: connector, Partition: partition}

@@ -1,6 +1,6 @@
 package control
 
-// Sentences of the status: which nodes keep settings and columns from changing.
+// Status messages about the nodes that block a change of settings or columns.
 
 import (
 	"cmp"
@@ -12,15 +12,15 @@ import (
 	"nyala/connector/catalog"
 )
 
-// SettingsWait says why the settings of a connector's file are not in force yet. It is "" when the
-// files of all nodes have those in force.
+// SettingsWait explains why a connector's configured settings are not active yet. It returns "" if
+// all nodes' files have the active settings.
 func (n Nodes) SettingsWait(c *catalog.Connector) string {
 	if c.Coming != nil {
-		return fmt.Sprintf("its settings change to version %d: tablets are being made to refuse what was decided under the older ones", c.Coming.Version)
+		return fmt.Sprintf("its settings are changing to version %d: tablets are being fenced against older versions", c.Coming.Version)
 	}
 	if wait := n.upgradeWait("settings"); wait != "" {
 		if _, newest := n.rules(); RulesOf(c.InForce().Settings) == newest {
-			return "" // Outdated says it
+			return "" // Outdated reports this case
 		}
 		return wait
 	}
@@ -39,12 +39,12 @@ func (n Nodes) SettingsWait(c *catalog.Connector) string {
 	})
 }
 
-// ColumnsWait says why the columns of a table's definition are not in force yet. It is "" when the
-// files of all nodes have those in force. A definition that the catalog refuses is a fault of the
-// configuration, and not told here.
+// ColumnsWait explains why a table's configured columns are not active yet. It returns "" if all
+// nodes' files have the active columns. A definition that the catalog rejects is a configuration
+// error, which is reported elsewhere.
 func (n Nodes) ColumnsWait(wanted []catalog.TableSpec, t *catalog.Table) string {
 	if t.Change != nil {
-		return fmt.Sprintf("its columns change to schema version %d: tablets are being given them", t.Change.Schema.Version)
+		return fmt.Sprintf("its columns are changing to schema version %d: tablets are being updated", t.Change.Schema.Version)
 	}
 	inForce, before := DefinitionOf(t.Schema), earlierDefinitions(t)
 	for _, spec := range wanted {
@@ -63,24 +63,24 @@ func (n Nodes) ColumnsWait(wanted []catalog.TableSpec, t *catalog.Table) string 
 	})
 }
 
-// FormatWait says what the cluster cannot do yet, and which nodes keep it from that: each must have
-// been up with a nyala that knows how. It is "" when the catalog has the newest format, or is about to.
+// FormatWait says which features are not available yet, and which nodes must first be up with a
+// newer binary. It returns "" if the catalog has the newest format, or is about to.
 func (n Nodes) FormatWait(view *catalog.Snapshot) string {
 	missing := slices.DeleteFunc(slices.Clone(n.Names), func(name string) bool { return n.Said[name].Format >= catalog.NewestFormat })
 	if view.Format >= catalog.NewestFormat || len(missing) == 0 {
 		return ""
 	}
-	what := "the guards against wrong clocks and the connectors of edition 2 wait"
+	what := "the guards against wrong clocks and connectors of edition 2 are unavailable"
 	if view.Format < catalog.FormatRecords {
 		what = "all changes of tables, connectors and replicas wait"
 	}
-	return fmt.Sprintf("%s until %s has run this version of nyala", what, strings.Join(missing, ", "))
+	return fmt.Sprintf("%s until %s has run the upgraded nyala", what, strings.Join(missing, ", "))
 }
 
-// FilesBehind says which nodes have a file from before the table got its newest columns, "" if none
-// has. They use the columns in force. But columns cannot be taken back, so such a file is a
-// mistake: settings that name the new columns are faults in it, and a new cluster made from it
-// would lack them.
+// FilesBehind names the nodes whose configuration predates the table's newest columns, or returns
+// "". Those nodes use the active columns. Their files are still wrong, because columns cannot be
+// removed: settings that name the new columns would be invalid in them, and a new cluster created
+// from them would lack the columns.
 func (n Nodes) FilesBehind(t *catalog.Table) string {
 	before := earlierDefinitions(t)
 	oldest, behind := t.Schema.Version, []string{}
@@ -98,12 +98,12 @@ func (n Nodes) FilesBehind(t *catalog.Table) string {
 			lacking = append(lacking, c.Name)
 		}
 	}
-	return fmt.Sprintf("the configuration of %s is from before the table got its columns %s: give it the present one, and restart it",
+	return fmt.Sprintf("the configuration of %s predates the table's columns %s: update it, and restart the node",
 		strings.Join(behind, ", "), strings.Join(lacking, ", "))
 }
 
-// earlierDefinitions are the definitions that a table had before the one in force, each with its
-// version of the schema.
+// earlierDefinitions returns a table's definitions before the active one, each with its schema
+// version.
 func earlierDefinitions(t *catalog.Table) map[string]uint32 {
 	before := map[string]uint32{}
 	for v := uint32(1); v < t.Schema.Version; v++ {
@@ -115,8 +115,8 @@ func earlierDefinitions(t *catalog.Table) map[string]uint32 {
 	return before
 }
 
-// Outdated says which nodes read a connector's topics but cannot decide about its records, because
-// they run an older nyala than its settings need.
+// Outdated names the nodes that consume a connector's topics but cannot decode its records, because
+// their binary is older than its settings require.
 func (n Nodes) Outdated(c *catalog.Connector) string {
 	older, newer := n.byRules(RulesOf(c.InForce().Settings))
 	older = slices.DeleteFunc(older, func(name string) bool {
@@ -126,7 +126,7 @@ func (n Nodes) Outdated(c *catalog.Connector) string {
 	if len(older) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%s cannot decide about its records: an older nyala runs there than the one that its settings are of, and partitions wait; restart %s with the newer nyala",
+	text := fmt.Sprintf("%s cannot decode its records: its nyala is older than the settings require, so partitions wait; restart %s with the newer nyala",
 		strings.Join(older, ", "), strings.Join(older, ", "))
 	if len(newer) > 0 {
 		text += " that runs on " + strings.Join(newer, ", ")
@@ -134,8 +134,8 @@ func (n Nodes) Outdated(c *catalog.Connector) string {
 	return text
 }
 
-// upgradeWait says which nodes must be restarted with the newer nyala before settings or columns
-// can change; "" if all nodes run the same one.
+// upgradeWait names the nodes that must be upgraded before settings or columns can change. It
+// returns "" if all nodes support the same decoding rules.
 func (n Nodes) upgradeWait(what string) string {
 	_, newest := n.rules()
 	older, newer := n.byRules(newest)
@@ -146,21 +146,20 @@ func (n Nodes) upgradeWait(what string) string {
 		what, strings.Join(older, ", "), strings.Join(newer, ", "))
 }
 
-// fileAge is how a node's file compares to what is in force.
+// fileAge is how a node's configuration file compares to the active version.
 type fileAge int
 
 const (
-	olderFile   fileAge = iota // has what was in force before
-	currentFile                // has what is in force
+	olderFile   fileAge = iota // has the previous version
+	currentFile                // has the active version
 	newerFile                  // has something else
 )
 
-// filesWait compares the files of all nodes in one thing, their settings of a connector or their
-// columns of a table. printOf gives its fingerprint in a node's file, "" if the file does not have
-// it.
+// filesWait compares all nodes' configuration files in one respect: a connector's settings or a
+// table's columns. printOf returns its fingerprint in a node's file, or "" if the file lacks it.
 func (n Nodes) filesWait(what string, printOf func(*api.Local) string, ageOf func(print string) fileAge) string {
 	var older, current, newer []string // nodes, by the age of their files
-	prints := map[string]bool{}        // of the newer files
+	prints := map[string]bool{}        // fingerprints in the newer files
 	for _, name := range n.up() {
 		l := n.Said[name]
 		print := printOf(&l)

@@ -1,6 +1,6 @@
 package control
 
-// How many replicas tables want: what waits until all nodes know of it.
+// Changes of a table's replica count, which wait until all nodes agree.
 
 import (
 	"fmt"
@@ -10,13 +10,13 @@ import (
 	"nyala/connector/catalog"
 )
 
-// haveReplicas tells whether all nodes have the table's number of replicas in their files.
+// haveReplicas reports whether all nodes' configuration files have the table's new replica count.
 func (n Nodes) haveReplicas(c catalog.SetReplicas) bool {
 	return n.allHave(func(l api.Local) bool { return l.Copies[c.Table] == c.Replicas })
 }
 
-// ReplicasWait says why a table does not have the number of replicas that the files of the nodes ask
-// for. It is "" when it does, and while only the format of the catalog keeps it from that.
+// ReplicasWait explains why a table does not have its configured replica count. It returns "" if it
+// does, or if only the catalog's format prevents that.
 func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
 	var values []int
 	nodes := map[int][]string{}
@@ -40,5 +40,5 @@ func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
 	case values[0] > len(view.Nodes):
 		return fmt.Sprintf("it keeps its number of replicas, %d, until %d nodes have joined; there are %d", t.Replicas, values[0], len(view.Nodes))
 	}
-	return fmt.Sprintf("it has %d replicas, and soon %d", t.Replicas, values[0])
+	return fmt.Sprintf("it has %d replicas, and will soon have %d", t.Replicas, values[0])
 }

@@ -11,7 +11,7 @@ import (
 	"nyala/connector/catalog"
 )
 
-// lateOf is the setting as the catalog keeps it: "" is the default.
+// lateOf returns the setting as the catalog stores it, with "" for the default.
 func lateOf(r *configs.Range) configs.Late {
 	if r.Late == configs.LateSkip {
 		return ""
@@ -19,20 +19,19 @@ func lateOf(r *configs.Range) configs.Late {
 	return r.Late
 }
 
-// haveRetain tells whether all nodes have the table's retention in their files.
+// haveRetain reports whether all nodes' configuration files have the table's new retention.
 func (n Nodes) haveRetain(c catalog.SetRetain) bool {
 	return n.allHave(func(l api.Local) bool { return l.Retain[c.Table] == c.Retain })
 }
 
-// RetainWait says why a table does not keep its rows for as long as the files of the nodes say. It
-// is "" when it does.
+// RetainWait explains why a table does not have its configured retention. It returns "" if it does.
 func (n Nodes) RetainWait(t *catalog.Table) string {
 	var values []int64
 	nodes := map[int64][]string{}
 	for _, name := range n.up() {
 		l := n.Said[name]
 		if l.Tables[t.Name] == "" {
-			continue // its file does not have the table
+			continue // its file lacks the table
 		}
 		v := l.Retain[t.Name]
 		if nodes[v] == nil {
@@ -51,5 +50,5 @@ func (n Nodes) RetainWait(t *catalog.Table) string {
 		}
 		return fmt.Sprintf("`retain` differs between the nodes (%s): its rows are kept %s until all have the same configuration", strings.Join(each, "; "), kept)
 	}
-	return fmt.Sprintf("its rows are kept %s, and soon %s", kept, t.RetainText(values[0]))
+	return fmt.Sprintf("its rows are kept %s, and will soon be kept %s", kept, t.RetainText(values[0]))
 }

@@ -8,8 +8,8 @@ import (
 	"nyala/store/schema"
 )
 
-// retaining are three nodes whose files keep the rows of a table for so many days; -1: the node is
-// down.
+// retaining returns three nodes whose files have the given retention in days. -1 means that the
+// node is down.
 func retaining(days ...int64) Nodes {
 	n := nodesOf(make([]said, len(days))...)
 	for i, name := range n.Names {
@@ -23,8 +23,8 @@ func retaining(days ...int64) Nodes {
 	return n
 }
 
-// TestRetainAgreed changes how long rows are kept only when the files of all nodes say so: what is
-// dropped by mistake does not come back.
+// TestRetainAgreed: a table's retention changes only when all nodes' files agree, because dropped
+// rows cannot be restored.
 func TestRetainAgreed(t *testing.T) {
 	s := columns(1)
 	s.Columns[0].Type.Kind, s.Range = schema.Date, &schema.Range{Every: 1}
@@ -34,9 +34,9 @@ func TestRetainAgreed(t *testing.T) {
 		wantAgree bool
 		want      string
 	}{
-		{retaining(30, 30, 30), true, "its rows are kept for 90 days, and soon for 30 days"},
-		{retaining(30, 30, -1), true, "its rows are kept for 90 days, and soon for 30 days"},
-		{retaining(30, 90, 0), false, "`retain` differs between the nodes (for 30 days on n1; for 90 days on n2; for ever on n3): its rows are kept for 90 days until all have the same configuration"},
+		{retaining(30, 30, 30), true, "its rows are kept for 90 days, and will soon be kept for 30 days"},
+		{retaining(30, 30, -1), true, "its rows are kept for 90 days, and will soon be kept for 30 days"},
+		{retaining(30, 90, 0), false, "`retain` differs between the nodes (for 30 days on n1; for 90 days on n2; forever on n3): its rows are kept for 90 days until all have the same configuration"},
 		{retaining(90, 90, 90), false, ""},
 	} {
 		got, _ := c.nodes.agreed([]catalog.Command{catalog.SetRetain{Table: "events", Retain: 30}})

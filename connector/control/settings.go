@@ -1,6 +1,6 @@
 package control
 
-// The text in which the catalog keeps a connector's settings.
+// The versioned text in which the catalog stores a connector's settings.
 
 import (
 	"cmp"
@@ -21,12 +21,12 @@ import (
 	"nyala/store/batch"
 )
 
-// settings are those of a connector that decide what becomes of a record. If one of them changes,
-// the connector gets a new settings version. Other settings, such as the brokers' addresses or
-// on_bad_record, do not belong here: they decide about no record.
+// settings are the connector settings that determine what a record becomes. Changing any of them
+// creates a new settings version. Other settings, such as the brokers' addresses or on_bad_record,
+// do not belong here.
 //
-// The same settings have the same text in every release: another text is a new settings version. So
-// a release that adds a setting leaves it out of the text where it has its default.
+// The same settings must have the same text in every release, because a different text is a new
+// settings version. A new setting is therefore omitted from the text while it has its default.
 type settings struct {
 	Format         configs.Format         `json:"format"`
 	Write          configs.Write          `json:"write"`
@@ -37,25 +37,25 @@ type settings struct {
 	TimeZone       string                 `json:"time_zone,omitempty"`
 	Times          map[string]timeForm    `json:"times,omitempty"` // by column
 	EmptyAsNull    bool                   `json:"empty_as_null,omitempty"`
-	// Past and Future bound the times that the table takes, in microseconds. 0: there is no bound.
+	// Past and Future bound the times that the table accepts, in microseconds. 0 means unbounded.
 	Past   int64 `json:"past,omitempty"`
 	Future int64 `json:"future,omitempty"`
-	// Late says what becomes of records whose range was dropped. "": they are skipped.
+	// Late is the policy for records whose range was dropped. "" skips them.
 	Late  configs.Late `json:"late,omitempty"`
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
 	guardSettings
 }
 
-// guardSettings are those that came with catalog.FormatGuards and decode.ThirdRules. Each is left
-// out of the text where it has its default.
+// guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
+// while it has its default.
 type guardSettings struct {
 	Edition   int               `json:"edition,omitempty"`
 	KeyFormat configs.KeyFormat `json:"key_format,omitempty"`
 }
 
-// recordSettings are those that came with catalog.FormatRecords. Each is left out of the text where
-// it has its default.
+// recordSettings need catalog.FormatRecords. Each is omitted from the text while it has its
+// default.
 type recordSettings struct {
 	CSV         decode.CSV        `json:"csv,omitzero"`
 	CloudEvents bool              `json:"cloudevents,omitempty"`
@@ -63,8 +63,8 @@ type recordSettings struct {
 	DropFields  []string          `json:"drop_fields,omitempty"`
 	Constants   map[string]string `json:"constants,omitempty"`
 	HashColumns []string          `json:"hash_columns,omitempty"`
-	// HashSecret is kept, and not only a fingerprint: after the file has got another one, records of
-	// this version may still be read again. Dumps of the catalog hide it by its name.
+	// HashSecret is stored in full, because old records may be decoded again after the file's
+	// secret has changed. Dumps of the catalog redact it by its field name.
 	HashSecret []byte             `json:"hash_secret,omitempty"`
 	OnTruncate configs.OnTruncate `json:"on_truncate,omitempty"`
 
@@ -73,32 +73,30 @@ type recordSettings struct {
 	Message   string `json:"message,omitempty"`
 }
 
-// timeForm is how a column's times are written, where that differs from the connector's setting.
+// timeForm is a column's time format, if that differs from the connector's.
 type timeForm struct {
 	Unit configs.TimestampUnit `json:"unit,omitempty"`
 	Zone string                `json:"zone,omitempty"`
 }
 
-// errNewerSettings says that a newer release wrote the settings, and that this one cannot read
-// them.
-var errNewerSettings = errors.New("a newer nyala made them: restart this node with the nyala that the others run; until then its partitions wait")
+// errNewerSettings means that a newer release wrote the settings, and this binary cannot read them.
+var errNewerSettings = errors.New("a newer nyala wrote them: restart this node with the nyala that the others run; until then its partitions wait")
 
-// needsRecords tells whether a node that does not know catalog.FormatRecords would refuse the
-// settings, or misread them: it takes every format for JSON.
+// needsRecords reports whether a node without catalog.FormatRecords would reject the settings, or
+// misread them by treating every format as JSON.
 func (s *settings) needsRecords() bool {
 	added, err := json.Marshal(s.recordSettings)
 	return err != nil || string(added) != "{}" || s.Format != "" && s.Format != configs.FormatJSON ||
 		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
 }
 
-// needsGuards reports whether a node that does not know catalog.FormatGuards would reject the
-// settings.
+// needsGuards reports whether a node without catalog.FormatGuards would reject the settings.
 func (s *settings) needsGuards() bool {
 	added, err := json.Marshal(s.guardSettings)
 	return err != nil || string(added) != "{}"
 }
 
-// oldestRules is the oldest version of the decoder's rules that has all that the settings use.
+// oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
 	if s.needsGuards() {
 		return decode.ThirdRules
@@ -109,8 +107,8 @@ func (s *settings) oldestRules() decode.Rules {
 	return decode.FirstRules
 }
 
-// text is the settings as the catalog keeps them, with the given version of the decoder's rules.
-// The first release knows neither rules nor bounds, so its text has none.
+// text returns the settings as the catalog stores them, with the given decoding rules. Data format
+// 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {
 	if s.Rules = rules; rules == decode.FirstRules {
 		s.Rules, s.Past, s.Future = 0, 0, 0
@@ -145,7 +143,7 @@ func settingsOf(k configs.Connector) settings {
 	for _, f := range k.Fields {
 		s.Fields[f.Column] = f.Path
 		form := timeForm{f.Unit, f.Zone}
-		// Debezium's JSON takes no unit by default, so it matters that a column names one.
+		// Debezium JSON has no default unit, so a column's explicit unit must be kept.
 		if form.Unit == k.TimestampUnit && k.Format != configs.FormatDebeziumJSON {
 			form.Unit = ""
 		}
@@ -162,17 +160,17 @@ func settingsOf(k configs.Connector) settings {
 	return s
 }
 
-// parseSettings reads settings as the catalog keeps them. newest is the newest version of the
-// decoder's rules that this node knows. The error is errNewerSettings if they ask for more.
+// parseSettings parses settings as the catalog stores them. newest is the newest decoding rules
+// that this node supports. The error is errNewerSettings if the settings need more.
 func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	var s settings
 	d := json.NewDecoder(strings.NewReader(text))
-	d.DisallowUnknownFields() // a setting of a newer release: without it, records would be read differently
+	d.DisallowUnknownFields() // ignoring a newer release's setting would decode records differently
 	if err := d.Decode(&s); err != nil {
 		return ingest.Settings{}, fmt.Errorf("%w (%w)", errNewerSettings, err)
 	}
 	if s.Rules > newest {
-		return ingest.Settings{}, fmt.Errorf("%w (they ask for version %d of the decoder's rules, and version %d is the newest here)", errNewerSettings, s.Rules, newest)
+		return ingest.Settings{}, fmt.Errorf("%w (they need version %d of the decoder's rules, and this binary supports up to version %d)", errNewerSettings, s.Rules, newest)
 	}
 	out := ingest.Settings{
 		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
@@ -208,9 +206,9 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	return out, nil
 }
 
-// SettingsVersions are the settings versions of a connector as ingest takes them. newest is the
-// newest version of the decoder's rules that this node knows. Settings that it cannot read keep it
-// from deciding about their own records, and about no others.
+// SettingsVersions converts a connector's settings versions for package ingest. newest is the
+// newest decoding rules that this node supports. A version that the node cannot read blocks only
+// the records that it applies to.
 func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rules) *ingest.SettingsVersions {
 	out := &ingest.SettingsVersions{Version: c.InForce().Version}
 	for _, v := range c.Versions {
@@ -234,8 +232,8 @@ var timestampUnits = map[configs.TimestampUnit]decode.Unit{
 	configs.Microseconds: decode.Microseconds, configs.Nanoseconds: decode.Nanoseconds,
 }
 
-// RulesOf is the version of the decoder's rules that settings name, also if this node cannot read
-// the rest of them.
+// RulesOf returns the decoding rules that the settings name, even if this node cannot read the rest
+// of them.
 func RulesOf(text string) decode.Rules {
 	var s struct {
 		Rules decode.Rules `json:"rules"`
@@ -246,7 +244,8 @@ func RulesOf(text string) decode.Rules {
 	return max(s.Rules, decode.FirstRules)
 }
 
-// Fingerprint is a short form of settings, which nodes exchange to compare their files.
+// Fingerprint returns a short hash of settings, which nodes exchange to compare their configuration
+// files.
 func Fingerprint(settings string) string {
 	sum := sha256.Sum256([]byte(settings))
 	return hex.EncodeToString(sum[:8])

@@ -19,7 +19,7 @@ func DecodingChecks() configs.Option {
 func checkWhere(condition string, t configs.Table) (from, to int, err error) {
 	s, err := tableSchema(t)
 	if err != nil {
-		return 0, 0, nil // the table's own faults are reported
+		return 0, 0, nil // the table's own errors are reported elsewhere
 	}
 	_, err = where.BindLasting(condition, t.Name, s)
 	if e, ok := errors.AsType[*where.Error](err); ok {
@@ -32,7 +32,7 @@ func checkWhere(condition string, t configs.Table) (from, to int, err error) {
 func checkFormat(k configs.Connector, t configs.Table) (key string, err error) {
 	table, err := tableSchema(t)
 	if err != nil {
-		return "", nil // the table's own faults are reported
+		return "", nil // the table's own errors are reported elsewhere
 	}
 	text, err := settingsOf(k).text(decode.NewestRules)
 	if err != nil {
@@ -46,7 +46,7 @@ func checkFormat(k configs.Connector, t configs.Table) (key string, err error) {
 		return "", nil
 	}
 	message := strings.TrimPrefix(err.Error(), "decode: ")
-	for _, key := range []string{"schema", "key_schema", "constants"} { // a decoder names the setting first
+	for _, key := range []string{"schema", "key_schema", "constants"} { // a decoder's error starts with the setting's name
 		if rest, ok := strings.CutPrefix(message, key+": "); ok {
 			return key, errors.New(rest)
 		}

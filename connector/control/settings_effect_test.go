@@ -34,7 +34,7 @@ connectors:
   table: t
 `
 
-// sampleRow is a record in no format yet. Its field more has no column.
+// sampleRow is a format-independent record. Its field more has no column.
 type sampleRow struct{ at, note string }
 
 const sampleAvro = `{"type":"record","name":"R","fields":[{"name":"id","type":"long"},{"name":"at","type":["long","string"]},` +
@@ -62,7 +62,7 @@ func (r sampleRow) protobuf() string {
 	return "\x08\x01" + text(0x12, r.at) + text(0x1a, r.note) + text(0x22, "m")
 }
 
-// effectFormats has, for each format, its least settings and how it writes a row.
+// effectFormats has each format's minimal settings, and its encoding of a row.
 var effectFormats = map[string]struct {
 	settings map[string]string
 	write    func(sampleRow) []string
@@ -93,8 +93,8 @@ var effectFormats = map[string]struct {
 	},
 }
 
-// effectSettings has values for each key of a connector that decides about records. A value comes
-// after the other settings that it needs, which are "key: value | ".
+// effectSettings has values for each connector key that affects decoding. A value is prefixed by
+// the other settings that it needs, as "key: value | ".
 var effectSettings = map[string][]string{
 	"edition":          {"add: {other: key, id: offset} | 2"},
 	"schema":           {`'{"type":"map","values":"long"}'`, "'message R {}'"},
@@ -131,8 +131,8 @@ var effectSettings = map[string][]string{
 	"fields.COLUMN.zone": {"Asia/Tokyo"},
 }
 
-// notOfRecords are the keys of a connector that mean the same in every format: they say what is
-// read, and where dead letters go.
+// notOfRecords are the connector keys that are independent of the format. They select what is read,
+// and where dead letters are written.
 var notOfRecords = []string{
 	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
 	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
@@ -184,8 +184,8 @@ func withSetting(settings map[string]string, key, value string) {
 	settings[key] = value
 }
 
-// checked is what `nyala config check` says of a connector, and what becomes of the sample records
-// unless it has found a mistake.
+// checked returns what `nyala config check` reports for a connector and, unless that is an error,
+// the outcome of the sample records.
 func checked(t *testing.T, format string, settings map[string]string) (warnings, faults, outcome string) {
 	text := effectFile + "  format: " + format + "\n"
 	for _, key := range slices.Sorted(maps.Keys(settings)) {

@@ -1,6 +1,6 @@
 package control
 
-// Settings that wait until every node knows the catalog format that they came with.
+// Settings that wait until every node supports the catalog format that they need.
 
 import (
 	"encoding/json"
@@ -10,8 +10,8 @@ import (
 	"nyala/connector/catalog"
 )
 
-// withKnownSettings drops the commands whose settings a catalog of the format must not hold, and
-// says why.
+// withKnownSettings drops the commands whose settings need a newer catalog format, and returns the
+// reasons.
 func withKnownSettings(commands []catalog.Command, format int) (known []catalog.Command, errs []error) {
 	if format >= catalog.FormatGuards {
 		return commands, nil
@@ -21,7 +21,7 @@ func withKnownSettings(commands []catalog.Command, format int) (known []catalog.
 		if json.Unmarshal([]byte(c.Settings), &s) == nil && !s.needsGuards() {
 			return false
 		}
-		errs = append(errs, fmt.Errorf("connector: the settings of %s wait until every node is up with this version of nyala", c.Connector))
+		errs = append(errs, fmt.Errorf("connector: the settings of %s wait until every node is up with the upgraded nyala", c.Connector))
 		return true
 	}
 	known = slices.DeleteFunc(commands, func(c catalog.Command) bool {

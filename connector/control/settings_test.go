@@ -12,9 +12,9 @@ import (
 	"nyala/store/batch"
 )
 
-// TestSettingsText holds the text of settings against what ingest makes of it. The first one is
-// what earlier releases wrote, to the letter: any other text would be a change of the settings of
-// every connector.
+// TestSettingsText checks the text of settings against what ingest derives from it. The first is
+// exactly what earlier releases wrote, because any other text would change every connector's
+// settings.
 func TestSettingsText(t *testing.T) {
 	plain := configs.Connector{
 		Name: "events", Table: "events", Format: configs.FormatJSON, Write: configs.WriteInsert, TimestampUnit: configs.Milliseconds, OnUnknownField: configs.UnknownFieldIgnore,
@@ -56,7 +56,7 @@ func TestSettingsText(t *testing.T) {
 	}
 }
 
-// TestNewerSettings refuses what a newer nyala would decide by, and says what to do.
+// TestNewerSettings: settings that need a newer nyala are rejected, with a remedy.
 func TestNewerSettings(t *testing.T) {
 	for _, text := range []string{`{"format":"json","rules":3}`, `{"format":"json","rules":2,"what":1}`} {
 		if _, err := parseSettings(text, 2); !errors.Is(err, errNewerSettings) || !strings.Contains(err.Error(), "restart this node with the nyala that the others run") {

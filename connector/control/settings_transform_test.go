@@ -45,7 +45,8 @@ func TestAConstantTakesEveryTimeThatADefaultTakes(t *testing.T) {
 	}
 }
 
-// TestEachTransformIsPartOfTheSettings: it makes a new version, which waits for all nodes to know it.
+// TestEachTransformIsPartOfTheSettings: each transform creates a new version, which waits until all
+// nodes support it.
 func TestEachTransformIsPartOfTheSettings(t *testing.T) {
 	const secret = "hunter2-hunter2-hunter2!"
 	seen := map[string]bool{}

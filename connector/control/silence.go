@@ -1,6 +1,6 @@
 package control
 
-// Hands the silence of nodes from one leader of the system group to the next.
+// Carries the nodes' downtime over from one leader of the system group to the next.
 
 import (
 	"maps"
@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// Silence says how long each node has not answered. A node that answers is not in it.
+// Silence is how long each unresponsive node has been silent. Responsive nodes are not listed.
 type Silence map[string]time.Duration
 
-// silenceMemory holds the silence that this node last counted as a leader, or heard from one. These
-// are durations and no times of day, so neither a wrong clock nor a stop of the whole cluster adds to
-// them.
+// silenceMemory holds the silence that this node last measured as a leader, or received from one.
+// It stores durations rather than timestamps, so neither a wrong clock nor a stop of the entire
+// cluster adds to them.
 type silenceMemory struct {
 	mu struct {
 		sync.Mutex
 		silence Silence
-		counted bool // this node leads, and has counted it
+		counted bool // this node leads, and has measured it
 	}
 }
 
-// Silence returns what this node knows of silent nodes. counted is true if it leads, and has listened
-// itself.
+// Silence returns what this node knows about silent nodes. counted is true if it leads, and has
+// measured the silence itself.
 func (h *Healer) Silence() (s Silence, counted bool) {
 	m := &h.memory.mu
 	m.Lock()
@@ -31,8 +31,8 @@ func (h *Healer) Silence() (s Silence, counted bool) {
 	return maps.Clone(m.silence), m.counted
 }
 
-// Learn takes what Silence returned on another node. Only a leader's count ends a silence. It never
-// shortens one, because a leader that has just started may not know of the time before.
+// Learn merges the result of Silence on another node. Only a leader's measurement ends a silence.
+// It never shortens one, because a newly started leader may not know about the time before.
 func (h *Healer) Learn(s Silence, counted bool) { h.memory.merge(s, counted) }
 
 func (m *silenceMemory) setCounted(counted bool) {
@@ -41,7 +41,8 @@ func (m *silenceMemory) setCounted(counted bool) {
 	m.mu.counted = counted
 }
 
-// merge raises the memory to s and returns it. If s is complete, nodes that are not in it are forgotten.
+// merge raises the memory to s and returns it. If s is complete, nodes that are not in it are
+// forgotten.
 func (m *silenceMemory) merge(s Silence, complete bool) Silence {
 	m.mu.Lock()
 	defer m.mu.Unlock()

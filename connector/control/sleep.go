@@ -1,6 +1,6 @@
 package control
 
-// Puts tablets to sleep that nobody writes, and opens those that were woken.
+// Puts idle tablets to sleep, and reopens those that were woken.
 
 import (
 	"cmp"
@@ -19,40 +19,39 @@ import (
 )
 
 const (
-	sleepAfter   = 10 * time.Minute // without a row, if the time of the range is over
-	sleepSoon    = 10 * time.Second // if too many are awake, or the range is due to be dropped
-	sleepClosing = 2 * time.Second  // while records wait for the range to be dropped
-	sleepOther   = 24 * time.Hour   // if the range is no time
-	rangeOver    = time.Hour        // behind the end of a range, at least: late rows come then
-	awakeMost    = 300              // tablets on a node; the longest idle ones above that sleep soon
-	closedAtOnce = 16               // tablets that are closed in a round
-	lateFor      = 10 * time.Minute // that a checkpoint may be late before the status says so
-	wokenFor     = time.Minute      // a woken tablet waits so long for the row that woke it
+	sleepAfter   = 10 * time.Minute // idle time, once the range is in the past
+	sleepSoon    = 10 * time.Second // idle time if too many tablets are awake, or the range has expired
+	sleepClosing = 2 * time.Second  // idle time while records wait for the range to be dropped
+	sleepOther   = 24 * time.Hour   // idle time if the range column is not a time
+	rangeOver    = time.Hour        // minimum wait after the end of a range, for late rows
+	awakeMost    = 300              // tablets per node; beyond that, the longest idle ones sleep soon
+	closedAtOnce = 16               // tablets closed per round
+	lateFor      = 10 * time.Minute // how long a checkpoint may lag before the status reports it
+	wokenFor     = time.Minute      // how long a woken tablet waits for the row that woke it
 )
 
-// Sleepers lets the tablets that a node leads sleep while nobody writes them. First it closes the
-// tablet's log. When all replicas have all rows in their files it tells the catalog, and every node
-// stops its replica. A tablet that was woken gets the columns and the settings floors of now, and then
-// its log is opened.
+// Sleepers puts the idle tablets that a node leads to sleep. It first closes the tablet's log. Once
+// all replicas have flushed all rows, it tells the catalog, and every node stops its replica. A
+// woken tablet gets the current columns and settings floors, and then its log is reopened.
 //
-// A tablet sleeps only when the checkpoints are above all records that it holds. So nobody needs its
-// ledger meanwhile: no change of settings, no export, and nobody who drops it.
+// A tablet sleeps only when the checkpoints are past all its records. Settings changes, exports and
+// drops therefore do not need its ledger while it sleeps.
 type Sleepers struct {
 	Node   Node
 	Logger *slog.Logger
 	Now    func() time.Time
-	Times  func() catalog.Times // nil: Now is right for all of them
-	Quiet  time.Duration        // instead of sleepAfter and rangeOver; 0: these. Only tests set it
+	Times  func() catalog.Times // if nil, Now is used for all clocks
+	Quiet  time.Duration        // overrides sleepAfter and rangeOver unless 0; only tests set it
 
-	Reached func(Point) // is told of each step; nil outside of tests
+	Reached func(Point) // called at each failpoint; nil outside of tests
 
 	mu struct {
 		sync.Mutex
-		late map[offsets.Source]time.Time // sources whose checkpoints keep closed tablets awake, and since when
+		late map[offsets.Source]time.Time // sources whose lagging checkpoints keep closed tablets awake, and since when
 	}
 }
 
-// Run works until ctx is done.
+// Run loops until ctx is done.
 func (s *Sleepers) Run(ctx context.Context) {
 	every(ctx, s.Node, func(view *catalog.Snapshot) {
 		if view.Format >= catalog.FormatSleep {
@@ -66,8 +65,8 @@ type led struct {
 	*catalog.Tablet
 	table  *catalog.Table
 	tablet *store.Tablet
-	closed uint64 // index of the Close behind which it takes no rows; 0: it takes rows
-	wakes  uint32 // number of its last Open
+	closed uint64 // index of the Close after which it accepts no rows; 0 if it is open
+	wakes  uint32 // wake count of its last Open
 }
 
 func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
@@ -105,7 +104,7 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	s.sleep(ctx, rested)
 }
 
-// close closes the tablets that are idle, the longest idle ones first.
+// close closes idle tablets, the longest idle first.
 func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led, awake int) {
 	now := timesOf(s.Times, s.Now)
 	quiet, crowded := map[catalog.TabletID]time.Duration{}, map[catalog.TableID]bool{}
@@ -122,7 +121,7 @@ func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led
 	slices.SortFunc(open, func(a, b led) int { return cmp.Or(cmp.Compare(quiet[b.ID], quiet[a.ID]), cmp.Compare(a.ID, b.ID)) })
 	closed := 0
 	for _, l := range open {
-		if closed == closedAtOnce || quiet[l.ID] < s.patience(l, now, crowded[l.Table] || awake-closed > awakeMost) {
+		if closed == closedAtOnce || quiet[l.ID] < s.idleTimeout(l, now, crowded[l.Table] || awake-closed > awakeMost) {
 			continue
 		}
 		if _, err := s.Node.ProposeEntry(ctx, l.ID, store.CloseEntry(l.wakes)); err != nil {
@@ -134,8 +133,8 @@ func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led
 	}
 }
 
-// patience is how long nobody must have written to a tablet before it is closed.
-func (s *Sleepers) patience(l led, at catalog.Times, crowded bool) time.Duration {
+// idleTimeout returns how long a tablet must be idle before it is closed.
+func (s *Sleepers) idleTimeout(l led, at catalog.Times, crowded bool) time.Duration {
 	soon, after, over := sleepSoon, sleepAfter, rangeOver
 	if s.Quiet > 0 {
 		soon, after, over = min(soon, s.Quiet), s.Quiet, s.Quiet
@@ -156,13 +155,13 @@ func (s *Sleepers) patience(l led, at catalog.Times, crowded bool) time.Duration
 	return after
 }
 
-// isRested tells whether a closed tablet could sleep, as far as this node knows. It notes in late whose
-// checkpoint keeps the tablet awake.
+// isRested reports whether a closed tablet could sleep, as far as this node knows. It adds the
+// sources whose checkpoints keep it awake to late.
 func (s *Sleepers) isRested(l led, late map[offsets.Source]time.Time) (rested bool) {
 	_, rested = l.tablet.Rested()
 	for source, next := range l.tablet.Ledger().All() {
 		if !source.OfKafka() {
-			continue // a replay or a writer knows what it has done
+			continue // replays and direct writers track their own progress
 		}
 		if checkpoint, _ := s.Node.Checkpoint(source); checkpoint < next {
 			late[source], rested = time.Now(), false
@@ -171,7 +170,7 @@ func (s *Sleepers) isRested(l led, late map[offsets.Source]time.Time) (rested bo
 	return rested
 }
 
-// noteLate remembers since when the checkpoints of sources are late.
+// noteLate records since when the checkpoints of sources have been lagging.
 func (s *Sleepers) noteLate(late map[offsets.Source]time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,8 +182,8 @@ func (s *Sleepers) noteLate(late map[offsets.Source]time.Time) {
 	s.mu.late = late
 }
 
-// Awake says which connector keeps old tablets awake, and with them what retention should remove; "":
-// none has for long. It was taken out of the file before it had read everything again.
+// Awake names the connectors that have long kept old tablets awake, and thus block retention, or
+// returns "". Such a connector was removed from the configuration before it had reread everything.
 func (s *Sleepers) Awake() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -198,12 +197,12 @@ func (s *Sleepers) Awake() string {
 		return ""
 	}
 	slices.Sort(names)
-	return fmt.Sprintf("old ranges can neither sleep nor go until %s has read some records again: put it back into the configuration file for a while", strings.Join(names, ", "))
+	return fmt.Sprintf("old ranges cannot sleep or be dropped until %s has reread some records: add it back to the configuration file for a while", strings.Join(names, ", "))
 }
 
-// sleep tells the catalog which tablets sleep: those that all of their replicas have whole.
+// sleep marks tablets as asleep in the catalog once all their replicas have flushed everything.
 func (s *Sleepers) sleep(ctx context.Context, rested []led) {
-	ready := map[catalog.TabletID]int{} // replicas
+	ready := map[catalog.TabletID]int{} // number of ready replicas
 	byNode := map[string][]led{}
 	for _, l := range rested {
 		for _, r := range l.Replicas {
@@ -236,15 +235,15 @@ func (s *Sleepers) sleep(ctx context.Context, rested []led) {
 			Closed: l.closed, Last: catalog.Micros(status.Last), Rows: status.Rows, Dead: status.Deleted, Bytes: status.Bytes,
 		}})
 		if err != nil {
-			s.Logger.Debug("tablet does not sleep yet", "tablet", l.ID, "error", err)
+			s.Logger.Debug("tablet not asleep yet", "tablet", l.ID, "error", err)
 			continue
 		}
 		s.reached(TabletAsleep)
 	}
 }
 
-// open lets a tablet that was woken take rows. Columns and settings floors come first: a change of
-// these passes over tablets that sleep.
+// open lets a woken tablet accept rows. It first sends the columns and settings floors, because
+// changes to them skip sleeping tablets.
 func (s *Sleepers) open(ctx context.Context, view *catalog.Snapshot, l led) {
 	s.reached(TabletOpening)
 	entries := [][]byte{}

@@ -1,6 +1,6 @@
 package control
 
-// Asks the nodes how full their disks are, for the Healer.
+// Queries the nodes for their disk usage, for the Healer.
 
 import (
 	"context"
@@ -13,13 +13,13 @@ import (
 
 const (
 	storageEvery  = 30 * time.Second
-	storageMoving = 2 * time.Second  // while replicas move
-	storageSettle = 5 * time.Second  // after a move, until the old replica's files are gone
-	storageReturn = 15 * time.Second // after a node is back, until it knows which replicas it has lost
+	storageMoving = 2 * time.Second  // while replicas are moving
+	storageSettle = 5 * time.Second  // after a move, until the old replica's files are deleted
+	storageReturn = 15 * time.Second // after a node returns, until it knows which replicas it has lost
 )
 
-// askStorage asks the nodes if it is time, and tells whether it did. Where each node has each tablet,
-// nothing could move.
+// askStorage queries the nodes if that is due, and reports whether it did. It skips the query if
+// every node has every tablet, because nothing could move.
 func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
 	h.storage.Fresh = false
 	every := storageEvery
@@ -27,7 +27,7 @@ func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
 		every = storageMoving
 	}
 	if s := h.Status(); s != nil && len(s.Commands)+s.Changing > 0 {
-		if h.moved = time.Now(); len(h.silent) == 0 { // each question waits for a silent node
+		if h.moved = time.Now(); len(h.silent) == 0 { // a silent node would delay each query
 			every = storageMoving
 		}
 	}

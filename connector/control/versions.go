@@ -1,6 +1,6 @@
 package control
 
-// The steps in which new settings and columns come into force.
+// The steps that activate new settings and columns.
 
 import (
 	"context"
@@ -16,26 +16,25 @@ import (
 )
 
 const (
-	tabletsAtOnce = 16 // tablets that are prepared at a time
-	versionsKept  = 16 // settings versions of a connector; `nyala verify` needs them for the records that they decided
+	tabletsAtOnce = 16 // tablets prepared concurrently
+	versionsKept  = 16 // settings versions per connector; `nyala verify` needs them to decode older records
 )
 
-// comingVersion is a settings version of a connector, or a version of a table's columns, on its way
-// into force. New columns bring a settings version for each connector that writes the table. See
-// docs/exactly-once.md.
+// comingVersion is a pending version of a connector's settings or of a table's columns. New columns
+// include a settings version for each connector that writes the table. See docs/exactly-once.md.
 //
-// The leader gives every tablet of the table the columns. It makes every tablet refuse rows that
-// were decided under older settings versions. It reads how far the records came that each tablet
-// holds. Then the catalog puts the new version in force behind these.
+// The leader sends the columns to every tablet of the table, and fences each against rows decoded
+// with older settings versions. It then reads the offsets that each tablet has reached. The catalog
+// activates the new version after those offsets.
 type comingVersion struct {
-	name       string // as the faults have it: "settings of app", "columns of events"
-	version    uint32 // of the settings, or of the schema
+	name       string // its fault name: "settings of app", "columns of events"
+	version    uint32 // the settings version or schema version
 	table      string
-	columns    *schema.Schema       // that the table's tablets get; nil if only settings change
-	connectors []*catalog.Connector // those that get a settings version
+	columns    *schema.Schema       // the new schema for the table's tablets; nil if only settings change
+	connectors []*catalog.Connector // those that get a new settings version
 }
 
-// comingVersions lists what is on its way.
+// comingVersions lists the pending versions.
 func comingVersions(view *catalog.Snapshot) (list []comingVersion) {
 	changing := map[string]bool{} // tables whose columns change
 	for _, t := range view.Tables {
@@ -59,8 +58,8 @@ func comingVersions(view *catalog.Snapshot) (list []comingVersion) {
 	return list
 }
 
-// inForce is the command that puts the version in force. held are the offsets behind the last
-// records that the tablets hold.
+// inForce returns the command that activates the version. held are the offsets after the tablets'
+// last records.
 func (v comingVersion) inForce(held map[offsets.Source]int64) catalog.Command {
 	var each []catalog.SettleSettings
 	for _, c := range v.connectors {
@@ -78,8 +77,8 @@ func (v comingVersion) inForce(held map[offsets.Source]int64) catalog.Command {
 	return each[0]
 }
 
-// planForget lists the commands that forget settings versions beyond those that are kept. Versions
-// that may still decide about a record stay.
+// planForget lists the commands that drop the settings versions in excess of kept. Versions that
+// may still apply to a record stay.
 func planForget(view *catalog.Snapshot, checkpoint func(offsets.Source) (int64, bool), kept int) (commands []catalog.Command) {
 	if kept == 0 {
 		kept = versionsKept
@@ -96,9 +95,9 @@ func planForget(view *catalog.Snapshot, checkpoint func(offsets.Source) (int64, 
 	return commands
 }
 
-// evolvedVersions counts the settings versions that records brought about. They are kept besides
-// the others: a few new fields would else leave `nyala verify` without the first version. The limit
-// of such columns bounds them.
+// evolvedVersions counts the settings versions that schema evolution created. They are kept in
+// addition to the others; otherwise a few new fields would leave `nyala verify` without the first
+// version. The limit on evolved columns bounds their number.
 func evolvedVersions(view *catalog.Snapshot, c *catalog.Connector) (n int) {
 	t, ok := view.Table(c.Table)
 	for i := 1; ok && i < len(c.Versions); i++ {
@@ -109,15 +108,14 @@ func evolvedVersions(view *catalog.Snapshot, c *catalog.Connector) (n int) {
 	return n
 }
 
-// prepared is how far this leader has come with a coming version. A tablet that refuses older
-// versions refuses them for ever, and from then on its ledger stands still for their connectors. So
-// each tablet is asked once.
+// prepared is this leader's progress on a pending version. A tablet's fence is permanent, and
+// freezes its ledger for the fenced connectors, so each tablet is prepared only once.
 type prepared struct {
 	version uint32
-	tablets map[catalog.TabletID]map[offsets.Source]int64 // what each holds, by source
+	tablets map[catalog.TabletID]map[offsets.Source]int64 // the offsets that each has reached, by source
 }
 
-// prepareVersions takes a step with every coming version.
+// prepareVersions advances every pending version by one step.
 func (l *Leader) prepareVersions(ctx context.Context, view *catalog.Snapshot) {
 	coming := map[string]bool{}
 	for _, v := range comingVersions(view) {
@@ -132,8 +130,8 @@ func (l *Leader) prepareVersions(ctx context.Context, view *catalog.Snapshot) {
 	}
 }
 
-// prepareVersion prepares the tablets. When all are prepared it puts the version in force. Tablets
-// that do not answer in time are asked again in the next round.
+// prepareVersion prepares the tablets, and activates the version once all are prepared. Tablets
+// that time out are retried in the next round.
 func (l *Leader) prepareVersion(ctx context.Context, view *catalog.Snapshot, v comingVersion) {
 	p := l.prepared[v.name]
 	if p == nil || p.version != v.version {
@@ -160,7 +158,7 @@ func (l *Leader) prepareVersion(ctx context.Context, view *catalog.Snapshot, v c
 	l.reached(VersionInForce)
 }
 
-// prepareTablets prepares the tablets that are not prepared yet. It returns why some are not.
+// prepareTablets prepares the remaining tablets. The error says why some failed.
 func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v comingVersion, p *prepared, ids []catalog.TabletID) error {
 	held := make([]map[offsets.Source]int64, len(ids))
 	errs := make([]error, len(ids))
@@ -191,9 +189,9 @@ func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v c
 	return nil
 }
 
-// prepareTablet gives a tablet the new columns, makes it refuse older settings versions, and then
-// reads which records it holds. The ledger is read last: an entry of an older version may be on its
-// way until the tablet refuses it.
+// prepareTablet sends a tablet the new columns, fences it against older settings versions, and then
+// reads its ledger. The ledger is read last, because an entry of an older version may still be
+// applied until the fence is.
 func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v comingVersion, id catalog.TabletID) (map[offsets.Source]int64, error) {
 	t, ok := view.Tablet(id)
 	if !ok {
@@ -208,16 +206,16 @@ func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v co
 	if len(v.connectors) == 0 {
 		return nil, nil
 	}
-	at, err := l.refuseOlder(ctx, v, id)
+	at, err := l.fenceOlder(ctx, v, id)
 	if err != nil {
 		return nil, err
 	}
 	return l.Node.Ledger(ctx, id, at)
 }
 
-// refuseOlder makes a tablet refuse the older settings versions of all connectors that get a new
+// fenceOlder makes a tablet reject the older settings versions of all connectors that get a new
 // one. It returns the timestamp of the last entry.
-func (l *Leader) refuseOlder(ctx context.Context, v comingVersion, id catalog.TabletID) (at int64, err error) {
+func (l *Leader) fenceOlder(ctx context.Context, v comingVersion, id catalog.TabletID) (at int64, err error) {
 	for _, c := range v.connectors {
 		floor := offsets.SettingsFloor{Connector: c.Name, Version: c.Coming.Version}
 		if at, err = l.Node.ProposeEntry(ctx, id, store.FenceEntry(floor)); err != nil {

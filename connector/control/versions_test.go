@@ -8,8 +8,7 @@ import (
 	"nyala/offsets"
 )
 
-// connector is one whose newest version in force is given; coming is the next one, if it is on its
-// way.
+// connector returns a connector with the given active version, and a pending one if coming is set.
 func connector(name, table string, version uint32, coming bool) *catalog.Connector {
 	c := &catalog.Connector{Name: name, Table: table}
 	for v := uint32(1); v <= version; v++ {
@@ -51,7 +50,7 @@ func TestComingVersions(t *testing.T) {
 	}
 }
 
-func TestVersionBeginsBehindWhatTabletsHold(t *testing.T) {
+func TestVersionStartsAfterStoredRecords(t *testing.T) {
 	a, b := connector("a", "events", 1, true), connector("b", "events", 4, true)
 	held := map[offsets.Source]int64{{Connector: "a", Partition: 3}: 70, {Connector: "other", Partition: 3}: 90}
 	settings := comingVersion{version: 2, table: "events", connectors: []*catalog.Connector{a}}

@@ -1,6 +1,6 @@
 package control
 
-// The configuration as tables and connectors of the catalog.
+// Converts the configuration to the catalog's tables and connectors.
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"nyala/store/schema"
 )
 
-// Wanted is what the configuration asks the catalog for. New records are decoded by the given
-// rules.
+// Wanted returns the tables and connectors that the configuration declares. New records are decoded
+// with the given rules.
 func Wanted(c *configs.Config, rules decode.Rules) (catalog.Wanted, error) {
 	tables, err := wantedTables(c)
 	if err != nil {

@@ -211,8 +211,8 @@ func (r sleepRules) sleep(s *sleepState) bool {
 // wake applies the Wake of a node that has a row. Either its catalog says that the tablet sleeps,
 // or the tablet rejected the row and returned the number of its last Open.
 func (r sleepRules) wake(s *sleepState) bool {
-	refused := s.closed != 0 && (s.opened == s.wakes || r.wakeOld)
-	if s.drop != 0 || s.asleep == (content{}) && (!refused || r.wakeAsleepOnly) {
+	rejected := s.closed != 0 && (s.opened == s.wakes || r.wakeOld)
+	if s.drop != 0 || s.asleep == (content{}) && (!rejected || r.wakeAsleepOnly) {
 		return false
 	}
 	s.wakes++

@@ -151,12 +151,12 @@ var settingsRules = []rule{
 		}
 		$code`}}},
 	{"a settings version's start is read before tablets reject older versions", []edit{{"connector/control/versions.go",
-		`at, err := l.refuseOlder(ctx, v, id)`, `if $broken {
+		`at, err := l.fenceOlder(ctx, v, id)`, `if $broken {
 			held, err := l.Node.Ledger(ctx, id, 0)
 			if err != nil {
 				return nil, err
 			}
-			_, err = l.refuseOlder(ctx, v, id)
+			_, err = l.fenceOlder(ctx, v, id)
 			return held, err
 		}
 		$code`}}},
