@@ -21,7 +21,7 @@ func textSchema(s *schema.Schema) *schema.Schema {
 			continue
 		}
 		if c.Default != nil && !c.Default.Null {
-			c.Default = &schema.Value{Bytes: appendUUID(nil, c.Default.Bytes)}
+			c.Default = &schema.Value{Bytes: schema.AppendUUID(nil, c.Default.Bytes)}
 		}
 		c.Type = schema.Type{Kind: schema.String}
 	}
@@ -40,7 +40,7 @@ func textBatch(b *batch.Batch) *batch.Batch {
 		c.Type, c.Values, c.Offsets = schema.Type{Kind: schema.String}, make([]byte, 0, b.Rows*uuidLength+slackBytes), make([]int32, 1, b.Rows+1)
 		for row := range b.Rows {
 			if !c.IsNull(row) {
-				c.Values = appendUUID(c.Values, in[row*16:row*16+16])
+				c.Values = schema.AppendUUID(c.Values, in[row*16:row*16+16])
 			}
 			c.Offsets = append(c.Offsets, int32(len(c.Values)))
 		}
@@ -50,7 +50,3 @@ func textBatch(b *batch.Batch) *batch.Batch {
 
 // slackBytes is padding after a column's values, because word-sized reads may pass the end.
 const slackBytes = 64
-
-func appendUUID(dst, v []byte) []byte {
-	return schema.AppendText(dst, schema.Type{Kind: schema.UUID}, schema.Value{Bytes: v})
-}

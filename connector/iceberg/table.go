@@ -96,5 +96,5 @@ func (t Table) Metadata() ([]byte, error) {
 func UUID(parts ...string) string {
 	u := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
 	u[6], u[8] = u[6]&0x0f|0x80, u[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:16])
+	return string(schema.AppendUUID(nil, u[:16]))
 }

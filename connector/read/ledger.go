@@ -22,9 +22,7 @@ import (
 const ReplayPrefix = "replay:"
 
 // TopicID formats a topic's id as a UUID.
-func TopicID(id offsets.TopicID) string {
-	return string(schema.AppendText(nil, schema.Type{Kind: schema.UUID}, schema.Value{Bytes: id[:]}))
-}
+func TopicID(id offsets.TopicID) string { return string(schema.AppendUUID(nil, id[:])) }
 
 // SettledTable is a table as of one timestamp, with the offsets of its sources at that time.
 type SettledTable struct {

@@ -159,12 +159,7 @@ func (r *Reader) merge(ctx context.Context, s *schema.Schema, tablets []catalog.
 // byRange groups tablets by range, in ascending order.
 func byRange(t *catalog.Table, tablets []catalog.TabletID) (groups [][]catalog.TabletID) {
 	for _, p := range t.Partitions {
-		var g []catalog.TabletID
-		for _, id := range p.Tablets {
-			if slices.Contains(tablets, id) {
-				g = append(g, id)
-			}
-		}
+		g := slices.DeleteFunc(slices.Clone(p.Tablets), func(id catalog.TabletID) bool { return !slices.Contains(tablets, id) })
 		if len(g) > 0 {
 			groups = append(groups, g)
 		}

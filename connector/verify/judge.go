@@ -87,9 +87,7 @@ func (j *judgement) take(records []digest, at int) {
 	for settled < len(records) && !records[settled].open {
 		settled++
 	}
-	for i := range records {
-		j.deletes = j.deletes || records[i].op == batch.Delete
-	}
+	j.deletes = j.deletes || slices.ContainsFunc(records, isDelete)
 	if settled > 0 {
 		j.present = true
 	}
@@ -137,26 +135,12 @@ func (j *judgement) finish() {
 }
 
 func (j *judgement) mayBeAbsent() bool {
-	if !j.present {
-		return true
-	}
-	for i := range j.lasts {
-		if j.lasts[i].op == batch.Delete {
-			return true
-		}
-	}
-	return false
+	return !j.present || slices.ContainsFunc(j.lasts, isDelete)
 }
 
 func (j *judgement) mayBe(row uint64) bool {
-	for _, list := range [][]digest{j.lasts, j.firsts} {
-		for i := range list {
-			if list[i].row == row && list[i].op != batch.Delete {
-				return true
-			}
-		}
-	}
-	return false
+	writes := func(d digest) bool { return d.row == row && !isDelete(d) }
+	return slices.ContainsFunc(j.lasts, writes) || slices.ContainsFunc(j.firsts, writes)
 }
 
 // lostExplains reports whether records that Kafka has deleted may explain a row's presence or
@@ -176,3 +160,5 @@ func (j *judgement) lostExplains(there bool) bool {
 	}
 	return false
 }
+
+func isDelete(d digest) bool { return d.op == batch.Delete }

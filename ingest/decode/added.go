@@ -6,6 +6,7 @@ package decode
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -71,7 +72,7 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 			}
 			a.part = fromHeader
 		}
-		if kinds := takes[a.part]; kinds != nil && !containsKind(kinds, c.Type.Kind) {
+		if kinds := takes[a.part]; kinds != nil && !slices.Contains(kinds, c.Type.Kind) {
 			errs = append(errs, fmt.Errorf("decode: add: column %s of type %s cannot take the %s, want %s", c.Name, c.Type, source, kinds[0]))
 		}
 		out = append(out, a)
@@ -82,15 +83,6 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 		}
 	}
 	return out, errors.Join(errs...)
-}
-
-func containsKind(kinds []schema.Kind, k schema.Kind) bool {
-	for _, x := range kinds {
-		if x == k {
-			return true
-		}
-	}
-	return false
 }
 
 // add fills one added column. If the key or header is absent, complete fills in the default.

@@ -16,34 +16,11 @@ import (
 // firstNumber appends a number. text must be a JSON number.
 func (row *Row) firstNumber(column int, text []byte) Reason {
 	k := &row.Columns[column]
-	switch kind := k.Type.Kind; kind {
-	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
-		v, reason := exact(text, 0)
-		if reason == "" && !Fits(kind, v) {
-			reason = OutOfRange
-		}
-		return appendInt(k, v, reason)
-	case schema.Decimal:
-		v, reason := exact(text, int(k.Type.Scale))
-		if limit := powersInt[k.Type.Precision]; reason == "" && (v >= limit || v <= -limit) {
-			reason = OutOfRange
-		}
-		return appendInt(k, v, reason)
-	case schema.Timestamp:
+	if k.Type.Kind == schema.Timestamp {
 		v, reason := exact(text, microScale[row.times[column].unit])
 		return appendInt(k, v, reason)
-	case schema.Float32, schema.Float64:
-		size := 64
-		if kind == schema.Float32 {
-			size = 32
-		}
-		v, reason := parseFloat(text, size)
-		if reason == "" {
-			k.AppendFloat(v)
-		}
-		return reason
 	}
-	return BadType
+	return appendNumber(k, text)
 }
 
 // firstText appends the content of a string.
@@ -92,14 +69,11 @@ func firstBase64(k *batch.ColumnBuilder, text []byte) Reason {
 	if slices.ContainsFunc(text, func(c byte) bool { return c == '\n' || c == '\r' }) {
 		return BadType
 	}
-	grown := k.Scratch()
-	start := len(grown)
-	grown = slices.Grow(grown, strictBase64.DecodedLen(len(text)))
-	n, err := strictBase64.Decode(grown[start:cap(grown)], text)
+	grown, err := strictBase64.AppendDecode(k.Scratch(), text)
 	if err != nil {
 		return BadType
 	}
-	k.AppendScratch(grown[:start+n])
+	k.AppendScratch(grown)
 	return ""
 }
 

@@ -97,6 +97,26 @@ func RawString(s []byte, i int) (raw []byte, escaped bool, next int, fault Reaso
 	return s[start:end], true, end + 1, ""
 }
 
+// StringAt returns the content of the JSON string at s[i]. A string with escapes is unescaped into
+// *buf, which is replaced if it is too small; any other is returned in place.
+func StringAt(s []byte, i int, buf *[]byte) (content []byte, next int, fault Reason) {
+	if i >= len(s) || s[i] != '"' {
+		return nil, 0, BadSyntax
+	}
+	raw, escaped, next, fault := RawString(s, i)
+	if fault != "" || !escaped {
+		return raw, next, fault
+	}
+	if cap(*buf) < len(raw) {
+		*buf = make([]byte, 0, len(raw))
+	}
+	content, ok := AppendUnescaped((*buf)[:0], raw)
+	if !ok {
+		return nil, 0, BadUTF8
+	}
+	return content, next, ""
+}
+
 // escapeLength returns the length of the escape at i, or 0 if it is invalid.
 func escapeLength(s []byte, i int) int {
 	if i+1 >= len(s) {

@@ -153,7 +153,7 @@ func (l Logical) AppendBytes(dst, b []byte) []byte {
 	case l.Kind == AsDecimal && len(b) <= DecimalBytesMax:
 		return appendDecimal(dst, b, l.Scale)
 	case l.Kind == AsUUID && len(b) == 16:
-		return append(appendUUID(append(dst, '"'), [16]byte(b)), '"')
+		return append(schema.AppendUUID(append(dst, '"'), b), '"')
 	}
 	return AppendBase64(dst, b)
 }

@@ -219,12 +219,7 @@ func isRemark(s []byte) bool {
 	if name[0] == '+' || name[0] == '-' {
 		return digits(name, 1) == len(name)
 	}
-	for _, c := range name {
-		if c < 'A' || c > 'Z' {
-			return false
-		}
-	}
-	return true
+	return !bytes.ContainsFunc(name, func(c rune) bool { return c < 'A' || c > 'Z' })
 }
 
 const (

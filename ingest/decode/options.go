@@ -105,10 +105,35 @@ func splitPath(path string) []string {
 
 // checkPath validates a path.
 func checkPath(path string) error {
-	for _, name := range splitPath(path) {
-		if name == "" {
-			return fmt.Errorf("path %q has an empty name", path)
-		}
+	if slices.Contains(splitPath(path), "") {
+		return fmt.Errorf("path %q has an empty name", path)
 	}
 	return nil
+}
+
+// PathTree is a field of a record, with the columns whose paths end at it or lead through it. The
+// root is the record itself.
+type PathTree struct {
+	Path    []string // from the root
+	Columns []int    // those that take the field's value
+	All     []int    // Columns, plus those of all fields in Inside
+	Inside  map[string]*PathTree
+}
+
+// Add adds a column at a path below the root t. It ignores a nil path.
+func (t *PathTree) Add(path []string, column int) {
+	if path == nil {
+		return
+	}
+	for i, name := range path {
+		if t.Inside == nil {
+			t.Inside = map[string]*PathTree{}
+		}
+		if t.Inside[name] == nil {
+			t.Inside[name] = &PathTree{Path: slices.Clip(path[:i+1])}
+		}
+		t.All = append(t.All, column)
+		t = t.Inside[name]
+	}
+	t.Columns, t.All = append(t.Columns, column), append(t.All, column)
 }

@@ -5,6 +5,8 @@ package decode
 import (
 	"errors"
 	"strconv"
+
+	"nyala/store/schema"
 )
 
 // SchemaID identifies a schema in a registry, by number or by GUID.
@@ -29,7 +31,7 @@ func (id SchemaID) IsGUID() bool { return id.GUID != [16]byte{} }
 
 func (id SchemaID) String() string {
 	if id.IsGUID() {
-		return string(appendUUID(nil, id.GUID))
+		return string(schema.AppendUUID(nil, id.GUID[:]))
 	}
 	return strconv.Itoa(int(id.Number))
 }

@@ -144,7 +144,7 @@ func (row *Row) UUID(column int, u [16]byte) Reason {
 	if kind := row.Columns[column].Type.Kind; kind == schema.UUID || kind == schema.Binary {
 		return row.Bytes(column, append(row.written[:0], u[:]...))
 	}
-	return row.asText(column, appendUUID(row.written[:0], u))
+	return row.asText(column, schema.AppendUUID(row.written[:0], u[:]))
 }
 
 // JSON appends an object or an array. text is valid JSON.

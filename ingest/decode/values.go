@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"math"
-	"slices"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -78,6 +77,29 @@ func (row *Row) Number(column int, text []byte) Reason {
 		return row.firstNumber(column, text)
 	}
 	k := &row.Columns[column]
+	switch k.Type.Kind {
+	case schema.Timestamp:
+		v, reason := row.timeNumber(row.times[column].unit, text)
+		return appendInt(k, v, reason)
+	case schema.Date:
+		v, reason := row.dateNumber(text)
+		return appendInt(k, v, reason)
+	case schema.Bool:
+		if v, reason := exact(text, 0); reason == "" && (v == 0 || v == 1) {
+			k.AppendBool(v == 1)
+			return ""
+		}
+		return row.Refuse(BadType, "bool: true, false, 1 or 0")
+	case schema.String:
+		k.AppendBytes(text)
+		return ""
+	}
+	return appendNumber(k, text)
+}
+
+// appendNumber appends a number to a numeric column. All rules read these alike, so a change here
+// also changes FirstRules.
+func appendNumber(k *batch.ColumnBuilder, text []byte) Reason {
 	switch kind := k.Type.Kind; kind {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
 		v, reason := exact(text, 0)
@@ -91,12 +113,6 @@ func (row *Row) Number(column int, text []byte) Reason {
 			reason = OutOfRange
 		}
 		return appendInt(k, v, reason)
-	case schema.Timestamp:
-		v, reason := row.timeNumber(row.times[column].unit, text)
-		return appendInt(k, v, reason)
-	case schema.Date:
-		v, reason := row.dateNumber(text)
-		return appendInt(k, v, reason)
 	case schema.Float32, schema.Float64:
 		size := 64
 		if kind == schema.Float32 {
@@ -107,15 +123,6 @@ func (row *Row) Number(column int, text []byte) Reason {
 			k.AppendFloat(v)
 		}
 		return reason
-	case schema.Bool:
-		if v, reason := exact(text, 0); reason == "" && (v == 0 || v == 1) {
-			k.AppendBool(v == 1)
-			return ""
-		}
-		return row.Refuse(BadType, "bool: true, false, 1 or 0")
-	case schema.String:
-		k.AppendBytes(text)
-		return ""
 	}
 	return BadType
 }
@@ -155,15 +162,11 @@ func (row *Row) base64Text(k *batch.ColumnBuilder, text []byte) Reason {
 	if bytes.IndexByte(text, '=') >= 0 {
 		padded = 1
 	}
-	encoding := encodings[padded]
-	grown := k.Scratch()
-	start := len(grown)
-	grown = slices.Grow(grown, encoding.DecodedLen(len(text)))
-	n, err := encoding.Decode(grown[start:cap(grown)], text)
+	grown, err := encodings[padded].AppendDecode(k.Scratch(), text)
 	if err != nil {
 		return row.Refuse(BadType, "binary as base64")
 	}
-	k.AppendScratch(grown[:start+n])
+	k.AppendScratch(grown)
 	return ""
 }
 

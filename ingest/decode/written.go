@@ -4,7 +4,6 @@ package decode
 
 import (
 	"encoding/base64"
-	"encoding/hex"
 	"math"
 	"math/big"
 	"slices"
@@ -52,14 +51,6 @@ func AppendFloat(dst []byte, v float64, bits int) []byte {
 // AppendBase64 appends bytes as a JSON string in base64.
 func AppendBase64(dst, b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
-}
-
-func appendUUID(dst []byte, u [16]byte) []byte {
-	dst = hex.AppendEncode(dst, u[:4])
-	for i := 4; i < 10; i += 2 {
-		dst = hex.AppendEncode(append(dst, '-'), u[i:i+2])
-	}
-	return hex.AppendEncode(append(dst, '-'), u[10:])
 }
 
 // DecimalBytesMax bounds the unscaled value of a decimal, because converting it to digits takes

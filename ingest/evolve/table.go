@@ -21,39 +21,17 @@ const fittingMax = 128
 // Table is a table as seen by one settings version. It is not safe for concurrent use.
 type Table struct {
 	options *decode.Options
-	root    pathNode
+	root    decode.PathTree
 	fitting map[*decode.Field]bool // lists that need no change, keyed by their first field
-}
-
-// pathNode is a field that a column's path ends at or leads through.
-type pathNode struct {
-	columns []int
-	below   map[string]*pathNode
 }
 
 // New prepares the comparison with o.Schema.
 func New(o *decode.Options) *Table {
 	t := &Table{options: o, fitting: map[*decode.Field]bool{}}
 	for i := range o.Schema.Columns {
-		if path := o.Path(i); path != nil {
-			t.root.add(path, i)
-		}
+		t.root.Add(o.Path(i), i)
 	}
 	return t
-}
-
-func (p *pathNode) add(path []string, column int) {
-	if len(path) == 0 {
-		p.columns = append(p.columns, column)
-		return
-	}
-	if p.below == nil {
-		p.below = map[string]*pathNode{}
-	}
-	if p.below[path[0]] == nil {
-		p.below[path[0]] = &pathNode{}
-	}
-	p.below[path[0]].add(path[1:], column)
 }
 
 // Next returns the schema version that holds the fields, or nil if the current one does. It fails
@@ -63,7 +41,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 		return nil, nil
 	}
 	c := change{old: t.options.Schema, aliases: t.options.Edition2()}
-	if err := c.compare(fields, []*pathNode{&t.root}, nil, t.options.DroppedPaths(), false); err != nil {
+	if err := c.compare(fields, []*decode.PathTree{&t.root}, nil, t.options.DroppedPaths(), false); err != nil {
 		return nil, err
 	}
 	if c.next == nil {
@@ -87,7 +65,7 @@ type change struct {
 
 // compare checks the fields of one object. The object has several nodes if columns refer to it by
 // several names. held is true if a column takes the entire object.
-func (c *change) compare(fields []decode.Field, in []*pathNode, path []string, drops decode.Drops, held bool) error {
+func (c *change) compare(fields []decode.Field, in []*decode.PathTree, path []string, drops decode.Drops, held bool) error {
 	for _, f := range fields {
 		if !c.aliases {
 			f.Aliases = nil
@@ -99,8 +77,8 @@ func (c *change) compare(fields []decode.Field, in []*pathNode, path []string, d
 		nodes := nodesOf(&f, in)
 		whole, entered := held, false
 		for _, p := range nodes {
-			c.widen(p.columns, f.Type)
-			whole, entered = whole || len(p.columns) > 0, entered || p.below != nil
+			c.widen(p.Columns, f.Type)
+			whole, entered = whole || len(p.Columns) > 0, entered || p.Inside != nil
 		}
 		var err error
 		if entered {
@@ -116,10 +94,10 @@ func (c *change) compare(fields []decode.Field, in []*pathNode, path []string, d
 }
 
 // nodesOf finds a field's nodes below those of its object.
-func nodesOf(f *decode.Field, in []*pathNode) (nodes []*pathNode) {
+func nodesOf(f *decode.Field, in []*decode.PathTree) (nodes []*decode.PathTree) {
 	for _, object := range in {
 		for _, name := range append([]string{f.Name}, f.Aliases...) {
-			if p := object.below[name]; p != nil {
+			if p := object.Inside[name]; p != nil {
 				nodes = append(nodes, p)
 			}
 		}

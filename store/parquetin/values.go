@@ -33,9 +33,7 @@ func (t LocalTime) AppendText(b []byte) ([]byte, error) {
 func (t LocalTime) MarshalText() ([]byte, error) { return t.AppendText(nil) }
 
 // UUIDText formats 16 bytes as a UUID.
-func UUIDText(v []byte) string {
-	return string(schema.AppendText(nil, schema.Type{Kind: schema.UUID}, schema.Value{Bytes: v}))
-}
+func UUIDText(v []byte) string { return string(schema.AppendUUID(nil, v)) }
 
 // DateText formats days since 1970 as a date.
 func DateText(days int64) string { return time.Unix(days*24*60*60, 0).UTC().Format(time.DateOnly) }

@@ -205,12 +205,20 @@ func AppendText(dst []byte, t Type, v Value) []byte {
 	case Timestamp:
 		return time.UnixMicro(v.Int).UTC().AppendFormat(dst, "2006-01-02T15:04:05.999999Z")
 	case UUID:
-		h := hex.EncodeToString(v.Bytes)
-		return append(dst, h[:8]+"-"+h[8:12]+"-"+h[12:16]+"-"+h[16:20]+"-"+h[20:]...)
+		return AppendUUID(dst, v.Bytes)
 	case Binary:
 		return base64.StdEncoding.AppendEncode(dst, v.Bytes)
 	}
 	return append(dst, v.Bytes...)
+}
+
+// AppendUUID appends the 16 bytes of u as hexadecimal digits with the standard dashes.
+func AppendUUID(dst, u []byte) []byte {
+	dst = hex.AppendEncode(dst, u[:4])
+	for i := 4; i < 10; i += 2 {
+		dst = hex.AppendEncode(append(dst, '-'), u[i:i+2])
+	}
+	return hex.AppendEncode(append(dst, '-'), u[10:])
 }
 
 func appendDecimal(dst []byte, n int64, scale int) []byte {

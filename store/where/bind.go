@@ -3,10 +3,8 @@ package where
 // Binds a syntax tree to a table's columns, producing a Condition.
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -115,21 +113,16 @@ func (b *binder) node(n *Node, negated bool) (*Condition, error) {
 			k = anyOf
 		}
 		var parts []*Condition
-		var errs []error
 		for _, a := range n.Args {
 			p, err := b.node(a, negated)
-			parts, errs = append(parts, p), append(errs, err)
-		}
-		if err := errors.Join(errs...); err != nil {
-			return nil, firstOf(errs)
+			if err != nil {
+				return nil, err
+			}
+			parts = append(parts, p)
 		}
 		return join(k, parts), nil
 	}
 	return b.leaf(n, negated)
-}
-
-func firstOf(errs []error) error {
-	return errs[slices.IndexFunc(errs, func(err error) bool { return err != nil })]
 }
 
 // opposite maps a comparison to its negation.

@@ -97,8 +97,8 @@ func integralOf(t schema.Type, text string) constant {
 	number, _ := new(big.Rat).SetString(text)
 	most := int64(math.MaxInt64)
 	if t.Kind == schema.Decimal {
-		number.Mul(number, new(big.Rat).SetInt64(power10(t.Scale)))
-		most = power10(t.Precision) - 1
+		number.Mul(number, new(big.Rat).SetInt64(int64(math.Pow10(int(t.Scale)))))
+		most = int64(math.Pow10(int(t.Precision))) - 1
 	} else {
 		most >>= 64 - 8*t.Width()
 	}
@@ -114,14 +114,6 @@ func integralOf(t schema.Type, text string) constant {
 		return constant{below: true}
 	}
 	return constant{Value: schema.Value{Int: floor.Int64()}, above: !number.IsInt()}
-}
-
-func power10(n uint8) int64 {
-	p := int64(1)
-	for range n {
-		p *= 10
-	}
-	return p
 }
 
 var bools = map[string]int64{

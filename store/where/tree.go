@@ -49,69 +49,44 @@ type Operand struct {
 
 // String prints a tree so that Parse reads the same tree again.
 func (n *Node) String() string {
-	var out strings.Builder
-	n.print(&out)
-	return out.String()
-}
-
-func (n *Node) print(out *strings.Builder) {
+	var parts []string
+	for _, a := range n.Args {
+		text := a.String()
+		if a.Op == And || a.Op == Or {
+			text = "(" + text + ")"
+		}
+		parts = append(parts, text)
+	}
+	for _, v := range n.Values {
+		parts = append(parts, v.format(false))
+	}
+	left, op := n.Left.format(true), " "+string(n.Op)
 	switch n.Op {
 	case And, Or:
-		for i, a := range n.Args {
-			if i > 0 {
-				out.WriteString(" " + string(n.Op) + " ")
-			}
-			a.printWithin(out)
-		}
-		return
+		return strings.Join(parts, op+" ")
 	case Not:
-		out.WriteString("not ")
-		n.Args[0].printWithin(out)
-		return
+		return "not " + parts[0]
+	case Holds:
+		return left
+	case IsNull, IsNotNull, IsTrue, IsFalse:
+		return left + op
+	case In:
+		return left + " in (" + strings.Join(parts, ", ") + ")"
 	}
-	n.Left.print(out, true)
-	if n.Op != Holds {
-		out.WriteString(" " + string(n.Op))
-	}
-	for i, v := range n.Values {
-		switch {
-		case n.Op == In && i == 0:
-			out.WriteString(" (")
-		case n.Op == In:
-			out.WriteString(", ")
-		case i > 0:
-			out.WriteString(" and ")
-		default:
-			out.WriteByte(' ')
-		}
-		v.print(out, false)
-	}
-	if n.Op == In {
-		out.WriteByte(')')
-	}
+	return left + op + " " + strings.Join(parts, " and ")
 }
 
-func (n *Node) printWithin(out *strings.Builder) {
-	if n.Op != And && n.Op != Or {
-		n.print(out)
-		return
-	}
-	out.WriteByte('(')
-	n.print(out)
-	out.WriteByte(')')
-}
-
-func (o Operand) print(out *strings.Builder, left bool) {
+// format quotes the operand as a name if it is on the left, and otherwise as a value.
+func (o Operand) format(left bool) string {
 	switch {
 	case o.Null:
-		out.WriteString("null")
+		return "null"
 	case left && plainName(o.Text):
-		out.WriteString(o.Text)
+		return o.Text
 	case left:
-		out.WriteString(`"` + strings.ReplaceAll(o.Text, `"`, `""`) + `"`)
-	default:
-		out.WriteString(Quote(o.Text))
+		return `"` + strings.ReplaceAll(o.Text, `"`, `""`) + `"`
 	}
+	return Quote(o.Text)
 }
 
 // Quote formats text as a string literal.

@@ -229,13 +229,7 @@ func compactJSON(text []byte) []byte {
 	if !slices.Contains(text, '\n') && !slices.Contains(text, '\r') {
 		return text
 	}
-	out := make([]byte, 0, len(text))
-	for _, c := range text {
-		if c != '\n' && c != '\r' {
-			out = append(out, c)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(text), func(c byte) bool { return c == '\n' || c == '\r' })
 }
 
 func (w *ndjsonWriter) Close() error { return w.out.Flush() }

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"nyala/ingest/decode"
 )
 
 // aliasesOf returns the other names that match a field.
@@ -22,22 +24,22 @@ func (d *Decoder) hasField(t *Type, name string) bool {
 }
 
 // union merges the paths of a value that columns refer to by two names. Either may be nil.
-func (b *binder) union(p, q *paths) *paths {
+func (b *binder) union(p, q *decode.PathTree) *decode.PathTree {
 	if p == nil || q == nil {
 		return cmp.Or(p, q)
 	}
-	if both := b.unions[[2]*paths{p, q}]; both != nil {
+	if both := b.unions[[2]*decode.PathTree{p, q}]; both != nil {
 		return both
 	}
-	both := &paths{path: p.path, columns: slices.Concat(p.columns, q.columns), all: slices.Concat(p.all, q.all),
-		inside: maps.Clone(p.inside)}
-	for name, inside := range q.inside {
-		if both.inside == nil {
-			both.inside = map[string]*paths{}
+	both := &decode.PathTree{Path: p.Path, Columns: slices.Concat(p.Columns, q.Columns), All: slices.Concat(p.All, q.All),
+		Inside: maps.Clone(p.Inside)}
+	for name, inside := range q.Inside {
+		if both.Inside == nil {
+			both.Inside = map[string]*decode.PathTree{}
 		}
-		both.inside[name] = b.union(both.inside[name], inside)
+		both.Inside[name] = b.union(both.Inside[name], inside)
 	}
-	b.unions[[2]*paths{p, q}] = both
+	b.unions[[2]*decode.PathTree{p, q}] = both
 	return both
 }
 

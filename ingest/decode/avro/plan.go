@@ -12,14 +12,14 @@ import (
 
 // Plan describes how to read a value of one type at one path.
 type Plan struct {
-	step   step
-	column int // for a step that fills a column
-	t      *Type
-	parts  []*Plan          // for the fields of a record that paths lead into, or a union's branches
-	byKey  map[string]*Plan // for the values of a map that paths lead into
-	*paths                  // nil for skipValue and rejectField
-	strict bool             // for a map: keys that are not in byKey are rejected
-	name   string           // for rejectField: the field's name
+	step             step
+	column           int // for a step that fills a column
+	t                *Type
+	parts            []*Plan          // for the fields of a record that paths lead into, or a union's branches
+	byKey            map[string]*Plan // for the values of a map that paths lead into
+	*decode.PathTree                  // nil for skipValue and rejectField
+	strict           bool             // for a map: keys that are not in byKey are rejected
+	name             string           // for rejectField: the field's name
 
 	// For json columns, in edition 2.
 	label []byte       // the label of the value's branch
@@ -43,30 +43,6 @@ const (
 	doubleToFloat64
 	booleanToBool
 )
-
-// paths lists the columns that take a value, or something inside it.
-type paths struct {
-	path    []string
-	columns []int // those that take the value itself
-	all     []int // columns, plus all columns in inside
-	inside  map[string]*paths
-}
-
-func (p *paths) add(path []string, column int) {
-	p.all = append(p.all, column)
-	depth := len(p.path)
-	if depth == len(path) {
-		p.columns = append(p.columns, column)
-		return
-	}
-	if p.inside == nil {
-		p.inside = map[string]*paths{}
-	}
-	if p.inside[path[depth]] == nil {
-		p.inside[path[depth]] = &paths{path: slices.Clip(path[:depth+1])}
-	}
-	p.inside[path[depth]].add(path, column)
-}
 
 // Bind creates the plan for a record that is a row, or for a union of such records. If keyOnly is
 // set, it fills only the primary key columns.
@@ -93,13 +69,11 @@ func (d *Decoder) BindPaths(t *Type, strict bool, pathOf func(column int) []stri
 // bindPaths is BindPaths with the dropped fields. Package transform removes fields by the paths in
 // the settings, so it would miss one that is under an alias or a branch label.
 func (d *Decoder) bindPaths(t *Type, strict bool, drops decode.Drops, pathOf func(column int) []string) *Plan {
-	root := &paths{}
+	root := &decode.PathTree{}
 	for column := range d.Options.Schema.Columns {
-		if path := pathOf(column); path != nil {
-			root.add(path, column)
-		}
+		root.Add(pathOf(column), column)
 	}
-	b := binder{d, strict, map[binding]*Plan{}, map[[2]*paths]*paths{}}
+	b := binder{d, strict, map[binding]*Plan{}, map[[2]*decode.PathTree]*decode.PathTree{}}
 	return b.bind(t, root, position{drops: drops})
 }
 
@@ -107,12 +81,12 @@ type binder struct {
 	d      *Decoder
 	strict bool
 	made   map[binding]*Plan // memoized, or unions of named types would multiply with each level
-	unions map[[2]*paths]*paths
+	unions map[[2]*decode.PathTree]*decode.PathTree
 }
 
 type binding struct {
 	t *Type
-	*paths
+	*decode.PathTree
 	position string
 }
 
@@ -123,17 +97,17 @@ type position struct {
 	label   []byte
 }
 
-func (b *binder) bind(t *Type, to *paths, at position) *Plan {
+func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 	key := binding{t, to, fmt.Sprintf("%q %t %s", at.drops, at.renamed, at.label)}
 	if p := b.made[key]; p != nil {
 		return p
 	}
-	p := &Plan{t: t, paths: to, label: at.label, drops: at.drops}
+	p := &Plan{t: t, PathTree: to, label: at.label, drops: at.drops}
 	b.made[key] = p
 	switch {
 	case to != nil && t.Kind == Null && b.d.Options.Edition2():
 		p.step = takeNull
-	case to == nil || len(to.all) == 0 || t.Kind == Null:
+	case to == nil || len(to.All) == 0 || t.Kind == Null:
 		p.step = skipValue
 	case t.Kind == Union:
 		p.step = chooseBranch
@@ -141,13 +115,13 @@ func (b *binder) bind(t *Type, to *paths, at position) *Plan {
 			at.label = b.d.labelOfBranch(t, branch)
 			p.parts = append(p.parts, b.bind(branch, to, at))
 		}
-	case to.inside == nil && len(to.columns) == 1:
-		p.column = to.columns[0]
+	case to.Inside == nil && len(to.Columns) == 1:
+		p.column = to.Columns[0]
 		p.step = shortcut(t, b.d.Options.Schema.Columns[p.column].Type.Kind)
 		if p.step == longToTimestamp && b.d.TakesWallClock(p.column) {
 			p.step = anyValue
 		}
-	case to.inside != nil && t.Kind == Record:
+	case to.Inside != nil && t.Kind == Record:
 		for _, f := range t.Fields {
 			part, known := b.bindMember(f.Type, to, at, f.Name, b.d.aliasesOf(&f))
 			if b.strict && !known && b.d.isUnknown(to, f.Name) {
@@ -155,9 +129,9 @@ func (b *binder) bind(t *Type, to *paths, at position) *Plan {
 			}
 			p.parts = append(p.parts, part)
 		}
-	case to.inside != nil && t.Kind == Map:
+	case to.Inside != nil && t.Kind == Map:
 		p.byKey, p.strict = map[string]*Plan{}, b.strict
-		for key := range to.inside {
+		for key := range to.Inside {
 			p.byKey[key], _ = b.bindMember(t.items, to, at, key, nil)
 		}
 	}
@@ -166,10 +140,10 @@ func (b *binder) bind(t *Type, to *paths, at position) *Plan {
 
 // bindMember binds a record's field or a map's value. known is true if a column takes it or it is
 // dropped.
-func (b *binder) bindMember(t *Type, in *paths, at position, name string, aliases []string) (p *Plan, known bool) {
-	to := in.inside[name]
+func (b *binder) bindMember(t *Type, in *decode.PathTree, at position, name string, aliases []string) (p *Plan, known bool) {
+	to := in.Inside[name]
 	for _, alias := range aliases {
-		to = b.union(to, in.inside[alias])
+		to = b.union(to, in.Inside[alias])
 	}
 	within, dropped := at.drops.Below(name, aliases)
 	renamed := at.renamed || len(aliases) > 0
@@ -180,11 +154,11 @@ func (b *binder) bindMember(t *Type, in *paths, at position, name string, aliase
 }
 
 // isUnknown reports whether the settings do not mention a field.
-func (d *Decoder) isUnknown(in *paths, name string) bool {
-	if len(in.path) == 0 && (d.Options.Changes && name == deletedField || d.Ignored != nil && d.Ignored(name)) {
+func (d *Decoder) isUnknown(in *decode.PathTree, name string) bool {
+	if len(in.Path) == 0 && (d.Options.Changes && name == deletedField || d.Ignored != nil && d.Ignored(name)) {
 		return false
 	}
-	return in.inside[name] == nil && !d.Options.Dropped(append(in.path, name))
+	return in.Inside[name] == nil && !d.Options.Dropped(append(in.Path, name))
 }
 
 func shortcut(t *Type, column schema.Kind) step {

@@ -19,7 +19,7 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 	case skipValue:
 		return d.skip(p.t, s, at, 1)
 	case takeNull:
-		d.Null(p.all...)
+		d.Null(p.All...)
 		return at, ""
 	case rejectField:
 		d.Fault.Got = fmt.Sprintf("the field %.100q", p.name)
@@ -31,13 +31,13 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		}
 		return d.Read(p.parts[slices.Index(p.t.Branches, branch)], s, next)
 	}
-	for _, column := range p.columns {
+	for _, column := range p.Columns {
 		if next, reason = d.cell(p, s, at, column); reason != "" {
 			return 0, reason
 		}
 	}
 	switch {
-	case p.inside == nil:
+	case p.Inside == nil:
 		return next, ""
 	case p.t.Kind == Record:
 		return d.readFields(p.parts, s, at)
@@ -45,7 +45,7 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		return d.readMap(p, s, at)
 	}
 	d.Fault.Got = "an Avro " + kinds[p.t.Kind].name
-	return 0, d.Stop(decode.BadType, p.all[0], at, "a record or a map on the path to it")
+	return 0, d.Stop(decode.BadType, p.All[0], at, "a record or a map on the path to it")
 }
 
 const wantKnownFields = "only fields that a column takes"
@@ -105,10 +105,10 @@ func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason
 func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Reason) {
 	return d.eachItem(p.t, s, at, func(key []byte, at int) (int, decode.Reason) {
 		if value := p.byKey[string(key)]; value != nil {
-			d.ClearColumns(value.all)
+			d.ClearColumns(value.All)
 			return d.Read(value, s, at)
 		}
-		if !d.withholdsMap(p, key) && p.strict && d.isUnknown(p.paths, string(key)) {
+		if !d.withholdsMap(p, key) && p.strict && d.isUnknown(p.PathTree, string(key)) {
 			d.Fault.Got = fmt.Sprintf("an unknown key of %d bytes in a map", len(key))
 			return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
 		}
@@ -119,8 +119,8 @@ func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Re
 // withholdsMap calls Withheld with an unmapped key, for each column inside the map. A map that was
 // not sent has the placeholder as its key.
 func (d *Decoder) withholdsMap(p *Plan, key []byte) (withheld bool) {
-	for _, column := range p.all {
-		if d.Withheld != nil && !slices.Contains(p.columns, column) && d.Withheld(column, key) {
+	for _, column := range p.All {
+		if d.Withheld != nil && !slices.Contains(p.Columns, column) && d.Withheld(column, key) {
 			withheld = true
 		}
 	}

@@ -214,7 +214,7 @@ func (d *JSON) readEnvelope(value []byte, deletion bool) decode.Reason {
 	if deletion {
 		wanted = &d.keyOnly.envelope
 	}
-	if len(wanted.below) == 0 || !d.event.isEnvelope() {
+	if len(wanted.All) == 0 || !d.event.isEnvelope() {
 		return ""
 	}
 	return d.object(value, d.event.at, d.event.schema, wanted, ofEnvelope)

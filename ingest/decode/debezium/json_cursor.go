@@ -54,7 +54,7 @@ func (c *cursor) next() bool {
 	}
 	if c.closer == '}' {
 		var buf []byte
-		name, end, fault := stringAt(c.text, i, &buf)
+		name, end, fault := decode.StringAt(c.text, i, &buf)
 		if fault != "" {
 			return c.stop(i, fault)
 		}
@@ -83,29 +83,10 @@ func byteAt(text []byte, i int) byte {
 	return 0
 }
 
-// stringAt returns the content of the string at i. If it has escapes, it is unescaped into buf.
-func stringAt(text []byte, i int, buf *[]byte) (content []byte, end int, fault decode.Reason) {
-	if byteAt(text, i) != '"' {
-		return nil, 0, decode.BadSyntax
-	}
-	raw, escaped, end, fault := decode.RawString(text, i)
-	if fault != "" || !escaped {
-		return raw, end, fault
-	}
-	if cap(*buf) < len(raw) {
-		*buf = make([]byte, 0, len(raw))
-	}
-	content, ok := decode.AppendUnescaped((*buf)[:0], raw)
-	if !ok {
-		return nil, 0, decode.BadUTF8
-	}
-	return content, end, ""
-}
-
 // word returns the content of a string, or the text of another value. It is empty for null.
 func word(value []byte) []byte {
 	var buf []byte
-	if content, _, fault := stringAt(value, 0, &buf); fault == "" {
+	if content, _, fault := decode.StringAt(value, 0, &buf); fault == "" {
 		return content
 	}
 	return bytes.TrimPrefix(value, []byte("null"))

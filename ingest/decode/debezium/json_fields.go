@@ -5,43 +5,17 @@ package debezium
 import (
 	"bytes"
 	"fmt"
-	"slices"
 
 	"nyala/ingest/decode"
 )
 
-// tree is a field that leads to columns, or the object that has such fields.
-type tree struct {
-	path     []string
-	columns  []int // the columns that take the field's value
-	below    []int // columns, plus those of all nested fields
-	children map[string]*tree
-}
-
 // trees are the fields of a row and of the envelope around it.
-type trees struct{ row, envelope tree }
+type trees struct{ row, envelope decode.PathTree }
 
 func (t *trees) add(o *decode.Options, column int) {
 	inRow, inEnvelope := paths(o, column)
-	t.row.add(inRow, column)
-	t.envelope.add(inEnvelope, column)
-}
-
-func (t *tree) add(path []string, column int) {
-	if path == nil {
-		return
-	}
-	for i, name := range path {
-		if t.children == nil {
-			t.children = map[string]*tree{}
-		}
-		if t.children[name] == nil {
-			t.children[name] = &tree{path: path[:i+1]}
-		}
-		t.below = append(t.below, column)
-		t = t.children[name]
-	}
-	t.columns, t.below = append(t.columns, column), append(t.below, column)
+	t.row.Add(inRow, column)
+	t.envelope.Add(inEnvelope, column)
 }
 
 // reading is the mode in which an object is read.
@@ -54,13 +28,13 @@ const (
 )
 
 // object reads the valid JSON object at an offset into the columns of wanted.
-func (d *JSON) object(text []byte, at int, t *connectType, wanted *tree, how reading) (reason decode.Reason) {
+func (d *JSON) object(text []byte, at int, t *connectType, wanted *decode.PathTree, how reading) (reason decode.Reason) {
 	for c := enter(text, at); reason == "" && c.next(); {
-		if field := wanted.children[string(c.name)]; field != nil {
+		if field := wanted.Inside[string(c.name)]; field != nil {
 			reason = d.field(&c, t.member(c.name), field, how)
 		} else if how == allOfRow && !bytes.HasPrefix(c.name, []byte(flatPrefix)) {
 			d.unknown = true
-			if d.Options.RefuseUnknownFields && !d.Options.Dropped(append(slices.Clip(wanted.path), string(c.name))) {
+			if d.Options.RefuseUnknownFields && !d.Options.Dropped(append(wanted.Path, string(c.name))) {
 				d.Fault.Got = fmt.Sprintf("an unknown field with a name of %d bytes", len(c.name))
 				reason = d.Stop(decode.UnknownField, -1, c.at, "only fields that a column takes")
 			}
@@ -70,16 +44,16 @@ func (d *JSON) object(text []byte, at int, t *connectType, wanted *tree, how rea
 }
 
 // field reads the member at the cursor. If a field is repeated, the last value wins.
-func (d *JSON) field(c *cursor, t *connectType, wanted *tree, how reading) decode.Reason {
-	for i, column := range wanted.below {
+func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how reading) decode.Reason {
+	for i, column := range wanted.All {
 		if how != ofEnvelope {
 			d.inRow[column] = true
 		} else if d.inRow[column] {
 			continue
 		}
-		d.ClearColumns(wanted.below[i : i+1])
+		d.ClearColumns(wanted.All[i : i+1])
 	}
-	for _, column := range wanted.columns {
+	for _, column := range wanted.Columns {
 		if how == ofEnvelope && d.inRow[column] {
 			continue
 		}
@@ -89,22 +63,22 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *tree, how reading) decod
 	}
 	switch {
 	case c.first() == 'n':
-		for _, column := range wanted.below {
+		for _, column := range wanted.All {
 			if how != ofEnvelope || !d.inRow[column] {
 				d.Null(column)
 			}
 		}
 		return ""
-	case wanted.children == nil:
+	case wanted.Inside == nil:
 		return ""
-	case how == allOfRow && len(wanted.columns) > 0:
+	case how == allOfRow && len(wanted.Columns) > 0:
 		how = someOfRow // a column holds all its fields
 	}
 	if c.first() != '{' {
-		return d.Stop(decode.BadType, wanted.below[len(wanted.below)-1], c.at, "an object on the path to it; a column of type json takes all of the source's JSON")
+		return d.Stop(decode.BadType, wanted.All[len(wanted.All)-1], c.at, "an object on the path to it; a column of type json takes all of the source's JSON")
 	}
 	if isUnavailable(c.value()) {
-		for _, column := range wanted.below {
+		for _, column := range wanted.All {
 			d.events.withhold(column, c.value())
 		}
 		return ""

@@ -31,7 +31,7 @@ func (d *JSON) cell(column int, value []byte, t *connectType) decode.Reason {
 		}
 		return d.nestedCell(column, value, t)
 	case '"':
-		text, _, fault := stringAt(value, 0, &d.text)
+		text, _, fault := decode.StringAt(value, 0, &d.text)
 		if fault != "" || d.events.withhold(column, text) {
 			return fault
 		}

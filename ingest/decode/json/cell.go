@@ -69,7 +69,7 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 			return i + 2, ""
 		}
 		var text []byte
-		if text, next, reason = d.stringText(s, i); reason == "" {
+		if text, next, reason = decode.StringAt(s, i, &d.scratch); reason == "" {
 			reason = d.Text(column, text)
 		}
 		if reason == decode.BadType && len(text) == 0 && d.table[column].Nullable {
@@ -96,19 +96,6 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 // emptyNull reports whether the string at i is empty and means null.
 func (d *Decoder) emptyNull(s []byte, i, column int) bool {
 	return d.Options.EmptyAsNull && i+1 < len(s) && s[i+1] == '"' && d.table[column].Nullable
-}
-
-// stringText returns the unescaped content of the string at i. It is valid until the next call.
-func (d *Decoder) stringText(s []byte, i int) (text []byte, next int, reason decode.Reason) {
-	raw, escaped, next, reason := decode.RawString(s, i)
-	if reason != "" || !escaped {
-		return raw, next, reason
-	}
-	var ok bool
-	if d.scratch, ok = decode.AppendUnescaped(d.scratch[:0], raw); !ok {
-		return nil, 0, decode.BadUTF8
-	}
-	return d.scratch, next, ""
 }
 
 // unquoted appends v, a complete JSON value that is not a string.

@@ -15,21 +15,14 @@ type member struct{ name, value []byte }
 // members splits the object s, which is valid JSON. ok is false if it does not have one or two
 // fields.
 func members(s []byte) (first, second member, ok bool) {
-	var m [2]member
-	i := decode.Space(s, 1)
-	for n := 0; s[i] != '}'; n++ {
-		if n == len(m) {
+	var found [2]member
+	for n, m := 0, decode.MembersOf(s); m.Next(); n++ {
+		if n == len(found) {
 			return first, second, false
 		}
-		name, _, next, _ := decode.RawString(s, i)
-		i = decode.Space(s, decode.Space(s, next)+1)
-		next, _ = decode.SkipValue(s, i, 0)
-		m[n] = member{name, s[i:next]}
-		if i = decode.Space(s, next); s[i] == ',' {
-			i = decode.Space(s, i+1)
-		}
+		found[n] = member{m.Name[1 : len(m.Name)-1], m.Value}
 	}
-	return m[0], m[1], m[0].name != nil
+	return found[0], found[1], found[0].name != nil
 }
 
 // extended appends the value that the object v encodes: MongoDB's extended JSON, in both versions,
@@ -97,7 +90,7 @@ func (d *Decoder) scalar(column int, v []byte) decode.Reason {
 func (d *Decoder) content(v []byte) (text []byte, ok bool) {
 	switch c := v[0]; {
 	case c == '"':
-		text, _, fault := d.stringText(v, 0)
+		text, _, fault := decode.StringAt(v, 0, &d.scratch)
 		return text, fault == ""
 	case c == '-' || c-'0' <= 9:
 		return v, true

@@ -118,9 +118,7 @@ func (n *fieldTree) finish(columns []schema.Column, rejectsUnknown bool) {
 			p.kind = columns[p.leaf].Type.Kind
 		}
 		n.patterns = append(n.patterns, p)
-		if len(n.fields) > 0 {
-			n.nextField[i] = int32((i + 1) % len(n.fields))
-		}
+		n.nextField[i] = int32((i + 1) % len(n.fields))
 		if f.child != nil {
 			f.child.finish(columns, rejectsUnknown)
 			for j := range f.child.fields {

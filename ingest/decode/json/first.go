@@ -25,7 +25,7 @@ func (d *Decoder) firstCell(s []byte, i, column, depth int) (next int, reason de
 	case i >= len(s):
 		return 0, d.Stop(decode.BadSyntax, column, i, "a value")
 	case s[i] == '"':
-		text, next, reason := d.stringText(s, i)
+		text, next, reason := decode.StringAt(s, i, &d.scratch)
 		if reason == "" {
 			reason = d.Text(column, text)
 		}

@@ -70,7 +70,7 @@ func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []d
 		return t, nil
 	}
 	if s[i] == '"' {
-		s, _, _ = innerText(s, i)
+		s, _, _ = decode.StringAt(s, i, new([]byte))
 		i = decode.Space(s, 0)
 	}
 	if i < len(s) && s[i] == '{' {

@@ -38,7 +38,7 @@ func (d *Decoder) unwrap(s []byte) (batch.Op, decode.Reason) {
 	}
 	i = decode.Space(s, i)
 	if i < len(s) && s[i] == '"' {
-		if text, next, fault := innerText(s, i); fault == "" && onlyEnd(s[next:]) {
+		if text, next, fault := decode.StringAt(s, i, new([]byte)); fault == "" && onlyEnd(s[next:]) {
 			if j := decode.Space(text, 0); j < len(text) && text[j] == '{' {
 				op, reason := d.document(text, j)
 				return op, d.faultInString(text, i, reason)
@@ -49,20 +49,6 @@ func (d *Decoder) unwrap(s []byte) (batch.Op, decode.Reason) {
 		return d.document(s, i)
 	}
 	return 0, d.Stop(decode.BadSyntax, -1, i, "a JSON object")
-}
-
-// innerText returns the content of the string at i. It does not use the scratch buffer, because
-// strings may be decoded from it.
-func innerText(s []byte, i int) (text []byte, next int, fault decode.Reason) {
-	raw, escaped, next, fault := decode.RawString(s, i)
-	if fault != "" || !escaped {
-		return raw, next, fault
-	}
-	text, ok := decode.AppendUnescaped(make([]byte, 0, len(raw)), raw)
-	if !ok {
-		return nil, 0, decode.BadUTF8
-	}
-	return text, next, ""
 }
 
 // faultInString translates an error in text, the content of the string at i, to an error in the
@@ -97,7 +83,7 @@ func (d *Decoder) objectInString(s []byte, i int, f *field, depth int) (next int
 	if i >= len(s) || s[i] != '"' {
 		return 0, ""
 	}
-	text, next, fault := innerText(s, i)
+	text, next, fault := decode.StringAt(s, i, new([]byte))
 	j := decode.Space(text, 0)
 	if fault != "" || j >= len(text) || text[j] != '{' || depth >= decode.DepthMax {
 		return 0, ""
