@@ -4,6 +4,7 @@ package batch
 
 import (
 	"encoding/binary"
+	"math"
 
 	"nyala/store/schema"
 )
@@ -226,9 +227,9 @@ func (c *ColumnBuilder) AppendInt32(v int32) {
 // AppendFloat appends to a float32 or float64 column.
 func (c *ColumnBuilder) AppendFloat(v float64) {
 	if c.Type.Kind == schema.Float32 {
-		c.values = binary.LittleEndian.AppendUint32(c.values, float32Bits(v))
+		c.values = binary.LittleEndian.AppendUint32(c.values, math.Float32bits(float32(v)))
 	} else {
-		c.values = binary.LittleEndian.AppendUint64(c.values, float64Bits(v))
+		c.values = binary.LittleEndian.AppendUint64(c.values, math.Float64bits(v))
 	}
 	c.next()
 }

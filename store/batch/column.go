@@ -3,7 +3,6 @@ package batch
 // Column and Batch: typed views of buffers.
 
 import (
-	"math"
 	"unsafe"
 
 	"nyala/store/schema"
@@ -112,10 +111,6 @@ func (c *Column) Value(i int) schema.Value {
 	}
 	return schema.Value{Int: c.Int(i)}
 }
-
-// float32Bits and float64Bits keep NaN payloads and the sign of zero.
-func float32Bits(f float64) uint32 { return math.Float32bits(float32(f)) }
-func float64Bits(f float64) uint64 { return math.Float64bits(f) }
 
 // columnBytes estimates the overhead of a column.
 const columnBytes = 192

@@ -97,27 +97,13 @@ func Open(entry []byte) (Header, []byte, error) {
 }
 
 func (k Kind) String() string {
-	switch k {
-	case KindWrite:
-		return "write"
-	case KindRows:
-		return "rows"
-	case KindFreeze:
-		return "freeze"
-	case KindCommit:
-		return "install"
-	case KindAdvance:
-		return "advance"
-	case KindFence:
-		return "fence"
-	case KindSchema:
-		return "schema"
-	case KindCompact:
-		return "compact"
-	case KindClose:
-		return "close"
-	case KindOpen:
-		return "open"
+	if name, ok := kindNames[k]; ok {
+		return name
 	}
 	return fmt.Sprintf("kind(%d)", uint8(k))
+}
+
+var kindNames = map[Kind]string{
+	KindWrite: "write", KindRows: "rows", KindFreeze: "freeze", KindCommit: "install", KindAdvance: "advance",
+	KindFence: "fence", KindSchema: "schema", KindCompact: "compact", KindClose: "close", KindOpen: "open",
 }

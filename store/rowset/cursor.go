@@ -4,6 +4,7 @@ package rowset
 
 import (
 	"fmt"
+	"sort"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -66,16 +67,8 @@ func (c *cursor) enter(g int) {
 
 // find returns the page that contains row, which is relative to the row group.
 func (c *cursor) find(row int) int {
-	lo, hi := 0, len(c.chunk.pages)-1
-	for lo < hi {
-		m := (lo + hi + 1) / 2
-		if int(c.chunk.pages[m].FirstRowIndex) <= row {
-			lo = m
-		} else {
-			hi = m - 1
-		}
-	}
-	return lo
+	later := c.chunk.pages[1:]
+	return sort.Search(len(later), func(i int) bool { return int(later[i].FirstRowIndex) > row })
 }
 
 // chunkName returns the prefix of errors about the current column chunk.

@@ -141,22 +141,6 @@ func (k *keysFile) section(i int) ([]byte, error) {
 	return b[:s.size], nil
 }
 
-// readChecked fills b with bytes from off that pass check. It falls back to another copy of the
-// file.
-func (k *keysFile) readChecked(b []byte, off int64, check func([]byte) error) error {
-	err := k.read(b, off)
-	if err == nil {
-		err = check(b)
-	}
-	if err == nil {
-		return nil
-	}
-	return k.readOtherCopy(off, len(b), err, func(other []byte) error {
-		copy(b, other)
-		return check(other)
-	})
-}
-
 // blockReader returns key blocks from memory or from the file. It caches the last block read,
 // because the next key is often in it. It is not safe for concurrent use.
 type blockReader struct {
@@ -186,15 +170,8 @@ func (r *blockReader) at(k *keysFile, i int) (keyBlock, error) {
 	if r.of != k || r.read != i+1 {
 		r.of, r.read = k, 0
 		r.buf = slices.Grow(r.buf[:0], n+packedSlack)[:n]
-		off := k.sections[sectionBlocks].off + int64(from)
-		want := binary.LittleEndian.Uint32(k.entries[i*indexEntry+12:])
-		err := k.readChecked(r.buf, off, func(d []byte) error {
-			if got := crc32.Checksum(d, castagnoli); got != want {
-				return corrupt("%d bytes at %d: got crc %08x, want %08x", len(d), off, got, want)
-			}
-			return nil
-		})
-		if err != nil {
+		s := section{k.sections[sectionBlocks].off + int64(from), int64(n), binary.LittleEndian.Uint32(k.entries[i*indexEntry+12:])}
+		if err := k.readChecked(r.buf, s.off, s.check); err != nil {
 			return keyBlock{}, err
 		}
 		r.read = i + 1

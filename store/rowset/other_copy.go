@@ -125,3 +125,19 @@ func (s *sharedFile) readOtherCopy(off int64, n int, cause error, use func(b []b
 	}
 	return cause
 }
+
+// readChecked fills b with bytes from off that pass check. It falls back to another copy of the
+// file.
+func (s *sharedFile) readChecked(b []byte, off int64, check func([]byte) error) error {
+	err := s.read(b, off)
+	if err == nil {
+		err = check(b)
+	}
+	if err == nil {
+		return nil
+	}
+	return s.readOtherCopy(off, len(b), err, func(other []byte) error {
+		copy(b, other)
+		return check(other)
+	})
+}

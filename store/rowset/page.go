@@ -227,7 +227,7 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		if d.ints32, err = d.idCodes.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) < n {
 			return miscounted("dictionary ids", len(d.ints32), n, err)
 		}
-		d.ints32 = grow32(d.ints32, p.rows)
+		d.ints32 = resize(d.ints32, p.rows)
 		p.ids = d.ints32[:p.rows]
 		spread(p.ids, n, p.col.Valid)
 		return nil
@@ -236,7 +236,7 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		if err != nil || len(d.ints32) != n {
 			return miscounted("integers", len(d.ints32), n, err)
 		}
-		d.ints32 = grow32(d.ints32, p.rows)
+		d.ints32 = resize(d.ints32, p.rows)
 		spread(d.ints32, n, p.col.Valid)
 		p.col.Values = narrow(d.column.Type, d.ints32)
 		return nil
@@ -245,7 +245,7 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		if err != nil || len(d.ints64) != n {
 			return miscounted("integers", len(d.ints64), n, err)
 		}
-		d.ints64 = grow64(d.ints64, p.rows)
+		d.ints64 = resize(d.ints64, p.rows)
 		spread(d.ints64, n, p.col.Valid)
 		p.col.Values = raw(d.ints64)
 		return nil
@@ -362,16 +362,9 @@ func narrow(t schema.Type, v []int32) []byte {
 	return b
 }
 
-func grow32(v []int32, n int) []int32 {
+func resize[T int32 | int64](v []T, n int) []T {
 	if n > len(v) {
-		return append(v, make([]int32, n-len(v))...)
-	}
-	return v[:n]
-}
-
-func grow64(v []int64, n int) []int64 {
-	if n > len(v) {
-		return append(v, make([]int64, n-len(v))...)
+		return append(v, make([]T, n-len(v))...)
 	}
 	return v[:n]
 }

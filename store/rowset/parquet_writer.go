@@ -4,6 +4,7 @@ package rowset
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -57,12 +58,7 @@ const (
 )
 
 func (o *Options) fill() error {
-	if o.GroupRows == 0 {
-		o.GroupRows = groupRows
-	}
-	if o.GroupBytes == 0 {
-		o.GroupBytes = groupBytes
-	}
+	o.GroupRows, o.GroupBytes = cmp.Or(o.GroupRows, groupRows), cmp.Or(o.GroupBytes, groupBytes)
 	for _, p := range o.Footer {
 		if !strings.HasPrefix(p.Key, "nyala.") {
 			return fmt.Errorf("rowset: footer: got key %q, want one that begins with %q", p.Key, "nyala.")
@@ -267,10 +263,7 @@ func (w *parquetWriter) end() (FileInfo, error) {
 	put(append(binary.LittleEndian.AppendUint32(nil, uint32(len(footer))), parquetMagic...))
 	w.sums = append(w.sums, tail)
 	info, err := w.out.finish()
-	if err == nil {
-		err = w.err
-	}
-	return info, err
+	return info, cmp.Or(err, w.err)
 }
 
 func (w *parquetWriter) metadata() *format.FileMetaData {

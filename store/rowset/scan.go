@@ -165,9 +165,7 @@ func (s *Scan) Next() (*ScanBatch, error) {
 			}
 			continue
 		}
-		if err := s.enter(s.at); err != nil {
-			return nil, err
-		}
+		s.enter(s.at)
 		first, n, until := s.at, s.rowsAtOnce(r.next), r.next
 		s.at += n
 		if s.options.Rows > 0 {
@@ -188,7 +186,7 @@ func (s *Scan) Next() (*ScanBatch, error) {
 }
 
 // enter moves all cursors to the row group of row.
-func (s *Scan) enter(row int) error {
+func (s *Scan) enter(row int) {
 	for g := range s.file.groups {
 		r := &s.file.groups[g]
 		if row < r.first || row >= r.first+r.rows || s.group == g {
@@ -207,7 +205,6 @@ func (s *Scan) enter(row int) error {
 			c.enter(g)
 		}
 	}
-	return nil
 }
 
 func (s *Scan) use(id schema.ColumnID) {

@@ -192,19 +192,11 @@ func (w *parquetWriter) appendDefaults(to *format.RowGroup) error {
 
 // readSummed fills b with bytes that match the checksum. It falls back to another copy of the file.
 func (p *parquetFile) readSummed(b []byte, off int64, want uint32) error {
-	check := func() error {
+	return p.readChecked(b, off, func(b []byte) error {
 		if got := crc32.Checksum(b, castagnoli); got != want {
 			return corrupt("rowset: %s: %d bytes at %d: got crc %08x, want %08x", p.name, len(b), off, got, want)
 		}
 		return nil
-	}
-	err := p.read(b, off)
-	if err == nil {
-		err = check()
-	}
-	return p.readOtherCopy(off, len(b), err, func(other []byte) error {
-		copy(b, other)
-		return check()
 	})
 }
 

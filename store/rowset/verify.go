@@ -3,6 +3,7 @@ package rowset
 // Verifies files, and prints their layout.
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -244,45 +245,29 @@ func (r *RowSet) verifyKeys(step Step) error {
 func (r *RowSet) Dump(w io.Writer) error {
 	k := r.keys.Load()
 	least, greatest := r.Births()
-	ew := &errWriter{w: w}
-	ew.printf("rowset %s: %d rows, insert times %d to %d (%d distinct)\n", r.base, r.Rows(), least, greatest, len(k.insertTimes.table))
-	ew.printf("keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n", k.name, k.size, k.count, k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
-	if ew.err != nil {
-		return ew.err
-	}
-	return r.parquet.dump(w)
+	out := bufio.NewWriter(w)
+	fmt.Fprintf(out, "rowset %s: %d rows, insert times %d to %d (%d distinct)\n", r.base, r.Rows(), least, greatest, len(k.insertTimes.table))
+	fmt.Fprintf(out, "keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n", k.name, k.size, k.count, k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
+	return r.parquet.dump(out)
 }
 
 // Dump prints the layout of the file.
-func (f *File) Dump(w io.Writer) error { return f.parquet.dump(w) }
+func (f *File) Dump(w io.Writer) error { return f.parquet.dump(bufio.NewWriter(w)) }
 
-// errWriter retains the first error of a series of prints.
-type errWriter struct {
-	w   io.Writer
-	err error
-}
-
-func (e *errWriter) printf(format string, args ...any) {
-	if e.err == nil {
-		_, e.err = fmt.Fprintf(e.w, format, args...)
-	}
-}
-
-func (p *parquetFile) dump(w io.Writer) error {
-	ew := &errWriter{w: w}
-	ew.printf("parquet %s: %d bytes, %d rows, %d row groups\n", p.name, p.size, p.rows, len(p.groups))
+func (p *parquetFile) dump(out *bufio.Writer) error {
+	fmt.Fprintf(out, "parquet %s: %d bytes, %d rows, %d row groups\n", p.name, p.size, p.rows, len(p.groups))
 	for _, kv := range p.footer {
-		ew.printf("  footer %s = %s\n", kv.Key, kv.Value)
+		fmt.Fprintf(out, "  footer %s = %s\n", kv.Key, kv.Value)
 	}
 	for g := range p.groups {
-		ew.printf("  row group %d: rows %d to %d\n", g, p.groups[g].first, p.groups[g].first+p.groups[g].rows)
+		fmt.Fprintf(out, "  row group %d: rows %d to %d\n", g, p.groups[g].first, p.groups[g].first+p.groups[g].rows)
 		for i := range p.groups[g].chunks {
 			c, column := &p.groups[g].chunks[i], &p.schema.Columns[i]
-			ew.printf("    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n", column.Name, column.ID, column.Type, len(c.pages),
+			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n", column.Name, column.ID, column.Type, len(c.pages),
 				c.pages[0].Offset, c.meta.TotalCompressedSize, c.meta.TotalUncompressedSize, c.meta.Statistics.NullCount, c.encodings(), c.bounds(column.Type))
 		}
 	}
-	return ew.err
+	return out.Flush()
 }
 
 func (c *columnChunk) encodings() (text string) {
@@ -308,8 +293,6 @@ func (c *columnChunk) bounds(t schema.Type) string {
 		return fmt.Sprintf("bounds of %d and %d bytes", len(lo), len(hi))
 	case t.Layout() == schema.Bytes:
 		return fmt.Sprintf("%q to %q", lo, hi)
-	case t.Layout() == schema.Fixed16:
-		return fmt.Sprintf("%x to %x", lo, hi)
 	case t.Integral():
 		return fmt.Sprintf("%s to %s", schema.AppendText(nil, t, schema.Value{Int: plainOrdinal(t, lo)}), schema.AppendText(nil, t, schema.Value{Int: plainOrdinal(t, hi)}))
 	}

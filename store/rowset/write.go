@@ -3,8 +3,10 @@ package rowset
 // Writer for DiskRowSets, Stream for exports.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"nyala/store/batch"
@@ -154,12 +156,10 @@ func (o *Options) written(suffix string) {
 func (w *Writer) write(out *Written, rows *Rows) error {
 	p := w.parquet
 	p.begin(out.files[0], w.options.SHA256)
-	for refs := rows.Refs; len(refs) > 0; {
-		n := min(len(refs), w.options.GroupRows)
-		if err := p.writeGroup(rows.Batches, refs[:n]); err != nil {
+	for refs := range slices.Chunk(rows.Refs, w.options.GroupRows) {
+		if err := p.writeGroup(rows.Batches, refs); err != nil {
 			return err
 		}
-		refs = refs[n:]
 	}
 	if err := w.keys.addAll(rows); err != nil {
 		return err
@@ -282,10 +282,7 @@ func (s *Stream) Finish(footer ...Pair) (FileInfo, error) {
 	if err == nil {
 		err = s.file.Sync()
 	}
-	if cerr := s.file.Close(); err == nil {
-		err = cerr
-	}
-	return info, err
+	return info, cmp.Or(err, s.file.Close())
 }
 
 // Abort closes the file, leaving it incomplete.

@@ -3,6 +3,7 @@ package vfs
 // Injects errors, delays and hangs according to rules.
 
 import (
+	"cmp"
 	"io"
 	"path"
 	"slices"
@@ -83,12 +84,7 @@ func (f *Faulty) Add(r Rule) (remove func()) {
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		for i, other := range f.mu.rules {
-			if other == a {
-				f.mu.rules = append(f.mu.rules[:i:i], f.mu.rules[i+1:]...)
-				return
-			}
-		}
+		f.mu.rules = slices.DeleteFunc(f.mu.rules, func(other *activeRule) bool { return other == a })
 	}
 }
 
@@ -122,24 +118,28 @@ func (f *Faulty) rule(op Op, name string) *Rule {
 
 // disturb waits as the call's rule specifies, and returns its error.
 func (f *Faulty) disturb(op Op, name string) error {
+	if r := f.failing(op, name); r != nil {
+		return pathError(string(op), name, r.Err)
+	}
+	return nil
+}
+
+// failing waits as the call's rule demands, and returns that rule if it has an error.
+func (f *Faulty) failing(op Op, name string) *Rule {
 	r := f.rule(op, name)
 	if r == nil {
 		return nil
 	}
-	r.wait()
-	if r.Err == nil {
-		return nil
-	}
-	return pathError(string(op), name, r.Err)
-}
-
-func (r *Rule) wait() {
 	if r.Delay > 0 {
 		time.Sleep(r.Delay)
 	}
 	if r.Hang != nil {
 		<-r.Hang
 	}
+	if r.Err == nil {
+		return nil
+	}
+	return r
 }
 
 func (f *Faulty) open(op Op, name string, open func(string) (File, error)) (File, error) {
@@ -253,19 +253,6 @@ func (f *faultyFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// disturbWrite waits as the call's rule specifies. It returns the rule if the write must fail.
-func (f *faultyFile) disturbWrite() *Rule {
-	r := f.fs.rule(OpWrite, f.name)
-	if r == nil {
-		return nil
-	}
-	r.wait()
-	if r.Err == nil {
-		return nil
-	}
-	return r
-}
-
 // torn performs a failed write: it writes the start of b, and the part after the skipped bytes.
 func (f *faultyFile) torn(r *Rule, b []byte, off int64) (int, error) {
 	start, resume := min(r.Short, len(b)), len(b)
@@ -284,21 +271,18 @@ func (f *faultyFile) torn(r *Rule, b []byte, off int64) (int, error) {
 	if err == nil && resume < len(b) && resume > start {
 		_, err = f.File.WriteAt(b[resume:], off+int64(resume))
 	}
-	if err == nil {
-		err = pathError(string(OpWrite), f.name, r.Err)
-	}
-	return n, err
+	return n, cmp.Or(err, pathError(string(OpWrite), f.name, r.Err))
 }
 
 func (f *faultyFile) WritevAt(bufs [][]byte, off int64) (int, error) {
-	if r := f.disturbWrite(); r != nil {
+	if r := f.fs.failing(OpWrite, f.name); r != nil {
 		return f.torn(r, slices.Concat(bufs...), off)
 	}
 	return f.File.WritevAt(bufs, off)
 }
 
 func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
-	if r := f.disturbWrite(); r != nil {
+	if r := f.fs.failing(OpWrite, f.name); r != nil {
 		return f.torn(r, p, off)
 	}
 	return f.File.WriteAt(p, off)
@@ -306,15 +290,12 @@ func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 
 // Write ignores Skip, because it has no offset at which to write the rest.
 func (f *faultyFile) Write(p []byte) (int, error) {
-	r := f.disturbWrite()
+	r := f.fs.failing(OpWrite, f.name)
 	if r == nil {
 		return f.File.Write(p)
 	}
 	n, err := f.File.Write(p[:min(r.Short, len(p))])
-	if err == nil {
-		err = pathError(string(OpWrite), f.name, r.Err)
-	}
-	return n, err
+	return n, cmp.Or(err, pathError(string(OpWrite), f.name, r.Err))
 }
 
 func (f *faultyFile) Sync() error {
@@ -341,8 +322,5 @@ func (f *faultyFile) Size() (int64, error) {
 // Close closes the file even if a rule makes it fail, as a kernel does.
 func (f *faultyFile) Close() error {
 	fault := f.fs.disturb(OpClose, f.name)
-	if err := f.File.Close(); err != nil {
-		return err
-	}
-	return fault
+	return cmp.Or(f.File.Close(), fault)
 }

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"path"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 )
@@ -76,12 +76,17 @@ func newDirectory() *inode {
 func newFile() *inode { return &inode{blocks: map[int64]*block{}} }
 
 func (d *directory) set(name string, node *inode) {
-	if node == nil {
-		delete(d.entries, name)
+	change := entryChange{name, node}
+	change.apply(d.entries)
+	d.pending = append(d.pending, change)
+}
+
+func (c entryChange) apply(entries map[string]*inode) {
+	if c.node == nil {
+		delete(entries, c.name)
 	} else {
-		d.entries[name] = node
+		entries[c.name] = c.node
 	}
-	d.pending = append(d.pending, entryChange{name, node})
 }
 
 // Crash simulates a power loss. m and its files return ErrCrashed from then on, and the returned
@@ -124,35 +129,20 @@ func (c *crash) node(n *inode) *inode {
 	}
 	after := newDirectory()
 	c.done[n] = after
-	for name, node := range n.dir.durable {
-		after.dir.entries[name] = node
-	}
+	maps.Copy(after.dir.entries, n.dir.durable)
 	// Applying a subset in order reaches every state that reordering could, because only the last
 	// surviving change to each name matters.
 	for _, change := range n.dir.pending {
-		switch {
-		case c.rng.Float64() >= c.entries:
-		case change.node == nil:
-			delete(after.dir.entries, change.name)
-		default:
-			after.dir.entries[change.name] = change.node
+		if c.rng.Float64() < c.entries {
+			change.apply(after.dir.entries)
 		}
 	}
-	for _, name := range sortedNames(after.dir.entries) {
+	for _, name := range slices.Sorted(maps.Keys(after.dir.entries)) {
 		node := c.node(after.dir.entries[name])
 		after.dir.entries[name] = node
 		after.dir.durable[name] = node
 	}
 	return after
-}
-
-func sortedNames(entries map[string]*inode) []string {
-	names := make([]string, 0, len(entries))
-	for name := range entries {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	return names
 }
 
 func pathError(op, name string, err error) error {
@@ -349,7 +339,7 @@ func (m *Mem) List(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sortedNames(d.entries), nil
+	return slices.Sorted(maps.Keys(d.entries)), nil
 }
 
 // Stat implements FS.
@@ -375,11 +365,7 @@ func (m *Mem) SyncDir(dir string) error {
 		return err
 	}
 	for _, change := range d.pending {
-		if change.node == nil {
-			delete(d.durable, change.name)
-		} else {
-			d.durable[change.name] = change.node
-		}
+		change.apply(d.durable)
 	}
 	d.pending = slices.Delete(d.pending, 0, len(d.pending))
 	return nil

@@ -4,6 +4,7 @@ package vfs
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"io/fs"
 	"slices"
@@ -250,10 +251,7 @@ func (f *memFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 			}
 		}
 	})
-	if err == nil {
-		err = full
-	}
-	return total, err
+	return total, cmp.Or(err, full)
 }
 
 func (f *memFile) Sync() error { return f.do("sync", false, func() { f.node.sync() }) }

@@ -3,6 +3,7 @@ package vfs
 // The platform's implementation of Sync and WritevAt.
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -15,18 +16,7 @@ const iovMax = 1024
 
 // Sync calls fdatasync, which covers the data and size but not the timestamps.
 func (f *osFile) Sync() error {
-	var err error
-	cerr := f.raw.Control(func(fd uintptr) {
-		for {
-			if err = unix.Fdatasync(int(fd)); err != unix.EINTR {
-				return
-			}
-		}
-	})
-	if err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err := f.control(unix.Fdatasync); err != nil {
 		return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
 	}
 	return nil
@@ -62,17 +52,10 @@ func (f *osFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 
 func (f *osFile) pwritev(bufs [][]byte, off int64) (int, error) {
 	var n int
-	var err error
-	cerr := f.raw.Control(func(fd uintptr) {
-		for {
-			if n, err = unix.Pwritev(int(fd), bufs, off); err != unix.EINTR {
-				return
-			}
-		}
+	err := f.control(func(fd int) (err error) {
+		n, err = unix.Pwritev(fd, bufs, off)
+		return err
 	})
-	if err == nil {
-		err = cerr
-	}
 	if err != nil {
 		return 0, err
 	}
@@ -112,18 +95,21 @@ func (f *directFile) WriteAt(p []byte, off int64) (int, error) {
 }
 
 func (f *directFile) setPlain() error {
-	var err error
-	cerr := f.raw.Control(func(fd uintptr) {
-		var flags int
-		if flags, err = unix.FcntlInt(fd, unix.F_GETFL, 0); err == nil {
-			_, err = unix.FcntlInt(fd, unix.F_SETFL, flags&^unix.O_DIRECT)
+	err := f.control(func(fd int) error {
+		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFL, 0)
+		if err == nil {
+			_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, flags&^unix.O_DIRECT)
 		}
+		return err
 	})
-	if err == nil {
-		err = cerr
-	}
 	if err != nil {
 		return &os.PathError{Op: "fcntl", Path: f.Name(), Err: err}
 	}
 	return nil
+}
+
+// control makes a system call with the file's descriptor.
+func (f *osFile) control(call func(fd int) error) (err error) {
+	closed := f.raw.Control(func(fd uintptr) { err = retryInterrupted(func() error { return call(int(fd)) }) })
+	return cmp.Or(err, closed)
 }
