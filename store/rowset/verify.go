@@ -246,8 +246,10 @@ func (r *RowSet) Dump(w io.Writer) error {
 	k := r.keys.Load()
 	least, greatest := r.Births()
 	out := bufio.NewWriter(w)
-	fmt.Fprintf(out, "rowset %s: %d rows, insert times %d to %d (%d distinct)\n", r.base, r.Rows(), least, greatest, len(k.insertTimes.table))
-	fmt.Fprintf(out, "keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n", k.name, k.size, k.count, k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
+	fmt.Fprintf(out, "rowset %s: %d rows, insert times %d to %d (%d distinct)\n",
+		r.base, r.Rows(), least, greatest, len(k.insertTimes.table))
+	fmt.Fprintf(out, "keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n",
+		k.name, k.size, k.count, k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
 	return r.parquet.dump(out)
 }
 
@@ -263,8 +265,9 @@ func (p *parquetFile) dump(out *bufio.Writer) error {
 		fmt.Fprintf(out, "  row group %d: rows %d to %d\n", g, p.groups[g].first, p.groups[g].first+p.groups[g].rows)
 		for i := range p.groups[g].chunks {
 			c, column := &p.groups[g].chunks[i], &p.schema.Columns[i]
-			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n", column.Name, column.ID, column.Type, len(c.pages),
-				c.pages[0].Offset, c.meta.TotalCompressedSize, c.meta.TotalUncompressedSize, c.meta.Statistics.NullCount, c.encodings(), c.bounds(column.Type))
+			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n",
+				column.Name, column.ID, column.Type, len(c.pages), c.pages[0].Offset, c.meta.TotalCompressedSize,
+				c.meta.TotalUncompressedSize, c.meta.Statistics.NullCount, c.encodings(), c.bounds(column.Type))
 		}
 	}
 	return out.Flush()

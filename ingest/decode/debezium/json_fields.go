@@ -75,7 +75,8 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 		how = someOfRow // a column holds all its fields
 	}
 	if c.first() != '{' {
-		return d.Stop(decode.BadType, wanted.All[len(wanted.All)-1], c.at, "an object on the path to it; a column of type json takes all of the source's JSON")
+		return d.Stop(decode.BadType, wanted.All[len(wanted.All)-1], c.at,
+			"an object on the path to it; a column of type json takes all of the source's JSON")
 	}
 	if isUnavailable(c.value()) {
 		for _, column := range wanted.All {

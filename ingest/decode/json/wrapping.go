@@ -83,7 +83,7 @@ func (d *Decoder) objectInString(s []byte, i int, f *field, depth int) (next int
 	if i >= len(s) || s[i] != '"' {
 		return 0, ""
 	}
-	text, next, fault := decode.StringAt(s, i, new([]byte))
+	text, next, fault := decode.StringAt(s, i, new([]byte)) // not d.scratch: strings within text are decoded into that
 	j := decode.Space(text, 0)
 	if fault != "" || j >= len(text) || text[j] != '{' || depth >= decode.DepthMax {
 		return 0, ""
