@@ -401,9 +401,6 @@ func TestDamagedDirectories(t *testing.T) {
 			d := newDamageRun(t, 2)
 			defer d.end()
 			for i, id := range []string{"n2", "n3"} {
-				if i == 1 && part == "" {
-					break // an older copy of all of a node's data is indistinguishable from the node
-				}
 				d.kill(id, 1)
 				dir := path.Join("data", id, part)
 				for name := range tree(t, d.disks[id].Mem, dir) {
