@@ -1,6 +1,6 @@
 package ingest
 
-// What happens when the group assigns partitions: topic ids, start offsets, checkpoints, owners.
+// Partition assignment: topic ids, start offsets, checkpoints and owners.
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"nyala/offsets"
 )
 
-// offsetsFetched keeps the metadata of the group's commits, which the client does not pass on.
+// offsetsFetched saves the metadata of the group's commits, which the client does not expose.
 func (s *session) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.OffsetFetchResponse) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,21 +40,21 @@ func (s *session) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.Of
 	return nil
 }
 
-// candidate is a partition that the group assigned to us, on its way to an owner.
+// candidate is a partition that is assigned to this member and has no owner yet.
 type candidate struct {
 	topicPartition
 	source offsets.Source
-	commit kgo.EpochOffset // the group's commit; Offset is -1 if none counts
+	commit kgo.EpochOffset // the group's commit; Offset is -1 if it is absent or ignored
 	start  int64
-	// the group's commit is of another topic with this name, which a connector of this cluster read
+	// the commit is for a deleted topic with this name, which a connector of this cluster read
 	renewed bool
 
-	ignoredCommit int64   // offset of a commit that does not count, because another cluster made it
-	committer     Cluster // who made ignoredCommit; without an ID there is none
+	ignoredCommit int64   // offset of a commit that is ignored because another cluster wrote it
+	committer     Cluster // the cluster that wrote ignoredCommit; an empty ID means none
 }
 
-// partitionsAssigned is called after every rebalance with the new partitions. Without any there is
-// nothing for assign to do, and this member is ready: a group may have more members than
+// partitionsAssigned is called after every rebalance with the newly assigned partitions. If there
+// are none, assign has nothing to do and this member is ready: a group may have more members than
 // partitions.
 func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map[string][]int32) {
 	if len(fresh) == 0 {
@@ -62,9 +62,9 @@ func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map
 	}
 }
 
-// assign is called when partitions were assigned, before any of their records is fetched. It makes
-// an owner for each. The owner begins at the source's checkpoint. A source without a checkpoint
-// gets one here (start.go). The context ends when the group takes the partitions back.
+// assign creates an owner for each newly assigned partition, before any of its records is fetched.
+// The owner starts at the source's checkpoint, which is created here if it is missing (start.go).
+// ctx is cancelled when the group revokes the partitions.
 func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	<-s.clientSet
 	ids, err := s.topicIDs(ctx, committed)
@@ -95,7 +95,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	var found []int64
 	err = retry(ctx, func() (err error) {
 		if found, err = s.options.CreateCheckpoint(ctx, sources, starts); err != nil {
-			s.connector.setReason(fmt.Sprintf("checkpoints of new partitions cannot be made yet, it is tried again: %v", err))
+			s.connector.setReason(fmt.Sprintf("cannot create checkpoints for new partitions, retrying: %v", err))
 		}
 		return err
 	})
@@ -113,10 +113,10 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	return committed, nil
 }
 
-// candidate decides whether the group's commit counts for a source without a checkpoint. A commit
-// does not count if it is of another topic of the same name, or if another Nyala cluster made it:
-// that cluster has the rows, not this one. A cluster with the same name as this one but another id
-// is an earlier life of this one, whose data are gone.
+// candidate decides whether a source without a checkpoint can use the group's commit. A commit is
+// ignored if it is for another topic with the same name, or if another Nyala cluster wrote it,
+// because the rows are then in that cluster. A cluster with this name but another id is a previous
+// incarnation of this one, whose data are lost.
 func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.EpochOffset) candidate {
 	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition}, commit: commit}
 	s.mu.Lock()
@@ -129,7 +129,7 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 	case made.cluster.ID == "" && s.options.Life == 0:
-		c.commit.Epoch = -1 // the first release also committed epochs from before a gap
+		c.commit.Epoch = -1 // release 9e26a73 also committed epochs from before a gap
 	case made.cluster.ID != s.options.committer().ID:
 		c.ignoredCommit, c.committer = commit.Offset, made.cluster
 		c.commit.Offset = -1
@@ -137,8 +137,8 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 	return c
 }
 
-// noteIgnoredCommits says in the status for which sources another cluster's commits did not count.
-// Sources that had a checkpoint are left out, because commits do not matter to them.
+// noteIgnoredCommits reports in the status the sources for which another cluster's commits were
+// ignored. It omits sources that had a checkpoint, because they do not use commits.
 func (s *session) noteIgnoredCommits(candidates []candidate, found []int64) {
 	var by Cluster
 	var which []string
@@ -156,25 +156,25 @@ func (s *session) noteIgnoredCommits(candidates []candidate, found []int64) {
 	if id, _, _ := strings.Cut(by.ID, "."); id == s.options.Cluster.ID {
 		whose = "a connector of this name that was dropped with its table"
 	} else if by.Name == s.options.Cluster.Name {
-		whose = "an earlier life of this cluster"
+		whose = "a previous incarnation of this cluster"
 	}
 	if n := len(which); n > noticesShown {
 		which = append(which[:noticesShown:noticesShown], fmt.Sprintf("and %d more", n-noticesShown))
 	}
-	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) made them and the rows are not here: reading begins where `start_from` says: %s",
+	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and this cluster does not have the rows: reading starts at `start_from`: %s",
 		s.options.Group, whose, by.ID, strings.Join(which, ", "))
-	s.connector.noticeUntil(subject{what: "commits of another cluster do not count"}, notice{text, time.Now().Add(ignoredShown)})
+	s.connector.noticeUntil(subject{what: "ignoring commits of another cluster"}, notice{text, time.Now().Add(ignoredShown)})
 }
 
-// ignoredShown is how long the status says that commits did not count.
+// ignoredShown is how long the status reports ignored commits.
 const ignoredShown = time.Hour
 
-// endsPatience bounds the question for the ends of new partitions. The first fetches tell the ends
-// too.
-const endsPatience = 3 * time.Second
+// listEndsTimeout bounds the request for the end offsets of new partitions. The first fetches also
+// return them.
+const listEndsTimeout = 3 * time.Second
 
-// listEnds asks for the ends of the candidates' logs, so that their lag is known before the first
-// record comes.
+// listEnds requests the candidates' end offsets, so that their lag is known before the first record
+// arrives.
 func (s *session) listEnds(ctx context.Context, candidates []candidate) kadm.ListedOffsets {
 	var topics []string
 	for _, c := range candidates {
@@ -182,21 +182,21 @@ func (s *session) listEnds(ctx context.Context, candidates []candidate) kadm.Lis
 			topics = append(topics, c.topic)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, endsPatience)
+	ctx, cancel := context.WithTimeout(ctx, listEndsTimeout)
 	defer cancel()
 	ends, err := kadm.NewClient(s.client).ListEndOffsets(ctx, topics...)
 	if err != nil {
-		s.options.Logger.Warn("ends of new partitions are not known yet", "error", err)
+		s.options.Logger.Warn("cannot list end offsets of new partitions", "error", err)
 	}
 	return ends
 }
 
-// begin makes the owner of c and returns where the client fetches.
+// begin creates the owner of c and returns the offset to fetch from.
 func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.Offset {
 	at := kgo.NewOffset().At(start)
 	switch {
 	case c.commit.Offset == start:
-		// With the epoch of the record before, the broker can tell whether that record has changed.
+		// The previous record's epoch lets the broker detect that the log was truncated.
 		at = at.WithEpoch(c.commit.Epoch)
 	case c.commit.Offset >= 0:
 		s.options.Logger.Warn("the group's commit differs from the checkpoint, which wins",
@@ -222,7 +222,7 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 	return at
 }
 
-// topicIDs asks for the present ids of topics. An owner is bound to the id that it began with.
+// topicIDs requests the current ids of topics. An owner is bound to the id that it started with.
 func (s *session) topicIDs(ctx context.Context, topics map[string]map[int32]kgo.Offset) (map[string]offsets.TopicID, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	for topic := range topics {
@@ -249,7 +249,7 @@ func (s *session) topicIDs(ctx context.Context, topics map[string]map[int32]kgo.
 	}
 	for topic := range topics {
 		if _, ok := ids[topic]; !ok {
-			return nil, fmt.Errorf("ingest: topic %s: not in the broker's answer", topic)
+			return nil, fmt.Errorf("ingest: topic %s: missing from the broker's response", topic)
 		}
 	}
 	return ids, nil
@@ -259,5 +259,5 @@ func errorOr(err error) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("the broker did not answer for it")
+	return fmt.Errorf("missing from the broker's response")
 }

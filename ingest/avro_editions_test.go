@@ -13,7 +13,7 @@ import (
 	"nyala/store/batch"
 )
 
-// avroRecord makes a schema of pairs of a field and its type. A field is "name" or "name<alias".
+// avroRecord builds a schema from pairs of a field and its type. A field is "name" or "name<alias".
 func avroRecord(name string, pairs ...string) string {
 	var fields []string
 	for i := 0; i < len(pairs); i += 2 {
@@ -28,7 +28,7 @@ func avroRecord(name string, pairs ...string) string {
 
 func avroText(s string) string { return string(binary.AppendVarint(nil, int64(len(s)))) + s }
 
-// convertedText says what becomes of a record: as decodetest.Text does, or "needs" and the columns
+// convertedText formats a record's outcome as decodetest.Text does, or as "needs" and the columns
 // that the table would have.
 func convertedText(t *testing.T, table string, settings Settings, r *kgo.Record) string {
 	t.Helper()
@@ -73,11 +73,11 @@ func TestAvroInBothEditions(t *testing.T) {
 		body          string
 		first, second string
 	}{
-		"bytes into string":      {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), "v=QW5u", "v=Ann"},
-		"bytes that are no text": {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("\xff"), "v=/w==", "!bad_utf8 type binary"},
-		"bytes into a number":    {"v int64 null", []string{"v", `"bytes"`}, o{}, "", avroText("12"), "!bad_type", "v=12"},
-		"bytes into json":        {"v json null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), `v="QW5u"`, `v="QW5u"`},
-		"string into binary":     {"v binary null", []string{"v", text}, o{}, "", avroText("Anna"), "v=Anna", "v=QW5uYQ=="},
+		"bytes into string":       {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), "v=QW5u", "v=Ann"},
+		"bytes that are not text": {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("\xff"), "v=/w==", "!bad_utf8 type binary"},
+		"bytes into a number":     {"v int64 null", []string{"v", `"bytes"`}, o{}, "", avroText("12"), "!bad_type", "v=12"},
+		"bytes into json":         {"v json null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), `v="QW5u"`, `v="QW5u"`},
+		"string into binary":      {"v binary null", []string{"v", text}, o{}, "", avroText("Anna"), "v=Anna", "v=QW5uYQ=="},
 
 		"alias": {"email string null", []string{"mail<email", text}, o{}, "", avroText("a"), "", "email=a"},
 		"alias and name": {"email string null; mail string null", []string{"mail<email", text}, o{}, "", avroText("a"),
@@ -97,7 +97,7 @@ func TestAvroInBothEditions(t *testing.T) {
 			o{Evolve: true, Fields: map[string]string{"phone": "customer.phone", "name": "client.name"}}, "", ann,
 			"needs phone:string name:string client_mobile:string", "phone=555 name=Ann",
 		},
-		"dropped alias makes no column": {
+		"dropped alias adds no column": {
 			"n int64 null", []string{"n", `"long"`, "pan<card", text}, o{Evolve: true, Drop: []string{"card"}}, "", one + avroText("4111"),
 			"needs n:int64 pan:string", "n=1",
 		},

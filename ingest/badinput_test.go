@@ -43,18 +43,18 @@ func wideTable() *schema.Schema {
 	return s
 }
 
-// input is a record, and what must become of it: a row that has a text in it, or a dead letter with
-// a code.
+// input is a record and its expected outcome: a row that contains a text, or a dead letter with a
+// code.
 type input struct {
 	value   string
 	key     []byte
 	headers []kgo.RecordHeader
 	null    bool   // no value
-	row     string // a column's text; "" and no code: a row all the same
+	row     string // a column's text; if it and code are empty, any row
 	code    decode.Reason
 }
 
-// badInputs are all ways in which a record can be wrong, and some in which it only looks so.
+// badInputs covers every way in which a record can be wrong, and some in which it only looks wrong.
 func badInputs() []input {
 	deep := func(n int) string { return `{"id":1,"j":` + strings.Repeat("[", n) + strings.Repeat("]", n) + `}` }
 	many := make([]kgo.RecordHeader, 10_000)
@@ -108,7 +108,7 @@ func badInputs() []input {
 	}
 	good := []input{
 		{value: `{"id":%d}`},
-		{value: `{"id":"%d","id":1e3,"id":%[1]d}`}, // the last of doubled keys counts
+		{value: `{"id":"%d","id":1e3,"id":%[1]d}`}, // the last duplicate key wins
 		{value: `{"id":%d,"f64":-0.0,"f32":3.4e38}`, row: "|3.4e+38|-0|"},
 		{value: `{"id":%d,"s":"` + secret + ` \u0000 \ud83d\ude00"}`, row: secret + " \x00 😀"},
 		{value: `{"id":%d,"ts":"0001-01-01T00:00:00Z"}`, row: "0001-01-01T00:00:00Z"},
@@ -127,7 +127,7 @@ func badInputs() []input {
 	return in
 }
 
-// logBuffer is what was logged.
+// logBuffer collects the log.
 type logBuffer struct {
 	sync.Mutex
 	text bytes.Buffer
@@ -139,7 +139,7 @@ func (l *logBuffer) Write(b []byte) (int, error) {
 	return l.text.Write(b)
 }
 
-// checkSecret fails where a value is in what people and programs see beside tables.
+// checkSecret fails if a record's value appears in output other than tables.
 func checkSecret(t *testing.T, where, text string) {
 	t.Helper()
 	if i := strings.Index(text, secret); i >= 0 {
@@ -147,9 +147,9 @@ func checkSecret(t *testing.T, where, text string) {
 	}
 }
 
-// TestBadInput brings every bad record through a connector, each between good ones: dead letters
-// with their reasons, the others are rows, and what is logged, at any level, or said of them has
-// nothing of their values.
+// TestBadInput sends every bad record through a connector, each between good ones. The bad ones
+// become dead letters with their reasons and the others rows. Neither the log, at any level, nor
+// the status reveals their values.
 func TestBadInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1})
@@ -177,11 +177,11 @@ func TestBadInput(t *testing.T) {
 		}
 		letters := w.letters()
 		for i, in := range inputs {
-			got, refused := letters[int64(2*i)]
+			got, rejected := letters[int64(2*i)]
 			switch {
-			case refused != (in.code != ""), refused && !strings.HasPrefix(got, string(in.code)+": "):
-				t.Errorf("record %d, %.60q: got letter %q, want %q", 2*i, in.value, got, in.code)
-			case !refused && !strings.Contains(rows, in.row):
+			case rejected != (in.code != ""), rejected && !strings.HasPrefix(got, string(in.code)+": "):
+				t.Errorf("record %d, %.60q: got dead letter %q, want %q", 2*i, in.value, got, in.code)
+			case !rejected && !strings.Contains(rows, in.row):
 				t.Errorf("record %d, %.60q: no row has %q", 2*i, in.value, in.row)
 			}
 			checkSecret(t, "a reason", got)
@@ -190,7 +190,7 @@ func TestBadInput(t *testing.T) {
 	})
 }
 
-// letters are the reasons in nyala.dead_letters, by offset of partition 0.
+// letters returns the reasons in nyala.dead_letters, by offset in partition 0.
 func (w *world) letters() map[int64]string {
 	s := schema.DeadLetters()
 	out := map[int64]string{}
@@ -198,7 +198,7 @@ func (w *world) letters() map[int64]string {
 		cells := strings.Split(r, "|")
 		var at int64
 		fmt.Sscan(cells[letterOffset], &at)
-		// Values have no bars, as they are base64; headers and reasons might.
+		// Values are base64 and so contain no bars; headers and reasons might.
 		out[at] = strings.Join(cells[len(s.Columns)-2:len(cells)-1], "|")
 	}
 	return out
@@ -222,9 +222,9 @@ func (w *world) checkSecrets(n *node, logged *logBuffer) {
 	checkSecret(w.t, "the log", logged.text.String())
 }
 
-// TestBadInputByWrite has what depends on the policy: tombstones, keys, unknown fields, failing on
-// a bad record.
-func TestBadInputByWrite(t *testing.T) {
+// TestBadInputByPolicy covers what depends on the policy: tombstones, keys, unknown fields, and
+// failing on a bad record.
+func TestBadInputByPolicy(t *testing.T) {
 	tombstone := func(key string) *kgo.Record { return &kgo.Record{Topic: "app", Key: []byte(key)} }
 	for _, c := range []struct {
 		name   string
@@ -252,7 +252,7 @@ func TestBadInputByWrite(t *testing.T) {
 				n := w.connector(wide, c.change)
 				w.checkpointed(map[int32]int64{0: 2})
 				if got := w.letters()[0]; !strings.HasPrefix(got, string(c.code)+": ") || len(w.rows("wide")) != 1 {
-					t.Errorf("got letter %q and %d rows, want %s and 1", got, len(w.rows("wide")), c.code)
+					t.Errorf("got dead letter %q and %d rows, want %s and 1", got, len(w.rows("wide")), c.code)
 				}
 				checkSecret(t, "a reason", w.letters()[0])
 				w.checkSecrets(n, logged)
@@ -261,7 +261,7 @@ func TestBadInputByWrite(t *testing.T) {
 	}
 }
 
-// writesOf is how many entries the tablets of a table got.
+// writesOf returns how many entries a table's tablets received.
 func (w *world) writesOf(table string) (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -273,9 +273,9 @@ func (w *world) writesOf(table string) (n int) {
 	return n
 }
 
-// TestPoison counts the work of bad records: those of a chunk are one entry, so every second record
-// may be bad and rows and letters take as many entries as rows alone would.
-func TestPoison(t *testing.T) {
+// TestDeadLettersOfAChunkShareAnEntry checks the cost of bad records: even if every second record
+// is bad, rows and dead letters take as many entries as rows alone would.
+func TestDeadLettersOfAChunkShareAnEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 20_000
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -291,19 +291,19 @@ func TestPoison(t *testing.T) {
 		w.connector()
 		w.checkpointed(map[int32]int64{0: n})
 		if got := len(w.rows(schema.DeadLettersTable)); got != n/2 {
-			t.Errorf("got %d letters, want %d", got, n/2)
+			t.Errorf("got %d dead letters, want %d", got, n/2)
 		}
 		w.noProblems()
 		letters, rows := w.writesOf(schema.DeadLettersTable), w.writesOf("events")
 		if letters > n/500 || rows > 4*n/500 { // 4 tablets
-			t.Errorf("%d records took %d entries of letters and %d of rows", n, letters, rows)
+			t.Errorf("%d records took %d entries of dead letters and %d of rows", n, letters, rows)
 		}
 	})
 }
 
-// TestLettersStandStill has a tablet of dead letters that takes nothing for a while: rows behind
-// the bad record come in all the same, and only the checkpoint waits.
-func TestLettersStandStill(t *testing.T) {
+// TestStalledDeadLettersDelayOnlyTheCheckpoint stalls a dead letter tablet. The rows after the bad
+// record still arrive.
+func TestStalledDeadLettersDelayOnlyTheCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		var still atomic.Bool
@@ -319,12 +319,12 @@ func TestLettersStandStill(t *testing.T) {
 		w.produce("app", 0, 1, 100)
 		w.awaitRows(100)
 		if at := w.checkpoint(0); at != 0 {
-			t.Errorf("the checkpoint is at %d before the letter is there", at)
+			t.Errorf("the checkpoint is at %d before the dead letter is stored", at)
 		}
 		still.Store(false)
 		w.checkpointed(map[int32]int64{0: 101})
 		if got := len(w.rows(schema.DeadLettersTable)); got != 1 {
-			t.Errorf("got %d letters", got)
+			t.Errorf("got %d dead letters", got)
 		}
 	})
 }

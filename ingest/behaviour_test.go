@@ -21,8 +21,8 @@ import (
 	"nyala/store/schema"
 )
 
-// TestTransactions has aborted and committed transactions: only committed records are rows, and the
-// checkpoint passes over markers and aborted records to the very end.
+// TestTransactions mixes aborted and committed transactions. Only committed records become rows,
+// and the checkpoint passes markers and aborted records up to the end of the log.
 func TestTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -64,7 +64,7 @@ func TestTransactions(t *testing.T) {
 	})
 }
 
-// TestCompacted has holes where compaction took records away.
+// TestCompacted reads a topic with holes from log compaction.
 func TestCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -121,11 +121,11 @@ func TestDeadLetters(t *testing.T) {
 		if c := n.Status().Counters.DeadLetters; c[Letter{"decode", "bad_syntax"}] != 1 || len(c) != 3 {
 			t.Errorf("counters: %v", c)
 		}
-		w.checkLetterTopic()
+		w.checkDeadLetterTopic()
 	})
 }
 
-func (w *world) checkLetterTopic() {
+func (w *world) checkDeadLetterTopic() {
 	w.t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext), kgo.ConsumeTopics("letters"))
 	if err != nil {
@@ -135,7 +135,7 @@ func (w *world) checkLetterTopic() {
 	seen := map[string]bool{}
 	for len(seen) < 3 {
 		c.PollFetches(context.Background()).EachRecord(func(r *kgo.Record) {
-			w.checkLetterRecord(r)
+			w.checkDeadLetterRecord(r)
 			seen[headerOf(r, "__connect.errors.offset")] = true
 		})
 	}
@@ -144,9 +144,9 @@ func (w *world) checkLetterTopic() {
 	}
 }
 
-// checkLetterRecord wants what Kafka Connect's DeadLetterQueueReporter writes: these headers and no
-// other, their values text, behind the record's own; key, value and timestamp as they were.
-func (w *world) checkLetterRecord(r *kgo.Record) {
+// checkDeadLetterRecord expects what Kafka Connect's DeadLetterQueueReporter writes: exactly these
+// headers, with text values, after the record's own, and the original key, value and timestamp.
+func (w *world) checkDeadLetterRecord(r *kgo.Record) {
 	w.t.Helper()
 	want := map[string]string{
 		"topic": "app", "partition": "0", "offset": headerOf(r, "__connect.errors.offset"), "connector.name": "app", "task.id": "0",
@@ -173,10 +173,10 @@ func (w *world) checkLetterRecord(r *kgo.Record) {
 	}
 }
 
-// TestLetterTopicBroken has a dead letter topic that takes nothing: the status says so, the letter
-// is not lost, and once the topic takes it the partition goes on. A record that is too large for
-// the topic goes there bare.
-func TestLetterTopicBroken(t *testing.T) {
+// TestBrokenDeadLetterTopicLosesNothing uses a dead letter topic that rejects everything. The
+// status reports it, and the partition continues once the topic recovers. A record that is too
+// large for the topic is produced without its content.
+func TestBrokenDeadLetterTopicLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1}, kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(2 << 20)}))
 		if _, err := kadm.NewClient(w.admin).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: kadm.StringPtr("100000")}}, "letters"); err != nil {
@@ -187,7 +187,7 @@ func TestLetterTopicBroken(t *testing.T) {
 		n := w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
 		w.await("a reason", func() bool { return strings.HasPrefix(n.Status().Reason, "dead letter topic letters: INVALID_RECORD") })
 		if at := w.checkpoint(0); at > 1 {
-			t.Errorf("the checkpoint is at %d, and the letter is not in its topic", at)
+			t.Errorf("the checkpoint is at %d, and the dead letter is not in its topic", at)
 		}
 		fault.Remove()
 		w.checkpointed(map[int32]int64{0: 3})
@@ -230,7 +230,7 @@ func TestBadRecordFail(t *testing.T) {
 	})
 }
 
-// TestBackPressure stops the tablets: partitions are paused at their bound, and go on later.
+// TestBackPressure stalls the tablets: partitions are paused at their limit, and resume later.
 func TestBackPressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
@@ -257,8 +257,8 @@ func TestBackPressure(t *testing.T) {
 	})
 }
 
-// TestMemory has no memory to give for a while.
-func TestMemory(t *testing.T) {
+// TestWorkerWaitsForMemory exhausts the memory budget for a while.
+func TestWorkerWaitsForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		free := make(chan struct{})
@@ -318,7 +318,7 @@ func TestPause(t *testing.T) {
 	})
 }
 
-// TestChanges deletes by tombstone, in the order of the partition.
+// TestChanges deletes by tombstone, in partition order.
 func TestChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -345,7 +345,8 @@ func rangeTable() *schema.Schema {
 	return s
 }
 
-// TestRanges makes range partitions as rows need them, and dead letters of rows that have no place.
+// TestRanges checks that range partitions are created on demand, and that rows without a valid
+// range become dead letters.
 func TestRanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -369,8 +370,8 @@ func TestRanges(t *testing.T) {
 	})
 }
 
-// TestTabletGone drops a tablet under rows in flight: they are read again, and are dead letters
-// then.
+// TestTabletGone drops a tablet while rows are in flight. They are read again and become dead
+// letters.
 func TestTabletGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -406,7 +407,7 @@ func TestTabletGone(t *testing.T) {
 	})
 }
 
-// TestRegex finds topics by pattern, also one that comes later.
+// TestRegex finds topics by pattern, including one that is created later.
 func TestRegex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app-one": 1, "other": 1})
@@ -427,7 +428,7 @@ func TestRegex(t *testing.T) {
 	})
 }
 
-// TestTwoConnectors share a Sender and write to the same tablets.
+// TestTwoConnectors runs two connectors that share a Sender and write to the same tablets.
 func TestTwoConnectors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2, "more": 1}, kfake.DefaultNumPartitions(1))
@@ -449,7 +450,7 @@ func TestTwoConnectors(t *testing.T) {
 	})
 }
 
-// TestOptions are refused with every fault at once.
+// TestOptions checks that invalid options are rejected with all errors at once.
 func TestOptions(t *testing.T) {
 	_, err := New(Options{Settings: Settings{Options: decode.Options{Op: batch.Delete}}, Kafka: Kafka{SASL: SASL{Mechanism: "GSSAPI"}}})
 	for _, part := range []string{"name", "broker", "topics", "table", "router", "checkpoints", "upsert", "GSSAPI"} {
@@ -459,7 +460,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestDeadLettersFirst keeps the dead letters from being written: the watermark waits for them.
+// TestDeadLettersFirst blocks the writing of dead letters: the watermark waits for them.
 func TestDeadLettersFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -487,8 +488,8 @@ func TestDeadLettersFirst(t *testing.T) {
 	})
 }
 
-// TestSegments looks at what an undisturbed owner sends: to each tablet contiguous segments from
-// its start on.
+// TestSegments checks that an undisturbed owner sends each tablet contiguous segments, beginning at
+// its start.
 func TestSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})

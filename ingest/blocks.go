@@ -1,27 +1,27 @@
 package ingest
 
-// The rows of a chunk as blocks, one for each tablet.
+// Splitting a chunk's rows into one block per tablet.
 
 import (
 	"nyala/store/batch"
 )
 
-// tabletBlocks is the rows of a chunk cut into blocks, one for each tablet. An entry is built when
-// the chunk has long left the processor's caches, and of many tablets each would pick a row here
-// and there. So the rows are copied while they are in the caches, and the memory that they were
-// decoded into takes the next run of records.
+// tabletBlocks holds a chunk's rows, split into one block per tablet. An entry is built long after
+// the chunk has left the CPU caches, and with many tablets each entry would gather scattered rows.
+// So the rows are copied while they are still cached, and the decode buffer is reused for the next
+// records.
 type tabletBlocks struct {
 	batch.Blocks
 	pool     *decodedPool // nil: the memory is not reused
-	size     int64        // its memory when it was put into the pool
+	size     int64        // its footprint when it was returned to the pool
 	firstRow []int        // per block
 	offsets  []int64      // per row
 	ops      []batch.Op   // per row, when they differ
 	op       batch.Op
 }
 
-// cut puts the rows of c into blocks. Block i has what was in slot i. The decoded rows are not
-// needed for entries afterwards.
+// cut copies the rows of c into blocks, slot i into block i. Entries no longer need the decoded
+// rows afterwards.
 func (c *chunk) cut() {
 	b := c.pool.getBlocks()
 	b.Reset(&c.view)
@@ -40,15 +40,15 @@ func (c *chunk) cut() {
 	c.blocks = b
 }
 
-// origin is the rows of a piece, and what an entry says of them besides their values.
+// origin holds the rows of a piece and their entry metadata.
 type origin struct {
 	view    batch.Batch
 	offsets []int64    // per row of the view
-	ops     []batch.Op // per row of the view; nil: op
+	ops     []batch.Op // per row of the view; nil: all rows have op
 	op      batch.Op
 }
 
-// origin finds the rows of a piece. columns is memory for the view.
+// origin returns the rows of a piece. columns is the backing memory for the view.
 func (p *piece) origin(columns []batch.Column) origin {
 	b := p.chunk.blocks
 	from := b.firstRow[p.block]
@@ -63,7 +63,7 @@ func (b *tabletBlocks) footprint() int64 {
 	return int64(b.Capacity() + 8*cap(b.firstRow) + 8*cap(b.offsets) + cap(b.ops))
 }
 
-// getBlocks lends memory for blocks. Without a pool it is new.
+// getBlocks returns memory for blocks. A nil pool allocates it.
 func (p *decodedPool) getBlocks() *tabletBlocks {
 	if p == nil {
 		return &tabletBlocks{}
@@ -80,13 +80,13 @@ func (p *decodedPool) getBlocks() *tabletBlocks {
 	return b
 }
 
-// putBlocks takes the memory back, or drops it if the pool is full.
+// putBlocks returns b to the pool, or drops it if the pool is full.
 func (p *decodedPool) putBlocks(b *tabletBlocks) {
 	b.firstRow, b.offsets, b.ops = b.firstRow[:0], b.offsets[:0], b.ops[:0]
 	b.size = b.footprint()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.roomLocked(b.size) {
+	if p.fitsLocked(b.size) {
 		p.mu.blocks = append(p.mu.blocks, b)
 		p.mu.bytes += b.size
 	}

@@ -17,8 +17,8 @@ import (
 	"nyala/store/schema"
 )
 
-// TestBlocks builds the entries of many tablets, and compares them with the rows of the chunks
-// before they were cut into blocks. Some rows have nulls, some are deletes, some are refused.
+// TestBlocks builds the entries of many tablets, and compares them with the chunks' rows before
+// they were cut into blocks. Some rows have nulls, some are deletes, and some are rejected.
 func TestBlocks(t *testing.T) {
 	s := benchSchema()
 	for _, c := range []int{7, 10} {
@@ -44,8 +44,8 @@ func TestBlocks(t *testing.T) {
 				event := fmt.Sprintf(`{"tenant":%d,"event_time":%d,"event_id":%d,"user_id":"u%d","session":"%08x-0000-4000-8000-%012x","event_name":"%s","url":"%s","country":%s,"duration_ms":%d,"value":%g,"ok":%t}`,
 					rng.IntN(3), 1_795_000_000_000_000+rng.Int64N(9), rng.IntN(200), rng.IntN(1000), rng.Uint32(), rng.Int64N(1<<48), []string{"a", "bb", ""}[rng.IntN(3)],
 					bytes.Repeat([]byte("x"), rng.IntN(40)), []string{"null", `"no"`}[rng.IntN(2)], rng.IntN(100), rng.Float64(), rng.IntN(2) == 0)
-				if _, refusal := d.convert(&kgo.Record{Value: []byte(event), Offset: offset}, c.rows); refusal != nil {
-					t.Fatal(refusal.message)
+				if _, rejection := d.convert(&kgo.Record{Value: []byte(event), Offset: offset}, c.rows); rejection != nil {
+					t.Fatal(rejection.message)
 				}
 				c.offsets = append(c.offsets, offset)
 				c.addOp([]batch.Op{batch.Upsert, batch.Upsert, batch.Delete}[rng.IntN(1+2*int(seed%2))])
@@ -56,7 +56,7 @@ func TestBlocks(t *testing.T) {
 			if _, err := c.route(context.Background(), nil, "events", l); err != nil {
 				t.Fatal(err)
 			}
-			if drop := rng.IntN(len(c.slots)); seed > 3 { // as if their range were refused
+			if drop := rng.IntN(len(c.slots)); seed > 3 { // as if their range were rejected
 				c.slots[drop].rows = c.slots[drop].rows[:1]
 			}
 			return c
@@ -94,7 +94,7 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
-// entryRow is a row as an entry has it.
+// entryRow is a row as stored in an entry.
 type entryRow struct {
 	key, values string
 	offset      int64

@@ -19,11 +19,11 @@ import (
 	"nyala/store/schema"
 )
 
-// TestChaos lets nodes come, go and crash, leaders move, answers get lost, tablets refuse, the
-// system group fall silent and the network break, all at random, while records are produced,
-// garbage and transactions among them. Owners wait for memory and for ranges, and sessions end
-// meanwhile. In the end every record is there once. NYALA_SEED replays one seed, NYALA_SEEDS runs
-// more of them.
+// TestChaos injects random faults while records, garbage and transactions are produced: nodes
+// start, stop and crash, leaders move, responses are lost, tablets reject entries, the system group
+// stalls and the network fails. Owners wait for memory and ranges, and sessions end meanwhile.
+// Every record must be stored exactly once. NYALA_SEED replays one seed, and NYALA_SEEDS runs more
+// seeds.
 func TestChaos(t *testing.T) {
 	seeds := 10
 	if n, err := strconv.Atoi(os.Getenv("NYALA_SEEDS")); err == nil {
@@ -48,7 +48,7 @@ type chaos struct {
 	nodes  []*node
 	want   map[int32][]int // by partition and offset: the id, or -1
 	id     int
-	bad    int         // dead letters to come
+	bad    int         // expected dead letters
 	scarce atomic.Bool // some chunks wait for memory
 }
 
@@ -110,7 +110,7 @@ func (c *chaos) run() {
 	}
 }
 
-// faults sets the weather of the next step.
+// faults chooses the faults for the next step.
 func (c *chaos) faults() {
 	bad := []int{0, 10, 60}[c.random.IntN(3)] // per cent
 	holes := c.random.IntN(4) == 0
@@ -130,7 +130,8 @@ func (c *chaos) faults() {
 	c.scarce.Store(c.random.IntN(4) > 0)
 }
 
-// acquireScarce has some chunks wait while memory is scarce. Others get theirs whatever the context says.
+// acquireScarce blocks some chunks while memory is scarce. The others succeed even if the context
+// is done.
 func (c *chaos) acquireScarce(ctx context.Context, bytes int64) error {
 	for bytes%3 == 0 && c.scarce.Load() {
 		if !wait.Sleep(ctx, time.Second) {
@@ -164,8 +165,8 @@ func (c *chaos) move() {
 	}
 }
 
-// endRebalance takes the nodes away until a rebalance has timed out. The fake broker begins that time
-// anew with each join, so nodes that try again and again would wait for a lost member for ever.
+// endRebalance stops the nodes until a rebalance has timed out. The fake broker restarts that timer
+// with each join, so nodes that keep retrying would wait indefinitely for a lost member.
 func (c *chaos) endRebalance() {
 	if info := c.cluster.GroupInfo("nyala-app"); info == nil || info.State != "PreparingRebalance" {
 		return
@@ -179,9 +180,9 @@ func (c *chaos) endRebalance() {
 	time.Sleep(time.Minute)
 }
 
-// evict removes members of the group that are no node of ours. A broker does that by their session
-// timeout, but the fake one never starts that clock for a member whose connection broke while it
-// waited for its assignment.
+// evict removes group members that are not one of our nodes. A real broker does that after their
+// session timeout, but the fake one never starts that timer for a member whose connection broke
+// while it waited for its assignment.
 func (c *chaos) evict() {
 	alive := map[string]bool{}
 	for _, n := range c.nodes {

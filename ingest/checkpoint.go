@@ -1,6 +1,6 @@
 package ingest
 
-// Raising checkpoints, committing them to Kafka, and draining partitions that are revoked.
+// Advancing checkpoints, committing them to Kafka, and draining revoked partitions.
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 // it.
 const requestTimeout = 5 * time.Second
 
-// lock takes the gate. The gate is a channel and not a mutex because it is held across requests.
+// lock acquires the gate, which is a channel instead of a mutex because it is held across requests.
 func (s *session) lock(ctx context.Context) bool {
 	select {
 	case <-s.gate:
@@ -30,7 +30,8 @@ func (s *session) lock(ctx context.Context) bool {
 
 func (s *session) unlock() { s.gate <- struct{}{} }
 
-// checkpointer raises checkpoints as watermarks move. It ends with pollCtx; close waits for it.
+// checkpointer raises checkpoints as watermarks advance. It exits when pollCtx is done; close waits
+// for it.
 func (s *session) checkpointer() {
 	tick := time.NewTicker(s.options.CheckpointEvery)
 	defer tick.Stop()
@@ -60,15 +61,15 @@ func (s *session) all() []*owner {
 	return owners
 }
 
-// assigned is the number of partitions.
+// assigned returns the number of assigned partitions.
 func (s *session) assigned() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.mu.owners)
 }
 
-// publish raises the checkpoints of owners to their watermarks and then, with commit, commits them
-// to Kafka. The caller holds the gate, and the owners have not been revoked.
+// publish raises the owners' checkpoints to their watermarks and, if commit is set, commits them to
+// Kafka. The caller must hold the gate, and the owners must not have been revoked.
 func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	next := map[offsets.Source]int64{}
 	var moved []*owner
@@ -87,7 +88,7 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 		err := s.options.RaiseCheckpoints(ctx, next)
 		s.connector.attempted(WorkCheckpoint, "", err)
 		if err != nil {
-			s.options.Logger.Warn("checkpoints not raised", "error", err)
+			s.options.Logger.Warn("cannot save checkpoints", "error", err)
 			return
 		}
 		s.options.reached(CheckpointRaised)
@@ -100,11 +101,11 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	}
 }
 
-// commit publishes checkpoints as the group's offsets, for tools that show lag. A failure does no
-// harm.
+// commit publishes checkpoints as the group's offsets, for tools that monitor lag. A failure is
+// harmless.
 //
-// It makes the request itself because the client's CommitOffsets takes no metadata, and waits for a
-// rebalance in progress while it holds a lock of the client.
+// It builds the request itself because the client's CommitOffsets accepts no metadata, and holds a
+// client lock while it waits for a rebalance.
 func (s *session) commit(ctx context.Context, owners []*owner) {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group = s.options.Group
@@ -156,9 +157,9 @@ func commitErrors(resp *kmsg.OffsetCommitResponse) error {
 	return nil
 }
 
-// revoke is called when partitions go to another member. If orderly, they may finish what they have
-// sent, and commit. If not, another member may own them already. After it returns nothing of them
-// is committed any more.
+// revoke is called when partitions move to another member. If orderly is set, their in-flight
+// entries may finish and be committed. Otherwise another member may already own them. Nothing is
+// committed for them after revoke returns.
 func (s *session) revoke(parts map[string][]int32, orderly bool) {
 	var places []topicPartition
 	for topic, partitions := range parts {
@@ -181,7 +182,8 @@ func (s *session) revoke(parts map[string][]int32, orderly bool) {
 	}
 }
 
-// finish drains all owners. It waits no longer than revoke: nobody reads the partitions meanwhile.
+// finish drains all owners. It has the same timeout as revoke, because the partitions are not
+// consumed meanwhile.
 func (s *session) finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.DrainTimeout)
 	defer cancel()
@@ -197,8 +199,8 @@ func (s *session) finish(ctx context.Context) {
 	s.drainAndForget(ctx, places, true)
 }
 
-// drainAndForget drains the owners of places until ctx is done, publishes their watermarks and
-// forgets them. It takes the gate first, so that no other publication runs meanwhile.
+// drainAndForget drains the owners of the partitions until ctx is done, publishes their watermarks
+// and removes them. It acquires the gate first, to exclude other calls of publish.
 func (s *session) drainAndForget(ctx context.Context, places []topicPartition, commit bool) {
 	<-s.gate
 	defer s.unlock()
@@ -244,9 +246,8 @@ func (s *session) leaveContext(ctx context.Context) context.Context {
 	return bounded
 }
 
-// leaveAsStaticMember tells the group that a static member does not come back soon. The client does
-// not do so, and the partitions would be unread until the session times out. A failure costs just
-// that time.
+// leaveAsStaticMember removes a static member from the group. The client does not do this, so its
+// partitions would stay unread until the session times out. A failure only costs that delay.
 func (s *session) leaveAsStaticMember(ctx context.Context) {
 	if s.options.Instance == "" || ctx.Err() != nil {
 		return
@@ -257,6 +258,6 @@ func (s *session) leaveAsStaticMember(ctx context.Context) {
 	member.InstanceID = &s.options.Instance
 	req.Members = append(req.Members, member)
 	if _, err := req.RequestWith(s.leaveContext(ctx), s.client); err != nil {
-		s.options.Logger.Warn("group not left", "group", s.options.Group, "error", err)
+		s.options.Logger.Warn("cannot leave consumer group", "group", s.options.Group, "error", err)
 	}
 }

@@ -1,6 +1,6 @@
 package ingest
 
-// Chunks: decoded rows on their way into entries.
+// Chunks: decoded rows that are waiting to be applied.
 
 import (
 	"sync/atomic"
@@ -10,63 +10,63 @@ import (
 	"nyala/store/schema"
 )
 
-// chunk is a run of a source's records, decoded, on its way into the entries of several tablets.
-// Its offsets are decided together, when the last of its pieces is. So the tracker sees a few
-// ranges a second instead of every row, and a watermark waits for the slowest tablet of a chunk.
+// chunk is a decoded run of a source's records, whose rows are sent to several tablets. Its offsets
+// are decided together, when its last piece is. The tracker therefore sees a few ranges per second
+// instead of every row, and the watermark waits for the chunk's slowest tablet.
 //
-// The worker fills a chunk, then hands out its pieces. Nobody changes its rows until the last piece
-// is released, which returns their memory to the pool. An entry copies the rows, so no reader of an
-// entry depends on a chunk.
+// The worker fills a chunk and then queues its pieces. The rows are immutable until the last piece
+// is released, which returns their memory to the pool. An entry copies its rows, so it does not
+// reference the chunk.
 type chunk struct {
-	*decoded               // its rows until they are in blocks; then nil
-	blocks   *tabletBlocks // its rows on their way to the tablets
+	*decoded               // its rows; nil once they are copied into blocks
+	blocks   *tabletBlocks // its rows, grouped by tablet
 
 	owner           *owner
-	parent          *chunk // of a chunk of dead letters: the chunk that waits for it
+	parent          *chunk // for a chunk of dead letters: the chunk that waits for it
 	schema          *schema.Schema
-	settingsVersion uint32 // under which its rows were made
-	// its entries only note how far the source has come, and its rows have no origin
+	settingsVersion uint32 // the version that its rows were decoded with
+	// its entries only record the source's progress, and its rows have no origin
 	noted     bool
-	truncates bool        // it is one record, which deletes the rows of its scope
-	scope     batch.Scope // of a truncation
+	truncates bool        // it is a single record that deletes the rows in scope
+	scope     batch.Scope // set if truncates
 	keeps     bool        // some of its rows keep values of the rows that they replace
 
 	span   offsets.Range // the offsets it decides
-	first  int64         // offset of its first record; far above span.First after an offset jump
+	first  int64         // offset of its first record; far after span.First if offsets jumped
 	count  int           // rows
-	newest int64         // milliseconds: the latest timestamp of its records
-	// milliseconds: the earliest timestamp of its records, 0 of none
+	newest int64         // latest record timestamp, in milliseconds
+	// earliest record timestamp, in milliseconds; 0 if there is none
 	oldest             int64
-	bytes              int64 // of records; held of the memory budget until it is decided
+	bytes              int64 // size of its records, charged to the memory budget until it is decided
 	deadLetters        int   // records that became dead letters
-	late               int   // records that were left out because their range was dropped
-	reachedWhenDecided Point // with a parent: the step that is reached when it is decided
+	late               int   // records skipped because their range was dropped
+	reachedWhenDecided Point // if it has a parent: the failpoint reached when it is decided
 
-	pending   atomic.Int32  // pieces not released yet, plus one until all are handed out
+	pending   atomic.Int32  // unreleased pieces, plus one until all are queued
 	abandoned atomic.Bool   // a piece was not applied, so the offsets are not decided
-	released  chan struct{} // closed with the last piece; nil: the worker does not wait for that
+	released  chan struct{} // closed when the last piece is released; nil if the worker does not wait
 }
 
-// piece is the rows of a chunk that go to one tablet.
+// piece is the part of a chunk that belongs to one tablet.
 type piece struct {
 	chunk *chunk
-	block int // position in the chunk's blocks
+	block int // index in the chunk's blocks
 	rows  int
 	lane  *lane // nil: the rows have no origin
-	after int64 // where the lane's piece before it ended
+	after int64 // where the lane's previous piece ended
 	bytes int
 }
 
-// lane is an owner's stream of segments to one tablet. A segment is derived from a chain of
-// pieces, each of which names the end of the one before. So it cannot cover a piece that was lost.
+// lane is an owner's stream of segments to one tablet. A segment is derived from a chain of pieces,
+// each of which records where its predecessor ended, so it cannot cover a lost piece.
 type lane struct {
 	owner   *owner
 	next    int64 // where the last acknowledged segment ended; owned by the tablet's queue
-	checked int64 // scratch of checkChains
+	checked int64 // scratch space for checkChains
 	queued  int64 // where the last queued piece ended; owned by the worker
 }
 
-// release gives a piece back. decided says that its rows were applied.
+// release releases one piece. decided is true if its rows were applied.
 func (c *chunk) release(decided bool) {
 	if !decided {
 		c.abandoned.Store(true)
@@ -100,13 +100,13 @@ func (c *chunk) free() {
 	c.decoded = nil
 }
 
-// seal ends the appending of rows.
+// seal marks the chunk's rows as complete.
 func (c *chunk) seal() {
 	c.view = c.rows.View()
 	c.count, c.keeps = c.view.Rows, c.view.Keeps()
 }
 
-// endsAfter tells whether the chunk takes no more records than the n that it has.
+// endsAfter reports whether the chunk must end after its current n records.
 func (c *chunk) endsAfter(n int) bool {
 	return c.truncates || n%keepingRowsMax == 0 && c.rows.Keeps()
 }

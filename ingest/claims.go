@@ -1,6 +1,6 @@
 package ingest
 
-// ClaimWriter: it writes the rows of replayed dead letters.
+// ClaimWriter writes the rows of replayed dead letters.
 
 import (
 	"context"
@@ -11,35 +11,35 @@ import (
 	"nyala/store/batch"
 )
 
-// ClaimWriter writes the claims of one replay. Over all of its calls it must be given every claim
-// of a source in the order of their sequence, also those that were applied before.
+// ClaimWriter writes the claims of one replay. Across all calls, it must receive every claim of a
+// source in sequence order, including those that are already applied.
 //
-// A segment starts where this writer has seen the tablet's ledger, or where its last acknowledged
-// one ended. So a tablet that lost rows in a recovery gets them again or rejects the hole. Starting
-// every segment at 0 would hide the loss.
+// A segment starts at the ledger position that this writer read from the tablet, or where its last
+// acknowledged segment ended. A tablet that lost rows in a recovery therefore either receives them
+// again or rejects the hole. Starting every segment at 0 would hide the loss.
 type ClaimWriter struct {
 	TableWriter
-	// Ledger reads a tablet's ledger, so that claims which it has are not sent. It may be nil and may
-	// fail: the tablet deduplicates them then.
+	// Ledger reads a tablet's ledger, so that claims that are already applied are not sent. It may
+	// be nil or fail: the tablet then deduplicates them.
 	Ledger func(ctx context.Context, tablet uint64) (map[offsets.Source]int64, error)
 
 	lanes sync.Map // tablet -> map[offsets.Source]int64: where the next segment starts
 }
 
-// ClaimOutcome is what became of a claim.
+// ClaimOutcome is the result of sending a claim.
 type ClaimOutcome uint8
 
 // The outcomes.
 const (
 	ClaimUnplaced ClaimOutcome = iota // the table rejects its range, or has dropped it
-	ClaimSeen                         // the tablet had it already
+	ClaimSeen                         // the tablet had already applied it
 	ClaimSent
 )
 
 // Send writes claims to their table, and returns the outcome of each.
 func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (outcomes []ClaimOutcome, err error) {
 	outcomes = make([]ClaimOutcome, len(claims))
-	err = w.untilTaken(ctx, table, func(l *Layout) error {
+	err = w.withFreshLayout(ctx, table, func(l *Layout) error {
 		c, err := chunkOfClaims(l, claims)
 		if err != nil {
 			return err
@@ -49,7 +49,7 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 			return err
 		}
 		left = c.formers.without(left)
-		for _, r := range append(left.refused, left.late...) {
+		for _, r := range append(left.rejected, left.late...) {
 			outcomes[c.records[r]] = ClaimUnplaced
 		}
 		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
@@ -85,7 +85,8 @@ func (w *ClaimWriter) lane(ctx context.Context, tablet uint64) map[offsets.Sourc
 	return next
 }
 
-// sendRows writes one tablet's claims, entry by entry, and notes the outcome of those that were new.
+// sendRows writes one tablet's claims, one entry at a time, and records the outcome of the new
+// ones.
 func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, rows []uint32, claims []Claim, outcomes []ClaimOutcome) error {
 	next, most := w.lane(ctx, tablet), w.EntryRows
 	setDefault(&most, replayEntryRows)
@@ -138,12 +139,12 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 // rejects or has dropped.
 //
 // Deprecated: its segments start at 0, which hides rows that a tablet lost. Use a ClaimWriter.
-func (w *TableWriter) Put(ctx context.Context, table string, claims []Claim) (refused []uint32, err error) {
+func (w *TableWriter) Put(ctx context.Context, table string, claims []Claim) (rejected []uint32, err error) {
 	outcomes, err := (&ClaimWriter{TableWriter: *w}).Send(ctx, table, claims)
 	for i, o := range outcomes {
 		if o == ClaimUnplaced && err == nil {
-			refused = append(refused, uint32(i))
+			rejected = append(rejected, uint32(i))
 		}
 	}
-	return refused, err
+	return rejected, err
 }

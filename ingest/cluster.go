@@ -1,6 +1,6 @@
 package ingest
 
-// How Kafka tells one Nyala cluster from another.
+// The identity of a Nyala cluster in Kafka.
 
 import (
 	"cmp"
@@ -12,28 +12,28 @@ import (
 	"nyala/offsets"
 )
 
-// Cluster is the Nyala cluster that a connector belongs to. A cluster that is made anew after its
-// data were lost is another one with the same name. Kafka has its identity in two places: the
-// group's commits, and the names of the group's static members.
+// Cluster is the Nyala cluster that a connector belongs to. A cluster that is recreated after data
+// loss is a different cluster with the same name. Kafka stores the identity in the group's commits
+// and in the names of its static members.
 type Cluster struct {
 	Name    string
 	ID      string // 16 hex digits, random
 	Created int64  // microseconds since 1970
 }
 
-// before orders clusters. When two are in one group, all of their nodes must agree on which of them
-// leaves.
+// before defines a total order on clusters. When two share a group, all their nodes must agree on
+// which one leaves.
 func (c Cluster) before(o Cluster) bool {
 	return cmp.Or(cmp.Compare(c.Created, o.Created), cmp.Compare(c.ID, o.ID)) < 0
 }
 
-// Kafka allows letters, digits, dots, _ and - in the name of a static member, and this many of
-// them. Names of nodes and clusters have no dots.
+// instanceMax is Kafka's length limit for a static member's name, which may contain letters,
+// digits, dots, _ and -. Node and cluster names contain no dots.
 const instanceMax = 249
 
 var instancePattern = regexp.MustCompile(`^([^.]+)\.([0-9a-f]{16})\.([0-9]{1,19})\.([^.]+)$`)
 
-// instance is the name of a node as a static member of a group. It names the node and its cluster.
+// instance returns a node's name as a static group member. It identifies the node and its cluster.
 func (c Cluster) instance(node string) string {
 	if c.ID == "" || node == "" {
 		return node
@@ -42,8 +42,8 @@ func (c Cluster) instance(node string) string {
 	return name[:min(len(name), instanceMax)]
 }
 
-// parseInstance reads what instance wrote. It is not ok for members that are not Nyala, or of the
-// first release, which did not name its cluster.
+// parseInstance is the inverse of instance. ok is false for members that are not Nyala nodes, and
+// for those of release 9e26a73, which did not name their cluster.
 func parseInstance(name string) (node string, c Cluster, ok bool) {
 	part := instancePattern.FindStringSubmatch(name)
 	if part == nil {
@@ -53,15 +53,15 @@ func parseInstance(name string) (node string, c Cluster, ok bool) {
 	return part[1], Cluster{Name: part[4], ID: part[2], Created: created}, err == nil
 }
 
-// A commit's metadata says which topic it is for and which cluster made it. A commit of a deleted
-// topic says nothing about a new topic of the same name, and a commit of another cluster says
-// nothing about the rows here. The first release wrote the topic only.
+// A commit's metadata identifies the topic and the cluster that wrote it. A commit for a deleted
+// topic does not apply to a new topic with the same name, and another cluster's commit does not
+// describe the rows in this one. Release 9e26a73 wrote only the topic.
 const (
 	commitTopic   = "nyala/1 " // topic id
 	commitCluster = "nyala/2 " // topic id, cluster id, cluster name
 )
 
-// commitMetadata is the metadata of this cluster's commits for a topic.
+// commitMetadata returns the metadata of this cluster's commits for a topic.
 func (c Cluster) commitMetadata(topic offsets.TopicID) string {
 	if c.ID == "" {
 		return commitTopic + topic.String()
@@ -69,8 +69,9 @@ func (c Cluster) commitMetadata(topic offsets.TopicID) string {
 	return commitCluster + topic.String() + " " + c.ID + " " + c.Name
 }
 
-// committer is who makes the connector's commits. A connector whose name had another one before
-// counts as another cluster: the rows that the earlier commits speak of went with their table.
+// committer returns the identity in the connector's commits. A connector that reuses the name of an
+// earlier one counts as another cluster, because the rows that the earlier commits describe were
+// dropped with their table.
 func (o *Options) committer() Cluster {
 	c := o.Cluster
 	if c.ID != "" && o.Life > 0 {
@@ -79,8 +80,8 @@ func (o *Options) committer() Cluster {
 	return c
 }
 
-// commitOrigin is what a commit's metadata says. A commit of another program has no topic, one of
-// the first release no cluster.
+// commitOrigin is the parsed metadata of a commit. Commits of other programs have no topic, and
+// those of release 9e26a73 have no cluster.
 type commitOrigin struct {
 	topic   string
 	cluster Cluster

@@ -1,6 +1,6 @@
 package ingest
 
-// Connector: it runs one session after the other, and can be paused, resumed and restarted.
+// Connector runs one session at a time, and can be paused, resumed and restarted.
 
 import (
 	"cmp"
@@ -16,20 +16,20 @@ import (
 	"nyala/store/schema"
 )
 
-// Connector reads topics into a table, on this node, as one member of its consumer group. All
-// methods are safe for concurrent use.
+// Connector consumes topics into a table, as this node's member of its consumer group. All methods
+// are safe for concurrent use.
 type Connector struct {
 	options  Options
 	made     time.Time
 	counters counters
-	ctx      context.Context // ends with Close
+	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
 	survey   atomic.Pointer[Survey]
-	existing atomic.Pointer[[]string] // the topics at its start, under start_from: latest; nil: unknown
+	existing atomic.Pointer[[]string] // topics that existed at startup, with start_from: latest; nil: unknown
 	done     chan struct{}            // closed when the supervisor has returned
-	restart  chan struct{}            // asks for a new session; room for one
+	restart  chan struct{}            // requests a new session; capacity 1
 	closing  sync.Once
-	// fetches wait for remoteWait; set once, when short ones brought nothing
+	// fetches wait for remoteWait; set once, after short fetches returned nothing
 	longFetchWait atomic.Bool
 	skipsDrain    atomic.Bool // set once, by SkipDrain
 	// when the supervisor last found another cluster in the group; zero: the group is free
@@ -40,18 +40,18 @@ type Connector struct {
 		session  *session
 		pool     *decodedPool
 		paused   bool
-		started  bool // partitions were assigned at least once
+		started  bool // partitions have been assigned at least once
 		closed   bool
-		failure  string // why no client could be made; empty: there is one
-		excluded string // why the group is not joined; empty: it is
-		reason   string // what stands in the way now; empty: nothing
-		broker   string // the last failure to connect; a connection clears it
+		failure  string // why the client could not be created, or empty
+		excluded string // why the group is not joined, or empty
+		reason   string // what currently blocks progress, or empty
+		broker   string // the last connection error; cleared by a successful connection
 		notices  map[subject]notice
 		closeCtx context.Context
 	}
 }
 
-// New starts a connector. It is no error if the brokers cannot be reached. Close it in the end.
+// New starts a connector. Unreachable brokers are not an error. The caller must call Close.
 func New(o Options) (*Connector, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -64,8 +64,8 @@ func New(o Options) (*Connector, error) {
 	return c, nil
 }
 
-// Close drains, checkpoints, commits and leaves the group until ctx is done, and waits for every
-// goroutine. If ctx is done already, nothing is published, as after a crash.
+// Close drains, checkpoints, commits and leaves the group, for as long as ctx allows, and waits for
+// all goroutines. If ctx is already done, nothing is published, as after a crash.
 func (c *Connector) Close(ctx context.Context) {
 	c.closing.Do(func() {
 		c.mu.Lock()
@@ -77,15 +77,15 @@ func (c *Connector) Close(ctx context.Context) {
 	<-c.done
 }
 
-// SkipDrain has Close leave the group without waiting for the rows that are on their way. The next
-// owner reads them again.
+// SkipDrain tells Close to leave the group without waiting for in-flight rows. The next owner reads
+// them again.
 func (c *Connector) SkipDrain() { c.skipsDrain.Store(true) }
 
-// Life is that of the options.
+// Life returns Options.Life.
 func (c *Connector) Life() uint32 { return c.options.Life }
 
-// Restart closes the client and makes a new one, which joins the group and begins at the
-// checkpoints. It brings failed partitions back. It returns at once.
+// Restart replaces the client with a new one, which joins the group and starts at the checkpoints.
+// This also restarts failed partitions. It does not block.
 func (c *Connector) Restart() {
 	select {
 	case c.restart <- struct{}{}:
@@ -96,7 +96,7 @@ func (c *Connector) Restart() {
 // Pause stops fetching; the partitions stay assigned.
 func (c *Connector) Pause() { c.setPaused(true) }
 
-// Resume goes on after Pause.
+// Resume resumes fetching after Pause.
 func (c *Connector) Resume() { c.setPaused(false) }
 
 func (c *Connector) setPaused(paused bool) {
@@ -126,7 +126,7 @@ func (c *Connector) isPaused() bool {
 	return c.mu.paused
 }
 
-// supervise runs one session after the other until Close.
+// supervise runs one session at a time until Close.
 func (c *Connector) supervise() {
 	defer close(c.done)
 	for {
@@ -138,7 +138,7 @@ func (c *Connector) supervise() {
 	}
 }
 
-// runSession runs a session to its end and tells whether there is to be another one.
+// runSession runs a session until it ends, and reports whether another one should follow.
 func (c *Connector) runSession() bool {
 	if c.ctx.Err() != nil {
 		return false
@@ -190,7 +190,7 @@ func (c *Connector) runSession() bool {
 	return again
 }
 
-// chunks is the pool for chunks of a schema. Workers that still use an older schema keep its pool.
+// chunks returns the chunk pool for a schema. Workers that still use an older schema keep its pool.
 func (c *Connector) chunks(s *schema.Schema) *decodedPool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,7 +206,7 @@ func (c *Connector) setReason(reason string) {
 	c.mu.reason = reason
 }
 
-// subject is what a notice is about: a kind of trouble, of a partition or of the whole connector.
+// subject identifies a notice: a kind of problem, for one partition or for the connector.
 type subject struct {
 	what string
 	topicPartition
@@ -214,11 +214,11 @@ type subject struct {
 
 type notice struct {
 	text  string
-	until time.Time // zero: until it is taken back
+	until time.Time // zero: until it is removed
 }
 
-// notice keeps a text in the status until it is replaced, or removed by an empty one. It is for
-// trouble that lasts until somebody acts, while records may go on. The log gets each text once.
+// notice shows a text in the status until it is replaced, or cleared by an empty one. It is for
+// problems that need an operator but may not stop ingestion. Each text is logged once.
 func (c *Connector) notice(about subject, text string) { c.noticeUntil(about, notice{text: text}) }
 
 func (c *Connector) noticeUntil(about subject, n notice) {
@@ -238,7 +238,7 @@ func (c *Connector) noticeUntil(about subject, n notice) {
 	}
 }
 
-// reasonLocked is what stands in the way or, if nothing does, the notices in a fixed order.
+// reasonLocked returns what blocks progress or, if nothing does, the notices in a fixed order.
 func (c *Connector) reasonLocked() string {
 	if reason := cmp.Or(c.mu.reason, c.mu.broker); reason != "" {
 		return reason
@@ -265,7 +265,7 @@ func (c *Connector) setBroker(failure string) {
 	c.mu.broker = failure
 }
 
-// assigned notes that partitions were assigned without trouble.
+// assigned records a successful partition assignment.
 func (c *Connector) assigned() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -37,11 +37,11 @@ func benchSchema() *schema.Schema {
 	return s
 }
 
-// BenchmarkIngest takes reference events from a broker in this process to finished entries, which
-// are thrown away: lz4, 8 partitions, 4 tablets. CPU time includes the broker's.
+// BenchmarkIngest measures reference events from an in-process broker to finished entries, which
+// are discarded: lz4, 8 partitions, 4 tablets. CPU time includes the broker's.
 func BenchmarkIngest(b *testing.B) { benchIngest(b, false) }
 
-// BenchmarkBadRecords is the same with records of which each is a dead letter.
+// BenchmarkBadRecords is the same with every record a dead letter.
 func BenchmarkBadRecords(b *testing.B) { benchIngest(b, true) }
 
 func benchIngest(b *testing.B, bad bool) {

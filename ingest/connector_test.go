@@ -66,7 +66,7 @@ func TestRebalance(t *testing.T) {
 	})
 }
 
-// TestCrash kills a node that has sent, applied and not checkpointed; another one goes on at the
+// TestCrash kills a node whose rows are applied but not checkpointed. Another node continues at the
 // checkpoint.
 func TestCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -84,9 +84,9 @@ func TestCrash(t *testing.T) {
 	})
 }
 
-// TestLost drops a member from the group behind its back: it has lost its partitions, must not
-// commit, and joins again.
-func TestLost(t *testing.T) {
+// TestEvictedMemberDoesNotCommit removes a member from the group without its knowledge. It has lost
+// its partitions, must not commit, and rejoins.
+func TestEvictedMemberDoesNotCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
 		n := w.connector()
@@ -105,7 +105,8 @@ func TestLost(t *testing.T) {
 	})
 }
 
-// TestLateAnswers has a write outlive the ownership of its rows: the answer must not be committed.
+// TestLateAnswers lets a write outlive the ownership of its rows: the response must not be
+// committed.
 func TestLateAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -114,7 +115,7 @@ func TestLateAnswers(t *testing.T) {
 		w.produce("app", 0, 0, 10)
 		time.Sleep(5 * time.Second)
 		other := w.connector()
-		n.stop() // its rows are still unanswered when it has left
+		n.stop() // its rows are still unacknowledged when it leaves
 		if c := w.commit(0); c > 0 {
 			t.Fatalf("commit at %d of unanswered records", c)
 		}
@@ -128,9 +129,8 @@ func TestLateAnswers(t *testing.T) {
 	})
 }
 
-// TestUnknownFate loses answers and leaders at random: entries are sent again until they are
-// answered.
-func TestUnknownFate(t *testing.T) {
+// TestEntryWithUnknownOutcomeIsResent loses responses and leaders at random.
+func TestEntryWithUnknownOutcomeIsResent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 3})
 		random := rand.New(rand.NewPCG(1, 2))
@@ -147,8 +147,8 @@ func TestUnknownFate(t *testing.T) {
 	})
 }
 
-// TestRefused has tablets refuse entries now and then: owners begin again at their checkpoints.
-func TestRefused(t *testing.T) {
+// TestRejectedOwnerRestartsAtCheckpoint lets tablets reject entries occasionally.
+func TestRejectedOwnerRestartsAtCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 3})
 		w.setWrite(func(_ uint64, n int) writeFault {
@@ -207,7 +207,7 @@ func TestCheckpointWins(t *testing.T) {
 	})
 }
 
-// TestStart has no checkpoint: the group's commit counts, else start_from.
+// TestStart starts without a checkpoint: at the group's commit, or else at start_from.
 func TestStart(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -243,7 +243,7 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// TestNoCheckpointNoStart keeps the system group silent: nothing is sent before it has answered.
+// TestNoCheckpointNoStart stalls the system group: nothing is sent until it responds.
 func TestNoCheckpointNoStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -269,7 +269,7 @@ func TestNoCheckpointNoStart(t *testing.T) {
 	})
 }
 
-// TestBrokersDown starts while no broker answers, and later loses all of them.
+// TestBrokersDown starts while no broker is reachable, and later loses all of them.
 func TestBrokersDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -288,8 +288,8 @@ func TestBrokersDown(t *testing.T) {
 	})
 }
 
-// TestSlowCheckpoint has a checkpoint under way while a partition moves: the commit that follows it
-// must not come after the new owner's.
+// TestSlowCheckpoint moves a partition while a checkpoint is in flight: the commit that follows it
+// must not arrive after the new owner's.
 func TestSlowCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
@@ -303,7 +303,7 @@ func TestSlowCheckpoint(t *testing.T) {
 				w.mu.Unlock()
 				err := raise(ctx, next)
 				if wait {
-					time.Sleep(4 * time.Second) // the answer is late
+					time.Sleep(4 * time.Second) // the response is late
 				}
 				return err
 			}

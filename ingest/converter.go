@@ -1,6 +1,6 @@
 package ingest
 
-// What the settings make of a record: a row or a dead letter.
+// Converting a record to a row or a dead letter, according to the settings.
 
 import (
 	"context"
@@ -16,37 +16,38 @@ import (
 	"nyala/store/schema"
 )
 
-// converter turns records into rows as a connector's settings say, or refuses them. Ingestion,
-// `nyala verify` and the retry of dead letters share it, so that they cannot disagree.
+// converter converts records to rows according to a connector's settings, or rejects them.
+// Ingestion, `nyala verify` and dead letter replay share it, so that they cannot disagree.
 type converter struct {
 	format     decode.Format
-	transforms *transform.Decoder // around format
+	transforms *transform.Decoder // wraps format
 	plain      bool               // the settings have no transforms
 	record     decode.Record
-	follower   *follower   // nil: the table does not follow its records
+	follower   *follower   // nil: schema evolution is off
 	timeBounds *timeBounds // nil: rows may have any time
 	schemas    *schemaSource
-	unknown    offsetSet   // records of the source at hand that were refused for an unknown schema
-	expanded   int64       // sum of decode.Row.Expanded; whoever begins a chunk resets it
-	row        *decode.Row // of format
+	unknown    offsetSet   // records of the current source that were rejected for an unknown schema
+	expanded   int64       // sum of decode.Row.Expanded; the caller resets it for each chunk
+	row        *decode.Row // the Row embedded in format
 
 	truncations Truncations
 }
 
-// refusal is why a record is no row.
-type refusal struct {
+// rejection explains why a record did not become a row.
+type rejection struct {
 	stage   string // decode or route
-	code    string // a short word, for metrics
+	code    string // a short label for metrics
 	message string
-	skip    bool           // the record is left out on purpose, and is no dead letter
-	needs   *schema.Schema // what the table must become for the record; nil: that is not the reason
-	// await is not nil if the record cannot be decided yet. It tries once to get what is missing, and
-	// its error says what the record waits for. After a success the record is converted again.
+	skip    bool           // the record is skipped deliberately, and is not a dead letter
+	needs   *schema.Schema // the table schema that the record needs; nil if that is not the reason
+	// await is set if the record cannot be decided yet. It tries once to get what is missing, and
+	// its error describes what the record is waiting for. After it succeeds, the record is
+	// converted again.
 	await func(context.Context) error
 }
 
-// noRow is the outcome for a record that is left out on purpose.
-var noRow = refusal{stage: "decode", code: string(decode.NoRow), message: "no_row: the connector's settings leave this record out", skip: true}
+// noRow is the outcome for a record that is skipped deliberately.
+var noRow = rejection{stage: "decode", code: string(decode.NoRow), message: "no_row: the connector's settings skip this record", skip: true}
 
 // Letters lists all reasons for which a record can become a dead letter.
 func Letters() (list []Letter) {
@@ -54,20 +55,20 @@ func Letters() (list []Letter) {
 		list = append(list, Letter{"decode", string(r)})
 	}
 	return append(list, Letter{"route", tooOld}, Letter{"route", tooFarAhead},
-		Letter{rangeRefused.stage, rangeRefused.code}, Letter{rangeDropped.stage, rangeDropped.code})
+		Letter{rangeRejected.stage, rangeRejected.code}, Letter{rangeDropped.stage, rangeDropped.code})
 }
 
-// rangeRefused is why a row is refused whose range the table does not take.
-var rangeRefused = refusal{stage: "route", code: "range_refused", message: "range_refused: the table has no place for a row of this range"}
+// rangeRejected is the rejection of a row whose range the table does not accept.
+var rangeRejected = rejection{stage: "route", code: "range_refused", message: "range_refused: the table has no range partition for this row"}
 
-// recordBytesMax bounds a record with its key and headers, and also its row, because an entry of
-// the log holds a whole one. It is no setting: what becomes of a record must not depend on the
+// recordBytesMax bounds a record, including its key and headers, and also its row, because each
+// must fit in one log entry. It is not configurable: a record's outcome must not depend on the
 // memory of the node that reads it.
 const recordBytesMax = 32 << 20
 
-// tooLarge refuses a record or row of n bytes.
-func tooLarge(what string, n int) *refusal {
-	return &refusal{stage: "decode", code: string(decode.TooLarge), message: fmt.Sprintf("too_large: got a %s of %d bytes, want at most %d", what, n, recordBytesMax)}
+// tooLarge rejects a record or row of n bytes.
+func tooLarge(what string, n int) *rejection {
+	return &rejection{stage: "decode", code: string(decode.TooLarge), message: fmt.Sprintf("too_large: got a %s of %d bytes, want at most %d", what, n, recordBytesMax)}
 }
 
 // kafkaBytes is the size of a record's key, value and headers.
@@ -95,8 +96,8 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	}, nil
 }
 
-// convert appends r as a row to rows, or says why it is none. rows is then as it was.
-func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refusal) {
+// convert appends r to rows, or returns why it cannot. In that case rows is unchanged.
+func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection) {
 	if d.unknown.has(r.Offset) {
 		return 0, &wasUnknown
 	}
@@ -104,7 +105,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 	if size > recordBytesMax {
 		return 0, tooLarge("record", size)
 	}
-	// below that, the row cannot be too large, whatever is added to it
+	// A smaller record cannot yield too large a row, whatever is added to it.
 	large := size > recordBytesMax/64
 	if large {
 		before = rows.Bytes()
@@ -123,8 +124,8 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 		return 0, tooLarge("row", size)
 	}
 	if err == nil {
-		// A deletion may name any time: the row was plausible when it came, and must be deletable
-		// later.
+		// A delete may have any time: the row was within bounds when it arrived, and must stay
+		// deletable.
 		if p := d.timeBounds; p != nil && op != batch.Delete && !p.within(&rows.Columns[p.column], recorded) {
 			if why := p.check(&rows.Columns[p.column], recorded); why != nil {
 				rows.Truncate(rows.Rows() - 1)
@@ -136,7 +137,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *refu
 		}
 		return op, nil
 	}
-	return 0, d.refusalOf(err, r)
+	return 0, d.rejectionOf(err, r)
 }
 
 // decode is decode.Decode with the transforms.
@@ -155,20 +156,20 @@ func (d *converter) decode(r *kgo.Record, rows *batch.Builder) (op batch.Op, err
 		op, err = d.transforms.Decode(in, rows)
 	}
 	d.expanded += int64(d.row.Expanded)
-	clear(in.Headers) // otherwise they would keep the whole fetch while the partition is quiet
+	clear(in.Headers) // otherwise they would pin the entire fetch while the partition is idle
 	*in = decode.Record{Headers: in.Headers[:0]}
 	return op, err
 }
 
-// scope is the rows that the truncation deletes which was converted last.
+// scope returns the rows that the most recently converted truncation deletes.
 func (d *converter) scope() batch.Scope { return d.transforms.Scope() }
 
-// outgrew tells whether the rows of a chunk take much more memory than its records count for. Such a
-// chunk ends early, and no other begins until it is decided.
+// outgrew reports whether a chunk's rows use much more memory than was charged for its records.
+// Such a chunk ends early, and the next one starts only after it is decided.
 func (d *converter) outgrew(counted int64) bool { return d.expanded > 4*counted+64<<10 }
 
-// refusalOf is the outcome for a record that decode.Decode has made no row of.
-func (d *converter) refusalOf(err error, r *kgo.Record) *refusal {
+// rejectionOf returns the outcome of a record for which decode.Decode produced no row.
+func (d *converter) rejectionOf(err error, r *kgo.Record) *rejection {
 	switch {
 	case errors.Is(err, decode.ErrNoRow):
 		return &noRow
@@ -176,7 +177,7 @@ func (d *converter) refusalOf(err error, r *kgo.Record) *refusal {
 		return d.schemas.waiting(r.Timestamp)
 	}
 	if d.follower != nil && r.Value != nil {
-		if why := d.follower.refused(err); why != nil {
+		if why := d.follower.rejected(err); why != nil {
 			return why
 		}
 	}
@@ -185,5 +186,5 @@ func (d *converter) refusalOf(err error, r *kgo.Record) *refusal {
 	if errors.As(err, &bad) {
 		code = string(bad.Reason)
 	}
-	return &refusal{stage: "decode", code: code, message: strings.TrimPrefix(err.Error(), "decode: ")}
+	return &rejection{stage: "decode", code: code, message: strings.TrimPrefix(err.Error(), "decode: ")}
 }

@@ -16,18 +16,18 @@ import (
 	"nyala/store/schema"
 )
 
-// letterWriter makes rows of nyala.dead_letters from the bad records of one chunk. The chunk is
-// decided only after these rows are applied and, with a dead letter topic, produced there. Sending
-// a dead letter again changes nothing, because its key is the record's. Its entries note how far
-// the source has come, so that a new settings version begins behind every dead letter, too.
-type letterWriter struct {
+// deadLetterWriter builds rows of nyala.dead_letters from the bad records of one chunk. The chunk
+// is decided only after these rows are applied, and produced to the dead letter topic if there is
+// one. Sending a dead letter is idempotent, because its key identifies the record. Its entries
+// record the source's progress, so that a new settings version also starts after every dead letter.
+type deadLetterWriter struct {
 	owner   *owner
 	chunk   *chunk        // nil: no dead letter yet
-	next    int64         // behind the last record that is skipped, or a dead letter
+	next    int64         // offset after the last skipped record or dead letter
 	produce []*kgo.Record // copies for the dead letter topic
 }
 
-// columns of the two system tables, in their schemas' order.
+// The columns of the two system tables, in schema order.
 const (
 	letterTopicID = iota
 	letterPartition
@@ -54,31 +54,31 @@ const (
 	gapTime
 )
 
-// add makes r a dead letter because of why.
-func (w *letterWriter) add(r *kgo.Record, why *refusal) {
+// add adds r as a dead letter with the reason why.
+func (w *deadLetterWriter) add(r *kgo.Record, why *rejection) {
 	o := w.owner
 	w.skip(r)
 	if why.code == string(decode.UnknownSchema) && w.chunk.released == nil {
-		w.chunk.released = make(chan struct{}) // rows wait for it: see sendLetters
+		w.chunk.released = make(chan struct{}) // rows wait for it: see sendDeadLetters
 	}
-	appendLetter(w.chunk.rows, o.source, r, why)
+	appendDeadLetter(w.chunk.rows, o.source, r, why)
 	w.chunk.offsets = append(w.chunk.offsets, r.Offset)
 	if topic := o.session.options.DeadLetterTopic; topic != "" {
-		w.produce = append(w.produce, o.letterRecord(topic, r, why))
+		w.produce = append(w.produce, o.deadLetterRecord(topic, r, why))
 	}
 }
 
-// skip notes that r was decided although it leaves no row. Otherwise new settings might begin below
-// it, and decide about it once more.
-func (w *letterWriter) skip(r *kgo.Record) {
+// skip records that r was decided without producing a row. Otherwise new settings could start
+// before it and decide it again.
+func (w *deadLetterWriter) skip(r *kgo.Record) {
 	if w.chunk == nil {
 		w.chunk = newSystemChunk(schema.DeadLetters())
 	}
 	w.next = max(w.next, r.Offset+1)
 }
 
-// appendLetter appends the row of nyala.dead_letters for r.
-func appendLetter(rows *batch.Builder, source offsets.Source, r *kgo.Record, why *refusal) {
+// appendDeadLetter appends the row of nyala.dead_letters for r.
+func appendDeadLetter(rows *batch.Builder, source offsets.Source, r *kgo.Record, why *rejection) {
 	k := rows.Columns
 	k[letterTopicID].AppendFixed16(source.Topic)
 	k[letterPartition].AppendInt(int64(r.Partition))
@@ -116,8 +116,8 @@ type headerJSON struct {
 	Value []byte `json:"value"`
 }
 
-// headersJSON is a list and not an object, to keep the order of headers and repeated ones. Values
-// are base64 because they may be any bytes.
+// headersJSON encodes headers as a list, because an object would lose their order and duplicates.
+// Values are base64 because they are arbitrary bytes.
 func headersJSON(headers []kgo.RecordHeader) []byte {
 	if len(headers) == 0 {
 		return nil
@@ -127,12 +127,12 @@ func headersJSON(headers []kgo.RecordHeader) []byte {
 		list[i] = headerJSON{h.Key, h.Value}
 	}
 	text, err := json.Marshal(list)
-	assert.That(err == nil, "ingest: headers have no JSON: %v", err)
+	assert.That(err == nil, "ingest: cannot encode headers as JSON: %v", err)
 	return text
 }
 
 // send queues the dead letters. parent waits for them.
-func (w *letterWriter) send(parent *chunk) {
+func (w *deadLetterWriter) send(parent *chunk) {
 	if w.chunk == nil {
 		return
 	}
@@ -143,15 +143,15 @@ func (w *letterWriter) send(parent *chunk) {
 	parent.pending.Add(1)
 	c.pending.Store(1 + int32(len(w.produce)))
 	for _, r := range w.produce {
-		w.owner.session.letters.produce(&topicLetter{w.owner, c, r})
+		w.owner.session.letters.produce(&pendingDeadLetter{w.owner, c, r})
 	}
 	w.owner.sendSystem(c, schema.DeadLettersTable)
 	c.release(true)
 	w.chunk, w.next = nil, 0
 }
 
-// reset forgets dead letters that were not sent.
-func (w *letterWriter) reset() { w.chunk, w.next, w.produce = nil, 0, w.produce[:0] }
+// reset discards unsent dead letters.
+func (w *deadLetterWriter) reset() { w.chunk, w.next, w.produce = nil, 0, w.produce[:0] }
 
 // sendSystem routes the rows of a system table and queues them.
 func (o *owner) sendSystem(c *chunk, table string) {
@@ -169,7 +169,7 @@ func (o *owner) sendSystem(c *chunk, table string) {
 		_, err = c.route(o.ctx, router, table, l)
 	}
 	if err == nil && c.noted && c.count == 0 {
-		c.addSlot(l.Ranges[0].Tablets[0]) // any tablet takes the note
+		c.addSlot(l.Ranges[0].Tablets[0]) // any tablet can record the progress
 	}
 	if err != nil {
 		c.abandoned.Store(true)
@@ -183,7 +183,7 @@ func (o *owner) sendSystem(c *chunk, table string) {
 }
 
 // gap writes a row of nyala.gaps for lost offsets. parent waits for it.
-func (w *letterWriter) gap(parent *chunk, lost offsets.Range, reason string) {
+func (w *deadLetterWriter) gap(parent *chunk, lost offsets.Range, reason string) {
 	o := w.owner
 	c := newSystemChunk(schema.Gaps())
 	k := c.rows.Columns

@@ -1,6 +1,6 @@
 package ingest
 
-// The rows of a chunk, and the pool of their memory.
+// The decoded rows of a chunk, and their memory pool.
 
 import (
 	"sync"
@@ -9,17 +9,16 @@ import (
 	"nyala/store/schema"
 )
 
-// decoded is the rows of a chunk, what an entry says of them besides their values, and scratch
-// memory.
+// decoded holds a chunk's rows, their entry metadata, and scratch memory.
 type decoded struct {
 	pool  *decodedPool // nil: the memory is not reused
-	class int          // of its size in the pool
-	size  int64        // its memory when it was put into the pool
+	class int          // its size class in the pool
+	size  int64        // its footprint when it was returned to the pool
 
 	rows    *batch.Builder
 	view    batch.Batch
 	offsets []int64    // per row
-	records []int32    // per row: position of its record in the run
+	records []int32    // per row: index of its record in the run
 	ops     []batch.Op // per row, if mixed
 	op      batch.Op
 	mixed   bool
@@ -34,7 +33,7 @@ func newDecoded(s *schema.Schema, rows int) *decoded {
 	return &decoded{rows: batch.NewBuilder(s.Columns, rows)}
 }
 
-// footprint is the memory that it holds, used or not.
+// footprint returns the allocated memory, used or not.
 func (d *decoded) footprint() int64 {
 	n := d.rows.Capacity() + 8*cap(d.offsets) + 4*cap(d.records) + cap(d.ops) + 8*cap(d.hashes)
 	for _, s := range d.slots[:cap(d.slots)] {
@@ -43,7 +42,7 @@ func (d *decoded) footprint() int64 {
 	return int64(n)
 }
 
-// addOp notes the operation of the row that was just appended.
+// addOp records the operation of the last appended row.
 func (d *decoded) addOp(op batch.Op) {
 	if len(d.offsets) == 1 {
 		d.op = op
@@ -60,12 +59,12 @@ func (d *decoded) addOp(op batch.Op) {
 	}
 }
 
-// decodedPool keeps memory for rows of one schema, because the first touch of fresh memory costs
-// more than decoding into it. There is a free list for each size, so that a thousand partitions
+// decodedPool recycles memory for rows of one schema, because the first touch of fresh memory costs
+// more than decoding into it. There is one free list per size class, so that a thousand partitions
 // with a few records each do not hold a thousand large chunks.
 type decodedPool struct {
 	schema *schema.Schema
-	limit  int64 // bytes that may be free in the pool
+	limit  int64 // maximum bytes that the pool retains
 	mu     struct {
 		sync.Mutex
 		free   [sizeClasses][]*decoded
@@ -74,7 +73,7 @@ type decodedPool struct {
 	}
 }
 
-// Memory of class n has room for classRowsMin << (2n) rows.
+// Size class n holds classRowsMin << (2n) rows.
 const (
 	sizeClasses  = 5
 	classRowsMin = 16
@@ -92,7 +91,7 @@ func newDecodedPool(s *schema.Schema, limit int64) *decodedPool {
 	return &decodedPool{schema: s, limit: limit}
 }
 
-// get lends memory for so many rows.
+// get returns memory for the given number of rows.
 func (p *decodedPool) get(rows int) *decoded {
 	class := sizeClass(rows)
 	p.mu.Lock()
@@ -108,7 +107,7 @@ func (p *decodedPool) get(rows int) *decoded {
 	return d
 }
 
-// put takes memory back, or drops it if the pool is full.
+// put returns d to the pool, or drops it if the pool is full.
 func (p *decodedPool) put(d *decoded) {
 	d.rows.Reset()
 	d.view = batch.Batch{}
@@ -118,13 +117,13 @@ func (p *decodedPool) put(d *decoded) {
 	d.size = d.footprint()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.roomLocked(d.size) {
+	if p.fitsLocked(d.size) {
 		p.mu.free[d.class] = append(p.mu.free[d.class], d)
 		p.mu.bytes += d.size
 	}
 }
 
-// roomLocked tells whether the pool keeps memory of a size.
-func (p *decodedPool) roomLocked(size int64) bool {
+// fitsLocked reports whether the pool can retain size more bytes.
+func (p *decodedPool) fitsLocked(size int64) bool {
 	return size <= p.limit/2 && p.mu.bytes+size <= p.limit
 }

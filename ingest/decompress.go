@@ -1,6 +1,6 @@
 package ingest
 
-// Decompression that bounds how much memory fetched batches take.
+// Decompression with a bound on the memory of fetched batches.
 
 import (
 	"context"
@@ -14,30 +14,31 @@ import (
 	"nyala/offsets/assert"
 )
 
-// boundedDecompressor bounds what fetched batches become in memory: a hundred kilobytes may become
-// a gigabyte.
+// boundedDecompressor bounds the decompressed size of fetched batches: a hundred kilobytes can
+// expand to a gigabyte.
 //
-// A batch that would become more than batchBytesMax cannot be read (session.tooLarge). When the
-// batches between two polls have become more than bytesMax, further ones are refused until the next
-// poll. The client takes that for a broken batch at the end of a fetch: it gives out what came
-// before it, and fetches it again. The first batch after a poll is never refused, so every
-// partition makes progress.
+// A batch that expands to more than batchBytesMax cannot be read (session.tooLarge). Once the
+// batches since the last poll exceed bytesMax, further batches are rejected until the next poll.
+// The client treats that as a corrupt batch at the end of a fetch: it returns the preceding records
+// and refetches the batch. The first batch after a poll is never rejected, so every partition makes
+// progress.
 type boundedDecompressor struct {
 	kgo.Decompressor
 	pool           *recordPool
 	bytesMax       int64
-	bytesSincePoll atomic.Int64 // what batches have become since the last poll
-	bytesMost      atomic.Int64 // the greatest value of bytesSincePoll
+	bytesSincePoll atomic.Int64 // decompressed bytes since the last poll
+	bytesMost      atomic.Int64 // the peak of bytesSincePoll
 }
 
-// batchBytesMax is what one batch may become. A record that fits a row is smaller (recordBytesMax).
+// batchBytesMax bounds the decompressed size of one batch. It exceeds recordBytesMax.
 const batchBytesMax = 64 << 20
 
-// errFetchFull refuses a batch until the next poll.
-var errFetchFull = errors.New("ingest: the fetches of this poll are large enough")
+// errFetchFull rejects a batch until the next poll.
+var errFetchFull = errors.New("ingest: this poll has reached its decompression limit")
 
-// newBoundedDecompressor uses the pool's memory. The library bounds only the decompressors of its
-// own clients, so this makes a client that never connects, and takes its decompressor.
+// newBoundedDecompressor returns a decompressor that allocates from pool. The library bounds only
+// the decompressors of its own clients, so this creates a client that never connects and takes its
+// decompressor.
 func newBoundedDecompressor(pool *recordPool, limit int64) (*boundedDecompressor, error) {
 	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(batchBytesMax), kgo.WithPools(pool), kgo.DisableClientMetrics(),
 		kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }))
@@ -70,15 +71,15 @@ func (f *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecT
 	return out, err
 }
 
-// polled is called after each poll, which gives out all that was fetched.
+// polled must be called after each poll, which returns everything that was fetched.
 func (f *boundedDecompressor) polled() { f.bytesSincePoll.Store(0) }
 
-// tooLarge skips a batch that cannot be read, or fails, as the policy for bad records says. Its
-// records are not known, so its offsets become a gap.
+// tooLarge handles an unreadable batch according to the bad record policy: it skips the batch or
+// fails the partition. The records are unknown, so skipped offsets become a gap.
 func (s *session) tooLarge(o *owner, err *kgo.ErrDecompressTooLarge) {
-	why := fmt.Sprintf("batch_too_large: the batch of offsets %d to %d becomes more than %d MiB when it is decompressed", err.Offset, err.NextOffset-1, batchBytesMax>>20)
+	why := fmt.Sprintf("batch_too_large: the batch of offsets %d to %d decompresses to more than %d MiB", err.Offset, err.NextOffset-1, batchBytesMax>>20)
 	if s.options.BadRecords == BadRecordFail {
-		o.fail(Failed, why+"; to go on without it, set on_bad_record: dead_letter, which writes it down in nyala.gaps")
+		o.fail(Failed, why+"; to skip it and record it in nyala.gaps, set on_bad_record: dead_letter")
 		return
 	}
 	s.options.Logger.Warn("offsets lost", "topic", o.topic, "partition", o.source.Partition, "first", err.Offset, "next", err.NextOffset, "reason", "batch_too_large")

@@ -1,6 +1,6 @@
 package ingest
 
-// Rows that are written by hand: from their tablets to their entries.
+// Direct writes: routing their rows and building their entries.
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 	"nyala/store/batch"
 )
 
-// keepingRowsMax bounds the rows of an entry that keep values. Each grows to the size of the row
-// that it replaces when it is applied, and no sender knows that.
+// keepingRowsMax bounds the rows per entry that keep existing values. When applied, each grows to
+// the size of the row that it replaces, which the sender does not know.
 const keepingRowsMax = 512
 
-// Direct is the rows of one request, sorted by tablet.
+// Direct holds the rows of one request, grouped by tablet.
 type Direct struct {
-	Unplaced []uint32 // rows whose range the table does not take
+	Unplaced []uint32 // rows whose range the table does not accept
 	chunk    *chunk
 }
 
-// Place finds the tablets of rows, which have the layout's columns. It makes the ranges that are
-// missing, but not for updates and deletes: there is no row for them. It fails only if ctx is done.
+// Place routes rows, which have the layout's columns, to their tablets. It creates missing ranges,
+// except for updates and deletes, which would find no row there. It fails only if ctx is done.
 func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *batch.Builder, op batch.Op) (*Direct, error) {
 	c := &chunk{decoded: &decoded{rows: rows, op: op}, schema: l.Schema}
 	c.seal()
@@ -31,7 +31,7 @@ func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *
 		router = noNewRanges{router}
 	}
 	left, err := c.route(ctx, router, table, l)
-	return &Direct{Unplaced: append(left.refused, left.late...), chunk: c}, err
+	return &Direct{Unplaced: append(left.rejected, left.late...), chunk: c}, err
 }
 
 type noNewRanges struct{ Router }
@@ -39,9 +39,9 @@ type noNewRanges struct{ Router }
 // EnsureRange implements Router.
 func (noNewRanges) EnsureRange(context.Context, string, int64) error { return ErrRangeRefused }
 
-// Apply writes the rows as the records of a source from offset first on, and adds up the answers.
-// All of the source below first must be applied. Whoever sends these offsets must send the same
-// rows, and then the ledgers take each of them once.
+// Apply writes the rows as a source's records starting at offset first, and sums the answers. All
+// offsets of the source below first must be applied. Every sender of these offsets must send the
+// same rows; the ledgers then apply each row once.
 func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Source, first int64) (sum Answer, err error) {
 	var mu sync.Mutex
 	err = w.each(ctx, d.chunk, func(ctx context.Context, s *slot) error {
@@ -54,7 +54,7 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 				e.Segments, e.Segment, e.Delta = segments, append(e.Segment, 0), append(e.Delta, uint32(first+int64(r)-g.First))
 			})
 			if errors.Is(err, ErrTabletGone) {
-				return nil // its range was dropped meanwhile, as it would have been with these rows
+				return nil // its range was dropped meanwhile, and would have taken these rows with it
 			}
 			if err != nil {
 				return err
@@ -69,7 +69,7 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 	return sum, err
 }
 
-// entryRows is how many of the rows the next entry takes, at least one.
+// entryRows returns how many of the rows fit in the next entry, at least one.
 func (w *TableWriter) entryRows(c *chunk, rows []uint32) (n int) {
 	most := w.EntryRows
 	setDefault(&most, replayEntryRows)

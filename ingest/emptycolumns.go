@@ -1,6 +1,6 @@
 package ingest
 
-// Columns without any value, as a misspelt path in the settings leaves them.
+// Detection of columns that never have a value, which suggests a misspelt path in the settings.
 
 import (
 	"sync"
@@ -9,19 +9,19 @@ import (
 	"nyala/store/schema"
 )
 
-// Filled says which columns had no value in any row since the connector started on this node. A
-// misspelt path in its settings looks like that.
+// Filled lists the columns that have had no value in any row since the connector started on this
+// node. That is the symptom of a misspelt path in its settings.
 type Filled struct {
 	Rows  int64
 	Empty []string
 }
 
-// emptyColumns finds them by the nulls that column builders count anyway, once a chunk.
+// emptyColumns finds such columns once per chunk, from the null counts of the column builders.
 type emptyColumns struct {
 	mu     sync.Mutex
-	schema *schema.Schema // the newest that was seen
+	schema *schema.Schema // the newest schema seen
 	rows   int64
-	empty  []int // positions of columns without a value so far
+	empty  []int // indexes of the columns without a value so far
 }
 
 func (f *emptyColumns) count(s *schema.Schema, rows *batch.Batch) {

@@ -1,6 +1,6 @@
 package ingest
 
-// Entries: pieces of chunks, sorted by key, with the segments of their sources.
+// Building entries: pieces of chunks, sorted by key, with the segments of their sources.
 
 import (
 	"math"
@@ -10,31 +10,31 @@ import (
 	"nyala/store/batch"
 )
 
-// entryBuilder makes entries of pieces. It keeps its scratch memory.
+// entryBuilder builds entries from pieces. It reuses its scratch memory.
 type entryBuilder struct {
 	keys    batch.Keys
 	sorter  batch.Sorter
 	order   []uint32
 	all     []rowOrigin    // in order of arrival
 	owners  []*owner       // per segment
-	columns []batch.Column // of the pieces
+	columns []batch.Column // the pieces' columns
 	write   batch.Write
 }
 
-// rowOrigin is what an entry says of a row besides its values.
+// rowOrigin is a row's metadata in an entry.
 type rowOrigin struct {
 	segment uint16
 	delta   uint32
 	op      batch.Op
 }
 
-// build makes the entry of pieces, which have one schema. Rows are in the order of their primary
-// keys. Equal keys are in the order of arrival, which is offset order within a source, so the last
-// one is the newest.
+// build builds an entry from pieces, which must have the same schema. Rows are sorted by primary
+// key. Equal keys stay in arrival order, which is offset order within a source, so the last one is
+// the newest.
 //
-// A segment begins where the last acknowledged one of its lane ended, and ends with the last
-// piece's chunk, although rows of other tablets lie between. The pieces are not changed: the same
-// pieces make the same entry again.
+// A segment starts where its lane's last acknowledged segment ended, and ends with the last piece's
+// chunk, even though it spans rows of other tablets. build does not modify the pieces, so the same
+// pieces yield the same entry.
 func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 	w := &b.write
 	schema := pieces[0].chunk.schema
@@ -56,8 +56,8 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 	return batch.AppendWrite(nil, w), w.Segments
 }
 
-// add takes up the rows of a piece, which are in o. mixed says that their operations differ from
-// those before.
+// add adds the rows of a piece, which are in o. mixed reports whether their operations differ from
+// earlier ones.
 func (b *entryBuilder) add(p *piece, o *origin) (mixed bool) {
 	w, segment := &b.write, b.segment(p)
 	row, first := rowOrigin{op: o.op}, int64(0)
@@ -89,7 +89,7 @@ func (b *entryBuilder) forget() {
 	clear(b.write.Segments)
 }
 
-// segment is the position of the piece's segment, which is made or extended here.
+// segment creates or extends the piece's segment, and returns its index.
 func (b *entryBuilder) segment(p *piece) int {
 	if p.lane == nil && !p.chunk.noted {
 		return 0
@@ -108,7 +108,7 @@ func (b *entryBuilder) segment(p *piece) int {
 	return len(w.Segments) - 1
 }
 
-// sort gives the rows their places in key order.
+// sort assigns each row its position in key order.
 func (b *entryBuilder) sort(op batch.Op, mixed bool) {
 	w := &b.write
 	b.order = b.sorter.Sort(&b.keys, b.order)
@@ -130,17 +130,17 @@ func (b *entryBuilder) sort(op batch.Op, mixed bool) {
 	}
 }
 
-// deltaMax is the farthest that a row may lie behind its segment's beginning.
+// deltaMax is the maximum distance of a row from the start of its segment.
 const deltaMax = math.MaxUint32
 
-// distant reports whether a piece lies too far after the end of its lane for one segment. That
-// happens after an offset jump, or if a tablet had no row of a source for four billion offsets.
-// Such a piece is the first of its entry, so the lane moves up to it past no other piece.
+// distant reports whether a piece is too far past the end of its lane for one segment. That happens
+// after an offset jump, or if a tablet received no row of a source for four billion offsets. Such a
+// piece is the first of its entry, so advancing the lane to it skips no other piece.
 func (p *piece) distant() bool {
 	return p.lane != nil && !p.chunk.truncates && p.chunk.span.Next-p.lane.next > deltaMax
 }
 
-// checkChains restarts each owner whose pieces do not continue its lane without a hole.
+// checkChains restarts each owner whose pieces would leave a hole in its lane.
 func checkChains(pieces []piece) {
 	for i := range pieces {
 		if l := pieces[i].lane; l != nil {
@@ -154,7 +154,7 @@ func checkChains(pieces []piece) {
 	}
 }
 
-// buildAdvance makes an entry without rows that moves p's lane up to its chunk's first record.
+// buildAdvance builds an entry without rows that advances p's lane to its chunk's first record.
 func (b *entryBuilder) buildAdvance(p *piece) ([]byte, []offsets.Segment) {
 	b.owners = append(b.owners[:0], p.lane.owner)
 	b.write = batch.Write{

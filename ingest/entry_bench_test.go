@@ -11,8 +11,8 @@ import (
 	"nyala/tools/broker"
 )
 
-// benchChunks are decoded runs of reference events, more than a processor's caches hold, as chunks
-// are when their entries are built.
+// benchChunks returns decoded runs of reference events. They exceed the CPU caches, as chunks do
+// when their entries are built.
 func benchChunks(b *testing.B, chunks, rows int) []*chunk {
 	s := benchSchema()
 	d, err := newConverter(&Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}}, s)
@@ -28,8 +28,8 @@ func benchChunks(b *testing.B, chunks, rows int) []*chunk {
 		c := &chunk{decoded: pool.get(rows), schema: s}
 		for range rows {
 			g.Next(&e)
-			if _, refusal := d.convert(&kgo.Record{Value: e.AppendJSON(nil), Offset: offset}, c.rows); refusal != nil {
-				b.Fatal(refusal.message)
+			if _, rejection := d.convert(&kgo.Record{Value: e.AppendJSON(nil), Offset: offset}, c.rows); rejection != nil {
+				b.Fatal(rejection.message)
 			}
 			c.offsets = append(c.offsets, offset)
 			offset++
@@ -58,8 +58,8 @@ func BenchmarkRoute(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/rows, "ns/row")
 }
 
-// BenchmarkEntry builds the entries of tablets, each out of a quarter of the rows of four chunks:
-// keys, sort, gather, checksum.
+// BenchmarkEntry builds entries, each from a quarter of the rows of four chunks: keys, sort,
+// gather, checksum.
 func BenchmarkEntry(b *testing.B) {
 	const rows, together = 4096, 4
 	chunks, l := benchChunks(b, 64, rows), benchLayout()
@@ -107,7 +107,7 @@ func BenchmarkEntryOfMany(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(built), "ns/row")
 }
 
-// manyTablets are chunks that are routed to so many tablets.
+// manyTablets returns chunks that are routed to the given number of tablets.
 func manyTablets(b *testing.B, chunks, rows, tablets int) []*chunk {
 	l := benchLayout()
 	l.Ranges[0].Tablets = nil

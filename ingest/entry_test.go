@@ -11,8 +11,8 @@ import (
 	"nyala/store/schema"
 )
 
-// TestBuilderOfTwoTables: a builder makes the entry of a table as a new one does, whatever table had
-// it before. The keys of both have no fixed length, and stand in other columns.
+// TestBuilderOfTwoTables checks that a builder reused from another table builds the same entry as a
+// new one. Both tables have variable-length keys, in different columns.
 func TestBuilderOfTwoTables(t *testing.T) {
 	text, number := schema.Type{Kind: schema.String}, schema.Type{Kind: schema.Int64}
 	first := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Hash: []int{0}, Columns: []schema.Column{{ID: 1, Name: "k", Type: text}, {ID: 2, Name: "v", Type: number}}}
@@ -26,7 +26,7 @@ func TestBuilderOfTwoTables(t *testing.T) {
 				if s.Columns[i].Type == number {
 					c.rows.Columns[i].AppendInt(row)
 				} else {
-					c.rows.Columns[i].AppendBytes([]byte{'a' + byte(7*(row+int64(i))%5), 'x'}) // not in order, and another one in each column
+					c.rows.Columns[i].AppendBytes([]byte{'a' + byte(7*(row+int64(i))%5), 'x'}) // unsorted, and different in each column
 				}
 			}
 			c.offsets = append(c.offsets, row)

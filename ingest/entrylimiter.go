@@ -1,6 +1,6 @@
 package ingest
 
-// Limits of entries a second, for all tablets and for each, so that entries are not tiny.
+// Entry rate limits, per node and per tablet, which prevent tiny entries.
 
 import (
 	"context"
@@ -10,19 +10,19 @@ import (
 	"nyala/internal/wait"
 )
 
-// entryLimiter bounds how many entries a Sender makes a second. An entry costs about a hundred
-// microseconds besides its rows. With hundreds of tablets and no limit, entries are so small that
-// this is most of what a row costs; a queue that waits for its turn makes fewer and larger ones.
-// Turns are given in the order in which they are asked for.
+// entryLimiter limits the entries that a Sender builds per second. An entry has a fixed cost of
+// about 100 microseconds. With hundreds of tablets and no limit, entries are so small that this
+// dominates the cost per row; a queue that waits for its turn builds fewer, larger entries. Turns
+// are granted in FIFO order.
 type entryLimiter struct {
 	interval time.Duration
 	mu       sync.Mutex
-	next     time.Time // time of the next turn; the past while turns are saved up
+	next     time.Time // time of the next turn; in the past while turns accumulate
 }
 
 const (
 	entriesPerProcessor = 500
-	// turns that an idle Sender saves up, so that nobody waits while there are few entries
+	// the burst: turns that an idle Sender accumulates, so that no queue waits at a low rate
 	turnsSaved = 64
 )
 
@@ -30,7 +30,7 @@ func newEntryLimiter(rate int) entryLimiter {
 	return entryLimiter{interval: time.Second / time.Duration(rate)}
 }
 
-// wait returns when it is the caller's turn, or ctx is done.
+// wait blocks until it is the caller's turn or ctx is done.
 func (p *entryLimiter) wait(ctx context.Context) {
 	p.mu.Lock()
 	now := time.Now()
@@ -45,18 +45,18 @@ func (p *entryLimiter) wait(ctx context.Context) {
 	}
 }
 
-// A queue that sends as soon as the last entry is applied keeps processors and disks busy at any
-// steady rate, with a few rows an entry. Reads wait behind those entries. So after a small entry a
-// queue rests for restTrips times its round trip: hardly at all where commits are quick, and longer
-// as they become slow. The round trip and the rest together take at most restMax.
+// A queue that sends as soon as its previous entry is applied keeps CPUs and disks busy at any
+// steady rate, with a few rows per entry, and reads queue up after those entries. So after a small
+// entry, a queue rests for restTrips times its round trip: barely at all while commits are fast,
+// and longer as they slow down. The round trip plus the rest is at most restMax.
 const (
 	restTrips = 7
 	restMax   = 20 * time.Millisecond
 
-	smallRows, smallBytes = 256, 64 << 10 // from here on rows cost more than their entry does
+	smallRows, smallBytes = 256, 64 << 10 // above these, the rows cost more than the entry's overhead
 )
 
-// load is the size of some pieces.
+// load is the total size of some pieces.
 type load struct{ rows, bytes int }
 
 func (l *load) add(p piece) { l.rows, l.bytes = l.rows+p.rows, l.bytes+p.bytes }
@@ -70,7 +70,7 @@ func loadOf(pieces []piece) (l load) {
 	return l
 }
 
-// rest lets rows gather after a small entry. It ends early when there are enough of them.
+// rest lets rows accumulate after a small entry. It returns early when there are enough.
 func rest(ctx context.Context, trip time.Duration, enough <-chan struct{}) {
 	pause := min(restTrips*trip, restMax-trip)
 	if pause <= 0 {

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// TestPace lets a hundred tablets ask all the time: together they get the rate, each its share; and
-// who asks rarely does not wait.
-func TestPace(t *testing.T) {
+// TestEntryRateIsSharedFairly lets a hundred tablets request turns continuously. Together they get
+// the rate, each gets its share, and an occasional caller does not wait.
+func TestEntryRateIsSharedFairly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tablets, rate = 100, 1000
 		p := newEntryLimiter(rate)
@@ -23,7 +23,7 @@ func TestPace(t *testing.T) {
 			wg.Go(func() {
 				for p.wait(ctx); ctx.Err() == nil; p.wait(ctx) {
 					turns[i]++
-					time.Sleep(time.Millisecond) // the entry is on its way
+					time.Sleep(time.Millisecond) // the entry is in flight
 				}
 			})
 		}
@@ -44,9 +44,10 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// TestRest has a record come every 100 us to tablets that answer in 1 ms: they get an entry every
-// 8 ms. A backlog of full entries goes without a rest, however few rows fill one.
-func TestRest(t *testing.T) {
+// TestQueueRestsAfterSmallEntry sends a record every 100 us to tablets that respond in 1 ms: they
+// get an entry every 8 ms. A backlog of full entries is sent without resting, however few rows fill
+// one.
+func TestQueueRestsAfterSmallEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tablets, trickle, backlog, entryRows = 4, 1000, 20_000, 100
 		w := newWorld(t, map[string]int32{"app": 1})

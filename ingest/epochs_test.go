@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// moveLeader gives partition 0 of topic app to the next broker: its leader epoch rises.
+// moveLeader moves partition 0 of topic app to the next broker, which increments its leader epoch.
 func (w *world) moveLeader() {
 	w.t.Helper()
 	if err := w.cluster.MoveTopicPartition("app", 0, (w.cluster.LeaderFor("app", 0)+1)%3); err != nil {
@@ -17,10 +17,10 @@ func (w *world) moveLeader() {
 	}
 }
 
-// TestEpochBehindGap has the leader change right before a batch that is too large. The records
-// before it say nothing about the epoch behind it: a commit with theirs would make the next start
-// believe that the log was rewritten.
-func TestEpochBehindGap(t *testing.T) {
+// TestEpochAfterGap changes the leader just before a batch that is too large. The earlier records
+// do not reveal the epoch after it: committing theirs would look like a rewritten log at the next
+// start.
+func TestEpochAfterGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := largeTopics(t, 1)
 		w.produce("app", 0, 0, 3)
@@ -31,7 +31,7 @@ func TestEpochBehindGap(t *testing.T) {
 		n.stop()
 		n = w.connector()
 		w.produce("app", 0, 4, 2)
-		w.await("the records behind the gap", func() bool { p := n.partition(0); return p != nil && (p.Watermark == 6 || p.State != Running) })
+		w.await("the records after the gap", func() bool { p := n.partition(0); return p != nil && (p.Watermark == 6 || p.State != Running) })
 		if p := n.partition(0); p.State != Running {
 			t.Errorf("a healthy partition is %s: %s", p.State, p.Reason)
 		}
@@ -39,9 +39,9 @@ func TestEpochBehindGap(t *testing.T) {
 	})
 }
 
-// TestEpochBehindAborted stops in front of a bad record, with aborted records of a newer leader
-// between it and the last good one.
-func TestEpochBehindAborted(t *testing.T) {
+// TestEpochAfterAborted stops before a bad record, with a newer leader's aborted records between it
+// and the last good one.
+func TestEpochAfterAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.produce("app", 0, 0, 3)
@@ -66,7 +66,7 @@ func TestEpochBehindAborted(t *testing.T) {
 	})
 }
 
-// transaction is a producer in the middle of a transaction.
+// transaction returns a producer with an open transaction.
 func (w *world) transaction(id string) *kgo.Client {
 	w.t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext),
@@ -81,8 +81,8 @@ func (w *world) transaction(id string) *kgo.Client {
 	return c
 }
 
-// TestLatestInTransaction starts at the end of a log while a transaction is open: all of it comes,
-// or nothing.
+// TestLatestInTransaction starts at the end of a log while a transaction is open: it is read
+// completely or not at all.
 func TestLatestInTransaction(t *testing.T) {
 	for name, start := range map[string]Start{"latest": {Latest: true}, "a time to come": {Time: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)}} {
 		t.Run(name, func(t *testing.T) {

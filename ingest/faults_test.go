@@ -19,7 +19,7 @@ import (
 	"nyala/store/schema"
 )
 
-// TestOutOfRangeFail lets retention overtake a consumer that was away.
+// TestOutOfRangeFail lets retention overtake a stopped consumer.
 func TestOutOfRangeFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
@@ -33,14 +33,14 @@ func TestOutOfRangeFail(t *testing.T) {
 		}
 		n = w.connector()
 		w.await("a failed partition", func() bool { p := n.partition(0); return p != nil && p.State == Failed })
-		if r := n.partition(0).Reason; r != "offset 100 is out of range: the log begins at 150 and ends at 200; to go on at 150 with a row in nyala.gaps, set on_offset_out_of_range: skip and restart this node" {
+		if r := n.partition(0).Reason; r != "offset 100 is out of range: the log begins at 150 and ends at 200; to continue at 150 and record the gap in nyala.gaps, set on_offset_out_of_range: skip and restart this node" {
 			t.Errorf("reason: %s", r)
 		}
 		if st := n.Status(); st.State != Failed || !strings.HasPrefix(st.Reason, "app/0: offset 100 is out of range") {
 			t.Errorf("status: %+v", st)
 		}
 		w.produce("app", 1, 0, 10)
-		w.awaitRows(110) // the other partition goes on
+		w.awaitRows(110) // the other partition continues
 		w.exactlyOnce(map[int32][]int{0: ids(100), 1: ids(10)})
 		if c := w.checkpoint(0); c != 100 {
 			t.Errorf("checkpoint %d, want 100", c)
@@ -48,7 +48,7 @@ func TestOutOfRangeFail(t *testing.T) {
 	})
 }
 
-// TestOutOfRangeSkip does the same and goes on behind the gap.
+// TestOutOfRangeSkip does the same and continues after the gap.
 func TestOutOfRangeSkip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -78,8 +78,8 @@ func TestOutOfRangeSkip(t *testing.T) {
 	})
 }
 
-// TestGapGrows has retention go on after a gap was written down, but not checkpointed: the next
-// owner finds a longer one from the same offset on, and all of it is accounted for.
+// TestGapGrows lets retention advance after a gap was stored but not checkpointed. The next owner
+// finds a longer gap at the same offset, and all of it is accounted for.
 func TestGapGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -95,7 +95,7 @@ func TestGapGrows(t *testing.T) {
 			}
 			n = w.connector(skip, func(o *Options) {
 				o.RaiseCheckpoints = func(ctx context.Context, _ map[offsets.Source]int64) error {
-					return errors.New("no majority")
+					return errors.New("no quorum")
 				}
 			})
 			w.await("a gap", func() bool { return n.Status().Counters.Lost > 0 && len(w.rows(schema.GapsTable)) > 0 })
@@ -116,9 +116,8 @@ func TestGapGrows(t *testing.T) {
 	})
 }
 
-// TestTruncated has a checkpoint beyond the log's end: offsets would be given anew. No policy goes
-// on there.
-func TestTruncated(t *testing.T) {
+// TestCheckpointBeyondLogEndFails checks that no policy continues where offsets would be reused.
+func TestCheckpointBeyondLogEndFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.produce("app", 0, 0, 10)
@@ -132,12 +131,12 @@ func TestTruncated(t *testing.T) {
 		w.produce("app", 0, 10, 100)
 		time.Sleep(10 * time.Second)
 		if got := w.rows("events"); len(got) != 0 {
-			t.Errorf("rows of given-anew offsets: %q", got)
+			t.Errorf("rows of reused offsets: %q", got)
 		}
 	})
 }
 
-// TestRewritten has records at offsets that the log had before under a newer leader epoch.
+// TestRewritten reads records at offsets that the log previously had under a newer leader epoch.
 func TestRewritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &worker{owner: &owner{position: 5}}
@@ -156,7 +155,7 @@ func TestRewritten(t *testing.T) {
 	})
 }
 
-// TestRecreated deletes a topic and makes it again under its name: another source.
+// TestRecreated deletes and recreates a topic, which yields a different source.
 func TestRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -186,9 +185,8 @@ func TestRecreated(t *testing.T) {
 	})
 }
 
-// TestRecreatedMeanwhile makes a topic again between the assignment of its partition and the
-// client's question whether the record before is still the same: the broker answers that, by the
-// topic's name, of the new topic.
+// TestRecreatedMeanwhile recreates a topic between the assignment of its partition and the client's
+// leader epoch validation. The broker looks up the topic by name, and so responds for the new one.
 func TestRecreatedMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -220,8 +218,8 @@ func TestRecreatedMeanwhile(t *testing.T) {
 	})
 }
 
-// TestPartitionAddedWhileAway adds a partition while all static members are away for a moment: they
-// are given their old shares when they come back, and the new partition is read all the same.
+// TestPartitionAddedWhileAway adds a partition while all static members are briefly down. They
+// regain their old assignments when they return, and the new partition is still read.
 func TestPartitionAddedWhileAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 3})
@@ -248,7 +246,7 @@ func TestPartitionAddedWhileAway(t *testing.T) {
 		time.Sleep(4 * metadataAge)
 		for p := range int32(4) {
 			if !reads(p) {
-				t.Errorf("nobody reads partition %d", p)
+				t.Errorf("partition %d is not read", p)
 			}
 		}
 	})
@@ -268,7 +266,7 @@ func TestStaleCommit(t *testing.T) {
 	if c := s.candidate(at, old, kgo.EpochOffset{Offset: 7}); c.commit.Offset != 7 {
 		t.Errorf("commit of this topic does not count: %d", c.commit.Offset)
 	}
-	s.mu.commits[at] = "somebody else's"
+	s.mu.commits[at] = "another program's"
 	if c := s.candidate(at, fresh, kgo.EpochOffset{Offset: 7}); c.commit.Offset != 7 {
 		t.Errorf("a tool's commit does not count: %d", c.commit.Offset)
 	}

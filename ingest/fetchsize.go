@@ -1,6 +1,6 @@
 package ingest
 
-// How much a fetch asks for, learnt from what earlier ones became in memory.
+// Adaptive fetch sizes, based on the decompressed size of earlier fetches.
 
 import (
 	"sync"
@@ -8,39 +8,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// fetchSize chooses how many bytes a fetch asks for, so that the fetched batches stay near a target
-// in memory.
+// fetchSize chooses how many bytes to fetch, so that the fetched batches stay near a memory target.
 //
-// The client decompresses a whole fetch before it can be polled, so what a batch becomes is known
-// only afterwards. A client begins with small fetches and learns from them. A batch that is larger
-// than what was asked for still comes, alone: without that rule of Kafka's a partition could stand
-// still.
+// The client decompresses an entire fetch before it can be polled, so a batch's size in memory is
+// known only afterwards. A new client starts with small fetches and adapts. Kafka still returns a
+// batch that exceeds the requested size, on its own; otherwise a partition could stall.
 type fetchSize struct {
-	target int64 // bytes in memory for the fetches of all brokers together
+	target int64 // bytes in memory, for the fetches of all brokers combined
 	max    int32 // bytes on the wire
 	mu     struct {
 		sync.Mutex
 		wire, memory int64          // bytes of the batches since the last adjust
 		brokers      map[int32]bool // brokers that sent them
-		// bytes in memory for each byte on the wire; it rises at once and falls slowly
+		// bytes in memory per byte on the wire; rises immediately and decays slowly
 		growth float64
-		bytes  int32    // what the next fetch asks for
-		told   [2]int32 // the last answer of adjust
+		bytes  int32    // size of the next fetch
+		told   [2]int32 // the last result of adjust
 	}
 }
 
 const (
 	fetchBytesMin   = 64 << 10
-	fetchBytesMax   = 16 << 20 // of one fetch, all partitions of a broker
-	fetchBytesFirst = 1 << 20  // of a new client
-	// of a new client with little memory; with less, a broker may serve the same few partitions
-	// again and again
+	fetchBytesMax   = 16 << 20 // per fetch, which covers all partitions of a broker
+	fetchBytesFirst = 1 << 20  // for a new client
+	// for a new client with little memory; below this, a broker may keep serving the same few
+	// partitions
 	fetchBytesFair      = 192 << 10
-	firstShare          = 8         // of the largest fetch: nobody knows yet what it becomes
+	firstShare          = 8         // divisor of the largest fetch, while the expansion is unknown
 	fetchPartitionBytes = 512 << 10 // small enough to stay in cache until it is decoded
-	// Each partition gets an equal share of a fetch, within these bounds. With more partitions it
-	// takes several fetches to serve all, and the broker sees to their turns. Smaller shares would
-	// make chunks that are too small.
+	// Each partition gets an equal share of a fetch, within these bounds. With more partitions,
+	// serving all of them takes several fetches, and the broker rotates among them. Smaller shares
+	// would yield chunks that are too small.
 	fetchPartitionsMin = 8
 	fetchPartitionsMax = 32
 	growthDecay        = 0.9
@@ -59,15 +57,15 @@ func (f *fetchSize) OnFetchBatchRead(meta kgo.BrokerMetadata, _ string, _ int32,
 	defer f.mu.Unlock()
 	f.mu.wire += int64(m.CompressedBytes)
 	f.mu.memory += int64(m.UncompressedBytes) + int64(m.NumRecords)*recordStructBytes
-	if m.CompressionType != 0 { // the buffer that it was decompressed into may be larger
-		f.mu.memory += max(0, int64(decompressRoom(m.CompressedBytes)-m.UncompressedBytes))
+	if m.CompressionType != 0 { // the decompression buffer may be larger than its content
+		f.mu.memory += max(0, int64(decompressBufferSize(m.CompressedBytes)-m.UncompressedBytes))
 	}
 	if len(f.mu.brokers) == 0 || !f.mu.brokers[meta.NodeID] {
 		f.mu.brokers[meta.NodeID] = true
 	}
 }
 
-// adjust is called after each poll. It says what the next fetches ask for, and whether that has
+// adjust is called after each poll. It returns the sizes for the next fetches, and whether they
 // changed.
 func (f *fetchSize) adjust(partitions int) (bytes, partition int32, changed bool) {
 	f.mu.Lock()

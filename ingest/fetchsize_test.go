@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestFetchSize: a client begins small, grows while fetches become what they should, and shrinks at
-// once when they do not.
+// TestFetchSize checks that fetches start small, grow while they stay within the memory target, and
+// shrink immediately when they exceed it.
 func TestFetchSize(t *testing.T) {
 	f := newFetchSize(8 << 20)
 	read := func(broker int32, wire, memory, records int) {

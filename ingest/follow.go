@@ -1,6 +1,6 @@
 package ingest
 
-// Records for which their table must change.
+// Schema evolution: records that require a change to their table.
 
 import (
 	"context"
@@ -19,7 +19,7 @@ type follower struct {
 	table  *evolve.Table
 }
 
-// newFollower returns nil if the table does not follow the records of f.
+// newFollower returns nil if schema evolution is off or f does not support it.
 func newFollower(f decode.Format) *follower {
 	o := &f.AsRow().Options
 	if lister, ok := f.(decode.FieldLister); ok && o.Evolve {
@@ -28,9 +28,9 @@ func newFollower(f decode.Format) *follower {
 	return nil
 }
 
-// row looks at a record that became the last of rows. If the table does not take all of the record,
-// the row is taken back.
-func (f *follower) row(op batch.Op, rows *batch.Builder) *refusal {
+// row checks the record that became the last of rows. If the table cannot hold all of its fields,
+// the row is removed again.
+func (f *follower) row(op batch.Op, rows *batch.Builder) *rejection {
 	if op == batch.Delete || op == batch.Truncate {
 		return nil
 	}
@@ -45,14 +45,14 @@ func (f *follower) row(op batch.Op, rows *batch.Builder) *refusal {
 	return needing(next)
 }
 
-// refused looks at a record whose value was refused. It changes the table only if a wider column
-// removes its fault.
-func (f *follower) refused(err error) *refusal {
+// rejected checks a record whose value was rejected. It changes the table only if a wider column
+// fixes the error.
+func (f *follower) rejected(err error) *rejection {
 	var bad *decode.BadRecord
 	if !errors.As(err, &bad) || bad.Reason != decode.OutOfRange && bad.Reason != decode.Inexact {
 		return nil
 	}
-	if next, _ := f.table.Next(f.format.Fields()); next != nil { // else the record's own fault is told
+	if next, _ := f.table.Next(f.format.Fields()); next != nil { // otherwise the record's own error is reported
 		if i := next.Position(bad.Column); i >= 0 && next.Columns[i].Widened == next.Version {
 			return needing(next)
 		}
@@ -60,21 +60,21 @@ func (f *follower) refused(err error) *refusal {
 	return nil
 }
 
-// needing is the outcome for a record that needs another schema. It is a dead letter only under a
-// settings version that has ended. Such a record was refused for another reason when it was first
-// read, such as a schema that the registry lacked.
-func needing(next *schema.Schema) *refusal {
+// needing returns the outcome for a record that needs another schema. It becomes a dead letter only
+// under a superseded settings version. Such a record was rejected for another reason when it was
+// first read, such as a schema missing from the registry.
+func needing(next *schema.Schema) *rejection {
 	return unknownField("the record needs columns that its settings version does not have: replay it", next)
 }
 
-func unknownField(why string, needs *schema.Schema) *refusal {
-	return &refusal{stage: "decode", code: string(decode.UnknownField), message: string(decode.UnknownField) + ": " + why, needs: needs}
+func unknownField(why string, needs *schema.Schema) *rejection {
+	return &rejection{stage: "decode", code: string(decode.UnknownField), message: string(decode.UnknownField) + ": " + why, needs: needs}
 }
 
-// tableChange is the wait for the settings version behind this one.
-func (o *Options) tableChange(version uint32, next *schema.Schema) *refusal {
+// tableChange returns an outcome that waits for the next settings version.
+func (o *Options) tableChange(version uint32, next *schema.Schema) *rejection {
 	message := fmt.Sprintf("waits for table %s to get the columns that the record needs", o.Table)
-	return &refusal{message: message, await: func(ctx context.Context) error {
+	return &rejection{message: message, await: func(ctx context.Context) error {
 		if err := o.ChangeTable(ctx, o.Name, version, next); err != nil {
 			return fmt.Errorf("%s: %w", message, err)
 		}
@@ -82,8 +82,8 @@ func (o *Options) tableChange(version uint32, next *schema.Schema) *refusal {
 	}}
 }
 
-// following is Row for a letter that may change the table. With dry the table stays as it is, and
-// the verdict is what it would be.
+// following is like Row, for a dead letter that may change the table. If dry is set, it leaves the
+// table unchanged and returns what the verdict would be.
 func (j *Judge) following(ctx context.Context, l *DeadLetter, dry bool) (Verdict, error) {
 	v, err := j.Row(ctx, l)
 	for err == nil && v.needs != nil {

@@ -1,6 +1,6 @@
 package ingest
 
-// The formats of records, by their names in the configuration.
+// The record formats, by their names in the configuration.
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 	"nyala/ingest/decode/raw"
 )
 
-// newFormat makes the decoder that the options name.
+// newFormat creates the decoder that the options select.
 func newFormat(o decode.Options) (decode.Format, error) {
 	switch o.Format {
 	case "", "json", "json-schema":
@@ -32,5 +32,5 @@ func newFormat(o decode.Options) (decode.Format, error) {
 	case "debezium-avro":
 		return debezium.NewAvro(o)
 	}
-	return nil, fmt.Errorf("ingest: format %q is of a newer release: update nyala on this node", o.Format)
+	return nil, fmt.Errorf("ingest: format %q needs a newer release: upgrade nyala on this node", o.Format)
 }

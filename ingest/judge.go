@@ -1,6 +1,6 @@
 package ingest
 
-// Judge: what a dead letter would become under the present settings.
+// Judge re-evaluates dead letters under the current settings.
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"nyala/store/schema"
 )
 
-// DeadLetter is a record as nyala.dead_letters keeps it.
+// DeadLetter is a record as stored in nyala.dead_letters.
 type DeadLetter struct {
 	Topic     string
 	Partition int32
@@ -27,57 +27,57 @@ type DeadLetter struct {
 	Headers   []byte // the column's JSON; nil: no headers
 }
 
-// Verdict is what becomes of a dead letter that is judged once more.
+// Verdict is the result of re-evaluating a dead letter.
 type Verdict struct {
-	// an entry of kind Rows with the row; nil: the letter is still refused. A second row deletes the
-	// former key of an update.
+	// an entry of kind Rows with the row; nil if the record is still rejected. For an update, a
+	// second row deletes the former key.
 	Row    []byte
 	Op     batch.Op
-	Stage  string // where it was refused
+	Stage  string // where it was rejected
 	Code   string
 	Reason string
 
-	needs *schema.Schema // as of its refusal
+	needs *schema.Schema // copied from its rejection
 }
 
-// Judge turns dead letters into rows under the present settings of their connector. Not safe for
+// Judge converts dead letters to rows under their connector's current settings. It is not safe for
 // concurrent use.
 type Judge struct {
 	options   Options
 	layout    *Layout
 	version   uint32           // settings version of the converter
-	settings  *SettingsVersion // of that version
+	settings  *SettingsVersion // the settings of that version
 	converter *converter
 	schema    *schema.Schema // schema of the rows
 	rows      *batch.Builder
 }
 
-// NewJudge makes the judge of a connector. It uses only the options for the table, the settings,
-// the registry and the router.
+// NewJudge creates a connector's Judge. It uses only the options for the table, the settings, the
+// registry and the router.
 func NewJudge(o Options) *Judge { return &Judge{options: o} }
 
-// Table is the connector's table.
+// Table returns the connector's table.
 func (j *Judge) Table() string { return j.options.Table }
 
-// Judge judges one letter. With dry it makes no range for the row. It fails if the table is missing
-// or ctx is done.
+// Judge evaluates one dead letter. If dry is set, it creates no range for the row. It fails if the
+// table is missing or ctx is done.
 func (j *Judge) Judge(ctx context.Context, l *DeadLetter, dry bool) (Verdict, error) {
 	v, err := j.following(ctx, l, dry)
 	if err != nil || v.Row == nil || j.layout.Schema.Range == nil {
 		return v, err
 	}
-	refused, err := j.ensureRange(ctx, dry)
-	if refused != nil {
-		v = refused.verdict()
+	rejected, err := j.ensureRange(ctx, dry)
+	if rejected != nil {
+		v = rejected.verdict()
 	}
 	return v, err
 }
 
-func (r *refusal) verdict() Verdict {
+func (r *rejection) verdict() Verdict {
 	return Verdict{Stage: r.stage, Code: r.code, Reason: r.message, needs: r.needs}
 }
 
-// Row is the row that a letter is, whether the table has its range or not.
+// Row converts a dead letter to its row, whether or not the table has its range.
 func (j *Judge) Row(ctx context.Context, l *DeadLetter) (Verdict, error) {
 	if err := j.prepare(); err != nil {
 		return Verdict{}, err
@@ -94,20 +94,20 @@ func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 		return Verdict{}, fmt.Errorf("ingest: dead letter of topic %s partition %d offset %d: %w", l.Topic, l.Partition, l.Offset, err)
 	}
 	j.rows.Reset()
-	op, refused, err := j.converter.convertWaiting(ctx, r, j.rows)
+	op, rejected, err := j.converter.convertWaiting(ctx, r, j.rows)
 	if err != nil {
 		return Verdict{}, err
 	}
-	if former := j.converter.convertFormer(r, refused, j.rows); refused != nil && !former {
-		return refused.verdict(), nil
-	} else if refused != nil {
-		op = batch.Delete // the new row is left out
+	if former := j.converter.convertFormer(r, rejected, j.rows); rejected != nil && !former {
+		return rejected.verdict(), nil
+	} else if rejected != nil {
+		op = batch.Delete // the new row is skipped
 	}
 	view := j.rows.View()
 	return Verdict{Op: op, Row: batch.AppendRows(nil, &view, batch.Header{SchemaVersion: j.schema.Version})}, nil
 }
 
-// prepare takes the table's present layout and the newest settings, and makes a new converter if
+// prepare loads the table's current layout and the newest settings, and recreates the converter if
 // they changed.
 func (j *Judge) prepare() error {
 	l, err := j.options.Router.Layout(j.options.Table)
@@ -128,7 +128,7 @@ func (j *Judge) prepare() error {
 	return nil
 }
 
-// use makes the converter for rows of a schema.
+// use creates the converter for a schema.
 func (j *Judge) use(s *schema.Schema) error {
 	c, err := j.settings.converter(s, j.options.Kafka.Registry)
 	if err == nil {
@@ -137,8 +137,9 @@ func (j *Judge) use(s *schema.Schema) error {
 	return err
 }
 
-// ensureRange makes the row's range if there is none. With dry it only looks whether it was dropped.
-func (j *Judge) ensureRange(ctx context.Context, dry bool) (*refusal, error) {
+// ensureRange creates the row's range if it is missing. If dry is set, it only checks whether the
+// range was dropped.
+func (j *Judge) ensureRange(ctx context.Context, dry bool) (*rejection, error) {
 	column := j.rows.View().Columns[j.layout.Schema.Range.Column]
 	v := column.Int(0)
 	if dry && v >= j.layout.Floor {
@@ -148,12 +149,12 @@ func (j *Judge) ensureRange(ctx context.Context, dry bool) (*refusal, error) {
 	if errors.Is(err, ErrRangeDropped) {
 		return &rangeDropped, nil
 	} else if errors.Is(err, ErrRangeRefused) {
-		return &rangeRefused, nil
+		return &rangeRejected, nil
 	}
 	return nil, err
 }
 
-// parseHeaders reads what headersJSON wrote.
+// parseHeaders is the inverse of headersJSON.
 func parseHeaders(text []byte) ([]kgo.RecordHeader, error) {
 	if text == nil {
 		return nil, nil
@@ -169,16 +170,16 @@ func parseHeaders(text []byte) ([]kgo.RecordHeader, error) {
 	return out, nil
 }
 
-// Claim is a verdict that was written down. The letter becomes this row, whatever is configured
-// later.
+// Claim is a stored verdict. The dead letter becomes this row, regardless of later configuration
+// changes.
 type Claim struct {
-	Source   offsets.Source // the run that claimed it
-	Sequence int64          // the row's offset in it
+	Source   offsets.Source // the replay that claimed it
+	Sequence int64          // the row's offset in that replay
 	Op       batch.Op
 	Row      []byte
 }
 
-// ErrClaim is the error of a claim that does not fit its table.
+// ErrClaim is returned for a claim that does not fit its table.
 var ErrClaim = errors.New("claim does not fit")
 
 // chunkOfClaims collects the rows of claims.
@@ -210,11 +211,11 @@ func chunkOfClaims(l *Layout, claims []Claim) (*chunk, error) {
 	return c, nil
 }
 
-// alignedCopy copies b to an address that is a multiple of 8, as entries need.
+// alignedCopy copies b to an 8-byte aligned address, as entries require.
 func alignedCopy(b []byte) []byte { return append(make([]byte, 0, max(len(b), 8)), b...) }
 
-// appendRow appends the row and matches columns by id. A column that the table got later has its
-// default, and one that it has lost is left out.
+// appendRow appends the row, matching columns by id. A column that was added later gets its
+// default, and a dropped column is ignored.
 func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, row int, op batch.Op) error {
 	for i, want := range l.Schema.Columns {
 		k := &rows.Columns[i]
@@ -237,7 +238,7 @@ func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, row int, op ba
 		case want.Nullable || op == batch.Delete:
 			k.AppendNull()
 		default:
-			return fmt.Errorf("the row has no value for column %s, which the table got later and which must have one", want.Name)
+			return fmt.Errorf("the row has no value for the required column %s, which was added later", want.Name)
 		}
 	}
 	return nil

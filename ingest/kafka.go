@@ -1,6 +1,6 @@
 package ingest
 
-// The client's settings: TLS, SASL, dialing, and the hooks.
+// Kafka client configuration: TLS, SASL, dialing and hooks.
 
 import (
 	"context"
@@ -16,18 +16,18 @@ import (
 )
 
 const (
-	// fetchWait is how long a broker holds a fetch that has no record. Kafka answers as soon as
-	// there is one, but a partition that is resumed joins only the next fetch. A longer wait would
-	// hold it up while the broker's other partitions are quiet.
+	// fetchWait is how long a broker holds a fetch that has no records. Kafka responds as soon as
+	// there is one, but a resumed partition joins only the next fetch. A longer wait would delay it
+	// while the broker's other partitions are idle.
 	fetchWait = 200 * time.Millisecond
-	// remoteWait is the same for brokers that read from tiered storage, which may give up when the
-	// wait is over.
+	// remoteWait replaces fetchWait for brokers that read from tiered storage, which may abort the
+	// read when the wait expires.
 	remoteWait     = 5 * time.Second
-	rebalanceSlack = 10 * time.Second // for joining again, besides draining and publishing
+	rebalanceSlack = 10 * time.Second // time to rejoin, in addition to draining and publishing
 	metadataAge    = time.Minute      // how soon new topics and partitions are found
 )
 
-// clientOptions are the options of every client: how to reach the brokers.
+// clientOptions returns the connection options that all clients share.
 func (k Kafka) clientOptions() []kgo.Opt {
 	opts := []kgo.Opt{kgo.SeedBrokers(k.Brokers...), kgo.ClientID(k.ClientID), kgo.DisableClientMetrics()}
 	if k.Dial != nil || k.TLS != nil {
@@ -44,7 +44,7 @@ func (k Kafka) clientOptions() []kgo.Opt {
 	return opts
 }
 
-// dialer connects as Dial says, or in the usual way, and puts TLS on top.
+// dialer connects with Dial or the default dialer, and adds TLS.
 func (k Kafka) dialer() func(context.Context, string, string) (net.Conn, error) {
 	dial := k.Dial
 	if dial == nil {
@@ -74,7 +74,7 @@ func (k Kafka) dialer() func(context.Context, string, string) (net.Conn, error) 
 	}
 }
 
-// newClient makes the client that is the session's member of the group.
+// newClient creates the session's group member.
 func (s *session) newClient() (*kgo.Client, error) {
 	o := s.options
 	pool := newRecordPool(o.SessionBytes / recordPoolShare)
@@ -127,7 +127,7 @@ func (c *Connector) fetchWait() time.Duration {
 	return fetchWait
 }
 
-// brokerHook tells the connector's status about connections.
+// brokerHook reports connection attempts to the connector's status.
 type brokerHook struct{ connector *Connector }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.

@@ -1,7 +1,7 @@
 package ingest
 
-// A watch over partitions that are behind: records that fetches do not bring, and deletes that
-// Kafka forgets before they are read.
+// Monitoring of lagging partitions: fetches that return nothing, and tombstones that Kafka removes
+// before they are read.
 
 import (
 	"context"
@@ -16,19 +16,19 @@ import (
 	"nyala/internal/wait"
 )
 
-// laggingPartitions looks every 30 seconds whether fetches bring the records of partitions that are
-// behind, and whether Kafka may delete what they have not read.
+// laggingPartitions checks every 30 seconds whether fetches return the records of lagging
+// partitions, and whether Kafka may delete records that they have not read.
 type laggingPartitions struct {
 	*session
 	admin *kadm.Client
-	// next offset of each owner that had nothing to do at the last look
+	// next offset of each owner that was idle at the last check
 	idleAt         map[*owner]int64
 	deletesKept    map[string]keeps // by topic
-	askedRetention time.Time        // when deletesKept was asked for
+	askedRetention time.Time        // when deletesKept was last requested
 }
 
-// keeps is how long a compacted topic keeps a delete. It is 0 if the topic is not compacted, or its
-// settings may not be read.
+// keeps is how long a compacted topic retains a tombstone. It is 0 if the topic is not compacted or
+// its configuration is not readable.
 type keeps time.Duration
 
 const (
@@ -36,23 +36,23 @@ const (
 	retentionAskEvery = 10 * time.Minute
 )
 
-// watchLagging ends with pollCtx. close waits for it.
+// watchLagging exits when pollCtx is done. close waits for it.
 func (s *session) watchLagging() {
 	w := &laggingPartitions{session: s, admin: kadm.NewClient(s.client)}
 	for wait.Sleep(s.pollCtx, laggingLookEvery) {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
 		if w.fetchesBringNothing(ctx) {
 			s.connector.longFetchWait.Store(true)
-			s.fail(fmt.Errorf("ingest: fetches bring no records although there are some, as when a broker reads from tiered storage: from now on each waits up to %s", remoteWait))
+			s.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: raising the fetch wait to %s", remoteWait))
 		}
 		w.warnOfMissedDeletes(ctx)
 		cancel()
 	}
 }
 
-// fetchesBringNothing tells whether a partition has records although fetches brought none between
-// two looks. Before Kafka 3.9 a broker that reads from tiered storage gives up when the fetch's
-// wait is over, and begins anew with the next one.
+// fetchesBringNothing reports whether a partition has records although no fetch returned any
+// between two checks. Before Kafka 3.9, a broker aborts a read from tiered storage when the fetch
+// wait expires, and starts over with the next fetch.
 func (w *laggingPartitions) fetchesBringNothing(ctx context.Context) bool {
 	before := w.idleAt
 	w.idleAt = map[*owner]int64{}
@@ -84,48 +84,51 @@ func (w *laggingPartitions) fetchesBringNothing(ctx context.Context) bool {
 	})
 }
 
-// idleAt is the next offset to come from Kafka. idle says that the owner waits for nothing else.
+// idleAt returns the next offset expected from Kafka, and whether the owner is waiting for nothing
+// else.
 func (o *owner) idleAt() (int64, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.mu.nextFromKafka, o.mu.state == Running && o.mu.queued == 0 && !o.mu.paused && !o.mu.offsetLookup && !o.mu.draining && o.mu.reason == ""
 }
 
-// warnOfMissedDeletes warns of partitions that may never see a delete. A compacted topic removes a
-// delete some time after it was written. A reader that comes later keeps the deleted row for ever.
+// warnOfMissedDeletes warns about partitions that may miss a delete. A compacted topic removes a
+// tombstone some time after it was written, and a consumer that arrives later keeps the deleted row
+// permanently.
 func (w *laggingPartitions) warnOfMissedDeletes(ctx context.Context) {
 	d, err := w.options.settingsVersions()
 	if err != nil || !d.Each[len(d.Each)-1].Settings.Changes {
 		return
 	}
 	owners := w.all()
-	w.askRetention(ctx, owners)
+	w.refreshRetention(ctx, owners)
 	now := time.Now()
 	for _, o := range owners {
 		w.connector.notice(subject{"deletes may be missed", topicPartition{o.topic, o.source.Partition}}, o.missesDeletes(time.Duration(w.deletesKept[o.topic]), now))
 	}
 }
 
-// missesDeletes warns if a partition is behind by more than half of the time for which its topic
-// keeps deletes.
+// missesDeletes returns a warning if a partition lags by more than half of its topic's tombstone
+// retention.
 func (o *owner) missesDeletes(keeps time.Duration, now time.Time) string {
 	behind := time.Duration(o.status(now).LagSeconds * float64(time.Second))
-	if !o.readingSince.IsZero() { // this cluster has no rows from before then
+	if !o.readingSince.IsZero() { // this cluster has no older rows
 		behind = min(behind, now.Sub(o.readingSince))
 	}
 	if keeps <= 0 || behind <= keeps/2 {
 		return ""
 	}
-	what := "it must catch up before that, or rows stay that were deleted"
+	what := "it must catch up before then, or deleted rows will remain"
 	if behind > keeps {
-		what = "rows may stay that were deleted"
+		what = "deleted rows may remain"
 	}
 	return fmt.Sprintf("%s/%d is %s behind, and this compacted topic keeps deletes for %s only (delete.retention.ms): %s",
 		o.topic, o.source.Partition, behind.Round(time.Hour), keeps, what)
 }
 
-// askRetention asks how long the topics keep deletes. If that may not be read, there is no warning.
-func (w *laggingPartitions) askRetention(ctx context.Context, owners []*owner) {
+// refreshRetention requests the topics' tombstone retention. If it is not readable, there is no
+// warning.
+func (w *laggingPartitions) refreshRetention(ctx context.Context, owners []*owner) {
 	if time.Since(w.askedRetention) < retentionAskEvery {
 		return
 	}
@@ -140,7 +143,7 @@ func (w *laggingPartitions) askRetention(ctx context.Context, owners []*owner) {
 	}
 	all, err := w.admin.DescribeTopicConfigs(ctx, topics...)
 	if err != nil {
-		w.options.Logger.Debug("settings of topics not read", "error", err)
+		w.options.Logger.Debug("cannot read topic configuration", "error", err)
 		return
 	}
 	w.askedRetention, w.deletesKept = time.Now(), map[string]keeps{}
@@ -152,7 +155,7 @@ func (w *laggingPartitions) askRetention(ctx context.Context, owners []*owner) {
 	}
 }
 
-// maxKept is as good as for ever, and fits a Duration.
+// maxKept is effectively infinite, and fits a Duration.
 const maxKept = 100 * 365 * 24 * time.Hour
 
 func configOf(t kadm.ResourceConfig, key string) string {

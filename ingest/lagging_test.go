@@ -14,8 +14,8 @@ import (
 	"nyala/offsets"
 )
 
-// TestMissedDeletes has a consumer of a compacted topic that is behind by more than half of the
-// time for which deletes are kept.
+// TestMissedDeletes lets a consumer of a compacted topic lag by more than half of the tombstone
+// retention.
 func TestMissedDeletes(t *testing.T) {
 	for name, c := range map[string]struct {
 		policy  string
@@ -26,10 +26,10 @@ func TestMissedDeletes(t *testing.T) {
 	}{
 		"in time":         {"compact", true, 11 * time.Hour, false, ""},
 		"soon":            {"compact", true, 13 * time.Hour, false, "app/0 is 13h0m0s behind, and this compacted topic keeps deletes for 24h0m0s only (delete.retention.ms): it must catch up"},
-		"too late":        {"compact,delete", true, 30 * time.Hour, false, "app/0 is 30h0m0s behind, and this compacted topic keeps deletes for 24h0m0s only (delete.retention.ms): rows may stay"},
+		"too late":        {"compact,delete", true, 30 * time.Hour, false, "app/0 is 30h0m0s behind, and this compacted topic keeps deletes for 24h0m0s only (delete.retention.ms): deleted rows may remain"},
 		"not compacted":   {"delete", true, 30 * time.Hour, false, ""},
 		"deletes nothing": {"compact", false, 30 * time.Hour, false, ""},
-		"may not ask":     {"compact", true, 30 * time.Hour, true, ""},
+		"not authorized":  {"compact", true, 30 * time.Hour, true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestMissedDeletes(t *testing.T) {
 				if c.hidden {
 					w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 				}
-				w.setWrite(func(uint64, int) writeFault { return writeFails }) // it stays behind
+				w.setWrite(func(uint64, int) writeFault { return writeFails }) // it keeps lagging
 				n = w.connector(changes)
 				time.Sleep(2 * laggingLookEvery)
 				if got := n.Status().Reason; !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
@@ -57,21 +57,21 @@ func TestMissedDeletes(t *testing.T) {
 				w.checkpointed(map[int32]int64{0: 2})
 				time.Sleep(2 * laggingLookEvery)
 				if got := n.Status().Reason; got != "" {
-					t.Errorf("behind no more, and yet: %q", got)
+					t.Errorf("no longer lagging, but got %q", got)
 				}
 			})
 		})
 	}
 }
 
-// TestFirstLoad reads old records of a compacted topic for the first time: there is no row that a
-// delete could be missing for.
+// TestFirstLoad reads old records of a compacted topic for the first time, so no stored row can
+// miss a delete.
 func TestFirstLoad(t *testing.T) {
 	now := time.Now()
 	o := newOwner(&session{connector: &Connector{}, options: &Options{}, ctx: t.Context()}, offsets.Source{}, "app", 0, 0)
 	o.mu.high, o.mu.newest = 10, now.AddDate(0, 0, -100).UnixMilli()
 	if o.missesDeletes(24*time.Hour, now) == "" {
-		t.Error("there is no warning of an owner that is 100 days behind")
+		t.Error("no warning for an owner that is 100 days behind")
 	}
 	if o.readingSince = now.Add(-time.Hour); o.missesDeletes(24*time.Hour, now) != "" {
 		t.Error("there is a warning after the first hour")

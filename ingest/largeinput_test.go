@@ -23,7 +23,7 @@ import (
 	"nyala/store/schema"
 )
 
-// largeTopics is a world whose brokers take messages of 64 MiB.
+// largeTopics returns a world whose brokers accept messages of 64 MiB.
 func largeTopics(t *testing.T, partitions int32) *world {
 	return newWorld(t, map[string]int32{"app": partitions, "letters": 1}, kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(64 << 20)}))
 }
@@ -51,8 +51,8 @@ func largeEvent(id, size int) []byte {
 	return text
 }
 
-// TestLargeRecords has records of 20 MiB, which are rows; garbage of 20 MiB, which is kept in a
-// dead letter; and records and rows beyond the limit, whose letters say so and keep nothing.
+// TestLargeRecords sends records of 20 MiB, which become rows; garbage of 20 MiB, which a dead
+// letter keeps; and records and rows over the limit, whose dead letters have only the reason.
 func TestLargeRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := largeTopics(t, 1)
@@ -78,18 +78,18 @@ func TestLargeRecords(t *testing.T) {
 			2: "bad_syntax: ", 3: fmt.Sprintf("too_large: got a record of %d bytes, want at most %d", recordBytesMax+1, recordBytesMax), 5: "too_large: got a record of ",
 		} {
 			if !strings.HasPrefix(letters[at], want) {
-				t.Errorf("letter %d: got %.100q, want %q", at, letters[at], want)
+				t.Errorf("dead letter %d: got %.100q, want %q", at, letters[at], want)
 			}
 		}
 		for _, r := range w.rows(schema.DeadLettersTable) {
 			if large := len(r) > 20<<20; large != strings.Contains(r, "bad_syntax") {
-				t.Errorf("a letter of %d bytes: %.100q", len(r), r[:min(len(r), 100)])
+				t.Errorf("a dead letter of %d bytes: %.100q", len(r), r[:min(len(r), 100)])
 			}
 		}
 		n.stop()
 		w.produceLarge(kgo.NoCompression(), &kgo.Record{Topic: "app", Key: key, Value: []byte(`{"id":1}`)})
 		w.connector(func(o *Options) { o.Table, o.Add = "twice", map[string]string{"a": "key", "b": "key"} })
-		w.await("a letter of a row that is too large", func() bool { return strings.HasPrefix(w.letters()[8], "too_large: got a row of ") })
+		w.await("the dead letter of a row that is too large", func() bool { return strings.HasPrefix(w.letters()[8], "too_large: got a row of ") })
 		w.noProblems()
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -109,14 +109,14 @@ func twiceTable() *schema.Schema {
 	return s
 }
 
-// codecs lacks zstd, whose decoders are closed by a finalizer outside of the bubble: TestInflater
-// has it.
+// codecs omits zstd, whose decoders are closed by a finalizer outside the bubble.
+// TestDecompressionIsBounded covers it.
 var codecs = map[string]kgo.CompressionCodec{
 	"gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(),
 }
 
-// TestDecompressionBomb has a batch that becomes too large: it is a gap, and the partition goes on;
-// or the partition stops, by the policy. No more than the limit is ever decompressed of it.
+// TestDecompressionBomb sends a batch that expands too much. Depending on the policy, it becomes a
+// gap or the partition stops. No more than the limit is ever decompressed.
 func TestDecompressionBomb(t *testing.T) {
 	for name, codec := range codecs {
 		t.Run(name, func(t *testing.T) {
@@ -127,7 +127,7 @@ func TestDecompressionBomb(t *testing.T) {
 				w.produce("app", 0, 4, 2)
 				failing := w.connector(func(o *Options) { o.BadRecords = BadRecordFail })
 				w.await("a failed partition", func() bool { p := failing.partition(0); return p != nil && p.State == Failed })
-				if r := failing.partition(0).Reason; !strings.HasPrefix(r, "batch_too_large: the batch of offsets 3 to 3 becomes more than 64 MiB") {
+				if r := failing.partition(0).Reason; !strings.HasPrefix(r, "batch_too_large: the batch of offsets 3 to 3 decompresses to more than 64 MiB") {
 					t.Errorf("reason: %s", r)
 				}
 				w.checkpointed(map[int32]int64{0: 3})
@@ -147,9 +147,10 @@ func TestDecompressionBomb(t *testing.T) {
 	}
 }
 
-// TestInflater decompresses batches up to the limit and refuses larger ones, whatever the codec,
-// without making them first; and puts off what comes after enough.
-func TestInflater(t *testing.T) {
+// TestDecompressionIsBounded checks, for every codec, that batches up to the limit are
+// decompressed, that larger ones are rejected without being allocated, and that batches beyond a
+// poll's limit are deferred.
+func TestDecompressionIsBounded(t *testing.T) {
 	f, err := newBoundedDecompressor(newRecordPool(1<<20), 1000)
 	if err != nil {
 		t.Fatal(err)
@@ -173,11 +174,11 @@ func TestInflater(t *testing.T) {
 			if size > batchBytesMax && !errors.Is(err, kgo.ErrMaxDecompress) || size <= batchBytesMax && (err != nil || len(out) != size) {
 				t.Errorf("%s: %d bytes became %d, %v", name, size, len(out), err)
 			}
-			// of a codec that is used for the first time: lz4 has two blocks of 4 MiB, and is tried
-			// with small buffers
-			const own = 16<<20 + 2*lz4RoomMax
+			// the cost of a codec's first use: lz4 has two blocks of 4 MiB, and is tried with small
+			// buffers
+			const own = 16<<20 + 2*lz4BufferMax
 			if made := after.TotalAlloc - before.TotalAlloc; made > 8*batchBytesMax+own {
-				t.Errorf("%s: %d bytes were made of a batch of %d", name, made, size)
+				t.Errorf("%s: %d bytes were allocated for a batch of %d", name, made, size)
 			}
 			if size == batchBytesMax {
 				if _, err := f.Decompress(small, kind); !errors.Is(err, errFetchFull) {
@@ -188,8 +189,8 @@ func TestInflater(t *testing.T) {
 	}
 }
 
-// TestManyBombs has batches that each become just less than too much, and one fetch could bring all
-// of them.
+// TestManyBombs sends batches that each expand to just below the limit, and that one fetch could
+// return together.
 func TestManyBombs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const each, rounds, partitions = 8 << 20, 4, 6
@@ -217,8 +218,8 @@ func TestManyBombs(t *testing.T) {
 	})
 }
 
-// TestBrokenBatch has a batch that cannot be decompressed. The partition stands still and says so,
-// without asking for it in a hot loop; others go on.
+// TestBrokenBatch sends a batch that cannot be decompressed. The partition stalls and reports it,
+// without refetching in a hot loop. The others continue.
 func TestBrokenBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
@@ -230,7 +231,7 @@ func TestBrokenBatch(t *testing.T) {
 		n := w.connector()
 		w.await("the other partition", func() bool { return w.checkpoint(1) == 3 })
 		w.await("a reason", func() bool {
-			return strings.HasPrefix(n.partition(0).Reason, "fetching from offset 3 on fails: unable to decompress batch")
+			return strings.HasPrefix(n.partition(0).Reason, "cannot fetch from offset 3: unable to decompress batch")
 		})
 		time.Sleep(time.Minute)
 		if p := n.partition(0); p.State != Running || p.Watermark != 3 {
@@ -243,7 +244,7 @@ func TestBrokenBatch(t *testing.T) {
 	})
 }
 
-// produceBroken appends a batch to partition 0 whose records are no gzip, with a right checksum.
+// produceBroken appends to partition 0 a batch that has a valid checksum but is not valid gzip.
 func (w *world) produceBroken() {
 	w.t.Helper()
 	b := kmsg.RecordBatch{Magic: 2, Attributes: 1, NumRecords: 1, PartitionLeaderEpoch: -1, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, Records: []byte("garbage")}

@@ -1,26 +1,26 @@
 package ingest
 
-// Records that come after their range was dropped.
+// Records that arrive after their range was dropped.
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// rangeDropped is why a row is refused that came after its range was dropped.
-var rangeDropped = refusal{stage: "route", code: "range_dropped", message: "range_dropped: the table no longer keeps rows of this range (retain)"}
+// rangeDropped is the rejection of a row that arrived after its range was dropped.
+var rangeDropped = rejection{stage: "route", code: "range_dropped", message: "range_dropped: the table no longer keeps rows of this range (retain)"}
 
-// lateRecords are some late records of one chunk.
+// lateRecords counts the late records of one chunk.
 type lateRecords struct {
 	next    int64 // the end of the chunk
 	records int
 }
 
-// decideLate decides about the rows of c whose range is below the table's floor. Their settings say
-// whether they become dead letters, or are only counted.
+// decideLate handles the rows of c whose range is below the table's floor. Their settings determine
+// whether they become dead letters or are only counted.
 //
-// Below the checkpoint all is decided: such a record was a row before its range was dropped, or was
-// late before. An owner that began at an older checkpoint passes on, because a dead letter of a
-// record that was a row would be a second trace of it. A range is dropped only when the checkpoints
-// are past all of its rows. So the checkpoint must come from a catalog that shows the floor: the
-// router has shown it, and the checkpoint is read afterwards.
+// Every record below the checkpoint is already decided: it became a row before its range was
+// dropped, or it was late before. An owner that started at an older checkpoint skips it, because a
+// dead letter for a record that was a row would be a duplicate. A range is dropped only after the
+// checkpoints have passed all its rows. The checkpoint must therefore come from a catalog that has
+// the floor, which holds because it is read after the router returned that floor.
 func (w *worker) decideLate(c *chunk, records []*kgo.Record, late []uint32) {
 	if len(late) == 0 {
 		return
@@ -42,8 +42,8 @@ func (w *worker) decideLate(c *chunk, records []*kgo.Record, late []uint32) {
 	}
 }
 
-// countLateLocked counts the late records that the checkpoint has passed. Until then another owner
-// may decide about them again, and it would count them, too.
+// countLateLocked counts the late records that the checkpoint has passed. Before that, another
+// owner may decide and count them again.
 func (o *owner) countLateLocked() {
 	left := o.mu.late[:0]
 	for _, l := range o.mu.late {

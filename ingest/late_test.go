@@ -11,7 +11,7 @@ import (
 	"nyala/store/schema"
 )
 
-// dropRanges does what retention does: the ranges below are gone, and never come back.
+// dropRanges simulates retention: it permanently drops the ranges below a value.
 func (w *world) dropRanges(below int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -23,14 +23,14 @@ func (w *world) dropRanges(below int64) {
 	w.mu.layouts["events"] = &l
 }
 
-// checkpointOf is the node's own view of the checkpoints, as Options.Checkpoint gives it.
+// checkpointOf implements Options.Checkpoint with the node's own view of the checkpoints.
 func (w *world) checkpointOf(s offsets.Source) (int64, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.mu.checkpoints.Get(s)
 }
 
-// lateWorld has a table of which the first 300 ids are no longer kept.
+// lateWorld has a table whose first 300 ids are past retention.
 func lateWorld(t *testing.T) *world {
 	w := newWorld(t, map[string]int32{"app": 1})
 	w.addTable("events", rangeTable(), 0, 0)
@@ -38,7 +38,7 @@ func lateWorld(t *testing.T) *world {
 	return w
 }
 
-// lateIDs are the ids of n records, less those that are late in a lateWorld.
+// lateIDs returns the ids of n records, without those that are late in a lateWorld.
 func lateIDs(n int) map[int32][]int {
 	want := ids(n)
 	for i := range min(n, 300) {
@@ -47,7 +47,7 @@ func lateIDs(n int) map[int32][]int {
 	return map[int32][]int{0: want}
 }
 
-// notedOf is how far the dead letters' tablets know that records of a connector were decided.
+// notedOf returns the connector's progress as recorded by the dead letter tablets.
 func (w *world) notedOf(connector string) (next int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -61,9 +61,9 @@ func (w *world) notedOf(connector string) (next int64) {
 	return next
 }
 
-// TestLate reads records whose ranges were dropped before they came. They make no ranges. The
-// settings say whether they leave dead letters or a count.
-func TestLate(t *testing.T) {
+// TestLateRecordsCreateNoRanges reads records whose ranges were dropped before they arrived.
+// Depending on the settings, they become dead letters or are counted.
+func TestLateRecordsCreateNoRanges(t *testing.T) {
 	for _, letters := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := lateWorld(t)
@@ -74,27 +74,27 @@ func TestLate(t *testing.T) {
 			if l, _ := w.Layout("events"); len(l.Ranges) != 7 {
 				t.Errorf("%d ranges, want 7", len(l.Ranges))
 			}
-			late, refused := 300, 0
+			late, rejected := 300, 0
 			if letters {
-				late, refused = 0, 300
+				late, rejected = 0, 300
 			}
 			got := n.Status().Counters
-			if got.Late != int64(late) || got.DeadLetters[Letter{"route", "range_dropped"}] != int64(refused) {
-				t.Errorf("letters %v: got %+v", letters, got)
+			if got.Late != int64(late) || got.DeadLetters[Letter{"route", "range_dropped"}] != int64(rejected) {
+				t.Errorf("dead letters %v: got %+v", letters, got)
 			}
 			rows := w.rows(schema.DeadLettersTable)
-			if len(rows) != refused || refused > 0 && !strings.Contains(rows[0], "|route|range_dropped: ") {
-				t.Errorf("letters %v: got %d dead letters: %.300q", letters, len(rows), rows)
+			if len(rows) != rejected || rejected > 0 && !strings.Contains(rows[0], "|route|range_dropped: ") {
+				t.Errorf("LateLetters %v: got %d dead letters: %.300q", letters, len(rows), rows)
 			}
 			if next := w.notedOf("app"); next < 300 {
-				t.Errorf("letters %v: the dead letters' tablets know of records below %d, so new settings may decide about late ones again", letters, next)
+				t.Errorf("LateLetters %v: the dead letter tablets have recorded progress only up to %d, so new settings may decide late records again", letters, next)
 			}
 		})
 	}
 }
 
-// TestLateBelowCheckpoint has an owner that begins at an old checkpoint, after the rows behind it
-// were dropped. Their records were rows: they are neither dead letters nor late.
+// TestLateBelowCheckpoint starts an owner at an old checkpoint, once the rows after it have been
+// dropped. Their records were rows, so they are neither dead letters nor late.
 func TestLateBelowCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -120,8 +120,8 @@ func TestLateBelowCheckpoint(t *testing.T) {
 	})
 }
 
-// TestLateCountedOnce has owners that begin again, and a node that dies before its checkpoint has
-// passed the late records. Each of them is counted once, by the owner whose checkpoint passes it.
+// TestLateCountedOnce restarts owners, and kills a node before its checkpoint has passed the late
+// records. Each is counted once, by the owner whose checkpoint passes it.
 func TestLateCountedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := lateWorld(t)

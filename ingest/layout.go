@@ -1,6 +1,6 @@
 package ingest
 
-// The way from a row to its tablet: range and hash bucket.
+// Routing a row to its tablet by range and hash bucket.
 
 import (
 	"context"
@@ -14,13 +14,13 @@ import (
 	"nyala/store/schema"
 )
 
-// Layout says which tablets a table has at some moment.
+// Layout is a snapshot of a table's tablets.
 type Layout struct {
 	Schema *schema.Schema
 	Ranges []RangeTablets
-	Floor  int64 // retention has dropped all ranges below
-	// Closing is the span [Low, High) of ranges that retention is about to drop. A row for one of them
-	// asks EnsureRange, which waits for the drop.
+	Floor  int64 // retention has dropped all ranges below this value
+	// Closing is the span [Low, High) of ranges that retention is about to drop. Routing a row to
+	// one of them calls EnsureRange, which waits for the drop.
 	Closing struct{ Low, High int64 }
 }
 
@@ -31,12 +31,12 @@ type RangeTablets struct {
 	Tablets   []uint64
 }
 
-// sameSchema compares two schemas of one table. A catalog may hand out a copy each time.
+// sameSchema compares two schemas of one table. A catalog may return a copy each time.
 func sameSchema(a, b *schema.Schema) bool {
 	return a == b || a.Version == b.Version && reflect.DeepEqual(a, b)
 }
 
-// find is the position of v's range, or -1. Ranges are in ascending order.
+// find returns the index of v's range, or -1. Ranges are in ascending order.
 func (l *Layout) find(v int64) int {
 	i, _ := slices.BinarySearchFunc(l.Ranges, v, func(r RangeTablets, v int64) int {
 		if r.High <= v && r.High != math.MaxInt64 {
@@ -50,23 +50,23 @@ func (l *Layout) find(v int64) int {
 	return -1
 }
 
-// slot is the rows of a chunk that belong to one tablet.
+// slot lists the rows of a chunk that belong to one tablet.
 type slot struct {
 	tablet uint64
 	rows   []uint32
 }
 
-// unplaced are the positions of rows that the table has no tablet for, in order.
+// unplaced holds the indexes of rows that have no tablet, in order.
 type unplaced struct {
-	refused []uint32 // their range was never made, and never will be
-	late    []uint32 // their range is below the floor
+	rejected []uint32 // their range does not exist and will never be created
+	late     []uint32 // their range is below the floor
 }
 
-// route sorts the rows of a chunk by tablet into c.slots. It leaves out rows whose range the table
-// does not take, and returns them. It fails only if ctx is done.
+// route groups a chunk's rows by tablet into c.slots, and returns the rows whose range the table
+// does not accept. It fails only if ctx is done.
 //
-// Consecutive rows mostly have the same range, so the slots of the present range are found by
-// bucket. A map from tablet to slot would be looked up once a row.
+// Consecutive rows usually share a range, so the current range's slots are indexed by bucket. A map
+// from tablet to slot would cost a lookup per row.
 func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (out unplaced, err error) {
 	n := c.view.Rows
 	c.hashes = slices.Grow(c.hashes[:0], n)[:n]
@@ -76,7 +76,7 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 	if rg := l.Schema.Range; rg != nil {
 		column = &c.view.Columns[rg.Column]
 	}
-	var at *RangeTablets // the present range
+	var at *RangeTablets // the current range
 	var place []int32    // bucket -> slot, or -1
 	for i := range n {
 		v := int64(0)
@@ -88,7 +88,7 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 				out.late = append(out.late, uint32(i))
 				continue
 			} else if errors.Is(err, ErrRangeRefused) {
-				out.refused = append(out.refused, uint32(i))
+				out.rejected = append(out.rejected, uint32(i))
 				continue
 			} else if err != nil {
 				return unplaced{}, err
@@ -121,7 +121,7 @@ func (c *chunk) slotOf(tablet uint64) int32 {
 	return -1
 }
 
-// addSlot reuses the memory of a slot from an earlier use.
+// addSlot appends a slot, reusing earlier memory.
 func (c *chunk) addSlot(tablet uint64) int32 {
 	n := len(c.slots)
 	if n < cap(c.slots) {
@@ -134,7 +134,7 @@ func (c *chunk) addSlot(tablet uint64) int32 {
 	return int32(n)
 }
 
-// ensure finds the range of v, or makes it. It returns the layout that has it or, with
+// ensure finds or creates the range of v. It returns a layout that has the range or, with
 // ErrRangeDropped, one whose floor is above v.
 func ensure(ctx context.Context, r Router, table string, l *Layout, v int64) (*Layout, *RangeTablets, error) {
 	if i := l.find(v); i >= 0 && (v < l.Closing.Low || v >= l.Closing.High) {

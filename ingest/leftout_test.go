@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A segment says that its tablet has got all rows since the segment before. So an owner that left
-// records out must send nothing more: the next owner's rows would be dropped as seen.
+// A segment asserts that its tablet has received all rows since the previous segment. So an owner
+// that dropped records must send nothing more: the next owner's rows would be discarded as
+// duplicates.
 
-// endSession cancels the session's context before its owners know, as a node does that fails.
+// endSession cancels the session's context before its owners are stopped, as on a failing node.
 func (n *node) endSession() {
 	n.Connector.mu.Lock()
 	defer n.Connector.mu.Unlock()
@@ -23,7 +24,7 @@ func (n *node) endSession() {
 	}
 }
 
-// produceEach produces records of some ids, each for a poll of its own.
+// produceEach produces a record for each id, each in its own poll.
 func (w *world) produceEach(ids []int) {
 	for _, id := range ids {
 		w.produce("app", 0, id, 1)
@@ -78,7 +79,7 @@ func TestSessionEndsWhileMemoryIsAwaited(t *testing.T) {
 	})
 }
 
-// acquireAtOnce does not look at the context, for it need not wait.
+// acquireAtOnce ignores the context, because it never waits.
 func (w *world) acquireAtOnce(_ context.Context, n int64) error {
 	return w.acquire(context.Background(), n)
 }

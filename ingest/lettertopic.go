@@ -1,6 +1,6 @@
 package ingest
 
-// Producing dead letters to the dead letter topic, and what that topic refuses.
+// Producing to the dead letter topic, and handling the records that it rejects.
 
 import (
 	"context"
@@ -16,45 +16,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// letterProducer produces dead letters to the topic for them.
+// deadLetterProducer produces dead letters to the dead letter topic.
 //
-// A topic refuses whole batches: a record that it does not take fails all others of its batch. So
-// the letters of a refused batch are produced again, each alone. Only a letter that is then refused
-// is changed: one that is too large goes without its content, and one whose timestamp is refused
-// (Kafka's default is an hour ahead at most) goes with the present time.
-type letterProducer struct {
+// A topic rejects entire batches: one invalid record fails all others in its batch. So the dead
+// letters of a rejected batch are produced again, one at a time. Only one that is still rejected is
+// modified: if it is too large it loses its content, and if its timestamp is rejected (by default,
+// Kafka allows an hour ahead) it gets the current time.
+type deadLetterProducer struct {
 	session *session
 	mu      struct {
 		sync.Mutex
-		alone   []*topicLetter // to be produced one by one
-		running bool           // the goroutine that produces them
-		// timestamps at least this far ahead are refused; 0: none is known to be
+		alone   []*pendingDeadLetter // to be produced one at a time
+		running bool                 // the goroutine that produces them is running
+		// timestamps at least this far ahead are rejected; 0: no known limit
 		ahead  time.Duration
 		behind time.Duration // likewise, for the past
 	}
 }
 
-// topicLetter is a dead letter on its way to the topic. Its chunk waits for it.
-type topicLetter struct {
+// pendingDeadLetter is a dead letter that is being produced to the topic. Its chunk waits for it.
+type pendingDeadLetter struct {
 	owner  *owner
 	chunk  *chunk
 	record *kgo.Record
 }
 
-// recordErrors are the errors of a batch that a single record may cause.
+// recordErrors are the batch errors that a single record can cause.
 var recordErrors = []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTimestamp, kerr.InvalidRecord}
 
-// letterTimeout is how long the topic may take for a letter. The client's RecordDeliveryTimeout
-// counts from the record's timestamp, so it would give up every letter of an older record at once.
-const letterTimeout = 30 * time.Second
+// deadLetterTimeout bounds producing one dead letter. The client's RecordDeliveryTimeout counts
+// from the record's timestamp, so it would immediately fail the dead letter of any old record.
+const deadLetterTimeout = 30 * time.Second
 
-// produce sends a letter. If it is given up, the owner begins again at its checkpoint, so the
-// record is read once more, and the status says why.
-func (p *letterProducer) produce(l *topicLetter) {
-	if p.refuses(l.record.Timestamp) {
+// produce sends a dead letter. On failure the status shows the error, and the owner restarts from
+// its checkpoint, so the record is read again.
+func (p *deadLetterProducer) produce(l *pendingDeadLetter) {
+	if p.rejects(l.record.Timestamp) {
 		l.record = stampedNow(l.record, time.Now())
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.owner.ctx), letterTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.owner.ctx), deadLetterTimeout)
 	p.session.client.Produce(ctx, l.record, func(_ *kgo.Record, err error) {
 		cancel()
 		if slices.ContainsFunc(recordErrors, func(s error) bool { return errors.Is(err, s) }) && p.queue(l) {
@@ -64,8 +64,8 @@ func (p *letterProducer) produce(l *topicLetter) {
 	})
 }
 
-// done is called once for each letter.
-func (l *topicLetter) done(err error) {
+// done is called once for each dead letter.
+func (l *pendingDeadLetter) done(err error) {
 	s, at := l.owner.session, topicPartition{l.owner.topic, l.owner.source.Partition}
 	about := subject{"dead letter topic", at}
 	switch {
@@ -73,18 +73,18 @@ func (l *topicLetter) done(err error) {
 		s.connector.notice(about, "")
 	case s.ctx.Err() == nil:
 		if errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("no answer within %s", letterTimeout)
+			err = fmt.Errorf("no response within %s", deadLetterTimeout)
 		}
-		s.connector.notice(about, fmt.Sprintf("dead letter topic %s: %v; partition %s/%d waits until it takes the record of offset %s",
+		s.connector.notice(about, fmt.Sprintf("dead letter topic %s: %v; partition %s/%d is blocked until the topic accepts the record at offset %s",
 			l.record.Topic, err, at.topic, at.partition, headerOf(l.record, connectHeader+"offset")))
-		l.owner.beginAgain()
+		l.owner.requestRestart()
 	}
 	l.owner.attempted(WorkDeadLetter, err)
 	l.chunk.release(err == nil)
 }
 
-// queue leaves a letter to produceAlone. It returns false if the session ends.
-func (p *letterProducer) queue(l *topicLetter) bool {
+// queue passes a dead letter to produceAlone. It returns false if the session is closing.
+func (p *deadLetterProducer) queue(l *pendingDeadLetter) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.mu.running && !p.session.spawn(p.produceAlone) {
@@ -95,15 +95,15 @@ func (p *letterProducer) queue(l *topicLetter) bool {
 	return true
 }
 
-// produceAlone produces the queued letters one by one. It has a client of its own that holds one
-// record at a time, because the session's would put several letters into one batch again.
-func (p *letterProducer) produceAlone() {
+// produceAlone produces the queued dead letters one at a time. It uses its own client, which
+// buffers a single record, because the session's client would batch them again.
+func (p *deadLetterProducer) produceAlone() {
 	o := p.session.options
 	client, err := kgo.NewClient(append(o.Kafka.clientOptions(), kgo.WithContext(p.session.ctx), kgo.MaxBufferedRecords(1), kgo.ProducerLinger(0),
 		kgo.WithLogger(clientLogger{o.Logger}))...)
 	if err == nil {
 		defer client.Close()
-		defer context.AfterFunc(p.session.ctx, client.Close)() // what is under way then fails
+		defer context.AfterFunc(p.session.ctx, client.Close)() // fails in-flight requests
 	}
 	for {
 		p.mu.Lock()
@@ -123,15 +123,15 @@ func (p *letterProducer) produceAlone() {
 	}
 }
 
-// fit produces a letter alone, and again without what the topic refuses of it.
-func (p *letterProducer) fit(client *kgo.Client, l *topicLetter) error {
-	for stripped, stamped := false, p.refuses(l.record.Timestamp); ; {
+// fit produces a single dead letter, and retries without the parts that the topic rejects.
+func (p *deadLetterProducer) fit(client *kgo.Client, l *pendingDeadLetter) error {
+	for stripped, stamped := false, p.rejects(l.record.Timestamp); ; {
 		if stamped && headerOf(l.record, stampHeader) == "" {
 			l.record = stampedNow(l.record, time.Now())
 		}
-		// A record that has failed has marks of its client and cannot be given to another one.
+		// A failed record carries state of its client, and cannot be passed to another one.
 		l.record = &kgo.Record{Topic: l.record.Topic, Key: l.record.Key, Value: l.record.Value, Timestamp: l.record.Timestamp, Headers: l.record.Headers}
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(l.owner.ctx), letterTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(l.owner.ctx), deadLetterTimeout)
 		err := client.ProduceSync(ctx, l.record).FirstErr()
 		cancel()
 		switch large := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge); {
@@ -146,21 +146,21 @@ func (p *letterProducer) fit(client *kgo.Client, l *topicLetter) error {
 	}
 }
 
-// learn remembers how far from now a refused timestamp is. Letters that are as far off are then
-// changed before they are refused.
-func (p *letterProducer) learn(refused time.Time) {
+// learn records how far a rejected timestamp is from now. Later dead letters that are at least as
+// far off are restamped before they are sent.
+func (p *deadLetterProducer) learn(rejected time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if d := time.Until(refused); d > 0 && (p.mu.ahead == 0 || d < p.mu.ahead) {
+	if d := time.Until(rejected); d > 0 && (p.mu.ahead == 0 || d < p.mu.ahead) {
 		p.mu.ahead = d
 	} else if d < 0 && (p.mu.behind == 0 || -d < p.mu.behind) {
 		p.mu.behind = -d
 	}
 }
 
-// refuses tells whether the topic does not take a timestamp, or the client cannot send it: the
-// client counts nanoseconds, and a time beyond their range would become another one.
-func (p *letterProducer) refuses(stamp time.Time) bool {
+// rejects reports whether the topic rejects a timestamp or the client cannot send it. The client
+// counts nanoseconds, so a time outside their range would overflow.
+func (p *deadLetterProducer) rejects(stamp time.Time) bool {
 	if !stamp.Equal(time.Unix(0, stamp.UnixNano())) {
 		return true
 	}
@@ -179,19 +179,19 @@ func headerOf(r *kgo.Record, name string) string {
 	return ""
 }
 
-// letterTopicBytesMax bounds a record for the dead letter topic: the client's limit of a batch,
-// less room for the headers.
-const letterTopicBytesMax = 900_000
+// deadLetterBytesMax bounds a record for the dead letter topic: the client's batch limit, minus
+// space for the headers.
+const deadLetterBytesMax = 900_000
 
-// connectStages are the stages by their names in Kafka Connect.
+// connectStages maps stages to their names in Kafka Connect.
 var connectStages = map[string]string{"decode": "VALUE_CONVERTER", "route": "TASK_PUT"}
 
-// letterRecord makes the record for the dead letter topic. It has the record's own headers and
-// behind them those of Kafka Connect, with text as values. A record that is too large for the topic
-// goes without its key, value and headers, which nyala.dead_letters has.
-func (o *owner) letterRecord(topic string, r *kgo.Record, why *refusal) *kgo.Record {
+// deadLetterRecord builds the record for the dead letter topic. It has the original headers,
+// followed by Kafka Connect's error headers with text values. A record that is too large for the
+// topic loses its key, value and headers, which remain in nyala.dead_letters.
+func (o *owner) deadLetterRecord(topic string, r *kgo.Record, why *rejection) *kgo.Record {
 	out := &kgo.Record{Topic: topic, Timestamp: r.Timestamp}
-	if kafkaBytes(r) <= letterTopicBytesMax {
+	if kafkaBytes(r) <= deadLetterBytesMax {
 		out.Key, out.Value = clone(r.Key), clone(r.Value)
 		for _, h := range r.Headers {
 			out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: clone(h.Value)})
@@ -218,12 +218,12 @@ func (o *owner) letterRecord(topic string, r *kgo.Record, why *refusal) *kgo.Rec
 
 const connectHeader = "__connect.errors."
 
-// leftOut is the header that marks a record without its own key, value and headers.
+// leftOut returns the header that marks a record whose key, value and headers were removed.
 func leftOut(bytes int) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: "nyala.left_out.bytes", Value: []byte(strconv.Itoa(bytes))}
 }
 
-// bare is the record without its own key, value and headers.
+// bare returns the record without its original key, value and headers.
 func bare(r *kgo.Record) *kgo.Record {
 	out := &kgo.Record{Topic: r.Topic, Timestamp: r.Timestamp, Headers: []kgo.RecordHeader{leftOut(kafkaBytes(r))}}
 	for _, h := range r.Headers {
@@ -234,11 +234,11 @@ func bare(r *kgo.Record) *kgo.Record {
 	return out
 }
 
-// stampHeader keeps the timestamp of a record that the topic did not take with it, in milliseconds
-// since 1970.
+// stampHeader holds a record's original timestamp if the topic rejected it, in milliseconds since
+// 1970.
 const stampHeader = "nyala.timestamp.ms"
 
-// stampedNow is the record with the present time. Its own is in a header.
+// stampedNow returns the record with the current time, and its original timestamp in a header.
 func stampedNow(r *kgo.Record, now time.Time) *kgo.Record {
 	own := kgo.RecordHeader{Key: stampHeader, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)}
 	return &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Timestamp: now, Headers: append(slices.Clip(r.Headers), own)}

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// letterRecords reads n records of the dead letter topic, by the offset that they come from.
-func (w *world) letterRecords(n int) map[string]*kgo.Record {
+// deadLetterRecords reads n records of the dead letter topic, keyed by their original offset.
+func (w *world) deadLetterRecords(n int) map[string]*kgo.Record {
 	w.t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext), kgo.ConsumeTopics("letters"))
 	if err != nil {
@@ -38,13 +38,13 @@ func (w *world) letterRecords(n int) map[string]*kgo.Record {
 	return out
 }
 
-// refuseFuture has the dead letter topic refuse batches as Kafka does by default: with a timestamp
-// of more than an hour ahead.
-func (w *world) refuseFuture() {
+// rejectFuture lets the dead letter topic reject batches with a timestamp more than an hour ahead,
+// as Kafka does by default.
+func (w *world) rejectFuture() {
 	w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidTimestamp, Topic: "letters", Count: -1, When: func(r kmsg.Request) bool {
 		for _, t := range r.(*kmsg.ProduceRequest).Topics {
 			for _, p := range t.Partitions {
-				const maxTimestamp = 35 // its place in a batch
+				const maxTimestamp = 35 // its offset in a batch
 				if len(p.Records) > maxTimestamp+8 && time.UnixMilli(int64(binary.BigEndian.Uint64(p.Records[maxTimestamp:]))).After(time.Now().Add(time.Hour)) {
 					return true
 				}
@@ -54,9 +54,10 @@ func (w *world) refuseFuture() {
 	}})
 }
 
-// TestLetterFromFuture has bad records of a producer whose clock is wrong among others. They reach
-// the topic with a time that it takes, and their own in a header; the others are as they were.
-func TestLetterFromFuture(t *testing.T) {
+// TestDeadLetterWithFutureTimestamp mixes in bad records from a producer with a wrong clock. They
+// reach the topic with an acceptable timestamp, and their own in a header. The others are
+// unchanged.
+func TestDeadLetterWithFutureTimestamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1})
 		now := time.Now().Truncate(time.Millisecond)
@@ -64,35 +65,35 @@ func TestLetterFromFuture(t *testing.T) {
 		for _, at := range stamps {
 			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte("garbage"), Timestamp: at})
 		}
-		w.refuseFuture()
+		w.rejectFuture()
 		w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
 		w.checkpointed(map[int32]int64{0: int64(len(stamps))})
-		letters := w.letterRecords(len(stamps))
+		letters := w.deadLetterRecords(len(stamps))
 		for i, at := range stamps {
 			r := letters[strconv.Itoa(i)]
 			own := ""
 			if r == nil {
-				t.Fatalf("letter %d is missing", i)
+				t.Fatalf("dead letter %d is missing", i)
 			}
 			if at.After(now) {
 				own = strconv.FormatInt(at.UnixMilli(), 10)
 			}
 			if got := headerOf(r, stampHeader); got != own {
-				t.Errorf("letter %d: header %s is %q, want %q", i, stampHeader, got, own)
+				t.Errorf("dead letter %d: header %s is %q, want %q", i, stampHeader, got, own)
 			}
 			if own == "" && !r.Timestamp.Equal(at) {
-				t.Errorf("letter %d: stamped %s, want %s", i, r.Timestamp, at)
+				t.Errorf("dead letter %d: stamped %s, want %s", i, r.Timestamp, at)
 			}
 			if string(r.Value) != "garbage" {
-				t.Errorf("letter %d: value %q", i, r.Value)
+				t.Errorf("dead letter %d: value %q", i, r.Value)
 			}
 		}
 	})
 }
 
-// TestLettersOfLargeBatch has letters that each fit the topic and together do not: all keep their
-// content, and only one that is too large by itself loses it.
-func TestLettersOfLargeBatch(t *testing.T) {
+// TestDeadLettersOfLargeBatchKeepTheirContent sends dead letters that fit the topic individually
+// but not together. Only one that is too large by itself loses its content.
+func TestDeadLettersOfLargeBatchKeepTheirContent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1}, kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(2 << 20)}))
 		if _, err := kadm.NewClient(w.admin).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: kadm.StringPtr("100000")}}, "letters"); err != nil {
@@ -113,26 +114,26 @@ func TestLettersOfLargeBatch(t *testing.T) {
 		w.produceRecords(records...)
 		w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
 		w.checkpointed(map[int32]int64{0: n})
-		letters := w.letterRecords(n)
+		letters := w.deadLetterRecords(n)
 		for i, want := range records {
 			r := letters[strconv.Itoa(i)]
 			if r == nil {
-				t.Fatalf("letter %d is missing", i)
+				t.Fatalf("dead letter %d is missing", i)
 			}
 			if i == large {
 				if r.Value != nil || headerOf(r, "nyala.left_out.bytes") == "" {
-					t.Errorf("the large letter has %d bytes", len(r.Value))
+					t.Errorf("the large dead letter has %d bytes", len(r.Value))
 				}
 			} else if !bytes.Equal(r.Value, want.Value) {
-				t.Errorf("letter %d: %d bytes, want %d", i, len(r.Value), len(want.Value))
+				t.Errorf("dead letter %d: %d bytes, want %d", i, len(r.Value), len(want.Value))
 			}
 		}
 	})
 }
 
-// TestLetterTopicRefuses has a topic that never takes a letter: the status says so for as long as
-// it lasts, the log once.
-func TestLetterTopicRefuses(t *testing.T) {
+// TestRejectingDeadLetterTopicIsReported checks that the status reports the problem for as long as
+// it lasts, and the log once.
+func TestRejectingDeadLetterTopicIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1})
 		logged := &logBuffer{}
@@ -154,12 +155,12 @@ func TestLetterTopicRefuses(t *testing.T) {
 	})
 }
 
-// TestLetterOfFarTime has timestamps that the client cannot send as they are, such as of
-// microseconds that were taken for milliseconds.
-func TestLetterOfFarTime(t *testing.T) {
-	p := &letterProducer{}
+// TestDeadLetterWithOverflowingTimestamp uses timestamps that the client cannot send, such as
+// microseconds that were read as milliseconds.
+func TestDeadLetterWithOverflowingTimestamp(t *testing.T) {
+	p := &deadLetterProducer{}
 	for ms, want := range map[int64]bool{-1: false, 0: false, time.Now().UnixMilli(): false, time.Now().UnixMicro(): true, -time.Now().UnixMicro(): true, math.MaxInt64: true} {
-		if got := p.refuses(time.UnixMilli(ms)); got != want {
+		if got := p.rejects(time.UnixMilli(ms)); got != want {
 			t.Errorf("%d ms: got %t, want %t", ms, got, want)
 		}
 	}

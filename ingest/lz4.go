@@ -1,6 +1,6 @@
 package ingest
 
-// LZ4 frames, decompressed straight into the pool's memory.
+// Decompression of LZ4 frames directly into pooled memory.
 
 import (
 	"encoding/binary"
@@ -8,37 +8,37 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// An LZ4 frame as Kafka's producers write it (github.com/lz4/lz4, doc/lz4_Frame_format.md): magic,
-// flags, size of blocks, an optional size of the content, a checksum of the header, blocks, an end
-// mark, an optional checksum of the content.
+// An LZ4 frame, as written by Kafka producers (github.com/lz4/lz4, doc/lz4_Frame_format.md),
+// consists of magic, flags, block size, optional content size, header checksum, blocks, end mark
+// and optional content checksum.
 const (
 	lz4Magic         = 0x184D2204
 	lz4HeaderMin     = 7
 	lz4VersionMask   = 0xC2 // the version and a reserved bit
 	lz4Version       = 0x40
-	lz4Independent   = 0x20 // no block refers to the ones before it
+	lz4Independent   = 0x20 // no block refers to earlier blocks
 	lz4BlockSums     = 0x10
 	lz4ContentSize   = 0x08
 	lz4ContentSum    = 0x04
 	lz4Dictionary    = 0x01
-	lz4Plain         = 1 << 31 // a block's data are not compressed
+	lz4Plain         = 1 << 31 // the block is not compressed
 	lz4Window        = 64 << 10
-	lz4SmallestBlock = 4 // BD: 4 is 64 KiB, each further one four times that
+	lz4SmallestBlock = 4 // BD: 4 is 64 KiB, and each step quadruples it
 	lz4LargestBlock  = 7
-	lz4RoomMax       = 1 << (poolClasses - 1)
+	lz4BufferMax     = 1 << (poolClasses - 1)
 )
 
-// lz4Frame is what the header of a frame says about its blocks.
+// lz4Frame is a parsed frame header.
 type lz4Frame struct {
 	blocks    []byte
 	blockMax  int
 	linked    bool
-	blockSum  int // bytes behind each block
-	endSum    int // bytes behind the end mark
-	sizeKnown int // of the content; -1 if the header does not say
+	blockSum  int // checksum bytes after each block
+	endSum    int // checksum bytes after the end mark
+	sizeKnown int // content size; -1 if the header omits it
 }
 
-// parseLZ4 reads the header of a frame. It refuses what no producer of Kafka writes.
+// parseLZ4 parses a frame header. It rejects features that no Kafka producer uses.
 func parseLZ4(src []byte) (f lz4Frame, ok bool) {
 	if len(src) < lz4HeaderMin || binary.LittleEndian.Uint32(src) != lz4Magic {
 		return f, false
@@ -54,7 +54,7 @@ func parseLZ4(src []byte) (f lz4Frame, ok bool) {
 			return f, false
 		}
 		n := binary.LittleEndian.Uint64(src[6:])
-		if n > lz4RoomMax {
+		if n > lz4BufferMax {
 			return f, false
 		}
 		f.sizeKnown = int(n)
@@ -69,19 +69,19 @@ func parseLZ4(src []byte) (f lz4Frame, ok bool) {
 	return f, true
 }
 
-// decompressLZ4 decodes a batch that is one whole frame straight into a buffer of the pool. The
-// library's reader copies every byte once more and computes a checksum of the content, which
-// together was 6 % of what an event costs. That checksum is not needed: the client has verified the
-// batch's CRC-32C, which covers the compressed bytes.
+// decompressLZ4 decodes a batch that is one complete frame directly into a pooled buffer. The
+// library's reader copies every byte once more and computes the content checksum, which together
+// were 6 % of the cost per event. That checksum is redundant: the client has verified the batch's
+// CRC-32C, which covers the compressed bytes.
 //
-// ok is false for anything else than such a frame, and for one that becomes more than the pool
-// keeps. The library reads those.
+// It returns false for any other input, and for a frame that exceeds the pool's largest buffer. The
+// library decodes those.
 func (p *recordPool) decompressLZ4(src []byte) ([]byte, bool) {
 	f, ok := parseLZ4(src)
 	if !ok {
 		return nil, false
 	}
-	dst := p.buffer(max(decompressRoom(len(src)), f.sizeKnown))
+	dst := p.buffer(max(decompressBufferSize(len(src)), f.sizeKnown))
 	n := 0
 	for rest := f.blocks; ; {
 		block, plain, next, ok := f.next(rest)
@@ -98,12 +98,12 @@ func (p *recordPool) decompressLZ4(src []byte) ([]byte, bool) {
 				n += wrote
 				break
 			}
-			// there was room for any good block, or this is a large one
-			if cap(dst)-n >= f.blockMax || cap(dst) >= lz4RoomMax {
+			// any valid block would have fit, or the buffer is at its limit
+			if cap(dst)-n >= f.blockMax || cap(dst) >= lz4BufferMax {
 				p.PutDecompressBytes(dst)
 				return nil, false
 			}
-			larger := p.buffer(min(2*cap(dst), lz4RoomMax))
+			larger := p.buffer(min(2*cap(dst), lz4BufferMax))
 			copy(larger[:n], dst[:n])
 			p.PutDecompressBytes(dst)
 			dst = larger
@@ -112,8 +112,8 @@ func (p *recordPool) decompressLZ4(src []byte) ([]byte, bool) {
 	}
 }
 
-// next takes a block off the frame. The block is nil at the frame's end. ok is false if the frame
-// is cut off or has something behind its end.
+// next splits the next block off the frame. The block is nil at the end of the frame. ok is false
+// if the frame is truncated or has trailing bytes.
 func (f *lz4Frame) next(src []byte) (block []byte, plain bool, rest []byte, ok bool) {
 	if len(src) < 4 {
 		return nil, false, nil, false
@@ -130,18 +130,18 @@ func (f *lz4Frame) next(src []byte) (block []byte, plain bool, rest []byte, ok b
 	return src[:n], size&lz4Plain != 0, src[n+f.blockSum:], true
 }
 
-// decode writes a block's content at dst[n:cap(dst)]. fits is false if there is too little room or
-// the block is broken: the two look the same.
+// decode writes a block's content to dst[n:cap(dst)]. fits is false if the buffer is too small or
+// the block is corrupt, which cannot be distinguished.
 func (f *lz4Frame) decode(dst []byte, n int, block []byte, plain bool) (wrote int, fits bool) {
-	room := dst[n:min(cap(dst), n+f.blockMax)]
+	buf := dst[n:min(cap(dst), n+f.blockMax)]
 	switch {
 	case plain:
-		return copy(room, block), len(room) >= len(block)
+		return copy(buf, block), len(buf) >= len(block)
 	case f.linked:
-		wrote, err := lz4.UncompressBlockWithDict(block, room, dst[max(0, n-lz4Window):n])
+		wrote, err := lz4.UncompressBlockWithDict(block, buf, dst[max(0, n-lz4Window):n])
 		return wrote, err == nil
 	default:
-		wrote, err := lz4.UncompressBlock(block, room)
+		wrote, err := lz4.UncompressBlock(block, buf)
 		return wrote, err == nil
 	}
 }

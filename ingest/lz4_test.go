@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lz4Library is what the library's reader makes of a frame. Of its checksums it says nothing: the
-// fast path leaves them to the batch's CRC.
+// lz4Library decodes a frame with the library's reader. It ignores checksum errors, because the
+// fast path relies on the batch's CRC instead.
 func lz4Library(src []byte) ([]byte, error) {
 	out, err := io.ReadAll(lz4.NewReader(bytes.NewReader(src)))
 	if errors.Is(err, lz4.ErrInvalidFrameChecksum) || errors.Is(err, lz4.ErrInvalidBlockChecksum) || errors.Is(err, lz4.ErrInvalidHeaderChecksum) {
@@ -65,9 +65,9 @@ func lz4Frames(t testing.TB, content []byte) map[string][]byte {
 	return frames
 }
 
-// TestInflateLZ4 reads frames of every kind: what compresses well, little, not at all, nothing, and
-// more than the first buffer holds.
-func TestInflateLZ4(t *testing.T) {
+// TestDecompressLZ4 reads frames of every kind: highly compressible, slightly compressible,
+// incompressible, empty, and larger than the first buffer.
+func TestDecompressLZ4(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	noise := make([]byte, 300_000)
 	for i := range noise {
@@ -80,7 +80,7 @@ func TestInflateLZ4(t *testing.T) {
 	for name, content := range contents {
 		for kind, frame := range lz4Frames(t, content) {
 			p := newRecordPool(1 << 26)
-			for range 2 { // the second time in a buffer that was used
+			for range 2 { // the second time in a recycled buffer
 				got, ok := p.decompressLZ4(frame)
 				if !ok || !bytes.Equal(got, content) {
 					t.Errorf("%s, %s: %v, %d bytes, want %d", name, kind, ok, len(got), len(content))
@@ -90,14 +90,14 @@ func TestInflateLZ4(t *testing.T) {
 			}
 		}
 	}
-	if _, ok := newRecordPool(1 << 26).decompressLZ4(lz4Frames(t, make([]byte, lz4RoomMax+1))["4Mb, sums true, size 0"]); ok {
+	if _, ok := newRecordPool(1 << 26).decompressLZ4(lz4Frames(t, make([]byte, lz4BufferMax+1))["4Mb, sums true, size 0"]); ok {
 		t.Error("a batch larger than what the pool keeps was not left to the library")
 	}
 }
 
-// TestInflateLZ4Linked reads blocks that refer to the ones before them, which the library reads and
+// TestDecompressLZ4Linked reads blocks that refer to earlier ones, which the library reads but
 // never writes.
-func TestInflateLZ4Linked(t *testing.T) {
+func TestDecompressLZ4Linked(t *testing.T) {
 	frame := binary.LittleEndian.AppendUint32(nil, lz4Magic)
 	frame = append(frame, lz4Version, lz4SmallestBlock<<4, 0)
 	block := func(b ...byte) { frame = append(binary.LittleEndian.AppendUint32(frame, uint32(len(b))), b...) }
@@ -117,9 +117,9 @@ func TestInflateLZ4Linked(t *testing.T) {
 	}
 }
 
-// TestInflateLZ4Damaged flips, cuts and lengthens frames: each is what the library makes of it, or
-// left to the library.
-func TestInflateLZ4Damaged(t *testing.T) {
+// TestDecompressLZ4Damaged flips bits in frames, and truncates and extends them. The fast path must
+// agree with the library or defer to it.
+func TestDecompressLZ4Damaged(t *testing.T) {
 	content := bytes.Repeat([]byte(`{"id":17,"url":"https://example.org"}`), 30)
 	for kind, frame := range lz4Frames(t, content) {
 		for i := range frame {

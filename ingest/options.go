@@ -1,6 +1,6 @@
 package ingest
 
-// Options of a connector, and the interfaces that the node gives it.
+// A connector's options, and the interfaces that the node provides.
 
 import (
 	"context"
@@ -19,77 +19,77 @@ import (
 	"nyala/store/schema"
 )
 
-// Kafka says how to reach the brokers.
+// Kafka configures the connection to the brokers.
 type Kafka struct {
 	Brokers  []string
 	ClientID string // empty means "nyala"
 	TLS      *tls.Config
 	SASL     SASL
-	// nil means a net.Dialer with a timeout of 10 s; TLS is put on top
+	// nil means a net.Dialer with a timeout of 10 s; TLS is layered on top
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// has the schemas that records name; nil: such records wait
+	// resolves the schema ids in records; nil: such records wait
 	Registry *registry.Client
 }
 
-// SASL says how to log in; an empty Mechanism means not at all.
+// SASL configures authentication. An empty Mechanism disables it.
 type SASL struct {
 	Mechanism string // PLAIN, SCRAM-SHA-256, SCRAM-SHA-512
 	Username  string
 	Password  string
 }
 
-// Start says where the partitions of a topic start when it is read for the first time, unless the
-// group has a commit. Partitions that are added later start at their first offset.
+// Start is where a topic's partitions start when it is first read, unless the group has a commit.
+// Partitions that are added later start at their first offset.
 type Start struct {
-	Latest bool // behind the last record
+	Latest bool // after the last record
 	// at the first record with this timestamp or a later one; zero: earliest, or Latest
 	Time time.Time
 }
 
-// OutOfRange says what to do when the next offset is gone from the log.
+// OutOfRange is the policy for a next offset that the log no longer has.
 type OutOfRange uint8
 
 // The policies.
 const (
-	OutOfRangeFail OutOfRange = iota // stop the partition and say so
-	OutOfRangeSkip                   // write a row of nyala.gaps and go on at the log's start
+	OutOfRangeFail OutOfRange = iota // stop the partition and report it
+	OutOfRangeSkip                   // write a row to nyala.gaps and continue at the start of the log
 )
 
-// BadRecords says what to do with a record that cannot be a row.
+// BadRecords is the policy for records that cannot be converted to rows.
 type BadRecords uint8
 
 // The policies.
 const (
 	BadRecordDeadLetter BadRecords = iota // write a row of nyala.dead_letters
-	BadRecordFail                         // stop the partition and say so
+	BadRecordFail                         // stop the partition and report it
 )
 
-// Options of a Connector. Those without a default must be set.
+// Options configures a Connector. Fields without a default are required.
 type Options struct {
 	Name        string
 	Kafka       Kafka
 	Topics      []string
 	TopicsRegex string // instead of Topics
 	Group       string // the consumer group; empty means "nyala-" and the name
-	// Unread says why a topic is read by no connector although it was meant to be, else "". Surveys
-	// ask it about all topics. It may be nil.
+	// Unread returns why no connector reads a topic that one was meant to read, or "". Surveys call
+	// it for every topic. It may be nil.
 	Unread func(topic string) string
-	// Instance makes this node a static member of the group (KIP-345), which gets its partitions
-	// back at once after a crash. Otherwise the group first has to time its old member out. Empty
-	// means none.
+	// Instance is this node's name as a static group member (KIP-345), which regains its partitions
+	// immediately after a crash. Otherwise the old member must time out first. Empty disables
+	// static membership.
 	Instance string
-	Cluster  Cluster // without an ID, members of other clusters are not noticed
-	// Life tells the connector from earlier ones of its name, which were dropped with their tables. 0:
-	// there were none.
+	Cluster  Cluster // without an ID, members of other clusters are not detected
+	// Life distinguishes the connector from earlier ones with the same name, which were dropped
+	// with their tables. It is 0 if there were none.
 	Life uint32
-	// Members are the client ids of all nodes of this cluster. A partition that any other member of
-	// the group has counts as not read.
+	// Members are the client ids of all nodes of this cluster. A partition that is assigned to any
+	// other member of the group counts as unread.
 	Members []string
 	Table   string
 
-	// Settings say how records become rows; the schema comes from the Router. SettingsVersions
-	// returns all versions of them. It is called once a chunk, so it must be cheap, and its result
-	// is never changed. nil means that Settings never change.
+	// Settings define how records become rows; the schema comes from the Router. SettingsVersions
+	// returns all their versions. It is called once per chunk, so it must be cheap, and its result
+	// is immutable. nil means that Settings never change.
 	Settings
 	SettingsVersions func() (*SettingsVersions, error)
 	// Deprecated: use SettingsVersions, which takes precedence.
@@ -100,89 +100,95 @@ type Options struct {
 	Start           Start
 	OutOfRange      OutOfRange
 	BadRecords      BadRecords
-	DeadLetterTopic string // dead letters are also produced here; empty means no
+	DeadLetterTopic string // if set, dead letters are also produced to this topic
 
-	// What the node provides.
+	// Provided by the node.
 	Router           Router
 	Sender           *Sender
 	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
 	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
-	// ChangeTable asks for the schema that a record needs under a settings version. It returns nil
-	// when a later version is in force, whoever asked for that. Only Settings.Evolve needs it.
+	// ChangeTable requests the schema that a record needs under a settings version. It returns nil
+	// once a later version is in effect, regardless of who requested it. It is required only with
+	// Settings.Evolve.
 	ChangeTable func(ctx context.Context, connector string, version uint32, next *schema.Schema) error
-	// for the lag of partitions that nobody reads; nil means that there is none
+	// for the lag of unread partitions; nil means that there are no checkpoints
 	Checkpoint func(offsets.Source) (next int64, ok bool)
-	// Decided returns the offset below which every record of a source was decided once. It is above the
-	// checkpoint after tablets were lost, while their records are read again. nil: it is the checkpoint.
+	// Decided returns the offset below which every record of a source has been decided at least
+	// once. It is above the checkpoint while the records of lost tablets are read again. nil means
+	// the checkpoint.
 	Decided func(offsets.Source) int64
-	// UnknownSchemas visits the offsets in a range whose dead letters begin with UnknownSchemaPrefix. It
-	// sees all that were applied before the call. nil means that there are none.
+	// UnknownSchemas visits the offsets in a range whose dead letter reasons start with
+	// UnknownSchemaPrefix. It sees all dead letters applied before the call. nil means that there
+	// are none.
 	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// TableConnectors waits until the Router knows all that the cluster has agreed on, and counts the
-	// connectors that write the table. nil: it always does, and there is one.
+	// TableConnectors waits until the Router has caught up with the cluster, and counts the
+	// connectors that write to the table. nil means that it is always current, and that there is
+	// one connector.
 	TableConnectors func(context.Context) (int, error)
-	// HasRead reports whether the connector has read a topic with this id or this name. It sees all that
-	// the cluster agreed on before the call. nil: it has if Checkpoint knows partition 0.
+	// HasRead reports whether the connector has read a topic with this id or name. It sees
+	// everything that the cluster committed before the call. nil means true if Checkpoint knows
+	// partition 0.
 	HasRead func(ctx context.Context, topic string, id offsets.TopicID) (bool, error)
-	// NoteTopic has HasRead remember a name. It is called often, and may be nil.
+	// NoteTopic records a topic name for HasRead. It is called often, and may be nil.
 	NoteTopic func(ctx context.Context, topic string) error
-	// BeginTruncation returns the id below which the truncation at an offset empties tablets, the same
-	// one each time, once the Router knows those tablets. nil: it empties all.
+	// BeginTruncation returns a tablet id, once the Router knows the tablets below it: the
+	// truncation at offset empties those tablets. Every call returns the same id. nil means all
+	// tablets.
 	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
-	// TakesScopes reports whether every replica can apply the truncation of one source table. nil: it can.
+	// TakesScopes reports whether every replica can apply the truncation of one source table. nil
+	// means true.
 	TakesScopes func() bool
-	// waits for memory; nil means no limit
+	// blocks until memory is available; nil means no limit
 	Acquire func(ctx context.Context, bytes int64) error
 	Release func(bytes int64)
-	// why Acquire waits for room on a disk; empty: it does not; nil means that it never does
+	// why Acquire is waiting for disk space, or empty; nil means that it never does
 	DiskFull func() string
-	// told how each attempt at background work ended (work.go); must be quick; may be nil
+	// receives the result of each attempt at background work (work.go); must be fast; may be nil
 	Attempted func(work, subject string, err error)
 	// called as rows become readable, with the age of the oldest; may be nil
 	Freshness func(seconds float64, rows int)
 	Logger    *slog.Logger // nil means slog.Default
-	Reached   func(Point)  // told of each step; only tests set it
+	Reached   func(Point)  // called at each failpoint; set only by tests
 
-	// Bounds of the memory for records until they are decided (recordBytes). What a fetch asks for
-	// and what pools keep follow from them.
-	// of all partitions here; above it nothing is polled; 0 means 64 MiB
+	// These bound the memory of undecided records (recordBytes). Fetch and pool sizes derive from
+	// them. SessionBytes covers all partitions on this node; polling stops above it. 0 means 64
+	// MiB.
 	SessionBytes int64
-	// of one partition; above it a slow partition is paused; 0 means half of SessionBytes
+	// per partition; a slow partition is paused above it; 0 means half of SessionBytes
 	PartitionBytes int64
-	// of one chunk; 0 means 2 MiB, at most a sixteenth of SessionBytes
+	// per chunk; 0 means 2 MiB, at most a sixteenth of SessionBytes
 	ChunkBytes      int64
-	ChunkRows       int           // of one chunk; 0 means 4096
+	ChunkRows       int           // per chunk; 0 means 4096
 	CheckpointEvery time.Duration // 0 means 1 s
-	DrainTimeout    time.Duration // how long a revoked partition may wait for answers; 0 means 5 s
-	// after which the group gives a silent member's partitions away; 0 means 10 s
+	DrainTimeout    time.Duration // how long a revoked partition waits for responses; 0 means 5 s
+	// after which the group reassigns an unresponsive member's partitions; 0 means 10 s
 	SessionTimeout time.Duration
-	// Members learn of a rebalance by their heartbeats, so partitions that move wait for up to two. 0
-	// means a twentieth of SessionTimeout.
+	// Members learn of a rebalance through heartbeats, so a moving partition waits for up to two of
+	// them. 0 means a twentieth of SessionTimeout.
 	Heartbeat time.Duration
-	// until a refused owner or a failed client is started again; 0 means 1 s
+	// before a rejected owner or a failed client is restarted; 0 means 1 s
 	RestartDelay time.Duration
 }
 
-// Router knows where rows go. Both methods are called from many goroutines.
+// Router maps rows to tablets. Both methods must be safe for concurrent use.
 type Router interface {
-	// Layout is the present layout of a table. It must be cheap. The result is never changed.
+	// Layout returns a table's current layout. It must be cheap. The result is immutable.
 	Layout(table string) (*Layout, error)
-	// EnsureRange makes the range partition that value falls into. It returns ErrRangeRefused if
-	// that will never be made because it is beyond reason, and ErrRangeDropped if retention has
-	// dropped it. Other errors are tried again.
+	// EnsureRange creates the range partition that contains value. It returns ErrRangeRefused if
+	// the value is so implausible that the range will never be created, and ErrRangeDropped if
+	// retention has dropped it. Other errors are retried.
 	EnsureRange(ctx context.Context, table string, value int64) error
 }
 
-// ErrRangeRefused is EnsureRange's answer for a value that has no place in the table. The row
-// becomes a dead letter.
-var ErrRangeRefused = errors.New("range refused")
+// ErrRangeRefused is returned by EnsureRange for a value that the table can have no range for. The
+// row becomes a dead letter.
+var ErrRangeRefused = errors.New("range rejected")
 
-// ErrRangeDropped is EnsureRange's answer for a value below the table's floor. It is an
-// ErrRangeRefused: callers that do not tell them apart find the row without a place.
+// ErrRangeDropped is returned by EnsureRange for a value below the table's floor. It wraps
+// ErrRangeRefused, for callers that do not distinguish the two.
 var ErrRangeDropped = fmt.Errorf("its range was dropped: %w", ErrRangeRefused)
 
-// ErrTabletGone is Write's answer for a tablet that was dropped. The rows are read again and routed
-// anew.
+// ErrTabletGone is returned by Write for a dropped tablet. The rows are read and routed again.
 var ErrTabletGone = errors.New("tablet gone")
 
 func (o Options) withDefaults() Options {
@@ -235,7 +241,7 @@ func (o Options) withDefaults() Options {
 	o.Logger = o.Logger.With("connector", o.Name)
 	setDefault(&o.SessionBytes, 64<<20)
 	setDefault(&o.PartitionBytes, o.SessionBytes/2)
-	setDefault(&o.ChunkRows, 4096) // 8,192 and 16,384 were no faster, also not with 256 tablets
+	setDefault(&o.ChunkRows, 4096) // 8,192 and 16,384 were no faster, even with 256 tablets
 	setDefault(&o.ChunkBytes, min(2<<20, o.SessionBytes/16))
 	setDefault(&o.CheckpointEvery, time.Second)
 	setDefault(&o.DrainTimeout, 5*time.Second)
@@ -252,7 +258,7 @@ func setDefault[T comparable](p *T, v T) {
 	}
 }
 
-// validate returns every fault at once.
+// validate returns all errors at once.
 func (o *Options) validate() error {
 	var errs []error
 	need := func(ok bool, what string) {
@@ -263,7 +269,7 @@ func (o *Options) validate() error {
 	need(o.Name != "" && len(o.Name) <= offsets.MaxConnector, "want a name of at most 512 bytes")
 	need(len(o.Kafka.Brokers) > 0, "want at least one broker")
 	need((len(o.Topics) > 0) != (o.TopicsRegex != ""), "want topics or a topics regex, not both")
-	need(o.Table != "" && !strings.HasPrefix(o.Table, "nyala."), "want a table that is no system table")
+	need(o.Table != "" && !strings.HasPrefix(o.Table, "nyala."), "want a table that is not a system table")
 	need(o.Router != nil && o.Sender != nil, "want a router and a sender")
 	need(o.CreateCheckpoint != nil && o.RaiseCheckpoints != nil, "want checkpoints")
 	need(o.Op != batch.Delete, "want upsert or insert")

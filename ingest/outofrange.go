@@ -1,7 +1,7 @@
 package ingest
 
-// Partitions that cannot go on at their offset: it is out of range, their log was rewritten, or
-// their topic was recreated.
+// Partitions that cannot continue: the offset is out of range, the log was rewritten, or the topic
+// was recreated.
 
 import (
 	"errors"
@@ -16,8 +16,8 @@ import (
 	"nyala/offsets"
 )
 
-// readRecreated says what to do about a topic that was deleted or recreated.
-const readRecreated = "to read a new topic of its name, from its first offset, restart this node"
+// readRecreated is the remedy for a deleted or recreated topic.
+const readRecreated = "to read a new topic with that name from its first offset, restart this node"
 
 func (o *owner) topicGone() string {
 	return fmt.Sprintf("topic %s with the id %s was deleted; %s", o.topic, o.source.Topic, readRecreated)
@@ -27,15 +27,15 @@ func (o *owner) topicRecreated(id offsets.TopicID) string {
 	return fmt.Sprintf("topic %s was recreated: got the id %s, want %s; %s", o.topic, id, o.source.Topic, readRecreated)
 }
 
-// The metadata of a recreated topic takes a moment to reach all brokers, so it is asked for several
+// A recreated topic's metadata takes a moment to reach all brokers, so it is requested several
 // times.
 const (
 	recreatedLooks = 5
 	recreatedPause = time.Second
 )
 
-// rewritten stops o because records that the log had are gone. Brokers answer by the topic's name,
-// so the topic may instead have been deleted and recreated; then the reason is corrected.
+// rewritten stops o because the log has lost records. Brokers respond by topic name, so the topic
+// may instead have been deleted and recreated; in that case the reason is corrected.
 func (s *session) rewritten(o *owner, why string) {
 	o.fail(Failed, why)
 	s.spawn(func() {
@@ -51,8 +51,8 @@ func (s *session) rewritten(o *owner, why string) {
 	})
 }
 
-// recreated says that the topic of o is gone or has another id now. It is empty if the topic is the
-// same or no broker answers.
+// recreated returns a reason if o's topic was deleted or has a new id. It returns "" if the topic
+// is unchanged or no broker responds.
 func (s *session) recreated(o *owner) string {
 	ids, err := s.topicIDs(s.ctx, map[string]map[int32]kgo.Offset{o.topic: nil})
 	switch {
@@ -64,20 +64,20 @@ func (s *session) recreated(o *owner) string {
 	return ""
 }
 
-// Pauses before an offset is asked for again that the broker refuses although the log has it.
+// Backoff for refetching an offset that the broker rejects although the log has it.
 const (
-	refusedPauseMin = time.Second
-	refusedPauseMax = 30 * time.Second
+	rejectedPauseMin = time.Second
+	rejectedPauseMax = 30 * time.Second
 )
 
-// retryRefusedOffset fetches once more from an offset that the broker calls out of range although
-// the log has it. A broker with tiered storage does so while it does not know where the offset is
-// in the remote log. Other partitions go on meanwhile.
-func (s *session) retryRefusedOffset(o *owner, first, end int64) {
-	why := fmt.Sprintf("the broker refuses offset %d, although the log begins at %d and ends at %d, as brokers with tiered storage do at times: nyala asks again", o.nextFromKafka(), first, end)
-	o.trouble(why)
-	delay := o.refusedFetchPause()
-	s.options.Logger.Warn("offset refused", "topic", o.topic, "partition", o.source.Partition, "reason", why, "again", delay)
+// retryRejectedOffset refetches an offset that the broker reports as out of range although the log
+// has it. A broker with tiered storage does that until it has located the offset in the remote log.
+// Other partitions continue meanwhile.
+func (s *session) retryRejectedOffset(o *owner, first, end int64) {
+	why := fmt.Sprintf("the broker rejects offset %d, although the log begins at %d and ends at %d, which can happen with tiered storage: retrying", o.nextFromKafka(), first, end)
+	o.setTransientError(why)
+	delay := o.rejectedFetchPause()
+	s.options.Logger.Warn("offset rejected", "topic", o.topic, "partition", o.source.Partition, "reason", why, "again", delay)
 	if !wait.Sleep(s.ctx, delay) {
 		return
 	}
@@ -87,8 +87,8 @@ func (s *session) retryRefusedOffset(o *owner, first, end int64) {
 	}
 }
 
-// outOfRange finds out whether the next offset of o lies before the log or behind it, and does what
-// the policy says.
+// outOfRange determines whether o's next offset is before the start of the log or after its end,
+// and applies the policy.
 func (s *session) outOfRange(o *owner) {
 	var first, end int64
 	var other string
@@ -114,7 +114,7 @@ func (s *session) outOfRange(o *owner) {
 		return nil
 	})
 	if err != nil {
-		return // the session ends
+		return // the session is closing
 	}
 	at := o.nextFromKafka()
 	why := fmt.Sprintf("offset %d is out of range: the log begins at %d and ends at %d", at, first, end)
@@ -122,15 +122,15 @@ func (s *session) outOfRange(o *owner) {
 	case other != "":
 		o.fail(TopicRecreated, other)
 	case at > end:
-		// The log will give these offsets to other records, which would be taken for known ones and
-		// dropped. No policy allows that.
+		// The log will reuse these offsets for other records, which would be dropped as duplicates.
+		// No policy allows that.
 		s.rewritten(o, why+"; records were lost at its end (unclean leader election)")
 	case at >= first:
-		s.retryRefusedOffset(o, first, end)
+		s.retryRejectedOffset(o, first, end)
 	case s.options.OutOfRange == OutOfRangeSkip:
 		s.options.Logger.Warn("offsets lost", "topic", o.topic, "partition", o.source.Partition, "first", at, "next", first)
 		s.command(command{kind: skipGap, owner: o, start: first, why: "out_of_range"})
 	default:
-		o.fail(Failed, fmt.Sprintf("%s; to go on at %d with a row in nyala.gaps, set on_offset_out_of_range: skip and restart this node", why, first))
+		o.fail(Failed, fmt.Sprintf("%s; to continue at %d and record the gap in nyala.gaps, set on_offset_out_of_range: skip and restart this node", why, first))
 	}
 }

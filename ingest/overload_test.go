@@ -14,7 +14,8 @@ import (
 	"nyala/store/batch"
 )
 
-// idsOf are the first n ids whose rows belong to bucket 0 of the event table, or to others.
+// idsOf returns the first n ids whose rows belong to bucket 0 of the event table, or to other
+// buckets.
 func idsOf(t *testing.T, n int, hot bool) []int {
 	t.Helper()
 	s := eventTable()
@@ -49,9 +50,9 @@ func idsOf(t *testing.T, n int, hot bool) []int {
 	return out[:n]
 }
 
-// TestSlowTablet: six of eight partitions have rows of one tablet only, which takes an entry a
-// second; what they have to say would fill the memory many times. The two others go on as if they
-// were alone, each of the six moves, and all comes to an end.
+// In TestSlowTablet, six of eight partitions write only to one tablet, which applies one entry per
+// second, and their backlog would fill the memory many times. The other two are not slowed down,
+// each of the six progresses, and all finish.
 func TestSlowTablet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slow, all, rows = 6, 8, 3000
@@ -104,7 +105,7 @@ func TestSlowTablet(t *testing.T) {
 				t.Fatalf("%d records are left after %s", left, took)
 			}
 		}
-		// The first fetch is as large as it becomes; from then on the client knows.
+		// The first fetch's expansion is unknown; after that the client adapts.
 		if most > 3_000_000 {
 			t.Errorf("records held %d bytes, want little more than one and a half times 1,000,000 and a first fetch", most)
 		}

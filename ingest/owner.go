@@ -14,29 +14,29 @@ import (
 	"nyala/offsets"
 )
 
-// owner is one ownership of a source. It begins when the group assigns the partition to this node,
-// or when an earlier owner was refused, and ends when the partition is revoked. A source may have
-// several owners one after the other and, by mistake, at once on two nodes. Each begins at the
-// checkpoint that it found, and none needs to know of the others.
+// owner is one period of ownership of a source. It starts when the group assigns the partition to
+// this node, or when the previous owner was rejected, and ends when the partition is revoked. A
+// source may have several owners in sequence and, after a failure, concurrently on two nodes. Each
+// starts at the checkpoint that it found, and needs no knowledge of the others.
 //
-// It stops in two steps. A draining owner takes no more records, but what it has sent may be
-// answered. A dead owner sends nothing more, and late answers do not count.
+// An owner stops in two steps. A draining owner accepts no more records, but its in-flight entries
+// may still be acknowledged. A dead owner sends nothing, and ignores late responses.
 type owner struct {
 	session *session
 	source  offsets.Source
 	topic   string
 	start   int64
 	began   time.Time
-	// when this cluster began to read the source, if this owner is the first; else zero
+	// when this cluster started reading the source, if this is its first owner; otherwise zero
 	readingSince time.Time
-	ctx          context.Context // ends with stop
+	ctx          context.Context // cancelled by stop
 	cancel       context.CancelFunc
 	dead         atomic.Bool
 	workerDone   chan struct{} // closed when the worker has returned
-	wake         chan struct{} // tells the worker that the queue has something; room for one
-	idle         chan struct{} // closed when the owner drains and no chunk is undecided
+	wake         chan struct{} // signals the worker that the queue is not empty; capacity 1
+	idle         chan struct{} // closed when the owner is draining and no chunk is undecided
 
-	// Only the worker uses these.
+	// Owned by the worker goroutine.
 	position int64 // next offset to decode
 	lanes    map[uint64]*lane
 
@@ -45,48 +45,48 @@ type owner struct {
 	mu struct {
 		sync.Mutex
 		queue  []workItem
-		queued int64 // bytes of records that are not decided
-		paused bool  // the partition is paused in the client, because of queued
-		// of a paused partition: it is resumed when queued has fallen to this
+		queued int64 // bytes of undecided records
+		paused bool  // the partition is paused in the client because queued is too large
+		// a paused partition is resumed when queued falls to this value
 		resumeAt int64
 		speed    queueSpeed
-		// when a chunk was decided last, or the queue got its first records
+		// when a chunk was last decided, or the queue became non-empty
 		progressAt      time.Time
-		memoryWaitSince time.Time // since when the worker waits for memory; zero: it does not wait
-		rangeWait       string    // why the worker waits for a range; empty: it does not wait
+		memoryWaitSince time.Time // when the worker started waiting for memory, or zero
+		rangeWait       string    // why the worker is waiting for a range, or empty
 		rangeWaitSince  time.Time
-		outstanding     int // chunks that are not decided
+		outstanding     int // undecided chunks
 		draining        bool
 		idleClosed      bool
 		tracker         *offsets.Tracker
 		epochs          []epochRun
-		nextFromKafka   int64 // next offset to come from Kafka
+		nextFromKafka   int64 // next offset expected from Kafka
 		committed       int64 // last committed to Kafka
-		offsetLookup    bool  // somebody looks into an offset out of range
+		offsetLookup    bool  // a goroutine is investigating an out-of-range offset
 		// the pauses after a valid offset was reported as out of range; a record resets it to nil
-		refusals   wait.Backoff
+		rejections wait.Backoff
 		position   int64         // copy of owner.position for Status
-		high       int64         // end of the log, as the last fetch said; -1: unknown
-		newest     int64         // milliseconds: latest timestamp of the decided records
-		checkpoint int64         // as last raised in the system group
-		late       []lateRecords // decided, and not counted yet
+		high       int64         // end of the log according to the last fetch; -1: unknown
+		newest     int64         // latest timestamp of the decided records, in milliseconds
+		checkpoint int64         // as last stored in the system group
+		late       []lateRecords // decided but not counted yet
 		state      State
 		reason     string
 	}
 }
 
-// epochRun is a run of records with the same leader epoch: its first and last offset.
+// epochRun is the first and last offset of a run of records with the same leader epoch.
 type epochRun struct {
 	first, last int64
 	epoch       int32
 }
 
-// workItem is one step of a worker's work: records to decode, or a gap.
+// workItem is a unit of work for a worker: records to decode, or a gap.
 type workItem struct {
 	records []*kgo.Record
-	from    int64 // where the item before it ended; push sets it
+	from    int64 // where the previous item ended; set by push
 	bytes   int64
-	gap     offsets.Range // not empty: these offsets are lost
+	gap     offsets.Range // if not empty, these offsets are lost
 	why     string
 }
 
@@ -104,7 +104,7 @@ func newOwner(s *session, source offsets.Source, topic string, start, committed 
 	return o
 }
 
-// push queues work. pause says that the partition should now be paused.
+// push queues work, and reports whether the partition should now be paused.
 func (o *owner) push(it workItem, high int64) (pause bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -132,9 +132,9 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 		if o.mu.reason != "" {
 			o.attempted(WorkFetch, nil)
 		}
-		o.mu.reason, o.mu.refusals = "", nil // the partition works again
+		o.mu.reason, o.mu.rejections = "", nil // the partition has recovered
 		if o.mu.newest == 0 {
-			// until something is decided, the lag in seconds counts from here
+			// Until a record is decided, the lag in seconds counts from this one.
 			o.mu.newest = it.records[0].Timestamp.UnixMilli()
 		}
 		o.mu.nextFromKafka = it.records[n-1].Offset + 1
@@ -151,27 +151,27 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 	return false
 }
 
-// bytesMoving is what the owner holds, or 0 if it is paused or stands still. pause says that it
-// stands still and is to be paused now.
+// bytesMoving returns the bytes that the owner holds, or 0 if it is paused or stalled. pause is
+// true if it has stalled and should now be paused.
 func (o *owner) bytesMoving(now time.Time) (held int64, pause bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
 	case o.mu.draining || o.mu.paused || o.mu.queued == 0:
 		return 0, false
-	case now.Sub(o.mu.progressAt) < standstill:
+	case now.Sub(o.mu.progressAt) < stallAfter:
 		return o.mu.queued, false
 	}
 	o.mu.paused, o.mu.resumeAt = true, o.mu.queued/2
 	return 0, true
 }
 
-// next waits for the next item. ok is false when the owner takes no more.
+// next waits for the next item. ok is false once the owner has stopped.
 func (o *owner) next() (it workItem, ok bool) {
 	for {
 		o.mu.Lock()
 		if len(o.mu.queue) > 0 && !o.mu.draining {
-			// the array must not keep an item that is done
+			// The backing array must not pin a finished item.
 			it, o.mu.queue[0] = o.mu.queue[0], workItem{}
 			o.mu.queue = o.mu.queue[1:]
 			o.mu.Unlock()
@@ -186,7 +186,7 @@ func (o *owner) next() (it workItem, ok bool) {
 	}
 }
 
-// begin counts a chunk that is about to be decoded. It returns false if the owner takes no more.
+// begin registers a chunk that is about to be decoded. It returns false if the owner has stopped.
 func (o *owner) begin() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -197,7 +197,7 @@ func (o *owner) begin() bool {
 	return true
 }
 
-// finish is called once for each chunk, with its last piece.
+// finish is called once for each chunk, when its last piece is released.
 func (o *owner) finish(c *chunk, decided bool) {
 	o.session.options.Release(c.bytes)
 	o.mu.Lock()
@@ -222,7 +222,7 @@ func (o *owner) finish(c *chunk, decided bool) {
 	o.closeIdleLocked()
 	o.mu.Unlock()
 	o.session.options.reached(Tracked)
-	o.session.madeRoom()
+	o.session.memoryFreed()
 	if resume {
 		o.session.resume(o)
 	}
@@ -239,10 +239,10 @@ func (o *owner) closeIdleLocked() {
 	}
 }
 
-// stop makes the owner take no more and drops its queue. It returns at once.
+// stop stops accepting records and drops the queue. It does not block.
 func (o *owner) stop() {
 	o.mu.Lock()
-	if !o.mu.draining { // from now on session.heldBytes does not count it
+	if !o.mu.draining { // session.heldBytes excludes stopped owners
 		o.session.heldBytes.Add(-o.mu.queued)
 	}
 	o.mu.draining = true
@@ -253,17 +253,19 @@ func (o *owner) stop() {
 	o.closeIdleLocked()
 	o.mu.Unlock()
 	o.cancel()
-	o.session.madeRoom()
+	o.session.memoryFreed()
 }
 
-// kill makes late answers not count, and waits for the worker to return.
+// kill marks the owner dead, so that late responses are ignored, and waits for the worker to
+// return.
 func (o *owner) kill() {
 	o.dead.Store(true)
 	o.stop()
 	<-o.workerDone
 }
 
-// drain stops the owner, waits until all that it has sent is decided or ctx is done, and kills it.
+// drain stops the owner, waits until everything that it sent is decided or ctx is done, and kills
+// it.
 func (o *owner) drain(ctx context.Context) {
 	o.stop()
 	select {
@@ -273,17 +275,17 @@ func (o *owner) drain(ctx context.Context) {
 	o.kill()
 }
 
-// refused is called when a tablet does not take the owner's rows. The owner dies, and another one
-// begins at the checkpoint. It may be called several times and from any goroutine.
-func (o *owner) refused(why string) {
-	if o.beginAgain() {
+// rejected is called when a tablet does not accept the owner's rows. The owner is killed, and a new
+// one starts at the checkpoint. It is idempotent and may be called from any goroutine.
+func (o *owner) rejected(why string) {
+	if o.requestRestart() {
 		o.session.options.Logger.Warn("owner refused", "topic", o.topic, "partition", o.source.Partition, "start", o.start, "why", why)
 	}
 }
 
-// beginAgain does what refused does, without a line in the log. It returns false if the owner was
-// dead already.
-func (o *owner) beginAgain() bool {
+// requestRestart is like rejected, but does not log. It returns false if the owner was already
+// dead.
+func (o *owner) requestRestart() bool {
 	if o.dead.Swap(true) {
 		return false
 	}
@@ -292,8 +294,8 @@ func (o *owner) beginAgain() bool {
 	return true
 }
 
-// fail stops the partition until the connector is restarted or the partition moves. What was sent
-// may still be answered.
+// fail stops the partition until the connector is restarted or the partition moves. In-flight
+// entries may still be acknowledged.
 func (o *owner) fail(state State, reason string) {
 	o.mu.Lock()
 	first := o.mu.state == Running
@@ -308,7 +310,7 @@ func (o *owner) fail(state State, reason string) {
 	}
 }
 
-// replaceFailure corrects the state and reason of a partition that has failed.
+// replaceFailure corrects the state and reason of a failed partition.
 func (o *owner) replaceFailure(state State, reason string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -322,9 +324,10 @@ func (o *owner) logStopped(state State, reason string) {
 	o.session.options.Logger.Error("partition stopped", "topic", o.topic, "partition", o.source.Partition, "state", string(state), "reason", reason)
 }
 
-// watermark is the offset below which all is decided, and the leader epoch of the record before it.
-// The epoch is -1 if that record was not seen, as behind a gap. The epoch of an earlier record
-// would not do: if the leader changed in between, the broker would answer as if records were lost.
+// watermark returns the offset below which everything is decided, and the leader epoch of the
+// preceding record. The epoch is -1 if that record was not seen, as after a gap. An earlier
+// record's epoch would be wrong: if the leader changed in between, the broker would report data
+// loss.
 func (o *owner) watermark() (int64, int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -340,15 +343,15 @@ func (o *owner) watermark() (int64, int32) {
 	return low, o.mu.epochs[0].epoch
 }
 
-// nextFromKafka is the next offset to come from Kafka.
+// nextFromKafka returns the next offset expected from Kafka.
 func (o *owner) nextFromKafka() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.mu.nextFromKafka
 }
 
-// beginOffsetLookup returns true if the caller is to look into an offset out of range, and nobody
-// else does. endOffsetLookup ends that.
+// beginOffsetLookup reports whether the caller should investigate an out-of-range offset. At most
+// one caller does, until endOffsetLookup.
 func (o *owner) beginOffsetLookup() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -357,14 +360,14 @@ func (o *owner) beginOffsetLookup() bool {
 	return first
 }
 
-// refusedFetchPause is how long to wait until a refused offset is asked for again.
-func (o *owner) refusedFetchPause() time.Duration {
+// rejectedFetchPause returns how long to wait before refetching a rejected offset.
+func (o *owner) rejectedFetchPause() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.mu.refusals == nil {
-		o.mu.refusals = wait.Doubling(refusedPauseMin, refusedPauseMax)
+	if o.mu.rejections == nil {
+		o.mu.rejections = wait.Doubling(rejectedPauseMin, rejectedPauseMax)
 	}
-	return o.mu.refusals.NextBackOff()
+	return o.mu.rejections.NextBackOff()
 }
 
 func (o *owner) endOffsetLookup() {
@@ -373,8 +376,8 @@ func (o *owner) endOffsetLookup() {
 	o.mu.offsetLookup = false
 }
 
-// toCommit is the checkpoint. ok says that Kafka does not know it yet. It is not the watermark,
-// because a commit must never be ahead of what the system group knows.
+// toCommit returns the checkpoint, and whether it still needs to be committed to Kafka. It does not
+// use the watermark, because a commit must never be ahead of the system group.
 func (o *owner) toCommit() (next int64, epoch int32, ok bool) {
 	o.mu.Lock()
 	next = o.mu.checkpoint
@@ -392,22 +395,22 @@ func (o *owner) committed(next int64) {
 	o.mu.committed = next
 }
 
-// committedOffset is the group's commit as far as this node knows, or -1.
+// committedOffset returns the group's commit as known to this node, or -1.
 func (o *owner) committedOffset() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.mu.committed
 }
 
-// mayFetch tells whether the partition can be resumed.
+// mayFetch reports whether the partition can be resumed.
 func (o *owner) mayFetch() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.mu.state == Running && !o.mu.paused && !o.mu.draining
 }
 
-// trouble notes an error that may pass.
-func (o *owner) trouble(reason string) {
+// setTransientError records an error that may resolve itself.
+func (o *owner) setTransientError(reason string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.mu.state == Running {
@@ -415,7 +418,7 @@ func (o *owner) trouble(reason string) {
 	}
 }
 
-// checkpointed notes a raised checkpoint.
+// checkpointed records a raised checkpoint.
 func (o *owner) checkpointed(next int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

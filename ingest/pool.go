@@ -1,6 +1,6 @@
 package ingest
 
-// The pool of memory for fetched batches and their records.
+// The memory pool for fetched batches and their records.
 
 import (
 	"math/bits"
@@ -12,18 +12,18 @@ import (
 	"nyala/offsets/assert"
 )
 
-// recycle returns the memory of records to their pool. Nobody may look at them afterwards.
+// recycle returns the memory of records to their pool. They must not be used afterwards.
 func recycle(records []*kgo.Record) {
 	for _, r := range records {
 		r.Recycle()
 	}
 }
 
-// recordPool lends the client memory to decompress batches into and to hold their records. The
-// client returns the memory of a batch once all of its records are recycled. There is a free list
-// for every power of two.
+// recordPool provides the client's memory for decompressed batches and their records. The client
+// returns a batch's memory once all its records are recycled. There is one free list per power of
+// two.
 type recordPool struct {
-	limit int64 // bytes that may be free in the pool
+	limit int64 // maximum bytes that the pool retains
 	mu    struct {
 		sync.Mutex
 		held    int64
@@ -34,21 +34,21 @@ type recordPool struct {
 }
 
 const (
-	poolClasses  = 24 // up to 8 MiB, or 8 Mi records; larger ones are not kept
-	poolBytesMin = 12 // class of the smallest buffer, 4 KiB
-	poolExpected = 4  // batches are expected to grow this many times
-	poolPatience = 1000
+	poolClasses   = 24 // up to 8 MiB, or 8 Mi records; larger ones are not kept
+	poolBytesMin  = 12 // class of the smallest buffer, 4 KiB
+	poolExpected  = 4  // expected decompression ratio
+	poolIdleTakes = 1000
 )
 
 func newRecordPool(limit int64) *recordPool { return &recordPool{limit: limit} }
 
-// class is the exponent of the smallest power of two that is at least n.
+// class returns the exponent of the smallest power of two that is at least n.
 func class(n int) int { return bits.Len(uint(max(n, 1) - 1)) }
 
-// freeList is the free buffers of one class.
+// freeList holds the free buffers of one class.
 type freeList[T any] struct {
 	free  [][]T
-	asked int64 // value of takes when it was asked for last
+	asked int64 // value of takes when this list was last used
 }
 
 // take removes a buffer from a free list. It returns nil if the list is empty.
@@ -68,16 +68,16 @@ func take[T any](p *recordPool, l *freeList[T], size int) []T {
 	return last
 }
 
-// put adds a buffer to a free list. If the pool is full, lists that nobody has used lately are
-// emptied first; if it is still full, the buffer is dropped.
+// put adds a buffer to a free list. If the pool is full, it first empties the idle lists; if it is
+// still full, the buffer is dropped.
 func put[T any](p *recordPool, l *freeList[T], v []T, size int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := int64(cap(v) * size)
 	if p.mu.held+n > p.limit {
 		for c := range poolClasses {
-			giveUp(p, &p.mu.bytes[c], 1)
-			giveUp(p, &p.mu.records[c], recordSize)
+			evictIdle(p, &p.mu.bytes[c], 1)
+			evictIdle(p, &p.mu.records[c], recordSize)
 		}
 	}
 	if p.mu.held+n <= p.limit {
@@ -86,9 +86,9 @@ func put[T any](p *recordPool, l *freeList[T], v []T, size int) {
 	}
 }
 
-// giveUp empties a list that nobody has used in the last poolPatience takes.
-func giveUp[T any](p *recordPool, l *freeList[T], size int) {
-	if p.mu.takes-l.asked < poolPatience {
+// evictIdle empties a list that was not used in the last poolIdleTakes takes.
+func evictIdle[T any](p *recordPool, l *freeList[T], size int) {
+	if p.mu.takes-l.asked < poolIdleTakes {
 		return
 	}
 	for _, v := range l.free {
@@ -100,9 +100,9 @@ func giveUp[T any](p *recordPool, l *freeList[T], size int) {
 // recordSize is the size of the client's record.
 const recordSize = int(unsafe.Sizeof(kgo.Record{}))
 
-// decompressRoom is the size of the buffer for a batch of so many compressed bytes. A batch that
-// needs more grows it.
-func decompressRoom(compressed int) int {
+// decompressBufferSize returns the initial buffer size for a batch with that many compressed bytes.
+// The buffer grows if the batch needs more.
+func decompressBufferSize(compressed int) int {
 	c := max(class(compressed*poolExpected), poolBytesMin)
 	if c >= poolClasses {
 		return compressed * poolExpected
@@ -112,10 +112,10 @@ func decompressRoom(compressed int) int {
 
 // GetDecompressBytes implements kgo.PoolDecompressBytes.
 func (p *recordPool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
-	return p.buffer(decompressRoom(len(compressed)))
+	return p.buffer(decompressBufferSize(len(compressed)))
 }
 
-// buffer lends an empty buffer with room for at least n bytes.
+// buffer returns an empty buffer with a capacity of at least n bytes.
 func (p *recordPool) buffer(n int) []byte {
 	c := max(class(n), poolBytesMin)
 	if c >= poolClasses {
@@ -129,11 +129,11 @@ func (p *recordPool) buffer(n int) []byte {
 
 // PutDecompressBytes implements kgo.PoolDecompressBytes.
 func (p *recordPool) PutDecompressBytes(b []byte) {
-	c := bits.Len(uint(cap(b))) - 1 // every buffer of this class fits into it
+	c := bits.Len(uint(cap(b))) - 1 // it is at least as large as any request for this class
 	if c < poolBytesMin || c >= poolClasses {
 		return
 	}
-	if assert.Invariants { // a reader of a recycled record must not find the old content
+	if assert.Invariants { // poison it, to expose reads of recycled records
 		b = b[:cap(b)]
 		for i := range b {
 			b[i] = 0xA5

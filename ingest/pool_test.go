@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestPoolLendsNothingTwice takes and gives back from several goroutines: what one holds, no other
-// may have.
+// TestPoolLendsNothingTwice takes and returns buffers from several goroutines. No two may hold the
+// same one.
 func TestPoolLendsNothingTwice(t *testing.T) {
 	const goroutines, rounds = 4, 50_000
 	p := newRecordPool(1 << 30)
@@ -36,8 +36,8 @@ func TestPoolLendsNothingTwice(t *testing.T) {
 	}
 }
 
-// TestPoolFull gives back more than the pool may hold: what is asked for stays, and what nobody has
-// asked for in a while makes room for it.
+// TestPoolFull returns more than the pool may hold. Buffer sizes that are in use stay, and idle
+// ones are evicted for them.
 func TestPoolFull(t *testing.T) {
 	const large, small = 1 << 16, 1 << 12
 	p := newRecordPool(10 * large)
@@ -57,20 +57,20 @@ func TestPoolFull(t *testing.T) {
 		}
 		return made
 	}
-	for range 20 { // twice what it may hold
+	for range 20 { // twice its limit
 		p.PutDecompressBytes(make([]byte, 0, large))
 	}
 	if p.mu.held != 10*large {
 		t.Errorf("the pool holds %d bytes, want %d", p.mu.held, 10*large)
 	}
 	if n := fresh(100); n != 100 {
-		t.Errorf("%d of 100 were made", n)
+		t.Errorf("%d of 100 were allocated", n)
 	}
-	for range 1 + poolPatience/100 {
+	for range 1 + poolIdleTakes/100 {
 		fresh(100)
 	}
 	if n := fresh(100); n != 0 {
-		t.Errorf("%d of 100 were made again", n)
+		t.Errorf("%d of 100 were allocated again", n)
 	}
 	if p.mu.held != 100*small {
 		t.Errorf("the pool holds %d bytes, want %d", p.mu.held, 100*small)

@@ -1,23 +1,23 @@
 package ingest
 
-// Whether a partition's queue moves too fast to pause the partition.
+// Detection of a partition queue that drains too fast to be worth pausing.
 
 import "time"
 
 // queueSpeed times the rounds in which half of PartitionBytes is decided.
 //
 // A paused partition is resumed with that half still queued, and joins only the next fetch. If the
-// broker's other partitions are quiet, that is a whole fetch wait away. So a queue that is empty
-// sooner would stand still for most of the time. It need not be paused either: it holds up others
-// for less than that wait, and awaitRoom bounds the memory.
+// broker's other partitions are idle, that is a full fetch wait away, so a queue that drains sooner
+// would stall most of the time. It does not need pausing either: it delays others by less than that
+// wait, and awaitMemory bounds the memory.
 type queueSpeed struct {
-	since time.Time     // the round began
-	bytes int64         // decided in it
-	last  time.Duration // of the round before
-	known bool          // there was one
+	since time.Time     // when the current round started
+	bytes int64         // decided in the current round
+	last  time.Duration // duration of the previous round
+	known bool          // last is valid
 }
 
-// begin begins a round.
+// begin starts a round.
 func (q *queueSpeed) begin(now time.Time) { q.since, q.bytes = now, 0 }
 
 // decided counts bytes towards a round of that size.
@@ -28,7 +28,7 @@ func (q *queueSpeed) decided(now time.Time, bytes, round int64) {
 	}
 }
 
-// within tells whether the last round took less than wait, and this one has so far.
+// within reports whether both the previous round and the current one so far took less than wait.
 func (q *queueSpeed) within(now time.Time, wait time.Duration) bool {
 	return q.known && max(q.last, now.Sub(q.since)) < wait
 }

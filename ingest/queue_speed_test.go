@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// TestBacklogBesideQuietPartitions reads a backlog of one partition, alone and beside many without
-// records, so that some are on its broker. If it were paused again and again, it would miss a fetch
-// each time, and wait for its end.
+// TestBacklogBesideQuietPartitions reads one partition's backlog, alone and next to many idle
+// partitions, some of them on its broker. If it were paused repeatedly, it would miss a fetch each
+// time and wait for that to end.
 func TestBacklogBesideQuietPartitions(t *testing.T) {
 	const batches, records = 200, 50
 	for _, wait := range []time.Duration{fetchWait, remoteWait} {

@@ -15,9 +15,9 @@ import (
 	"nyala/store/schema"
 )
 
-// TestHeld has a range that cannot be made: the partition says what it waits for, and goes on as
-// soon as it can.
-func TestHeld(t *testing.T) {
+// TestPartitionWaitsForRange prevents creating a range. The partition reports what it is waiting
+// for, and continues as soon as it can.
+func TestPartitionWaitsForRange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.addTable("events", rangeTable(), 0, 0)
@@ -40,9 +40,9 @@ func TestHeld(t *testing.T) {
 	})
 }
 
-// TestHeldUntilOtherSettings has a time whose range is never made. A shorter future makes a dead
-// letter of its record, and the partition goes on.
-func TestHeldUntilOtherSettings(t *testing.T) {
+// TestNewSettingsUnblockPartition uses a time whose range is never created. A shorter future bound
+// turns its record into a dead letter, and the partition continues.
+func TestNewSettingsUnblockPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.addTable("events", timeTable(schema.Timestamp), 0, 0)
@@ -58,7 +58,7 @@ func TestHeldUntilOtherSettings(t *testing.T) {
 		decisions.Store(&SettingsVersions{Version: 2, Each: []SettingsVersion{{}, {Settings: bounded(decode.Milliseconds), From: map[offsets.Source]int64{source: 0}}}})
 		w.checkpointed(map[int32]int64{0: 1})
 		if letters := w.rows(schema.DeadLettersTable); len(letters) != 1 || !strings.Contains(letters[0], "|route|too_far_ahead: ") {
-			t.Errorf("got letters %q, want one that is too far ahead", letters)
+			t.Errorf("got dead letters %q, want one that is too far ahead", letters)
 		}
 		time.Sleep(time.Minute)
 		w.noProblems()

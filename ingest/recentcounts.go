@@ -1,6 +1,6 @@
 package ingest
 
-// Counts of what became of the records of the last minutes.
+// Counts of record outcomes over the last few minutes.
 
 import (
 	"cmp"
@@ -10,35 +10,35 @@ import (
 	"time"
 )
 
-// RecentSpan is how far back Recent looks. It moves on by minutes.
+// RecentSpan is the window that Recent covers. It advances by the minute.
 const RecentSpan = recentSlots * time.Minute
 
 const recentSlots = 5
 
-// Recent is what became of the records of the last minutes.
+// Recent counts the outcomes of the records in the last RecentSpan.
 type Recent struct {
 	Records  int64
 	Refused  int64
-	Refusals []Refusal // by reason, the commonest first
+	Refusals []Refusal // by reason, most frequent first
 }
 
-// Refusal is how many records were refused for a reason.
+// Refusal counts the records that were rejected for one reason.
 type Refusal struct {
 	Letter
 	Records int64
 	Example string // the message of one of them
 }
 
-// recentCounts counts by minutes, so that old records are forgotten.
+// recentCounts counts per minute, so that old records expire.
 type recentCounts struct {
 	mu    sync.Mutex
 	slots [recentSlots]recentSlot // a ring, by minute
 }
 
 type recentSlot struct {
-	minute  int64
-	records int64
-	refused map[Letter]Refusal
+	minute   int64
+	records  int64
+	rejected map[Letter]Refusal
 }
 
 func (r *recentCounts) slotLocked() *recentSlot {
@@ -50,22 +50,23 @@ func (r *recentCounts) slotLocked() *recentSlot {
 	return s
 }
 
-// countRecords counts records that were read, whatever becomes of them. It is called once a chunk.
+// countRecords counts records that were read, regardless of their outcome. It is called once per
+// chunk.
 func (r *recentCounts) countRecords(records int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.slotLocked().records += int64(records)
 }
 
-func (r *recentCounts) countRefusal(why *refusal) {
+func (r *recentCounts) countRejection(why *rejection) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.slotLocked()
-	if s.refused == nil {
-		s.refused = map[Letter]Refusal{}
+	if s.rejected == nil {
+		s.rejected = map[Letter]Refusal{}
 	}
 	k := Letter{why.stage, why.code}
-	s.refused[k] = Refusal{k, s.refused[k].Records + 1, cmp.Or(s.refused[k].Example, why.message)}
+	s.rejected[k] = Refusal{k, s.rejected[k].Records + 1, cmp.Or(s.rejected[k].Example, why.message)}
 }
 
 func (r *recentCounts) snapshot() (out Recent) {
@@ -78,7 +79,7 @@ func (r *recentCounts) snapshot() (out Recent) {
 			continue
 		}
 		out.Records += s.records
-		for k, f := range s.refused {
+		for k, f := range s.rejected {
 			out.Refused += f.Records
 			all[k] = Refusal{k, all[k].Records + f.Records, cmp.Or(all[k].Example, f.Example)}
 		}

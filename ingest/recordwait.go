@@ -14,15 +14,16 @@ import (
 	"nyala/store/batch"
 )
 
-// await waits until the record at an offset can be converted again, and tells the status why. The
-// worker holds no chunk meanwhile, so a stop or a revocation does not wait. It fails if the context
-// is done or the owner must begin again: newer settings may not need what is waited for.
-func (w *worker) await(why *refusal, offset int64) error {
+// await waits until the record at an offset can be converted again, and shows the reason in the
+// status. The worker holds no chunk meanwhile, so it does not delay a stop or a revocation. await
+// fails if the context is done or the owner must restart: newer settings may not need what it is
+// waiting for.
+func (w *worker) await(why *rejection, offset int64) error {
 	w.mu.Lock()
 	w.mu.rangeWait, w.mu.rangeWaitSince = why.message, time.Now()
 	w.mu.Unlock()
 	defer w.setRangeWait("")
-	logged := why.message == "" // setRangeWait logs then
+	logged := why.message == "" // in that case setRangeWait logs
 	return retry(w.ctx, func() error {
 		err := why.await(w.ctx)
 		if err == nil || w.ctx.Err() != nil {
@@ -31,16 +32,16 @@ func (w *worker) await(why *refusal, offset int64) error {
 		w.setRangeWait(err.Error())
 		if !logged {
 			logged = true
-			w.session.options.Logger.Warn("partition waits", "topic", w.topic, "partition", w.source.Partition, "offset", offset, "reason", err.Error())
+			w.session.options.Logger.Warn("partition is waiting", "topic", w.topic, "partition", w.source.Partition, "offset", offset, "reason", err.Error())
 		}
-		if again := w.useSettingsAt(w.layout, offset); errors.Is(again, errBeginAgain) {
+		if again := w.useSettingsAt(w.layout, offset); errors.Is(again, errRestartOwner) {
 			return again
 		}
 		return err
-	}, errBeginAgain)
+	}, errRestartOwner)
 }
 
-// giveBack takes records out of a chunk's account. They come again with a later chunk.
+// giveBack removes records from a chunk's accounting. A later chunk processes them.
 func (w *worker) giveBack(c *chunk, records []*kgo.Record) {
 	var bytes int64
 	for _, r := range records {
@@ -51,12 +52,12 @@ func (w *worker) giveBack(c *chunk, records []*kgo.Record) {
 	w.counters.recentCounts.countRecords(-len(records))
 }
 
-// commandPatience is how long a record is waited for while a person waits for the answer.
-const commandPatience = 20 * time.Second
+// commandTimeout is how long an interactive command waits for a record to become decidable.
+const commandTimeout = 20 * time.Second
 
-// convertWaiting is convert for `nyala verify` and the replay of dead letters. It fails if a record
-// cannot be decided for some time.
-func (d *converter) convertWaiting(ctx context.Context, r *kgo.Record, rows *batch.Builder) (batch.Op, *refusal, error) {
+// convertWaiting is convert for `nyala verify` and dead letter replay. It fails if a record cannot
+// be decided within commandTimeout.
+func (d *converter) convertWaiting(ctx context.Context, r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection, error) {
 	for {
 		op, why := d.convert(r, rows)
 		if why == nil || why.await == nil {
@@ -68,10 +69,10 @@ func (d *converter) convertWaiting(ctx context.Context, r *kgo.Record, rows *bat
 	}
 }
 
-func awaitBriefly(ctx context.Context, why *refusal) error {
-	ctx, cancel := context.WithTimeout(ctx, commandPatience)
+func awaitBriefly(ctx context.Context, why *rejection) error {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	var first error // the last one may only say that the time is over
+	var first error // the last error may only report the timeout
 	if retry(ctx, func() error {
 		err := why.await(ctx)
 		first = cmp.Or(first, err)

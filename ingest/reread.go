@@ -1,6 +1,6 @@
 package ingest
 
-// Rereader: it reads ingested records again, for `nyala verify`.
+// Rereader reads ingested records again, for `nyala verify`.
 
 import (
 	"context"
@@ -23,27 +23,27 @@ import (
 	"nyala/store/schema"
 )
 
-// RereadOptions say what a Rereader reads. Those without a default must be set.
+// RereadOptions configures a Rereader. Fields without a default are required.
 type RereadOptions struct {
-	// how to reach Kafka, and the settings; the other options are not used
+	// only the Kafka connection and the settings are used
 	Connector Options
-	Schema    *schema.Schema // of the table
-	Sources   []RereadSource // all of one connector
+	Schema    *schema.Schema // the table's columns
+	Sources   []RereadSource // all from one connector
 	// Since is when the connector was created. If it is set, the start of each source is checked.
 	Since      time.Time
 	FetchBytes int           // memory for fetched records; 0 means 16 MiB
-	Patience   time.Duration // how long Kafka may give no records; 0 means 30 s
+	Patience   time.Duration // timeout for Kafka to return records; 0 means 30 s
 }
 
-// RereadSource is the part of a source that is to be read again. OpenReread fills in all but the
-// first two fields.
+// RereadSource is the part of a source to read again. OpenReread fills in all but the first two
+// fields.
 type RereadSource struct {
 	Source offsets.Source
 	Wanted offsets.Range
 
 	Topic string        // empty: the topic was deleted
 	Found offsets.Range // the part of Wanted that Kafka still has
-	// the topic's cleanup.policy has compact, as far as this user may see it
+	// the topic's cleanup.policy includes compact, if this user may read it
 	Compacted bool
 	Skipped   int64 // offsets below Wanted that Kafka has, if starts are checked
 
@@ -52,8 +52,8 @@ type RereadSource struct {
 	unknown *offsetSet
 }
 
-// Rereader reads records again that were ingested before, and turns them into rows as ingestion
-// does. It has a client of its own, is no member of the consumer group and commits nothing.
+// Rereader reads previously ingested records again, and converts them to rows as ingestion does. It
+// has its own client, is not a member of the consumer group, and commits nothing.
 type Rereader struct {
 	options      RereadOptions
 	sources      []RereadSource
@@ -62,20 +62,20 @@ type Rereader struct {
 	trouble      connectTrouble
 	converter    rereadConverter
 
-	positions  map[topicPartition]int // of a partition in sources
+	positions  map[topicPartition]int // index of each partition in sources
 	next       []int64                // per source: next offset
-	unfinished int                    // sources that are not at their end
+	unfinished int                    // sources that have not reached their end
 	assign     map[string]map[int32]kgo.Offset
 }
 
-// requestPatience bounds the questions which topics there are, and where they begin and end.
-const requestPatience = 10 * time.Second
+// lookupTimeout bounds the requests for topics and their start and end offsets.
+const lookupTimeout = 10 * time.Second
 
 // pollPause is the pause after a poll without records.
 const pollPause = 50 * time.Millisecond
 
-// OpenReread asks Kafka what it still has of the sources. Its error names the brokers if they
-// cannot be reached. Close the Rereader in the end.
+// OpenReread queries which parts of the sources Kafka still has. If the brokers are unreachable,
+// the error names them. The caller must call Close.
 func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
 	o.Connector = o.Connector.withDefaults()
 	setDefault(&o.FetchBytes, fetchBytesMax)
@@ -117,10 +117,10 @@ func (r *Rereader) clientOptions(maxWait time.Duration) []kgo.Opt {
 	)
 }
 
-// Close ends the client.
+// Close closes the client.
 func (r *Rereader) Close() { r.client.Close() }
 
-// Settings are the versions of the settings for these records, oldest first.
+// Settings returns the settings versions for these records, oldest first.
 func (r *Rereader) Settings() (all []Settings) {
 	for _, d := range r.converter.versions.Each {
 		all = append(all, d.Settings)
@@ -128,12 +128,12 @@ func (r *Rereader) Settings() (all []Settings) {
 	return all
 }
 
-// Sources are the sources of the options, with what Kafka has of them.
+// Sources returns the sources of the options, with the parts that Kafka has.
 func (r *Rereader) Sources() []RereadSource { return r.sources }
 
 // find fills in the topics and ranges of the sources.
 func (r *Rereader) find(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, requestPatience)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	names, err := r.topicNames(ctx)
 	if err != nil {
@@ -164,7 +164,7 @@ func (r *Rereader) find(ctx context.Context) error {
 				return r.explain(err)
 			}
 		}
-		// A partition's new leader may for a moment know of fewer records than the old one.
+		// A partition's new leader may briefly report fewer records than the old one.
 		if err = r.begin(starts, ends); err == nil {
 			break
 		}
@@ -176,12 +176,12 @@ func (r *Rereader) find(ctx context.Context) error {
 	return nil
 }
 
-// findPolicies asks which topics are compacted. If that may not be read, a topic counts as not
-// compacted.
+// findPolicies queries which topics are compacted. A topic whose configuration is not readable
+// counts as not compacted.
 func (r *Rereader) findPolicies(ctx context.Context, admin *kadm.Client, topics []string) {
 	all, err := admin.DescribeTopicConfigs(ctx, topics...)
 	if err != nil {
-		r.options.Connector.Logger.Warn("settings of topics not read", "error", err)
+		r.options.Connector.Logger.Warn("cannot read topic configuration", "error", err)
 		return
 	}
 	for _, t := range all {
@@ -196,10 +196,10 @@ func (r *Rereader) findPolicies(ctx context.Context, admin *kadm.Client, topics 
 	}
 }
 
-// errEndsEarly says that Kafka has fewer records than were ingested.
+// errEndsEarly means that Kafka has fewer records than were ingested.
 var errEndsEarly = errors.New("records were lost at its end (unclean leader election)")
 
-// begin compares what is wanted with what there is.
+// begin compares the wanted offsets with those that Kafka has.
 func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 	assign := map[string]map[int32]kgo.Offset{}
 	r.next, r.unfinished = make([]int64, len(r.sources)), 0
@@ -233,7 +233,7 @@ func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 	return nil
 }
 
-// topicNames asks for the names of the connector's topics by id.
+// topicNames returns the names of the connector's topics, by id.
 func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, name := range r.options.Connector.Topics {
@@ -259,19 +259,19 @@ func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, 
 	return names, nil
 }
 
-// explain names the brokers and, if it is known, why they could not be reached.
+// explain adds the brokers to err and, if known, why they are unreachable.
 func (r *Rereader) explain(err error) error {
 	brokers := strings.Join(r.options.Connector.Kafka.Brokers, ", ")
 	if last := r.trouble.last(); last != nil {
 		return fmt.Errorf("ingest: kafka at %s does not answer: %w", brokers, last)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("ingest: kafka at %s has not answered within %s", brokers, requestPatience)
+		return fmt.Errorf("ingest: kafka at %s did not respond within %s", brokers, lookupTimeout)
 	}
 	return fmt.Errorf("ingest: kafka at %s: %w", brokers, err)
 }
 
-// connectTrouble remembers the last failure to connect, until a connection is made.
+// connectTrouble holds the last connection error, until a connection succeeds.
 type connectTrouble struct {
 	mu sync.Mutex
 	by error
@@ -290,8 +290,8 @@ func (t *connectTrouble) last() error {
 	return t.by
 }
 
-// Run reads all sources to the end of what is wanted. It reads several at once, and each in offset
-// order. The argument of visit is valid until visit returns. An error of visit ends Run.
+// Run reads the wanted offsets of all sources, several at a time and each in offset order. The
+// argument of visit is valid until visit returns. Run stops if visit returns an error.
 func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 	if r.unfinished > 0 {
 		r.client.AddConsumePartitions(r.assign)
@@ -330,12 +330,12 @@ func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 				return err
 			}
 		}
-		wait.Sleep(ctx, pollPause) // errors may come back at once
+		wait.Sleep(ctx, pollPause) // errors may be returned immediately
 	}
 	return nil
 }
 
-// waitLonger goes on with a client whose fetches wait for remoteWait, for brokers that read from
+// waitLonger switches to a client whose fetches wait for remoteWait, for brokers that read from
 // tiered storage.
 func (r *Rereader) waitLonger() error {
 	client, err := kgo.NewClient(r.clientOptions(remoteWait)...)
@@ -358,11 +358,11 @@ func (r *Rereader) waitLonger() error {
 	return nil
 }
 
-// stuck is the error that names a source without progress.
+// stuck returns an error that names a stalled source.
 func (r *Rereader) stuck() error {
 	for at, i := range r.positions {
 		if r.next[i] < r.sources[i].Wanted.Next {
-			err := fmt.Errorf("kafka gave no records of %s/%d from offset %d on for %s, want all below %d",
+			err := fmt.Errorf("kafka returned no records of %s/%d from offset %d for %s, want all below %d",
 				at.topic, at.partition, r.next[i], r.options.Patience, r.sources[i].Wanted.Next)
 			return r.explain(err)
 		}
@@ -412,7 +412,7 @@ func (r *Rereader) moveTo(i int, next int64) {
 	}
 }
 
-// skip passes over a batch that is too large to read. Ingestion skips it too.
+// skip skips a batch that is too large to read, as ingestion does.
 func (r *Rereader) skip(i int, large *kgo.ErrDecompressTooLarge, visit func(*Reread) error) error {
 	s := &r.sources[i]
 	span := offsets.Range{First: r.next[i], Next: min(large.NextOffset, s.Wanted.Next)}
@@ -424,16 +424,17 @@ func (r *Rereader) skip(i int, large *kgo.ErrDecompressTooLarge, visit func(*Rer
 	return nil
 }
 
-// seek makes the client fetch a source from an offset on.
+// seek sets the offset from which the client fetches a source.
 func (r *Rereader) seek(i int, next int64) {
 	s := &r.sources[i]
 	r.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{s.Topic: {s.Source.Partition: {Epoch: -1, Offset: next}}})
 }
 
-// skipDeleted goes on where the log begins now, because retention has deleted the next records.
+// skipDeleted continues at the current start of the log, because retention has deleted the next
+// records.
 func (r *Rereader) skipDeleted(ctx context.Context, i int, visit func(*Reread) error) error {
 	s := &r.sources[i]
-	ctx, cancel := context.WithTimeout(ctx, requestPatience)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	starts, err := kadm.NewClient(r.client).ListStartOffsets(ctx, s.Topic)
 	if err != nil {
@@ -444,7 +445,7 @@ func (r *Rereader) skipDeleted(ctx context.Context, i int, visit func(*Reread) e
 		return fmt.Errorf("ingest: start offset of %s/%d: %w", s.Topic, s.Source.Partition, errorOr(first.Err))
 	}
 	if first.Offset <= r.next[i] {
-		// a broker with tiered storage may answer so; Run asks again until Patience is over
+		// This can happen with tiered storage. Run retries until it times out.
 		return nil
 	}
 	lost := offsets.Range{First: r.next[i], Next: min(first.Offset, s.Wanted.Next)}

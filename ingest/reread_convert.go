@@ -1,6 +1,6 @@
 package ingest
 
-// What became of records that are read again.
+// Converting records that are read again.
 
 import (
 	"context"
@@ -14,16 +14,16 @@ import (
 	"nyala/store/schema"
 )
 
-// Reread is what some records of a source become that are read again.
+// Reread is the result of converting a run of a source's records again.
 type Reread struct {
-	Source int           // position in RereadOptions.Sources
+	Source int           // index in RereadOptions.Sources
 	Span   offsets.Range // their offsets; those without a record are markers, aborted, or compacted
 	Gone   bool          // Kafka has deleted all of them
-	// TooLarge says that the last of these offsets are a batch that is too large to read.
+	// TooLarge is set if these offsets end with a batch that is too large to read.
 	TooLarge bool
 	Records  int
 	Holes    int64       // offsets with neither a record nor a marker: aborted, or compacted
-	Rows     batch.Batch // of the table
+	Rows     batch.Batch // the table's columns
 	Offsets  []int64     // per row
 	Letters  batch.Batch // rows of nyala.dead_letters
 	// Truncations are the offsets of records that delete all rows of their Scopes.
@@ -33,21 +33,21 @@ type Reread struct {
 	chunk *rereadConverter
 }
 
-// Op is the operation of a row.
+// Op returns a row's operation.
 func (r *Reread) Op(row int) batch.Op { return r.chunk.ops[row] }
 
 // Former reports whether a row deletes the former key of an update. It is never a dead letter.
 func (r *Reread) Former(row int) bool { return r.chunk.formers.has(uint32(row)) }
 
-// Refused makes the rows of nyala.dead_letters for rows that have no place in the table. They are
+// Refused builds the rows of nyala.dead_letters for rows that have no range in the table. They are
 // valid until the next call, or until visit returns.
 func (r *Reread) Refused(rows []int) batch.Batch {
 	c := r.chunk
-	c.refused.Reset()
+	c.rejected.Reset()
 	for _, row := range rows {
-		appendLetter(c.refused, c.source, c.records[c.from[row]], &rangeRefused)
+		appendDeadLetter(c.rejected, c.source, c.records[c.from[row]], &rangeRejected)
 	}
-	return c.refused.View()
+	return c.rejected.View()
 }
 
 // rereadConverter turns records into a Reread. It reuses its memory.
@@ -55,12 +55,12 @@ type rereadConverter struct {
 	options    *RereadOptions
 	versions   *SettingsVersions
 	converters []*converter   // by settings version; nil where the settings cannot be read
-	schema     *schema.Schema // of rows
+	schema     *schema.Schema // the schema of rows
 	source     offsets.Source
 	records    []*kgo.Record
 	rows       *batch.Builder
 	letters    *batch.Builder
-	refused    *batch.Builder
+	rejected   *batch.Builder
 	offsets    []int64
 	from       []int32 // per row: its record
 	ops        []batch.Op
@@ -71,7 +71,7 @@ type rereadConverter struct {
 func (c *rereadConverter) init(o *RereadOptions) error {
 	c.options = o
 	c.letters = batch.NewBuilder(schema.DeadLetters().Columns, 16)
-	c.refused = batch.NewBuilder(schema.DeadLetters().Columns, 16)
+	c.rejected = batch.NewBuilder(schema.DeadLetters().Columns, 16)
 	var err error
 	if c.versions, err = o.Connector.settingsVersions(); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 	for i := range c.versions.Each {
 		s := c.versions.Each[i].schema(&Layout{Schema: o.Schema})
 		d, err := c.versions.Each[i].converter(s, o.Connector.Kafka.Registry)
-		// settings that cannot be read matter only if there are records of theirs
+		// Unreadable settings matter only if a record needs them.
 		if err != nil && c.versions.Each[i].Unknown == nil {
 			return err
 		}
@@ -88,12 +88,12 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 	return nil
 }
 
-// take converts the records of s up to the end of what is wanted, and recycles all of them. next is
-// the first offset that is missing.
+// take converts the records of s up to the end of the wanted range, and recycles all of them. next
+// is the first missing offset.
 func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, next int64, records []*kgo.Record, visit func(*Reread) error) error {
 	defer recycle(records)
 	if i, known := c.versions.at(s.Source, next); i < 0 {
-		return fmt.Errorf("ingest: %s/%d: the settings for records below offset %d are no longer kept, so nyala cannot tell which rows they should be",
+		return fmt.Errorf("ingest: %s/%d: the settings for records below offset %d are no longer kept, so their expected rows are unknown",
 			s.Topic, s.Source.Partition, known)
 	}
 	for {
@@ -115,16 +115,16 @@ func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, nex
 	}
 }
 
-// convert converts a run of records of one settings version. It returns how many it took, and fails if
-// their offsets do not rise. The rows have the table's columns, whatever the version's schema: a
-// column that it lacks has its default or null, as in the table.
+// convert converts a run of records of one settings version, and returns how many it consumed. It
+// fails if their offsets do not increase. The rows have the table's columns regardless of the
+// version's schema: a column that the version lacks gets its default or null, as in the table.
 func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int64, records []*kgo.Record) (int, error) {
 	i, until := c.versions.at(s.Source, max(records[0].Offset, next))
 	if err := c.recallUnknown(ctx, s, i); err != nil {
 		return 0, err
 	}
 	c.converters[i].expanded = 0
-	// One builder serves all versions: a table that follows its records may have hundreds.
+	// One builder serves all versions: with schema evolution, there may be hundreds.
 	if of := c.versions.Each[i].schema(&Layout{Schema: c.options.Schema}); c.rows == nil || !sameSchema(of, c.schema) {
 		c.schema, c.rows = of, batch.NewBuilder(of.Columns, min(len(records), c.options.Connector.ChunkRows))
 	}
@@ -164,7 +164,7 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 		case why == &truncation:
 			c.out.Truncations, c.out.Scopes = append(c.out.Truncations, r.Offset), append(c.out.Scopes, c.converters[i].scope())
 		case !why.skip:
-			appendLetter(c.letters, s.Source, r, why)
+			appendDeadLetter(c.letters, s.Source, r, why)
 		}
 		if c.converters[i].convertFormer(r, why, c.rows) {
 			c.formers = append(c.formers, uint32(len(c.offsets)))

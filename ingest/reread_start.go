@@ -1,6 +1,6 @@
 package ingest
 
-// Checks where sources began, instead of trusting it.
+// Verification of the offsets at which sources started.
 
 import (
 	"context"
@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// checkStarts notes how many offsets precede the start of each source, and extends Wanted to them
-// if they should have been read. Releases before data format 6 applied start_from also to
-// partitions that were added later, and nothing stored says which those were.
+// checkStarts records how many offsets precede the start of each source, and extends Wanted to them
+// if they should have been read. Releases before data format 6 also applied start_from to
+// partitions that were added later, and did not record which those were.
 //
 // A partition counts as added later if its oldest record is newer than the connector, and newer
 // than a record that the connector read from a partition with a lower number.

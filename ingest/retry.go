@@ -1,6 +1,6 @@
 package ingest
 
-// Retries without end, with growing pauses.
+// Unlimited retries with exponential backoff.
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 package ingest
 
-// The last records of a topic, read without a consumer group.
+// Sampling the last records of a topic, without a consumer group.
 
 import (
 	"bytes"
@@ -22,21 +22,21 @@ import (
 // sampleBytesMax bounds the records of a sample.
 const sampleBytesMax = 64 << 20
 
-// Sample is a look at a topic.
+// Sample holds a topic's metadata and some of its records.
 type Sample struct {
 	Topic      string
 	Partitions int
-	Compacted  bool            // false also if the topic's settings may not be read
-	Records    []decode.Record // committed ones, by partition and offset
+	Compacted  bool            // also false if the topic's configuration is not readable
+	Records    []decode.Record // committed records, ordered by partition and offset
 }
 
-// TakeSample reads the records at the last n offsets of a topic, from all partitions alike.
+// TakeSample reads the records at the last n offsets of a topic, spread evenly over its partitions.
 func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, error) {
 	last := func(spans []offsets.Range) map[int32]offsets.Range { return lastOffsets(spans, int64(n)) }
 	return takeSample(ctx, k, topic, sampleBytesMax, last)
 }
 
-// takeSample reads the offsets that choose picks of those that each partition has, up to some bytes.
+// takeSample reads the offsets that choose selects from each partition's range, up to most bytes.
 func takeSample(ctx context.Context, k Kafka, topic string, most int,
 	choose func([]offsets.Range) map[int32]offsets.Range) (*Sample, error) {
 	client, err := kgo.NewClient(append(k.clientOptions(),
@@ -60,7 +60,7 @@ func takeSample(ctx context.Context, k Kafka, topic string, most int,
 	return s, nil
 }
 
-// describe asks for the topic's settings, and returns the offsets that each partition has.
+// describe reads the topic's configuration, and returns each partition's offset range.
 func (s *Sample) describe(ctx context.Context, admin *kadm.Client) ([]offsets.Range, error) {
 	starts, err := admin.ListStartOffsets(ctx, s.Topic)
 	if err = errors.Join(err, starts.Error()); err != nil {
@@ -83,9 +83,10 @@ func (s *Sample) describe(ctx context.Context, admin *kadm.Client) ([]offsets.Ra
 	return spans, nil
 }
 
-// lastOffsets deals n offsets out to the partitions, from their ends. What one lacks, the others give.
+// lastOffsets distributes n offsets over the ends of the partitions. If one has too few, the others
+// contribute more.
 func lastOffsets(spans []offsets.Range, n int64) map[int32]offsets.Range {
-	const atOnce = 2 // the last offset may be the marker of a transaction
+	const atOnce = 2 // the last offset may be a transaction marker
 	last := map[int32]offsets.Range{}
 	for before := int64(0); n != before; {
 		before = n
@@ -102,7 +103,8 @@ func lastOffsets(spans []offsets.Range, n int64) map[int32]offsets.Range {
 	return last
 }
 
-// read reads until each partition is at its end. If ctx ends before, some records are enough.
+// read reads each partition to its end. If ctx expires first, it succeeds as long as it has some
+// records.
 func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]offsets.Range, most int) error {
 	for p, span := range left {
 		client.AddConsumePartitions(map[string]map[int32]kgo.Offset{s.Topic: {p: kgo.NewOffset().At(span.First)}})
@@ -128,7 +130,7 @@ func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]of
 	return nil
 }
 
-// copyOf is a record that does not hold on to its fetch.
+// copyOf returns a copy of r that does not pin its fetch.
 func copyOf(r *kgo.Record) decode.Record {
 	out := decode.Record{
 		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(),
@@ -140,7 +142,7 @@ func copyOf(r *kgo.Record) decode.Record {
 	return out
 }
 
-// kafkaRecord is the reverse of copyOf. It shares the bytes.
+// kafkaRecord is the inverse of copyOf. It shares the bytes.
 func kafkaRecord(in *decode.Record) *kgo.Record {
 	r := &kgo.Record{
 		Topic: in.Topic, Partition: in.Partition, Offset: in.Offset, Timestamp: time.UnixMilli(in.Timestamp), Key: in.Key, Value: in.Value,

@@ -1,6 +1,6 @@
 package ingest
 
-// How a converter gets the schemas that records name.
+// Resolving the schemas that records refer to.
 
 import (
 	"context"
@@ -13,14 +13,15 @@ import (
 	"nyala/internal/wait"
 )
 
-// schemaSource gives one converter the schemas that are at hand, and fetches the others between
-// conversions. So no chunk is open while the registry is waited for.
+// schemaSource provides a converter with the schemas that are already fetched, and fetches others
+// between conversions. No chunk is therefore open while it waits for the registry.
 type schemaSource struct {
-	registry *registry.Client // nil: the configuration names none
-	// answers are those for the records at hand; nil: the registry has no such schema. The client's
-	// cache would not do: it may drop a schema before the record is converted again.
+	registry *registry.Client // nil if none is configured
+	// answers holds the registry's responses for the current records; a nil value means that the
+	// schema does not exist. The client's cache is not enough: it may evict a schema before the
+	// record is converted again.
 	answers map[decode.SchemaID]*decode.WriterSchema
-	missing decode.SchemaID // asked for last, and not at hand
+	missing decode.SchemaID // the last schema that was requested and is not fetched yet
 }
 
 // answersMax bounds the answers that a converter keeps.
@@ -42,16 +43,16 @@ func (s *schemaSource) Schema(id decode.SchemaID) (*decode.WriterSchema, error) 
 	return nil, decode.ErrWait
 }
 
-// forget drops the answers. A schema that was unknown may be known for later records.
+// forget drops the answers. An unknown schema may exist by the time of later records.
 func (s *schemaSource) forget() { s.answers = nil }
 
-// registryLag is how long a server of a registry may lack a schema that another one has registered.
+// registryLag is how long one registry server may lack a schema that another has registered.
 const registryLag = 5 * time.Second
 
-// waiting is the outcome for a record of that time whose schema is missing.
-func (s *schemaSource) waiting(written time.Time) *refusal {
+// waiting returns the outcome for a record, written at that time, whose schema is not fetched yet.
+func (s *schemaSource) waiting(written time.Time) *rejection {
 	id := s.missing
-	why := &refusal{message: "waits for schema " + id.String()}
+	why := &rejection{message: "waits for schema " + id.String()}
 	if s.registry != nil {
 		why.message += " from the schema registry " + s.registry.URL()
 	}
@@ -64,10 +65,10 @@ func (s *schemaSource) waiting(written time.Time) *refusal {
 	return why
 }
 
-// fetch tries once to get the registry's answer.
+// fetch tries once to get the schema from the registry.
 func (s *schemaSource) fetch(ctx context.Context, id decode.SchemaID, written time.Time) error {
 	if s.registry == nil {
-		return errors.New("the configuration of this node has no kafka.schema_registry")
+		return errors.New("kafka.schema_registry is not configured on this node")
 	}
 	found, err := s.registry.Fetch(ctx, id)
 	if age := time.Since(written); errors.Is(err, decode.ErrUnknownSchema) && age.Abs() < registryLag {

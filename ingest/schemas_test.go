@@ -68,7 +68,8 @@ func (w *avroWorld) send(id byte, n int) {
 	w.produceRecords(records...)
 }
 
-// decided waits for all records. Those at the offsets are dead letters, and the others rows.
+// decided waits for all records. Those at the given offsets must be dead letters, and the others
+// rows.
 func (w *avroWorld) decided(letters ...int) {
 	w.t.Helper()
 	w.checkpointed(map[int32]int64{0: int64(w.produced)})
@@ -106,7 +107,7 @@ func TestRegistryIsWaitedFor(t *testing.T) {
 			if p := n.partition(0); !p.Held || p.Checkpoint != 20 || !strings.Contains(p.Reason, "waits for schema 2: schema registry http://127.0.0.1:8081") {
 				t.Errorf("failure %d: got %+v", failure, p)
 			}
-			began := time.Now() // of the bubble's clock
+			began := time.Now() // on the bubble's clock
 			if n.stop(); time.Since(began) > time.Second || w.mu.held != 0 {
 				t.Errorf("the stop took %s, and left %d bytes held", time.Since(began), w.mu.held)
 			}
@@ -121,7 +122,7 @@ func TestRegistryIsWaitedFor(t *testing.T) {
 	}
 }
 
-// The registry learns a schema between a crash and the second reading of its record.
+// The schema is registered between a crash and the second read of its record.
 func TestUnknownSchemaAcrossACrash(t *testing.T) {
 	for stuck, letters := range map[string][]int{schema.DeadLettersTable: nil, "events": {20}} {
 		t.Run(stuck+" is not written", func(t *testing.T) {
@@ -144,20 +145,21 @@ func TestUnknownSchemaAcrossACrash(t *testing.T) {
 	}
 }
 
-func TestUnknownSchemaIsAskedForAgain(t *testing.T) {
+func TestUnknownSchemaIsRequestedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newAvroWorld(t)
 		w.start()
 		w.send(2, 1)
 		w.decided(0)
 		w.send(2, 3)
-		time.Sleep(registryLag / 2) // as a server of the registry that lags
+		time.Sleep(registryLag / 2) // like a lagging registry server
 		w.registry.Add(2, avroEventSchema)
 		w.decided(0)
 	})
 }
 
-// Records of a few bytes become 500 kB of JSON each. While the tablets take nothing, one is decoded.
+// Records of a few bytes expand to 500 kB of JSON each. While the tablets are stalled, only one is
+// decoded.
 func TestSchemaThatExpandsRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newAvroWorld(t)

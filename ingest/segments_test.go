@@ -16,7 +16,7 @@ func (n *node) firstOwner() *owner {
 	return n.Connector.mu.session.owner(topicPartition{"app", 0})
 }
 
-// poll hands the owner of partition 0 one record at an offset of the test's choice.
+// poll passes the owner of partition 0 one record at the given offset.
 func (n *node) poll(id int, offset int64) {
 	o, r := n.firstOwner(), &kgo.Record{Topic: "app", Value: event(0, id), Offset: offset, LeaderEpoch: -1, Timestamp: time.Now()}
 	o.session.queue(o, &kgo.FetchPartition{Records: []*kgo.Record{r}, HighWatermark: offset + 1})

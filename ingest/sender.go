@@ -1,6 +1,6 @@
 package ingest
 
-// Sender: it brings rows to tablets, with one entry in flight for each.
+// Sender delivers rows to tablets, with one entry in flight per tablet.
 
 import (
 	"context"
@@ -17,42 +17,42 @@ import (
 // Answer is the result of applying an entry.
 type Answer struct {
 	Status  Status
-	Segment int // of a refused or stale entry: position of the segment that was not taken
-	// of an applied entry: when its rows became readable, in microseconds since 1970
+	Segment int // for a rejected or stale entry: index of the offending segment
+	// for an applied entry: when its rows became readable, in microseconds since 1970
 	Timestamp int64
 	Rows      int // rows that took effect
-	Seen      int // rows that the tablet had already
+	Seen      int // rows that the tablet deduplicated
 }
 
-// Status says whether an entry was applied.
+// Status indicates whether an entry was applied.
 type Status uint8
 
 // The statuses. An entry that was not Applied changed nothing.
 const (
 	Applied Status = iota
 	Refused        // a segment would leave a hole in its source's offsets
-	Stale          // a segment's settings version is older than the tablet takes
+	Stale          // a segment's settings version is older than the tablet accepts
 )
 
-// SenderOptions of a Sender.
+// SenderOptions configures a Sender.
 type SenderOptions struct {
 	// Write proposes an entry to a tablet's group and waits until it is applied. The entry must not
-	// be changed afterwards. After an error it may or may not be applied, and it is written again
-	// as it was. ErrTabletGone is final.
+	// be modified afterwards. After an error its outcome is unknown, and it is resent unchanged.
+	// ErrTabletGone is not retried.
 	Write      func(ctx context.Context, tablet uint64, entry []byte) (Answer, error)
-	EntryRows  int // rows above which an entry takes no further piece; 0 means 16384
+	EntryRows  int // no piece is added to an entry beyond this many rows; 0 means 16384
 	EntryBytes int // likewise in bytes; 0 means 512 KiB
-	EntryRate  int // most entries a second for all tablets; 0 means 500 for each of GOMAXPROCS
+	EntryRate  int // maximum entries per second over all tablets; 0 means 500 times GOMAXPROCS
 	Logger     *slog.Logger
-	Reached    func(Point) // told of each step; only tests set it
+	Reached    func(Point) // called at each failpoint; set only by tests
 }
 
-// Sender brings rows to tablets. It has a queue for each tablet, and one entry in flight for each.
+// Sender delivers rows to tablets. It has one queue and at most one entry in flight per tablet.
 //
-// The size of entries follows the load. An idle tablet gets its rows at once. While an entry is in
-// flight the queue gathers, and the next entry takes all of it up to a bound. So latency is one
-// round trip under low load, and entries are large under high load. Between the two, and with
-// hundreds of tablets, entrylimiter.go keeps them from being tiny.
+// The entry size adapts to the load. An idle tablet gets its rows immediately. While an entry is in
+// flight the queue fills, and the next entry takes all of it, up to a bound. So latency is one
+// round trip under low load, and entries are large under high load. In between, and with hundreds
+// of tablets, entrylimiter.go prevents tiny entries.
 type Sender struct {
 	options SenderOptions
 	limiter entryLimiter
@@ -62,17 +62,17 @@ type Sender struct {
 	mu      struct {
 		sync.Mutex
 		queues   map[uint64]*tabletQueue
-		builders []*entryBuilder // free ones
+		builders []*entryBuilder // the free list
 		closed   bool
 	}
 }
 
-// buildersMax bounds the free builders, because each has up to a megabyte. No more are at work at a
-// time than there are processors.
+// buildersMax bounds the free list of builders, because each holds up to a megabyte. At most one
+// per processor is in use at a time.
 const buildersMax = 8
 
-// build makes the entry of pieces or, with distant, the one that moves its lane up to it. owners
-// are those of the entry's segments.
+// build builds the entry for pieces or, if distant is set, the entry that advances the lane to that
+// piece. owners has the owner of each segment.
 func (s *Sender) build(pieces []piece, distant *piece) (entry []byte, owners []*owner) {
 	if p := &pieces[0]; p.chunk.truncates {
 		return truncationEntry(p), []*owner{p.lane.owner}
@@ -98,7 +98,7 @@ func (s *Sender) build(pieces []piece, distant *piece) (entry []byte, owners []*
 	return entry, owners
 }
 
-// NewSender makes a Sender. Close it in the end, after the connectors that use it.
+// NewSender creates a Sender. Close it after the connectors that use it.
 func NewSender(o SenderOptions) *Sender {
 	setDefault(&o.EntryRows, 16384)
 	setDefault(&o.EntryBytes, 512<<10) // entries of 2 MiB were no faster
@@ -112,7 +112,7 @@ func NewSender(o SenderOptions) *Sender {
 	return s
 }
 
-// Close drops what is not answered yet and waits for the goroutines.
+// Close drops unacknowledged pieces and waits for the goroutines.
 func (s *Sender) Close() {
 	s.mu.Lock()
 	s.mu.closed = true
@@ -121,11 +121,12 @@ func (s *Sender) Close() {
 	s.wg.Wait()
 }
 
-// tabletQueue is the pieces that wait for one tablet. It has a goroutine while there are any.
+// tabletQueue holds the pieces that are waiting for one tablet. It has a goroutine while it is not
+// empty.
 type tabletQueue struct {
 	sender *Sender
 	tablet uint64
-	filled chan struct{} // has a token while the pieces are worth an entry
+	filled chan struct{} // holds a token while the pieces are large enough for an entry
 	mu     struct {
 		sync.Mutex
 		pieces  []piece
@@ -183,7 +184,7 @@ func (q *tabletQueue) fillLocked() {
 	}
 }
 
-// more tells whether pieces wait. If not, the goroutine ends.
+// more reports whether pieces are queued. If not, the goroutine must exit.
 func (q *tabletQueue) more() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -191,9 +192,9 @@ func (q *tabletQueue) more() bool {
 	return q.mu.running
 }
 
-// take removes the pieces of the next entry from the queue. They have one schema, and all have
-// origins or none has. There is at least one, and no more than the bounds allow. A truncation
-// goes alone, and a distant piece first.
+// take removes the next entry's pieces from the queue: at least one, and no more than the bounds
+// allow. They have the same schema, and either all or none have origins. A truncation is sent
+// alone, and a distant piece is the first of its entry.
 func (q *tabletQueue) take() []piece {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -213,7 +214,7 @@ func (q *tabletQueue) take() []piece {
 	}
 	out := append([]piece(nil), q.mu.pieces[:n]...)
 	q.mu.pieces, q.mu.queued = slices.Delete(q.mu.pieces, 0, n), load{}
-	if len(q.mu.pieces) > 0 { // they did not fit, so a rest would only let the queue grow
+	if len(q.mu.pieces) > 0 { // they did not fit, so resting would only let the queue grow
 		q.fillLocked()
 	} else if len(q.filled) > 0 {
 		<-q.filled
@@ -221,7 +222,7 @@ func (q *tabletQueue) take() []piece {
 	return out
 }
 
-// deliver sends pieces until they are applied or their owners are gone.
+// deliver sends pieces until they are applied or their owners are dead.
 func (q *tabletQueue) deliver(pieces []piece) {
 	for {
 		checkChains(pieces)
@@ -246,7 +247,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 				return
 			}
 		case err != nil:
-			q.restartOwners(pieces, nil, "its entry was given up") // their next segments would cover these rows
+			q.restartOwners(pieces, nil, "its entry was abandoned") // their next segments would cover these rows
 			releaseAll(pieces, false)
 			return
 		case answer.Status == Applied && distant != nil:
@@ -255,11 +256,11 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			q.applied(pieces, answer)
 			return
 		default:
-			// A refused entry changed nothing. The owner of the refused segment begins again at its
-			// checkpoint. The other owners' rows go into another entry.
+			// A rejected entry changed nothing. The owner of the rejected segment restarts from its
+			// checkpoint. The other owners' rows are sent in a new entry.
 			if answer.Segment < len(owners) {
-				q.restartOwners(pieces, owners[answer.Segment], refusals[answer.Status])
-			} else if !q.restartOwners(pieces, nil, "a tablet refused its entry") && !wait.Sleep(q.sender.ctx, time.Second) {
+				q.restartOwners(pieces, owners[answer.Segment], rejections[answer.Status])
+			} else if !q.restartOwners(pieces, nil, "a tablet rejected its entry") && !wait.Sleep(q.sender.ctx, time.Second) {
 				releaseAll(pieces, false)
 				return
 			}
@@ -267,10 +268,10 @@ func (q *tabletQueue) deliver(pieces []piece) {
 	}
 }
 
-// refusals are the reasons for which an owner begins again.
-var refusals = map[Status]string{
-	Refused: "a tablet refused its segment, which would leave a hole",
-	Stale:   "a tablet refused its segment, which was decided under older settings",
+// rejections maps a status to the reason for restarting the owner.
+var rejections = map[Status]string{
+	Refused: "a tablet rejected its segment, which would leave a hole",
+	Stale:   "a tablet rejected its segment, which was decided under older settings",
 }
 
 func dropOfDeadOwners(pieces []piece) []piece {
@@ -285,29 +286,30 @@ func dropOfDeadOwners(pieces []piece) []piece {
 	return out
 }
 
-// restartOwners kills the owner `only` or, if that is nil, those of all pieces. It returns whether
-// there was one.
+// restartOwners restarts the owner only or, if that is nil, the owners of all pieces. It reports
+// whether it found any.
 func (q *tabletQueue) restartOwners(pieces []piece, only *owner, why string) bool {
 	found := false
 	for _, p := range pieces {
 		if o := p.chunk.ownerOf(); (p.lane != nil || p.chunk.noted) && (only == nil || o == only) {
 			found = true
-			o.refused(why)
+			o.rejected(why)
 		}
 	}
 	return found
 }
 
-// triesQuiet is how often an entry may fail without a line in the log. A change of leader costs a
-// few tries.
+// triesQuiet is the number of failed attempts at which an entry is first logged. A leader change
+// costs a few attempts.
 const triesQuiet = 4
 
-// write sends an entry until it is answered. It fails with ErrTabletGone, or if the sender is
+// write sends an entry until there is a response. It fails with ErrTabletGone, or if the sender is
 // closed or the write is cancelled.
 func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err error) {
 	tries := 0
 	err = retry(q.sender.ctx, func() error {
-		// the log may hold the bytes of the first attempt, and a leader writes its stamp into them
+		// The log may still hold the first attempt's bytes, and a leader writes its timestamp into
+		// them.
 		if tries++; tries > 1 {
 			entry = slices.Clone(entry)
 		}
@@ -344,7 +346,7 @@ func releaseAll(pieces []piece, decided bool) {
 	}
 }
 
-// ownerOf is the owner of a chunk, or that of its parent.
+// ownerOf returns the owner of the chunk or of its parent.
 func (c *chunk) ownerOf() *owner {
 	if c.parent != nil {
 		return c.parent.owner

@@ -1,6 +1,6 @@
 package ingest
 
-// Sessions: one client in the consumer group, its poll loop, and the commands for it.
+// Sessions: one client in the consumer group, its poll loop, and that loop's commands.
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 )
 
 // session is a connector's membership in its group, with one client. It ends when the connector
-// stops or is restarted, or when the client cannot go on.
+// stops or restarts, or when the client fails.
 type session struct {
 	connector *Connector
 	options   *Options
@@ -26,42 +26,42 @@ type session struct {
 	clientSet chan struct{} // closed when client is set; callbacks may come before that
 	ctx       context.Context
 	cancel    context.CancelFunc
-	pollCtx   context.Context // ends polling; the rest of the session goes on to drain
+	pollCtx   context.Context // cancelled to stop polling; the rest of the session continues to drain
 	pollStop  context.CancelFunc
 	ended     chan struct{} // closed when the poll loop has returned
 	wg        sync.WaitGroup
 	gate      chan struct{} // holds one token; its holder may raise checkpoints and commit
-	// wakes awaitRoom after something was decided or dropped; room for one
-	room      chan struct{}
+	// wakes awaitMemory after records are decided or dropped; capacity 1
+	freed     chan struct{}
 	heldBytes atomic.Int64 // undecided bytes of all owners that are not stopped
-	// since when polls wait because of heldBytes, microseconds since 1970; 0: they do not
+	// when polling blocked on heldBytes, in microseconds since 1970; 0 if it is not blocked
 	fullSince    atomic.Int64
 	fetch        *fetchSize
 	decompressor *boundedDecompressor
-	letters      letterProducer
+	letters      deadLetterProducer
 
 	mu struct {
 		sync.Mutex
 		owners    map[topicPartition]*owner
 		commits   map[topicPartition]string // metadata of the group's commits
 		commands  []command
-		interrupt context.CancelFunc // ends the poll that is waiting
+		interrupt context.CancelFunc // interrupts the current poll
 		err       error              // why the session ended
 		closed    bool
 	}
 }
 
-// topicPartition names a partition as the client does, by its topic's name.
+// topicPartition identifies a partition as the client does, by topic name.
 type topicPartition struct {
 	topic     string
 	partition int32
 }
 
-// command is for the poll loop, because it must not run during a rebalance.
+// command is an action that the poll loop executes, because it must not run during a rebalance.
 type command struct {
 	kind  commandKind
 	owner *owner
-	start int64 // replaceOwner: where the new owner begins; skipGap: where the log begins
+	start int64 // replaceOwner: where the new owner starts; skipGap: where the log starts
 	why   string
 }
 
@@ -75,7 +75,7 @@ const (
 )
 
 func newSession(c *Connector) (*session, error) {
-	s := &session{connector: c, options: &c.options, clientSet: make(chan struct{}), ended: make(chan struct{}), gate: make(chan struct{}, 1), room: make(chan struct{}, 1)}
+	s := &session{connector: c, options: &c.options, clientSet: make(chan struct{}), ended: make(chan struct{}), gate: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	s.letters.session = s
 	s.fetch = newFetchSize(c.options.SessionBytes / fetchShare)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -92,10 +92,10 @@ func newSession(c *Connector) (*session, error) {
 	return s, nil
 }
 
-// madeRoom wakes the poll loop if it waits for room.
-func (s *session) madeRoom() {
+// memoryFreed wakes the poll loop if it is waiting for memory.
+func (s *session) memoryFreed() {
 	select {
-	case s.room <- struct{}{}:
+	case s.freed <- struct{}{}:
 	default:
 	}
 }
@@ -127,7 +127,7 @@ func (s *session) spawn(f func()) bool {
 	return true
 }
 
-// fail ends the session. The supervisor makes another one.
+// fail ends the session. The supervisor starts a new one.
 func (s *session) fail(err error) {
 	s.mu.Lock()
 	if s.mu.err == nil {
@@ -137,8 +137,8 @@ func (s *session) fail(err error) {
 	s.pollStop()
 }
 
-// poll is the poll loop. It ends with pollCtx. Rebalances wait while it handles a fetch, so that
-// must be short.
+// poll is the poll loop. It exits when pollCtx is done. Handling a fetch blocks rebalances, so it
+// must be fast.
 func (s *session) poll() {
 	defer close(s.ended)
 	defer s.client.AllowRebalance() // leaving the group waits for it
@@ -149,10 +149,10 @@ func (s *session) poll() {
 		waiting := len(s.mu.commands) > 0
 		s.mu.Unlock()
 		if waiting {
-			// the poll then returns what is buffered at once, and still holds off rebalances
+			// The poll then returns buffered records immediately, and still blocks rebalances.
 			cancel()
 		}
-		s.awaitRoom(ctx)
+		s.awaitMemory(ctx)
 		fetches := s.client.PollFetches(ctx)
 		cancel()
 		s.decompressor.polled()
@@ -177,36 +177,36 @@ func (s *session) poll() {
 	}
 }
 
-// Shares of SessionBytes, as divisors: what a fetch should become in memory, and what the pools of
-// records and of chunks may keep.
+// Divisors of SessionBytes: the target size of a fetch in memory, and the limits of the record and
+// chunk pools.
 const (
 	fetchShare      = 2
 	recordPoolShare = 1
 	chunkPoolShare  = 2
 )
 
-// standstill is how long none of an owner's records must be decided before the owner counts as
-// standing still.
-const standstill = time.Second
+// stallAfter is how long an owner may have no record decided before it counts as stalled.
+const stallAfter = time.Second
 
-// awaitRoom waits while the partitions of this node hold more than SessionBytes of undecided
-// records. The client stops fetching by itself when nobody polls. Pausing all partitions instead
-// would drop what the client has fetched, and would delay the resumed ones by a fetch.
+// awaitMemory applies backpressure: it blocks while this node's partitions hold more than
+// SessionBytes of undecided records. The client stops fetching when it is not polled. Pausing all
+// partitions instead would discard what the client has fetched, and delay the resumed ones by a
+// fetch.
 //
-// Partitions whose tablets stand still, or are much slower than others, would soon hold all of the
-// memory. So these are paused, and the others may use half as much again.
-func (s *session) awaitRoom(ctx context.Context) {
+// Partitions whose tablets are stalled or much slower than the others would soon hold all the
+// memory. So they are paused, and the others may exceed the limit by half.
+func (s *session) awaitMemory(ctx context.Context) {
 	limit := s.options.SessionBytes
 	if s.heldBytes.Load() <= limit {
 		return
 	}
 	s.fullSince.Store(time.Now().UnixMicro())
 	defer s.fullSince.Store(0)
-	look := time.NewTicker(standstill / 2)
+	look := time.NewTicker(stallAfter / 2)
 	defer look.Stop()
 	for ctx.Err() == nil && s.heldBytes.Load() > limit {
 		select {
-		case <-s.room:
+		case <-s.freed:
 		case <-look.C:
 			if s.bytesMoving() <= limit/4 && s.heldBytes.Load() <= limit+limit/2 {
 				return
@@ -216,7 +216,7 @@ func (s *session) awaitRoom(ctx context.Context) {
 	}
 }
 
-// bytesMoving is what the owners hold that make progress. It pauses those that stand still.
+// bytesMoving returns the bytes held by owners that are progressing, and pauses the stalled ones.
 func (s *session) bytesMoving() (held int64) {
 	now := time.Now()
 	for _, o := range s.all() {
@@ -249,7 +249,7 @@ func (s *session) fetched(f *kgo.Fetch) {
 	}
 }
 
-// queue gives fetched records to their owner, and pauses the partition if it has enough.
+// queue passes fetched records to their owner, and pauses the partition if its queue is full.
 func (s *session) queue(o *owner, p *kgo.FetchPartition) {
 	it := workItem{records: p.Records}
 	for _, r := range p.Records {
@@ -281,8 +281,8 @@ func (s *session) resume(o *owner) {
 	s.client.ResumeFetchPartitions(map[string][]int32{o.topic: {o.source.Partition}})
 }
 
-// fetchError handles an error of a partition. o is nil if nobody owns the partition, and for errors
-// of the group or of the poll itself.
+// fetchError handles a partition's error. o is nil if the partition has no owner, and for errors of
+// the group or of the poll itself.
 func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	var loss *kgo.ErrDataLoss
 	var tooLarge *kgo.ErrDecompressTooLarge
@@ -295,7 +295,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	case errors.As(err, &loss):
 		s.rewritten(o, fmt.Sprintf("the partition's log was rewritten (unclean leader election): %v", err))
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		s.pause(o) // otherwise the client would ask again at once
+		s.pause(o) // otherwise the client would retry immediately
 		if o.beginOffsetLookup() {
 			s.spawn(func() { s.outOfRange(o) })
 		}
@@ -303,12 +303,12 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 		o.fail(TopicRecreated, o.topicGone())
 	case errors.As(err, &tooLarge):
 		s.tooLarge(o, tooLarge)
-	case errors.Is(err, errFetchFull): // the batch comes again
+	case errors.Is(err, errFetchFull): // the batch is fetched again
 	default:
 		s.options.Logger.Warn("fetch failed", "topic", topic, "partition", p.Partition, "error", err)
 		o.attempted(WorkFetch, err)
-		o.trouble(fmt.Sprintf("fetching from offset %d on fails: %v", o.nextFromKafka(), err))
-		s.pause(o) // otherwise the client would ask again at once, and a broken batch stays broken
+		o.setTransientError(fmt.Sprintf("cannot fetch from offset %d: %v", o.nextFromKafka(), err))
+		s.pause(o) // otherwise the client would retry a corrupt batch in a tight loop
 		s.spawn(func() {
 			if wait.Sleep(s.ctx, s.options.RestartDelay) && o.mayFetch() {
 				s.resume(o)
@@ -317,7 +317,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	}
 }
 
-// execute runs a command in the poll loop, while rebalances are held off.
+// execute runs a command in the poll loop, while rebalances are blocked.
 func (s *session) execute(c command) {
 	o := c.owner
 	at := topicPartition{o.topic, o.source.Partition}
@@ -345,13 +345,14 @@ func (s *session) execute(c command) {
 	}
 }
 
-// seek makes the client fetch from next on and drop what it has buffered. The leader epoch there is
-// unknown.
+// seek discards the client's buffered records and continues fetching at next, with an unknown
+// leader epoch.
 func (s *session) seek(at topicPartition, next int64) {
 	s.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{at.topic: {at.partition: {Epoch: -1, Offset: next}}})
 }
 
-// adopt makes o the owner of a partition and starts its worker. An earlier owner is dead.
+// adopt registers o as the partition's owner and starts its worker. Any previous owner must be
+// dead.
 func (s *session) adopt(at topicPartition, o *owner) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -369,7 +370,7 @@ func (s *session) adopt(at topicPartition, o *owner) {
 	}()
 }
 
-// restart replaces a refused owner by one that begins at the checkpoint.
+// restart replaces a rejected owner with one that starts at the checkpoint.
 func (s *session) restart(o *owner) {
 	<-o.workerDone
 	if !wait.Sleep(s.ctx, s.options.RestartDelay) {
@@ -390,10 +391,10 @@ func (s *session) restart(o *owner) {
 	}
 }
 
-// close ends the session. Until ctx is done, entries that were sent may be answered. Then
-// checkpoints are raised and committed, and the group is left.
+// close ends the session. It waits for in-flight entries until ctx is done, then raises and commits
+// the checkpoints and leaves the group.
 //
-// If ctx is done from the beginning nothing is drained, published or left, as after a crash.
+// If ctx is already done, it does not drain, publish or leave, as after a crash.
 func (s *session) close(ctx context.Context) {
 	s.pollStop()
 	if ctx.Err() != nil {
@@ -408,7 +409,7 @@ func (s *session) close(ctx context.Context) {
 	s.mu.Unlock()
 	s.cancel()
 	s.client.CloseAllowingRebalance()
-	// closing the client polls once more, and leaving the group waits for that poll
+	// Closing the client polls once more, and leaving the group waits for that poll.
 	s.client.AllowRebalance()
 	s.wg.Wait()
 }

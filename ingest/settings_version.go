@@ -1,6 +1,6 @@
 package ingest
 
-// Settings versions: which settings hold for a record.
+// Settings versions: which settings apply to a record.
 
 import (
 	"errors"
@@ -14,32 +14,32 @@ import (
 	"nyala/store/schema"
 )
 
-// Settings say what becomes of a record: whether it is a row, and which one.
+// Settings determine a record's outcome: whether it becomes a row, and which one.
 type Settings struct {
-	decode.Options // but for Schema, which a settings version has
+	decode.Options // except Schema, which comes from the settings version
 	Transforms     transform.Options
 	// Past and Future bound how far the time in the table's range column may be from the record's
 	// timestamp, in microseconds. 0 means no bound.
 	Past, Future int64
-	// LateLetters makes dead letters of records that come after their range was dropped. Otherwise
-	// they are counted and left out.
+	// LateLetters turns records that arrive after their range was dropped into dead letters.
+	// Otherwise they are counted and skipped.
 	LateLetters bool
 	Truncations Truncations
 }
 
-// Check says why the settings cannot make rows of a table, or returns nil.
+// Check returns an error if the settings cannot produce rows of the table.
 func (s *Settings) Check(table *schema.Schema) error {
 	_, err := newConverter(s, table)
 	return err
 }
 
-// SettingsVersions are the versions of a connector's settings that still matter for records of its
-// sources. What becomes of a record never changes, so each version begins in each source behind
-// everything that was decided before it (docs/exactly-once.md).
+// SettingsVersions holds the versions of a connector's settings that its sources may still need. A
+// record's outcome never changes, so in each source a version starts after all previously decided
+// records (docs/exactly-once.md).
 //
-// An owner keeps the SettingsVersions that it began with, and begins again when there are newer
-// ones. It could not switch on its way: rows that it has made and not delivered may lie behind the
-// offset where the new version begins.
+// An owner keeps the SettingsVersions that it started with, and restarts when there are newer ones.
+// It cannot switch while running: its decoded but undelivered rows may lie after the offset where
+// the new version starts.
 type SettingsVersions struct {
 	Version uint32            // number of the newest version; entries carry it
 	Each    []SettingsVersion // oldest first, at least one
@@ -48,14 +48,14 @@ type SettingsVersions struct {
 // SettingsVersion is one version of the settings.
 type SettingsVersion struct {
 	Settings Settings
-	// why the settings cannot be read; this node then converts none of their records
+	// why the settings are unreadable; this node then converts none of their records
 	Unknown error
 	Schema  *schema.Schema // schema for decoding; nil: the layout's
-	// offset where the version begins; 0 for a source that is not listed
+	// offset where the version starts; 0 for an unlisted source
 	From map[offsets.Source]int64
 }
 
-// schema is the schema for decoding. All schemas of a table route a row to the same tablet.
+// schema returns the schema for decoding. All schemas of a table route a row to the same tablet.
 func (d *SettingsVersion) schema(l *Layout) *schema.Schema {
 	if d.Schema != nil {
 		return d.Schema
@@ -63,7 +63,7 @@ func (d *SettingsVersion) schema(l *Layout) *schema.Schema {
 	return l.Schema
 }
 
-// converter makes a converter for rows of a schema.
+// converter creates a converter for a schema.
 func (d *SettingsVersion) converter(s *schema.Schema, schemas *registry.Client) (*converter, error) {
 	if d.Unknown != nil {
 		return nil, d.Unknown
@@ -75,9 +75,9 @@ func (d *SettingsVersion) converter(s *schema.Schema, schemas *registry.Client) 
 	return c, err
 }
 
-// at is the position of the version for an offset, and the offset where the next version begins.
-// The position is -1 if the offset's settings are no longer kept: every record there was decided
-// long ago.
+// at returns the index of the version for an offset, and the offset where the next version starts.
+// The index is -1 if the offset's settings are no longer kept, because every record there was
+// decided long ago.
 func (d *SettingsVersions) at(s offsets.Source, offset int64) (i int, until int64) {
 	until = math.MaxInt64
 	for i = len(d.Each) - 1; i >= 0; i-- {
@@ -90,14 +90,14 @@ func (d *SettingsVersions) at(s offsets.Source, offset int64) (i int, until int6
 	return -1, until
 }
 
-// ErrSettingsChanging is the answer of Options.SettingsVersions while the settings change. The
-// owners wait.
+// ErrSettingsChanging is returned by Options.SettingsVersions during a settings change. The owners
+// wait.
 var ErrSettingsChanging = errors.New("the settings are being changed")
 
-// errBeginAgain ends the work of an owner that has to begin again.
-var errBeginAgain = errors.New("ingest: the owner must begin again")
+// errRestartOwner stops the work of an owner that must restart.
+var errRestartOwner = errors.New("ingest: the owner must restart")
 
-// settingsVersions are the present versions.
+// settingsVersions returns the current versions.
 func (o *Options) settingsVersions() (*SettingsVersions, error) {
 	switch {
 	case o.SettingsVersions != nil:
@@ -108,8 +108,8 @@ func (o *Options) settingsVersions() (*SettingsVersions, error) {
 	return &SettingsVersions{Each: []SettingsVersion{{Settings: o.Settings}}}, nil
 }
 
-// useSettingsAt prepares the worker for the record at an offset. The first call takes the versions
-// that the owner keeps. If there are newer ones, the owner begins again.
+// useSettingsAt prepares the worker for the record at an offset. The first call pins the owner's
+// versions. If there are newer ones, the owner restarts.
 func (w *worker) useSettingsAt(l *Layout, offset int64) error {
 	now, err := w.session.options.settingsVersions()
 	if err != nil {
@@ -121,11 +121,11 @@ func (w *worker) useSettingsAt(l *Layout, offset int64) error {
 	i, until := w.versions.at(w.source, offset)
 	switch {
 	case now.Version != w.versions.Version:
-		w.refused(fmt.Sprintf("got settings version %d, the owner began with %d", now.Version, w.versions.Version))
-		return errBeginAgain
+		w.rejected(fmt.Sprintf("got settings version %d, but the owner started with %d", now.Version, w.versions.Version))
+		return errRestartOwner
 	case i < 0:
-		w.refused(fmt.Sprintf("the settings for offset %d are no longer kept: it is below the checkpoint", offset))
-		return errBeginAgain
+		w.rejected(fmt.Sprintf("the settings for offset %d are no longer kept: it is below the checkpoint", offset))
+		return errRestartOwner
 	}
 	w.versionEnd = until
 	s := w.versions.Each[i].schema(l)

@@ -16,7 +16,7 @@ import (
 	"nyala/store/schema"
 )
 
-func TestDecisionAt(t *testing.T) {
+func TestSettingsVersionAt(t *testing.T) {
 	s, other := offsets.Source{Connector: "app", Partition: 1}, offsets.Source{Connector: "app", Partition: 2}
 	d := &SettingsVersions{Version: 4, Each: []SettingsVersion{{}, {From: map[offsets.Source]int64{s: 10}}, {From: map[offsets.Source]int64{s: 10}}, {From: map[offsets.Source]int64{s: 15}}}}
 	forgotten := &SettingsVersions{Version: 4, Each: d.Each[3:]}
@@ -36,7 +36,7 @@ func TestDecisionAt(t *testing.T) {
 	}
 }
 
-// present is what Options.Decisions answers in a test.
+// present holds the settings versions that a test's connectors see.
 type present struct {
 	mu       sync.Mutex
 	d        *SettingsVersions
@@ -58,7 +58,7 @@ func (p *present) set(d *SettingsVersions, changing bool) {
 	p.d, p.changing = d, changing
 }
 
-// fence makes every tablet refuse what a connector decided under older versions.
+// fence tells every tablet to reject what a connector decided under older versions.
 func (w *world) fence(f offsets.SettingsFloor) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -67,7 +67,7 @@ func (w *world) fence(f offsets.SettingsFloor) {
 	}
 }
 
-// oddRecords have a field that no column takes.
+// oddRecords returns records with a field that maps to no column.
 func oddRecords(from, n int) (records []*kgo.Record) {
 	for i := range n {
 		id := strconv.Itoa(from + i)
@@ -76,9 +76,9 @@ func oddRecords(from, n int) (records []*kgo.Record) {
 	return records
 }
 
-// TestSettingsChange: while the settings change, owners wait, and what is on its way is refused;
-// then each record is decided by the settings at its offset, though a run of records has some of
-// both.
+// TestSettingsChange checks that owners wait during a settings change and that in-flight entries
+// are rejected. Afterwards each record is decided by the settings at its offset, even if one run of
+// records spans both.
 func TestSettingsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -93,10 +93,10 @@ func TestSettingsChange(t *testing.T) {
 		source := offsets.Source{Connector: "app", Topic: w.cluster.TopicInfo("app").TopicID}
 
 		w.fence(offsets.SettingsFloor{Connector: "app", Version: 2})
-		w.produceRecords(oddRecords(100, 20)...) // decided by a node that does not know yet
+		w.produceRecords(oddRecords(100, 20)...) // decided by a node that has not seen the change yet
 		time.Sleep(10 * time.Second)
 		if rows := len(w.rows("events")); rows != 100 {
-			t.Errorf("%d rows behind the fence, want 100", rows)
+			t.Errorf("%d rows after the fence, want 100", rows)
 		}
 		p.set(nil, true)
 		w.produceRecords(oddRecords(120, 80)...)

@@ -13,19 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A consumer group gives each partition to one member. Two Nyala clusters in one group, such as
-// production and a test cluster with a copy of its configuration, would each get a part of the
+// A consumer group assigns each partition to one member. Two Nyala clusters in one group, such as
+// production and a test cluster with a copy of its configuration, would each get only part of the
 // rows, and both would look healthy.
 //
-// A node that finds members of another cluster in the group does not join it, and looks again
-// later. Two clusters that start at the same moment may both find nobody and join. So members go on
-// looking, with each survey, and the cluster that was made later leaves. All nodes of both see the
-// same two clusters, so they agree on which one that is. It then finds the other one in the group
-// and stays out.
+// A node that finds members of another cluster in the group does not join, and checks again later.
+// Two clusters that start simultaneously may both find the group empty and join. So members check
+// again with each survey, and the younger cluster leaves. All nodes of both see the same two
+// clusters, so they agree on which one that is. It then finds the other cluster in the group and
+// stays out.
 const (
 	otherClustersLook = 10 * time.Second
-	// otherClustersGone is how long another cluster must have been away before this one joins. All
-	// nodes of a cluster may be restarted at once, and must get back into their own group.
+	// otherClustersGone is how long another cluster must be absent before this one joins. All nodes
+	// of a cluster may restart at once, and must be able to rejoin their own group.
 	otherClustersGone = 30 * time.Second
 )
 
@@ -48,10 +48,10 @@ func (o *Options) otherMembers(group *kadm.DescribedGroup) (found []otherMember)
 	return found
 }
 
-// sharedGroup says whose members are in the group, and what to do.
+// sharedGroup describes the other cluster in the group, and the remedy.
 func (o *Options) sharedGroup(found []otherMember) string {
 	first := slices.MinFunc(found, func(a, b otherMember) int { return strings.Compare(a.node, b.node) })
-	text := fmt.Sprintf("the consumer group %s is used by another Nyala cluster, %s (id %s, node %s at %s), and each would get a part of the rows: give this connector a `consumer_group` of its own, or stop the other cluster",
+	text := fmt.Sprintf("the consumer group %s is used by another Nyala cluster, %s (id %s, node %s at %s), and each would get only part of the rows: give this connector a `consumer_group` of its own, or stop the other cluster",
 		o.Group, first.cluster.Name, first.cluster.ID, first.node, first.host)
 	if first.cluster.Name == o.Cluster.Name {
 		text += fmt.Sprintf("; if that is this cluster before its data were deleted, wait: Kafka forgets it after %s, and this one joins %s later", o.SessionTimeout, otherClustersGone)
@@ -59,14 +59,14 @@ func (o *Options) sharedGroup(found []otherMember) string {
 	return text
 }
 
-// mayJoinGroup tells whether the connector may join its group. If not, it notes why, and returns
-// when it is time to look again. If Kafka does not answer, the connector may join, because members
-// go on looking.
+// mayJoinGroup reports whether the connector may join its group. If not, it records the reason and
+// blocks until the next check is due. If Kafka does not respond, the connector may join, because
+// members keep checking.
 func (c *Connector) mayJoinGroup() bool {
 	if c.options.Cluster.ID == "" || c.options.Instance == "" {
 		return true
 	}
-	found, err := c.askForOtherClusters()
+	found, err := c.findOtherClusters()
 	switch {
 	case len(found) > 0:
 		c.otherClusterSeen = time.Now()
@@ -86,7 +86,7 @@ func (c *Connector) mayJoinGroup() bool {
 	return false
 }
 
-func (c *Connector) askForOtherClusters() ([]otherMember, error) {
+func (c *Connector) findOtherClusters() ([]otherMember, error) {
 	group, err := c.describeGroup()
 	if err != nil {
 		return nil, err
@@ -94,8 +94,8 @@ func (c *Connector) askForOtherClusters() ([]otherMember, error) {
 	return c.options.otherMembers(group), nil
 }
 
-// NodesInGroup asks Kafka which nodes of this cluster are members of the consumer group. It returns
-// none if Kafka does not answer.
+// NodesInGroup returns the nodes of this cluster that are members of the consumer group, or nil if
+// Kafka does not respond.
 func (c *Connector) NodesInGroup() (nodes []string) {
 	group, err := c.describeGroup()
 	if err != nil {
@@ -113,8 +113,8 @@ func (c *Connector) NodesInGroup() (nodes []string) {
 	return nodes
 }
 
-// describeGroup asks with a client of its own, because a session's client is a member from
-// its beginning. Describing a group needs no more rights than reading with it.
+// describeGroup uses a separate client, because a session's client joins the group immediately.
+// Describing a group needs no more permissions than consuming with it.
 func (c *Connector) describeGroup() (*kadm.DescribedGroup, error) {
 	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithHooks(brokerHook{c}), kgo.WithLogger(clientLogger{c.options.Logger}))...)
 	if err != nil {
@@ -131,7 +131,7 @@ func (c *Connector) describeGroup() (*kadm.DescribedGroup, error) {
 	return &group, nil
 }
 
-// exclude notes why the connector does not join its group. An empty reason says that it does.
+// exclude records why the connector does not join its group. An empty reason clears it.
 func (c *Connector) exclude(why string) {
 	c.mu.Lock()
 	before := c.mu.excluded
@@ -142,15 +142,15 @@ func (c *Connector) exclude(why string) {
 	}
 }
 
-// Excluded says why the connector does not join its consumer group. It is empty if it does.
+// Excluded returns why the connector does not join its consumer group, or "" if it does.
 func (c *Connector) Excluded() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.excluded
 }
 
-// checkOtherClusters is called with each answer about the group. It warns of other clusters in it,
-// and ends the session if one of them was made before this one.
+// checkOtherClusters is called with each description of the group. It warns about other clusters in
+// it, and ends the session if one of them is older than this one.
 func (s *session) checkOtherClusters(group *kadm.DescribedGroup) {
 	if s.options.Cluster.ID == "" || s.options.Instance == "" {
 		return

@@ -12,26 +12,26 @@ import (
 	"nyala/offsets"
 )
 
-// clusters are three in the order in which they were made; the last two are called alike.
+// clusters are in order of creation. The last two have the same name.
 var clusters = []Cluster{
 	{Name: "tracking", ID: "00000000000000ff", Created: 1_000_000},
 	{Name: "test", ID: "0000000000000001", Created: 2_000_000},
 	{Name: "test", ID: "0000000000000002", Created: 2_000_000},
 }
 
-// memberOf makes a connector's node one of a cluster.
+// memberOf assigns a connector's node to a cluster.
 func memberOf(c Cluster, node string) func(*Options) {
 	return func(o *Options) { o.Cluster, o.Instance = c, node }
 }
 
-// TestGroupOfAnother starts a second cluster with a copy of the first one's file. It stays out and
-// says why, until the first is gone.
-func TestGroupOfAnother(t *testing.T) {
+// TestSecondClusterStaysOutOfGroup starts a second cluster with a copy of the first one's
+// configuration. It stays out and reports why, until the first has left.
+func TestSecondClusterStaysOutOfGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
 		first := w.connector(memberOf(clusters[1], "n1"))
 		w.await("both partitions", func() bool { return first.partition(0) != nil && first.partition(1) != nil })
-		second := w.connector(memberOf(clusters[0], "n1")) // older, and yet it came later
+		second := w.connector(memberOf(clusters[0], "n1")) // older, but started later
 		w.await("a reason", func() bool { return second.Excluded() != "" })
 		st := second.Status()
 		for _, part := range []string{"nyala-app", "test", clusters[1].ID, "node n1", "`consumer_group`"} {
@@ -57,9 +57,8 @@ func TestGroupOfAnother(t *testing.T) {
 	})
 }
 
-// TestTwoClustersAtOnce starts two at the same moment or shortly after each other, so that each may
-// find an empty group. One of them reads everything a little later, the other one says why it does
-// not.
+// TestTwoClustersAtOnce starts two clusters at about the same time, so that each may find an empty
+// group. Soon one of them reads everything, and the other reports why it does not.
 func TestTwoClustersAtOnce(t *testing.T) {
 	for i, apart := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond, time.Second} {
 		for _, pair := range [][2]Cluster{{clusters[i%2], clusters[(i+1)%2]}, {clusters[1], clusters[2]}} {
@@ -90,8 +89,8 @@ func TestTwoClustersAtOnce(t *testing.T) {
 	}
 }
 
-// TestMembersWithoutName has members that are no strangers: other consumers, and nodes of the first
-// release, whose name is all that they say.
+// TestMembersWithoutName adds members that do not count as another cluster: other consumers, and
+// nodes of release 9e26a73, which send only their node name.
 func TestMembersWithoutName(t *testing.T) {
 	for _, name := range []string{"", "n1", "consumer-1.example.org", "a.b.c.d", "n1.00000000000000ff", ".00000000000000ff.1.x", "n1.00000000000000fg.1.x", "n1.00000000000000ff.99999999999999999999.x"} {
 		if _, _, ok := parseInstance(name); ok {
@@ -108,7 +107,7 @@ func TestMembersWithoutName(t *testing.T) {
 	}
 }
 
-// loseState is what `rm -rf` of all data directories does.
+// loseState simulates deleting all data directories.
 func (w *world) loseState() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -118,8 +117,8 @@ func (w *world) loseState() {
 	}
 }
 
-// TestLostState starts a new cluster where an old one has left its commits: they speak of rows that
-// are not there.
+// TestLostState starts a new cluster in a group with an old cluster's commits, which refer to rows
+// that do not exist.
 func TestLostState(t *testing.T) {
 	for name, c := range map[string]struct {
 		before Cluster
@@ -127,11 +126,11 @@ func TestLostState(t *testing.T) {
 		rows   int
 		says   string
 	}{
-		"an earlier life":   {Cluster{Name: "tracking", ID: "000000000000000a", Created: 5}, Start{}, 150, "an earlier life of this cluster"},
-		"another":           {clusters[1], Start{}, 150, "another Nyala cluster, test"},
-		"from the end":      {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
-		"itself":            {clusters[0], Start{}, 50, ""},
-		"the first release": {Cluster{}, Start{}, 50, ""},
+		"a previous incarnation": {Cluster{Name: "tracking", ID: "000000000000000a", Created: 5}, Start{}, 150, "a previous incarnation of this cluster"},
+		"another":                {clusters[1], Start{}, 150, "another Nyala cluster, test"},
+		"from the end":           {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
+		"itself":                 {clusters[0], Start{}, 50, ""},
+		"release 9e26a73":        {Cluster{}, Start{}, 50, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -161,7 +160,7 @@ func TestLostState(t *testing.T) {
 	}
 }
 
-// TestCommitOrigin holds what a commit's metadata decides.
+// TestCommitOrigin checks how a commit's metadata is interpreted.
 func TestCommitOrigin(t *testing.T) {
 	topic, other := offsets.TopicID{1}, offsets.TopicID{2}
 	ours := clusters[0]
@@ -170,7 +169,7 @@ func TestCommitOrigin(t *testing.T) {
 	at := topicPartition{"app", 0}
 	for metadata, want := range map[string]kgo.EpochOffset{
 		"":                                        {Offset: 7, Epoch: 3},
-		"somebody else's":                         {Offset: 7, Epoch: 3},
+		"another program's":                       {Offset: 7, Epoch: 3},
 		ours.commitMetadata(topic):                {Offset: 7, Epoch: 3},
 		(Cluster{}).commitMetadata(topic):         {Offset: 7, Epoch: -1},
 		(Cluster{}).commitMetadata(other):         {Offset: -1, Epoch: 3},
@@ -184,17 +183,17 @@ func TestCommitOrigin(t *testing.T) {
 			t.Errorf("%q: got %+v, want %+v", metadata, got, want)
 		}
 	}
-	// The connector was dropped with its table, and made anew: what it committed before does not count.
+	// The connector was dropped with its table and recreated, so its earlier commits are ignored.
 	o.Life = 4
 	before := o
 	before.Life = 2
 	for metadata, want := range map[string]int64{
-		"": 7, "somebody else's": 7, ours.commitMetadata(topic): -1, (Cluster{}).commitMetadata(topic): -1,
+		"": 7, "another program's": 7, ours.commitMetadata(topic): -1, (Cluster{}).commitMetadata(topic): -1,
 		before.committer().commitMetadata(topic): -1, o.committer().commitMetadata(topic): 7,
 	} {
 		s.mu.commits = map[topicPartition]string{at: metadata}
 		if got := s.candidate(at, topic, kgo.EpochOffset{Offset: 7, Epoch: 3}).commit.Offset; got != want {
-			t.Errorf("made anew, %q: got %d, want %d", metadata, got, want)
+			t.Errorf("recreated, %q: got %d, want %d", metadata, got, want)
 		}
 	}
 }

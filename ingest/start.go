@@ -1,6 +1,6 @@
 package ingest
 
-// Where a source starts that has no checkpoint yet.
+// Start offsets of sources without a checkpoint.
 
 import (
 	"context"
@@ -13,11 +13,11 @@ import (
 	"nyala/offsets"
 )
 
-// findStarts fills in where each candidate starts if it has no checkpoint: at the group's commit,
-// else where start_from says if its topic is read for the first time, else at its first offset.
+// findStarts sets where each candidate starts if it has no checkpoint: at the group's commit;
+// otherwise at start_from, if its topic is read for the first time; otherwise at its first offset.
 //
 // On a first read it also returns the topic's other partitions, whose checkpoints must be created
-// by the same command. Otherwise their owners would take them for partitions that were added later.
+// by the same command. Otherwise their owners would treat them as partitions that were added later.
 func (s *session) findStarts(ctx context.Context, candidates []candidate) (others []candidate, err error) {
 	var topics []string
 	for i, c := range candidates {
@@ -52,14 +52,14 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 	return others, nil
 }
 
-// skips reports whether start_from may leave records out.
+// skips reports whether start_from may skip records.
 func (s Start) skips() bool { return s.Latest || !s.Time.IsZero() }
 
 // findFirstReads moves the starts of the topics that are read for the first time to start_from, and
 // returns those of their partitions that are not candidates.
 //
-// It lists the offsets before it asks the catalog. So they precede the first read, even if this
-// node then hangs while another one reads the topic and partitions are added.
+// It lists the offsets before it queries the catalog. They therefore precede the first read, even
+// if this node then hangs while another one reads the topic and partitions are added.
 func (s *session) findFirstReads(ctx context.Context, candidates []candidate, starts kadm.ListedOffsets) (others []candidate, err error) {
 	for topic := range starts {
 		listed, err := s.listStartFrom(ctx, topic)
@@ -103,9 +103,9 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 	return others, nil
 }
 
-// listStartFrom asks where start_from is in each partition. `latest` means the last stable offset,
-// where the first open transaction begins. The end of the log may lie within a transaction, and the
-// table would have only its second half.
+// listStartFrom resolves start_from in each partition. `latest` means the last stable offset, where
+// the first open transaction starts. The end of the log may be inside a transaction, and the table
+// would get only its second half.
 func (s *session) listStartFrom(ctx context.Context, topic string) (kadm.ListedOffsets, error) {
 	admin, from := kadm.NewClient(s.client), s.options.Start
 	stable, err := admin.ListCommittedOffsets(ctx, topic)
@@ -114,7 +114,7 @@ func (s *session) listStartFrom(ctx context.Context, topic string) (kadm.ListedO
 	}
 	listed, err := admin.ListOffsetsAfterMilli(ctx, from.Time.UnixMilli(), topic)
 	for p, l := range listed[topic] {
-		// no record is as young: this is the log's end
+		// No record is that recent, so use the end of the log.
 		if end, ok := stable.Lookup(topic, p); ok && l.Err == nil && l.Timestamp < 0 {
 			listed[topic][p] = end
 		}
@@ -122,7 +122,7 @@ func (s *session) listStartFrom(ctx context.Context, topic string) (kadm.ListedO
 	return listed, err
 }
 
-// noteExisting remembers which topics the connector found when it first listed them.
+// noteExisting records the topics that existed when the connector first listed them.
 func (s *session) noteExisting(ctx context.Context) {
 	if !s.options.Start.Latest || s.connector.existing.Load() != nil {
 		return
@@ -133,15 +133,15 @@ func (s *session) noteExisting(ctx context.Context) {
 	}
 }
 
-// appeared reports whether a topic was created while the connector ran. All of its records are
-// later than `latest`, however long the client takes to discover it.
+// appeared reports whether a topic was created while the connector was running. All its records are
+// after `latest`, however long the client takes to discover it.
 func (c *Connector) appeared(topic string) bool {
 	names := c.existing.Load()
 	return names != nil && !slices.Contains(*names, topic)
 }
 
-// noteTopics has the catalog remember the names of the topics that this node reads. Each survey
-// calls it, so it also covers what was first read by an older release.
+// noteTopics records in the catalog the names of the topics that this node reads. Each survey calls
+// it, so it also covers topics that an older release read first.
 func (s *session) noteTopics(ctx context.Context) {
 	noted := map[string]bool{}
 	for _, o := range s.all() {
@@ -149,7 +149,7 @@ func (s *session) noteTopics(ctx context.Context) {
 			continue
 		}
 		if noted[o.topic] = true; s.options.NoteTopic(ctx, o.topic) != nil {
-			return // the next survey tries again
+			return // the next survey retries
 		}
 	}
 }

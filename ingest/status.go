@@ -14,36 +14,36 @@ import (
 	"nyala/offsets"
 )
 
-// State of a connector or of one of its partitions.
+// State is the state of a connector or of one of its partitions.
 type State string
 
-// The states. TopicRecreated is of partitions only; Starting, Paused and Stopped of connectors
-// only.
+// The states. TopicRecreated applies only to partitions; Starting, Paused and Stopped only to
+// connectors.
 const (
 	Starting       State = "STARTING"
 	Running        State = "RUNNING"
 	Paused         State = "PAUSED"
-	Failed         State = "FAILED" // of a connector: no client, or a partition has stopped
+	Failed         State = "FAILED" // for a connector: it has no client, or a partition has stopped
 	TopicRecreated State = "TOPIC_RECREATED"
 	Stopped        State = "STOPPED"
 )
 
-// These begin the reason of a partition or connector that waits for memory, or for room on a disk.
-// That is no error.
+// These prefix the reason of a partition or connector that is waiting for memory or disk space.
+// That is not an error.
 const (
 	PausedMemory = "paused: memory"
 	PausedDisk   = "paused: disk"
 )
 
-// SilentAfter is how long Kafka may give no answer until the lag counts as unknown. Restarts of
-// brokers are shorter.
+// SilentAfter is how long Kafka may be unresponsive before the lag counts as unknown. Broker
+// restarts are shorter.
 const SilentAfter = time.Minute
 
-// throttledAfter is how long a wait lasts before the status tells it. Shorter waits are normal on a
-// busy node.
+// throttledAfter is how long a wait must last before the status reports it. Shorter waits are
+// normal on a busy node.
 const throttledAfter = time.Second
 
-// ConnectorStatus is this node's share of a connector.
+// ConnectorStatus is the status of a connector on this node.
 type ConnectorStatus struct {
 	Name       string
 	State      State
@@ -51,26 +51,26 @@ type ConnectorStatus struct {
 	Group      string
 	Table      string
 	LagRecords int64   // offsets from the watermarks to the ends of the logs
-	LagSeconds float64 // age of the oldest record that may not be decided
-	LagUnknown bool    // LagRecords is then only the least that the lag may be, and never 0
+	LagSeconds float64 // age of the oldest record that may be undecided
+	LagUnknown bool    // LagRecords is then a lower bound, and never 0
 	Partitions []PartitionStatus
-	// what Kafka says of topics and of partitions that this node does not read
+	// Kafka's view of the topics, and of the partitions that this node does not read
 	Survey   Survey
-	Silence  time.Duration // time since Kafka answered
+	Silence  time.Duration // time since Kafka last responded
 	Counters Counters
 	Recent   Recent
 	Filled   Filled
 }
 
-// PartitionStatus is a partition that this node owns. Offsets are those of the next record; -1
-// means unknown.
+// PartitionStatus is the status of a partition that this node owns. Each offset is that of the next
+// record; -1 means unknown.
 type PartitionStatus struct {
 	Topic         string
 	TopicID       offsets.TopicID
 	Partition     int32
 	State         State
 	Reason        string
-	Start         int64 // offset where this owner began
+	Start         int64 // offset where this owner started
 	Position      int64 // decoded and sent up to this offset
 	Watermark     int64 // decided up to this offset
 	Checkpoint    int64
@@ -80,21 +80,21 @@ type PartitionStatus struct {
 	LagSeconds    float64
 	// the end of the log is unknown; LagRecords is then 1, and LagSeconds the age of this owner
 	LagUnknown  bool
-	QueuedBytes int64 // of records that are not decided
-	Held        bool  // it waits until somebody acts on Reason
-	Throttled   bool  // it waits for memory or a disk; Reason begins with PausedMemory or PausedDisk
+	QueuedBytes int64 // size of the undecided records
+	Held        bool  // blocked until an operator acts on Reason
+	Throttled   bool  // waiting for memory or disk space; Reason starts with PausedMemory or PausedDisk
 }
 
-// Counters only rise, from the connector's start.
+// Counters are cumulative since the connector started.
 type Counters struct {
-	Records     int64 // read from Kafka, with control records
+	Records     int64 // read from Kafka, including control records
 	Bytes       int64
-	Rows        int64 // of applied entries
-	Seen        int64 // of Rows: dropped by tablets that had them already
+	Rows        int64 // in applied entries
+	Seen        int64 // the part of Rows that tablets deduplicated
 	Lost        int64 // offsets in nyala.gaps
-	Late        int64 // records left out because they came after their range was dropped
-	Skipped     int64 // records left out on purpose, such as heartbeats
-	Restarts    int64 // owners that began again after a tablet refused them
+	Late        int64 // records skipped because they arrived after their range was dropped
+	Skipped     int64 // records skipped deliberately, such as heartbeats
+	Restarts    int64 // owners that restarted after a tablet rejected them
 	DeadLetters map[Letter]int64
 }
 
@@ -112,8 +112,8 @@ type counters struct {
 	}
 }
 
-func (c *counters) letter(why *refusal) {
-	c.recentCounts.countRefusal(why)
+func (c *counters) letter(why *rejection) {
+	c.recentCounts.countRejection(why)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.letters == nil {
@@ -132,7 +132,7 @@ func (c *counters) snapshot() Counters {
 	}
 }
 
-// Status is the present status. Partitions are in order of topic and number.
+// Status returns the current status. Partitions are sorted by topic and number.
 func (c *Connector) Status() ConnectorStatus {
 	st := ConnectorStatus{
 		Name: c.options.Name, Group: c.options.Group, Table: c.options.Table,
@@ -149,7 +149,7 @@ func (c *Connector) Status() ConnectorStatus {
 	if s != nil {
 		for _, o := range s.all() {
 			p := o.status(now)
-			if st.Silence >= SilentAfter { // what has come since then is unknown
+			if st.Silence >= SilentAfter { // records may have arrived since then
 				p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, st.Silence.Seconds())
 			}
 			st.Partitions = append(st.Partitions, p)
@@ -186,7 +186,7 @@ func (c *Connector) Status() ConnectorStatus {
 		st.Reason = PausedDisk + ": " + diskFull
 	}
 	if throttled > 0 && st.Reason == "" {
-		st.Reason = fmt.Sprintf("%s: %d of %d partitions wait for it", PausedMemory, throttled, len(st.Partitions))
+		st.Reason = fmt.Sprintf("%s: %d of %d partitions are waiting for it", PausedMemory, throttled, len(st.Partitions))
 	}
 	switch {
 	case closed:
@@ -203,7 +203,7 @@ func (c *Connector) Status() ConnectorStatus {
 	case !started:
 		st.State = Starting
 	}
-	if !started { // a lag of 0 would say that no rows are missing, which is not known
+	if !started { // a lag of 0 would claim that no rows are missing, which is unknown
 		st.LagUnknown = true
 		st.LagRecords, st.LagSeconds = max(st.LagRecords, 1), max(st.LagSeconds, now.Sub(c.made).Seconds())
 	}
@@ -229,25 +229,24 @@ func (o *owner) status(now time.Time) PartitionStatus {
 		p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, now.Sub(o.began).Seconds()
 	case p.HighWatermark > p.Watermark && o.mu.newest > 0:
 		p.LagRecords, p.LagSeconds = p.HighWatermark-p.Watermark, max(now.Sub(time.UnixMilli(o.mu.newest)).Seconds(), 0)
-	case p.HighWatermark > p.Watermark: // no record of it has come yet
+	case p.HighWatermark > p.Watermark: // none of its records has arrived yet
 		p.LagRecords, p.LagSeconds = p.HighWatermark-p.Watermark, now.Sub(o.began).Seconds()
 	}
 	return p
 }
 
-// throttledLocked is what the partition waits for while memory is short. It is empty if memory is
-// not short.
+// throttledLocked returns what the partition is waiting for while memory is short, or "".
 func (o *owner) throttledLocked(now time.Time) string {
 	full := o.session.fullSince.Load()
 	switch {
 	case o.mu.state != Running:
 		return ""
 	case !o.mu.memoryWaitSince.IsZero() && now.Sub(o.mu.memoryWaitSince) >= throttledAfter:
-		return "node.memory is in use, rows are being written to files"
+		return "node.memory is in use, rows are being flushed"
 	case o.mu.paused:
-		return fmt.Sprintf("%d bytes of its records wait for their tablets", o.mu.queued)
+		return fmt.Sprintf("%d bytes of its records are waiting for their tablets", o.mu.queued)
 	case full > 0 && now.Sub(time.UnixMicro(full)) >= throttledAfter:
-		return "records of all partitions wait for their tablets"
+		return "records of all partitions are waiting for their tablets"
 	}
 	return ""
 }

@@ -1,6 +1,6 @@
 package ingest
 
-// Surveys: what Kafka says of a connector's topics and group, and which partitions nobody reads.
+// Surveys: periodic checks of a connector's topics and group, which find unread partitions.
 
 import (
 	"context"
@@ -18,17 +18,17 @@ import (
 	"nyala/offsets"
 )
 
-// surveyEvery is the pause between two surveys. Each costs two small requests per node and
+// surveyEvery is the interval between surveys. Each costs two small requests per node and
 // connector.
 const surveyEvery = 10 * time.Second
 
-// Survey is what Kafka says of a connector's topics and group. It covers what has no owner on any
-// node: a topic that does not exist, or a partition that another consumer was given.
+// Survey is Kafka's view of a connector's topics and group. It covers what has no owner on any
+// node: a topic that does not exist, or a partition that is assigned to another consumer.
 type Survey struct {
 	At     time.Time // when Kafka last listed the topics; zero: not yet
-	Failed string    // why a question had no answer; the rest is then from the survey before
+	Failed string    // why a request failed; the other fields are then from the previous survey
 	Absent []AbsentTopic
-	Unread []UnreadPartition // in order of topic and number
+	Unread []UnreadPartition // sorted by topic and number
 }
 
 // AbsentTopic is a topic that cannot be read, or a pattern that no topic matches.
@@ -37,21 +37,21 @@ type AbsentTopic struct {
 	Why   string // what is wrong and what to do
 }
 
-// UnreadPartition is a partition that no member of this cluster was given, or that this node was
-// given and does not read yet.
+// UnreadPartition is a partition that is assigned to no member of this cluster, or that is assigned
+// to this node and not read yet.
 type UnreadPartition struct {
 	Topic     string
 	TopicID   offsets.TopicID
 	Partition int32
-	Reader    string // the consumer that it was given to; empty: nobody
-	Next      int64  // offset where reading it would begin
+	Reader    string // the consumer that it is assigned to; empty if it is unassigned
+	Next      int64  // offset where reading would start
 	End       int64
 	// time of the record at Next or, if unknown, when the partition was first seen unread
 	Oldest  time.Time
 	Counted bool // this node counts it in its lag; exactly one node does
 }
 
-// Lag is how many records wait, and for how long.
+// Lag returns how many records are waiting, and for how long.
 func (p *UnreadPartition) Lag(now time.Time) (records int64, seconds float64) {
 	if p.End <= p.Next {
 		return 0, 0
@@ -59,25 +59,25 @@ func (p *UnreadPartition) Lag(now time.Time) (records int64, seconds float64) {
 	return p.End - p.Next, max(now.Sub(p.Oldest).Seconds(), 0)
 }
 
-// surveyor makes the surveys of a session and remembers earlier ones.
+// surveyor runs a session's surveys and keeps state between them.
 type surveyor struct {
 	*session
 	admin  *kadm.Client
 	unread map[topicPartition]*unreadHistory
 }
 
-// unreadHistory is what is known of a partition while nobody reads it.
+// unreadHistory tracks a partition while it is unread.
 type unreadHistory struct {
-	firstSeen time.Time // seen first
-	// since when the group gives it to nobody; zero: it is given to somebody
+	firstSeen time.Time // when it was first seen unread
+	// when it became unassigned; zero if it is assigned
 	unassignedSince time.Time
-	start           int64 // where it would begin without a checkpoint; -1: unknown
-	datedOffset     int64 // offset of the record that oldestRecord is about; -1: none
+	start           int64 // where it would start without a checkpoint; -1: unknown
+	datedOffset     int64 // offset of the record whose time is oldestRecord; -1: none
 	oldestRecord    time.Time
-	rebalancedAt    time.Time // when the group was last asked for a rebalance because of it
+	rebalancedAt    time.Time // when it last triggered a rebalance
 }
 
-// survey makes surveys until pollCtx ends. close waits for it.
+// survey runs surveys until pollCtx is done. close waits for it.
 func (s *session) survey() {
 	v := &surveyor{s, kadm.NewClient(s.client), map[topicPartition]*unreadHistory{}}
 	for {
@@ -90,7 +90,7 @@ func (s *session) survey() {
 			return
 		}
 		if found.Failed != "" {
-			s.options.Logger.Debug("topics and group not known", "error", found.Failed)
+			s.options.Logger.Debug("cannot describe topics and group", "error", found.Failed)
 		}
 		s.connector.survey.Store(found)
 		if !wait.Sleep(s.pollCtx, surveyEvery) {
@@ -110,7 +110,7 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 		return &Survey{At: last.At, Absent: last.Absent, Unread: last.Unread, Failed: err.Error()}
 	}
 	given, err := v.assignments(ctx)
-	// during a rebalance given is nil, and the survey before is as good
+	// During a rebalance given is nil, and the previous survey stands.
 	if err == nil && given != nil {
 		v.listUnread(out, topics, given)
 		v.assignIdle(out)
@@ -158,7 +158,7 @@ func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assi
 	})
 }
 
-// topics lists the connector's topics that exist, and notes those that do not.
+// topics lists the connector's existing topics, and records the missing ones in out.
 func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, error) {
 	o := v.options
 	names := o.Topics
@@ -179,11 +179,11 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 			if o.TopicsRegex != "" {
 				break // it was deleted, and the client will notice
 			}
-			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka has no topic of this name: create it, or correct `topics` of the connector"})
+			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka has no topic of this name: create it, or correct the connector's `topics`"})
 		case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
-			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka does not let the user of this cluster see it: allow Read and Describe on it"})
+			out.Absent = append(out.Absent, AbsentTopic{name, "this cluster's Kafka user is not authorized: allow Read and Describe on it"})
 		case t.Err != nil:
-			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka says of it: " + t.Err.Error()})
+			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka reports: " + t.Err.Error()})
 		}
 		if t.Err != nil {
 			delete(found, name)
@@ -192,7 +192,7 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 	return found, nil
 }
 
-// listLeftOut notes the topics that Options.Unread names.
+// listLeftOut records the topics that Options.Unread reports.
 func (v *surveyor) listLeftOut(ctx context.Context, out *Survey) error {
 	all, err := v.admin.ListTopics(ctx)
 	if err != nil {
@@ -222,15 +222,15 @@ func (v *surveyor) matching(ctx context.Context, out *Survey) (kadm.TopicDetails
 		}
 	}
 	if len(all) == 0 {
-		out.Absent = append(out.Absent, AbsentTopic{v.options.TopicsRegex, "no topic that the user of this cluster may see matches this `topics_regex`: correct it, or create a topic"})
+		out.Absent = append(out.Absent, AbsentTopic{v.options.TopicsRegex, "no topic visible to this cluster's Kafka user matches this `topics_regex`: correct it, or create a topic"})
 	}
 	return all, nil
 }
 
-// assignments says which member of a group has which partition.
+// assignments maps a group's partitions to its members.
 type assignments struct {
 	readers map[topicPartition]reader
-	// this node counts the partitions that nobody has: it is the first of its cluster's members
+	// this node counts the unassigned partitions, because it is its cluster's first member
 	counts bool
 }
 
@@ -244,7 +244,7 @@ func (r reader) String() string {
 	return fmt.Sprintf("client %s at %s", r.client, strings.TrimPrefix(r.host, "/"))
 }
 
-// assignments asks for the members of the group. It returns nil during a rebalance.
+// assignments requests the members of the group. It returns nil during a rebalance.
 func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	name := v.options.Group
 	groups, err := v.admin.DescribeGroups(ctx, name)
@@ -281,12 +281,12 @@ func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	return out, nil
 }
 
-// assignIdle asks for a rebalance if the group leaves partitions to nobody.
+// assignIdle requests a rebalance if the group leaves partitions unassigned.
 //
-// The client looks for new partitions once a minute. That is not enough after a restart of all
-// members: a static member gets its old partitions back without a new assignment, so a partition
-// that was added shortly before would be read by nobody until a member joins or leaves. Only the
-// group's leader can cause a rebalance; other members ask in vain, which does no harm.
+// The client checks for new partitions once a minute. That is not enough after all members restart:
+// a static member regains its old partitions without a new assignment, so a recently added
+// partition would stay unread until a member joins or leaves. Only the group's leader can trigger a
+// rebalance; requests from other members are harmless no-ops.
 func (v *surveyor) assignIdle(found *Survey) {
 	var idle, lasting []topicPartition
 	for i := range found.Unread {
@@ -305,13 +305,13 @@ func (v *surveyor) assignIdle(found *Survey) {
 		v.client.ForceMetadataRefresh()
 	}
 	if len(lasting) > 0 {
-		v.options.Logger.Warn("partitions are assigned to nobody", "partitions", fmt.Sprint(lasting))
+		v.options.Logger.Warn("partitions are unassigned", "partitions", fmt.Sprint(lasting))
 		v.client.ForceRebalance()
 	}
 }
 
-// measureLag finds the ends of partitions that are not fetched, unread ones and owned ones. Fetches
-// tell the other ends.
+// measureLag requests the end offsets of partitions that are not being fetched, whether unread or
+// owned. Fetches return those of the others.
 func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.TopicDetails) error {
 	var names []string
 	add := func(topic string) {
@@ -335,7 +335,7 @@ func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.Topi
 	}
 	ends, err := v.admin.ListEndOffsets(ctx, names...)
 	if err != nil {
-		return fmt.Errorf("ingest: ends of partitions that are not read: %w", err)
+		return fmt.Errorf("ingest: end offsets of unread partitions: %w", err)
 	}
 	for _, o := range still {
 		if end, ok := ends.Lookup(o.topic, o.source.Partition); ok && end.Err == nil {
@@ -355,8 +355,8 @@ func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.Topi
 	return nil
 }
 
-// findNext finds where unread partitions would be read from: at their checkpoint, else where
-// findStarts says, which is asked once.
+// findNext finds where reading each unread partition would start: at its checkpoint, or otherwise
+// at the result of findStarts, which is cached.
 func (v *surveyor) findNext(ctx context.Context, list []UnreadPartition) error {
 	var unknown []candidate
 	for i := range list {
@@ -388,14 +388,14 @@ func (v *surveyor) findNext(ctx context.Context, list []UnreadPartition) error {
 	return nil
 }
 
-// endIsFetched tells whether fetches tell the end of the partition.
+// endIsFetched reports whether fetches keep the partition's end offset current.
 func (o *owner) endIsFetched(paused bool) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return !paused && o.mu.state == Running && o.mu.high >= 0
 }
 
-// setEnd notes the end of a partition that is not fetched.
+// setEnd records the end offset of a partition that is not being fetched.
 func (o *owner) setEnd(high int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -1,6 +1,6 @@
 package ingest
 
-// The age of records in partitions that nobody reads.
+// The age of records in unread partitions.
 
 import (
 	"context"
@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// datesAtOnce bounds how many partitions a survey dates. Each costs a fetch of a whole batch.
+// datesAtOnce bounds how many partitions one survey dates. Each costs a fetch of a full batch.
 const datesAtOnce = 16
 
-// dateUnread finds out how long records have waited in unread partitions. If that is unknown, it
+// dateUnread determines how long records have waited in unread partitions. If that is unknown, it
 // counts from when the partition was first seen unread. A partition is not dated in the first
-// survey that finds it, because most are read again by the next one.
+// survey that finds it, because most are being read again by the next one.
 func (v *surveyor) dateUnread(ctx context.Context, out *Survey, topics kadm.TopicDetails) {
 	asked := 0
 	for i := range out.Unread {
@@ -27,7 +27,7 @@ func (v *surveyor) dateUnread(ctx context.Context, out *Survey, topics kadm.Topi
 			asked++
 			at, err := v.batchTime(ctx, topics[p.Topic].Partitions[p.Partition].Leader, p)
 			if err != nil {
-				v.options.Logger.Debug("age of an unread record not known", "topic", p.Topic, "partition", p.Partition, "offset", p.Next, "error", err)
+				v.options.Logger.Debug("cannot determine the age of an unread record", "topic", p.Topic, "partition", p.Partition, "offset", p.Next, "error", err)
 				continue
 			}
 			u.datedOffset, u.oldestRecord = p.Next, at
@@ -38,11 +38,11 @@ func (v *surveyor) dateUnread(ctx context.Context, out *Survey, topics kadm.Topi
 	}
 }
 
-// batchTime is the time of the batch at which an unread partition would be read. It stands in the
-// batch's header, so nothing is decompressed.
+// batchTime returns the timestamp of an unread partition's next batch. It is in the batch header,
+// so nothing is decompressed.
 func (v *surveyor) batchTime(ctx context.Context, leader int32, p *UnreadPartition) (time.Time, error) {
 	req := kmsg.NewPtrFetchRequest()
-	// a broker gives at least one whole batch
+	// A broker returns at least one complete batch.
 	req.MinBytes, req.MaxBytes, req.SessionEpoch = 1, 1, -1
 	t := kmsg.NewFetchRequestTopic()
 	t.Topic, t.TopicID = p.Topic, p.TopicID
@@ -64,7 +64,7 @@ func (v *surveyor) batchTime(ctx context.Context, leader int32, p *UnreadPartiti
 	}
 	var b kmsg.RecordBatch
 	if err := b.ReadFrom(got.RecordBatches); err != nil {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %d bytes are no batch: %w", p.Topic, p.Partition, len(got.RecordBatches), err)
+		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %d bytes are not a valid batch: %w", p.Topic, p.Partition, len(got.RecordBatches), err)
 	}
 	return time.UnixMilli(b.FirstTimestamp), nil
 }

@@ -14,7 +14,7 @@ import (
 	"nyala/store/schema"
 )
 
-// A topic that does not exist is named, alone or among others, and read when it is there.
+// A missing topic is reported, alone or among others, and is read once it exists.
 func TestTopicsThatAreAbsent(t *testing.T) {
 	for name, topics := range map[string][]string{"alone": {"later"}, "among others": {"app", "later"}} {
 		t.Run(name, func(t *testing.T) {
@@ -57,8 +57,8 @@ func TestPatternThatMatchesNothing(t *testing.T) {
 	})
 }
 
-// Somebody's console consumer joins the group: what it is given counts in the lag, with its age,
-// and it is named.
+// A console consumer joins the group. It is reported, and its partitions count in the lag, with
+// their age.
 func TestPartitionsThatOthersRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 4})
@@ -97,8 +97,8 @@ func TestPartitionsThatOthersRead(t *testing.T) {
 	})
 }
 
-// A lag that is not known is never 0: whoever waits for 0 would take rows for complete that are
-// not.
+// An unknown lag is never 0, because a client that waits for 0 would assume that the rows are
+// complete.
 func TestLagIsNotKnownYet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
@@ -128,9 +128,9 @@ func TestRecentRecords(t *testing.T) {
 		var r recentCounts
 		for range 3 {
 			r.countRecords(100)
-			r.countRefusal(&refusal{stage: "decode", code: "bad_type", message: "column a"})
-			r.countRefusal(&refusal{stage: "decode", code: "bad_type", message: "column b"})
-			r.countRefusal(&refusal{stage: "route", code: "range_refused", message: "no place"})
+			r.countRejection(&rejection{stage: "decode", code: "bad_type", message: "column a"})
+			r.countRejection(&rejection{stage: "decode", code: "bad_type", message: "column b"})
+			r.countRejection(&rejection{stage: "route", code: "range_refused", message: "no range"})
 			time.Sleep(time.Minute)
 		}
 		got := r.snapshot()
@@ -180,6 +180,6 @@ func TestColumnsThatAreNeverFilled(t *testing.T) {
 	next := *s
 	next.Version++
 	see(&next, false, true)
-	see(s, false, false) // decided under the columns of before
+	see(s, false, false) // decided under the previous schema
 	want(2, "text")
 }

@@ -1,6 +1,6 @@
 package ingest
 
-// TableWriter: it writes rows that do not come from Kafka.
+// TableWriter writes rows that do not come from Kafka.
 
 import (
 	"context"
@@ -16,22 +16,22 @@ import (
 
 const (
 	replayEntryRows  = 4096
-	replayEntryBytes = 512 << 10 // and at least one row
-	replayTablets    = 8         // that are written at once
+	replayEntryBytes = 512 << 10 // but at least one row
+	replayTablets    = 8         // tablets written concurrently
 )
 
-// TableWriter writes claims of dead letters, rows of system tables, and rows by hand.
+// TableWriter writes claims of dead letters, rows of system tables, and direct writes.
 type TableWriter struct {
 	Router Router
 	// as SenderOptions.Write
 	Write func(ctx context.Context, tablet uint64, entry []byte) (Answer, error)
-	// EntryRows is how many rows an entry takes at most; 0 means 4096.
+	// EntryRows is the maximum number of rows in an entry; 0 means 4096.
 	EntryRows int
 }
 
 // WriteRows writes rows of a system table, without origin.
 func (w *TableWriter) WriteRows(ctx context.Context, table string, rows *batch.Builder, op batch.Op) error {
-	return w.untilTaken(ctx, table, func(l *Layout) error {
+	return w.withFreshLayout(ctx, table, func(l *Layout) error {
 		c := newSystemChunk(l.Schema)
 		c.rows, c.op = rows, op
 		c.seal()
@@ -44,11 +44,11 @@ func (w *TableWriter) WriteRows(ctx context.Context, table string, rows *batch.B
 	})
 }
 
-// errStale says that the layout is too old for its tablets.
+// errStale means that the layout is older than its tablets.
 var errStale = errors.New("stale layout")
 
-// untilTaken calls do with the table's present layout until the layout is not too old.
-func (w *TableWriter) untilTaken(ctx context.Context, table string, do func(l *Layout) error) error {
+// withFreshLayout calls do with the table's current layout, and retries while the layout is stale.
+func (w *TableWriter) withFreshLayout(ctx context.Context, table string, do func(l *Layout) error) error {
 	for {
 		l, err := w.Router.Layout(table)
 		if err != nil {
@@ -67,15 +67,15 @@ func (w *TableWriter) untilTaken(ctx context.Context, table string, do func(l *L
 func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Context, s *slot) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	room := make(chan struct{}, replayTablets)
+	tokens := make(chan struct{}, replayTablets)
 	var wg sync.WaitGroup
 	for i := range c.slots {
-		room <- struct{}{}
+		tokens <- struct{}{}
 		wg.Go(func() {
 			if err := do(ctx, &c.slots[i]); err != nil {
 				cancel(err)
 			}
-			<-room
+			<-tokens
 		})
 	}
 	wg.Wait()
@@ -89,11 +89,11 @@ func (w *TableWriter) send(ctx context.Context, tablet uint64, c *chunk, rows []
 	return err
 }
 
-// answerOf is send with the tablet's answer.
+// answerOf is like send, and also returns the tablet's answer.
 func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, rows []uint32, origin func(*batch.Write, uint32)) (answer Answer, err error) {
 	entry := c.entry(rows, origin)
 	err = retry(ctx, func() (err error) {
-		// a log may hold the bytes of an earlier attempt
+		// A log may still hold the bytes of an earlier attempt.
 		answer, err = w.Write(ctx, tablet, append([]byte(nil), entry...))
 		return err
 	}, ErrTabletGone)
@@ -102,12 +102,12 @@ func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, row
 	case answer.Status == Stale:
 		err = errStale
 	case answer.Status == Refused:
-		err = fmt.Errorf("ingest: tablet %d refused segment %d of an entry of %d rows as a hole, although the segments of its source are contiguous", tablet, answer.Segment, len(rows))
+		err = fmt.Errorf("ingest: tablet %d rejected segment %d of an entry of %d rows as a hole, although the segments of its source are contiguous", tablet, answer.Segment, len(rows))
 	}
 	return answer, err
 }
 
-// entry makes an entry of some rows of c in key order. Equal keys are in the order of rows.
+// entry builds an entry from some rows of c, in key order. Equal keys keep their order in rows.
 func (c *chunk) entry(rows []uint32, origin func(*batch.Write, uint32)) []byte {
 	keys := batch.NewKeys(c.schema)
 	for _, r := range rows {
@@ -131,5 +131,5 @@ func (c *chunk) entry(rows []uint32, origin func(*batch.Write, uint32)) []byte {
 	return batch.AppendWrite(nil, e)
 }
 
-// SystemRows is a builder for rows of a system table.
+// SystemRows returns a builder for rows of a system table.
 func SystemRows(s *schema.Schema) *batch.Builder { return batch.NewBuilder(s.Columns, 64) }

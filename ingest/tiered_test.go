@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestOutOfRangeInside has a broker that refuses an offset within the log, as tiered storage does
-// for a while. That partition says so and is asked for again, less and less often; others do not
-// notice.
-func TestOutOfRangeInside(t *testing.T) {
+// TestOutOfRangeWithinLogIsRetried lets a broker reject an offset within the log, as tiered storage
+// can for a while. The partition reports it and is refetched with backoff. The others are
+// unaffected.
+func TestOutOfRangeWithinLogIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
 		w.produce("app", 0, 0, 10)
@@ -23,15 +23,15 @@ func TestOutOfRangeInside(t *testing.T) {
 		n := w.connector()
 		w.await("a reason", func() bool {
 			p := n.partition(0)
-			return p != nil && strings.HasPrefix(p.Reason, "the broker refuses offset 0, although the log begins at 0 and ends at 10")
+			return p != nil && strings.HasPrefix(p.Reason, "the broker rejects offset 0, although the log begins at 0 and ends at 10")
 		})
 		session := n.mu.session
 		time.Sleep(5 * time.Minute)
 		if hits := fault.Hits(); hits > 20 {
-			t.Errorf("the partition was asked for %d times in 5 minutes", hits)
+			t.Errorf("the partition was fetched %d times in 5 minutes", hits)
 		}
 		if n.mu.session != session || n.partition(1).Watermark != 10 || n.partition(0).State != Running {
-			t.Errorf("the trouble of one partition is that of all: %+v", n.Status())
+			t.Errorf("one partition's error affects the others: %+v", n.Status())
 		}
 		fault.Remove()
 		w.checkpointed(map[int32]int64{0: 10, 1: 10})
@@ -42,8 +42,8 @@ func TestOutOfRangeInside(t *testing.T) {
 	})
 }
 
-// slowRemote has the brokers answer with nothing to every fetch that waits for less than a second,
-// when that time is over: so does a broker that reads from tiered storage and cannot do it in time.
+// slowRemote lets the brokers return nothing to every fetch that waits for less than a second, once
+// that wait expires, like a broker whose read from tiered storage is too slow.
 func (w *world) slowRemote() {
 	w.cluster.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		w.cluster.KeepControl()
@@ -58,7 +58,7 @@ func (w *world) slowRemote() {
 	})
 }
 
-// TestSlowRemote has records that take longer than a fetch usually waits. They come all the same.
+// TestSlowRemote checks that records arrive even if they take longer than the usual fetch wait.
 func TestSlowRemote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
@@ -70,7 +70,7 @@ func TestSlowRemote(t *testing.T) {
 		session := n.mu.session
 		time.Sleep(10 * time.Minute)
 		if n.mu.session != session {
-			t.Error("the session is made anew again and again")
+			t.Error("the session keeps being recreated")
 		}
 	})
 }

@@ -12,17 +12,17 @@ import (
 	"nyala/store/schema"
 )
 
-// timeBounds refuses rows whose time cannot be meant, mostly because it is a number in another
-// unit. Such a time would make a range that nobody needs.
+// timeBounds rejects rows with an implausible time, usually a number in the wrong unit. Such a time
+// would create a useless range.
 //
-// It depends on the record and the settings alone, so every node says the same of a record at any
-// time. "Now" is therefore the record's timestamp in Kafka and not a node's clock.
+// The result depends only on the record and the settings, so it is the same on every node at any
+// time. "Now" is therefore the record's Kafka timestamp, not a node's clock.
 type timeBounds struct {
 	column       int    // the table's range column
-	name         string // of that column
+	name         string // describes that column
 	scale        int64  // microseconds in one unit of the column
 	past, future int64  // microseconds before and after the record's timestamp
-	unit         int    // position in units: how numbers are read
+	unit         int    // index in units: how numbers are read
 }
 
 const (
@@ -31,13 +31,13 @@ const (
 	// overflow.
 	spanLimit = 10_000 * 366 * microsPerDay
 
-	// Timestamps of Kafka outside of these do not count: -1, 0, and numbers in seconds or
-	// microseconds, which Kafka accepts.
+	// Kafka timestamps outside these bounds are ignored: -1, 0, and numbers in seconds or
+	// microseconds, all of which Kafka accepts.
 	recordedFirst = 946_684_800_000     // the beginning of 2000
 	recordedLast  = 253_402_300_799_999 // the end of 9999
 )
 
-// The refusals, as metrics name them.
+// The rejection codes, as they appear in metrics.
 const (
 	tooOld      = "too_old"
 	tooFarAhead = "too_far_ahead"
@@ -81,14 +81,14 @@ func newTimeBounds(o *Settings, s *schema.Schema) *timeBounds {
 	return p
 }
 
-// within is true for nearly all rows, with one comparison. It looks at the last row of the column,
-// if that is a timestamp.
+// within is the fast path: one comparison accepts nearly all rows. It checks the last row of a
+// timestamp column.
 func (p *timeBounds) within(c *batch.ColumnBuilder, recorded int64) bool {
 	return p.scale == 1 && uint64(c.LastInt64()-recorded*1000+p.past) <= uint64(p.past+p.future)
 }
 
 // check checks the last row of the column.
-func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *refusal {
+func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *rejection {
 	if p.scale == 1 {
 		return p.checkValue(c.LastInt64(), recorded)
 	}
@@ -97,7 +97,7 @@ func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *refusal {
 
 // checkValue checks a value of the range column. recorded is the record's timestamp in
 // milliseconds.
-func (p *timeBounds) checkValue(v, recorded int64) *refusal {
+func (p *timeBounds) checkValue(v, recorded int64) *rejection {
 	low, high := recorded*1000-p.past, recorded*1000+p.future
 	if p.scale != 1 {
 		day := schema.Range{Every: p.scale}
@@ -106,11 +106,11 @@ func (p *timeBounds) checkValue(v, recorded int64) *refusal {
 	if v >= low && v <= high || recorded < recordedFirst || recorded > recordedLast {
 		return nil
 	}
-	return p.refusal(v, recorded)
+	return p.rejection(v, recorded)
 }
 
-// refusal tells the record's producer what is wrong, and what may be the cause.
-func (p *timeBounds) refusal(v, recorded int64) *refusal {
+// rejection explains to the record's producer what is wrong, and the likely cause.
+func (p *timeBounds) rejection(v, recorded int64) *rejection {
 	most := math.MaxInt64 / 4 / p.scale // differences with it do not overflow
 	at, now := min(max(v, -most), most)*p.scale, recorded*1000
 	code, far, side, bound, key := tooOld, now-at, "before", p.past, "past"
@@ -124,12 +124,12 @@ func (p *timeBounds) refusal(v, recorded int64) *refusal {
 			unit += fmt.Sprintf(", as %s it would be %s", other, p.text(meant))
 		}
 	}
-	return &refusal{stage: "route", code: code, message: fmt.Sprintf(
+	return &rejection{stage: "route", code: code, message: fmt.Sprintf(
 		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, raise %s in the range of the table",
 		code, p.name, p.text(v), spanText(far), side, time.UnixMilli(recorded).UTC().Format(time.RFC3339), spanText(bound), unit, key)}
 }
 
-// text prints a value of the column.
+// text formats a value of the column.
 func (p *timeBounds) text(v int64) string {
 	kind := schema.Timestamp
 	if p.scale != 1 {
@@ -138,7 +138,7 @@ func (p *timeBounds) text(v int64) string {
 	return string(schema.AppendText(nil, schema.Type{Kind: kind}, schema.Value{Int: v}))
 }
 
-// otherUnit finds a unit in which the number would be within the bounds, and that time.
+// otherUnit returns a unit in which the number would be within the bounds, and the resulting time.
 func (p *timeBounds) otherUnit(at, now int64) (name string, meant int64) {
 	read := units[p.unit].nanos
 	for _, u := range units {
@@ -157,7 +157,7 @@ func (p *timeBounds) otherUnit(at, now int64) (name string, meant int64) {
 	return "", 0
 }
 
-// spanText prints a duration in whole days, or exactly if it is short.
+// spanText formats a duration in days, or to the second if it is short.
 func spanText(micros int64) string {
 	if micros >= 2*microsPerDay {
 		return fmt.Sprintf("%d days", micros/microsPerDay)

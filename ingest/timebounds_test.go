@@ -15,7 +15,7 @@ import (
 	"nyala/store/schema"
 )
 
-// timeTable is keyed by (at, id) and cut by the days of at.
+// timeTable is keyed by (at, id) and partitioned by the day of at.
 func timeTable(kind schema.Kind) *schema.Schema {
 	s := &schema.Schema{Version: 1, Key: []int{0, 1}, Hash: []int{1}, Buckets: 1, Range: &schema.Range{Column: 0, Every: microsPerDay}, Columns: []schema.Column{
 		{ID: 1, Name: "at", Type: schema.Type{Kind: kind}},
@@ -27,17 +27,17 @@ func timeTable(kind schema.Kind) *schema.Schema {
 	return s
 }
 
-// bounded are settings with bounds of ten years and one.
+// bounded returns settings with bounds of ten years and one year.
 func bounded(unit decode.Unit) Settings {
 	return Settings{Options: decode.Options{TimestampUnit: unit}, Past: 3650 * microsPerDay, Future: 366 * microsPerDay}
 }
 
-// TestPlausible has records with times near and far, and what the letters of the far ones say.
-func TestPlausible(t *testing.T) {
+// TestTimeBounds checks records with near and distant times, and the reasons of the dead letters.
+func TestTimeBounds(t *testing.T) {
 	now := time.Date(2026, 12, 18, 7, 0, 0, 0, time.UTC)
 	day := 24 * time.Hour
 	inUnit := func(at time.Time, unit time.Duration) string { return fmt.Sprint(at.UnixNano() / int64(unit)) }
-	first := func(unit decode.Unit) Settings { // later rules refuse years behind 9999 by themselves
+	first := func(unit decode.Unit) Settings { // later rules already reject years after 9999
 		s := bounded(unit)
 		s.Rules = decode.FirstRules
 		return s
@@ -49,7 +49,7 @@ func TestPlausible(t *testing.T) {
 		kind     schema.Kind
 		recorded time.Time
 		at       string
-		want     []string // of the letter; none: a row
+		want     []string // in the dead letter's reason; empty: a row
 	}{
 		{"now", bounded(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Millisecond), nil},
 		{"the oldest", bounded(decode.Milliseconds), schema.Timestamp, now, text(now.Add(-3650 * day)), nil},
@@ -84,7 +84,7 @@ func TestPlausible(t *testing.T) {
 		rows := batch.NewBuilder(s.Columns, 1)
 		_, why := d.convert(&kgo.Record{Value: []byte(`{"at":` + c.at + `,"id":1}`), Timestamp: c.recorded}, rows)
 		if (why != nil) != (c.want != nil) || rows.Rows() != map[bool]int{true: 1}[why == nil] {
-			t.Errorf("%s: got %v and %d rows, want a letter: %t", c.name, why, rows.Rows(), c.want != nil)
+			t.Errorf("%s: got %v and %d rows, want a dead letter: %t", c.name, why, rows.Rows(), c.want != nil)
 			continue
 		}
 		for _, part := range c.want {
@@ -95,8 +95,8 @@ func TestPlausible(t *testing.T) {
 	}
 }
 
-// TestPlausibleExtremes judges values that no arithmetic may trip over.
-func TestPlausibleExtremes(t *testing.T) {
+// TestTimeBoundsDoNotOverflow checks extreme values.
+func TestTimeBoundsDoNotOverflow(t *testing.T) {
 	for _, kind := range []schema.Kind{schema.Timestamp, schema.Date} {
 		o := Settings{Past: math.MaxInt64, Future: math.MaxInt64}
 		p := newTimeBounds(&o, timeTable(kind))
@@ -120,8 +120,8 @@ func TestPlausibleExtremes(t *testing.T) {
 	}
 }
 
-// TestWrongUnit produces milliseconds that are read as such, and among them seconds and
-// microseconds of another producer: those become dead letters, make no range, and hold nothing up.
+// TestWrongUnit mixes seconds and microseconds from another producer into a topic of milliseconds.
+// They become dead letters, create no range, and block nothing.
 func TestWrongUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
@@ -139,7 +139,7 @@ func TestWrongUnit(t *testing.T) {
 		}
 		letters := n.Status().Counters.DeadLetters
 		if letters[Letter{"route", "too_old"}] != 100 || letters[Letter{"decode", "out_of_range"}] != 100 {
-			t.Errorf("dead letters %v, want 100 too old and 100 from behind the year 9999", letters)
+			t.Errorf("dead letters %v, want 100 too old and 100 after the year 9999", letters)
 		}
 	})
 }

@@ -1,6 +1,6 @@
 package ingest
 
-// What settings would make of records, without a table or a connector.
+// Dry runs of settings on records, without a table or a connector.
 
 import (
 	"context"
@@ -10,15 +10,15 @@ import (
 	"nyala/store/batch"
 )
 
-// Trial is what became of some records.
+// Trial is the result of converting some records.
 type Trial struct {
 	Rows    batch.Batch
-	Records []int    // per row: position of its record
+	Records []int    // per row: index of its record
 	Refused []string // the reason of each dead letter
 }
 
-// Try converts records as a connector would under a settings version, but the table does not
-// change. listed gets the fields of each upsert, as decode.FieldLister has them; it may be nil.
+// Try converts records as a connector would under a settings version, without changing the table.
+// listed receives the fields of each upsert, as reported by decode.FieldLister; it may be nil.
 func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field)) (*Trial, error) {
 	c, err := v.converter(v.Schema, schemas)
 	if err != nil {

@@ -1,6 +1,6 @@
 package ingest
 
-// A record that deletes all rows of the table, or those of one source table.
+// Truncations: records that delete all rows of the table, or those of one source table.
 
 import (
 	"context"
@@ -13,32 +13,31 @@ import (
 	"nyala/store/batch"
 )
 
-// Truncations says what becomes of a record that empties the table. Kafka orders it only with the
-// records of its own partition. With other sources it may delete rows that came after it, and leave
-// some that came before.
+// Truncations is the policy for a record that empties the table. Kafka orders it only within its
+// own partition. With several sources, it may delete newer rows and leave older ones.
 type Truncations uint8
 
 // The policies.
 const (
-	TruncateAlone  Truncations = iota // apply it if its partition is the table's only source, else wait
+	TruncateAlone  Truncations = iota // apply it if its partition is the table's only source; otherwise wait
 	TruncateAlways                    // apply it
-	TruncateNever                     // leave it out
+	TruncateNever                     // skip it
 )
 
-// truncation is the outcome for such a record. Its message is for the replay of a dead letter that
-// has become one.
-var truncation = refusal{stage: "decode", code: "truncate", message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
+// truncation is the outcome for such a record. Its message is shown when a replayed dead letter
+// turns out to be a truncation.
+var truncation = rejection{stage: "decode", code: "truncate", message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
 
-// truncate makes a chunk of a truncation. The first time it has the record wait, which ends the
-// chunk before it. So the record comes again as the first of a chunk.
-func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *refusal) {
+// truncate turns c into a truncation chunk. The first call makes the record wait, which ends the
+// current chunk before it. The record is then retried as the first of a new chunk.
+func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *rejection) {
 	offset, scope := r.Offset, w.converter.scope()
 	if w.mayTruncate == offset+1 {
 		c.truncates, c.scope = true, scope
 		return nil
 	}
 	record := copyOf(r)
-	return &refusal{message: "a truncation is being prepared", await: func(ctx context.Context) error {
+	return &rejection{message: "a truncation is being prepared", await: func(ctx context.Context) error {
 		err := w.checkTruncation(ctx, kafkaRecord(&record), scope)
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -52,15 +51,16 @@ func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *refusal) {
 	}}
 }
 
-// checkTruncation makes sure that the next layout has all tablets that earlier owners wrote, and
-// that the truncation is in order or was allowed. To wait decides nothing, so the newest settings
-// count here. If they say "never" and the record's own do not, a tablet has applied it already.
+// checkTruncation ensures that the next layout has all tablets that earlier owners wrote to, and
+// that the truncation is ordered or explicitly allowed. Waiting decides nothing, so the newest
+// settings apply here. If they specify "never" and the record's own settings do not, a tablet has
+// already applied it.
 func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	o, offset := w.session.options, r.Offset
 	if !scope.All() && o.TakesScopes != nil && !o.TakesScopes() {
-		return fmt.Errorf("offset %d truncates one source table of %s, which waits until every node is up with this version of nyala",
+		return fmt.Errorf("offset %d truncates one source table of %s, which waits until every node is up and upgraded",
 			offset, o.Table)
 	}
 	connectors, err := o.TableConnectors(ctx)
@@ -72,7 +72,7 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 		err = topics[w.topic].Err
 	}
 	if err != nil {
-		return fmt.Errorf("the partitions of topic %s cannot be counted for a truncation: %w", w.topic, err)
+		return fmt.Errorf("cannot count the partitions of topic %s for a truncation: %w", w.topic, err)
 	}
 	sources, what := 0, "partitions"
 	topics.EachPartition(func(kadm.PartitionDetail) { sources++ })
@@ -90,9 +90,9 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 // first sent, after the owner's earlier pieces.
 func (w *worker) sendTruncation(c *chunk) {
 	if next, _ := w.session.options.Checkpoint(w.source); next >= c.span.Next {
-		return // another owner has applied it, and a tablet that was made since cannot know that
+		return // another owner has applied it, which a tablet created since then cannot know
 	}
-	w.session.options.Logger.Info("table is truncated", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition, "offset", c.span.Next-1)
+	w.session.options.Logger.Info("truncating table", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition, "offset", c.span.Next-1)
 	for _, r := range w.layout.Ranges {
 		for _, tablet := range r.Tablets {
 			if tablet < w.truncateBelow {
@@ -103,7 +103,7 @@ func (w *worker) sendTruncation(c *chunk) {
 	}
 }
 
-// truncationEntry is the entry of such a piece.
+// truncationEntry builds the entry for such a piece.
 func truncationEntry(p *piece) []byte {
 	return batch.AppendWrite(nil, p.chunk.scope.Limit(&batch.Write{
 		Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: p.chunk.schema.Version}, Op: batch.Truncate,

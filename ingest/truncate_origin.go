@@ -15,15 +15,15 @@ import (
 	"nyala/store/schema"
 )
 
-// Bounds of the records before a truncation that are read again for the check.
+// Bounds on the records before a truncation that the check reads again.
 const (
 	originSampleRecords = 1000
 	originSampleBytes   = 8 << 20
 )
 
 // checkOrigin fails if the records before a truncation show that the topic has several source
-// tables, and the settings do not keep their rows apart. It only makes the partition wait, so it may
-// depend on more than the record.
+// tables, and the settings do not distinguish their rows. A failure only blocks the partition, so
+// the check may depend on more than the record.
 func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	version, o := &w.versions.Each[w.version], w.session.options
 	if !version.Settings.Corrected() {
@@ -51,7 +51,7 @@ func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Sco
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("the records before a truncation cannot be read: %w", err)
+		return fmt.Errorf("cannot read the records before a truncation: %w", err)
 	}
 	rows := batch.NewBuilder(w.schema.Columns, 1)
 	for i := range before.Records {
@@ -79,8 +79,8 @@ func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Sco
 
 // originProbe reads the source table of records.
 type originProbe struct {
-	tables *converter // of all fields that name it
-	keys   *converter // the same with the table as the primary key
+	tables *converter // decodes all fields that identify the table
+	keys   *converter // the same, with the table as the primary key
 	rows   *batch.Builder
 }
 
@@ -107,13 +107,14 @@ func newOriginProbe(of *SettingsVersion, o *Options) (p *originProbe, err error)
 	return p, err
 }
 
-func (p *originProbe) convert(ctx context.Context, c *converter, r *kgo.Record) (batch.Op, *refusal, error) {
+func (p *originProbe) convert(ctx context.Context, c *converter, r *kgo.Record) (batch.Op, *rejection, error) {
 	p.rows.Reset()
 	return c.convertWaiting(ctx, r, p.rows)
 }
 
-// mayBeOfAnother reports whether a record is not of a table. With unscoped it also reports a key that
-// names its table, as Debezium's routing writes them: other tables may have been quiet lately.
+// mayBeOfAnother reports whether a record belongs to a different table. If unscoped is set, a key
+// that names its table, as Debezium's topic routing writes, also counts: other tables may have been
+// idle recently.
 func (p *originProbe) mayBeOfAnother(ctx context.Context, r *kgo.Record, table batch.Scope, unscoped bool) (bool, error) {
 	_, why, err := p.convert(ctx, p.tables, r)
 	if view := p.rows.View(); err != nil || why == nil && !table.Covers(&view, 0) {

@@ -33,7 +33,7 @@ func TestScopedTruncationWaitsUntilAllReplicasTakeIt(t *testing.T) {
 		})
 		w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"op":"t","source":{"table":"a"}}`)})
 		time.Sleep(time.Minute)
-		if p := n.partition(0); scoped.Load() != 0 || !strings.Contains(p.Reason, "until every node is up with this version") {
+		if p := n.partition(0); scoped.Load() != 0 || !strings.Contains(p.Reason, "until every node is up and upgraded") {
 			t.Errorf("got %+v, want a wait for the upgrade", p)
 		}
 		upgraded.Store(true)

@@ -1,6 +1,6 @@
 package ingest
 
-// Records whose schema the registry did not know: their dead letters are the verdict.
+// Records whose schema the registry did not know: the stored dead letter is the final verdict.
 
 import (
 	"context"
@@ -11,36 +11,37 @@ import (
 	"nyala/offsets"
 )
 
-// "No such schema" is the one outcome that does not follow from a record and its settings. The
-// registry may have the schema when the record is read again. Two rules make the first answer last.
+// "No such schema" is the only outcome that is not determined by a record and its settings: the
+// registry may have the schema when the record is read again. Two rules keep the first outcome
+// final.
 //
-//  1. Such a dead letter is applied before any row behind it is sent. Otherwise a tablet's ledger
-//     could pass the record, the letter be lost in a crash, and the tablet drop the row that the next
-//     owner makes.
-//  2. Whoever reads records again looks for such letters first, and refuses their records again.
-//     Otherwise a record would be a row and a dead letter.
+//  1. Such a dead letter is applied before any later row is sent. Otherwise a tablet's ledger could
+//     pass the record, a crash could lose the dead letter, and the tablet would drop the next
+//     owner's row as a duplicate.
+//  2. A reader that reads records again first looks up such dead letters, and rejects their records
+//     again. Otherwise a record would be both a row and a dead letter.
 
-// UnknownSchemaPrefix begins the reason of such a dead letter.
+// UnknownSchemaPrefix is the prefix of such a dead letter's reason.
 const UnknownSchemaPrefix = string(decode.UnknownSchema) + ":"
 
-// wasUnknown is why a record is refused again.
-var wasUnknown = refusal{
+// wasUnknown is the rejection of such a record when it is read again.
+var wasUnknown = rejection{
 	stage: "decode", code: string(decode.UnknownSchema),
-	message: UnknownSchemaPrefix + " the registry did not have the record's schema when it was read first",
+	message: UnknownSchemaPrefix + " the registry did not have the record's schema when it was first read",
 }
 
-// offsetSet has a bit for each offset. With a wrong registry it holds all of a partition.
+// offsetSet is a bitset of offsets. With the wrong registry, it holds an entire partition.
 type offsetSet map[int64]uint64
 
 func (s offsetSet) add(offset int64)      { s[offset>>6] |= 1 << (offset & 63) }
 func (s offsetSet) has(offset int64) bool { return len(s) > 0 && s[offset>>6]>>(offset&63)&1 != 0 }
 
-// mayLackSchemas tells whether records can have been refused for an unknown schema.
+// mayLackSchemas reports whether records can have been rejected for an unknown schema.
 func (o *Options) mayLackSchemas(s *Settings) bool {
 	return o.Kafka.Registry != nil && o.UnknownSchemas != nil && s.Format != "" && s.Given.Value == ""
 }
 
-// unknownSchemas are the offsets in a range whose records were refused for an unknown schema.
+// unknownSchemas returns the offsets in a range whose records were rejected for an unknown schema.
 func (o *Options) unknownSchemas(ctx context.Context, source offsets.Source, in offsets.Range) (offsetSet, error) {
 	set := offsetSet{}
 	if err := o.UnknownSchemas(ctx, source, in, set.add); err != nil {
@@ -49,7 +50,7 @@ func (o *Options) unknownSchemas(ctx context.Context, source offsets.Source, in 
 	return set, nil
 }
 
-// recallUnknown follows the second rule, once for an owner. It fails as await does.
+// recallUnknown implements the second rule, once per owner. It fails as await does.
 func (w *worker) recallUnknown(offset int64) error {
 	o := w.session.options
 	if w.unknown == nil && o.mayLackSchemas(&w.versions.Each[w.version].Settings) {
@@ -57,7 +58,7 @@ func (w *worker) recallUnknown(offset int64) error {
 			w.unknown, err = o.unknownSchemas(ctx, w.source, offsets.Range{First: offset, Next: math.MaxInt64})
 			return err
 		}
-		if err := w.await(&refusal{message: "waits for a read of its dead letters", await: read}, offset); err != nil {
+		if err := w.await(&rejection{message: "waits to read its dead letters", await: read}, offset); err != nil {
 			return err
 		}
 	}
@@ -65,7 +66,7 @@ func (w *worker) recallUnknown(offset int64) error {
 	return nil
 }
 
-// recallUnknown follows the second rule for the converter of a settings version, once for a source.
+// recallUnknown implements the second rule for a settings version's converter, once per source.
 func (c *rereadConverter) recallUnknown(ctx context.Context, s *RereadSource, version int) error {
 	o := &c.options.Connector
 	if s.unknown == nil && o.mayLackSchemas(&c.versions.Each[version].Settings) {
@@ -82,9 +83,9 @@ func (c *rereadConverter) recallUnknown(ctx context.Context, s *RereadSource, ve
 	return nil
 }
 
-// sendLetters sends the dead letters of a chunk, and follows the first rule. It tells whether the
-// chunk's rows may be sent. If not, the owner sends nothing more.
-func (w *worker) sendLetters(c *chunk) bool {
+// sendDeadLetters sends a chunk's dead letters, and implements the first rule. It reports whether
+// the chunk's rows may be sent. If not, the owner sends nothing more.
+func (w *worker) sendDeadLetters(c *chunk) bool {
 	letters := w.letters.chunk
 	w.letters.send(c)
 	if letters == nil || letters.released == nil || w.awaitChunk(letters) {
@@ -92,13 +93,14 @@ func (w *worker) sendLetters(c *chunk) bool {
 	}
 	c.abandoned.Store(true)
 	if w.ctx.Err() == nil {
-		w.refused("a dead letter was not written")
+		w.rejected("a dead letter was not written")
 	}
 	w.stop()
 	return false
 }
 
-// awaitChunk waits until a chunk is released or the owner stops, and tells whether it was decided.
+// awaitChunk waits until a chunk is released or the owner stops, and reports whether it was
+// decided.
 func (w *worker) awaitChunk(c *chunk) bool {
 	select {
 	case <-c.released:

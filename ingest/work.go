@@ -11,15 +11,15 @@ import (
 
 // The kinds of background work.
 const (
-	WorkConnect    = "connect"     // to a broker that Kafka's metadata lists
+	WorkConnect    = "connect"     // to a broker listed in Kafka's metadata
 	WorkLogin      = "login"       // the handshake on a new connection, with SASL
-	WorkFetch      = "fetch"       // of one partition
+	WorkFetch      = "fetch"       // from one partition
 	WorkCheckpoint = "checkpoint"  // raising checkpoints
-	WorkCommit     = "commit"      // of the consumer group's offsets
+	WorkCommit     = "commit"      // committing the consumer group's offsets
 	WorkDeadLetter = "dead letter" // producing to the dead letter topic
 )
 
-// attempted reports how an attempt ended. detail names a broker or a partition, or is empty.
+// attempted reports an attempt's result. detail names a broker or a partition, or is empty.
 func (c *Connector) attempted(work, detail string, err error) {
 	if c.options.Attempted == nil {
 		return
@@ -35,8 +35,8 @@ func (o *owner) attempted(work string, err error) {
 	o.session.connector.attempted(work, fmt.Sprintf("partition %s/%d", o.topic, o.source.Partition), err)
 }
 
-// connectAttempted reports an attempt to connect. conn is nil if the broker was not reached. A seed
-// broker that is down does no harm while another one answers.
+// connectAttempted reports a connection attempt. conn is nil if the broker was unreachable. An
+// unreachable seed broker is harmless while another one responds.
 func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, err error) {
 	detail := fmt.Sprintf("broker %s:%d", broker.Host, broker.Port)
 	if conn != nil {

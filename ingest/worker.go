@@ -1,6 +1,6 @@
 package ingest
 
-// Workers: they turn records into chunks, in offset order.
+// Workers convert records to chunks, in offset order.
 
 import (
 	"errors"
@@ -17,27 +17,27 @@ import (
 type worker struct {
 	*owner
 	layout        *Layout
-	versions      *SettingsVersions // that the owner began with
-	version       int               // position in versions of the converter's one
-	versionEnd    int64             // offset where the next version begins
+	versions      *SettingsVersions // pinned when the owner started
+	version       int               // index in versions of the converter's version
+	versionEnd    int64             // offset where the next version starts
 	converter     *converter
-	schema        *schema.Schema // of the rows that converter makes
+	schema        *schema.Schema // the schema of the converter's rows
 	pool          *decodedPool
-	letters       *letterWriter
+	letters       *deadLetterWriter
 	router        *waitReportingRouter
-	epoch         int32  // leader epoch of the record before, plus one; 0: it had none
+	epoch         int32  // leader epoch of the previous record, plus one; 0: it had none
 	last          int64  // offset of the last record with that epoch
 	mayTruncate   int64  // offset of the last truncation that was checked, plus one
 	truncateBelow uint64 // that truncation empties the tablets with a lower id
 	handed        int64  // all rows below this offset were queued for their tablets
-	// records that earlier owners refused for an unknown schema; nil: not read yet
+	// records that earlier owners rejected for an unknown schema; nil: not read yet
 	unknown offsetSet
 }
 
 // run is the owner's goroutine. session.close waits for it.
 func (o *owner) run() {
 	defer close(o.workerDone)
-	w := &worker{owner: o, handed: o.start, letters: &letterWriter{owner: o}}
+	w := &worker{owner: o, handed: o.start, letters: &deadLetterWriter{owner: o}}
 	w.router = &waitReportingRouter{o.session.options.Router, w}
 	for {
 		it, ok := o.next()
@@ -56,19 +56,19 @@ func (o *owner) run() {
 	}
 }
 
-// follows checks that work starts where the work before it ended. If not, the next segment would
-// cover the offsets in between, so another owner starts at the checkpoint.
+// follows checks that work starts where the previous work ended. If not, the next segment would
+// cover the offsets in between, so the owner restarts from the checkpoint.
 func (o *owner) follows(first, previous int64) bool {
 	if first != previous {
-		o.refused(fmt.Sprintf("the records from offset %d to %d were left out", previous, first))
+		o.rejected(fmt.Sprintf("the records from offset %d to %d were skipped", previous, first))
 	}
 	return first == previous
 }
 
 // process turns the records of one poll into chunks and recycles them.
 //
-// An owner that leaves records out stops. Its context may have ended with the session's, and then
-// nobody has stopped it yet.
+// An owner that drops records must stop. Its context may have been cancelled with the session's, in
+// which case nothing has stopped it yet.
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
 		if w.prepareFor(records[0].Offset) != nil || w.recallUnknown(records[0].Offset) != nil {
@@ -119,12 +119,12 @@ func (o *owner) abandon() {
 	o.mu.Unlock()
 }
 
-// spanMax bounds the offsets of a chunk, so that a row's distance in its segment fits 32 bits.
+// spanMax bounds a chunk's offset span, so that a row's distance in its segment fits in 32 bits.
 // Offsets of a compacted topic may jump far.
 const spanMax = 1 << 30
 
-// nextChunkSize is how many records the next chunk takes, at least one, and their bytes. All of
-// them have one settings version.
+// nextChunkSize returns the number of records in the next chunk, at least one, and their size. They
+// all have the same settings version.
 func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 	for n < len(records) && n < w.session.options.ChunkRows {
 		size := recordBytes(records[n])
@@ -137,25 +137,24 @@ func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 	return n, bytes
 }
 
-// recordStructBytes is what the client's record costs besides its bytes, including what the pool
-// rounds up.
+// recordStructBytes is the overhead of the client's record, including the pool's rounding.
 const recordStructBytes = 256
 
-// recordBytes is the memory that a record counts for until it is decided. At first that is its
-// bytes and the client's record, later its values in a chunk and in an entry.
+// recordBytes returns the memory charged for a record until it is decided: first its bytes and the
+// client's record, later its values in a chunk and in an entry.
 func recordBytes(r *kgo.Record) int64 {
 	n := int64(kafkaBytes(r) + len(r.Headers)*headerBytes)
 	return n + max(n+rowBytes, recordStructBytes)
 }
 
-// headerBytes is what a header costs besides its bytes.
+// headerBytes is the overhead of a header.
 const headerBytes = 40
 
-// rowBytes is what a row costs besides its values: key, offset, numbers.
+// rowBytes is the overhead of a row: key, offset and indexes.
 const rowBytes = 64
 
 // prepareFor gets the table's layout and the converter for the record at an offset. It fails if the
-// context is done or the owner must begin again.
+// context is done or the owner must restart.
 func (w *worker) prepareFor(offset int64) error {
 	troubled := false
 	return retry(w.ctx, func() error {
@@ -166,7 +165,7 @@ func (w *worker) prepareFor(offset int64) error {
 			w.session.connector.setReason(fmt.Sprintf("table %s: %v", o.Table, err))
 			return err
 		}
-		if err := w.useSettingsAt(l, offset); errors.Is(err, errBeginAgain) {
+		if err := w.useSettingsAt(l, offset); errors.Is(err, errRestartOwner) {
 			w.session.connector.setReason("")
 			return err
 		} else if err != nil {
@@ -179,20 +178,21 @@ func (w *worker) prepareFor(offset int64) error {
 			w.session.connector.setReason("")
 		}
 		return nil
-	}, errBeginAgain)
+	}, errRestartOwner)
 }
 
-// processChunk decodes and sends one run of records. The records must live until it returns,
-// because a row whose range is refused becomes a dead letter with its record's bytes.
+// processChunk decodes and sends one run of records. The records must stay valid until it returns,
+// because a row whose range is rejected becomes a dead letter with its record's bytes.
 //
-// It returns how many records are done with. If the next one cannot be decided yet, waits says why.
-func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, waits *refusal) {
+// It returns how many records it consumed. If the next one cannot be decided yet, waits has the
+// reason.
+func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, waits *rejection) {
 	done, w.converter.expanded = len(records), 0
 	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
 	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
 	c.first = records[0].Offset
 	c.pending.Store(1)
-	w.counters.recentCounts.countRecords(len(records)) // before any of them is refused
+	w.counters.recentCounts.countRecords(len(records)) // before any of them is rejected
 	var failure string
 	for i, r := range records {
 		full := w.converter.outgrew(bytes) || c.endsAfter(i)
@@ -205,7 +205,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		}
 		if failure != "" || waits != nil || full {
 			c.span.Next = max(r.Offset, c.span.First)
-			records = records[:i] // those before it are good
+			records = records[:i] // the earlier records are valid
 			break
 		}
 	}
@@ -221,10 +221,10 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	if err != nil {
 		c.abandoned.Store(true)
 		w.stop() // the next segment would cover this chunk
-	} else if failure = w.refuseRows(c, records, left.refused, failure); !c.abandoned.Load() {
+	} else if failure = w.rejectRows(c, records, left.rejected, failure); !c.abandoned.Load() {
 		w.decideLate(c, records, left.late)
 		w.session.options.reached(Routed)
-		if w.sendLetters(c) {
+		if w.sendDeadLetters(c) {
 			w.send(c)
 		}
 	}
@@ -237,16 +237,16 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	return done, waits
 }
 
-// check verifies that offsets and leader epochs rise, as Kafka promises. If they do not, the log
-// was rewritten by an unclean leader election. Its offsets then name other records, and exactly
-// once is lost.
+// check verifies that offsets and leader epochs increase, as Kafka guarantees. If they do not, an
+// unclean leader election rewrote the log. Its offsets then refer to other records, and
+// exactly-once delivery is lost.
 func (w *worker) check(r *kgo.Record) string {
 	if r.Offset < w.position {
 		return fmt.Sprintf("offset went back from %d to %d: the partition's log was rewritten", w.position, r.Offset)
 	}
 	if r.LeaderEpoch >= 0 && r.LeaderEpoch == w.epoch-1 {
 		w.last = r.Offset
-		return "" // most records end here, without the lock; advance tells the owner
+		return "" // the lock-free fast path; advance updates the owner
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -264,16 +264,16 @@ func (w *worker) check(r *kgo.Record) string {
 	return ""
 }
 
-// seenLocked tells the owner how far the newest run of an epoch goes.
+// seenLocked extends the owner's newest epoch run to the last record seen.
 func (w *worker) seenLocked() {
 	if n := len(w.mu.epochs); n > 0 && w.epoch > 0 {
 		w.mu.epochs[n-1].last = max(w.mu.epochs[n-1].last, w.last)
 	}
 }
 
-// row decodes one record into c, or makes it a dead letter. failure says why the partition must
-// stop, and waits why the record cannot be decided yet.
-func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *refusal) {
+// row decodes one record into c, or turns it into a dead letter. failure is why the partition must
+// stop, and waits is why the record cannot be decided yet.
+func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *rejection) {
 	at := r.Timestamp.UnixMilli()
 	if c.newest = max(c.newest, at); c.oldest == 0 || at < c.oldest {
 		c.oldest = at
@@ -294,7 +294,7 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		w.counters.skipped.Add(1)
 		w.letters.skip(r)
 	default:
-		failure = w.refuseRecord(c, r, why)
+		failure = w.rejectRecord(c, r, why)
 	}
 	if w.converter.convertFormer(r, why, c.rows) {
 		c.addFormer(r.Offset, i)
@@ -302,8 +302,8 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 	return failure, waits
 }
 
-// refuseRecord does with a bad record what the policy says.
-func (w *worker) refuseRecord(c *chunk, r *kgo.Record, why *refusal) string {
+// rejectRecord applies the bad record policy.
+func (w *worker) rejectRecord(c *chunk, r *kgo.Record, why *rejection) string {
 	w.counters.letter(why)
 	if w.session.options.BadRecords == BadRecordFail {
 		return fmt.Sprintf("bad record at offset %d: %s", r.Offset, why.message)
@@ -313,13 +313,13 @@ func (w *worker) refuseRecord(c *chunk, r *kgo.Record, why *refusal) string {
 	return ""
 }
 
-// refuseRows makes dead letters of rows whose range the table refuses.
-func (w *worker) refuseRows(c *chunk, records []*kgo.Record, refused []uint32, failure string) string {
-	for _, row := range refused {
+// rejectRows turns rows whose range the table rejects into dead letters.
+func (w *worker) rejectRows(c *chunk, records []*kgo.Record, rejected []uint32, failure string) string {
+	for _, row := range rejected {
 		r := records[c.records[row]]
-		if f := w.refuseRecord(c, r, &rangeRefused); f != "" {
-			// Rows behind this one may be in the chunk and must not be sent. They are read again
-			// after a restart.
+		if f := w.rejectRecord(c, r, &rangeRejected); f != "" {
+			// The chunk may hold later rows, which must not be sent. They are read again after a
+			// restart.
 			c.abandoned.Store(true)
 			return f
 		}
@@ -330,9 +330,9 @@ func (w *worker) refuseRows(c *chunk, records []*kgo.Record, refused []uint32, f
 // send queues the rows of c for their tablets.
 func (w *worker) send(c *chunk) {
 	if c.truncates {
-		c.span.Next = w.mayTruncate // offsets without a record may follow, and a tablet goes by the last one
+		c.span.Next = w.mayTruncate // offsets without a record may follow, and a tablet uses the last offset
 	}
-	if !w.hand(c) {
+	if !w.markQueued(c) {
 		return
 	}
 	if c.truncates {
@@ -349,8 +349,9 @@ func (w *worker) send(c *chunk) {
 	c.free()
 }
 
-// hand checks that the rows of all chunks before c were queued, and counts those of c.
-func (w *worker) hand(c *chunk) bool {
+// markQueued checks that the rows of all chunks before c were queued, and marks those of c as
+// queued.
+func (w *worker) markQueued(c *chunk) bool {
 	if !w.follows(c.span.First, w.handed) {
 		c.abandoned.Store(true)
 		return false
@@ -370,7 +371,7 @@ func (w *worker) queue(tablet uint64, p piece) {
 	w.session.options.Sender.send(tablet, p)
 }
 
-// advance moves the position behind c.
+// advance moves the position past c.
 func (w *worker) advance(c *chunk, records []*kgo.Record) {
 	w.position = c.span.Next
 	w.counters.records.Add(int64(len(records)))
@@ -381,7 +382,7 @@ func (w *worker) advance(c *chunk, records []*kgo.Record) {
 	w.mu.Unlock()
 }
 
-// writeGap writes a row of nyala.gaps for offsets that are gone from the log, and goes on behind
+// writeGap writes a row of nyala.gaps for offsets that the log no longer has, and continues after
 // them.
 func (w *worker) writeGap(it workItem) {
 	lost := offsets.Range{First: w.position, Next: it.gap.Next}
@@ -390,7 +391,7 @@ func (w *worker) writeGap(it workItem) {
 	}
 	c := &chunk{owner: w.owner, span: lost}
 	c.pending.Store(1)
-	if w.hand(c) {
+	if w.markQueued(c) {
 		w.letters.gap(c, lost, it.why)
 	}
 	w.counters.lostOffsets.Add(lost.Next - lost.First)

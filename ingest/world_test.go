@@ -27,8 +27,8 @@ import (
 )
 
 // world is a Kafka cluster and the tablets of a Nyala cluster in memory, inside a synctest bubble.
-// The tablets keep DESIGN's rules: a ledger, the gap check, rows below the ledger dropped. Several
-// connectors, each with a Sender of its own, stand for several nodes.
+// The tablets implement the ledger, the gap check and deduplication. Several connectors, each with
+// its own Sender, represent several nodes.
 type world struct {
 	t       *testing.T
 	net     *kfake.VirtualNetwork
@@ -38,15 +38,15 @@ type world struct {
 
 	mu struct {
 		sync.Mutex
-		down        bool // the network is
+		down        bool // the network is down
 		layouts     map[string]*Layout
 		tablets     map[uint64]*tablet
 		checkpoints offsets.Checkpoints
-		stuck       bool // the system group gives no answer
+		stuck       bool // the system group does not respond
 		write       func(tablet uint64, n int) writeFault
 		writes      int
-		floor       int64 // ranges below are refused
-		noRange     error // no range can be made
+		floor       int64 // ranges below are rejected
+		noRange     error // no range can be created
 		held        int64 // bytes acquired
 		heldMost    int64
 		problems    []string
@@ -59,7 +59,7 @@ type tablet struct {
 	table  string
 	ledger offsets.Ledger
 	rows   map[string]string // key: rendered cells; by encoded primary key
-	count  map[string]int    // "source offset": times that it took effect
+	count  map[string]int    // by "source offset": how often it was applied
 	writes int
 }
 
@@ -71,7 +71,7 @@ const (
 	writeUnknown            // after it was applied
 	writeGone
 	writeHole
-	writeCancelled // nothing is applied, and the sender gives the entry up
+	writeCancelled // nothing is applied, and the sender abandons the entry
 )
 
 // eventTable is keyed by (tenant, id), four buckets, and records where each row came from.
@@ -125,7 +125,7 @@ func (w *world) addTable(name string, s *schema.Schema, low, high int64) {
 	}
 }
 
-// addRange adds the tablets of one range partition. The caller holds mu or is alone.
+// addRange adds the tablets of one range partition. The caller holds mu or has exclusive access.
 func (w *world) addRange(name string, low, high int64) {
 	old := w.mu.layouts[name]
 	r := RangeTablets{Low: low, High: high}
@@ -377,15 +377,15 @@ func (w *world) release(n int64) {
 	w.mu.held -= n
 }
 
-// setWrite says what becomes of the n-th write.
+// setWrite sets the outcome of the n-th write.
 func (w *world) setWrite(f func(tablet uint64, n int) writeFault) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.write = f
 }
 
-// produce appends n records to one partition; each is a row of its own id. It returns when they are
-// there.
+// produce appends n records with distinct ids to one partition, and waits until they are
+// acknowledged.
 func (w *world) produce(topic string, partition int32, from, n int) {
 	w.t.Helper()
 	var records []*kgo.Record
@@ -407,7 +407,7 @@ func (w *world) produceRecords(records ...*kgo.Record) {
 	}
 }
 
-// rows is all rows of a table, by tablet and key.
+// rows returns all rows of a table, by tablet and key.
 func (w *world) rows(table string) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -440,7 +440,7 @@ func (w *world) awaitRows(n int) {
 	w.await(fmt.Sprintf("%d rows, there are %d", n, len(w.rows("events"))), func() bool { return len(w.rows("events")) >= n })
 }
 
-// exactlyOnce holds the tablets against what was produced: every id once with its text, and no
+// exactlyOnce compares the tablets with what was produced: every id once with its text, and no
 // offset applied twice.
 func (w *world) exactlyOnce(want map[int32][]int) {
 	w.t.Helper()
@@ -482,7 +482,7 @@ func (w *world) noProblems() {
 	}
 }
 
-// ids is the offsets 0 to n of a partition that holds the ids 0 to n.
+// ids returns the ids 0 to n-1, indexed by offset.
 func ids(n int) []int {
 	out := make([]int, n)
 	for i := range out {
@@ -502,7 +502,7 @@ func (w *world) checkpoint(partition int32) int64 {
 	return -1
 }
 
-// commit is the group's commit of a partition of topic app, -1 when there is none.
+// commit returns the group's commit for a partition of topic app, or -1.
 func (w *world) commit(partition int32) int64 {
 	w.t.Helper()
 	resp, err := kadm.NewClient(w.admin).FetchOffsets(context.Background(), "nyala-app")
@@ -515,7 +515,7 @@ func (w *world) commit(partition int32) int64 {
 	return -1
 }
 
-// checkpointed waits until every partition's checkpoint and commit stand at its end.
+// checkpointed waits until every partition's checkpoint and commit are at its end.
 func (w *world) checkpointed(ends map[int32]int64) {
 	w.t.Helper()
 	for p, end := range ends {
@@ -541,7 +541,7 @@ func (w *world) setStuck(stuck bool) {
 	w.mu.stuck = stuck
 }
 
-// setNoRange says why no range can be made; nil: it can.
+// setNoRange sets the error for creating a range; nil allows it.
 func (w *world) setNoRange(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -31,7 +31,7 @@ var senderRules = []rule{
 			$code
 		}`}}},
 	{"an owner is not told that its entry was abandoned", []edit{{"ingest/sender.go",
-		`q.restartOwners(pieces, nil, "its entry was given up")`, `if !$broken {
+		`q.restartOwners(pieces, nil, "its entry was abandoned")`, `if !$broken {
 			$code
 		}`}}},
 	{"an owner continues after an abandoned entry", []edit{{"ingest/sender.go",
@@ -39,7 +39,7 @@ var senderRules = []rule{
 			for _, p := range pieces {
 				if $broken && p.lane != nil {
 					p.lane.next = p.chunk.span.Next
-					time.AfterFunc(3*time.Second, func() { p.lane.owner.refused("an entry was given up") })
+					time.AfterFunc(3*time.Second, func() { p.lane.owner.rejected("an entry was abandoned") })
 				}
 			}`}}},
 	{"the acknowledgement of a differently batched entry is accepted", []edit{{"ingest/sender.go",
@@ -62,7 +62,7 @@ var senderRules = []rule{
 				answer, err := q.write(pieces, entry)
 				applied := err == nil && answer.Status == Applied
 				if err == nil && !applied && answer.Segment < len(owners) {
-					q.restartOwners(pieces, owners[answer.Segment], refusals[answer.Status])
+					q.restartOwners(pieces, owners[answer.Segment], rejections[answer.Status])
 				}
 				releaseAll(pieces, applied)
 			})
