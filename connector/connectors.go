@@ -8,7 +8,6 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -58,11 +57,7 @@ func (s *connectors) run(ctx context.Context) {
 				s.follow(view, c)
 			}
 		}
-		select {
-		case <-view.Superseded():
-		case <-time.After(replicas.ReconcileInterval):
-		case <-ctx.Done():
-		}
+		view.AwaitChange(ctx, replicas.ReconcileInterval)
 	}
 	s.stop(ctx) // immediately, since ctx is done
 }

@@ -46,11 +46,7 @@ func (t *systemTables) clearDropped(ctx context.Context) {
 				pause = clearAgain
 			}
 		}
-		select {
-		case <-view.Superseded():
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		view.AwaitChange(ctx, pause)
 	}
 }
 

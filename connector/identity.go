@@ -122,8 +122,7 @@ func readIdentity(files vfs.FS, dir string) (Identity, error) {
 	}
 	if err != nil {
 		at := int64(0)
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			at = syntax.Offset
 		}
 		return Identity{}, fmt.Errorf("connector: %s at %d: %w: %w", name, at, err, errIdentity)

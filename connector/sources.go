@@ -69,10 +69,5 @@ func (s sourceNotes) countConnectors(ctx context.Context, table string) (count i
 	if err != nil {
 		return 0, err
 	}
-	for _, c := range view.Connectors {
-		if c.Table == table {
-			count++
-		}
-	}
-	return count, nil
+	return len(view.ConnectorsOf(table)), nil
 }

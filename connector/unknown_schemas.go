@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/offsets"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -26,17 +26,13 @@ func (t *systemTables) unknownSchemas(ctx context.Context, s offsets.Source, in 
 	if err != nil {
 		return err
 	}
-	for {
-		b, err := rows.Stream.Next()
-		if err == io.EOF {
-			return rows.Stream.Close()
-		} else if err != nil {
-			return errors.Join(err, rows.Stream.Close())
-		}
+	err = read.Each(rows.Stream, func(b *batch.Batch) error {
 		for i := range b.Rows {
 			if strings.HasPrefix(string(b.Columns[1].Bytes(i)), ingest.UnknownSchemaPrefix) {
 				visit(b.Columns[0].Int(i))
 			}
 		}
-	}
+		return nil
+	})
+	return errors.Join(err, rows.Stream.Close())
 }

@@ -4,6 +4,7 @@ package catalog
 
 import (
 	"fmt"
+	"slices"
 
 	"nyala/offsets"
 )
@@ -44,6 +45,9 @@ func (c *change) run(index uint64, data []byte) Result {
 	c.index, c.now = index, max(c.now, now)
 	if _, first := command.(InitCluster); !first && c.view().Cluster.ID == "" {
 		return reject(NotReady, "the cluster is not initialised yet")
+	}
+	if c.view().Format < FormatMembers && slices.Contains(membersKinds, command.Kind()) {
+		return reject(NotReady, "replicas and nodes cannot be changed in this way until every node has been upgraded to data format 4")
 	}
 	return command.apply(c)
 }

@@ -30,8 +30,7 @@ func (cmd InitCluster) apply(c *change) Result {
 	for _, m := range members {
 		system.Replicas = append(system.Replicas, Replica{Member: m, Voter: true})
 	}
-	s.Tablets = put(s.Tablets, system, tabletID)
-	return c.done()
+	return c.withTablet(system)
 }
 
 func (cmd RegisterNode) apply(c *change) Result {
@@ -73,10 +72,8 @@ func (cmd RegisterNode) apply(c *change) Result {
 			}
 		}
 	}
-	s := c.edit()
-	s.rejoin(next)
-	s.Nodes = put(s.Nodes, next, func(n *Node) string { return n.Name })
-	return c.done()
+	c.edit().rejoin(next)
+	return c.withNode(next)
 }
 
 // quorumsNeeding counts the tablets that would be left without a quorum if a member were gone.
@@ -85,19 +82,8 @@ func (s *Snapshot) quorumsNeeding(m Member) (tablets int) {
 		return 0
 	}
 	for _, t := range s.WithoutDropped().Tablets {
-		if own, placed := t.Replica(m); !placed || !own.Voter {
-			continue
-		}
-		voters, left := 0, 0
-		for _, r := range t.Replicas {
-			if r.Voter {
-				voters++
-				if r.Member != m && !s.IsGone(r.Member) {
-					left++
-				}
-			}
-		}
-		if left <= voters/2 {
+		own, placed := t.Replica(m)
+		if placed && own.Voter && !t.HasQuorum(func(o Member) bool { return o != m && !s.IsGone(o) }) {
 			tablets++
 		}
 	}

@@ -9,7 +9,7 @@ func (cmd ReplaceReplica) apply(c *change) Result {
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
-	if n, ok := c.view().Node(cmd.New.Node); !ok || n.Incarnation != cmd.New.Incarnation {
+	if !c.view().isCurrent(cmd.New) {
 		return reject(NodeNotFound, "there is no node %s", cmd.New)
 	}
 	old, has := t.Replica(cmd.Old)

@@ -39,10 +39,8 @@ func (cmd CreateTable) apply(c *change) Result {
 			return r
 		}
 	}
-	s := c.edit()
-	s.NextTable++
-	s.Tables = put(s.Tables, t, tableID)
-	r := c.done()
+	c.edit().NextTable++
+	r := c.withTable(t)
 	r.Table = t.ID
 	return r
 }
@@ -99,11 +97,9 @@ func (cmd EnsureRange) apply(c *change) Result {
 	if r, ok := c.createPartition(&next, low, high); !ok {
 		return r
 	}
-	s := c.edit()
-	s.Tables = put(s.Tables, &next, tableID)
 	p, ok := next.Partition(cmd.Value)
 	assert.That(ok, "catalog: table %s: no range for %d after it was created", t.Name, cmd.Value)
-	return partitionResult(c.done(), t, p)
+	return partitionResult(c.withTable(&next), t, p)
 }
 
 func partitionResult(r Result, t *Table, p Partition) Result {
@@ -119,10 +115,8 @@ func (c *change) rejectRange(t *Table, low int64) Result {
 	next := *t
 	i, _ := slices.BinarySearch(t.Refused, low)
 	next.Refused = slices.Insert(slices.Clone(t.Refused), i, low)
-	s := c.edit()
-	s.Tables = put(s.Tables, &next, tableID)
 	r := reject(TooManyRanges, "table %s has reached its limit of %d ranges", t.Name, t.RangesMax)
-	r.Generation = s.Generation
+	r.Generation = c.withTable(&next).Generation
 	return r
 }
 

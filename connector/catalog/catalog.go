@@ -3,6 +3,7 @@ package catalog
 // Catalog: applies entries, publishes views, and saves its file.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,21 +43,11 @@ func (o *Options) validate() error {
 	if o.SaveEntries < 0 || o.SaveBytes < 0 || o.SaveAge < 0 || o.SaveSoon < 0 {
 		faults = append(faults, fmt.Errorf("catalog: options: save entries %d, bytes %d, age %s or soon %s is negative", o.SaveEntries, o.SaveBytes, o.SaveAge, o.SaveSoon))
 	}
-	if o.SaveEntries == 0 {
-		o.SaveEntries = 10_000
-	}
-	if o.SaveBytes == 0 {
-		o.SaveBytes = 4 << 20
-	}
-	if o.SaveAge == 0 {
-		o.SaveAge = 30 * time.Second
-	}
-	if o.SaveSoon == 0 {
-		o.SaveSoon = 2 * time.Second
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.SaveEntries = cmp.Or(o.SaveEntries, 10_000)
+	o.SaveBytes = cmp.Or(o.SaveBytes, 4<<20)
+	o.SaveAge = cmp.Or(o.SaveAge, 30*time.Second)
+	o.SaveSoon = cmp.Or(o.SaveSoon, 2*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	return errors.Join(faults...)
 }
 

@@ -18,16 +18,8 @@ const File = fileName
 // Check verifies the catalog's file in a directory. A missing file is not an error, because the
 // node may not have saved yet.
 func Check(fsys vfs.FS, dir string) []error {
-	file := path.Join(dir, fileName)
-	data, err := vfs.ReadFile(fsys, file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		_, err = parseImage(data)
-	}
-	if err != nil {
-		return []error{fmt.Errorf("catalog: file %s: %w", file, err)}
+	if _, err := readFile(fsys, path.Join(dir, fileName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return []error{err}
 	}
 	return nil
 }

@@ -37,8 +37,8 @@ func (t *Table) SchemaAt(version uint32) *schema.Schema {
 	return s
 }
 
-// writers returns the connectors that write a table, sorted by name.
-func (s *Snapshot) writers(table string) (list []*Connector) {
+// ConnectorsOf returns the connectors that write a table, sorted by name.
+func (s *Snapshot) ConnectorsOf(table string) (list []*Connector) {
 	for _, c := range s.Connectors {
 		if c.Table == table {
 			list = append(list, c)
@@ -95,7 +95,7 @@ func (cmd ChangeTable) apply(c *change) Result {
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case cmd.Schema == nil || strings.HasPrefix(t.Name, systemPrefix):
 		return reject(Malformed, "table %s: it is a system table, or the new schema is missing", t.Name)
-	case t.Change != nil && t.Change.Schema.Equal(cmd.Schema) && cmd.begun(c.view().writers(t.Name)):
+	case t.Change != nil && t.Change.Schema.Equal(cmd.Schema) && cmd.begun(c.view().ConnectorsOf(t.Name)):
 		return c.unchanged()
 	case t.Change != nil:
 		return reject(Conflict, "table %s: its columns are being changed to schema version %d", t.Name, t.Change.Schema.Version)
@@ -110,7 +110,7 @@ func (cmd ChangeTable) apply(c *change) Result {
 	if err := cmd.Schema.Follows(t.Schema); err != nil {
 		return reject(Malformed, "table %s: %v", t.Name, err)
 	}
-	writers := c.view().writers(t.Name)
+	writers := c.view().ConnectorsOf(t.Name)
 	if len(writers) != len(cmd.Connectors) {
 		return reject(Stale, "table %s: got %d connectors, want the %d that write it", t.Name, len(cmd.Connectors), len(writers))
 	}
@@ -153,7 +153,7 @@ func (cmd SettleTable) apply(c *change) Result {
 	case t.Change == nil || t.Change.Schema.Version != cmd.Version:
 		return reject(Stale, "table %s: schema version %d is not pending", t.Name, cmd.Version)
 	}
-	writers := c.view().writers(t.Name)
+	writers := c.view().ConnectorsOf(t.Name)
 	same := slices.EqualFunc(cmd.Connectors, writers, func(got SettleSettings, k *Connector) bool {
 		return got.Connector == k.Name && k.Coming != nil && got.Version == k.Coming.Version
 	})
@@ -177,7 +177,7 @@ func (s *Snapshot) checkChange(t *Table, fault func(string, ...any)) {
 		fault("table %s: the pending schema does not follow schema version %d", t.Name, t.Schema.Version)
 		return
 	}
-	for _, k := range s.writers(t.Name) {
+	for _, k := range s.ConnectorsOf(t.Name) {
 		if len(k.Versions) == 0 {
 			continue
 		}

@@ -64,28 +64,55 @@ const (
 	KindLowerFloor
 )
 
-var kindNames = [...]string{
-	KindInitCluster: "init_cluster", KindRegisterNode: "register_node", KindSetNodeState: "set_node_state",
-	KindCreateTable: "create_table", KindDropTable: "drop_table", KindEnsureRange: "ensure_range",
-	KindDropRanges: "drop_ranges", KindSetConnector: "set_connector", KindReplaceReplica: "replace_replica",
-	KindUpdateReplicas: "update_replicas", KindCreateCheckpoints: "create_checkpoints",
-	KindRaiseCheckpoints: "raise_checkpoints", KindAskFates: "ask_fates",
-	KindChangeSettings: "change_settings", KindSettleSettings: "settle_settings", KindForgetSettings: "forget_settings",
-	KindChangeTable: "change_table", KindSettleTable: "settle_table", KindRaiseFormat: "raise_format", KindSleep: "sleep", KindWake: "wake",
-	KindSetRetain: "set_retain", KindAddReplica: "add_replica", KindRemoveReplica: "remove_replica",
-	KindSetReplicas: "set_replicas", KindSetLeader: "set_leader", KindRemoveNode: "remove_node", KindReplaceNode: "replace_node",
-	KindSetRetentionClock: "set_retention_clock", KindLowerFloor: "lower_floor",
-	KindBeginWrite: "begin_write", KindFinishWrite: "finish_write", KindNoteTopic: "note_topic", KindBeginTruncation: "begin_truncation",
-	KindHoldHistory: "hold_history",
-	KindRecover:     "recover",
+// kinds has the name of each kind and the parser of its body.
+var kinds = map[Kind]struct {
+	name  string
+	parse func(body []byte) (Command, error)
+}{
+	KindInitCluster:       {"init_cluster", parseJSON[InitCluster]},
+	KindRegisterNode:      {"register_node", parseJSON[RegisterNode]},
+	KindSetNodeState:      {"set_node_state", parseJSON[SetNodeState]},
+	KindCreateTable:       {"create_table", parseJSON[CreateTable]},
+	KindDropTable:         {"drop_table", parseJSON[DropTable]},
+	KindEnsureRange:       {"ensure_range", parseJSON[EnsureRange]},
+	KindDropRanges:        {"drop_ranges", parseJSON[DropRanges]},
+	KindSetConnector:      {"set_connector", parseJSON[SetConnector]},
+	KindReplaceReplica:    {"replace_replica", parseJSON[ReplaceReplica]},
+	KindUpdateReplicas:    {"update_replicas", parseJSON[UpdateReplicas]},
+	KindCreateCheckpoints: {"create_checkpoints", parseList[CreateCheckpoints]},
+	KindRaiseCheckpoints:  {"raise_checkpoints", parseList[RaiseCheckpoints]},
+	KindAskFates:          {"ask_fates", parseJSON[AskFates]},
+	KindChangeSettings:    {"change_settings", parseJSON[ChangeSettings]},
+	KindSettleSettings:    {"settle_settings", parseJSON[SettleSettings]},
+	KindForgetSettings:    {"forget_settings", parseJSON[ForgetSettings]},
+	KindChangeTable:       {"change_table", parseJSON[ChangeTable]},
+	KindSettleTable:       {"settle_table", parseJSON[SettleTable]},
+	KindRaiseFormat:       {"raise_format", parseJSON[RaiseFormat]},
+	KindSleep:             {"sleep", parseJSON[Sleep]},
+	KindWake:              {"wake", parseJSON[Wake]},
+	KindSetRetain:         {"set_retain", parseJSON[SetRetain]},
+	KindAddReplica:        {"add_replica", parseJSON[AddReplica]},
+	KindRemoveReplica:     {"remove_replica", parseJSON[RemoveReplica]},
+	KindSetReplicas:       {"set_replicas", parseJSON[SetReplicas]},
+	KindSetLeader:         {"set_leader", parseJSON[SetLeader]},
+	KindRemoveNode:        {"remove_node", parseJSON[RemoveNode]},
+	KindReplaceNode:       {"replace_node", parseJSON[ReplaceNode]},
+	KindHoldHistory:       {"hold_history", parseJSON[HoldHistory]},
+	KindRecover:           {"recover", parseJSON[Recover]},
+	KindBeginWrite:        {"begin_write", parseJSON[BeginWrite]},
+	KindFinishWrite:       {"finish_write", parseJSON[FinishWrite]},
+	KindNoteTopic:         {"note_topic", parseJSON[NoteTopic]},
+	KindBeginTruncation:   {"begin_truncation", parseJSON[BeginTruncation]},
+	KindSetRetentionClock: {"set_retention_clock", parseJSON[SetRetentionClock]},
+	KindLowerFloor:        {"lower_floor", parseJSON[LowerFloor]},
 }
 
 // String is the command's name.
 func (k Kind) String() string {
-	if k == 0 || int(k) >= len(kindNames) {
-		return fmt.Sprintf("kind(%d)", uint8(k))
+	if known, ok := kinds[k]; ok {
+		return known.name
 	}
-	return kindNames[k]
+	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
 // Command is one of the structs below.
@@ -337,83 +364,18 @@ func Parse(b []byte) (now Micros, c Command, err error) {
 }
 
 func parseBody(kind Kind, body []byte) (Command, error) {
-	switch kind {
-	case KindInitCluster:
-		return parseJSON[InitCluster](body)
-	case KindRegisterNode:
-		return parseJSON[RegisterNode](body)
-	case KindSetNodeState:
-		return parseJSON[SetNodeState](body)
-	case KindCreateTable:
-		return parseJSON[CreateTable](body)
-	case KindDropTable:
-		return parseJSON[DropTable](body)
-	case KindEnsureRange:
-		return parseJSON[EnsureRange](body)
-	case KindDropRanges:
-		return parseJSON[DropRanges](body)
-	case KindSetConnector:
-		return parseJSON[SetConnector](body)
-	case KindReplaceReplica:
-		return parseJSON[ReplaceReplica](body)
-	case KindUpdateReplicas:
-		return parseJSON[UpdateReplicas](body)
-	case KindCreateCheckpoints:
-		list, err := parseCheckpoints(body)
-		return CreateCheckpoints{list}, err
-	case KindRaiseCheckpoints:
-		list, err := parseCheckpoints(body)
-		return RaiseCheckpoints{list}, err
-	case KindAskFates:
-		return parseJSON[AskFates](body)
-	case KindChangeSettings:
-		return parseJSON[ChangeSettings](body)
-	case KindSettleSettings:
-		return parseJSON[SettleSettings](body)
-	case KindForgetSettings:
-		return parseJSON[ForgetSettings](body)
-	case KindChangeTable:
-		return parseJSON[ChangeTable](body)
-	case KindSettleTable:
-		return parseJSON[SettleTable](body)
-	case KindRaiseFormat:
-		return parseJSON[RaiseFormat](body)
-	case KindSleep:
-		return parseJSON[Sleep](body)
-	case KindWake:
-		return parseJSON[Wake](body)
-	case KindSetRetain:
-		return parseJSON[SetRetain](body)
-	case KindAddReplica:
-		return parseJSON[AddReplica](body)
-	case KindRemoveReplica:
-		return parseJSON[RemoveReplica](body)
-	case KindSetReplicas:
-		return parseJSON[SetReplicas](body)
-	case KindSetLeader:
-		return parseJSON[SetLeader](body)
-	case KindRemoveNode:
-		return parseJSON[RemoveNode](body)
-	case KindReplaceNode:
-		return parseJSON[ReplaceNode](body)
-	case KindBeginWrite:
-		return parseJSON[BeginWrite](body)
-	case KindFinishWrite:
-		return parseJSON[FinishWrite](body)
-	case KindNoteTopic:
-		return parseJSON[NoteTopic](body)
-	case KindBeginTruncation:
-		return parseJSON[BeginTruncation](body)
-	case KindHoldHistory:
-		return parseJSON[HoldHistory](body)
-	case KindSetRetentionClock:
-		return parseJSON[SetRetentionClock](body)
-	case KindLowerFloor:
-		return parseJSON[LowerFloor](body)
-	case KindRecover:
-		return parseJSON[Recover](body)
+	if known, ok := kinds[kind]; ok {
+		return known.parse(body)
 	}
 	return nil, errors.New("unknown kind")
+}
+
+func parseList[C interface {
+	CreateCheckpoints | RaiseCheckpoints
+	Command
+}](body []byte) (Command, error) {
+	list, err := parseCheckpoints(body)
+	return C{list}, err
 }
 
 // parseJSON rejects unknown fields, because this binary would silently ignore their effect.

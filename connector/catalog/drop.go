@@ -55,7 +55,7 @@ func (cmd DropTable) apply(c *change) Result {
 	i, _ := search(s.Tables, t.ID, tableID)
 	s.Tables = slices.Delete(s.Tables, i, i+1)
 	s.DroppedConnectors = slices.Clone(s.DroppedConnectors)
-	for _, k := range s.writers(t.Name) {
+	for _, k := range s.ConnectorsOf(t.Name) {
 		i, _ := search(s.Connectors, k.Name, connectorName)
 		s.Connectors = slices.Delete(s.Connectors, i, i+1)
 		d := DroppedConnector{Connector: k.Name, Table: t.Name, Version: k.floor().Version, Clearing: true}

@@ -69,8 +69,7 @@ func (cmd DropRanges) apply(c *change) Result {
 			next.Forgotten = d.Dropped
 		}
 	}
-	s.Tables = put(s.Tables, &next, tableID)
-	return c.done()
+	return c.withTable(&next)
 }
 
 // IsDropped reports whether a tablet belongs to a dropped range. Such a tablet sleeps permanently,

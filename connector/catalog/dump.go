@@ -3,6 +3,7 @@ package catalog
 // Prints a catalog or a command.
 
 import (
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -34,7 +35,7 @@ func DumpManifest(manifest []byte, w io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("catalog: manifest: %w", err)
 	}
-	p := &printer{w: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+	p := newPrinter(w)
 	p.line("catalog at index %d, term %d; members as of %d, %d bytes", m.durable.Index, m.durable.Term, m.durable.MembersIndex, len(m.durable.Members))
 	p.snapshot(m.state)
 	p.checkpoints(m.checkpoints)
@@ -43,7 +44,7 @@ func DumpManifest(manifest []byte, w io.Writer) error {
 
 // Dump prints the view in human-readable form.
 func (s *Snapshot) Dump(w io.Writer) error {
-	p := &printer{w: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+	p := newPrinter(w)
 	p.snapshot(s)
 	return p.flush()
 }
@@ -54,7 +55,7 @@ func DumpCommand(data []byte, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	p := &printer{w: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
+	p := newPrinter(w)
 	p.line("%s at %s", c.Kind(), now.text())
 	switch c := c.(type) {
 	case CreateCheckpoints:
@@ -76,21 +77,17 @@ func (p *printer) list(checkpoints []Checkpoint) {
 // printer keeps the first error of its writer.
 type printer struct {
 	w   *tabwriter.Writer
-	err error
+	out *bufio.Writer // keeps the first error until flush
 }
 
-func (p *printer) line(format string, args ...any) {
-	if _, err := fmt.Fprintf(p.w, format+"\n", args...); p.err == nil {
-		p.err = err
-	}
+func newPrinter(w io.Writer) *printer {
+	out := bufio.NewWriter(w)
+	return &printer{tabwriter.NewWriter(out, 0, 0, 2, ' ', 0), out}
 }
 
-func (p *printer) flush() error {
-	if err := p.w.Flush(); p.err == nil {
-		p.err = err
-	}
-	return p.err
-}
+func (p *printer) line(format string, args ...any) { fmt.Fprintf(p.w, format+"\n", args...) }
+
+func (p *printer) flush() error { return cmp.Or(p.w.Flush(), p.out.Flush()) }
 
 func (m Micros) text() string {
 	return time.UnixMicro(int64(m)).UTC().Format("2006-01-02T15:04:05.000000Z")

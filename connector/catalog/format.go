@@ -25,15 +25,6 @@ const (
 	NewestFormat = FormatGuards
 )
 
-// requireFormatMembers rejects the commands of FormatMembers until all nodes support it, because
-// older releases would skip them.
-func (c *change) requireFormatMembers() (rejection Result, ok bool) {
-	if c.view().Format < FormatMembers {
-		return reject(NotReady, "replicas and nodes cannot be changed in this way until every node has been upgraded to data format 4"), false
-	}
-	return Result{}, true
-}
-
 func (cmd RaiseFormat) apply(c *change) Result {
 	switch old := c.view().Format; {
 	case cmd.Format > NewestFormat:
@@ -43,4 +34,10 @@ func (cmd RaiseFormat) apply(c *change) Result {
 	}
 	c.edit().Format = cmd.Format
 	return c.done()
+}
+
+// membersKinds are the commands of FormatMembers. They are rejected until all nodes know that
+// format, because nodes of an older release skip them.
+var membersKinds = []Kind{
+	KindAddReplica, KindRemoveReplica, KindSetReplicas, KindSetLeader, KindRemoveNode, KindReplaceNode, KindHoldHistory, KindRecover,
 }

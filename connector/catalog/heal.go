@@ -137,24 +137,13 @@ func (h *healer) nodeLoad(name string) *nodeLoad {
 func (c *nodeLoad) takes() bool { return c.silent == 0 && c.State != NodeDraining }
 
 // answers reports whether a replica's node is up, with the same data directory.
-func (h *healer) answers(r Replica) bool {
-	c := h.nodeLoad(r.Node)
-	return c != nil && c.silent == 0 && c.Incarnation == r.Incarnation
+func (h *healer) answers(m Member) bool {
+	c := h.nodeLoad(m.Node)
+	return c != nil && c.silent == 0 && c.Incarnation == m.Incarnation
 }
 
 // canChange reports whether a tablet has a responsive quorum, which a membership change needs.
-func (h *healer) canChange(t *Tablet) bool {
-	voters, answer := 0, 0
-	for _, r := range t.Replicas {
-		if r.Voter {
-			voters++
-			if h.answers(r) {
-				answer++
-			}
-		}
-	}
-	return answer > voters/2
-}
+func (h *healer) canChange(t *Tablet) bool { return t.HasQuorum(h.answers) }
 
 // noteStates records which nodes are down, for the placement of new ranges. Drained nodes stay
 // drained.
@@ -196,17 +185,9 @@ func (h *healer) replaceLost() {
 // awakeFirst lists the tablets in the order in which their replicas are changed, so that a tablet
 // that was woken for a change does not wait for sleeping ones.
 func (h *healer) awakeFirst() []*Tablet {
-	list := slices.Clone(h.Tablets)
-	slices.SortStableFunc(list, func(a, b *Tablet) int {
-		switch {
-		case a.Asleep == nil && b.Asleep != nil:
-			return -1
-		case a.Asleep != nil && b.Asleep == nil:
-			return 1
-		}
-		return 0
-	})
-	return list
+	awake := slices.DeleteFunc(slices.Clone(h.Tablets), func(t *Tablet) bool { return t.Asleep != nil })
+	asleep := slices.DeleteFunc(slices.Clone(h.Tablets), func(t *Tablet) bool { return t.Asleep == nil })
+	return append(awake, asleep...)
 }
 
 // nodeFor chooses the node for a replica of t that replaces old. That is the successor of old's

@@ -17,9 +17,6 @@ type HoldHistory struct {
 func (HoldHistory) Kind() Kind { return KindHoldHistory }
 
 func (cmd HoldHistory) apply(c *change) Result {
-	if r, ok := c.requireFormatMembers(); !ok {
-		return r
-	}
 	if _, known := c.view().Node(cmd.Node); !known || cmd.At <= 0 {
 		return reject(Malformed, "history as of %d is held by node %q", cmd.At, cmd.Node)
 	}

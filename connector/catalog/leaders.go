@@ -2,6 +2,8 @@ package catalog
 
 // Preferred leaders: the SetLeader command, and when it is planned.
 
+import "slices"
+
 // SetLeader sets a tablet's preferred leader, to balance leaders across nodes.
 type SetLeader struct {
 	Tablet TabletID `json:"tablet"`
@@ -12,9 +14,6 @@ type SetLeader struct {
 func (SetLeader) Kind() Kind { return KindSetLeader }
 
 func (cmd SetLeader) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
@@ -32,12 +31,7 @@ func (cmd SetLeader) apply(c *change) Result {
 
 // votesOn reports whether a node has a voting replica that is not leaving.
 func (t *Tablet) votesOn(node string) bool {
-	for _, r := range t.Replicas {
-		if r.Node == node && r.Voter && !r.Leaving {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.Node == node && r.Voter && !r.Leaving })
 }
 
 // spreadLeaders balances the number of tablets that each node should lead. It runs last, because

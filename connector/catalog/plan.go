@@ -120,7 +120,7 @@ func planColumns(w Wanted, s *Snapshot, t *Table, next *schema.Schema) (ChangeTa
 	if t.Change != nil {
 		return c, false
 	}
-	for _, k := range s.writers(t.Name) {
+	for _, k := range s.ConnectorsOf(t.Name) {
 		if k.Coming != nil {
 			return c, false
 		}

@@ -57,9 +57,6 @@ type Recovered struct {
 func (Recover) Kind() Kind { return KindRecover }
 
 func (cmd Recover) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	if rejected := cmd.check(c.view()); rejected.Err() != nil {
 		return rejected
 	}

@@ -24,9 +24,6 @@ type RemovedNode struct {
 }
 
 func (cmd RemoveNode) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	n, ok := c.view().Node(cmd.Name)
 	if !ok || n.Incarnation != cmd.Incarnation {
 		return reject(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)

@@ -13,9 +13,6 @@ type ReplaceNode struct {
 func (ReplaceNode) Kind() Kind { return KindReplaceNode }
 
 func (cmd ReplaceNode) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	old, ok := c.view().Node(cmd.Name)
 	if !ok || old.Incarnation != cmd.Incarnation {
 		return reject(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)

@@ -58,9 +58,6 @@ func (t *Tablet) staying() []Replica {
 func (r Replica) isJoining() bool { return !r.Voter && !r.Leaving }
 
 func (cmd AddReplica) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
@@ -96,9 +93,6 @@ func (cmd AddReplica) apply(c *change) Result {
 }
 
 func (cmd RemoveReplica) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
@@ -130,9 +124,6 @@ func (cmd RemoveReplica) apply(c *change) Result {
 }
 
 func (cmd SetReplicas) apply(c *change) Result {
-	if rejected, ok := c.requireFormatMembers(); !ok {
-		return rejected
-	}
 	t, ok := c.view().Table(cmd.Table)
 	if !ok {
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
@@ -186,7 +177,7 @@ func (h *healer) removeOne(t *Tablet, staying []Replica) {
 	}
 	worth := func(r Replica) [3]int { // the smallest is removed
 		c := h.nodeLoad(r.Node)
-		if c == nil || !c.takes() || !h.answers(r) {
+		if c == nil || !c.takes() || !h.answers(r.Member) {
 			return [3]int{-1, 0, 0}
 		}
 		return [3]int{0, -h.rackUse(t, r.Member, c), -c.replicas}

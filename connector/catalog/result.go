@@ -147,18 +147,12 @@ type varints struct {
 func (d *varints) unsigned() uint64 {
 	v, n := binary.Uvarint(d.b)
 	d.advance(n)
-	if d.bad {
-		return 0
-	}
 	return v
 }
 
 func (d *varints) signed() int64 {
 	v, n := binary.Varint(d.b)
 	d.advance(n)
-	if d.bad {
-		return 0
-	}
 	return v
 }
 

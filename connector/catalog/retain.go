@@ -2,11 +2,7 @@ package catalog
 
 // A table's retention, and the command that changes it.
 
-import (
-	"math"
-
-	"nyala/store/schema"
-)
+import "math"
 
 // SetRetain changes a table's retention. A longer one restores no rows, because it does not lower
 // the table's floor.
@@ -55,7 +51,7 @@ func (t *Table) KeptFrom() string {
 	if len(t.Partitions) > 0 { // a historical view of a table has ranges below the floor
 		from = min(from, t.Partitions[0].Low)
 	}
-	return string(schema.AppendText(nil, t.Schema.Columns[t.Schema.Range.Column].Type, schema.Value{Int: from}))
+	return t.bound(from)
 }
 
 // RetainText formats a retention for messages.

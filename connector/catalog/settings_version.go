@@ -123,9 +123,7 @@ func (cmd ChangeSettings) apply(c *change) Result {
 	}
 	next := *old
 	next.Coming = &ComingSettings{cmd.Version, cmd.Settings, old.InForce().Schema, c.now}
-	s := c.edit()
-	s.Connectors = put(s.Connectors, &next, connectorName)
-	return c.done()
+	return c.withConnector(&next)
 }
 
 func (cmd SettleSettings) apply(c *change) Result {
@@ -140,10 +138,7 @@ func (cmd SettleSettings) apply(c *change) Result {
 	case old.Coming.Schema != old.InForce().Schema:
 		return reject(Conflict, "connector %s: settings version %d must be activated with the columns of table %s", old.Name, cmd.Version, old.Table)
 	}
-	next := c.settled(old, cmd.From)
-	s := c.edit()
-	s.Connectors = put(s.Connectors, next, connectorName)
-	return c.done()
+	return c.withConnector(c.settled(old, cmd.From))
 }
 
 // settled returns the connector with its pending version activated. The version starts after the
@@ -198,9 +193,7 @@ func (cmd ForgetSettings) apply(c *change) Result {
 	}
 	next := *old
 	next.Versions = slices.Clone(old.Versions[i:])
-	s := c.edit()
-	s.Connectors = put(s.Connectors, &next, connectorName)
-	return c.done()
+	return c.withConnector(&next)
 }
 
 // check verifies a connector.

@@ -4,6 +4,7 @@ package catalog
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -195,6 +196,19 @@ func (t *Tablet) Replica(m Member) (Replica, bool) {
 	return t.Replicas[i], true
 }
 
+// HasQuorum reports whether more than half of the tablet's voters are available.
+func (t *Tablet) HasQuorum(available func(Member) bool) bool {
+	margin := 0
+	for _, r := range t.Replicas {
+		if r.Voter && available(r.Member) {
+			margin++
+		} else if r.Voter {
+			margin--
+		}
+	}
+	return margin > 0
+}
+
 // BootstrapFor returns the members with which m must create the group if it has no log for it. nil
 // means that m joins, and waits for the leader.
 func (t *Tablet) BootstrapFor(m Member) []Member {
@@ -273,6 +287,15 @@ func (s *Snapshot) edit() *Snapshot {
 
 // Superseded is closed when the Catalog has a newer view.
 func (s *Snapshot) Superseded() <-chan struct{} { return s.superseded }
+
+// AwaitChange returns when the Catalog has a newer view, after limit, or when ctx is done.
+func (s *Snapshot) AwaitChange(ctx context.Context, limit time.Duration) {
+	select {
+	case <-s.superseded:
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
+}
 
 // Node finds a node by its name.
 func (s *Snapshot) Node(name string) (*Node, bool) {

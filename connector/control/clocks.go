@@ -3,8 +3,10 @@ package control
 // The nodes' clocks: the time by which old ranges are dropped, and a warning about clock skew.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"nyala/connector/api"
@@ -18,26 +20,12 @@ const clocksApart = 10 * time.Second
 // clocks returns the nodes with the earliest and the latest clock, or "" if fewer than two report
 // one.
 func (n Nodes) clocks() (earliest, latest string) {
-	told := 0
-	for _, name := range n.up() {
-		clock := n.Said[name].Clock
-		if clock == 0 {
-			continue // an older release
-		}
-		if told++; told == 1 {
-			earliest, latest = name, name
-		}
-		if clock < n.Said[earliest].Clock {
-			earliest = name
-		}
-		if clock > n.Said[latest].Clock {
-			latest = name
-		}
-	}
-	if told < 2 {
+	told := slices.DeleteFunc(n.up(), func(name string) bool { return n.Said[name].Clock == 0 }) // an older release reports none
+	if len(told) < 2 {
 		return "", ""
 	}
-	return earliest, latest
+	byClock := func(a, b string) int { return cmp.Compare(n.Said[a].Clock, n.Said[b].Clock) }
+	return slices.MinFunc(told, byClock), slices.MaxFunc(told, byClock)
 }
 
 // agreedTime returns the time by which ranges are dropped: the earliest clock of any responding

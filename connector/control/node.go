@@ -52,11 +52,7 @@ func every(ctx context.Context, n Node, round func(*catalog.Snapshot)) {
 	for ctx.Err() == nil {
 		view := n.Catalog()
 		round(view)
-		select {
-		case <-view.Superseded():
-		case <-time.After(interval):
-		case <-ctx.Done():
-		}
+		view.AwaitChange(ctx, interval)
 	}
 }
 
@@ -68,8 +64,7 @@ func propose(ctx context.Context, n Node, faults *Faults, logger *slog.Logger, c
 	ctx, cancel := context.WithTimeout(ctx, n.LogTimeout())
 	defer cancel()
 	err := n.ProposeCommand(ctx, c)
-	var rejected *catalog.RefusedError
-	if errors.As(err, &rejected) && rejected.Code == catalog.TooFewNodes {
+	if rejected, ok := errors.AsType[*catalog.RefusedError](err); ok && rejected.Code == catalog.TooFewNodes {
 		logger.Debug("waiting for nodes", "command", c.Kind(), "reason", rejected.Reason)
 	} else if err != nil {
 		faults.Set(commandFault+c.Kind().String(), err)

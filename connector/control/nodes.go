@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -68,23 +69,16 @@ func needAgreement(commands []catalog.Command) bool {
 // supports.
 func (n Nodes) agreed(commands []catalog.Command) (agreed []catalog.Command, errs []error) {
 	for _, c := range commands {
+		ok := true
 		switch command := c.(type) {
 		case catalog.ChangeSettings:
-			if !n.haveSettings(command.Connector, command.Settings) {
-				continue
-			}
+			ok = n.haveSettings(command.Connector, command.Settings)
 		case catalog.ChangeTable:
-			if !n.haveColumns(command) {
-				continue
-			}
+			ok = n.haveColumns(command)
 		case catalog.SetRetain:
-			if !n.haveRetain(command) {
-				continue
-			}
+			ok = n.haveRetain(command)
 		case catalog.SetReplicas:
-			if !n.haveReplicas(command) {
-				continue
-			}
+			ok = n.haveReplicas(command)
 		case catalog.SetConnector:
 			var err error
 			if command.Settings, err = n.readableSettings(command.Settings); err != nil {
@@ -93,7 +87,9 @@ func (n Nodes) agreed(commands []catalog.Command) (agreed []catalog.Command, err
 			}
 			c = command
 		}
-		agreed = append(agreed, c)
+		if ok {
+			agreed = append(agreed, c)
+		}
 	}
 	return agreed, errs
 }
@@ -166,4 +162,23 @@ func DefinitionOf(s *schema.Schema) string {
 		}
 	}
 	return Fingerprint(string(d.Text()))
+}
+
+// distinct returns the values that the nodes that are up have for a setting, and a text that says
+// which nodes have which. value returns false for a node that lacks the setting.
+func distinct[V comparable](n Nodes, value func(api.Local) (V, bool), text func(V) string) (values []V, which string) {
+	nodes := map[V][]string{}
+	for _, name := range n.up() {
+		if v, ok := value(n.Said[name]); ok {
+			if nodes[v] == nil {
+				values = append(values, v)
+			}
+			nodes[v] = append(nodes[v], name)
+		}
+	}
+	var each []string
+	for _, v := range values {
+		each = append(each, text(v)+" on "+strings.Join(nodes[v], ", "))
+	}
+	return values, strings.Join(each, "; ")
 }

@@ -4,7 +4,7 @@ package control
 
 import (
 	"fmt"
-	"strings"
+	"strconv"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -18,25 +18,12 @@ func (n Nodes) haveReplicas(c catalog.SetReplicas) bool {
 // ReplicasWait explains why a table does not have its configured replica count. It returns "" if it
 // does, or if only the catalog's format prevents that.
 func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
-	var values []int
-	nodes := map[int][]string{}
-	for _, name := range n.up() {
-		if v := n.Said[name].Copies[t.Name]; v > 0 { // else its file does not have the table
-			if nodes[v] == nil {
-				values = append(values, v)
-			}
-			nodes[v] = append(nodes[v], name)
-		}
-	}
+	values, which := distinct(n, func(l api.Local) (int, bool) { return l.Copies[t.Name], l.Copies[t.Name] > 0 }, strconv.Itoa)
 	switch {
 	case len(values) == 0 || len(values) == 1 && values[0] == t.Replicas:
 		return ""
 	case len(values) > 1:
-		var each []string
-		for _, v := range values {
-			each = append(each, fmt.Sprintf("%d on %s", v, strings.Join(nodes[v], ", ")))
-		}
-		return fmt.Sprintf("`replicas` differs between the nodes (%s): it keeps %d until all have the same configuration", strings.Join(each, "; "), t.Replicas)
+		return fmt.Sprintf("`replicas` differs between the nodes (%s): it keeps %d until all have the same configuration", which, t.Replicas)
 	case values[0] > len(view.Nodes):
 		return fmt.Sprintf("it keeps its number of replicas, %d, until %d nodes have joined; there are %d", t.Replicas, values[0], len(view.Nodes))
 	}

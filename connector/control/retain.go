@@ -4,7 +4,6 @@ package control
 
 import (
 	"fmt"
-	"strings"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -26,29 +25,14 @@ func (n Nodes) haveRetain(c catalog.SetRetain) bool {
 
 // RetainWait explains why a table does not have its configured retention. It returns "" if it does.
 func (n Nodes) RetainWait(t *catalog.Table) string {
-	var values []int64
-	nodes := map[int64][]string{}
-	for _, name := range n.up() {
-		l := n.Said[name]
-		if l.Tables[t.Name] == "" {
-			continue // its file lacks the table
-		}
-		v := l.Retain[t.Name]
-		if nodes[v] == nil {
-			values = append(values, v)
-		}
-		nodes[v] = append(nodes[v], name)
-	}
+	values, which := distinct(n, func(l api.Local) (int64, bool) { return l.Retain[t.Name], l.Tables[t.Name] != "" }, t.RetainText)
 	if len(values) == 0 || len(values) == 1 && values[0] == t.Retain {
 		return ""
 	}
 	kept := t.RetainText(t.Retain)
 	if len(values) > 1 {
-		var each []string
-		for _, v := range values {
-			each = append(each, fmt.Sprintf("%s on %s", t.RetainText(v), strings.Join(nodes[v], ", ")))
-		}
-		return fmt.Sprintf("`retain` differs between the nodes (%s): its rows are kept %s until all have the same configuration", strings.Join(each, "; "), kept)
+		return fmt.Sprintf("`retain` differs between the nodes (%s): its rows are kept %s until all have the same configuration",
+			which, kept)
 	}
 	return fmt.Sprintf("its rows are kept %s, and will soon be kept %s", kept, t.RetainText(values[0]))
 }

@@ -3,6 +3,7 @@ package control
 // The steps that activate new settings and columns.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,11 +44,7 @@ func comingVersions(view *catalog.Snapshot) (list []comingVersion) {
 		}
 		changing[t.Name] = true
 		v := comingVersion{name: columnsFault + t.Name, version: t.Change.Schema.Version, table: t.Name, columns: t.Change.Schema}
-		for _, c := range view.Connectors {
-			if c.Table == t.Name {
-				v.connectors = append(v.connectors, c)
-			}
-		}
+		v.connectors = view.ConnectorsOf(t.Name)
 		list = append(list, v)
 	}
 	for _, c := range view.Connectors {
@@ -80,9 +77,7 @@ func (v comingVersion) inForce(held map[offsets.Source]int64) catalog.Command {
 // planForget lists the commands that drop the settings versions in excess of kept. Versions that
 // may still apply to a record stay.
 func planForget(view *catalog.Snapshot, checkpoint func(offsets.Source) (int64, bool), kept int) (commands []catalog.Command) {
-	if kept == 0 {
-		kept = versionsKept
-	}
+	kept = cmp.Or(kept, versionsKept)
 	for _, c := range view.Connectors {
 		over := len(c.Versions) - kept - evolvedVersions(view, c)
 		if c.Coming != nil || over <= 0 {

@@ -152,19 +152,10 @@ func (c *Keeper) count(asked string) {
 	c.mu.asked[asked] = true
 	view, all := c.catalog.Snapshot(), c.Nodes
 	known := append(c.Voters(), c.self)
-	voters, knownVoters := 0, 0
-	if system, ok := view.Tablet(catalog.SystemTablet); ok {
-		for _, r := range system.Replicas {
-			if r.Voter && slices.Contains(known, r.Node) {
-				knownVoters++
-			}
-			if r.Voter {
-				voters++
-			}
-		}
-	}
+	system, ok := view.Tablet(catalog.SystemTablet)
+	votersKnown := ok && system.HasQuorum(func(m catalog.Member) bool { return slices.Contains(known, m.Node) })
 	before := c.Agreed()
-	c.SetQuorum(len(known) > len(all)/2 || len(c.mu.asked) == len(all) && knownVoters > voters/2)
+	c.SetQuorum(len(known) > len(all)/2 || len(c.mu.asked) == len(all) && votersKnown)
 	if !before && c.Agreed() {
 		close(c.agreed)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store/vfs"
 )
@@ -61,15 +62,8 @@ func New(o Options) *Monitor {
 
 // Watch polls until ctx is done.
 func (d *Monitor) Watch(ctx context.Context) {
-	tick := time.NewTicker(Interval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			d.look()
-		case <-ctx.Done():
-			return
-		}
+	for wait.Sleep(ctx, Interval) {
+		d.look()
 	}
 }
 

@@ -145,7 +145,13 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	for _, s := range said {
 		p.command.NextTablet = max(p.command.NextTablet, s.Next)
 	}
-	if !hasQuorum(r.System.Member().Members(), said) {
+	running := func(m catalog.Member) bool { return runs(said, m) }
+	var group catalog.Tablet // the system group as its log has it, which may be newer than the catalog
+	for _, m := range r.System.Member().Members() {
+		member := catalog.Member{Node: m.Node, Incarnation: m.Incarnation}
+		group.Replicas = append(group.Replicas, catalog.Replica{Member: member, Voter: m.Voter})
+	}
+	if !group.HasQuorum(running) {
 		for _, name := range r.nodes {
 			if s, ok := said[name]; ok && (p.Catalog == "" || s.System.newer(said[p.Catalog].System)) {
 				p.Catalog = name
@@ -153,7 +159,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		}
 	}
 	for _, t := range view.Tablets {
-		if t.ID != catalog.SystemTablet && !hasQuorum(raftMembers(t), said) {
+		if t.ID != catalog.SystemTablet && !t.HasQuorum(running) {
 			p.add(view, t, said)
 		}
 	}
@@ -213,28 +219,6 @@ func checkLost(view *catalog.Snapshot, said map[string]nodeState, silent map[str
 
 // runs reports whether a member responded. A node that lost its data is a different member.
 func runs(said map[string]nodeState, m catalog.Member) bool { return said[m.Node].Member == m }
-
-// raftMembers converts a tablet's replicas to Raft members.
-func raftMembers(t *catalog.Tablet) (members []raftlog.Member) {
-	for _, r := range t.Replicas {
-		members = append(members, raftlog.Member{Node: r.Node, Incarnation: r.Incarnation, Voter: r.Voter})
-	}
-	return members
-}
-
-// hasQuorum reports whether a quorum of a group's voters responded.
-func hasQuorum(members []raftlog.Member, said map[string]nodeState) bool {
-	voters, left := 0, 0
-	for _, m := range members {
-		if m.Voter {
-			voters++
-			if runs(said, catalog.Member{Node: m.Node, Incarnation: m.Incarnation}) {
-				left++
-			}
-		}
-	}
-	return left > voters/2
-}
 
 // add plans the recovery of a tablet that lost its quorum. A sleeping tablet lacks nothing, because
 // all its replicas had the same rows.

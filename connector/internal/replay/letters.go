@@ -7,10 +7,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"iter"
-	"maps"
 	"net/http"
-	"slices"
 
 	"nyala/connector/api"
 	"nyala/connector/read"
@@ -187,33 +184,14 @@ func appendClaim(rows *batch.Builder, f *unclaimedLetters, r *Replay, table stri
 // openClaims are rows of nyala.replays whose row column is set.
 type openClaims struct{ *batch.Batch }
 
-// nextClaims returns the next non-empty batch of a stream of all columns.
-func nextClaims(in query.Stream) (*openClaims, error) {
-	for {
-		b, err := in.Next()
-		if err != nil {
-			return nil, err
-		}
-		if b.Rows > 0 {
-			return &openClaims{b}, nil
-		}
-	}
-}
-
-// byTable yields the claims of each table, in order.
-func (o *openClaims) byTable() iter.Seq2[string, []int] {
+// byTable returns the rows of the claims of each table, in order.
+func (o *openClaims) byTable() map[string][]int {
 	of := map[string][]int{}
 	for row := range o.Rows {
 		table := string(o.Columns[replayTable].Bytes(row))
 		of[table] = append(of[table], row)
 	}
-	return func(yield func(string, []int) bool) {
-		for _, table := range slices.Sorted(maps.Keys(of)) {
-			if !yield(table, of[table]) {
-				return
-			}
-		}
-	}
+	return of
 }
 
 func (o *openClaims) run(row int) offsets.TopicID {

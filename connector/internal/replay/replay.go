@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -271,23 +272,14 @@ func (r *Replay) apply(ctx context.Context, where ...string) error {
 		return err
 	}
 	defer out.Stream.Close()
-	for {
-		open, err := nextClaims(out.Stream)
-		if err == io.EOF {
-			return nil
-		}
-		if err == nil {
-			err = r.put(ctx, open)
-		}
-		if err != nil {
-			return err
-		}
-	}
+	return read.Each(out.Stream, func(b *batch.Batch) error { return r.put(ctx, &openClaims{b}) })
 }
 
 // put sends a batch of claims, table by table, and marks the unmarked ones.
 func (r *Replay) put(ctx context.Context, open *openClaims) error {
-	for table, rows := range open.byTable() {
+	byTable := open.byTable()
+	for _, table := range slices.Sorted(maps.Keys(byTable)) {
+		rows := byTable[table]
 		outcomes, err := r.send(ctx, table, open, rows)
 		if err != nil {
 			return err

@@ -31,10 +31,8 @@ func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
 	for _, p := range t.Partitions {
 		out.Tablets += len(p.Tablets)
 	}
-	for _, k := range view.Connectors {
-		if k.Table == name {
-			out.Connectors = append(out.Connectors, k.Name)
-		}
+	for _, k := range view.ConnectorsOf(name) {
+		out.Connectors = append(out.Connectors, k.Name)
 	}
 	if err := s.mayDrop(r.Context(), name, out.Connectors); err != nil {
 		return err

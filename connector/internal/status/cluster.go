@@ -4,11 +4,8 @@ package status
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -45,31 +42,25 @@ func NewCluster(o ClusterOptions) *Cluster { return &Cluster{o} }
 // Nodes queries the status of every configured node that was not removed from the cluster. A node
 // that does not respond is reported as down.
 func (n *Cluster) Nodes(ctx context.Context) control.Nodes {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	defer cancel()
 	view := n.Catalog.Snapshot()
-	nodes := slices.DeleteFunc(slices.Clone(n.Config.Cluster.Nodes), func(c configs.ClusterNode) bool { return view.WasRemoved(c.ID) })
-	answers := make([]api.Local, len(nodes))
-	var g errgroup.Group
-	for i, c := range nodes {
-		g.Go(func() error {
-			if c.ID == n.Node {
-				answers[i] = n.Own()
-				return nil
-			}
-			if err := n.Peers.Get(ctx, c.ID, c.HTTP, "/internal/v1/local", &answers[i]); err != nil {
-				answers[i].Node = api.Node{ID: c.ID, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack}
-			}
-			return nil
-		})
+	var names []string
+	nodes := map[string]configs.ClusterNode{}
+	for _, c := range n.Config.Cluster.Nodes {
+		if !view.WasRemoved(c.ID) {
+			names, nodes[c.ID] = append(names, c.ID), c
+		}
 	}
-	g.Wait()
-	out := control.Nodes{Said: map[string]api.Local{}}
-	for i, c := range nodes {
-		out.Names = append(out.Names, c.ID)
-		out.Said[c.ID] = answers[i]
-	}
-	return out
+	said, _ := peer.QueryEach(ctx, names, Timeout, func(ctx context.Context, name string) (l api.Local, _ error) {
+		if name == n.Node {
+			return n.Own(), nil
+		}
+		c := nodes[name]
+		if err := n.Peers.Get(ctx, name, c.HTTP, "/internal/v1/local", &l); err != nil {
+			l.Node = api.Node{ID: name, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack}
+		}
+		return l, nil
+	})
+	return control.Nodes{Names: names, Said: said}
 }
 
 // Status queries all nodes, and merges their responses into the cluster's status.

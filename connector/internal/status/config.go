@@ -84,10 +84,8 @@ func (s *clusterStatus) noteDifferentFiles() {
 func (s *clusterStatus) noteUnreadTables() {
 	for _, t := range s.view.Tables {
 		var names []string
-		for _, k := range s.view.Connectors {
-			if k.Table == t.Name {
-				names = append(names, k.Name)
-			}
+		for _, k := range s.view.ConnectorsOf(t.Name) {
+			names = append(names, k.Name)
 		}
 		if len(names) > 0 && !slices.ContainsFunc(names, s.someNodeHasConnector) {
 			s.warn("table %s gets no rows from Kafka: its connector %s is in no node's configuration file. "+

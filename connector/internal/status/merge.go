@@ -99,14 +99,11 @@ func (s *clusterStatus) merge() {
 func (s *clusterStatus) mergeTables() {
 	for _, table := range s.view.Tables {
 		sum := api.Table{Name: table.Name}
-		if what := s.nodes.ColumnsWait(s.wanted, table); what != "" {
-			s.warn("table %s: %s", table.Name, what)
-		}
-		if what := s.nodes.RetainWait(table); what != "" {
-			s.warn("table %s: %s", table.Name, what)
-		}
-		if what := s.nodes.ReplicasWait(s.view, table); what != "" {
-			s.warn("table %s: %s", table.Name, what)
+		waits := []string{s.nodes.ColumnsWait(s.wanted, table), s.nodes.RetainWait(table), s.nodes.ReplicasWait(s.view, table)}
+		for _, what := range waits {
+			if what != "" {
+				s.warn("table %s: %s", table.Name, what)
+			}
 		}
 		if what := s.nodes.FilesBehind(table); what != "" {
 			s.unhealthy("table %s: %s", table.Name, what)
