@@ -23,14 +23,9 @@ func (p positions) raise(s Source, next int64) int64 {
 	return v
 }
 
-// sorted returns the sources in Source.Compare order.
-func (p positions) sorted() []Source {
-	return slices.SortedFunc(maps.Keys(p), Source.Compare)
-}
-
 func (p positions) all() iter.Seq2[Source, int64] {
 	return func(yield func(Source, int64) bool) {
-		for _, s := range p.sorted() {
+		for _, s := range slices.SortedFunc(maps.Keys(p), Source.Compare) {
 			if !yield(s, p[s]) {
 				return
 			}

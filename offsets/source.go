@@ -40,13 +40,7 @@ func (s Source) OfKafka() bool { return !strings.Contains(s.Connector, ":") }
 // Compare orders sources by connector, topic id and partition. All iterations and encodings use
 // this order.
 func (s Source) Compare(o Source) int {
-	if c := strings.Compare(s.Connector, o.Connector); c != 0 {
-		return c
-	}
-	if c := bytes.Compare(s.Topic[:], o.Topic[:]); c != 0 {
-		return c
-	}
-	return cmp.Compare(s.Partition, o.Partition)
+	return cmp.Or(strings.Compare(s.Connector, o.Connector), bytes.Compare(s.Topic[:], o.Topic[:]), cmp.Compare(s.Partition, o.Partition))
 }
 
 // String formats s for messages, as connector/topic id/partition.

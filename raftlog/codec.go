@@ -44,33 +44,18 @@ func (d *decoder) take(n int) []byte {
 	return v
 }
 
-func (d *decoder) u8() uint8 {
-	if v := d.take(1); v != nil {
-		return v[0]
+// fixed takes the n bytes of a number. After an error they are zero.
+func (d *decoder) fixed(n int) []byte {
+	if v := d.take(n); v != nil {
+		return v
 	}
-	return 0
+	return make([]byte, n)
 }
 
-func (d *decoder) u16() uint16 {
-	if v := d.take(2); v != nil {
-		return binary.LittleEndian.Uint16(v)
-	}
-	return 0
-}
-
-func (d *decoder) u32() uint32 {
-	if v := d.take(4); v != nil {
-		return binary.LittleEndian.Uint32(v)
-	}
-	return 0
-}
-
-func (d *decoder) u64() uint64 {
-	if v := d.take(8); v != nil {
-		return binary.LittleEndian.Uint64(v)
-	}
-	return 0
-}
+func (d *decoder) u8() uint8   { return d.fixed(1)[0] }
+func (d *decoder) u16() uint16 { return binary.LittleEndian.Uint16(d.fixed(2)) }
+func (d *decoder) u32() uint32 { return binary.LittleEndian.Uint32(d.fixed(4)) }
+func (d *decoder) u64() uint64 { return binary.LittleEndian.Uint64(d.fixed(8)) }
 
 func (d *decoder) bytes() []byte  { return d.take(int(d.u32())) }
 func (d *decoder) string() string { return string(d.bytes()) }

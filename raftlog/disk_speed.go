@@ -5,6 +5,8 @@ package raftlog
 import (
 	"sync"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 const (
@@ -73,10 +75,7 @@ func (l *Log) noteHangingWrite() {
 	l.disk.Lock()
 	l.disk.slowUntil = time.Now().Add(slowMemory)
 	l.disk.Unlock()
-	select {
-	case l.diskHangs <- struct{}{}:
-	default:
-	}
+	wait.Signal(l.diskHangs)
 }
 
 // noteVote records a voter's response time, which covers three writes.

@@ -53,13 +53,7 @@ type message struct {
 	later bool   // it has no parts, and is piggybacked on the next write
 }
 
-func (m *message) size() int {
-	n := frameHeaderBytes + len(m.meta) + 4*len(m.parts)
-	for _, p := range m.parts {
-		n += len(p)
-	}
-	return n
-}
+func (m *message) size() int { return frameHeaderBytes + len(m.meta) + 4*len(m.parts) + m.partBytes() }
 
 func (m *message) partBytes() int {
 	n := 0

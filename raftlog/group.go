@@ -281,9 +281,8 @@ func (g *Group) Leader() (node string, known bool) {
 	if node, ok := g.election.otherLeader(); ok {
 		return node, true
 	}
-	_, id := r.LeaderWithID()
-	node, _ = splitServerID(id)
-	return node, id != ""
+	node = followed(r)
+	return node, node != ""
 }
 
 // IsLeader reports whether this replica believes that it is the leader. Another may already have

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -190,10 +192,7 @@ func (e *election) offer(h *handover) {
 // blocked on the disk.
 func (g *Group) failProposals() {
 	g.mu.Lock()
-	var all []*proposal
-	for p := range g.mu.open {
-		all = append(all, p)
-	}
+	all := slices.Collect(maps.Keys(g.mu.open))
 	g.mu.Unlock()
 	for _, p := range all {
 		if p.state.CompareAndSwap(proposalWaits, proposalWithdrawn) {

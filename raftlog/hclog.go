@@ -5,8 +5,6 @@ package raftlog
 import (
 	"context"
 	"fmt"
-	"io"
-	"log"
 	"log/slog"
 	"slices"
 	"sync"
@@ -19,14 +17,14 @@ import (
 // heartbeat as an error, although it is normal in a cluster. All groups of a node share warnings,
 // because each logs the same message about a restarting peer several times a second.
 type hcLogger struct {
+	hclog.Logger // a null logger, for the methods that raft does not call
+
 	l        *slog.Logger
-	name     string
-	args     []any
 	warnings *repeatedWarnings
 }
 
 func newHCLogger(l *slog.Logger, w *repeatedWarnings) hclog.Logger {
-	return &hcLogger{l: l, warnings: w}
+	return &hcLogger{hclog.NewNullLogger(), l, w}
 }
 
 // warningPause is how long a repeated warning is suppressed.
@@ -95,37 +93,11 @@ func slogLevel(level hclog.Level) slog.Level {
 	return slog.LevelDebug
 }
 
-func (h *hcLogger) enabled(level hclog.Level) bool {
-	return h.l.Enabled(context.Background(), slogLevel(level))
-}
-
 func (h *hcLogger) Trace(msg string, args ...any) { h.Log(hclog.Trace, msg, args...) }
 func (h *hcLogger) Debug(msg string, args ...any) { h.Log(hclog.Debug, msg, args...) }
 func (h *hcLogger) Info(msg string, args ...any)  { h.Log(hclog.Info, msg, args...) }
 func (h *hcLogger) Warn(msg string, args ...any)  { h.Log(hclog.Warn, msg, args...) }
 func (h *hcLogger) Error(msg string, args ...any) { h.Log(hclog.Error, msg, args...) }
-func (h *hcLogger) IsTrace() bool                 { return h.enabled(hclog.Trace) }
-func (h *hcLogger) IsDebug() bool                 { return h.enabled(hclog.Debug) }
-func (h *hcLogger) IsInfo() bool                  { return h.enabled(hclog.Info) }
-func (h *hcLogger) IsWarn() bool                  { return h.enabled(hclog.Warn) }
-func (h *hcLogger) IsError() bool                 { return h.enabled(hclog.Error) }
-func (h *hcLogger) ImpliedArgs() []any            { return h.args }
-func (h *hcLogger) Name() string                  { return h.name }
-func (h *hcLogger) SetLevel(hclog.Level)          {} // slog's handler decides
-func (h *hcLogger) GetLevel() hclog.Level         { return hclog.Info }
 
-func (h *hcLogger) With(args ...any) hclog.Logger {
-	return &hcLogger{h.l.With(args...), h.name, append(append([]any(nil), h.args...), args...), h.warnings}
-}
-func (h *hcLogger) Named(name string) hclog.Logger {
-	return &hcLogger{h.l, h.name + name, h.args, h.warnings}
-}
-func (h *hcLogger) ResetNamed(name string) hclog.Logger {
-	return &hcLogger{h.l, name, h.args, h.warnings}
-}
-func (h *hcLogger) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {
-	return slog.NewLogLogger(h.l.Handler(), slog.LevelInfo)
-}
-func (h *hcLogger) StandardWriter(o *hclog.StandardLoggerOptions) io.Writer {
-	return h.StandardLogger(o).Writer()
-}
+func (h *hcLogger) With(args ...any) hclog.Logger { return newHCLogger(h.l.With(args...), h.warnings) }
+func (h *hcLogger) Named(string) hclog.Logger     { return h }

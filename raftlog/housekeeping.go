@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"nyala/internal/wait"
 )
 
 // watch is the housekeeper's state for one group.
@@ -45,10 +47,7 @@ func (l *Log) housekeep() {
 }
 
 func (l *Log) wakeHousekeeper() {
-	select {
-	case l.cutWanted <- struct{}{}:
-	default:
-	}
+	wait.Signal(l.cutWanted)
 }
 
 // cutLog handles a request from Cut. It removes the entries below the durable index, and the entry

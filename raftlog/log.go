@@ -3,11 +3,13 @@ package raftlog
 // Log: the node's WAL, groups and connections.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"runtime"
 	"slices"
@@ -92,9 +94,7 @@ func Open(o Options) (*Log, error) {
 	if o.AwaitMemory == nil {
 		o.AwaitMemory = o.Room
 	}
-	if o.SlowWrite == 0 {
-		o.SlowWrite = time.Second
-	}
+	o.SlowWrite = cmp.Or(o.SlowWrite, time.Second)
 	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), cutWanted: make(chan struct{}, 1), diskHangs: make(chan struct{}, 1),
 		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax), replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	if l.logger == nil {
@@ -255,17 +255,7 @@ func (l *Log) Group(id GroupID) *Group { return l.group(id) }
 func (l *Log) Groups() []*Group {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	var groups []*Group
-	for _, g := range l.mu.groups {
-		groups = append(groups, g)
-	}
-	slices.SortFunc(groups, func(a, b *Group) int {
-		if a.id < b.id {
-			return -1
-		}
-		return 1
-	})
-	return groups
+	return slices.SortedFunc(maps.Values(l.mu.groups), func(a, b *Group) int { return cmp.Compare(a.id, b.id) })
 }
 
 // peer returns the peer for a node. The first call creates it and starts its goroutine.

@@ -91,14 +91,12 @@ func (g *Group) change(ctx context.Context, what string, f func(*raft.Raft, time
 	}
 	g.wg.Go(func() { ch <- f(r, limit).Error() }) // raft responds at the latest when it steps down; see stop
 	g.mu.Unlock()
-	timer := time.NewTimer(2 * limit)
-	defer timer.Stop()
 	var err error
 	select {
 	case err = <-ch:
 	case <-ctx.Done():
 		err = fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-	case <-timer.C:
+	case <-time.After(2 * limit):
 		err = fmt.Errorf("%w: no quorum within %v", ErrUnknown, 2*limit)
 	}
 	switch {

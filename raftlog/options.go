@@ -3,6 +3,7 @@ package raftlog
 // Options and Timings of a Log.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,18 +107,15 @@ type Timings struct {
 }
 
 func (t Timings) withDefaults() Timings {
-	for _, f := range []struct {
-		value *time.Duration
-		def   time.Duration
-	}{
-		{&t.Heartbeat, 500 * time.Millisecond}, {&t.Commit, 200 * time.Millisecond}, {&t.Append, 10 * time.Second},
-		{&t.Install, time.Hour}, {&t.Stall, 30 * time.Second}, {&t.PinGrace, 10 * time.Second},
-		{&t.Retain, time.Minute}, {&t.Transfer, 10 * time.Second}, {&t.Watchdog, 15 * time.Second},
-	} {
-		if *f.value == 0 {
-			*f.value = f.def
-		}
-	}
+	t.Heartbeat = cmp.Or(t.Heartbeat, 500*time.Millisecond)
+	t.Commit = cmp.Or(t.Commit, 200*time.Millisecond)
+	t.Append = cmp.Or(t.Append, 10*time.Second)
+	t.Install = cmp.Or(t.Install, time.Hour)
+	t.Stall = cmp.Or(t.Stall, 30*time.Second)
+	t.PinGrace = cmp.Or(t.PinGrace, 10*time.Second)
+	t.Retain = cmp.Or(t.Retain, time.Minute)
+	t.Transfer = cmp.Or(t.Transfer, 10*time.Second)
+	t.Watchdog = cmp.Or(t.Watchdog, 15*time.Second)
 	return t
 }
 

@@ -3,7 +3,6 @@ package raftlog
 // peer: the connection to another node.
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -110,10 +109,7 @@ func (p *peer) linkLocked() {
 		return
 	}
 	p.mu.link = newLink()
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(p.wake)
 }
 
 // reserve waits until the queue has space for a large request. It returns false if abort is closed
@@ -234,13 +230,11 @@ func (p *peer) run() {
 		if established {
 			back = nil // otherwise two nodes whose connections keep breaking would cancel each other's backoff
 		}
-		timer := time.NewTimer(wait)
 		select {
 		case <-back:
-		case <-timer.C:
+		case <-time.After(wait):
 		case <-p.log.ctx.Done():
 		}
-		timer.Stop()
 		p.mu.Lock()
 		p.mu.down = false
 		if time.Now().Before(redialUntil) {
@@ -316,7 +310,7 @@ func (p *peer) connect() (established bool, err error) {
 	var reader sync.WaitGroup
 	var readErr error
 	reader.Go(func() {
-		readErr = p.read(conn)
+		readErr = p.log.readMessages(conn, p.dispatch)
 		close(l.broken)
 	})
 	stop := context.AfterFunc(p.log.ctx, func() { conn.Close() })
@@ -351,31 +345,19 @@ func (p *peer) ping(l *link) {
 	}
 }
 
-// read dispatches responses to their callers. If even pings get no response, the connection is
-// considered dead.
-func (p *peer) read(conn net.Conn) error {
-	f := &frameReader{r: bufio.NewReaderSize(conn, readBuffer)}
-	for {
-		if err := conn.SetReadDeadline(time.Now().Add(p.log.o.Timings.silence())); err != nil {
-			return err
-		}
-		m, err := f.next()
-		if err != nil {
-			return err
-		}
-		switch m.kind {
-		case kindPing:
-			p.slow.Store(len(m.meta) == 1 && m.meta[0] == 1)
-		case kindReply:
-			p.answer(m.id, m)
-		case kindBeatReply:
-			if err := p.beatReplies(m); err != nil {
-				return err
-			}
-		default:
-			return fmt.Errorf("raftlog: response of unknown kind %d from %s", m.kind, p.node)
-		}
+// dispatch passes a response to its caller.
+func (p *peer) dispatch(m *message) error {
+	switch m.kind {
+	case kindPing:
+		p.slow.Store(len(m.meta) == 1 && m.meta[0] == 1)
+	case kindReply:
+		p.answer(m.id, m)
+	case kindBeatReply:
+		return p.beatReplies(m)
+	default:
+		return fmt.Errorf("raftlog: response of unknown kind %d from %s", m.kind, p.node)
 	}
+	return nil
 }
 
 func (p *peer) answer(id uint64, m *message) {

@@ -225,8 +225,7 @@ func (l *Log) request(ctx context.Context, node string, m *message) (*answer, er
 	if err != nil {
 		return nil, err
 	}
-	limit := time.Hour // ctx ends the wait earlier
-	if !p.reserve(ctx.Done(), limit) {
+	if !p.reserve(ctx.Done(), time.Hour) { // ctx ends the wait earlier
 		return nil, fmt.Errorf("%w: queue to %s is full", ErrUnavailable, node)
 	}
 	ch := make(chan outcome, 1)
@@ -251,9 +250,7 @@ func parseAnswer(o outcome) (*answer, error) {
 		}
 	}
 	switch {
-	case errors.Is(o.err, errUnsent):
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, o.err)
-	case errors.As(o.err, &remote) && remote.status == statusUnavailable:
+	case errors.Is(o.err, errUnsent), errors.As(o.err, &remote) && remote.status == statusUnavailable:
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, o.err)
 	case errors.As(o.err, &remote) && remote.status == statusError:
 		return nil, o.err

@@ -264,13 +264,11 @@ func (t *transport) startInstall(r *received, q *raft.InstallSnapshotRequest) {
 func (t *transport) prepare(i *installation) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stop := make(chan struct{})
-	defer close(stop)
 	t.group.wg.Go(func() {
 		select {
 		case <-t.closed:
 			cancel()
-		case <-stop:
+		case <-ctx.Done():
 		}
 	})
 	t.mu.Lock()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"nyala/internal/wait"
 	"nyala/offsets/assert"
 )
 
@@ -105,10 +106,7 @@ func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 	}
 	p.newest.Store(a)
 	q.LeaderCommitIndex = min(q.LeaderCommitIndex, p.revealed.Load())
-	select {
-	case p.appended <- struct{}{}:
-	default:
-	}
+	wait.Signal(p.appended)
 }
 
 // catchUp runs in a goroutine of a group that starts with a long log. At the group's turn, it
@@ -152,12 +150,10 @@ func replayStepBytes() int64 {
 // awaitAppend waits for the next append from a leader. It times out after replayWait, because other
 // groups are waiting for their turn.
 func (g *Group) awaitAppend() bool {
-	timer := time.NewTimer(replayWait)
-	defer timer.Stop()
 	select {
 	case <-g.replay.appended:
 		return true
-	case <-timer.C:
+	case <-time.After(replayWait):
 	case <-g.stopping:
 	}
 	return false

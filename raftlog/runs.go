@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"nyala/internal/wait"
 )
 
 const (
@@ -172,10 +174,7 @@ func (r *runs) note(id raft.ServerID, p position) {
 	}
 	r.mu.Unlock()
 	if p.run > old.run {
-		select {
-		case r.changed <- struct{}{}:
-		default:
-		}
+		wait.Signal(r.changed)
 	}
 }
 

@@ -98,10 +98,7 @@ func (l *Log) serve(accepted net.Conn) {
 	}
 	if p := l.knownPeer(h.node); p != nil {
 		p.ended.Store(false)
-		select {
-		case p.back <- struct{}{}:
-		default:
-		}
+		wait.Signal(p.back)
 	}
 	c := &inbound{log: l, conn: conn, from: h, peer: peer, link: newLink()}
 	untrack := l.track(conn, peer)
@@ -112,7 +109,7 @@ func (l *Log) serve(accepted net.Conn) {
 			c.close()
 		}
 	})
-	err = c.read()
+	err = l.readMessages(conn, c.dispatch)
 	untrack()
 	c.close()
 	w.Wait()
@@ -127,17 +124,19 @@ func (c *inbound) close() {
 	})
 }
 
-func (c *inbound) read() error {
-	f := &frameReader{r: bufio.NewReaderSize(c.conn, readBuffer)}
+// readMessages passes each message of a connection to handle, until an error. If not even pings or
+// their responses arrive, the connection is considered dead.
+func (l *Log) readMessages(conn net.Conn, handle func(*message) error) error {
+	f := &frameReader{r: bufio.NewReaderSize(conn, readBuffer)}
 	for {
-		if err := c.conn.SetReadDeadline(time.Now().Add(c.log.o.Timings.silence())); err != nil {
+		if err := conn.SetReadDeadline(time.Now().Add(l.o.Timings.silence())); err != nil {
 			return err
 		}
 		m, err := f.next()
 		if err != nil {
 			return err
 		}
-		if err := c.dispatch(m); err != nil {
+		if err := handle(m); err != nil {
 			return err
 		}
 	}

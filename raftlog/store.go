@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -113,18 +114,10 @@ func (s *logStore) bootstrap(members []Member) error {
 		return nil
 	}
 	c := configuration(members)
-	voters := 0
-	for _, m := range members {
-		if m.Voter {
-			voters++
-		}
-	}
-	if voters == 0 {
+	if !slices.ContainsFunc(members, func(m Member) bool { return m.Voter }) {
 		return fmt.Errorf("raftlog: group %d: bootstrap with %d members, want at least one voter", s.g.id, len(members))
 	}
-	var term [8]byte
-	binary.LittleEndian.PutUint64(term[:], 1)
-	if err := s.wal.Set(keyTerm, term[:]); err != nil {
+	if err := s.wal.Set(keyTerm, binary.LittleEndian.AppendUint64(nil, 1)); err != nil {
 		return fmt.Errorf("raftlog: group %d: bootstrap: %w", s.g.id, err)
 	}
 	s.g.log.reached(BootstrapTerm)
@@ -314,11 +307,7 @@ func (s *logStore) empty(d Durable) error {
 	if last := s.wal.Last(); last != d.Index || last <= 1 || s.g.log.o.test.without(1) {
 		return nil
 	}
-	if err := s.wal.CutBelow(d.Index + 1); err != nil {
-		return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
-	}
-	s.g.log.reached(LogCut)
-	return nil
+	return s.cut(d.Index + 1)
 }
 
 // cutBelow removes the entries below index, which is at most F. It keeps the entry at F itself.
@@ -326,6 +315,10 @@ func (s *logStore) cutBelow(index uint64) error {
 	if first, last := s.wal.First(), s.wal.Last(); first == 0 || first >= index || last < index {
 		return nil
 	}
+	return s.cut(index)
+}
+
+func (s *logStore) cut(index uint64) error {
 	if err := s.wal.CutBelow(index); err != nil {
 		return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
 	}

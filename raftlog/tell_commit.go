@@ -59,12 +59,8 @@ func (t *transport) tellCommit(id raft.ServerID) {
 	if r.State() != raft.Leader || r.CurrentTerm() != q.Term {
 		return
 	}
-	var to message
-	peer, err := t.peer(id, &to)
-	if err != nil {
-		return
-	}
 	m := encodeAppend(t.group.id, q)
-	m.to = to.to
-	peer.send(m, true, func(*message, error) {})
+	if peer, err := t.peer(id, m); err == nil {
+		peer.send(m, true, func(*message, error) {})
+	}
 }

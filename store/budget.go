@@ -4,8 +4,10 @@ package store
 
 import (
 	"context"
+	"slices"
 	"sync"
 
+	"nyala/internal/wait"
 	"nyala/offsets/assert"
 )
 
@@ -123,14 +125,11 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for i, o := range b.mu.waiters {
-		if o == w {
-			b.mu.waiters = append(b.mu.waiters[:i:i], b.mu.waiters[i+1:]...)
-			b.grantLocked()
-			return ctx.Err()
-		}
+	if i := slices.Index(b.mu.waiters, w); i >= 0 {
+		b.mu.waiters = slices.Delete(b.mu.waiters, i, i+1)
+	} else {
+		b.mu.acquired -= n // granted just as ctx ended
 	}
-	b.mu.acquired -= n // granted just as ctx ended
 	b.grantLocked()
 	return ctx.Err()
 }
@@ -238,10 +237,7 @@ func (b *Budget) notifyReleased() {
 }
 
 func (b *Budget) signalPressure() {
-	select {
-	case b.pressure <- struct{}{}:
-	default:
-	}
+	wait.Signal(b.pressure)
 }
 
 // underPressure reports whether rows should be flushed now.

@@ -59,16 +59,8 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 
 func checkRowSet(fsys vfs.FS, dir string, r manifestRowSet) error {
 	for i, name := range r.names() {
-		f, err := fsys.Open(path.Join(dir, name))
-		if err != nil {
-			return fmt.Errorf("store: %w", err)
-		}
-		size, hash, err := rowset.HashFile(f)
-		if err := errors.Join(err, f.Close()); err != nil {
-			return fmt.Errorf("store: %s: %w", name, err)
-		}
-		if got, want := (file{size, hash}), r.added.files()[i]; got != want {
-			return fmt.Errorf("store: %s: got %d bytes of hash %s, want %d of %s: %w", name, got.size, got.hash, want.size, want.hash, rowset.ErrCorrupt)
+		if err := verifyFileAs(fsys, path.Join(dir, name), name, r.added.files()[i]); err != nil {
+			return err
 		}
 	}
 	base := path.Join(dir, baseName(r.id))

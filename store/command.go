@@ -345,79 +345,69 @@ func DumpEntry(entry []byte) string {
 	if err != nil {
 		return err.Error()
 	}
-	head := fmt.Sprintf("%s at %d", h.Kind, h.Timestamp)
+	text, err := dumpBody(h, entry, body)
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%s at %d%s", h.Kind, h.Timestamp, text)
+}
+
+// dumpBody describes what follows the header of an entry. The text is meaningless with an error.
+func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 	switch h.Kind {
 	case batch.KindWrite:
 		p, err := batch.ParseWrite(aligned(entry))
 		if err != nil {
-			return err.Error()
+			return "", err
 		}
-		head += fmt.Sprintf(" schema %d rows %d bytes %d", h.SchemaVersion, p.Batch.Rows, len(entry))
+		text = fmt.Sprintf(" schema %d rows %d bytes %d", h.SchemaVersion, p.Batch.Rows, len(entry))
 		if p.Truncates() {
-			head += " truncate"
+			text += " truncate"
 		} else if p.Partial() {
-			head += " partial"
+			text += " partial"
 		}
 		for _, s := range p.Segments {
-			head += fmt.Sprintf(" %s%s decision %d", s.Source, s.Range, s.Settings)
+			text += fmt.Sprintf(" %s%s decision %d", s.Source, s.Range, s.Settings)
 		}
 	case batch.KindFreeze:
 		c, err := parseFreeze(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" horizon %d after %d", c.horizon, c.after)
+		return fmt.Sprintf(" horizon %d after %d", c.horizon, c.after), err
 	case batch.KindCommit:
 		c, err := parseCommit(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" of freeze %d entries %016x deletions %016x before %016x removed %v", c.freeze, c.sums.entries, c.sums.deletions, c.sums.before, c.removed)
-		for _, a := range c.added {
-			head += " added " + a.String()
-		}
+		return fmt.Sprintf(" of freeze %d entries %016x deletions %016x before %016x%s",
+			c.freeze, c.sums.entries, c.sums.deletions, c.sums.before, dumpReplaced(c.removed, c.added)), err
 	case batch.KindCompact:
 		c, err := parseCompact(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" horizon %d removed %v", c.horizon, c.removed)
-		for _, a := range c.added {
-			head += " added " + a.String()
-		}
+		return fmt.Sprintf(" horizon %d%s", c.horizon, dumpReplaced(c.removed, c.added)), err
 	case batch.KindAdvance:
 		to, err := parseAdvance(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" to %d", to)
+		return fmt.Sprintf(" to %d", to), err
 	case batch.KindFence:
 		f, forget, err := parseFence(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" %s decision %d", f.Connector, f.Version)
 		if forget {
-			head += " dropped"
+			text = " dropped"
 		}
+		return fmt.Sprintf(" %s decision %d%s", f.Connector, f.Version, text), err
 	case batch.KindSchema:
 		s, err := parseSchema(body)
 		if err != nil {
-			return err.Error()
+			return "", err
 		}
-		head += fmt.Sprintf(" version %d columns %d, the last %s", s.Version, len(s.Columns), s.Columns[len(s.Columns)-1].Name)
+		text = fmt.Sprintf(" version %d columns %d, the last %s", s.Version, len(s.Columns), s.Columns[len(s.Columns)-1].Name)
 	case batch.KindClose:
 		c, err := parseClose(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" after wake %d", c.wakes)
+		return fmt.Sprintf(" after wake %d", c.wakes), err
 	case batch.KindOpen:
 		c, err := parseOpen(body)
-		if err != nil {
-			return err.Error()
-		}
-		head += fmt.Sprintf(" for wake %d at least at %d", c.wakes, c.time)
+		return fmt.Sprintf(" for wake %d at least at %d", c.wakes, c.time), err
 	}
-	return head
+	return text, nil
+}
+
+func dumpReplaced(removed []uint64, fresh []added) string {
+	text := fmt.Sprintf(" removed %v", removed)
+	for _, a := range fresh {
+		text += " added " + a.String()
+	}
+	return text
 }

@@ -17,21 +17,16 @@ import (
 // allow the log to be truncated. If a step before the swap fails, nothing visible has changed, and
 // all steps are retried.
 func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation int) error {
-	t.mu.RLock()
-	i := slices.IndexFunc(t.mu.frozen, func(f *frozenRowSet) bool { return f.freeze == w.freeze })
-	var f *frozenRowSet
-	if i >= 0 {
-		f = t.mu.frozen[i]
-	}
-	same := t.mu.generation == generation
-	t.mu.RUnlock()
-	if !same {
+	s := t.stateNow()
+	if s.generation != generation {
 		return nil
 	}
 	if w.compact != nil {
 		return t.executeCompact(ctx, w, generation)
 	}
-	assert.That(f != nil, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, w.freeze)
+	i := slices.IndexFunc(s.frozen, func(f *frozenRowSet) bool { return f.freeze == w.freeze })
+	assert.That(i >= 0, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, w.freeze)
+	f := s.frozen[i]
 	t.compare(f, &w)
 	files, err := t.obtain(ctx, f, &w)
 	if err != nil {

@@ -106,13 +106,9 @@ func (t *Tablet) dueCompaction() []*diskRowSet {
 // hasCapacityFor reports whether there is enough memory to compact disks, and twice their size in
 // free disk space. The old and new files coexist, and flushes need space too.
 func (t *Tablet) hasCapacityFor(disks []*diskRowSet) bool {
-	size := int64(0)
-	for _, d := range disks {
-		size += d.fileBytes()
-	}
 	inputs, _ := mergeInputs(disks, 0)
 	space, err := vfs.SpaceOf(t.fs, t.dir)
-	return t.hasMemoryFor(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*size)
+	return t.hasMemoryFor(rowset.MergeBytes(inputs)) && (err != nil || space.Free >= 2*filesOf(disks).Bytes)
 }
 
 // hasMemoryFor reports whether a compaction may use n bytes. New rows have priority, but on a small

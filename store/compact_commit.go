@@ -186,15 +186,8 @@ var compactedNames = [2]string{compactedName + rowset.ParquetSuffix, compactedNa
 // disk.
 func (t *Tablet) hasCompactedLocked(c *compactCommand) bool {
 	m := t.compacted
-	if m == nil || m.horizon != c.horizon || !slices.Equal(m.removed, c.removed) || len(m.added) != len(c.added) {
-		return false
-	}
-	for i, a := range m.added {
-		if a.parquet != c.added[i].parquet || a.keys != c.added[i].keys {
-			return false
-		}
-	}
-	return true
+	return m != nil && m.horizon == c.horizon && slices.Equal(m.removed, c.removed) &&
+		slices.EqualFunc(m.added, c.added, func(a, b added) bool { return a.files() == b.files() })
 }
 
 // trackDeletions starts or stops recording the rows of disks that Apply deletes.

@@ -3,6 +3,7 @@ package store
 // Copies files between replicas, and implements Prepare and Restore.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,10 +34,7 @@ func download(ctx context.Context, fsys vfs.FS, fetch Fetcher, name string, want
 	if err == nil {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err := cmp.Or(err, f.Close()); err != nil {
 		return fmt.Errorf("store: fetch %s: %w", name, err)
 	}
 	return nil

@@ -49,10 +49,7 @@ type openRowSet struct {
 func (m *Manager) evict() {
 	var all []openRowSet
 	for _, t := range m.Tablets() {
-		t.mu.RLock()
-		disks := t.mu.disks
-		t.mu.RUnlock()
-		for _, d := range disks {
+		for _, d := range t.diskRowSets() {
 			lookups := d.lookups.Load()
 			d.heat = d.heat*heatKept + float64(lookups-d.lookupsAtTick)
 			if d.lookupsAtTick = lookups; d.heat < coldHeat {

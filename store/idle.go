@@ -88,9 +88,7 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	t.lockDisk()
 	defer t.unlockDisk()
 	t.lockTurn()
-	t.mu.RLock() // damage is recorded without holding turn
-	s := t.mu.state
-	t.mu.RUnlock()
+	s := t.stateNow() // damage is recorded without holding turn
 	if s.applied != applied || last <= s.durable.Index || !s.onDisk() {
 		t.unlockTurn()
 		return false, nil

@@ -3,6 +3,7 @@ package store
 // The Manager, which owns a node's tablets and flush workers, and flushes under memory pressure.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,21 +72,12 @@ func (o *ManagerOptions) fill() error {
 	if o.MemoryBytes < 0 || o.KeysBytes < 0 || o.FlushBytes < 0 || o.FlushAge < 0 || o.Workers < 0 {
 		return fmt.Errorf("store: options must not be negative: got MemoryBytes %d, KeysBytes %d, FlushBytes %d, FlushAge %s, Workers %d", o.MemoryBytes, o.KeysBytes, o.FlushBytes, o.FlushAge, o.Workers)
 	}
-	if o.MemoryBytes == 0 {
-		o.MemoryBytes = 1 << 30
-	}
-	if o.KeysBytes == 0 {
-		o.KeysBytes = o.MemoryBytes / 8 * 3
-	}
-	if o.FlushBytes == 0 {
-		o.FlushBytes = min(64<<20, o.MemoryBytes/8)
-	}
-	if o.FlushAge == 0 {
-		o.FlushAge = 2 * time.Minute
-	}
-	if o.Workers == 0 {
-		o.Workers = max(1, runtime.GOMAXPROCS(0)/2) // fewer workers lower the write latency, but cost up to 9 % of throughput
-	}
+	o.MemoryBytes = cmp.Or(o.MemoryBytes, 1<<30)
+	o.KeysBytes = cmp.Or(o.KeysBytes, o.MemoryBytes/8*3)
+	o.FlushBytes = cmp.Or(o.FlushBytes, min(64<<20, o.MemoryBytes/8))
+	o.FlushAge = cmp.Or(o.FlushAge, 2*time.Minute)
+	// Fewer workers lower the write latency, but cost up to 9 % of throughput.
+	o.Workers = cmp.Or(o.Workers, max(1, runtime.GOMAXPROCS(0)/2))
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -104,9 +96,7 @@ func (o *ManagerOptions) fill() error {
 	if o.Asleep == nil {
 		o.Asleep = func() map[ID]func() (*Tablet, error) { return nil }
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return nil
 }
 

@@ -198,8 +198,6 @@ func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
 	_, err := f.file.WriteAt(record, f.size)
 	if err == nil {
 		f.reached(ManifestAppended)
-	}
-	if err == nil {
 		err = f.file.Sync()
 	}
 	if err != nil {

@@ -42,12 +42,12 @@ func (m *Manager) FlushAll(ctx context.Context, id ID) (c FileChange, err error)
 		return c, fmt.Errorf("store: tablet %d is not open", id)
 	}
 	s := t.stateNow()
-	c.Before = s.files()
+	c.Before = filesOf(s.disks)
 	if !s.onDisk() {
 		err = m.Flush(ctx, id)
 		c.Done = err == nil
 	}
-	c.After = t.filesNow()
+	c.After = filesOf(t.diskRowSets())
 	return c, err
 }
 
@@ -66,7 +66,7 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 		return c, errors.New("store: a node of the cluster runs a release that does not support compaction: upgrade it first")
 	}
 	s := t.stateNow()
-	c.Before = s.files()
+	c.Before = filesOf(s.disks)
 	c.After = c.Before
 	if s.onDisk() && len(s.disks) < 2 && c.Before.DeadRows == 0 {
 		return c, nil
@@ -82,7 +82,7 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	w := compactor{step: func() { pace.step(ctx) }}
 	for {
 		fresh, err := t.compactNext(ctx, eligible, &w)
-		c.After = t.filesNow()
+		c.After = filesOf(t.diskRowSets())
 		if err != nil || fresh == 0 {
 			return c, err
 		}
@@ -145,11 +145,7 @@ func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
 			return ctx.Err()
 		}
 		if time.Since(begin) > manualCapacityTimeout {
-			size := int64(0)
-			for _, d := range disks {
-				size += d.fileBytes()
-			}
-			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space, and memory beyond that for new rows: retry when both are available", t.spec.ID, ErrNoRoom, len(disks), size>>20)
+			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space, and memory beyond that for new rows: retry when both are available", t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).Bytes>>20)
 		}
 	}
 	return nil
@@ -167,14 +163,9 @@ func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
 	return err
 }
 
-func (t *Tablet) filesNow() Files {
-	s := t.stateNow()
-	return s.files()
-}
-
-func (s *state) files() (f Files) {
-	f.RowSets = len(s.disks)
-	for _, d := range s.disks {
+func filesOf(disks []*diskRowSet) (f Files) {
+	f.RowSets = len(disks)
+	for _, d := range disks {
 		f.Bytes += d.fileBytes()
 		f.DeadRows += d.deletions.count.Load()
 	}

@@ -170,7 +170,7 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 
 // readRows reads the rows with these ascending numbers, including dead ones.
 func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, into map[storedRow]cell) error {
-	scan, err := d.RowSet.Scan(rowset.ScanOptions{
+	o := rowset.ScanOptions{
 		Columns: columns, First: int(rows[0]), Next: int(rows[len(rows)-1]) + 1,
 		Mask: func(first int, selection []uint64) {
 			clear(selection)
@@ -180,7 +180,17 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, into map[s
 				selection[i>>6] |= 1 << (i & 63)
 			}
 		},
+	}
+	return d.eachBatch(o, func(b *rowset.ScanBatch) {
+		for i, row := range b.Numbers {
+			into[storedRow{disk: d, row: row}] = cell{&b.Batch, i}
+		}
 	})
+}
+
+// eachBatch scans the rowset to its end.
+func (d *diskRowSet) eachBatch(o rowset.ScanOptions, visit func(*rowset.ScanBatch)) error {
+	scan, err := d.Scan(o)
 	if err != nil {
 		return err
 	}
@@ -193,8 +203,6 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, into map[s
 		if err != nil {
 			return err
 		}
-		for i, row := range b.Numbers {
-			into[storedRow{disk: d, row: row}] = cell{&b.Batch, i}
-		}
+		visit(b)
 	}
 }

@@ -106,7 +106,12 @@ func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manife
 
 // verifyFile reads a file and checks its size and hash.
 func verifyFile(fsys vfs.FS, name string, want file) error {
-	f, err := fsys.Open(name)
+	return verifyFileAs(fsys, name, name, want)
+}
+
+// verifyFileAs verifies the file at fullPath, and calls it name in errors.
+func verifyFileAs(fsys vfs.FS, fullPath, name string, want file) error {
+	f, err := fsys.Open(fullPath)
 	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}

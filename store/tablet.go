@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -387,10 +388,7 @@ func (t *Tablet) notifyLocked() {
 
 // wake makes the tablet's goroutine check for work.
 func (t *Tablet) wake() {
-	select {
-	case t.kick <- struct{}{}:
-	default:
-	}
+	wait.Signal(t.kick)
 }
 
 // usage returns the memory of s that the budget counts.

@@ -4,7 +4,6 @@ package store
 
 import (
 	"fmt"
-	"io"
 	"slices"
 
 	"nyala/store/batch"
@@ -59,21 +58,10 @@ func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schem
 			columns = append(slices.Clip(columns), c)
 		}
 	}
-	scan, err := d.RowSet.Scan(rowset.ScanOptions{
+	o := rowset.ScanOptions{
 		Columns: columns, Mask: func(first int, selection []uint64) { d.deletions.mask(first, selection, at) },
-	})
-	if err != nil {
-		return err
 	}
-	defer scan.Close()
-	for {
-		b, err := scan.Next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+	return d.eachBatch(o, func(b *rowset.ScanBatch) {
 		keys := batch.NewKeys(s)
 		if d.compacting {
 			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
@@ -87,5 +75,5 @@ func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schem
 				t.deleteRow(storedRow{disk: d, row: row}, at, nil)
 			}
 		}
-	}
+	})
 }

@@ -43,3 +43,11 @@ func Jittered(first, limit time.Duration, options ...backoff.ExponentialBackOffO
 func Retry(ctx context.Context, first, limit time.Duration, try func() error) error {
 	return backoff.Retry(try, backoff.WithContext(Jittered(first, limit), ctx))
 }
+
+// Signal wakes the receiver of c, which has a buffer of one, unless a signal is already pending.
+func Signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -133,11 +133,9 @@ func (p *pipe) waitLocked(times ...time.Time) {
 			first = t
 		}
 	}
-	if first.IsZero() {
-		p.cond.Wait()
-		return
+	if !first.IsZero() {
+		p.wakeLocked(first)
 	}
-	p.wakeLocked(first)
 	p.cond.Wait()
 }
 
@@ -198,10 +196,7 @@ func (p *pipe) read(b []byte) (int, error) {
 func (p *pipe) write(b []byte, c *conn) (int, error) {
 	written := 0
 	for {
-		part := b[written:]
-		if len(part) > windowBytes/4 {
-			part = part[:windowBytes/4]
-		}
+		part := b[written:min(len(b), written+windowBytes/4)]
 		latency, transmission, lost := p.n.delay(c.local, c.remote, len(part))
 		if lost {
 			c.fail(errReset)

@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -76,10 +78,6 @@ func (n *Network) LoseOne(from, to string, after int) {
 func (n *Network) SetDistance(from, to string, more time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if more == 0 {
-		delete(n.mu.far, [2]string{from, to})
-		return
-	}
 	n.mu.far[[2]string{from, to}] = more
 }
 
@@ -91,11 +89,7 @@ func (n *Network) Unblock(from, to string) { n.block(from, to, false) }
 
 func (n *Network) block(from, to string, on bool) {
 	n.mu.Lock()
-	if on {
-		n.mu.blocked[[2]string{from, to}] = true
-	} else {
-		delete(n.mu.blocked, [2]string{from, to})
-	}
+	n.mu.blocked[[2]string{from, to}] = on
 	n.changedLocked()
 	var pipes []*pipe
 	for c := range n.mu.conns {
@@ -155,11 +149,7 @@ func (n *Network) reset(match func(*conn) bool) {
 func (n *Network) names() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var names []string
-	for name := range n.mu.hosts {
-		names = append(names, name)
-	}
-	return names
+	return slices.Collect(maps.Keys(n.mu.hosts))
 }
 
 func (n *Network) changedLocked() {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
 
@@ -40,12 +41,8 @@ func (w *WAL) awaitSpace(err error) bool {
 	if w.opts.OnSlow != nil {
 		w.opts.OnSlow() // other nodes can lead in the meantime
 	}
-	signal(w.tidy)
-	timer := time.NewTimer(w.opts.fullPause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-w.hurry:
+	wait.Signal(w.tidy)
+	if !wait.SleepUnless(w.hurry, w.opts.fullPause) {
 		return false
 	}
 	w.writer.starved = true

@@ -3,6 +3,7 @@ package wal
 // WAL: options, open, close, statistics, pins.
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
 
@@ -64,24 +66,16 @@ type Options struct {
 }
 
 func (o *Options) setDefaults() {
-	o.SegmentBytes = valueOr(o.SegmentBytes, 64<<20)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, 64<<20)
 	o.sparesFollow = o.SpareSegments == 0
-	o.SpareSegments = max(0, valueOr(o.SpareSegments, 4))
-	o.CacheBytes = max(0, valueOr(o.CacheBytes, 64<<20))
-	o.DrainBytes = valueOr(o.DrainBytes, 8<<20)
-	o.WriteTimeout = valueOr(o.WriteTimeout, time.Second)
-	o.fullPause = valueOr(o.fullPause, fullPause)
+	o.SpareSegments = max(0, cmp.Or(o.SpareSegments, 4))
+	o.CacheBytes = max(0, cmp.Or(o.CacheBytes, 64<<20))
+	o.DrainBytes = cmp.Or(o.DrainBytes, 8<<20)
+	o.WriteTimeout = cmp.Or(o.WriteTimeout, time.Second)
+	o.fullPause = cmp.Or(o.fullPause, fullPause)
 	if o.Salt == nil {
 		o.Salt = randomSalt
 	}
-}
-
-func valueOr[T comparable](value, otherwise T) T {
-	var zero T
-	if value == zero {
-		return otherwise
-	}
-	return value
 }
 
 func randomSalt() uint64 {
@@ -231,13 +225,11 @@ func (w *WAL) groupLocked(id uint64) *GroupLog {
 func (w *WAL) Groups() []uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.DeleteFunc(w.groupIDsLocked(), func(id uint64) bool {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.mu.groups)), func(id uint64) bool {
 		g := w.mu.groups[id]
 		return g.dropped || (g.state == nil && len(g.entries) == 0)
 	})
 }
-
-func (w *WAL) groupIDsLocked() []uint64 { return slices.Sorted(maps.Keys(w.mu.groups)) }
 
 // Err returns why the log is no longer writable, or nil.
 func (w *WAL) Err() error {
@@ -262,7 +254,7 @@ func (w *WAL) SyncSoon() {
 	w.mu.Lock()
 	w.mu.syncFirst = w.opts.PageCache
 	w.mu.Unlock()
-	signal(w.tidy)
+	wait.Signal(w.tidy)
 }
 
 // Pins returns the pin of each group that has entries, oldest segment first.
@@ -283,22 +275,9 @@ func (w *WAL) Pins() []Pin {
 		pins = append(pins, pin)
 	}
 	slices.SortFunc(pins, func(a, b Pin) int {
-		if a.Segment != b.Segment {
-			return compare(a.Segment, b.Segment)
-		}
-		return compare(a.Group, b.Group)
+		return cmp.Or(cmp.Compare(a.Segment, b.Segment), cmp.Compare(a.Group, b.Group))
 	})
 	return pins
-}
-
-func compare(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // Stats returns the counters.
@@ -334,9 +313,7 @@ func (w *WAL) Close() error {
 
 	var limit <-chan time.Time
 	if w.opts.WriteTimeout > 0 {
-		timer := time.NewTimer(2 * w.opts.WriteTimeout)
-		defer timer.Stop()
-		limit = timer.C
+		limit = time.After(2 * w.opts.WriteTimeout)
 	}
 	for _, ended := range []chan struct{}{w.written, w.tidied} {
 		select {
@@ -384,11 +361,4 @@ func (w *WAL) failLocked(err error) {
 		r.answer(err)
 	}
 	w.mu.inflight, w.mu.queue = nil, nil
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -3,12 +3,14 @@ package wal
 // The writer goroutine: gathers requests, writes and syncs a drain.
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"slices"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/offsets/assert"
 	"nyala/store/vfs"
 )
@@ -60,7 +62,7 @@ func (w *WAL) do(r *request) error {
 	if err != nil {
 		return err
 	}
-	signal(w.wake)
+	wait.Signal(w.wake)
 	return <-r.done
 }
 
@@ -331,7 +333,7 @@ func (w *WAL) store() (int64, error) {
 	w.writer.sequence++
 	w.writer.wrote, w.writer.starved, w.writer.header, w.writer.created = true, false, nil, false
 	if prefix != nil {
-		signal(w.tidy) // not earlier: preallocation would compete with this write
+		wait.Signal(w.tidy) // not earlier: preallocation would compete with this write
 	}
 	return want, nil
 }
@@ -404,7 +406,7 @@ func (w *WAL) begin() error {
 		live = append(live, old)
 		h.live = append(h.live, liveSegment{old.number, old.end, old.last})
 	}
-	w.moveStatesLocked(live)
+	w.moveStatesLocked()
 	seg.end = h.size()
 	w.mu.segments = append(live, seg)
 	w.noteUsageLocked()
@@ -415,14 +417,14 @@ func (w *WAL) begin() error {
 
 // moveStatesLocked rewrites the states in segments that have no other live records, so that those
 // segments can be freed.
-func (w *WAL) moveStatesLocked(live []*segment) {
+func (w *WAL) moveStatesLocked() {
 	var move []*GroupLog
 	for _, g := range w.mu.groups {
 		if g.state != nil && g.state.refs == g.state.states {
 			move = append(move, g)
 		}
 	}
-	slices.SortFunc(move, func(a, b *GroupLog) int { return compare(a.id, b.id) })
+	slices.SortFunc(move, func(a, b *GroupLog) int { return cmp.Compare(a.id, b.id) })
 	for _, g := range move {
 		w.markLocked(g)
 	}
@@ -478,7 +480,7 @@ func (w *WAL) finish(bytes int64) {
 			w.mu.freed = append(w.mu.freed, w.writer.quarantine...)
 			w.writer.quarantine = nil
 			w.mu.syncFirst = w.opts.PageCache
-			defer signal(w.tidy)
+			defer wait.Signal(w.tidy)
 		}
 	}
 	for i := range d.steps {
