@@ -5,6 +5,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -67,7 +68,7 @@ func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map
 // ctx is cancelled when the group revokes the partitions.
 func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	<-s.clientSet
-	ids, err := s.topicIDs(ctx, committed)
+	ids, err := s.topicIDs(ctx, slices.Collect(maps.Keys(committed))...)
 	if err != nil {
 		s.connector.setReason(err.Error())
 		return nil, err
@@ -158,11 +159,8 @@ func (s *session) noteIgnoredCommits(candidates []candidate, found []int64) {
 	} else if by.Name == s.options.Cluster.Name {
 		whose = "a previous incarnation of this cluster"
 	}
-	if n := len(which); n > noticesShown {
-		which = append(which[:noticesShown:noticesShown], fmt.Sprintf("and %d more", n-noticesShown))
-	}
 	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and this cluster does not have the rows: reading starts at `start_from`: %s",
-		s.options.Group, whose, by.ID, strings.Join(which, ", "))
+		s.options.Group, whose, by.ID, abridged(which, ", "))
 	s.connector.noticeUntil(subject{what: "ignoring commits of another cluster"}, notice{text, time.Now().Add(ignoredShown)})
 }
 
@@ -178,9 +176,7 @@ const listEndsTimeout = 3 * time.Second
 func (s *session) listEnds(ctx context.Context, candidates []candidate) kadm.ListedOffsets {
 	var topics []string
 	for _, c := range candidates {
-		if !slices.Contains(topics, c.topic) {
-			topics = append(topics, c.topic)
-		}
+		topics = including(topics, c.topic)
 	}
 	ctx, cancel := context.WithTimeout(ctx, listEndsTimeout)
 	defer cancel()
@@ -223,17 +219,11 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 }
 
 // topicIDs requests the current ids of topics. An owner is bound to the id that it started with.
-func (s *session) topicIDs(ctx context.Context, topics map[string]map[int32]kgo.Offset) (map[string]offsets.TopicID, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	for topic := range topics {
-		t := kmsg.NewMetadataRequestTopic()
-		t.Topic = kmsg.StringPtr(topic)
-		req.Topics = append(req.Topics, t)
-	}
-	if len(req.Topics) == 0 {
+func (s *session) topicIDs(ctx context.Context, topics ...string) (map[string]offsets.TopicID, error) {
+	if len(topics) == 0 {
 		return nil, nil
 	}
-	resp, err := req.RequestWith(ctx, s.client)
+	resp, err := metadataRequest(topics).RequestWith(ctx, s.client)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: topic ids: %w", err)
 	}
@@ -247,7 +237,7 @@ func (s *session) topicIDs(ctx context.Context, topics map[string]map[int32]kgo.
 		}
 		ids[*t.Topic] = t.TopicID
 	}
-	for topic := range topics {
+	for _, topic := range topics {
 		if _, ok := ids[topic]; !ok {
 			return nil, fmt.Errorf("ingest: topic %s: missing from the broker's response", topic)
 		}

@@ -5,6 +5,8 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -54,11 +56,7 @@ func (s *session) checkpointer() {
 func (s *session) all() []*owner {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	owners := make([]*owner, 0, len(s.mu.owners))
-	for _, o := range s.mu.owners {
-		owners = append(owners, o)
-	}
-	return owners
+	return slices.Collect(maps.Values(s.mu.owners))
 }
 
 // assigned returns the number of assigned partitions.
@@ -191,10 +189,7 @@ func (s *session) finish(ctx context.Context) {
 		cancel()
 	}
 	s.mu.Lock()
-	places := make([]topicPartition, 0, len(s.mu.owners))
-	for p := range s.mu.owners {
-		places = append(places, p)
-	}
+	places := slices.Collect(maps.Keys(s.mu.owners))
 	s.mu.Unlock()
 	s.drainAndForget(ctx, places, true)
 }

@@ -87,10 +87,7 @@ func (c *Connector) Life() uint32 { return c.options.Life }
 // Restart replaces the client with a new one, which joins the group and starts at the checkpoints.
 // This also restarts failed partitions. It does not block.
 func (c *Connector) Restart() {
-	select {
-	case c.restart <- struct{}{}:
-	default:
-	}
+	wait.Signal(c.restart)
 }
 
 // Pause stops fetching; the partitions stay assigned.
@@ -129,11 +126,7 @@ func (c *Connector) isPaused() bool {
 // supervise runs one session at a time until Close.
 func (c *Connector) supervise() {
 	defer close(c.done)
-	for {
-		again := c.runSession()
-		if !again {
-			return
-		}
+	for c.runSession() {
 		wait.Sleep(c.ctx, c.options.RestartDelay)
 	}
 }
@@ -250,10 +243,15 @@ func (c *Connector) reasonLocked() string {
 		}
 	}
 	slices.Sort(all)
-	if len(all) > noticesShown {
-		all = append(all[:noticesShown:noticesShown], fmt.Sprintf("and %d more", len(all)-noticesShown))
+	return abridged(all, "; ")
+}
+
+// abridged joins the first noticesShown items, and counts the others.
+func abridged(items []string, separator string) string {
+	if n := len(items); n > noticesShown {
+		items = append(items[:noticesShown:noticesShown], fmt.Sprintf("and %d more", n-noticesShown))
 	}
-	return strings.Join(all, "; ")
+	return strings.Join(items, separator)
 }
 
 // noticesShown bounds the notices in a reason: a topic may have hundreds of partitions.

@@ -60,9 +60,7 @@ func (f *fetchSize) OnFetchBatchRead(meta kgo.BrokerMetadata, _ string, _ int32,
 	if m.CompressionType != 0 { // the decompression buffer may be larger than its content
 		f.mu.memory += max(0, int64(decompressBufferSize(m.CompressedBytes)-m.UncompressedBytes))
 	}
-	if len(f.mu.brokers) == 0 || !f.mu.brokers[meta.NodeID] {
-		f.mu.brokers[meta.NodeID] = true
-	}
+	f.mu.brokers[meta.NodeID] = true
 }
 
 // adjust is called after each poll. It returns the sizes for the next fetches, and whether they

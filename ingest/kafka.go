@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
@@ -151,4 +153,21 @@ func (l clientLogger) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	if level <= kgo.LogLevelWarn {
 		l.logger.Warn("kafka client", append([]any{"message", msg}, keyvals...)...)
 	}
+}
+
+// metadataRequest asks for the metadata of topics, or of all topics if there are none.
+func metadataRequest(topics []string) *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, topic := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	return req
+}
+
+// including appends topic unless the list has it.
+func including(topics []string, topic string) []string {
+	if slices.Contains(topics, topic) {
+		return topics
+	}
+	return append(topics, topic)
 }

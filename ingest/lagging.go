@@ -68,10 +68,7 @@ func (w *laggingPartitions) fetchesBringNothing(ctx context.Context) bool {
 		}
 		w.idleAt[o] = at
 		if last, known := before[o]; known && last == at {
-			still = append(still, o)
-			if !slices.Contains(topics, o.topic) {
-				topics = append(topics, o.topic)
-			}
+			still, topics = append(still, o), including(topics, o.topic)
 		}
 	}
 	if len(still) == 0 {
@@ -134,9 +131,7 @@ func (w *laggingPartitions) refreshRetention(ctx context.Context, owners []*owne
 	}
 	var topics []string
 	for _, o := range owners {
-		if !slices.Contains(topics, o.topic) {
-			topics = append(topics, o.topic)
-		}
+		topics = including(topics, o.topic)
 	}
 	if len(topics) == 0 {
 		return
@@ -148,7 +143,7 @@ func (w *laggingPartitions) refreshRetention(ctx context.Context, owners []*owne
 	}
 	w.askedRetention, w.deletesKept = time.Now(), map[string]keeps{}
 	for _, t := range all {
-		if value := configOf(t, "cleanup.policy"); t.Err == nil && strings.Contains(value, "compact") {
+		if t.Err == nil && isCompacted(t) {
 			ms, _ := strconv.ParseInt(configOf(t, "delete.retention.ms"), 10, 64)
 			w.deletesKept[t.Name] = keeps(min(ms, int64(maxKept/time.Millisecond))) * keeps(time.Millisecond)
 		}
@@ -165,4 +160,8 @@ func configOf(t kadm.ResourceConfig, key string) string {
 		}
 	}
 	return ""
+}
+
+func isCompacted(t kadm.ResourceConfig) bool {
+	return strings.Contains(configOf(t, "cleanup.policy"), "compact")
 }

@@ -192,9 +192,9 @@ var connectStages = map[string]string{"decode": "VALUE_CONVERTER", "route": "TAS
 func (o *owner) deadLetterRecord(topic string, r *kgo.Record, why *rejection) *kgo.Record {
 	out := &kgo.Record{Topic: topic, Timestamp: r.Timestamp}
 	if kafkaBytes(r) <= deadLetterBytesMax {
-		out.Key, out.Value = clone(r.Key), clone(r.Value)
+		out.Key, out.Value = slices.Clone(r.Key), slices.Clone(r.Value)
 		for _, h := range r.Headers {
-			out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: clone(h.Value)})
+			out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: slices.Clone(h.Value)})
 		}
 	} else {
 		out.Headers = append(out.Headers, leftOut(kafkaBytes(r)))
@@ -242,11 +242,4 @@ const stampHeader = "nyala.timestamp.ms"
 func stampedNow(r *kgo.Record, now time.Time) *kgo.Record {
 	own := kgo.RecordHeader{Key: stampHeader, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)}
 	return &kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Timestamp: now, Headers: append(slices.Clip(r.Headers), own)}
-}
-
-func clone(b []byte) []byte {
-	if b == nil {
-		return nil
-	}
-	return append([]byte{}, b...)
 }

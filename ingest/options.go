@@ -3,6 +3,7 @@ package ingest
 // A connector's options, and the interfaces that the node provides.
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -192,12 +193,8 @@ var ErrRangeDropped = fmt.Errorf("its range was dropped: %w", ErrRangeRefused)
 var ErrTabletGone = errors.New("tablet gone")
 
 func (o Options) withDefaults() Options {
-	if o.Group == "" {
-		o.Group = "nyala-" + o.Name
-	}
-	if o.Kafka.ClientID == "" {
-		o.Kafka.ClientID = "nyala"
-	}
+	setDefault(&o.Group, "nyala-"+o.Name)
+	setDefault(&o.Kafka.ClientID, "nyala")
 	if o.Checkpoint == nil {
 		o.Checkpoint = func(offsets.Source) (int64, bool) { return 0, false }
 	}
@@ -209,12 +206,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.TableConnectors == nil {
 		o.TableConnectors = func(context.Context) (int, error) { return 1, nil }
-	}
-	if o.HasRead == nil {
-		o.HasRead = func(_ context.Context, _ string, id offsets.TopicID) (bool, error) {
-			_, ok := o.Checkpoint(offsets.Source{Connector: o.Name, Topic: id})
-			return ok, nil
-		}
 	}
 	if o.NoteTopic == nil {
 		o.NoteTopic = func(context.Context, string) error { return nil }
@@ -234,9 +225,7 @@ func (o Options) withDefaults() Options {
 	if o.Freshness == nil {
 		o.Freshness = func(float64, int) {}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	setDefault(&o.Logger, slog.Default())
 	o.Instance = o.Cluster.instance(o.Instance)
 	o.Logger = o.Logger.With("connector", o.Name)
 	setDefault(&o.SessionBytes, 64<<20)
@@ -251,12 +240,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-func setDefault[T comparable](p *T, v T) {
-	var zero T
-	if *p == zero {
-		*p = v
-	}
-}
+func setDefault[T comparable](p *T, v T) { *p = cmp.Or(*p, v) }
 
 // validate returns all errors at once.
 func (o *Options) validate() error {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/internal/wait"
 	"nyala/offsets"
@@ -54,7 +53,7 @@ func (s *session) rewritten(o *owner, why string) {
 // recreated returns a reason if o's topic was deleted or has a new id. It returns "" if the topic
 // is unchanged or no broker responds.
 func (s *session) recreated(o *owner) string {
-	ids, err := s.topicIDs(s.ctx, map[string]map[int32]kgo.Offset{o.topic: nil})
+	ids, err := s.topicIDs(s.ctx, o.topic)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return o.topicGone()

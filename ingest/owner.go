@@ -139,10 +139,7 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 		}
 		o.mu.nextFromKafka = it.records[n-1].Offset + 1
 	}
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(o.wake)
 	limit := o.session.options.PartitionBytes
 	if o.mu.queued > limit && !o.mu.paused && !o.mu.speed.within(now, o.session.connector.fetchWait()) {
 		o.mu.paused, o.mu.resumeAt = true, limit/2

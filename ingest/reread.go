@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/internal/wait"
 	"nyala/offsets"
@@ -65,7 +64,6 @@ type Rereader struct {
 	positions  map[topicPartition]int // index of each partition in sources
 	next       []int64                // per source: next offset
 	unfinished int                    // sources that have not reached their end
-	assign     map[string]map[int32]kgo.Offset
 }
 
 // lookupTimeout bounds the requests for topics and their start and end offsets.
@@ -185,12 +183,9 @@ func (r *Rereader) findPolicies(ctx context.Context, admin *kadm.Client, topics 
 		return
 	}
 	for _, t := range all {
-		for _, c := range t.Configs {
-			if c.Key != "cleanup.policy" || !strings.Contains(c.MaybeValue(), "compact") {
-				continue
-			}
-			for i := range r.sources {
-				r.sources[i].Compacted = r.sources[i].Compacted || r.sources[i].Topic == t.Name
+		for i := range r.sources {
+			if r.sources[i].Topic == t.Name && isCompacted(t) {
+				r.sources[i].Compacted = true
 			}
 		}
 	}
@@ -201,7 +196,7 @@ var errEndsEarly = errors.New("records were lost at its end (unclean leader elec
 
 // begin compares the wanted offsets with those that Kafka has.
 func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
-	assign := map[string]map[int32]kgo.Offset{}
+	clear(r.positions)
 	r.next, r.unfinished = make([]int64, len(r.sources)), 0
 	for i := range r.sources {
 		s := &r.sources[i]
@@ -224,24 +219,13 @@ func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 		r.next[i] = s.Found.First
 		r.positions[topicPartition{s.Topic, s.Source.Partition}] = i
 		r.unfinished++
-		if assign[s.Topic] == nil {
-			assign[s.Topic] = map[int32]kgo.Offset{}
-		}
-		assign[s.Topic][s.Source.Partition] = kgo.NewOffset().At(s.Found.First)
 	}
-	r.assign = assign
 	return nil
 }
 
 // topicNames returns the names of the connector's topics, by id.
 func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range r.options.Connector.Topics {
-		t := kmsg.NewMetadataRequestTopic()
-		t.Topic = kmsg.StringPtr(name)
-		req.Topics = append(req.Topics, t)
-	}
-	resp, err := req.RequestWith(ctx, r.client)
+	resp, err := metadataRequest(r.options.Connector.Topics).RequestWith(ctx, r.client)
 	if err != nil {
 		return nil, err
 	}
@@ -294,7 +278,7 @@ func (t *connectTrouble) last() error {
 // argument of visit is valid until visit returns. Run stops if visit returns an error.
 func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 	if r.unfinished > 0 {
-		r.client.AddConsumePartitions(r.assign)
+		r.consume()
 	}
 	moved, waits := time.Now(), false
 	for r.unfinished > 0 {
@@ -344,6 +328,12 @@ func (r *Rereader) waitLonger() error {
 	}
 	r.client.Close()
 	r.client = client
+	r.consume()
+	return nil
+}
+
+// consume has the client fetch each unfinished partition from its next offset.
+func (r *Rereader) consume() {
 	left := map[string]map[int32]kgo.Offset{}
 	for at, i := range r.positions {
 		if r.next[i] >= r.sources[i].Wanted.Next {
@@ -354,8 +344,7 @@ func (r *Rereader) waitLonger() error {
 		}
 		left[at.topic][at.partition] = kgo.NewOffset().At(r.next[i])
 	}
-	client.AddConsumePartitions(left)
-	return nil
+	r.client.AddConsumePartitions(left)
 }
 
 // stuck returns an error that names a stalled source.
@@ -396,7 +385,7 @@ func (r *Rereader) fetched(ctx context.Context, t *kgo.FetchTopic, p *kgo.FetchP
 	}
 	var large *kgo.ErrDecompressTooLarge
 	if errors.As(p.Err, &large) && r.next[i] < s.Wanted.Next {
-		return n, r.skip(i, large, visit)
+		return n, r.skip(&Reread{Source: i, TooLarge: true}, large.NextOffset, visit)
 	}
 	if kerr.IsRetriable(p.Err) || errors.Is(p.Err, context.DeadlineExceeded) {
 		return n, nil
@@ -412,22 +401,17 @@ func (r *Rereader) moveTo(i int, next int64) {
 	}
 }
 
-// skip skips a batch that is too large to read, as ingestion does.
-func (r *Rereader) skip(i int, large *kgo.ErrDecompressTooLarge, visit func(*Reread) error) error {
-	s := &r.sources[i]
-	span := offsets.Range{First: r.next[i], Next: min(large.NextOffset, s.Wanted.Next)}
-	if err := visit(&Reread{Source: i, Span: span, TooLarge: true}); err != nil {
+// skip reports that the offsets of a source below next cannot be read, and continues at next.
+func (r *Rereader) skip(lost *Reread, next int64, visit func(*Reread) error) error {
+	i, s := lost.Source, &r.sources[lost.Source]
+	end := min(next, s.Wanted.Next)
+	lost.Span = offsets.Range{First: r.next[i], Next: end}
+	if err := visit(lost); err != nil {
 		return err
 	}
-	r.seek(i, large.NextOffset)
-	r.moveTo(i, span.Next)
-	return nil
-}
-
-// seek sets the offset from which the client fetches a source.
-func (r *Rereader) seek(i int, next int64) {
-	s := &r.sources[i]
 	r.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{s.Topic: {s.Source.Partition: {Epoch: -1, Offset: next}}})
+	r.moveTo(i, end)
+	return nil
 }
 
 // skipDeleted continues at the current start of the log, because retention has deleted the next
@@ -448,11 +432,5 @@ func (r *Rereader) skipDeleted(ctx context.Context, i int, visit func(*Reread) e
 		// This can happen with tiered storage. Run retries until it times out.
 		return nil
 	}
-	lost := offsets.Range{First: r.next[i], Next: min(first.Offset, s.Wanted.Next)}
-	if err := visit(&Reread{Source: i, Span: lost, Gone: true}); err != nil {
-		return err
-	}
-	r.seek(i, first.Offset)
-	r.moveTo(i, lost.Next)
-	return nil
+	return r.skip(&Reread{Source: i, Gone: true}, first.Offset, visit)
 }

@@ -76,9 +76,7 @@ func (s *Sample) describe(ctx context.Context, admin *kadm.Client) ([]offsets.Ra
 		spans = append(spans, offsets.Range{First: starts[s.Topic][p].Offset, Next: ends[s.Topic][p].Offset})
 	}
 	if all, err := admin.DescribeTopicConfigs(ctx, s.Topic); err == nil && len(all) == 1 {
-		s.Compacted = slices.ContainsFunc(all[0].Configs, func(c kadm.Config) bool {
-			return c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "compact")
-		})
+		s.Compacted = isCompacted(all[0])
 	}
 	return spans, nil
 }

@@ -103,9 +103,7 @@ func NewSender(o SenderOptions) *Sender {
 	setDefault(&o.EntryRows, 16384)
 	setDefault(&o.EntryBytes, 512<<10) // entries of 2 MiB were no faster
 	setDefault(&o.EntryRate, entriesPerProcessor*runtime.GOMAXPROCS(0))
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	setDefault(&o.Logger, slog.Default())
 	s := &Sender{options: o, limiter: newEntryLimiter(o.EntryRate)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.queues = map[uint64]*tabletQueue{}
@@ -151,21 +149,19 @@ func (s *Sender) send(tablet uint64, p piece) {
 	q.mu.Lock()
 	q.mu.pieces = append(q.mu.pieces, p)
 	if q.mu.queued.add(p); !q.mu.queued.small() {
-		q.fillLocked()
+		wait.Signal(q.filled)
 	}
 	start := !q.mu.running
 	q.mu.running = true
 	q.mu.Unlock()
 	if start {
-		s.wg.Add(1)
-		go q.run()
+		s.wg.Go(q.run)
 	}
 	s.mu.Unlock()
 }
 
 // run sends until the queue is empty. Sender.Close waits for it.
 func (q *tabletQueue) run() {
-	defer q.sender.wg.Done()
 	for q.more() {
 		q.sender.limiter.wait(q.sender.ctx)
 		pieces, began := q.take(), time.Now()
@@ -174,13 +170,6 @@ func (q *tabletQueue) run() {
 		if small {
 			rest(q.sender.ctx, time.Since(began), q.filled)
 		}
-	}
-}
-
-func (q *tabletQueue) fillLocked() {
-	select {
-	case q.filled <- struct{}{}:
-	default:
 	}
 }
 
@@ -215,7 +204,7 @@ func (q *tabletQueue) take() []piece {
 	out := append([]piece(nil), q.mu.pieces[:n]...)
 	q.mu.pieces, q.mu.queued = slices.Delete(q.mu.pieces, 0, n), load{}
 	if len(q.mu.pieces) > 0 { // they did not fit, so resting would only let the queue grow
-		q.fillLocked()
+		wait.Signal(q.filled)
 	} else if len(q.filled) > 0 {
 		<-q.filled
 	}

@@ -94,10 +94,7 @@ func newSession(c *Connector) (*session, error) {
 
 // memoryFreed wakes the poll loop if it is waiting for memory.
 func (s *session) memoryFreed() {
-	select {
-	case s.freed <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.freed)
 }
 
 // command queues c for the poll loop and wakes it.
@@ -119,11 +116,7 @@ func (s *session) spawn(f func()) bool {
 	if s.mu.closed {
 		return false
 	}
-	s.wg.Add(1)
-	go func() {
-		defer s.wg.Done()
-		f()
-	}()
+	s.wg.Go(f)
 	return true
 }
 
@@ -363,11 +356,7 @@ func (s *session) adopt(at topicPartition, o *owner) {
 		return
 	}
 	s.mu.owners[at] = o
-	s.wg.Add(1)
-	go func() {
-		defer s.wg.Done()
-		o.run()
-	}()
+	s.wg.Go(o.run)
 }
 
 // restart replaces a rejected owner with one that starts at the checkpoint.

@@ -159,5 +159,9 @@ func (s *session) hasRead(ctx context.Context, topic string, id offsets.TopicID)
 	if slices.ContainsFunc(s.all(), func(o *owner) bool { return o.source.Topic == id }) {
 		return true, nil
 	}
-	return s.options.HasRead(ctx, topic, id)
+	if s.options.HasRead != nil {
+		return s.options.HasRead(ctx, topic, id)
+	}
+	_, ok := s.options.Checkpoint(offsets.Source{Connector: s.options.Name, Topic: id})
+	return ok, nil
 }

@@ -3,6 +3,7 @@ package ingest
 // Surveys: periodic checks of a connector's topics and group, which find unread partitions.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,10 +152,7 @@ func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assi
 	})
 	v.unread = still
 	slices.SortFunc(out.Unread, func(a, b UnreadPartition) int {
-		if c := strings.Compare(a.Topic, b.Topic); c != 0 {
-			return c
-		}
-		return int(a.Partition - b.Partition)
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 }
 
@@ -314,20 +312,14 @@ func (v *surveyor) assignIdle(found *Survey) {
 // owned. Fetches return those of the others.
 func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.TopicDetails) error {
 	var names []string
-	add := func(topic string) {
-		if !slices.Contains(names, topic) {
-			names = append(names, topic)
-		}
-	}
 	for _, p := range out.Unread {
-		add(p.Topic)
+		names = including(names, p.Topic)
 	}
 	var still []*owner
 	paused := v.connector.isPaused() || v.connector.options.DiskFull() != ""
 	for _, o := range v.all() {
 		if _, ok := topics[o.topic]; ok && !o.endIsFetched(paused) {
-			still = append(still, o)
-			add(o.topic)
+			still, names = append(still, o), including(names, o.topic)
 		}
 	}
 	if len(names) == 0 {

@@ -39,7 +39,8 @@ func (w *TableWriter) WriteRows(ctx context.Context, table string, rows *batch.B
 			return err
 		}
 		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
-			return w.send(ctx, s.tablet, c, s.rows, nil)
+			_, err := w.answerOf(ctx, s.tablet, c, s.rows, nil)
+			return err
 		})
 	})
 }
@@ -82,14 +83,8 @@ func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Co
 	return context.Cause(ctx)
 }
 
-// send writes one entry until it is applied. It calls origin for every row in the entry's order.
-// origin is nil for rows without origin.
-func (w *TableWriter) send(ctx context.Context, tablet uint64, c *chunk, rows []uint32, origin func(*batch.Write, uint32)) error {
-	_, err := w.answerOf(ctx, tablet, c, rows, origin)
-	return err
-}
-
-// answerOf is like send, and also returns the tablet's answer.
+// answerOf writes one entry until it is applied, and returns the response. It calls origin for
+// every row in the entry's order. origin is nil for rows without origin.
 func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, rows []uint32, origin func(*batch.Write, uint32)) (answer Answer, err error) {
 	entry := c.entry(rows, origin)
 	err = retry(ctx, func() (err error) {

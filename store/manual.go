@@ -145,7 +145,9 @@ func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
 			return ctx.Err()
 		}
 		if time.Since(begin) > manualCapacityTimeout {
-			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space, and memory beyond that for new rows: retry when both are available", t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).Bytes>>20)
+			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space, "+
+				"and memory beyond that for new rows: retry when both are available",
+				t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).Bytes>>20)
 		}
 	}
 	return nil
