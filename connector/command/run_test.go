@@ -123,7 +123,7 @@ func damage(t *testing.T, data string) {
 			if err := os.RemoveAll(filepath.Join(data, "wal")); err != nil {
 				t.Fatal(err)
 			}
-			nyala(nil, "check", data).want(t, exitFailed, "the log is gone", "is damaged (1 problem)")
+			nyala(nil, "check", data).want(t, exitFailed, "the log is missing", "is damaged (1 problem)")
 			return
 		}
 	}
