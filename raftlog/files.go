@@ -148,7 +148,7 @@ func (l *Log) sendFile(conn net.Conn, h hello) error {
 	d := &decoder{b: m.meta}
 	group, off, name := GroupID(d.u64()), int64(d.u64()), d.string()
 	if err := d.finish(); err != nil || m.kind != kindFetch {
-		return fmt.Errorf("raftlog: file request of kind %d: %w", m.kind, err)
+		return errors.Join(fmt.Errorf("raftlog: invalid file request of kind %d", m.kind), err)
 	}
 	select {
 	case l.sending <- struct{}{}:

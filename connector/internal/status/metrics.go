@@ -73,8 +73,13 @@ func (m *Metrics) ObserveSync(took time.Duration, _ int64) { m.fsync.Observe(too
 // collector reads the node's state at scrape time.
 type collector struct{ node *Local }
 
+// descriptions lists what describe has returned, which is all that the collector emits.
+var descriptions []*prometheus.Desc
+
 func describe(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("nyala_"+name, help, labels, nil)
+	d := prometheus.NewDesc("nyala_"+name, help, labels, nil)
+	descriptions = append(descriptions, d)
+	return d
 }
 
 var (
@@ -103,8 +108,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descExportLag, descRecords, descBytes, descRows, descLag, descLagSeconds, descPaused, descDeadLetters,
-		descLate, descRefilled, descRowSets, descHeight, descDeadBytes, descWrittenAgain, descGaps, descLeaders, descMemoryUsed, descMemoryLimit, descDiskFree, descDiskTotal, descTablets, descUnder, descMoving, descWALBytes, descWALPinned} {
+	for _, d := range descriptions {
 		ch <- d
 	}
 }
