@@ -59,7 +59,8 @@ func (r *reader) readShares(s *section, known tables, all []*node) (list []*conn
 		c.Name, c.ConsumerGroup = c.Name+"."+h.table, c.ConsumerGroup+"."+h.table
 		c.Topics, c.TopicsRegex = h.topics, h.pattern
 		if n := max(len(c.Name), len(c.ConsumerGroup)); n > maxNameLength {
-			c.fault(c.name.at, c.label, problem{fmt.Sprintf("for table %s, its name or group has %d characters, want at most %d", h.table, n, maxNameLength),
+			c.fault(c.name.at, c.label, problem{fmt.Sprintf("for table %s, its name or group has %d characters, want at most %d",
+				h.table, n, maxNameLength),
 				"use a separate connector for that topic"})
 		}
 		list = append(list, c)
@@ -76,7 +77,8 @@ func (c *connectorSettings) sharesOfTopics(known tables) (shares []share) {
 		case known.byName[table] != nil:
 			shares = append(shares, share{table: table, topics: []string{topic}})
 		case known.whole:
-			c.fault(c.node("topics").at, c.object("topics"), problem{fmt.Sprintf("there is no table %s for topic %s", table, topic), inferHint(topic)})
+			c.fault(c.node("topics").at, c.object("topics"), problem{fmt.Sprintf("there is no table %s for topic %s", table, topic),
+				inferHint(topic)})
 		}
 	}
 	return shares
@@ -95,7 +97,8 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares [
 			continue
 		}
 		if n := strings.Count(table, "_"); n > separatorsMax {
-			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d underscores in its name, want at most %d to find its topic", table, n, separatorsMax),
+			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d underscores in its name, want at most %d to find its topic",
+				table, n, separatorsMax),
 				"list the topics, or use a separate connector for that table"})
 			continue
 		}
@@ -167,7 +170,8 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 		}
 	}
 	return func(topic string) string {
-		if !watched.MatchString(topic) || listed[topic] || slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(topic) }) {
+		if !watched.MatchString(topic) || listed[topic] ||
+			slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(topic) }) {
 			return ""
 		}
 		table := TableOfTopic(topic)

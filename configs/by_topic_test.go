@@ -17,7 +17,8 @@ func parseByTopic(connector string) (*Config, error) {
 
 func TestTableByTopic(t *testing.T) {
 	for connector, want := range map[string]string{
-		`table: "{topic}", topics: [shop.orders, 1st]`:                 "all.shop_orders nyala-all.shop_orders [shop.orders]; all._1st nyala-all._1st [1st]; own",
+		`table: "{topic}", topics: [shop.orders, 1st]`: "all.shop_orders nyala-all.shop_orders [shop.orders]; all._1st " +
+			"nyala-all._1st [1st]; own",
 		`table: "{topic}", consumer_group: g, topics_regex: '^shop\.'`: `all.shop_orders g.shop_orders []^shop\.orders$; all.shop_order_lines g.shop_order_lines []^shop\.order[._]lines$; own`,
 		`table: "{topic}", topics_regex: 'st$'`:                        `[]^(_1st|1st|\.1st)$; own`,
 		`table: "{topic}", topics_regex: 'p_order_l|p\.order\.l'`:      `[]^(shop_order_lines|shop\.order\.lines)$; own`,

@@ -97,7 +97,8 @@ func (r *reader) readNodes(items []*node, cluster *section) (nodes []ClusterNode
 			disks[one.id.value] = values(one.disks)
 		}
 		read = append(read, one)
-		nodes = append(nodes, ClusterNode{ID: one.id.value, Peer: one.peer.value, HTTP: one.http.value, Data: one.data.value, Rack: one.rack.value})
+		nodes = append(nodes, ClusterNode{ID: one.id.value, Peer: one.peer.value, HTTP: one.http.value, Data: one.data.value,
+			Rack: one.rack.value})
 	}
 	r.checkNodes(read)
 	r.checkDisks(read)
@@ -114,7 +115,8 @@ func (r *reader) checkNodes(nodes []nodeSettings) {
 		if n.id.ok {
 			if first, duplicate := ids[n.id.value]; duplicate {
 				r.fault(n.id.at, n.label, problem{
-					fmt.Sprintf("id: %q is already the id of node number %d, on line %d", n.id.value, first+1, nodes[first].id.at.line), ""})
+					fmt.Sprintf("id: %q is already the id of node number %d, on line %d", n.id.value, first+1, nodes[first].id.at.line),
+					""})
 			} else {
 				ids[n.id.value] = i
 			}
@@ -150,7 +152,8 @@ func (r *reader) checkDirectories(first, second nodeSettings) (reported bool) {
 	a, b := filepath.Clean(first.data.value), filepath.Clean(second.data.value)
 	switch {
 	case a == b:
-		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q is already the directory of %s, on the same host", second.data.value, first.label), ""})
+		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q is already the directory of %s, on the same host",
+			second.data.value, first.label), ""})
 	case contains(a, b) || contains(b, a):
 		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q and the directory %q of %s, on the same host, are nested",
 			second.data.value, first.data.value, first.label), ""})
@@ -165,9 +168,11 @@ func (r *reader) checkDisks(nodes []nodeSettings) {
 	for i, n := range nodes {
 		for _, disk := range n.disks {
 			for j, other := range nodes {
-				taken := i != j && filepath.Clean(other.data.value) == disk.value || j < i && slices.Contains(values(other.disks), disk.value)
+				taken := i != j && filepath.Clean(other.data.value) == disk.value ||
+					j < i && slices.Contains(values(other.disks), disk.value)
 				if taken && n.peer.ok && hostOf(n.peer.value) == hostOf(other.peer.value) {
-					r.fault(disk.at, n.label, problem{fmt.Sprintf("disks: %q is already a directory of %s, on the same host", disk.value, other.label), ""})
+					r.fault(disk.at, n.label, problem{fmt.Sprintf("disks: %q is already a directory of %s, on the same host",
+						disk.value, other.label), ""})
 					break
 				}
 			}

@@ -68,10 +68,12 @@ func parseType(v value) (Type, error) {
 		precision, _ := strconv.Atoi(match[1])
 		scale, _ := strconv.Atoi(match[2])
 		if precision < 1 || precision > schema.DecimalDigitsMax {
-			return Type{}, problem{fmt.Sprintf("got a decimal with %s, want 1 to %d", english.Plural(precision, "digit", ""), schema.DecimalDigitsMax), ""}
+			return Type{}, problem{fmt.Sprintf("got a decimal with %s, want 1 to %d", english.Plural(precision, "digit", ""),
+				schema.DecimalDigitsMax), ""}
 		}
 		if scale > precision {
-			return Type{}, problem{fmt.Sprintf("got a decimal with %d of %s after the decimal point", scale, english.Plural(precision, "digit", "")),
+			return Type{}, problem{fmt.Sprintf("got a decimal with %d of %s after the decimal point",
+				scale, english.Plural(precision, "digit", "")),
 				fmt.Sprintf("the scale must not exceed the precision, %d", precision)}
 		}
 		return Type{Kind: schema.Decimal.String(), Precision: precision, Scale: scale}, nil
@@ -212,7 +214,8 @@ func parseDecimalDefault(v value, t schema.Type, want string) (int64, error) {
 	case !floatPattern.MatchString(v.text), strings.ContainsAny(v.text, "eE"):
 		return 0, got(v, "a value of type "+t.String()+" in plain digits")
 	case err != nil:
-		return 0, got(v, fmt.Sprintf("%s: at most %s before the decimal point and %d after it", t, english.Plural(int(t.Precision-t.Scale), "digit", ""), t.Scale))
+		return 0, got(v, fmt.Sprintf("%s: at most %s before the decimal point and %d after it",
+			t, english.Plural(int(t.Precision-t.Scale), "digit", ""), t.Scale))
 	}
 	return n.Int, unquotedNumber(v, want)
 }

@@ -242,7 +242,8 @@ func (c *connectorSettings) timestampOnly(s *section, column string, keys ...str
 	kind := c.table.columns[column].Type
 	for _, key := range keys {
 		if n := s.node(key); n != nil && kind.Kind != "" && kind.kind() != schema.Timestamp {
-			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, but only a timestamp has a %s", column, kind, key), "remove it"})
+			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, but only a timestamp has a %s", column, kind, key),
+				"remove it"})
 		}
 	}
 }
@@ -276,7 +277,8 @@ func (c *connectorSettings) readAdd() {
 			}
 		}
 		if slices.ContainsFunc(c.Fields, func(f Field) bool { return f.Column == p.name }) {
-			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is already in fields", p.name), "a column can have only one source"})
+			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is already in fields", p.name),
+				"a column can have only one source"})
 		}
 		if ok {
 			c.Add = append(c.Add, add)

@@ -99,7 +99,8 @@ func plainBlanks(line string) string {
 		for end < len(characters) && isBlank(characters[end]) {
 			end++
 		}
-		if quote == 0 && (strings.ContainsRune("\x00:-,[{", before) || end == len(characters) || strings.ContainsRune(":,]}#", characters[end])) {
+		if quote == 0 && (strings.ContainsRune("\x00:-,[{", before) || end == len(characters) ||
+			strings.ContainsRune(":,]}#", characters[end])) {
 			for j := i; j < end; j++ {
 				if characters[j] != '\t' {
 					characters[j] = ' '
@@ -145,7 +146,8 @@ func checkUnquoted(text string) error {
 	}
 	for _, r := range text {
 		if unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' { // these two are part of some scripts and emoji
-			return problem{fmt.Sprintf("got the invisible character U+%04X", r), "retype the value, or put it in double quotes if the character is intended"}
+			return problem{fmt.Sprintf("got the invisible character U+%04X", r),
+				"retype the value, or put it in double quotes if the character is intended"}
 		}
 	}
 	return nil

@@ -101,8 +101,9 @@ func TestNoBreakSpaces(t *testing.T) {
 // TestOtherPaths checks that paths in other notations are rejected, with a hint in our notation.
 func TestOtherPaths(t *testing.T) {
 	for path, want := range map[string]string{
-		"$.user.id": "write user.id", "$['user']['a.b']": `write user.a\.b`, `$["id"]`: "write id", "/user/id": "write user.id", "/a~1b/c.d": `write a/b.c\.d`,
-		".user.id": "write user.id", "user[0].id": "array", "items[*]": "array", "a.*.b": "array", "$.a[2]": "array",
+		"$.user.id": "write user.id", "$['user']['a.b']": `write user.a\.b`, `$["id"]`: "write id", "/user/id": "write user.id",
+		"/a~1b/c.d": `write a/b.c\.d`,
+		".user.id":  "write user.id", "user[0].id": "array", "items[*]": "array", "a.*.b": "array", "$.a[2]": "array",
 		"user.id": "", `a\.b`: "", "soap:Body": "", "_id.$oid": "", "a/b": "", "$type": "",
 	} {
 		_, err := parsePath(value{text: path})
@@ -122,7 +123,8 @@ func TestDoubts(t *testing.T) {
 	} {
 		var doubts []Fault
 		file := strings.Replace(savedFile, from, to, 1)
-		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { doubts = append(doubts, f) })); faults != nil || len(doubts) != 1 || doubts[0].Line == 0 {
+		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { doubts = append(doubts, f) })); faults != nil ||
+			len(doubts) != 1 || doubts[0].Line == 0 {
 			t.Errorf("%s: got errors %v and warnings %v, want one warning with its position", to, faults, doubts)
 		}
 	}
@@ -142,7 +144,8 @@ func TestDataFolder(t *testing.T) {
 	t.Chdir(t.TempDir())
 	env := world{env: map[string]string{"HOME": "/home/ann", "DATA": "/srv/"}}.lookup
 	for written, want := range map[string]string{
-		"~/nyala": "/home/ann/nyala", "$HOME/nyala": "/home/ann/nyala", "$DATA/nyala": "/srv/nyala", "data/~": "data/~", "~x/a": "~x/a", "a$HOME": "a$HOME",
+		"~/nyala": "/home/ann/nyala", "$HOME/nyala": "/home/ann/nyala", "$DATA/nyala": "/srv/nyala", "data/~": "data/~", "~x/a": "~x/a",
+		"a$HOME": "a$HOME",
 	} {
 		if got, err := (ClusterNode{Data: written}).DataFolder(env); err != nil || got != want {
 			t.Errorf("%s: got %q and %v, want %q", written, got, err, want)

@@ -88,9 +88,11 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables) (read 
 		case slices.ContainsFunc(read, func(o Export) bool { return o.Location() == e.Location() }):
 			s.fault(to.at, s.object("to"), problem{"another export already writes to " + quote(e.Location()), ""})
 		case folder && e.S3 != S3{}:
-			s.fault(to.at, s.object("to"), problem{"got a directory, but endpoint, region and credentials_file apply only to buckets", "write s3://BUCKET/PREFIX"})
+			s.fault(to.at, s.object("to"), problem{"got a directory, but endpoint, region and credentials_file apply only to buckets",
+				"write s3://BUCKET/PREFIX"})
 		case folder && s.node("node") == nil && len(nodes) > 1:
-			s.doubt(to.at, s.object("to"), problem{"any node may write to this directory, so all nodes must share it", "for a local disk, add node: " + nodes[0]})
+			s.doubt(to.at, s.object("to"), problem{"any node may write to this directory, so all nodes must share it",
+				"for a local disk, add node: " + nodes[0]})
 		}
 		read = append(read, e)
 	}
@@ -157,11 +159,13 @@ func ParseDestination(text string) (string, error) {
 		return text, nil
 	case "s3", "s3a", "s3n":
 	default:
-		return "", fmt.Errorf("got a URL with the scheme %s, want a directory or s3://BUCKET/PREFIX; set an S3 server's address as the endpoint", name)
+		return "", fmt.Errorf(
+			"got a URL with the scheme %s, want a directory or s3://BUCKET/PREFIX; set an S3 server's address as the endpoint", name)
 	}
 	rest := strings.TrimSpace(path.Clean(trimmed[len(scheme):]))
 	if bucket, _, _ := strings.Cut(rest, "/"); !bucketPattern.MatchString(bucket) || slices.Contains(strings.Split(trimmed, "/"), "..") {
-		return "", errors.New("want s3://BUCKET/PREFIX, without a server or keys, and with a bucket of 3 to 63 lowercase letters, digits, dots and dashes")
+		return "", errors.New(
+			"want s3://BUCKET/PREFIX, without a server or keys, and with a bucket of 3 to 63 lowercase letters, digits, dots and dashes")
 	}
 	return "s3://" + rest, nil
 }

@@ -60,7 +60,8 @@ func (c *connectorSettings) checkSchemas() {
 // notOfFormat reports a key that has no meaning for the connector's format.
 func (c *connectorSettings) notOfFormat(key string) {
 	if n := c.node(key); n != nil {
-		c.fault(n.at, c.object(key), problem{fmt.Sprintf("the format %s does not accept %s", c.Format, key), "set another format, or remove it"})
+		c.fault(n.at, c.object(key), problem{fmt.Sprintf("the format %s does not accept %s", c.Format, key),
+			"set another format, or remove it"})
 	}
 }
 

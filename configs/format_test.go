@@ -10,8 +10,10 @@ func fileWithFormat(registry, connector string) string {
 	if registry != "" {
 		registry = "  schema_registry: " + registry + "\n"
 	}
-	return "cluster: {name: c, nodes: [{id: n1, peer: 'a:1', http: 'a:2', data: d}], replicas: 1}\nkafka:\n  brokers: ['k:1']\n" + registry +
-		"tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id]}]\nconnectors:\n  - {name: c, topics: [t], table: t, " + connector + "}\n"
+	return "cluster: {name: c, nodes: [{id: n1, peer: 'a:1', http: 'a:2', data: d}], replicas: 1}\nkafka:\n  brokers: ['k:1']\n" +
+		registry +
+		"tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id]}]\nconnectors:\n  - {name: c, topics: [t], table: t, " +
+		connector + "}\n"
 }
 
 func TestFormatAndRegistryErrors(t *testing.T) {

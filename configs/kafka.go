@@ -77,7 +77,8 @@ func (s *section) readCertificates() *TLS {
 	t := &TLS{CAFile: ca.value, CA: caPEM, CertFile: cert.value, Cert: certPEM, KeyFile: key.value, Key: Secret(keyPEM)}
 	t.ServerName = optional(s, "server_name", "", parseText).value
 	if caPEM != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(caPEM)) {
-		s.fault(ca.at, s.object("ca_file"), problem{fmt.Sprintf("the file %q contains no certificate, want PEM: -----BEGIN CERTIFICATE-----", ca.value), ""})
+		s.fault(ca.at, s.object("ca_file"),
+			problem{fmt.Sprintf("the file %q contains no certificate, want PEM: -----BEGIN CERTIFICATE-----", ca.value), ""})
 	}
 	switch {
 	case cert.given && !key.given:
@@ -104,7 +105,8 @@ func (s *section) readFile(key string) (name setting[string], content string, ok
 		err = problem{fmt.Sprintf("the file %q is empty", name.value), ""}
 	}
 	if err != nil {
-		parseValue(s.reader, value{at: name.at}, s.object(key), func(value) (string, error) { return "", s.hideMistakenName(key, name, err) })
+		parseValue(s.reader, value{at: name.at}, s.object(key),
+			func(value) (string, error) { return "", s.hideMistakenName(key, name, err) })
 		return name, "", false
 	}
 	return name, content, true

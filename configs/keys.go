@@ -66,8 +66,10 @@ type Flag struct {
 func NodeFlags() []Flag {
 	return []Flag{
 		{Name: "memory", Default: formatSize(defaultMemoryBytes), Usage: "memory budget of the process, such as 4GiB"},
-		{Name: "durability", Default: string(defaultDurability), Usage: "fsync, or page_cache, with which a power failure can lose acknowledged rows"},
-		{Name: "disk", Default: fmt.Sprintf("%d%%", defaultDiskPercent), Usage: "disk usage at which reading from Kafka pauses, such as 95%"},
+		{Name: "durability", Default: string(defaultDurability),
+			Usage: "fsync, or page_cache, with which a power failure can lose acknowledged rows"},
+		{Name: "disk", Default: fmt.Sprintf("%d%%", defaultDiskPercent),
+			Usage: "disk usage at which reading from Kafka pauses, such as 95%"},
 	}
 }
 
@@ -83,7 +85,8 @@ func join(section, key string) string {
 func owner(key string) string {
 	name := ""
 	for section, known := range keys {
-		if !slices.Contains(known, key) || section == "exports[]" && slices.Contains([]string{"table", "every", "node"}, key) { // usually intended for another section
+		// usually intended for another section
+		if !slices.Contains(known, key) || section == "exports[]" && slices.Contains([]string{"table", "every", "node"}, key) {
 			continue
 		}
 		if name != "" {

@@ -64,7 +64,8 @@ func readFile(name string) ([]byte, error) {
 // Parse parses a configuration. name is the file's path: errors start with it, and other files are
 // resolved relative to its directory before they are passed to readFile. If env is nil, no variable
 // is set. If readFile is nil, no file exists. The error is of type Faults and lists every error.
-func Parse(name string, data []byte, env func(string) (string, bool), readFile func(string) ([]byte, error), options ...Option) (*Config, error) {
+func Parse(name string, data []byte, env func(string) (string, bool), readFile func(string) ([]byte, error), options ...Option) (*Config,
+	error) {
 	src, text, faults := newSource(name, data)
 	r := newReader(src, env, readFile)
 	for _, option := range options {

@@ -89,7 +89,8 @@ func worldOf(t testing.TB) world {
 		env: map[string]string{"EMPTY": "", "MEMORY": "2GiB", "BROKERS": "a:1, b:2", "PASSWORD": "hunter2", "BUCKETS": "8"},
 		files: map[string]string{
 			"etc/e.avsc": `{"type": "map", "values": "long"}`,
-			"etc/ca.pem": certificate, "etc/client.pem": certificate, "etc/client.key": key, "etc/secret": "hunter2\n", "/run/user": "nyala\r\n",
+			"etc/ca.pem": certificate, "etc/client.pem": certificate, "etc/client.key": key, "etc/secret": "hunter2\n",
+			"/run/user": "nyala\r\n",
 		},
 	}
 }
@@ -100,7 +101,8 @@ func TestWholeFile(t *testing.T) {
 	if faults != nil {
 		t.Fatal(faults)
 	}
-	if c.Kafka.SASL.Password.Reveal() != "hunter2" || c.Kafka.TLS.CA != w.files["etc/ca.pem"] || c.Kafka.TLS.Key.Reveal() != w.files["etc/client.key"] {
+	if c.Kafka.SASL.Password.Reveal() != "hunter2" || c.Kafka.TLS.CA != w.files["etc/ca.pem"] ||
+		c.Kafka.TLS.Key.Reveal() != w.files["etc/client.key"] {
 		t.Errorf("got secrets %q and %q", c.Kafka.SASL.Password.Reveal(), c.Kafka.TLS.CA)
 	}
 	defaults := map[string]any{}
@@ -111,19 +113,22 @@ func TestWholeFile(t *testing.T) {
 	want := map[string]any{
 		"tenant": nil, "event_time": noon.UnixMicro(), "event_id": nil, "user_id": int64(-7), "url": nil, "value": 0.0,
 		"session": [16]byte{0x6f, 0x1c, 0x2d, 0x3e, 0, 0, 0x40, 0, 0x80, 0, 0x01, 0x23, 0x45, 0x67, 0x89, 0xab},
-		"ratio":   float64(float32(0.1)), "price": int64(-1250), "day": int64(-1), "raw": []byte{0, 0xff}, "extra": `{"a": 1}`, "seen": true,
+		"ratio":   float64(float32(0.1)), "price": int64(-1250), "day": int64(-1), "raw": []byte{0, 0xff}, "extra": `{"a": 1}`,
+		"seen":         true,
 		"kafka_offset": nil, "kafka_partition": nil, "trace": nil,
 	}
 	if !reflect.DeepEqual(defaults, want) {
 		t.Errorf("got defaults %v, want %v", defaults, want)
 	}
-	if r := c.Tables[0].Range; *r != (Range{Column: "event_time", Every: (36 * time.Hour).Microseconds(), Past: 400 * microsPerDay, Retain: 60 * microsPerDay, Late: LateDeadLetter}) {
+	if r := c.Tables[0].Range; *r != (Range{Column: "event_time", Every: (36 * time.Hour).Microseconds(), Past: 400 * microsPerDay,
+		Retain: 60 * microsPerDay, Late: LateDeadLetter}) {
 		t.Errorf("got range %+v", r)
 	}
 	wantConnector := Connector{
 		Name: "app-events", Topics: []string{"app-events"}, ConsumerGroup: "mine", Table: "events", Format: FormatJSON, Write: WriteChanges,
-		TimestampUnit: Microseconds, TimeZone: "+05:30", EmptyAsNull: true, StartFrom: StartFrom{At: StartAtTime, Time: noon.Add(500 * time.Millisecond)},
-		OnOffsetOutOfRange: OutOfRangeSkip, OnBadRecord: BadRecordFail, OnUnknownField: UnknownFieldDeadLetter, DeadLetterTopic: "dead",
+		TimestampUnit: Microseconds, TimeZone: "+05:30", EmptyAsNull: true,
+		StartFrom: StartFrom{At: StartAtTime, Time: noon.Add(500 * time.Millisecond)}, OnOffsetOutOfRange: OutOfRangeSkip,
+		OnBadRecord: BadRecordFail, OnUnknownField: UnknownFieldDeadLetter, DeadLetterTopic: "dead",
 		Fields: []Field{
 			{Column: "event_time", Path: "ts", Unit: Nanoseconds, Zone: "Europe/Berlin"}, {Column: "user_id", Path: "user.id"},
 			{Column: "url", Path: `a\.b`}, {Column: "seen", Path: "seen"},
@@ -174,23 +179,27 @@ connectors: [{name: k, topics: [x], table: t}]
 		t.Fatal(faults)
 	}
 	want := &Config{
-		Cluster: Cluster{Name: "c", Replicas: 1, RepairAfter: 5 * time.Minute, RepairRate: 100 << 20, Nodes: []ClusterNode{{ID: "n1", Peer: "localhost:1", HTTP: "localhost:2", Data: "d"}}},
-		Node:    Node{MemoryBytes: 1 << 30, Durability: Fsync, DiskPercent: 90},
-		Kafka:   &Kafka{Brokers: []string{"b:1"}},
+		Cluster: Cluster{Name: "c", Replicas: 1, RepairAfter: 5 * time.Minute, RepairRate: 100 << 20,
+			Nodes: []ClusterNode{{ID: "n1", Peer: "localhost:1", HTTP: "localhost:2", Data: "d"}}},
+		Node:  Node{MemoryBytes: 1 << 30, Durability: Fsync, DiskPercent: 90},
+		Kafka: &Kafka{Brokers: []string{"b:1"}},
 		Tables: []Table{{
-			Name: "t", Columns: []Column{{Name: "a", Type: Type{Kind: "int8"}}, {Name: "d", Type: Type{Kind: "date"}}}, PrimaryKey: []string{"d", "a"},
-			Hash: Hash{Columns: []string{"d", "a"}, Buckets: 1}, Range: &Range{Column: "d", Every: 30, Ahead: 2, Past: 30720 * microsPerDay, Future: 30720 * microsPerDay, Late: LateSkip}, Replicas: 1, History: time.Hour,
+			Name: "t", Columns: []Column{{Name: "a", Type: Type{Kind: "int8"}}, {Name: "d", Type: Type{Kind: "date"}}},
+			PrimaryKey: []string{"d", "a"}, Hash: Hash{Columns: []string{"d", "a"}, Buckets: 1}, Range: &Range{Column: "d", Every: 30,
+				Ahead: 2, Past: 30720 * microsPerDay, Future: 30720 * microsPerDay, Late: LateSkip}, Replicas: 1, History: time.Hour,
 		}},
 		Connectors: []Connector{{
-			Name: "k", Topics: []string{"x"}, ConsumerGroup: "nyala-k", Table: "t", Format: FormatJSON, Write: WriteUpsert, TimestampUnit: Milliseconds,
-			StartFrom: StartFrom{At: StartEarliest}, OnOffsetOutOfRange: OutOfRangeFail, OnBadRecord: BadRecordDeadLetter, OnUnknownField: UnknownFieldIgnore,
+			Name: "k", Topics: []string{"x"}, ConsumerGroup: "nyala-k", Table: "t", Format: FormatJSON, Write: WriteUpsert,
+			TimestampUnit: Milliseconds, StartFrom: StartFrom{At: StartEarliest}, OnOffsetOutOfRange: OutOfRangeFail,
+			OnBadRecord: BadRecordDeadLetter, OnUnknownField: UnknownFieldIgnore,
 		}},
 	}
 	if !reflect.DeepEqual(c, want) {
 		t.Errorf("got\n%s\nwant\n%s", asJSON(t, c), asJSON(t, want))
 	}
 	for every, want := range map[string][2]int64{ // days
-		"1h}": {3650, 42}, "1d}": {3650, 1024}, "1d}, hash: {buckets: 4}": {3650, 400}, "365d}": {373_760, 373_760}, "20000d}": {3_660_000, 3_660_000},
+		"1h}": {3650, 42}, "1d}": {3650, 1024}, "1d}, hash: {buckets: 4}": {3650, 400}, "365d}": {373_760, 373_760},
+		"20000d}": {3_660_000, 3_660_000},
 	} {
 		c, faults := world{}.parse(t, "nyala.yaml", smallest+`
 tables: [{name: t, columns: [{name: a, type: timestamp}], primary_key: [a], range: {column: a, every: `+every+`}]
@@ -199,7 +208,8 @@ tables: [{name: t, columns: [{name: a, type: timestamp}], primary_key: [a], rang
 			t.Fatal(faults)
 		}
 		if r := c.Tables[0].Range; r.Past/microsPerDay != want[0] || r.Future/microsPerDay != want[1] {
-			t.Errorf("every %s: got past %s and future %s, want %d days and %d", every, formatBound(r.Past), formatBound(r.Future), want[0], want[1])
+			t.Errorf("every %s: got past %s and future %s, want %d days and %d", every, formatBound(r.Past), formatBound(r.Future), want[0],
+				want[1])
 		}
 	}
 	three := strings.Replace(smallest, "]}", ", {id: n2, peer: b:1, http: b:2, data: d}, {id: n3, peer: c:1, http: c:2, data: d}]}", 1)
@@ -211,16 +221,18 @@ tables: [{name: t, columns: [{name: a, type: timestamp}], primary_key: [a], rang
 func TestReferences(t *testing.T) {
 	w := worldOf(t)
 	text := strings.NewReplacer(
-		"4GiB", "${env:MEMORY}", "[127.0.0.1:9092]", `["${env:BROKERS}", c:3]`, "username: u", "username: x-${file:/run/user}-${env:EMPTY:-y}",
-		"password_file: secret", "password: ${file:secret}", "buckets: 4", "buckets: ${env:BUCKETS}", "seen, type: bool, default: true", "seen, type: bool, default: '${env:NO:-false}'",
+		"4GiB", "${env:MEMORY}", "[127.0.0.1:9092]", `["${env:BROKERS}", c:3]`, "username: u",
+		"username: x-${file:/run/user}-${env:EMPTY:-y}",
+		"password_file: secret", "password: ${file:secret}", "buckets: 4", "buckets: ${env:BUCKETS}", "seen, type: bool, default: true",
+		"seen, type: bool, default: '${env:NO:-false}'",
 		"server_name: kafka", "server_name: '$${x}$'",
 	).Replace(whole)
 	c, faults := w.parse(t, "etc/nyala.yaml", text)
 	if faults != nil {
 		t.Fatal(faults)
 	}
-	got := fmt.Sprintf("%s|%s|%s|%s|%s|%d|%v", formatSize(c.Node.MemoryBytes), c.Kafka.Brokers, c.Kafka.SASL.Username, c.Kafka.SASL.Password.Reveal(),
-		c.Kafka.TLS.ServerName, c.Tables[0].Hash.Buckets, c.Tables[0].Columns[12].Default)
+	got := fmt.Sprintf("%s|%s|%s|%s|%s|%d|%v", formatSize(c.Node.MemoryBytes), c.Kafka.Brokers, c.Kafka.SASL.Username,
+		c.Kafka.SASL.Password.Reveal(), c.Kafka.TLS.ServerName, c.Tables[0].Hash.Buckets, c.Tables[0].Columns[12].Default)
 	if want := "2GiB|[a:1 b:2 c:3]|x-nyala-y|hunter2|${x}$|8|false"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -241,12 +253,14 @@ func TestReferenceIsNotYAML(t *testing.T) {
 }
 
 func TestOverride(t *testing.T) {
-	c, faults := world{}.parse(t, "nyala.yaml", smallest+"\nnode: {memory: 2GiB}", Override("node.memory", "3GiB"), Override("node.durability", "page_cache"), Override("node.disk", "80%"))
+	c, faults := world{}.parse(t, "nyala.yaml", smallest+"\nnode: {memory: 2GiB}", Override("node.memory", "3GiB"),
+		Override("node.durability", "page_cache"), Override("node.disk", "80%"))
 	if faults != nil || c.Node != (Node{MemoryBytes: 3 << 30, Durability: PageCache, DiskPercent: 80}) {
 		t.Errorf("got %+v, faults %v", c, faults)
 	}
 	for _, text := range []string{smallest, smallest + "\nnode: {memory: 1}"} {
-		_, faults = world{}.parse(t, "nyala.yaml", text, Override("node.memory", "3GB"), Override("node.durability", "never"), Override("node.memry", "1GiB"))
+		_, faults = world{}.parse(t, "nyala.yaml", text, Override("node.memory", "3GB"), Override("node.durability", "never"),
+			Override("node.memry", "1GiB"))
 		got := faults.Error()
 		for _, want := range []string{
 			`--memory: node: memory: got "3GB", want a size such as 256MiB or 4GiB; did you mean "3GiB"?`,
@@ -277,7 +291,8 @@ func TestLoad(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Load(filepath.Join(dir, "nyala.yaml"))
 	faults := Faults{}
-	if !errors.As(err, &faults) || len(faults) != 1 || !strings.HasSuffix(err.Error(), "nyala.yaml: cannot read the configuration: no such file or directory") {
+	if !errors.As(err, &faults) || len(faults) != 1 ||
+		!strings.HasSuffix(err.Error(), "nyala.yaml: cannot read the configuration: no such file or directory") {
 		t.Errorf("got %v", err)
 	}
 	if _, err := Load(dir); !errors.As(err, &faults) || !strings.Contains(err.Error(), "is a directory") {
@@ -311,7 +326,8 @@ func TestFaultsOfFiles(t *testing.T) {
 	_, faults := w.parse(t, "etc/nyala.yaml", text)
 	want := []string{
 		"the environment variable MEMORY contains the character U+0000", `the file "ca.pem" is not UTF-8 text`,
-		`the files "client.pem" and "client.key" are not a valid certificate and key`, `the file "/run/user" is larger than 1MiB`, `the file "secret" contains no password`,
+		`the files "client.pem" and "client.key" are not a valid certificate and key`, `the file "/run/user" is larger than 1MiB`,
+		`the file "secret" contains no password`,
 	}
 	if len(faults) != len(want) {
 		t.Fatalf("got %v", faults)

@@ -94,7 +94,8 @@ func TestEditionAndKeyFormatArePrinted(t *testing.T) {
 
 func TestOnTruncateIsIdleInAHistory(t *testing.T) {
 	file := fmt.Sprintf(idleFile, "", "table: a, edition: 2, format: debezium-json, write: insert, on_truncate: skip")
-	if _, faults := (world{}).parse(t, "nyala.yaml", file); len(faults) != 1 || !strings.Contains(faults[0].Message, "on_truncate: has no effect") {
+	if _, faults := (world{}).parse(t, "nyala.yaml", file); len(faults) != 1 ||
+		!strings.Contains(faults[0].Message, "on_truncate: has no effect") {
 		t.Errorf("got %v", faults)
 	}
 }

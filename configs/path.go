@@ -74,7 +74,8 @@ func doubtfulPath(path string) string {
 	case slices.ContainsFunc(pathNames(path), func(name string) bool { return strings.TrimFunc(name, isBlank) != name }):
 		return fmt.Sprintf("%s has a leading or trailing space in a name, so it matches only a field with the same space", quote(path))
 	case strings.Contains(path, ":") && !strings.Contains(path, "."):
-		return fmt.Sprintf("%s is a single name that contains a colon; a nested field is written %s", quote(path), strings.ReplaceAll(path, ":", "."))
+		return fmt.Sprintf("%s is a single name that contains a colon; a nested field is written %s",
+			quote(path), strings.ReplaceAll(path, ":", "."))
 	}
 	return ""
 }

@@ -90,7 +90,8 @@ var (
 	names    = rapid.StringMatching(`[A-Za-z_][A-Za-z0-9_]{0,12}`)
 	zones    = rapid.SampledFrom([]string{"", "Europe/Berlin", "UTC", "+05:30", "-11:00", "Etc/GMT+2", "GMT0"})
 	oneLine  = rapid.StringOfN(rapid.RuneFrom([]rune("ab0-: #,'\"\\{}[]&*!|>%@`$~?=.é日\U0001F600\u00a0\u202e\ufeff\u2028")), 1, 12, -1)
-	freeText = rapid.StringOfN(rapid.OneOf(rapid.RuneFrom([]rune("ab0-: #,'\"\\{}[]\n\r\t\x00\x1b\u0085${env:file}é日")), rapid.Rune()), 0, 16, -1)
+	freeText = rapid.StringOfN(rapid.OneOf(rapid.RuneFrom([]rune("ab0-: #,'\"\\{}[]\n\r\t\x00\x1b\u0085${env:file}é日")), rapid.Rune()), 0,
+		16, -1)
 )
 
 func drawConfig(t *rapid.T, certificate, key string) *Config {
@@ -181,7 +182,8 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 		table.Columns = append(table.Columns, Column{Name: "the_key", Type: Type{Kind: "uuid"}})
 		table.PrimaryKey = []string{"the_key"}
 	}
-	table.Hash = Hash{Columns: table.PrimaryKey[:rapid.IntRange(1, len(table.PrimaryKey)).Draw(t, "hash")], Buckets: rapid.IntRange(1, maxBuckets).Draw(t, "buckets")}
+	table.Hash = Hash{Columns: table.PrimaryKey[:rapid.IntRange(1, len(table.PrimaryKey)).Draw(t, "hash")],
+		Buckets: rapid.IntRange(1, maxBuckets).Draw(t, "buckets")}
 	return table
 }
 
@@ -255,7 +257,8 @@ func drawConnector(t *rapid.T, number int, known []Table) Connector {
 	}
 	c.ConsumerGroup = fmt.Sprintf("%s-%d", names.Draw(t, "group"), number)
 	if c.StartFrom.At == StartAtTime {
-		c.StartFrom.Time = time.Unix(rapid.Int64Range(0, 1<<36).Draw(t, "seconds"), rapid.Int64Range(0, 999_999_999).Draw(t, "nanoseconds")).UTC()
+		c.StartFrom.Time = time.Unix(rapid.Int64Range(0, 1<<36).Draw(t, "seconds"),
+			rapid.Int64Range(0, 999_999_999).Draw(t, "nanoseconds")).UTC()
 	}
 	if rapid.Bool().Draw(t, "regex") {
 		c.TopicsRegex = rapid.SampledFrom([]string{`app\..*`, `^(a|b)[0-9]{2,3}$`, `[^"']+`, `\$\{x\}`}).Draw(t, "pattern")
@@ -271,7 +274,10 @@ func drawConnector(t *rapid.T, number int, known []Table) Connector {
 	for _, column := range table.Columns {
 		switch rapid.IntRange(0, 2).Draw(t, "source") {
 		case 0:
-			path := escapeName(oneLine.Filter(func(s string) bool { _, other := otherPath(escapeName(s) + "." + escapeName(s)); return other == "" }).Draw(t, "path"))
+			path := escapeName(oneLine.Filter(func(s string) bool {
+				_, other := otherPath(escapeName(s) + "." + escapeName(s))
+				return other == ""
+			}).Draw(t, "path"))
 			f := Field{Column: column.Name, Path: path + "." + path}
 			if column.Type.kind() == schema.Timestamp {
 				f.Unit = rapid.SampledFrom(append([]TimestampUnit{""}, timestampUnits...)).Draw(t, "unit of column")

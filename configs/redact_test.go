@@ -28,7 +28,8 @@ func TestFaultsShowNoSecret(t *testing.T) {
 		return nil, fs.ErrNotExist
 	}
 	for _, text := range []string{
-		sasl + "pasword: %", sasl + "kennwort: %", sasl + `password: "%`, sasl + "password: *%", sasl + "password: !%", sasl + "password: &%",
+		sasl + "pasword: %", sasl + "kennwort: %", sasl + `password: "%`, sasl + "password: *%", sasl + "password: !%",
+		sasl + "password: &%",
 		sasl + "password: @%", sasl + "password: a${%}", sasl + "password: a${%", sasl + "password: a${env:%}", sasl + "password: a: %",
 		sasl + "password:%", sasl + "password=%", sasl + "password = %", sasl + "password %", sasl + `password: "a\%"`,
 		sasl + "password: [%]", sasl + "password: {%}", sasl + "password: a\n      %: b", sasl + "password: 'a'%",
@@ -46,7 +47,8 @@ func TestFaultsShowNoSecret(t *testing.T) {
 		kafka + "  tls:\n    key_file: |\n      " + strings.ReplaceAll(pem, "\n", "\n      "),
 		kafka + "  schema_registry:\n    url: http://r\n    basic.auth.user.info: u:%", kafka + "  schema_registry: {url: 'http://u:%@r'}",
 		kafka + "  schema_registry: {url: 'http://r?api_key=%'}",
-		"kafka: {brokers: ['u:%@k:1']}", "kafka: {brokers: 'u:%@k:1'}", "kafka: {brokers: ['${env:C}']}", "kafka: {brokers: ['SASL://u:%@k:1']}",
+		"kafka: {brokers: ['u:%@k:1']}", "kafka: {brokers: 'u:%@k:1'}",
+		"kafka: {brokers: ['${env:C}']}", "kafka: {brokers: ['SASL://u:%@k:1']}",
 		table + "exports: [{table: t, to: s3://lake, secret_access_key: %}]", table + "exports: [{table: t, to: 's3://id:%@lake'}]",
 		table + kafka + "connectors: [{name: a, topics: [a], table: t, hash_secret: a,%}]",
 	} {

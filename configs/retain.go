@@ -45,7 +45,8 @@ func parseRetain(v value, kind schema.Kind, every int64) (int64, error) {
 	}
 	n, err := parseEvery(v, kind)
 	if err == nil && n < every {
-		err = problem{got(v, "at least "+formatEvery(every, kind)).message, fmt.Sprintf("a range is %s wide, and is dropped as a unit", formatEvery(every, kind))}
+		err = problem{got(v, "at least "+formatEvery(every, kind)).message, fmt.Sprintf("a range is %s wide, and is dropped as a unit",
+			formatEvery(every, kind))}
 	}
 	return n, err
 }

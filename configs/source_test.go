@@ -58,7 +58,8 @@ func TestExcerpt(t *testing.T) {
 		{"{password: secret, x: y}", 20, 1, "    1 | {password: ***, x: y}\n      |                 ^"},
 		{"{password: secret, x: y}", 12, 6, "    1 | {password: ***, x: y}\n      |            ^~~"},
 		{"a\u202eb", 3, 1, "    1 | a\ufffdb\n      |   ^"},
-		{long, 150, 500, "    1 | …" + strings.Repeat("a", excerptLength) + "…\n      | " + strings.Repeat(" ", 41) + "^" + strings.Repeat("~", 79)},
+		{long, 150, 500, "    1 | …" + strings.Repeat("a", excerptLength) + "…\n      | " + strings.Repeat(" ", 41) + "^" +
+			strings.Repeat("~", 79)},
 		{long, 1, 1, "    1 | " + strings.Repeat("a", excerptLength) + "…\n      | ^"},
 		{long, 301, 1, "    1 | …" + strings.Repeat("a", excerptLength) + "\n      | " + strings.Repeat(" ", 121) + "^"},
 	} {

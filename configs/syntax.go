@@ -60,7 +60,8 @@ func parseYAML(src *source, text string, report func(place, problem)) *node {
 		case document.Body == nil || document.Body.Type() == ast.CommentType:
 		case root != nil:
 			at := c.place(document.Start, "")
-			c.report(at, problem{message: "got a second document, want one per file", hint: "remove this line, and combine the two documents"})
+			c.report(at, problem{message: "got a second document, want one per file",
+				hint: "remove this line, and combine the two documents"})
 			return nil
 		default:
 			root = c.node(document.Body)
@@ -251,20 +252,23 @@ func tokenWidth(rest []rune, text string) int {
 // syntaxFaults maps the YAML library's error messages to clearer ones. Messages that are not listed
 // are passed through.
 var syntaxFaults = map[string]problem{
-	"non-map value is specified":                                         {`want "key: value" here`, "a colon needs a space after it"},
-	"sequence end token ']' not found":                                   {"this [ is never closed", ""},
-	"could not find flow mapping end token '}'":                          {"this { is never closed", ""},
-	"could not find '[' character corresponding to ']'":                  {"this ] has no matching [", ""},
-	"could not find '{' character corresponding to '}'":                  {"this } has no matching {", ""},
-	"could not find end character of double-quoted text":                 {"this double quote is never closed", ""},
-	"could not find end character of single-quoted text":                 {"this single quote is never closed", "inside single quotes, write '' for a quote"},
-	"block sequence entries are not allowed in this context":             {"a list's first element must start on its own line", ""},
-	"value is not allowed in this context":                               {"this line's indentation matches none of the lines above it", ""},
-	"value is not allowed in this context. map key-value is pre-defined": {"this line is indented deeper than the line above, which already has a value", ""},
-	"found an invalid key for this map":                                  {"a key must be a plain name", ""},
-	"found a tab character where an indentation space is expected":       {"got a tab, want spaces", "YAML cannot be indented with tabs"},
-	"found character '\t' that cannot start any token":                   {"got a tab, want spaces", "YAML cannot be indented with tabs"},
-	"unexpected scalar value type":                                       {"want a value here", ""},
+	"non-map value is specified":                         {`want "key: value" here`, "a colon needs a space after it"},
+	"sequence end token ']' not found":                   {"this [ is never closed", ""},
+	"could not find flow mapping end token '}'":          {"this { is never closed", ""},
+	"could not find '[' character corresponding to ']'":  {"this ] has no matching [", ""},
+	"could not find '{' character corresponding to '}'":  {"this } has no matching {", ""},
+	"could not find end character of double-quoted text": {"this double quote is never closed", ""},
+	"could not find end character of single-quoted text": {"this single quote is never closed",
+		"inside single quotes, write '' for a quote"},
+	"block sequence entries are not allowed in this context": {"a list's first element must start on its own line", ""},
+	"value is not allowed in this context": {"this line's indentation matches none of the lines above it",
+		""},
+	"value is not allowed in this context. map key-value is pre-defined": {"this line is indented deeper than the line above, which " +
+		"already has a value", ""},
+	"found an invalid key for this map":                            {"a key must be a plain name", ""},
+	"found a tab character where an indentation space is expected": {"got a tab, want spaces", "YAML cannot be indented with tabs"},
+	"found character '\t' that cannot start any token":             {"got a tab, want spaces", "YAML cannot be indented with tabs"},
+	"unexpected scalar value type":                                 {"want a value here", ""},
 }
 
 // syntaxFault converts the library's error to a problem with a position.
@@ -287,9 +291,11 @@ func syntaxFault(src *source, err error) (place, problem) {
 	case strings.HasPrefix(message, "found invalid tag character"):
 		p = problem{"got a tag (!), which is not supported", "text that begins with ! needs quotes"}
 	case strings.HasSuffix(message, "is a reserved character"):
-		p = problem{message: fmt.Sprintf("a value cannot begin with %s", string(src.lines[at.line-1][at.column-1:][:1])), hint: "put it in quotes"}
+		p = problem{message: fmt.Sprintf("a value cannot begin with %s", string(src.lines[at.line-1][at.column-1:][:1])),
+			hint: "put it in quotes"}
 	case strings.HasPrefix(message, "found unknown escape character"):
-		p = problem{message: "got " + strings.TrimPrefix(message, "found "), hint: `in double quotes write \\ for a backslash, or use single quotes`}
+		p = problem{message: "got " + strings.TrimPrefix(message, "found "),
+			hint: `in double quotes write \\ for a backslash, or use single quotes`}
 	case !known:
 		p = problem{message: "invalid YAML: " + message}
 	}

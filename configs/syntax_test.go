@@ -66,7 +66,8 @@ key with spaces: http://host:80/path#fragment
 empty:
 last: 2026-01-01T00:00:00Z
 flow: {hosts: [kafka-1:9092, x:1], "a":1}`
-	for _, text := range []string{text, "\ufeff" + text, strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"), "---\n" + text + "\n...\n"} {
+	for _, text := range []string{text, "\ufeff" + text, strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"),
+		"---\n" + text + "\n...\n"} {
 		if n := checkPlaces(t, text); n != 39 {
 			t.Errorf("got %d scalars, want 39, in %q", n, text)
 		}

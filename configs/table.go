@@ -147,7 +147,8 @@ func (t *tableSettings) readPrimaryKey() {
 		switch {
 		case c == nil:
 		case c.Nullable:
-			t.fault(key.at, object, problem{fmt.Sprintf("column %s is nullable (line %d)", c.Name, c.nullableAt.line), "a key column cannot be null"})
+			t.fault(key.at, object, problem{fmt.Sprintf("column %s is nullable (line %d)", c.Name, c.nullableAt.line),
+				"a key column cannot be null"})
 		case c.Type.Kind != "" && !c.Type.parsed().Keyable():
 			t.fault(key.at, object, problem{fmt.Sprintf("column %s is of type %s, which cannot be a key", c.Name, c.Type),
 				"bool, float32, float64 and json cannot be in a primary key"})
@@ -180,7 +181,8 @@ func (t *tableSettings) readHash() {
 			t.inKey(t.column(l.value, l.at, object), l.at, object, "only key columns can be hashed")
 		}
 		if ok && len(found) == 0 {
-			s.fault(n.at, object, problem{"got no column, want one or more primary key columns", "remove it to hash the entire primary key"})
+			s.fault(n.at, object, problem{"got no column, want one or more primary key columns",
+				"remove it to hash the entire primary key"})
 		}
 		t.Hash.Columns = values(found)
 	}
@@ -205,11 +207,13 @@ func (t *tableSettings) readRange() {
 			kind = c.Type.kind()
 		}
 		if !slices.Contains([]schema.Kind{0, schema.Timestamp, schema.Date, schema.Int8, schema.Int16, schema.Int32, schema.Int64}, kind) {
-			s.fault(name.at, object, problem{fmt.Sprintf("column %s is of type %s, want a timestamp, a date or an integer", name.value, t.columns[name.value].Type), ""})
+			s.fault(name.at, object, problem{fmt.Sprintf("column %s is of type %s, want a timestamp, a date or an integer",
+				name.value, t.columns[name.value].Type), ""})
 			kind = 0
 		}
 	}
-	every := required(s, "every", "set the width of a range, such as every: 1d", func(v value) (int64, error) { return parseEvery(v, kind) })
+	every := required(s, "every", "set the width of a range, such as every: 1d",
+		func(v value) (int64, error) { return parseEvery(v, kind) })
 	ahead := optional(s, "ahead", defaultAhead, parseInteger(0, maxAhead, "a number of ranges"))
 	retain, late := s.retention(kind, every.value)
 	t.Range = &Range{

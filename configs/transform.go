@@ -68,7 +68,8 @@ func (c *connectorSettings) filledBy(column string) (key string, path []string) 
 func (c *connectorSettings) readConstants() {
 	for _, p := range c.pairs("constants") {
 		if key, _ := c.filledBy(p.name); key != "" {
-			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is already in %s", p.name, key), "a column can have only one source"})
+			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is already in %s", p.name, key),
+				"a column can have only one source"})
 		}
 		if column := c.column(p.name, p.at, "constants"); column != nil {
 			parseValue(c.reader, p.value, p.object, func(v value) (any, error) { return parseConstant(v, column.Type) })
@@ -99,9 +100,11 @@ func (c *connectorSettings) readDropFields() {
 			switch {
 			case len(path) < len(dropped) || !slices.Equal(path[:len(dropped)], dropped):
 			case slices.Contains(c.table.PrimaryKey, column.Name):
-				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("primary key column %s reads this field", column.Name), "hash_columns can hide its values"})
+				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("primary key column %s reads this field", column.Name),
+					"hash_columns can hide its values"})
 			case !column.Nullable && column.Default == nil:
-				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s reads this field and needs a value", column.Name), "make it nullable, or set a default"})
+				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s reads this field and needs a value", column.Name),
+					"make it nullable, or set a default"})
 			}
 		}
 	}
@@ -114,7 +117,8 @@ func (c *connectorSettings) readHashColumns() {
 		column := c.column(name.value, name.at, "hash_columns")
 		if column != nil && column.Type.kind() != schema.String && column.Type.kind() != schema.Binary {
 			c.fault(name.at, c.object("hash_columns"), problem{
-				fmt.Sprintf("column %s is of type %s, but a hash needs string or binary", name.value, column.Type), "a string column also accepts numbers"})
+				fmt.Sprintf("column %s is of type %s, but a hash needs string or binary", name.value, column.Type),
+				"a string column also accepts numbers"})
 		}
 	}
 	secret := optional(c.section, "hash_secret", "", parseHashSecret)
@@ -129,7 +133,8 @@ func (c *connectorSettings) readHashColumns() {
 
 func parseHashSecret(v value) (string, error) {
 	if len(v.text) < hashSecretBytesMin {
-		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin), "generate one with openssl rand -hex 32"}
+		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin),
+			"generate one with openssl rand -hex 32"}
 	}
 	return v.text, nil
 }

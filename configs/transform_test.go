@@ -34,15 +34,18 @@ func TestTransformsPrintAgain(t *testing.T) {
 	if faults != nil {
 		t.Fatal(faults)
 	}
-	want := Transforms{true, "id > 7", []string{"card"}, []string{"email"}, "hunter2-hunter2-hunter2", []Constant{{"site", "007"}, {"shard", "3"}}}
-	if k := c.Connectors[0]; !reflect.DeepEqual(k.Transforms, want) || !reflect.DeepEqual(k.CSV, CSV{"\t", true, []string{"id", "E-Mail", "card"}, `\N`}) {
+	want := Transforms{true, "id > 7", []string{"card"}, []string{"email"}, "hunter2-hunter2-hunter2", []Constant{{"site", "007"},
+		{"shard", "3"}}}
+	if k := c.Connectors[0]; !reflect.DeepEqual(k.Transforms, want) ||
+		!reflect.DeepEqual(k.CSV, CSV{"\t", true, []string{"id", "E-Mail", "card"}, `\N`}) {
 		t.Errorf("got %+v", k)
 	}
 	text := printed(t, c)
 	if _, faults := (world{}).parse(t, "n.yaml", text); strings.Contains(text, "hunter2") || faults == nil {
 		t.Errorf("the secret is printed, or the stars are taken for one:\n%s", text)
 	}
-	if again, faults := (world{}).parse(t, "n.yaml", strings.Replace(text, hidden, want.HashSecret.Reveal(), 1)); !reflect.DeepEqual(again, c) {
+	if again, faults := (world{}).parse(t, "n.yaml", strings.Replace(text, hidden, want.HashSecret.Reveal(), 1)); !reflect.DeepEqual(again,
+		c) {
 		t.Errorf("%v: read otherwise:\n%s", faults, text)
 	}
 }
@@ -64,7 +67,8 @@ func TestTransformErrors(t *testing.T) {
 		{"hash_columns", "#", "8:5", "hash_columns is missing"},
 	} {
 		_, faults := world{}.parse(t, "n.yaml", strings.Replace(transformed, c[0], c[1], 1))
-		if got := faults.Error(); len(faults) != 1 || !strings.HasPrefix(got, "n.yaml:"+c[2]+":") || !strings.Contains(got, c[3]) || strings.Contains(got, "hunter2") {
+		if got := faults.Error(); len(faults) != 1 || !strings.HasPrefix(got, "n.yaml:"+c[2]+":") || !strings.Contains(got, c[3]) ||
+			strings.Contains(got, "hunter2") {
 			t.Errorf("%s: got\n%s\nwant %q at %s", c[1], got, c[3], c[2])
 		}
 	}

@@ -65,7 +65,8 @@ func quote(text string) string {
 	if runes := []rune(text); len(runes) > maxQuoted {
 		text = string(runes[:maxQuoted]) + "…"
 	}
-	if strings.Contains(text, `"`) && !strings.ContainsAny(text, "'\\") && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	if strings.Contains(text, `"`) && !strings.ContainsAny(text, "'\\") &&
+		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return "'" + text + "'" // easier to read than escapes
 	}
 	return strconv.Quote(text)
@@ -142,7 +143,8 @@ func (r resolver) lookup(reference string, closed bool) (string, error) {
 		content, err := r.file(name)
 		return strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r"), err
 	}
-	p := problem{"unknown reference " + quote(reference), "write ${env:NAME}, ${env:NAME:-default} or ${file:PATH}, or $${ for a literal ${"}
+	p := problem{"unknown reference " + quote(reference),
+		"write ${env:NAME}, ${env:NAME:-default} or ${file:PATH}, or $${ for a literal ${"}
 	if variablePattern.MatchString(inner) {
 		p.hint = didYouMean("${env:" + inner + "}")
 	}

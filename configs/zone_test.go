@@ -20,7 +20,8 @@ func TestZones(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "", "UTC": "UTC", "Z": "UTC", "+0": "UTC", "-00:00": "UTC", "+2": "+02:00", "-02": "-02:00", "+0545": "+05:45", "-9:30": "-09:30", "+14:00": "+14:00",
+		"": "", "UTC": "UTC", "Z": "UTC", "+0": "UTC", "-00:00": "UTC", "+2": "+02:00", "-02": "-02:00", "+0545": "+05:45",
+		"-9:30": "-09:30", "+14:00": "+14:00",
 		"America/Argentina/Buenos_Aires": "America/Argentina/Buenos_Aires",
 	} {
 		if got, err := parseZone(value{text: text}); err != nil || got != want {

@@ -117,7 +117,8 @@ func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
 		return nil
 	}
 	return fmt.Errorf("the nyala on %s is too old for a rolling upgrade, which needs data format %d: "+
-		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(said)), ", "), catalog.FormatRecords)
+		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(said)), ", "),
+		catalog.FormatRecords)
 }
 
 // watchReleases stops this node if a release that is too old starts after it. Once the format is
@@ -197,8 +198,9 @@ func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 		return nil
 	}
 	first := answers[names[0]]
-	return fmt.Errorf("this node reaches %s, but they cannot reach it, so it leaves its partitions to them: it listens at %s, and %s dials %s (%s). "+
-		"Check its `peer` address in every node's configuration, and the firewall",
+	return fmt.Errorf(
+		"this node reaches %s, but they cannot reach it, so it leaves its partitions to them: it listens at %s, and %s dials %s (%s). "+
+			"Check its `peer` address in every node's configuration, and the firewall",
 		strings.Join(names, ", "), a.self.Peer, names[0], first.Address, first.Fault)
 }
 

@@ -232,7 +232,8 @@ func (c *cluster) startElsewhere(id string, d *disk) *Node {
 // restarts.
 func TestSecondProcessEvictsNoNode(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"empty": "another process answers there as n2", "clone": "another process already runs as n2"} {
+	for name, want := range map[string]string{"empty": "another process answers there as n2",
+		"clone": "another process already runs as n2"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newKeptCluster(t, 3, 3)

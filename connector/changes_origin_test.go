@@ -132,7 +132,8 @@ func TestReplayedUpdateOfTheKeyDeletesTheOldRow(t *testing.T) {
 		c := newChangesCluster(t, 1)
 		defer c.stopAll()
 		unknown := func(event string) string { return strings.Replace(event, `"text"`, `"new":1,"text"`, 1) }
-		c.send(0, changeEvent(0, 1, "a"), changeEvent(5, 2, "b"), unknown(movedEvent(0, 1, 0, 3, "c")), unknown(movedEvent(5, 2, 0, 4, "d")))
+		c.send(0, changeEvent(0, 1, "a"), changeEvent(5, 2, "b"), unknown(movedEvent(0, 1, 0, 3, "c")),
+			unknown(movedEvent(5, 2, 0, 4, "d")))
 		c.awaitRead("n1", 0, 4)
 		c.changeConnector(2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
 		c.nodes["n2"].replayer.Breaks.EntryRows = 1

@@ -25,7 +25,8 @@ const (
 func changeDay(ago int) time.Time { return time.Date(2000, 1, 1-ago, 0, 0, 0, 0, time.UTC) }
 
 func changeEvent(daysAgo, id int, text string) string {
-	return fmt.Sprintf(`{"before":null,"after":{"at":%q,"id":%d,"text":%q},"source":{},"op":"u"}`, changeDay(daysAgo).Format(time.RFC3339), id, text)
+	return fmt.Sprintf(`{"before":null,"after":{"at":%q,"id":%d,"text":%q},"source":{},"op":"u"}`, changeDay(daysAgo).Format(time.RFC3339),
+		id, text)
 }
 
 func newChangesCluster(t *testing.T, partitions int32) *cluster {
@@ -60,8 +61,10 @@ func TestKeptValues(t *testing.T) {
 		}
 		c.awaitTexts("n3", "1|a", "2|b", "3|NULL")
 		c.wantExact("n1", "events", 3)
-		c.write("n1", "events", batch.Upsert, schema.Value{Int: changeDay(0).UnixMicro()}, schema.Value{Int: 2}, schema.Null, schema.Value{}, schema.Value{Int: 2})
-		if v, err := c.verify("n1", "events"); err != nil || len(v.differences) != 1 || !slices.Equal(v.differences[0].Columns, []string{"text"}) {
+		c.write("n1", "events", batch.Upsert, schema.Value{Int: changeDay(0).UnixMicro()}, schema.Value{Int: 2}, schema.Null,
+			schema.Value{}, schema.Value{Int: 2})
+		if v, err := c.verify("n1", "events"); err != nil || len(v.differences) != 1 ||
+			!slices.Equal(v.differences[0].Columns, []string{"text"}) {
 			t.Errorf("verify of a value that was not kept: %+v %v", v, err)
 		}
 	})
@@ -136,7 +139,8 @@ func TestResentTruncationSparesLaterRows(t *testing.T) {
 		}
 		var body strings.Builder
 		for _, ago := range []int{0, 9} {
-			fmt.Fprintf(&body, `{"at":%q,"id":%d,"text":"direct","kafka_partition":0,"kafka_offset":0}`+"\n", changeDay(ago).Format(time.RFC3339), ago)
+			fmt.Fprintf(&body, `{"at":%q,"id":%d,"text":"direct","kafka_partition":0,"kafka_offset":0}`+"\n",
+				changeDay(ago).Format(time.RFC3339), ago)
 		}
 		c.postUntilAnswered("n1", "source=s&sequence=1", body.String())
 		if checkpoint() != 2 {

@@ -235,7 +235,8 @@ func TestRetentionAfterAnOutageWaitsForConfirmation(t *testing.T) {
 		c.await("n1", 2)
 		c.wantWarning("n1", "table events: retention is ")
 		var plan api.Clock
-		if err := json.Unmarshal(c.askSite("n1", http.MethodGet, "/api/v1/clock").Body.Bytes(), &plan); err != nil || plan.Tables[0].DueRanges != 2 {
+		if err := json.Unmarshal(c.askSite("n1", http.MethodGet, "/api/v1/clock").Body.Bytes(), &plan); err != nil ||
+			plan.Tables[0].DueRanges != 2 {
 			t.Errorf("got %+v, %v, want two ranges that are due", plan, err)
 		}
 		if w := c.confirmTime(time.Now()); w.Code != http.StatusConflict {
@@ -271,7 +272,8 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 		c.produce(0, 100)
 		c.await("n1", 100)
 		for _, id := range c.eventsTable().Partitions[0].Tablets {
-			if _, err := c.nodes["n1"].replicas.ProposeEntry(t.Context(), id, store.AdvanceEntry(time.Now().Add(aYear).UnixMicro())); err != nil {
+			if _, err := c.nodes["n1"].replicas.ProposeEntry(t.Context(), id,
+				store.AdvanceEntry(time.Now().Add(aYear).UnixMicro())); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -293,7 +295,8 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 		for at, want := range map[string]string{
 			before.Format(time.RFC3339Nano): "100\n", "now": "110\n", "1h ago": "history_too_old",
 		} {
-			if w := c.askSite("n3", http.MethodGet, "/api/v1/tables/events/rows?count=true&at="+url.QueryEscape(at)); !strings.Contains(w.Body.String(), want) {
+			if w := c.askSite("n3", http.MethodGet,
+				"/api/v1/tables/events/rows?count=true&at="+url.QueryEscape(at)); !strings.Contains(w.Body.String(), want) {
 				t.Errorf("as of %s: got %q, want %q", at, w.Body, want)
 			}
 		}
@@ -310,7 +313,8 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 // The table gets the floor that a wrong clock left under a release without these guards.
 func TestFloorThatIsAheadIsLowered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 0, retain: 30d"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 0, retain: 30d"), kfake.NumBrokers(1), kfake.Ports(9092),
+			kfake.SeedTopics(1, "app"))
 		c.sleep = time.Second
 		c.startAll()
 		defer c.stopAll()
@@ -334,7 +338,8 @@ func TestFloorThatIsAheadIsLowered(t *testing.T) {
 // A cluster that was created under a wrong clock cannot tell which of its two times is right.
 func TestRecordsWaitWhileTheFloorIsAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 1, retain: 30d"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 1, retain: 30d"), kfake.NumBrokers(1), kfake.Ports(9092),
+			kfake.SeedTopics(1, "app"))
 		c.setClocks(aYear)
 		c.startAll()
 		defer c.stopAll()

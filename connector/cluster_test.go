@@ -116,8 +116,9 @@ func newCluster(t *testing.T, nodes, replicas int, seed uint64) *cluster {
 // newClusterOf creates a cluster from a configuration with placeholders for replicas, nodes and
 // brokers.
 func newClusterOf(t *testing.T, nodes, replicas int, seed uint64, config string, kafka ...kfake.Opt) *cluster {
-	c := &cluster{t: t, net: simnet.New(seed), disks: map[string]*disk{}, nodes: map[string]*Node{}, given: map[string]*configs.Config{}, knows: map[string]decode.Rules{},
-		rng: rand.New(rand.NewPCG(seed, 1)), wires: map[string]*wire{}, clocks: map[string]*clock{}, seed: seed,
+	c := &cluster{t: t, net: simnet.New(seed), disks: map[string]*disk{}, nodes: map[string]*Node{}, given: map[string]*configs.Config{},
+		knows: map[string]decode.Rules{},
+		rng:   rand.New(rand.NewPCG(seed, 1)), wires: map[string]*wire{}, clocks: map[string]*clock{}, seed: seed,
 		eyes: newWitness(), flush: FlushOptions{Bytes: 64 << 10, Age: 10 * time.Second}}
 	broker, err := kfake.NewCluster(append(kafka, kfake.ListenFn(c.kafka.Listen))...)
 	if err != nil {
@@ -190,10 +191,11 @@ func (c *cluster) formatOf(id string) int {
 func (c *cluster) tryStart(id string) error {
 	c.starts++
 	n, err := Start(Options{
-		Config: cmp.Or(c.given[id], c.config), Node: id, FS: c.files(id), Dial: c.dial(id), Entropy: c.entropy(), Now: c.clocks[id].now, Logger: c.logger(),
-		Listen: func(addr string) (net.Listener, error) { return c.net.Host(addr).Listen(), nil },
-		Flush:  c.flush, Segment: c.segment, Timings: c.timings,
-		rules: c.knows[id], format: c.formatOf(id), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays, sleepAfter: c.sleep, heartbeat: c.beat,
+		Config: cmp.Or(c.given[id], c.config), Node: id, FS: c.files(id), Dial: c.dial(id), Entropy: c.entropy(), Now: c.clocks[id].now,
+		Logger: c.logger(), Listen: func(addr string) (net.Listener, error) { return c.net.Host(addr).Listen(), nil },
+		Flush: c.flush, Segment: c.segment, Timings: c.timings,
+		rules: c.knows[id], format: c.formatOf(id), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays,
+		sleepAfter: c.sleep, heartbeat: c.beat,
 	})
 	if err == nil {
 		c.nodes[id] = n
@@ -312,7 +314,8 @@ func (c *cluster) await(id string, want int) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	if err != nil || len(got) != want {
-		c.t.Fatalf("node %s: got %d offsets, %v, want %d; status %+v", id, len(got), err, want, c.nodes[id].status(context.Background()).Reasons)
+		c.t.Fatalf("node %s: got %d offsets, %v, want %d; status %+v",
+			id, len(got), err, want, c.nodes[id].status(context.Background()).Reasons)
 	}
 	for at, times := range got {
 		if times != 1 {

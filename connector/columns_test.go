@@ -114,7 +114,8 @@ func TestColumnsAppended(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		fresh := c.checkLevels("n2", 0, 600)
 		where := func(condition string) int {
-			in, err := c.nodes["n3"].reader.Rows(context.Background(), "events", query.Request{Columns: []string{"level"}, Where: []string{condition}})
+			in, err := c.nodes["n3"].reader.Rows(context.Background(), "events", query.Request{Columns: []string{"level"},
+				Where: []string{condition}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -43,19 +43,22 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 	notes := sourceNotes{n.catalog, n.system, n.log, c.Name}
 	o := ingest.Options{
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
-		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup, Instance: n.options.Node, Table: c.Table,
-		Start:            ingest.Start{Latest: c.StartFrom.At == configs.StartLatest, Time: c.StartFrom.Time},
+		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
+		Instance: n.options.Node, Table: c.Table, Start: ingest.Start{Latest: c.StartFrom.At == configs.StartLatest,
+			Time: c.StartFrom.Time},
 		Unread:           n.options.Config.Unread(c),
 		DeadLetterTopic:  c.DeadLetterTopic,
-		SettingsVersions: (&settingsVersions{catalog: n.catalog, connector: c.Name, life: life, rules: n.rules()}).get, Router: n.router, Sender: n.sender,
+		SettingsVersions: (&settingsVersions{catalog: n.catalog, connector: c.Name, life: life, rules: n.rules()}).get, Router: n.router,
+		Sender: n.sender,
 		CreateCheckpoint: func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
 			return n.system.CreateCheckpoints(ctx, life, sources, starts)
 		},
 		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
 			return n.system.RaiseCheckpoints(ctx, life, next)
 		},
-		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas, ChangeTable: notes.changeTable,
-		Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.Reason, Attempted: n.failures.Attempted,
+		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas,
+		ChangeTable: notes.changeTable, Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.Reason,
+		Attempted:    n.failures.Attempted,
 		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(len(n.options.Config.Connectors)),
 		Freshness:    n.metrics.ObserveFreshness(c.Name), Logger: n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
 		TableConnectors: func(ctx context.Context) (int, error) { return notes.countConnectors(ctx, c.Table) },
@@ -121,7 +124,9 @@ func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
 	if t.CA != "" {
 		out.RootCAs = x509.NewCertPool()
 		if !out.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
-			return nil, fmt.Errorf("connector: %s.ca_file %s has no certificate in PEM: want a file with the line -----BEGIN CERTIFICATE-----", section, t.CAFile)
+			return nil, fmt.Errorf(
+				"connector: %s.ca_file %s has no certificate in PEM: want a file with the line -----BEGIN CERTIFICATE-----",
+				section, t.CAFile)
 		}
 	}
 	if t.Cert != "" {

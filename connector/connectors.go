@@ -39,7 +39,8 @@ type connectors struct {
 	}
 }
 
-func newConnectors(configured []configs.Connector, c *catalog.Catalog, faults *control.Faults, start func(configs.Connector) (*ingest.Connector, error)) *connectors {
+func newConnectors(configured []configs.Connector, c *catalog.Catalog, faults *control.Faults,
+	start func(configs.Connector) (*ingest.Connector, error)) *connectors {
 	s := &connectors{configured: configured, catalog: c, faults: faults, start: start}
 	s.mu.running = map[string]*runningConnector{}
 	return s

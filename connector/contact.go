@@ -102,15 +102,18 @@ func (c *contact) whyCutOff(answers map[string]hello) error {
 			return answered || !slices.Contains(c.admission.others, node)
 		})
 		if len(alive) > 0 {
-			return fmt.Errorf("this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses", strings.Join(alive, ", "))
+			return fmt.Errorf(
+				"this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses",
+				strings.Join(alive, ", "))
 		}
 	}
 	_, follows := c.system.Member().Leader()
 	for _, node := range c.admission.others {
 		if !follows && answers[node].Leader == node {
-			return fmt.Errorf("this node reaches the catalog's leader %s, but the leader cannot reach it, so it leaves its partitions to others: check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
+			return fmt.Errorf("this node reaches the catalog's leader %s, but the leader cannot reach it, so it leaves its partitions to "+
+				"others: check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
 		}
-		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // that cluster waits for the consumer group
+		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // it waits for the consumer group
 			return c.admission.handshakes.Explain(r)
 		}
 	}

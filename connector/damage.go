@@ -64,7 +64,8 @@ func (d *dataDirectory) withRemedy(err error) error {
 	if !errors.Is(err, raftlog.ErrCorrupt) && !errors.Is(err, raftlog.ErrNotOurs) && !errors.Is(err, errIdentity) {
 		return err
 	}
-	what := fmt.Sprintf("move %s away and restart the node while the others are running: it rejoins as a new incarnation and copies all its replicas from them", d.dir)
+	what := fmt.Sprintf("move %s away and restart the node while the others are running: it rejoins as a new incarnation and copies all "+
+		"its replicas from them", d.dir)
 	if len(d.others) == 0 {
 		what = fmt.Sprintf("there is no other node to copy it from; keep %s, and run `nyala check %s` to see what is damaged", d.dir, d.dir)
 	}
@@ -94,7 +95,8 @@ func (d *dataDirectory) checkLogAge(raft *raftlog.Log, c *catalog.Catalog, set *
 		if f.Index == 0 || next > f.Index || f.Restored || d.pageCache {
 			return nil
 		}
-		return d.withRemedy(fmt.Errorf("connector: log %s at group %d: its next entry is %d, but %s/manifest covers up to %d: the log is an older copy, or lost its end: %w",
+		return d.withRemedy(fmt.Errorf("connector: log %s at group %d: its next entry is %d, but %s/manifest covers up to %d: the log is "+
+			"an older copy, or lost its end: %w",
 			path.Join(d.dir, walDir), f.ID, next, f.Dir, f.Index, raftlog.ErrNotOurs))
 	})
 	if err != nil {
@@ -103,7 +105,8 @@ func (d *dataDirectory) checkLogAge(raft *raftlog.Log, c *catalog.Catalog, set *
 	// Compare the catalog file with its log. Nothing else detects a lost file.
 	first := raft.Begin(raftlog.GroupID(catalog.SystemTablet))
 	if at := c.Durable().Index; d.catalogLost.Load() == nil && at+1 < first {
-		err = d.loseCatalog(fmt.Errorf("connector: %s at 0: it covers entries up to %d, but the log begins at %d: the file is missing, or an older copy",
+		err = d.loseCatalog(fmt.Errorf(
+			"connector: %s at 0: it covers entries up to %d, but the log begins at %d: the file is missing, or an older copy",
 			path.Join(d.dir, catalogDir, catalog.File), at, first))
 	}
 	return whole, err
@@ -180,7 +183,8 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 // own catalog, the node has no cluster id for the handshake to compare.
 func checkOwnCatalog(m replicas.Manifest, self Identity, from string) error {
 	members, err := raftlog.DecodeMembers(m.Durable.Members)
-	if err == nil && !slices.ContainsFunc(members, func(m raftlog.Member) bool { return m.Node == self.Node && m.Incarnation == self.Incarnation }) {
+	if err == nil &&
+		!slices.ContainsFunc(members, func(m raftlog.Member) bool { return m.Node == self.Node && m.Incarnation == self.Incarnation }) {
 		err = fmt.Errorf("connector: the catalog of %s does not list this data directory", from)
 	}
 	return err

@@ -307,7 +307,8 @@ func (d *damageRun) groups(tablets []api.Tablet) string {
 
 func unequal(t api.Tablet) bool {
 	for _, r := range t.Replicas {
-		if r.State != api.ReplicaRunning || r.DurableIndex != t.Replicas[0].DurableIndex || r.Hash != t.Replicas[0].Hash || r.AppliedIndex != t.Replicas[0].AppliedIndex {
+		if r.State != api.ReplicaRunning || r.DurableIndex != t.Replicas[0].DurableIndex || r.Hash != t.Replicas[0].Hash ||
+			r.AppliedIndex != t.Replicas[0].AppliedIndex {
 			return true
 		}
 	}
@@ -352,7 +353,8 @@ func (d *damageRun) check(id, what, name string) bool {
 	}
 	d.found["checked"]++
 	base := strings.TrimSuffix(path.Base(name), path.Ext(name))
-	if !strings.Contains(text, base) && !strings.Contains(text, path.Dir(name)) || !regexp.MustCompile(` at \d+|missing|not exist|has no node.json|bytes of hash`).MatchString(text) {
+	if !strings.Contains(text, base) && !strings.Contains(text, path.Dir(name)) ||
+		!regexp.MustCompile(` at \d+|missing|not exist|has no node.json|bytes of hash`).MatchString(text) {
 		d.t.Errorf("%s: check says %s", what, text)
 	}
 	return true
@@ -477,7 +479,8 @@ func TestSingleNodeRejectsDamage(t *testing.T) {
 			d.kill("n1", 1)
 			disk := d.disks["n1"].Mem
 			for name, data := range tree(t, disk, "data/n1") {
-				if kind.match.MatchString(name) && len(bytes.Trim(data, "\x00")) > 0 && (kind.name != "log" || len(bytes.TrimRight(data, "\x00")) > 8192) {
+				if kind.match.MatchString(name) && len(bytes.Trim(data, "\x00")) > 0 &&
+					(kind.name != "log" || len(bytes.TrimRight(data, "\x00")) > 8192) {
 					data[20] ^= 4
 					put(t, disk, name, data)
 				}

@@ -143,7 +143,8 @@ func TestDropTable(t *testing.T) {
 		rejected := func(table, code, text string) {
 			t.Helper()
 			_, err := drop(table)
-			if remote := (*api.RemoteError)(nil); !errors.As(err, &remote) || remote.Code != code || !strings.Contains(remote.Message, text) {
+			if remote := (*api.RemoteError)(nil); !errors.As(err, &remote) || remote.Code != code ||
+				!strings.Contains(remote.Message, text) {
 				t.Errorf("drop of %s: got %v, want %s: %s", table, err, code, text)
 			}
 		}
@@ -195,7 +196,8 @@ func TestDropDuringReplay(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		var dropped atomic.Bool // tablets are written concurrently
 		c.replays = replay.Breaks{EntryRows: 11, After: func(_ context.Context, step string) error {
-			if table, ok := c.nodes["n1"].catalog.Snapshot().Table("events"); ok && step == "entry" && c.hasRows(table) && dropped.CompareAndSwap(false, true) {
+			if table, ok := c.nodes["n1"].catalog.Snapshot().Table("events"); ok && step == "entry" && c.hasRows(table) &&
+				dropped.CompareAndSwap(false, true) {
 				before := c.awaitConnector("n1", "app", 0)
 				c.dropNow("n1", "events")
 				c.awaitConnector("n1", "app", before.InForce().Version+1)
@@ -207,7 +209,8 @@ func TestDropDuringReplay(t *testing.T) {
 		c.awaitTables("n1")
 		c.awaitHealthy("n1")
 		c.lettersOf("n1", 0, 100, goodEvent)
-		if _, err := c.replayOn("n1", replay.Request{}); err == nil || !strings.Contains(err.Error(), "table events was dropped in the meantime") {
+		if _, err := c.replayOn("n1", replay.Request{}); err == nil ||
+			!strings.Contains(err.Error(), "table events was dropped in the meantime") {
 			t.Errorf("got %v, want that the table was dropped", err)
 		}
 		if !dropped.Load() {

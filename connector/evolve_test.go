@@ -26,7 +26,8 @@ var evolveSeeds = flag.Uint64("evolve-seeds", 1, "seeds of TestEvolveWithPowerCu
 func newEvolving(t *testing.T, nodes, replicas int, seed uint64) *cluster {
 	config := strings.Replace(clusterConfig, "    primary_key:",
 		"      - {name: count, type: int32, nullable: true}\n      - {name: ratio, type: float32, default: 0.1}\n    primary_key:", 1)
-	return newClusterOf(t, nodes, replicas, seed, config+"    on_unknown_field: evolve\n", kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
+	return newClusterOf(t, nodes, replicas, seed, config+"    on_unknown_field: evolve\n", kfake.NumBrokers(1), kfake.Ports(9092),
+		kfake.SeedTopics(4, "app"))
 }
 
 func (c *cluster) eventsSchema(id string) *schema.Schema {
@@ -106,7 +107,8 @@ func TestFileMayListEvolvedColumns(t *testing.T) {
 		c.startAll()
 		var values, want []string
 		for id := 0; id < 200; id += 2 {
-			values = append(values, fmt.Sprintf(`{"tenant":1,"id":%d,"ratio":0.5}`, id), fmt.Sprintf(`{"tenant":1,"id":%d,"ratio":1e300,"user-name":"u","Text":true}`, id+1))
+			values = append(values, fmt.Sprintf(`{"tenant":1,"id":%d,"ratio":0.5}`, id),
+				fmt.Sprintf(`{"tenant":1,"id":%d,"ratio":1e300,"user-name":"u","Text":true}`, id+1))
 			want = append(want, fmt.Sprintf("%d|0.5|NULL|NULL", id), fmt.Sprintf("%d|1e+300|u|true", id+1))
 		}
 		c.send(0, values...)
@@ -116,7 +118,8 @@ func TestFileMayListEvolvedColumns(t *testing.T) {
 		}
 		file := extended(c.config)
 		file.Tables[0].Columns[6].Type.Kind, file.Tables[0].Columns[6].Default = "float64", 0.1
-		file.Tables[0].Columns = slices.Insert(file.Tables[0].Columns, 0, configs.Column{Name: "user_name", Type: configs.Type{Kind: "string"}, Nullable: true})
+		file.Tables[0].Columns = slices.Insert(file.Tables[0].Columns, 0,
+			configs.Column{Name: "user_name", Type: configs.Type{Kind: "string"}, Nullable: true})
 		c.changeTo(file, 3)
 		c.send(1, `{"tenant":1,"id":200,"ratio":2,"user-name":"v"}`,
 			`{"tenant":3000000000,"id":1,"a":1}`, `{"id":1,"b":1}`, `{"tenant":1,"id":1,"Text":[]}`, `{"tenant":1,"id":1,"":1}`)
@@ -199,8 +202,11 @@ func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newEvolving(t, 1, 1, 1)
 		registry := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			rest := map[string]string{"/schemas/ids/1": `"int"}`, "/schemas/ids/2": `"long"},{"name":"more","type":["null","int"]}`}[r.URL.Path]
-			fmt.Fprintf(w, `{"schema":%q}`, `{"type":"record","name":"E","fields":[{"name":"tenant","type":"long"},{"name":"id","type":"long"},{"name":"count","type":`+rest+`]}`)
+			rest := map[string]string{"/schemas/ids/1": `"int"}`,
+				"/schemas/ids/2": `"long"},{"name":"more","type":["null","int"]}`}[r.URL.Path]
+			fmt.Fprintf(w, `{"schema":%q}`,
+				`{"type":"record","name":"E","fields":[{"name":"tenant","type":"long"},{"name":"id","type":"long"},{"name":"count","type":`+
+					rest+`]}`)
 		})}
 		go registry.Serve(c.net.Host("nr:8081").Listen())
 		defer registry.Close()
@@ -238,7 +244,8 @@ func TestEvolveWithTwoSchemasInTurn(t *testing.T) {
 // them.
 func TestEvolveWhileTabletsSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config := strings.Replace(rangedConfig, "type: string", "type: int32", 1) + "    on_unknown_field: evolve\n    drop_fields: [pin, more.pin]\n"
+		config := strings.Replace(rangedConfig, "type: string", "type: int32",
+			1) + "    on_unknown_field: evolve\n    drop_fields: [pin, more.pin]\n"
 		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
 		c.sleep = 20 * time.Second
 		c.startAll()

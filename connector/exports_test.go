@@ -77,7 +77,8 @@ func (c *cluster) wantExported(id string, records int) {
 	if slices.Sort(want); err1 != nil || err2 != nil || len(want) == 0 || !slices.Equal(got, want) {
 		c.t.Fatalf("export %d has %d rows that are not the table's %d: %v, %v", last.Sequence, len(got), len(want), err1, err2)
 	}
-	if offsets := last.Summary[iceberg.OffsetsKey]; !strings.Contains(offsets, fmt.Sprintf(`"complete_below":%d,"nothing_from":%[1]d}`, records)) {
+	if offsets := last.Summary[iceberg.OffsetsKey]; !strings.Contains(offsets, fmt.Sprintf(`"complete_below":%d,"nothing_from":%[1]d}`,
+		records)) {
 		c.t.Errorf("export %d has the offsets %s, want %d", last.Sequence, offsets, records)
 	}
 }

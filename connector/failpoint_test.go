@@ -200,6 +200,7 @@ func (t *trap) await(limit time.Duration) bool {
 // cut in the middle of a step with all other faults.
 func (s *simulation) crashAtPoint(id string) {
 	names := failpoints()
-	t := s.arm(names[s.rng.IntN(len(names))], []string{id, ""}[s.rng.IntN(2)], s.rng.IntN([]int{1, 3, 20}[s.rng.IntN(3)]), []float64{0, 0.5, 1}[s.rng.IntN(3)])
+	t := s.arm(names[s.rng.IntN(len(names))], []string{id, ""}[s.rng.IntN(2)], s.rng.IntN([]int{1, 3, 20}[s.rng.IntN(3)]),
+		[]float64{0, 0.5, 1}[s.rng.IntN(3)])
 	s.note("power of %q will be cut at %s after %d", t.node, t.point, t.after)
 }

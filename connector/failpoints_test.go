@@ -84,7 +84,8 @@ func cross(t *testing.T, point string, survives ...float64) {
 	seed := h.Sum64() >> 32
 	fits := func(seed uint64) bool {
 		minutes, short := hasMinutes(seed)
-		return slices.ContainsFunc(newStreams(rand.New(rand.NewPCG(seed, 2))), func(st *stream) bool { return st.skip }) && minutes == short && minutes == slices.Contains(rangePoints, point)
+		return slices.ContainsFunc(newStreams(rand.New(rand.NewPCG(seed, 2))), func(st *stream) bool { return st.skip }) &&
+			minutes == short && minutes == slices.Contains(rangePoints, point)
 	}
 	for !fits(seed) {
 		seed++
@@ -139,7 +140,8 @@ func (s *simulation) placeOf(leads bool) string {
 		if _, ok := s.nodes[id].catalog.Snapshot().Table("events"); !ok {
 			continue
 		}
-		if leader := slices.ContainsFunc(s.tablets(id, "events"), func(t catalog.TabletID) bool { return s.nodes[id].replicas.IsLeader(store.ID(t)) }); leader == leads {
+		if leader := slices.ContainsFunc(s.tablets(id, "events"),
+			func(t catalog.TabletID) bool { return s.nodes[id].replicas.IsLeader(store.ID(t)) }); leader == leads {
 			return id
 		}
 	}

@@ -77,7 +77,9 @@ func TestDiskFills(t *testing.T) {
 				t.Fatalf("got %d rows, %v, want the 1000 from before", len(got), err)
 			}
 			s := c.nodes["n1"].status(context.Background())
-			if s.Healthy || !regexp.MustCompile("^node n1: the disk of data/n1/tablets is 9. % full, with . MiB free: free up space").MatchString(s.Reasons[0]) {
+			if s.Healthy ||
+				!regexp.MustCompile(
+					"^node n1: the disk of data/n1/tablets is 9. % full, with . MiB free: free up space").MatchString(s.Reasons[0]) {
 				t.Errorf("got healthy %v, for %q", s.Healthy, s.Reasons)
 			}
 			if k := s.Connectors[0]; k.State != api.ConnectorRunning || !strings.HasPrefix(k.Reason, api.PausedDisk) {

@@ -35,7 +35,8 @@ func (c *cluster) awaitPlaced(id string, want func(loads map[string]int) bool) {
 		time.Sleep(time.Second)
 	}
 	loads, whole := c.placed(id)
-	c.t.Fatalf("got %v, complete %v; status %v %+v", loads, whole, c.nodes[id].status(context.Background()).Reasons, c.nodes[id].healer.Status())
+	c.t.Fatalf("got %v, complete %v; status %v %+v", loads, whole, c.nodes[id].status(context.Background()).Reasons,
+		c.nodes[id].healer.Status())
 }
 
 // remove drains a node through n1, and removes it once it has no replicas.

@@ -102,7 +102,8 @@ func TestStalledReadersHoldBoundedMemoryForABoundedTime(t *testing.T) {
 			}
 			busy := 0
 			for _, conn := range readers {
-				if status, body := answerOn(conn, time.Second); status == http.StatusServiceUnavailable && strings.Contains(body, `"busy"`) {
+				if status, body := answerOn(conn, time.Second); status == http.StatusServiceUnavailable &&
+					strings.Contains(body, `"busy"`) {
 					busy++
 				} else if status != 0 {
 					t.Errorf("%s: a stalled reader got the status %d", query, status)
@@ -129,7 +130,8 @@ func TestEnginesWaitForMemory(t *testing.T) {
 			list: "<Code>SlowDown</Code>", "/iceberg/v1/namespaces/main/tables/events": "ServiceUnavailableException",
 			"/api/v1/tables/events/snapshot": `"busy"`, eventRows + "?where=id+in+(" + strings.Repeat("1,", 4000) + "1)": `"busy"`,
 		} {
-			if status, body := answerOn(c.sendGet(path), time.Minute); status != http.StatusServiceUnavailable || !strings.Contains(body, want) {
+			if status, body := answerOn(c.sendGet(path), time.Minute); status != http.StatusServiceUnavailable ||
+				!strings.Contains(body, want) {
 				t.Errorf("%.60s: got %d %.200q, want 503 and %s", path, status, body, want)
 			}
 		}
@@ -148,7 +150,8 @@ func TestRepeatedColumnsAreRejected(t *testing.T) {
 		defer c.stopAll()
 		c.awaitHealthy("n1")
 		for query, want := range map[string]int{
-			"columns=id,id": 400, "columns=id&columns=ID&format=csv": 400, "columns=id,id&format=arrow": 400, "columns=id,id&format=parquet": 400,
+			"columns=id,id": 400, "columns=id&columns=ID&format=csv": 400, "columns=id,id&format=arrow": 400,
+			"columns=id,id&format=parquet":    400,
 			"columns=id,id,id&format=batches": 400, "columns=id,text,id&format=batches": 200, // as nyala scan --newest requests
 		} {
 			if status, body := answerOn(c.sendGet(eventRows+"?"+query), time.Second); status != want {
@@ -313,7 +316,8 @@ func TestReplaysAndVerificationsWaitThenAreRejected(t *testing.T) {
 			last = c.sendRaw("POST /api/v1/dead-letters/replay?dry_run=true HTTP/1.1\r\nHost: n1\r\n\r\n")
 			time.Sleep(time.Second)
 		}
-		if status, body := answerOn(last, time.Minute); status != http.StatusServiceUnavailable || !strings.Contains(body, "other replays") {
+		if status, body := answerOn(last, time.Minute); status != http.StatusServiceUnavailable ||
+			!strings.Contains(body, "other replays") {
 			t.Errorf("one replay too many: got %d %s", status, body)
 		}
 		budget := n.tablets.Budget()

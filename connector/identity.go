@@ -51,7 +51,9 @@ func openIdentity(files vfs.FS, dir, cluster, node string, entropy io.Reader) (I
 	}
 	lock, err := files.Lock(path.Join(dir, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {
-		return Identity{}, nil, fmt.Errorf("connector: data directory %s is in use by another process: stop that process, or use a separate directory for this node: %w", dir, err)
+		return Identity{}, nil,
+			fmt.Errorf("connector: data directory %s is in use by another process: stop that process, or use a separate directory for "+
+				"this node: %w", dir, err)
 	}
 	if err != nil {
 		return Identity{}, nil, fmt.Errorf("connector: data directory %s: lock: %w", dir, err)
@@ -63,7 +65,8 @@ func openIdentity(files vfs.FS, dir, cluster, node string, entropy io.Reader) (I
 		}
 	}
 	if err == nil && (id.Cluster != cluster || id.Node != node) {
-		err = fmt.Errorf("connector: data directory %s belongs to node %s of cluster %s, want node %s of cluster %s: check `data` and `cluster.name` in the configuration: %w",
+		err = fmt.Errorf("connector: data directory %s belongs to node %s of cluster %s, want node %s of cluster %s: check `data` and "+
+			"`cluster.name` in the configuration: %w",
 			dir, id.Node, id.Cluster, node, cluster, ErrWrongData)
 	}
 	if err != nil {
@@ -128,10 +131,13 @@ func readIdentity(files vfs.FS, dir string) (Identity, error) {
 		return Identity{}, fmt.Errorf("connector: %s at %d: %w: %w", name, at, err, errIdentity)
 	}
 	if id.Format != identityFormat || !incarnationPattern.MatchString(id.Incarnation) {
-		return Identity{}, fmt.Errorf("connector: %s at 0: format %d and incarnation %q, want format %d and 8 hex digits: the file is damaged: %w", name, id.Format, id.Incarnation, identityFormat, errIdentity)
+		return Identity{},
+			fmt.Errorf("connector: %s at 0: format %d and incarnation %q, want format %d and 8 hex digits: the file is damaged: %w",
+				name, id.Format, id.Incarnation, identityFormat, errIdentity)
 	}
 	if want := id.checksum(); id.Checksum != want {
-		return Identity{}, fmt.Errorf("connector: %s at 0: checksum %q, want %q: the file is damaged: %w", name, id.Checksum, want, errIdentity)
+		return Identity{}, fmt.Errorf("connector: %s at 0: checksum %q, want %q: the file is damaged: %w",
+			name, id.Checksum, want, errIdentity)
 	}
 	return id, nil
 }

@@ -119,7 +119,8 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
-				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s to create the cluster: start it, or check its `peer` address", node.ID, node.Peer))
+				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s to create the cluster: start it, or check its `peer` address",
+					node.ID, node.Peer))
 				silent = err
 			case err != nil:
 			case h.Initialised:
@@ -139,7 +140,8 @@ func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
 // hello handles peer.MethodHello.
 func (j *joiner) hello() hello {
 	cluster := j.raft.ClusterID()
-	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID, Created: cluster.Created}
+	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID,
+		Created: cluster.Created}
 	if g := j.system.Member(); g != nil {
 		h.Leader, _ = g.Leader()
 	}
@@ -202,7 +204,8 @@ func (j *joiner) register(ctx context.Context) error {
 		}
 		if err != nil {
 			if replaced(err) {
-				j.phase.setIfNew("the cluster rejects this data directory, because a newer one replaced it or the node was removed: to rejoin, start with an empty directory")
+				j.phase.setIfNew("the cluster rejects this data directory, because a newer one replaced it or the node was removed: to " +
+					"rejoin, start with an empty directory")
 				j.replicas.StopAll()
 			} else if why := whyNotAdmitted(err); why != "" {
 				j.phase.setIfNew(why)

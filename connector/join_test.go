@@ -63,7 +63,8 @@ func TestNoSecondCluster(t *testing.T) {
 				t.Errorf("%s is in cluster %+v, which is not %+v", id, made, cluster)
 			}
 		}
-		if got := *c.nodes["n1"].phase.Load(); got != "waiting for node n4 at n4:7401 to create the cluster: start it, or check its `peer` address" {
+		if got := *c.nodes["n1"].phase.Load(); got != "waiting for node n4 at n4:7401 to create the cluster: start it, or check its "+
+			"`peer` address" {
 			t.Errorf("n1 says %q", got)
 		}
 		for _, id := range others {

@@ -18,14 +18,15 @@ func TestLargeRecord(t *testing.T) {
 		c := newClusterOf(t, 3, 3, 1, clusterConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"),
 			kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(64 << 20)}))
 		c.startAll()
-		client, err := kgo.NewClient(kgo.SeedBrokers(c.broker.ListenAddrs()...), kgo.DefaultProduceTopic("app"), kgo.Dialer(c.kafka.DialContext),
-			kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.broker.ListenAddrs()...), kgo.DefaultProduceTopic("app"),
+			kgo.Dialer(c.kafka.DialContext), kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		if err != nil {
 			t.Fatal(err)
 		}
 		text := strings.Repeat("large text ", 20<<20/11)
 		for i, value := range []string{`{"tenant":1,"id":0,"text":"` + text + `"}`, text, `{"tenant":1,"id":2,"text":"small"}`} {
-			if err := client.ProduceSync(context.Background(), &kgo.Record{Key: []byte{byte(i)}, Value: []byte(value)}).FirstErr(); err != nil {
+			if err := client.ProduceSync(context.Background(),
+				&kgo.Record{Key: []byte{byte(i)}, Value: []byte(value)}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 		}

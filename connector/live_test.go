@@ -117,7 +117,8 @@ func TestLiveFilesOutliveTheirNode(t *testing.T) {
 		}
 		c.wantLiveFiles(merged)
 		c.produceAt(times...) // wakes them
-		if got := c.loadLive("n4", "events@app:0:190", 90).Summary[iceberg.OffsetsKey]; !strings.Contains(got, `"complete_below":190,"nothing_from":190`) {
+		if got := c.loadLive("n4", "events@app:0:190", 90).Summary[iceberg.OffsetsKey]; !strings.Contains(got,
+			`"complete_below":190,"nothing_from":190`) {
 			t.Errorf("got the offsets %s", got)
 		}
 		c.loadLive("n4", fmt.Sprint("events@", before.ID), 60)
@@ -127,7 +128,8 @@ func TestLiveFilesOutliveTheirNode(t *testing.T) {
 // TestLiveRangesThatWereDropped finds a range in the snapshots up to its drop, and in none after it.
 func TestLiveRangesThatWereDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 20s, ahead: 1, retain: 40s"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c := newClusterOf(t, 1, 1, 1, retainConfig("every: 20s, ahead: 1, retain: 40s"), kfake.NumBrokers(1), kfake.Ports(9092),
+			kfake.SeedTopics(1, "app"))
 		c.sleep = 5 * time.Second
 		c.startAll()
 		defer c.stopAll()

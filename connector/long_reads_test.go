@@ -49,7 +49,8 @@ func TestLongRead(t *testing.T) {
 			t.Error(err)
 		}
 		write(90 * time.Minute)
-		if _, err := n.reader.Rows(context.Background(), "events", query.Request{At: at}); err == nil || !strings.Contains(err.Error(), "history") {
+		if _, err := n.reader.Rows(context.Background(), "events", query.Request{At: at}); err == nil ||
+			!strings.Contains(err.Error(), "history") {
 			t.Errorf("got %v for a read as of 4 hours ago, want that the history does not reach so far", err)
 		}
 		c.stopAll()

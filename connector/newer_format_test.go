@@ -87,7 +87,8 @@ func TestNewerFormatIsNotDamage(t *testing.T) {
 					t.Errorf("%s: taken for damage: %v", kind.file, damaged)
 				}
 				c.stop("n2")
-			} else if !errors.Is(err, vfs.ErrNewerFormat) || strings.Contains(err.Error(), "damaged") || strings.Contains(err.Error(), "away") {
+			} else if !errors.Is(err, vfs.ErrNewerFormat) || strings.Contains(err.Error(), "damaged") ||
+				strings.Contains(err.Error(), "away") {
 				t.Errorf("%s: taken for damage: %v", kind.file, err)
 			}
 			if !maps.EqualFunc(before, matching(), bytes.Equal) {

@@ -251,7 +251,8 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.disks = diskspace.New(diskspace.Options{
-		FS: o.FS, Data: n.self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.raft.Stats, Logger: n.log,
+		FS: o.FS, Data: n.self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.raft.Stats,
+		Logger: n.log,
 	})
 	n.replicas, err = replicas.Open(replicas.Options{
 		System: n.system, Log: n.raft, Disks: homes, Whole: whole, Faults: n.faults, Logger: n.log, Go: n.background,
@@ -306,7 +307,8 @@ func (n *Node) assemble() {
 
 	// Writes.
 	n.router = &router{
-		catalog: n.catalog, system: n.system, raft: n.raft, replicas: n.replicas, clocks: n.clocks, failures: n.failures, metrics: n.metrics,
+		catalog: n.catalog, system: n.system, raft: n.raft, replicas: n.replicas, clocks: n.clocks, failures: n.failures,
+		metrics: n.metrics,
 	}
 	n.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: n.router.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached),
@@ -344,14 +346,15 @@ func (n *Node) assemble() {
 		raft: n.raft, system: n.system, replicas: n.replicas, phase: n.phase, log: n.log,
 	}
 	n.contact = &contact{
-		system: n.system, raft: n.raft, admission: n.admission, joiner: n.joiner, connectors: n.connectors, groups: n.groups, healer: n.healer,
+		system: n.system, raft: n.raft, admission: n.admission, joiner: n.joiner, connectors: n.connectors, groups: n.groups,
+		healer: n.healer,
 	}
 
 	// Status and HTTP.
 	n.local = status.NewLocal(status.LocalOptions{
-		Self: n.self, Config: config, Wanted: n.wanted, Rules: n.rules(), Format: cmp.Or(o.format, catalog.NewestFormat), Machine: o.Machine,
-		Phase: n.phase.current, Connectors: n.connectors.statuses, System: n.system, Log: n.raft, Replicas: n.replicas, Space: n.disks,
-		Clocks: n.clocks, Reader: n.reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.healer,
+		Self: n.self, Config: config, Wanted: n.wanted, Rules: n.rules(), Format: cmp.Or(o.format, catalog.NewestFormat),
+		Machine: o.Machine, Phase: n.phase.current, Connectors: n.connectors.statuses, System: n.system, Log: n.raft, Replicas: n.replicas,
+		Space: n.disks, Clocks: n.clocks, Reader: n.reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.healer,
 		Faults: n.faults, Failures: n.failures,
 	})
 	verifier := &verify.Server{
@@ -435,7 +438,8 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 		for _, n := range c.Cluster.Nodes {
 			names = append(names, n.ID)
 		}
-		return configs.ClusterNode{}, fmt.Errorf("connector: node %q is not in the configuration, want one of %v: check --node, or NYALA_NODE", name, names)
+		return configs.ClusterNode{},
+			fmt.Errorf("connector: node %q is not in the configuration, want one of %v: check --node, or NYALA_NODE", name, names)
 	}
 	return c.Cluster.Nodes[i], nil
 }

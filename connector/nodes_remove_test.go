@@ -117,7 +117,8 @@ func TestRemoveOfNeededNodeIsRejected(t *testing.T) {
 		if _, err := c.askNode(http.MethodDelete, "n4"); err != nil {
 			t.Fatal(err)
 		}
-		c.wantRejected(http.MethodDelete, "n3", "too_few_nodes", "tables have 3 replicas, each on a different node, and 2 nodes would be left")
+		c.wantRejected(http.MethodDelete, "n3", "too_few_nodes",
+			"tables have 3 replicas, each on a different node, and 2 nodes would be left")
 		if s := c.nodes["n1"].status(t.Context()); slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.ID == "n4" }) {
 			t.Error("n4 was removed, and is in the status")
 		}

@@ -77,7 +77,8 @@ func TestDrain(t *testing.T) {
 			if leads(node) {
 				t.Errorf("%s leads after a restart, and is still drained", node)
 			}
-			if s := c.nodes["n1"].status(t.Context()); len(s.Warnings) == 0 || !strings.Contains(s.Warnings[0], "nyala node undrain "+node) {
+			if s := c.nodes["n1"].status(t.Context()); len(s.Warnings) == 0 ||
+				!strings.Contains(s.Warnings[0], "nyala node undrain "+node) {
 				t.Errorf("the notes are %q", s.Warnings)
 			}
 			if now, err := c.askNode(http.MethodPost, node+"/undrain"); err != nil || now.Draining {
@@ -100,7 +101,8 @@ func TestUnsafeDrainIsRejected(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		c.wantRejected(http.MethodPost, "n3/drain", "too_few_nodes", "more than half of 3 replicas must run, and only n1 would be left (n2 is drained)")
+		c.wantRejected(http.MethodPost, "n3/drain", "too_few_nodes",
+			"more than half of 3 replicas must run, and only n1 would be left (n2 is drained)")
 		if _, err := c.askNode(http.MethodPost, "n2/undrain"); err != nil {
 			t.Error(err)
 		}

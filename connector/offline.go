@@ -159,9 +159,12 @@ func (r *DataReport) compare(fsys vfs.FS, dir string, homes []string, tablets ma
 func (r *DataReport) compareOne(file, log string, durable uint64, ahead bool, s raftlog.Span) {
 	switch {
 	case durable+1 < s.First:
-		r.add(file+" at 0", fmt.Errorf("it covers entries up to %d, but the log %s begins at %d: the file is missing, an older copy, or lost its end", durable, log, s.First))
+		r.add(file+" at 0",
+			fmt.Errorf("it covers entries up to %d, but the log %s begins at %d: the file is missing, an older copy, or lost its end",
+				durable, log, s.First))
 	case durable > 0 && s.Next <= durable && !ahead:
-		r.add(file+" at 0", fmt.Errorf("it covers entries up to %d, but the next entry of the log %s is %d: the log is an older copy, or lost a file or its end (as in a power cut with durability: page_cache)", durable, log, s.Next))
+		r.add(file+" at 0", fmt.Errorf("it covers entries up to %d, but the next entry of the log %s is %d: the log is an older copy, or "+
+			"lost a file or its end (as in a power cut with durability: page_cache)", durable, log, s.Next))
 	}
 }
 

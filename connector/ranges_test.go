@@ -59,7 +59,8 @@ func TestOutOfBoundsTimesCreateNoRanges(t *testing.T) {
 		now := time.Now()
 		var times []int64
 		for i := range 100 {
-			times = append(times, now.UnixMilli(), now.Unix()+int64(i)*86400, now.UnixMicro()+int64(i)*86400e6, now.AddDate(0, 0, -i%20).UnixMilli())
+			times = append(times, now.UnixMilli(), now.Unix()+int64(i)*86400, now.UnixMicro()+int64(i)*86400e6,
+				now.AddDate(0, 0, -i%20).UnixMilli())
 		}
 		c.produceAt(times...)
 		c.await("n1", 200)

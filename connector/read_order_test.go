@@ -19,7 +19,8 @@ import (
 // and releases its memory on each node.
 func TestOrderedReadOfSeveralNodes(t *testing.T) {
 	for _, key := range []string{"[id, tenant]", "[tenant, id]"} {
-		config := strings.ReplaceAll(clusterConfig, "primary_key: [tenant, id]", "primary_key: "+key+"\n    range: {column: id, every: 500}")
+		config := strings.ReplaceAll(clusterConfig, "primary_key: [tenant, id]",
+			"primary_key: "+key+"\n    range: {column: id, every: 500}")
 		synctest.Test(t, func(t *testing.T) {
 			c := newClusterOf(t, 3, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
 			c.startAll()
@@ -31,7 +32,8 @@ func TestOrderedReadOfSeveralNodes(t *testing.T) {
 				columns = []string{"id", "tenant"}
 			}
 			for _, limit := range []int64{0, 7} {
-				r, err := c.nodes["n1"].reader.Rows(t.Context(), "events", query.Request{Columns: columns, Order: query.OrderKey, Limit: limit})
+				r, err := c.nodes["n1"].reader.Rows(t.Context(), "events", query.Request{Columns: columns, Order: query.OrderKey,
+					Limit: limit})
 				if err != nil {
 					t.Fatal(err)
 				}

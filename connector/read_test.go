@@ -24,7 +24,10 @@ func TestConditions(t *testing.T) {
 			want  func(id int64) bool
 		}{
 			{"tenant = 3 or id < 10", func(id int64) bool { return id%7 == 3 || id < 10 }},
-			{"not (TENANT in (1, 2) or text like '%9') and id != 5", func(id int64) bool { return id%7 != 1 && id%7 != 2 && id%10 != 9 && id != 5 }},
+			{"not (TENANT in (1, 2) or text like '%9') and id != 5", func(id int64) bool {
+				return id%7 != 1 && id%7 != 2 && id%10 != 9 &&
+					id != 5
+			}},
 			{"text = 'event 12' or text is null", func(id int64) bool { return id == 12 }},
 			{"tenant = 8 or tenant > 1000000000000", func(int64) bool { return false }},
 		} {
@@ -34,7 +37,8 @@ func TestConditions(t *testing.T) {
 					want++
 				}
 			}
-			for _, r := range []query.Request{{Columns: []string{"id"}}, {Columns: []string{"id"}, Order: query.OrderKey}, {Columns: []string{"id"}, Order: query.OrderKey, Limit: 150}, {Count: true}} {
+			for _, r := range []query.Request{{Columns: []string{"id"}}, {Columns: []string{"id"}, Order: query.OrderKey},
+				{Columns: []string{"id"}, Order: query.OrderKey, Limit: 150}, {Count: true}} {
 				r.Where = []string{test.where}
 				in, err := c.nodes["n2"].reader.Rows(t.Context(), "events", r)
 				if err != nil {

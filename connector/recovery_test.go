@@ -112,7 +112,8 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 			t.Errorf("may be missing: %+v, want nothing from before the last note", m)
 		}
 	}
-	if _, err := c.recovery(alive[0], http.MethodPost, lost[0]); err == nil || !strings.Contains(err.Error(), "node "+lost[1]+" does not answer") {
+	if _, err := c.recovery(alive[0], http.MethodPost, lost[0]); err == nil ||
+		!strings.Contains(err.Error(), "node "+lost[1]+" does not answer") {
 		t.Errorf("with one of two names: %v", err)
 	}
 	if _, err := c.recovery(alive[0], http.MethodPost, alive[1]); err == nil || !strings.Contains(err.Error(), "it is not lost") {

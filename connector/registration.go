@@ -43,7 +43,8 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 		command.KeepQuorum = view.Format >= catalog.FormatGuards
 	}
 	_, err := j.system.Propose(ctx, command)
-	if rejected := (*catalog.RefusedError)(nil); errors.As(err, &rejected) && (rejected.Code == catalog.Conflict || rejected.Code == catalog.WrongCluster) {
+	if rejected := (*catalog.RefusedError)(nil); errors.As(err, &rejected) && (rejected.Code == catalog.Conflict ||
+		rejected.Code == catalog.WrongCluster) {
 		return errors.New(notAdmitted + rejected.Reason)
 	}
 	return err
@@ -59,7 +60,8 @@ func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, comm
 		return nil
 	}
 	if replaces && !view.IsGone(old.Member()) && j.raft.Hears(name, old.Incarnation) {
-		return fmt.Errorf("%sanother process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id", notAdmitted, name)
+		return fmt.Errorf("%sanother process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id",
+			notAdmitted, name)
 	}
 	h, err := j.ask(ctx, name)
 	switch {

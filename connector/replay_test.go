@@ -29,7 +29,8 @@ func (c *cluster) lettersOf(id string, from, to int, value func(offset int) stri
 	rows := ingest.SystemRows(schema.DeadLetters())
 	for at := from; at < to; at++ {
 		for i, v := range []schema.Value{
-			{Bytes: append([]byte{7}, make([]byte, 15)...)}, {}, {Int: int64(at)}, {Bytes: []byte("app")}, {Bytes: []byte("app")}, {Int: 5_000_000},
+			{Bytes: append([]byte{7}, make([]byte, 15)...)}, {}, {Int: int64(at)}, {Bytes: []byte("app")}, {Bytes: []byte("app")},
+			{Int: 5_000_000},
 			schema.Null, {Bytes: []byte(value(at))}, schema.Null, {Bytes: []byte("decode")}, {Bytes: []byte("bad_type")}, {Int: 6_000_000},
 		} {
 			rows.Columns[i].AppendValue(v)

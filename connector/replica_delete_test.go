@@ -36,7 +36,8 @@ func cutPowerInDeletion(t *testing.T, failures time.Duration) {
 	had := len(n.catalog.Snapshot().ReplicasOn(n.member()))
 	cut := c.arm(replicas.FilesDeleted.String(), "n4", 0, 0)
 	defer time.AfterFunc(failures, c.disks["n4"].faulty.Add(vfs.Rule{Op: vfs.OpRename, Err: errDisk})).Stop()
-	if _, err := n.system.Propose(t.Context(), catalog.SetNodeState{Name: "n4", Incarnation: n.member().Incarnation, State: catalog.NodeDraining}); err != nil {
+	if _, err := n.system.Propose(t.Context(), catalog.SetNodeState{Name: "n4", Incarnation: n.member().Incarnation,
+		State: catalog.NodeDraining}); err != nil {
 		t.Fatal(err)
 	}
 	if !cut.await(time.Minute) {

@@ -49,7 +49,8 @@ func (c *cluster) awaitDecided(id string, records int64) api.Connector {
 func TestBacklogOlderThanRetain(t *testing.T) {
 	for late, letters := range map[configs.Late]bool{configs.LateSkip: false, configs.LateDeadLetter: true} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 1, retain: 90d, late: "+string(late)), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
+			c := newClusterOf(t, 1, 1, 1, retainConfig("every: 1d, ahead: 1, retain: 90d, late: "+string(late)), kfake.NumBrokers(1),
+				kfake.Ports(9092), kfake.SeedTopics(2, "app"))
 			const days, kept = 365, 91 // the day that began 90 days ago is kept
 			var times []int64
 			for d := range days {
@@ -86,7 +87,8 @@ func TestBacklogOlderThanRetain(t *testing.T) {
 // returns, and every record is accounted for.
 func TestOldRangesAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 20s, ahead: 1, retain: 100s"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
+		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 20s, ahead: 1, retain: 100s"), kfake.NumBrokers(1), kfake.Ports(9092),
+			kfake.SeedTopics(2, "app"))
 		c.timings.Heartbeat, c.timings.Commit = 2*time.Second, time.Second
 		c.startAll()
 		c.awaitTables("n1")
@@ -94,7 +96,8 @@ func TestOldRangesAreDropped(t *testing.T) {
 		floor := int64(0)
 		for step := range 15 {
 			now := time.Now()
-			c.produceAt(now.UnixMilli(), now.Add(-time.Minute).UnixMilli(), now.Add(-time.Hour).UnixMilli(), now.AddDate(0, 0, -40).UnixMilli())
+			c.produceAt(now.UnixMilli(), now.Add(-time.Minute).UnixMilli(), now.Add(-time.Hour).UnixMilli(),
+				now.AddDate(0, 0, -40).UnixMilli())
 			records, late = records+4, late+2
 			switch step {
 			case 6:
@@ -129,7 +132,8 @@ func TestOldRangesAreDropped(t *testing.T) {
 // TestRetainChanged changes how long rows are kept, node by node, without a new table.
 func TestRetainChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 1d, ahead: 1"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 1d, ahead: 1"), kfake.NumBrokers(1), kfake.Ports(9092),
+			kfake.SeedTopics(1, "app"))
 		c.startAll()
 		for d := range 30 {
 			c.produceAt(time.Now().AddDate(0, 0, -d).UnixMilli())
@@ -148,7 +152,8 @@ func TestRetainChanged(t *testing.T) {
 		}
 		restart("n2", &week)
 		time.Sleep(5 * time.Second)
-		c.wantWarning("n1", "table events: `retain` differs between the nodes (forever on n1, n3; for 7 days on n2): its rows are kept forever")
+		c.wantWarning("n1",
+			"table events: `retain` differs between the nodes (forever on n1, n3; for 7 days on n2): its rows are kept forever")
 		c.await("n1", 30)
 		restart("n3", &week)
 		restart("n1", &week)
@@ -183,7 +188,8 @@ func TestRetainChanged(t *testing.T) {
 func TestVerifyAfterADrop(t *testing.T) {
 	for _, late := range []configs.Late{configs.LateSkip, configs.LateDeadLetter} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newClusterOf(t, 1, 1, 1, retainConfig("every: 20s, ahead: 1, retain: 100s, late: "+string(late)), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+			c := newClusterOf(t, 1, 1, 1, retainConfig("every: 20s, ahead: 1, retain: 100s, late: "+string(late)), kfake.NumBrokers(1),
+				kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 			c.startAll()
 			old := time.Now().UnixMilli()
 			c.produceAt(old)
@@ -212,7 +218,8 @@ func TestVerifyAfterADrop(t *testing.T) {
 // they have expired, and an operator confirms it.
 func TestWrongClockDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 1d, ahead: 1, retain: 2d"), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c := newClusterOf(t, 3, 3, 1, retainConfig("every: 1d, ahead: 1, retain: 2d"), kfake.NumBrokers(1), kfake.Ports(9092),
+			kfake.SeedTopics(1, "app"))
 		c.sleep, c.timings.Heartbeat, c.timings.Commit = 5*time.Second, 2*time.Second, time.Second
 		c.startAll()
 		c.produceAt(time.Now().Add(time.Hour).UnixMilli())

@@ -95,7 +95,8 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 		return err
 	}
 	if rejected {
-		return fmt.Errorf("connector: table %s has reached its limit of %d ranges that predate its creation: %w", table, t.RangesMax, ingest.ErrRangeRefused)
+		return fmt.Errorf("connector: table %s has reached its limit of %d ranges that predate its creation: %w",
+			table, t.RangesMax, ingest.ErrRangeRefused)
 	}
 	_, err = r.system.Commit(ctx, ask)
 	var no *catalog.RefusedError

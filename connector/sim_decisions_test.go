@@ -107,7 +107,8 @@ func (s *simulation) finishSettings() {
 
 // compareOdd checks each odd record against the settings version at its offset, and that the newest
 // settings are in force.
-func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, letters map[place]bool, claims map[letter]bool, lost []lostRange) error {
+func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, letters map[place]bool, claims map[letter]bool,
+	lost []lostRange) error {
 	view, err := s.newestView(id) // settings that changed twice look like the original ones
 	if err != nil {
 		return err
@@ -158,7 +159,8 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 			return fmt.Errorf("%s: the record at %v of %s is neither a row nor a dead letter; its settings want a row: %v; %+v", c.Name, at,
 				micros(st.millis(st.odd[at].key)*1000), wanted, c.Versions)
 		case isRow != wanted && (isRow || letters[at]):
-			return &wrongRows{fmt.Sprintf("%s: the record at %v is a row: %v, its settings want one: %v; %+v", c.Name, at, isRow, wanted, c.Versions)}
+			return &wrongRows{fmt.Sprintf("%s: the record at %v is a row: %v, its settings want one: %v; %+v",
+				c.Name, at, isRow, wanted, c.Versions)}
 		}
 	}
 	return nil
@@ -167,7 +169,10 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 // decisionAt returns the settings version that applies at an offset.
 func decisionAt(c *catalog.Connector, source offsets.Source, offset int64) catalog.SettingsVersion {
 	for i := len(c.Versions) - 1; i > 0; i-- {
-		j := slices.IndexFunc(c.Versions[i].From, func(p catalog.Position) bool { return p.Topic == source.Topic && p.Partition == source.Partition })
+		j := slices.IndexFunc(c.Versions[i].From, func(p catalog.Position) bool {
+			return p.Topic == source.Topic &&
+				p.Partition == source.Partition
+		})
 		if j < 0 || c.Versions[i].From[j].Next <= offset {
 			return c.Versions[i]
 		}
@@ -193,7 +198,8 @@ func TestSettingsChange(t *testing.T) {
 			t.Helper()
 			var st api.Status
 			for range 100 {
-				if st = s.nodes["n2"].status(context.Background()); slices.ContainsFunc(st.Warnings, func(w string) bool { return strings.Contains(w, words) }) {
+				if st = s.nodes["n2"].status(context.Background()); slices.ContainsFunc(st.Warnings,
+					func(w string) bool { return strings.Contains(w, words) }) {
 					return
 				}
 				time.Sleep(100 * time.Millisecond)

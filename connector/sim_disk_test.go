@@ -88,14 +88,17 @@ func (c *cluster) resume(id string) {
 
 // decisions are the failpoints between a decision and its execution. No lock is held there.
 var decisions = []string{
-	ingest.Proposing.String(), ingest.CheckpointRaising.String(), ingest.CheckpointRaised.String(), store.CommitProposing.String(), store.CompactProposing.String(),
-	control.TabletRested.String(), control.TabletOpening.String(), control.RangesDropping.String(), replicas.TabletWoken.String(), replicas.LogLetGo.String(), replicas.FilesDeleted.String(),
+	ingest.Proposing.String(), ingest.CheckpointRaising.String(), ingest.CheckpointRaised.String(), store.CommitProposing.String(),
+	store.CompactProposing.String(),
+	control.TabletRested.String(), control.TabletOpening.String(), control.RangesDropping.String(), replicas.TabletWoken.String(),
+	replicas.LogLetGo.String(), replicas.FilesDeleted.String(),
 }
 
 // hangNode hangs a node just after it has decided something. The others continue without it. It
 // then executes its stale decision, and all its timers have fired.
 func (s *simulation) hangNode(id string) {
-	t := &trap{point: decisions[s.rng.IntN(len(decisions))], node: []string{id, ""}[s.rng.IntN(2)], after: s.rng.IntN(3), hang: time.Duration(1+s.rng.IntN(40)) * time.Second}
+	t := &trap{point: decisions[s.rng.IntN(len(decisions))], node: []string{id, ""}[s.rng.IntN(2)], after: s.rng.IntN(3),
+		hang: time.Duration(1+s.rng.IntN(40)) * time.Second}
 	s.note("%q will hang for %v at %s", t.node, t.hang, t.point)
 	s.armTrap(t)
 	for range 3 {

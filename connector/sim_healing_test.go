@@ -279,7 +279,8 @@ func TestIdleCluster(t *testing.T) {
 			for _, tablet := range c.nodes["n1"].catalog.Snapshot().Tablets {
 				for _, r := range tablet.Replicas {
 					s := c.nodes[r.Node].replicas.Group(tablet.ID).Status()
-					text += fmt.Sprintf("tablet %d on %s: members of entry %d, term %d of %s\n", tablet.ID, r.Node, tablet.MembersIndex, s.Term, s.Leader)
+					text += fmt.Sprintf("tablet %d on %s: members of entry %d, term %d of %s\n", tablet.ID, r.Node, tablet.MembersIndex,
+						s.Term, s.Leader)
 				}
 			}
 			return text

@@ -63,7 +63,8 @@ func (s *simulation) produceWideBatch(transaction, topic string, partition int32
 	produce := kmsg.NewPtrProduceRequest()
 	produce.TransactionID, produce.Acks = &transaction, -1
 	produce.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: topic, TopicID: s.broker.TopicInfo(topic).TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: b}},
+		Topic: topic, TopicID: s.broker.TopicInfo(topic).TopicID,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: b}},
 	}}
 	res, err := produce.RequestWith(ctx, s.producer().Broker(int(s.broker.LeaderFor(topic, partition))))
 	if err != nil {

@@ -63,8 +63,9 @@ func (s *simulation) deleteRecords(string) {
 var groupErrors = map[kmsg.Key][]*kerr.Error{
 	kmsg.OffsetCommit: {kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.UnknownMemberID, kerr.IllegalGeneration,
 		kerr.RebalanceInProgress, kerr.RequestTimedOut},
-	kmsg.OffsetFetch:     {kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.UnstableOffsetCommit},
-	kmsg.Heartbeat:       {kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress},
+	kmsg.OffsetFetch: {kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.UnstableOffsetCommit},
+	kmsg.Heartbeat: {kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.UnknownMemberID, kerr.IllegalGeneration,
+		kerr.RebalanceInProgress},
 	kmsg.JoinGroup:       {kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.UnknownMemberID},
 	kmsg.SyncGroup:       {kerr.NotCoordinator, kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress},
 	kmsg.FindCoordinator: {kerr.CoordinatorNotAvailable},
@@ -86,10 +87,12 @@ func (s *simulation) reject(f kfake.Fault) {
 // failGroup makes some requests of a group's members fail.
 func (s *simulation) failGroup(string) {
 	group := "nyala-" + s.streams[s.rng.IntN(len(s.streams))].connector
-	keys := []kmsg.Key{kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.FindCoordinator, kmsg.LeaveGroup}
+	keys := []kmsg.Key{kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.FindCoordinator,
+		kmsg.LeaveGroup}
 	for range 1 + s.rng.IntN(3) {
 		key := keys[s.rng.IntN(len(keys))]
-		f := kfake.Fault{Keys: []kmsg.Key{key}, Group: group, Count: 1 + s.rng.IntN(6), Err: groupErrors[key][s.rng.IntN(len(groupErrors[key]))]}
+		f := kfake.Fault{Keys: []kmsg.Key{key}, Group: group, Count: 1 + s.rng.IntN(6),
+			Err: groupErrors[key][s.rng.IntN(len(groupErrors[key]))]}
 		s.note("%d times %s of %s: %s", f.Count, key.Name(), group, f.Err.Message)
 		s.reject(f)
 	}

@@ -516,7 +516,8 @@ func (s *simulation) readGaps(id string) (map[flow][]lostRange, error) {
 	for _, st := range s.streams {
 		for _, g := range gaps[st.flow()] {
 			if g.next > st.deleted[g.partition] || g.first >= g.next {
-				return nil, &wrongRows{fmt.Sprintf("%s: gap %+v, but the log of the partition begins at %d", st.name, g, st.deleted[g.partition])}
+				return nil, &wrongRows{fmt.Sprintf("%s: gap %+v, but the log of the partition begins at %d",
+					st.name, g, st.deleted[g.partition])}
 			}
 		}
 	}

@@ -66,7 +66,8 @@ func (s *simulation) makeTopics() {
 			key := keysRepeated + int64(p)
 			r := &kgo.Record{Topic: t.name, Partition: p, Key: []byte{byte(p)}, Value: t.value(s.rng, key)}
 			client, ctx := s.transactional(), context.Background()
-			if err := errors.Join(client.BeginTransaction(), client.ProduceSync(ctx, r).FirstErr(), client.EndTransaction(ctx, kgo.TryCommit)); err != nil {
+			if err := errors.Join(client.BeginTransaction(), client.ProduceSync(ctx, r).FirstErr(),
+				client.EndTransaction(ctx, kgo.TryCommit)); err != nil {
 				s.t.Fatal(err)
 			}
 			t.sent(r, key, false, false)

@@ -86,7 +86,8 @@ func (s *simulation) checkFloors() {
 	for id, n := range w.mu.nodes {
 		for _, st := range s.streams {
 			if t, ok := n.catalog.Snapshot().Table(st.table); ok && st.retained && t.Floor > st.keptFrom(w.mu.agreed) {
-				w.accuseLocked("%s: %s has dropped what is below %s, and the clocks allow %s at most", st.table, id, micros(t.Floor), micros(st.keptFrom(w.mu.agreed)))
+				w.accuseLocked("%s: %s has dropped what is below %s, and the clocks allow %s at most",
+					st.table, id, micros(t.Floor), micros(st.keptFrom(w.mu.agreed)))
 			}
 		}
 	}
@@ -97,8 +98,8 @@ func micros(at int64) string { return fmt.Sprint(time.UnixMicro(at).UTC()) }
 // rangePoints are the failpoints of compactions, and of tablets that sleep, wake and are dropped.
 var rangePoints = []string{
 	store.CompactWritten.String(), store.CompactProposing.String(),
-	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), replicas.LogLetGo.String(), replicas.ReplicaStopped.String(),
-	replicas.TabletWoken.String(), control.TabletOpening.String(), control.TabletOpened.String(),
+	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), replicas.LogLetGo.String(),
+	replicas.ReplicaStopped.String(), replicas.TabletWoken.String(), control.TabletOpening.String(), control.TabletOpened.String(),
 	control.RangesDropping.String(), control.RangesDropped.String(), replicas.FilesDeleted.String(), replicas.ReplicaDeleted.String(),
 }
 

@@ -186,9 +186,11 @@ func retaken(c *catalog.Connector, t *catalog.Table, d catalog.SettingsVersion, 
 // checkClaim checks the replay of an odd record's dead letter against the settings. Only dead
 // letters that a later version accepts are claimed. Marked claims have a row, and only claims do.
 // In the end, everything replayable is replayed.
-func (s *simulation) checkClaim(c *catalog.Connector, t *catalog.Table, d catalog.SettingsVersion, l letter, key int64, isRow bool, claims map[letter]bool) error {
+func (s *simulation) checkClaim(c *catalog.Connector, t *catalog.Table, d catalog.SettingsVersion, l letter, key int64, isRow bool,
+	claims map[letter]bool) error {
 	marked, claimed := claims[l]
-	text := fmt.Sprintf("%s: dead letter %v is claimed: %v, marked: %v, a row: %v, under decision %d of %+v", c.Name, l, claimed, marked, isRow, d.Version, c.Versions)
+	text := fmt.Sprintf("%s: dead letter %v is claimed: %v, marked: %v, a row: %v, under decision %d of %+v",
+		c.Name, l, claimed, marked, isRow, d.Version, c.Versions)
 	switch {
 	case isRow && !claimed, claimed && len(retaken(c, t, d, key)) == 0:
 		return &wrongRows{text}

@@ -53,9 +53,10 @@ func (s *simulation) slowFlush(string) {
 // slow.
 func (s *simulation) crashInstalling(id string) {
 	s.slowFlush(id)
-	points := []store.Point{store.FilesSynced, store.CommitProposing, store.CommitApplied, store.Renaming, store.Renamed, store.DirectorySynced,
-		store.ManifestAppending, store.ManifestAppended, store.ManifestSynced, store.Swapped, store.LogReleased}
-	t := s.arm(points[s.rng.IntN(len(points))].String(), []string{id, ""}[s.rng.IntN(2)], s.rng.IntN(4), []float64{0, 0.5, 1}[s.rng.IntN(3)])
+	points := []store.Point{store.FilesSynced, store.CommitProposing, store.CommitApplied, store.Renaming, store.Renamed,
+		store.DirectorySynced, store.ManifestAppending, store.ManifestAppended, store.ManifestSynced, store.Swapped, store.LogReleased}
+	t := s.arm(points[s.rng.IntN(len(points))].String(), []string{id, ""}[s.rng.IntN(2)], s.rng.IntN(4),
+		[]float64{0, 0.5, 1}[s.rng.IntN(3)])
 	s.note("power of %q will be cut at %s after %d", t.node, t.point, t.after)
 	for range 4 {
 		s.produceSome()

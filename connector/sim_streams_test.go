@@ -304,7 +304,8 @@ var spacings = [...]*strings.Replacer{
 // wildTimes returns values whose times get no range: they are in the wrong unit, and outside the
 // table's bounds.
 func (t *topic) wildTimes(key int64) (values [][]byte) {
-	for _, at := range []int64{bubbleStart.Unix(), bubbleStart.UnixMicro(), bubbleStart.AddDate(-11, 0, 0).UnixMilli(), bubbleStart.AddDate(3, 0, 0).UnixMilli()} {
+	for _, at := range []int64{bubbleStart.Unix(), bubbleStart.UnixMicro(), bubbleStart.AddDate(-11, 0, 0).UnixMilli(),
+		bubbleStart.AddDate(3, 0, 0).UnixMilli()} {
 		values = append(values, fmt.Appendf(nil, `{"id":%d,"at":%d,"text":"wild"}`, key, at))
 	}
 	return values

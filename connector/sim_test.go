@@ -114,9 +114,11 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		cluster: newClusterOf(t, nodes, replicas, seed, streamsConfig(streams), kafka...),
 		began:   time.Now(), streams: streams, marks: map[offsets.Source]int64{}, ledgers: map[catalog.TabletID]map[offsets.Source]int64{},
 	}
-	s.flush = FlushOptions{Bytes: 4 << 10 << (2 * s.rng.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[s.rng.IntN(3)]}
+	s.flush = FlushOptions{Bytes: 4 << 10 << (2 * s.rng.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
+		10 * time.Second}[s.rng.IntN(3)]}
 	if slices.ContainsFunc(streams, func(st *stream) bool { return st.short }) && s.rng.IntN(2) == 0 {
-		s.flush = FlushOptions{Bytes: 1 << 20, Age: 100 * time.Second} // rows are deleted, and their history expires, before they are flushed
+		// rows are deleted, and their history expires, before they are flushed
+		s.flush = FlushOptions{Bytes: 1 << 20, Age: 100 * time.Second}
 	}
 	if seed%2 == 0 { // files are closed and opened again all the time
 		s.openFiles = 2

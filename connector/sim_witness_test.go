@@ -86,7 +86,8 @@ func (w *witness) follow(id string, n *Node) {
 
 // complaints are what nodes log when a disk lost synced data, or when replicas produced different
 // files from the same entries.
-var complaints = []string{"replica differs from the leader", "replica is damaged", "file is damaged", "the catalog is damaged", "tablet failed"}
+var complaints = []string{"replica differs from the leader", "replica is damaged", "file is damaged", "the catalog is damaged",
+	"tablet failed"}
 
 // excuses are the errors of injected disk faults.
 var excuses = []string{errDisk.Error(), vfs.ErrCrashed.Error(), syscall.ENOSPC.Error()}

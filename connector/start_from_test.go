@@ -18,7 +18,8 @@ import (
 // readingFrom starts three nodes on a topic of four partitions whose 100 records precede start_from,
 // and has them read 100 more.
 func readingFrom(t *testing.T, start string) *cluster {
-	c := newClusterOf(t, 3, 3, 1, clusterConfig+"    start_from: "+start+"\n", kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
+	c := newClusterOf(t, 3, 3, 1, clusterConfig+"    start_from: "+start+"\n", kfake.NumBrokers(1), kfake.Ports(9092),
+		kfake.SeedTopics(4, "app"))
 	c.produce(-100, 0)
 	time.Sleep(time.Minute)
 	c.startAll()
@@ -72,7 +73,8 @@ func TestRecreatedTopicStartsAtItsFirstOffset(t *testing.T) {
 		}
 		c.broker.Close() // another Kafka, without the group's commits
 		var err error
-		if c.broker, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"), kfake.ListenFn(c.kafka.Listen)); err != nil {
+		if c.broker, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"),
+			kfake.ListenFn(c.kafka.Listen)); err != nil {
 			t.Fatal(err)
 		}
 		c.produce(100, 200)

@@ -39,8 +39,10 @@ func TestFailingDiskWorkIsUnhealthy(t *testing.T) {
 		rule  vfs.Rule
 		words []string
 	}{
-		"flush":   {vfs.Rule{Op: vfs.OpCreate, Path: "*.flush.*", Err: syscall.ENOSPC}, []string{"flushing tablet", "no space left", "df -i"}},
-		"compact": {vfs.Rule{Op: vfs.OpCreate, Path: "compacted*", Err: syscall.EMFILE}, []string{"node n1: compacting tablet", "ulimit -n"}},
+		"flush": {vfs.Rule{Op: vfs.OpCreate, Path: "*.flush.*", Err: syscall.ENOSPC},
+			[]string{"flushing tablet", "no space left", "df -i"}},
+		"compact": {vfs.Rule{Op: vfs.OpCreate, Path: "compacted*", Err: syscall.EMFILE},
+			[]string{"node n1: compacting tablet", "ulimit -n"}},
 		"catalog": {vfs.Rule{Op: vfs.OpCreate, Path: "catalog*", Err: syscall.EIO}, []string{"saving the catalog", "input/output error"}},
 	} {
 		t.Run(name, func(t *testing.T) {

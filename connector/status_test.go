@@ -35,7 +35,8 @@ func TestStatusReportsForeignConsumers(t *testing.T) {
 		c.produce(0, 400)
 		c.await("n1", 400)
 		c.awaitHealthy("n1")
-		other, err := kgo.NewClient(kgo.SeedBrokers(c.broker.ListenAddrs()...), kgo.Dialer(c.kafka.DialContext), kgo.ClientID("console-consumer"),
+		other, err := kgo.NewClient(kgo.SeedBrokers(c.broker.ListenAddrs()...), kgo.Dialer(c.kafka.DialContext),
+			kgo.ClientID("console-consumer"),
 			kgo.ConsumerGroup("nyala-app"), kgo.ConsumeTopics("app"), kgo.Balancers(kgo.CooperativeStickyBalancer()))
 		if err != nil {
 			t.Fatal(err)
@@ -86,7 +87,8 @@ func TestStatusReportsForeignConsumers(t *testing.T) {
 
 func TestStatusNamesAbsentTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterOf(t, 1, 1, 1, strings.Replace(clusterConfig, "topics: [app]", "topics: [ap]", 1), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
+		c := newClusterOf(t, 1, 1, 1, strings.Replace(clusterConfig, "topics: [app]", "topics: [ap]", 1), kfake.NumBrokers(1),
+			kfake.Ports(9092), kfake.SeedTopics(4, "app"))
 		c.startAll()
 		c.awaitTables("n1")
 		time.Sleep(time.Minute)

@@ -74,7 +74,7 @@ func (n *Node) broken() error {
 	}
 	select {
 	case <-n.ready:
-		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a restart it is rejected, and never becomes ready
+		if n.catalog.Snapshot().IsRemoved(n.member()) || n.contact.removed.Load() { // after a restart it is rejected, and never ready
 			return ErrRemoved
 		}
 	default:

@@ -53,7 +53,8 @@ func TestTransformsChange(t *testing.T) {
 		c.awaitLetters("n1", 0)
 		c.wantExact("n3", "events", 3)
 		var dump strings.Builder
-		if err := c.nodes["n1"].catalog.Snapshot().Dump(&dump); err != nil || !strings.Contains(dump.String(), `"hash_secret":"***"`) || c.eventsSchema("n1").Position("pin") >= 0 {
+		if err := c.nodes["n1"].catalog.Snapshot().Dump(&dump); err != nil || !strings.Contains(dump.String(), `"hash_secret":"***"`) ||
+			c.eventsSchema("n1").Position("pin") >= 0 {
 			t.Errorf("want the secret hidden, and no column for the dropped field: %v\n%s", err, &dump)
 		}
 		c.stopAll()

@@ -34,7 +34,8 @@ func (c *cluster) produceAvro(from, to int, ids ...byte) {
 
 func TestAvroCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config := strings.NewReplacer("format: json", "format: avro", "kafka:\n", "kafka:\n  schema_registry: {url: 'http://127.0.0.1:8081'}\n").Replace(clusterConfig)
+		config := strings.NewReplacer("format: json", "format: avro", "kafka:\n",
+			"kafka:\n  schema_registry: {url: 'http://127.0.0.1:8081'}\n").Replace(clusterConfig)
 		c := newClusterOf(t, 3, 3, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(3, "app"))
 		l, err := c.kafka.Listen("tcp", "127.0.0.1:8081")
 		if err != nil {

@@ -77,7 +77,8 @@ func (u *upgrade) says(id, words string, unhealthy bool) {
 func (u *upgrade) inForce(id, connector string, rules decode.Rules) *catalog.Connector {
 	u.t.Helper()
 	for range 300 {
-		if c, ok := u.nodes[id].catalog.Snapshot().Connector(connector); ok && c.Coming == nil && control.RulesOf(c.InForce().Settings) == rules {
+		if c, ok := u.nodes[id].catalog.Snapshot().Connector(connector); ok && c.Coming == nil &&
+			control.RulesOf(c.InForce().Settings) == rules {
 			return c
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -107,7 +108,8 @@ func TestRollingUpgrade(t *testing.T) {
 		u := newUpgrade(t, 3)
 		file := withLateConnector(u.config)
 		u.restart("n1", 0, file)
-		u.says("n1", "connector app: its settings change with the upgrade of nyala: waiting for n2, n3 to be restarted with the newer nyala that runs on n1", false)
+		u.says("n1", "connector app: its settings change with the upgrade of nyala: waiting for n2, n3 to be restarted with the newer "+
+			"nyala that runs on n1", false)
 		u.restart("n2", 0, file)
 		u.restart("n3", decode.FirstRules, file) // by now, another node leads the system group
 		if late := u.inForce("n1", "late", decode.FirstRules); strings.Contains(late.InForce().Settings, "rules") {
@@ -220,10 +222,12 @@ func TestUpgradeWithColumns(t *testing.T) {
 		u.restart("n1", 0, file)
 		u.restart("n2", decode.FirstRules, file)
 		u.restart("n3", 0, file)
-		u.says("n1", "table events: its columns change with the upgrade of nyala: waiting for n2 to be restarted with the newer nyala that runs on n1, n3", false)
+		u.says("n1", "table events: its columns change with the upgrade of nyala: waiting for n2 to be restarted with the newer nyala "+
+			"that runs on n1, n3", false)
 		u.restart("n2", 0, file)
 		c := u.inForce("n2", "app", decode.NewestRules)
-		if table, _ := u.nodes["n2"].catalog.Snapshot().Table("events"); len(table.Schema.Columns) != 7 || c.InForce().Version != 2 || c.InForce().Schema != 2 {
+		if table, _ := u.nodes["n2"].catalog.Snapshot().Table("events"); len(table.Schema.Columns) != 7 || c.InForce().Version != 2 ||
+			c.InForce().Schema != 2 {
 			t.Errorf("got %d columns under decision %+v", len(table.Schema.Columns), c.InForce())
 		}
 		u.await("n1", u.produced)

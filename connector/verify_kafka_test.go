@@ -20,7 +20,8 @@ func TestVerifyAfterRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 1, 1)
 		c.startAll()
-		c.send(0, `{"tenant":1,"id":0,"text":"a"}`, `{"tenant":1,"id":1,"text":"b"}`, "bad", `{"tenant":1,"id":3,"text":"c"}`, `{"tenant":1,"id":0,"text":"d"}`)
+		c.send(0, `{"tenant":1,"id":0,"text":"a"}`, `{"tenant":1,"id":1,"text":"b"}`, "bad", `{"tenant":1,"id":3,"text":"c"}`,
+			`{"tenant":1,"id":0,"text":"d"}`)
 		c.awaitRead("n1", 0, 5)
 		if err := c.broker.DeleteRecords("app", 0, 3); err != nil {
 			t.Fatal(err)
@@ -29,7 +30,8 @@ func TestVerifyAfterRetention(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := v.result; !r.Exact || r.Complete || r.NotCheckable != 2 || r.Rows != 3 || r.Sources[0].Gone != 3 || r.Sources[0].First != 3 {
+		if r := v.result; !r.Exact || r.Complete || r.NotCheckable != 2 || r.Rows != 3 || r.Sources[0].Gone != 3 ||
+			r.Sources[0].First != 3 {
 			t.Errorf("result %s, differences %s", text(r), text(v.differences))
 		}
 		c.write("n1", "events", batch.Upsert, number(1), number(3), words("forged"), number(0), number(3))
@@ -108,7 +110,8 @@ func TestVerifyCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    write: insert\n", 1)
 		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092))
-		if err := c.broker.CreateTopic("app", 1, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "segment.ms": "1"}); err != nil {
+		if err := c.broker.CreateTopic("app", 1, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0",
+			"segment.ms": "1"}); err != nil {
 			t.Fatal(err)
 		}
 		c.startAll()

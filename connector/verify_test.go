@@ -303,7 +303,8 @@ func (c *cluster) sendKeyed(partition int32, key string, values ...string) {
 	}
 	defer client.Close()
 	for _, v := range values {
-		if err := client.ProduceSync(context.Background(), &kgo.Record{Partition: partition, Key: []byte(key), Value: []byte(v)}).FirstErr(); err != nil {
+		if err := client.ProduceSync(context.Background(), &kgo.Record{Partition: partition, Key: []byte(key),
+			Value: []byte(v)}).FirstErr(); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -334,7 +335,8 @@ func TestVerifyDeadLetters(t *testing.T) {
 			t.Errorf("result %s", text(v.result))
 		}
 		letter := func(offset int64) []schema.Value {
-			in, err := c.nodes["n1"].reader.Rows(context.Background(), schema.DeadLettersTable, query.Request{Where: []string{"offset < 3"}})
+			in, err := c.nodes["n1"].reader.Rows(context.Background(), schema.DeadLettersTable,
+				query.Request{Where: []string{"offset < 3"}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -356,7 +358,8 @@ func TestVerifyDeadLetters(t *testing.T) {
 		c.write("n1", schema.DeadLettersTable, batch.Upsert, forged...)
 		c.write("n1", schema.DeadLettersTable, batch.Insert, letter(3)...)
 		c.write("n1", schema.DeadLettersTable, batch.Insert, letter(1000)...) // beyond what was read, so not part of this snapshot
-		c.wantDifferences("n1", "events", "extra dead letter  at app/0/3", "missing dead letter  at app/0/1", "other dead letter  at app/0/2")
+		c.wantDifferences("n1", "events", "extra dead letter  at app/0/3", "missing dead letter  at app/0/1",
+			"other dead letter  at app/0/2")
 		c.stopAll()
 	})
 }
@@ -413,7 +416,8 @@ connectors:`, 1)
 		}
 		c.nodes["n1"].routes.Verifier.Running.Store(false)
 		c.wires["n1"].set(true)
-		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "does not answer") || !strings.Contains(err.Error(), "9092") {
+		if _, err := c.verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "does not answer") ||
+			!strings.Contains(err.Error(), "9092") {
 			t.Errorf("without kafka: %v", err)
 		}
 		c.stopAll()
@@ -475,10 +479,12 @@ func TestVerifyReplays(t *testing.T) {
 // the newer.
 func TestVerifyChangedSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    write: insert\n    on_unknown_field: dead_letter\n", 1)
+		config := strings.Replace(clusterConfig, "format: json\n", "format: json\n    write: insert\n    on_unknown_field: dead_letter\n",
+			1)
 		c := newClusterOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.startAll()
-		c.send(0, `{"tenant":1,"id":1,"text":"a"}`, `{"tenant":1,"id":1,"text":"b"}`, `{"tenant":1,"id":2,"x":0}`, `{"tenant":1,"id":3,"text":"c"}`, `{"tenant":1,"id":4,"x":0}`)
+		c.send(0, `{"tenant":1,"id":1,"text":"a"}`, `{"tenant":1,"id":1,"text":"b"}`, `{"tenant":1,"id":2,"x":0}`,
+			`{"tenant":1,"id":3,"text":"c"}`, `{"tenant":1,"id":4,"x":0}`)
 		c.awaitRead("n1", 0, 5)
 		c.wantExact("n1", "events", 2)
 		c.kill("n1", 1)

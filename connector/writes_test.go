@@ -26,9 +26,10 @@ import (
 
 // outsider is a client on a machine that does not crash.
 func (c *cluster) outsider() *http.Client {
-	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-		return c.net.Host("writer:1").Dial(ctx, addr)
-	}}}
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			return c.net.Host("writer:1").Dial(ctx, addr)
+		}}}
 }
 
 // posted is the response to a write.
@@ -42,7 +43,8 @@ type posted struct {
 func (c *cluster) post(id, query, body string, header ...string) (out posted) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
-	req, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+":7481/api/v1/tables/events/rows?"+query, strings.NewReader(body))
+	req, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+":7481/api/v1/tables/events/rows?"+query,
+		strings.NewReader(body))
 	if len(header) > 0 {
 		req.Header.Set(header[0], header[1])
 	}
@@ -99,7 +101,8 @@ func TestWriteRequests(t *testing.T) {
 		defer c.stopAll()
 		body := directRow(1, "a") + directRow(2, "b") + directRow(3, "c")
 		first := c.postUntilAnswered("n1", "source=s&sequence=5", body)
-		if rows, _ := c.count("n1", first.Timestamp); rows != 3 || first.header.Get(api.TimestampHeader) != strconv.FormatInt(first.Timestamp, 10) {
+		if rows, _ := c.count("n1", first.Timestamp); rows != 3 ||
+			first.header.Get(api.TimestampHeader) != strconv.FormatInt(first.Timestamp, 10) {
 			t.Errorf("got %d rows as of the answer %+v, want 3", rows, first)
 		}
 		for _, k := range [][]string{ // query, body, error, header
@@ -129,7 +132,8 @@ func TestWriteRequests(t *testing.T) {
 				t.Errorf("%s: got %+v, want one row ignored", k[0], got)
 			}
 		}
-		if again := c.post("n1", "source=s&sequence=5", body); again.Written != first.Written || again.header.Get(api.RepeatedHeader) != "true" {
+		if again := c.post("n1", "source=s&sequence=5", body); again.Written != first.Written ||
+			again.header.Get(api.RepeatedHeader) != "true" {
 			t.Errorf("got %+v again, want %+v", again, first)
 		}
 		c.awaitTexts("n1", "1|a", "2|NULL", "4|d")
@@ -209,7 +213,8 @@ func TestDirectWritesWithSleepExportAndVerify(t *testing.T) {
 		old := fmt.Sprintf(`{"at":%d,"id":1,`, now.AddDate(0, 0, -5).UnixMilli())
 		body := old + `"text":"a","kafka_partition":0,"kafka_offset":0}`
 		first := c.postUntilAnswered("n1", "source=s&sequence=1", body)
-		if got := c.post("n1", "source=s&sequence=2&timestamp_unit=us", body); !strings.Contains(got.Error.Message, "line 1: column at: got 1970") {
+		if got := c.post("n1", "source=s&sequence=2&timestamp_unit=us", body); !strings.Contains(got.Error.Message,
+			"line 1: column at: got 1970") {
 			t.Errorf("got %+v for a time in another unit", got)
 		}
 		c.awaitAsleep(1, 2)
@@ -228,7 +233,8 @@ func TestDirectWritesWithSleepExportAndVerify(t *testing.T) {
 		if v, err := c.verify("n1", "events"); err != nil || !v.result.Exact || v.result.ByHand != 1 {
 			t.Fatalf("verify: %+v %v, want one directly written row", v, err)
 		}
-		c.write("n1", "events", batch.Delete, schema.Value{Int: now.UnixMilli() * 1000}, schema.Value{Int: 2}, schema.Null, schema.Null, schema.Null)
+		c.write("n1", "events", batch.Delete, schema.Value{Int: now.UnixMilli() * 1000}, schema.Value{Int: 2}, schema.Null, schema.Null,
+			schema.Null)
 		if v, err := c.verify("n1", "events"); err != nil || v.result.Kinds[api.MissingRow] != 1 {
 			t.Fatalf("verify: %+v %v, want a missing row: no direct write deleted one", v, err)
 		}
@@ -270,7 +276,8 @@ func TestLoadResumes(t *testing.T) {
 			n, _ := c.count("n1", 0)
 			return n
 		}
-		if _, err := run(text+"0;x;;0;0", false, false); err == nil || !strings.HasPrefix(err.Error(), `line 202: column id: got "x"`) || there() != 0 {
+		if _, err := run(text+"0;x;;0;0", false, false); err == nil || !strings.HasPrefix(err.Error(), `line 202: column id: got "x"`) ||
+			there() != 0 {
 			t.Fatalf("a bad last row: got %v and %d rows", err, there())
 		}
 		if r, err := run(text, false, true); err == nil || !r.Begun || there() == 0 {

@@ -119,14 +119,16 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 // because the rows are then in that cluster. A cluster with this name but another id is a previous
 // incarnation of this one, whose data are lost.
 func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.EpochOffset) candidate {
-	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition}, commit: commit}
+	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition},
+		commit: commit}
 	s.mu.Lock()
 	made := parseCommit(s.mu.commits[at])
 	s.mu.Unlock()
 	switch {
 	case commit.Offset < 0 || made.topic == "":
 	case made.topic != id.String():
-		s.options.Logger.Warn("commit is of a deleted topic with the same name", "topic", at.topic, "partition", at.partition, "commit", commit.Offset)
+		s.options.Logger.Warn("commit is of a deleted topic with the same name", "topic", at.topic, "partition", at.partition,
+			"commit", commit.Offset)
 		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 	case made.cluster.ID == "" && s.options.Life == 0:
@@ -159,7 +161,8 @@ func (s *session) noteIgnoredCommits(candidates []candidate, found []int64) {
 	} else if by.Name == s.options.Cluster.Name {
 		whose = "a previous incarnation of this cluster"
 	}
-	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and this cluster does not have the rows: reading starts at `start_from`: %s",
+	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and this cluster does not have the rows: "+
+		"reading starts at `start_from`: %s",
 		s.options.Group, whose, by.ID, abridged(which, ", "))
 	s.connector.noticeUntil(subject{what: "ignoring commits of another cluster"}, notice{text, time.Now().Add(ignoredShown)})
 }

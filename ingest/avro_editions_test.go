@@ -73,11 +73,12 @@ func TestAvroInBothEditions(t *testing.T) {
 		body          string
 		first, second string
 	}{
-		"bytes into string":       {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), "v=QW5u", "v=Ann"},
-		"bytes that are not text": {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("\xff"), "v=/w==", "!bad_utf8 type binary"},
-		"bytes into a number":     {"v int64 null", []string{"v", `"bytes"`}, o{}, "", avroText("12"), "!bad_type", "v=12"},
-		"bytes into json":         {"v json null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), `v="QW5u"`, `v="QW5u"`},
-		"string into binary":      {"v binary null", []string{"v", text}, o{}, "", avroText("Anna"), "v=Anna", "v=QW5uYQ=="},
+		"bytes into string": {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), "v=QW5u", "v=Ann"},
+		"bytes that are not text": {"v string null", []string{"v", `"bytes"`}, o{}, "", avroText("\xff"), "v=/w==",
+			"!bad_utf8 type binary"},
+		"bytes into a number": {"v int64 null", []string{"v", `"bytes"`}, o{}, "", avroText("12"), "!bad_type", "v=12"},
+		"bytes into json":     {"v json null", []string{"v", `"bytes"`}, o{}, "", avroText("Ann"), `v="QW5u"`, `v="QW5u"`},
+		"string into binary":  {"v binary null", []string{"v", text}, o{}, "", avroText("Anna"), "v=Anna", "v=QW5uYQ=="},
 
 		"alias": {"email string null", []string{"mail<email", text}, o{}, "", avroText("a"), "", "email=a"},
 		"alias and name": {"email string null; mail string null", []string{"mail<email", text}, o{}, "", avroText("a"),

@@ -115,7 +115,8 @@ func badInputs() []input {
 		{value: `{"id":%d,"ts":-1}`, row: "1969-12-31T23:59:59.999Z"},
 		{value: `{"id":%d,"j":{"` + secret + `":[1,{}]}}`, row: `{"` + secret + `":[1,{}]}`},
 		{value: `{"id":%d,"s":"` + secret + `"}`, headers: many, row: secret},
-		{value: `{"id":%d}`, headers: []kgo.RecordHeader{{Key: "h", Value: []byte("first")}, {Key: "h", Value: []byte("second")}}, row: "second"},
+		{value: `{"id":%d}`, headers: []kgo.RecordHeader{{Key: "h", Value: []byte("first")}, {Key: "h", Value: []byte("second")}},
+			row: "second"},
 		{value: `{"id":%d}`, key: []byte{}, headers: []kgo.RecordHeader{{Key: "h"}}, row: "NULL"},
 		{value: ` { "id" : %d } ` + "\r\n\t"},
 		{value: `{"id":%d,"` + secret + `":"` + secret + `"}`},
@@ -239,7 +240,8 @@ func TestBadInputByPolicy(t *testing.T) {
 		{"changes, broken key", func(o *Options) { o.Changes = true }, tombstone(`{"id":"` + secret), decode.BadKey},
 		{"changes, half a key", func(o *Options) { o.Changes = true }, tombstone(`{"` + secret + `":1}`), decode.BadKey},
 		{"changes, invalid UTF-8", func(o *Options) { o.Changes = true }, tombstone("\xff" + secret), decode.BadKey},
-		{"unknown field", func(o *Options) { o.RefuseUnknownFields = true }, &kgo.Record{Topic: "app", Value: []byte(`{"id":1,"` + secret + `":1}`)}, decode.UnknownField},
+		{"unknown field", func(o *Options) { o.RefuseUnknownFields = true },
+			&kgo.Record{Topic: "app", Value: []byte(`{"id":1,"` + secret + `":1}`)}, decode.UnknownField},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

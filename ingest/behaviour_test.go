@@ -68,7 +68,8 @@ func TestTransactions(t *testing.T) {
 func TestCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
-		if err := w.cluster.CreateTopic("app", 1, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "segment.ms": "1"}); err != nil {
+		if err := w.cluster.CreateTopic("app", 1, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0",
+			"segment.ms": "1"}); err != nil {
 			t.Fatal(err)
 		}
 		for i := range 60 {
@@ -112,7 +113,8 @@ func TestDeadLetters(t *testing.T) {
 		for _, part := range []string{
 			"|0|3|app|app|", "|NULL|Z2FyYmFnZQ==|NULL|decode|bad_syntax: got no value at byte 0, want a JSON object|",
 			"|0|7|app|app|", "|NULL|NULL|NULL|decode|no_value: ",
-			"|0|11|app|app|", `|/w==|eyJ0ZW5hbnQiOjF9|[{"key":"h","value":"dg=="}]|decode|missing_value: column id: got no value at byte 0, want int64|`,
+			"|0|11|app|app|",
+			`|/w==|eyJ0ZW5hbnQiOjF9|[{"key":"h","value":"dg=="}]|decode|missing_value: column id: got no value at byte 0, want int64|`,
 		} {
 			if !strings.Contains(letters, part) {
 				t.Errorf("no dead letter has %s:\n%s", part, letters)
@@ -178,11 +180,14 @@ func (w *world) checkDeadLetterRecord(r *kgo.Record) {
 // large for the topic is produced without its content.
 func TestBrokenDeadLetterTopicLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, map[string]int32{"app": 1, "letters": 1}, kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(2 << 20)}))
-		if _, err := kadm.NewClient(w.admin).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: kadm.StringPtr("100000")}}, "letters"); err != nil {
+		w := newWorld(t, map[string]int32{"app": 1, "letters": 1},
+			kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(2 << 20)}))
+		if _, err := kadm.NewClient(w.admin).AlterTopicConfigs(context.Background(),
+			[]kadm.AlterConfig{{Name: "max.message.bytes", Value: kadm.StringPtr("100000")}}, "letters"); err != nil {
 			t.Fatal(err)
 		}
-		w.produceRecords(&kgo.Record{Topic: "app", Value: event(0, 0)}, &kgo.Record{Topic: "app", Value: []byte("garbage")}, &kgo.Record{Topic: "app", Value: event(0, 2)})
+		w.produceRecords(&kgo.Record{Topic: "app", Value: event(0, 0)}, &kgo.Record{Topic: "app", Value: []byte("garbage")},
+			&kgo.Record{Topic: "app", Value: event(0, 2)})
 		fault := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Topic: "letters", Count: -1})
 		n := w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
 		w.await("a reason", func() bool { return strings.HasPrefix(n.Status().Reason, "dead letter topic letters: INVALID_RECORD") })
@@ -205,7 +210,8 @@ func TestBrokenDeadLetterTopicLosesNothing(t *testing.T) {
 		defer c.Close()
 		for at := ""; at != "3"; {
 			c.PollFetches(context.Background()).EachRecord(func(r *kgo.Record) {
-				if at = headerOf(r, "__connect.errors.offset"); at == "3" && (r.Key != nil || r.Value != nil || headerOf(r, "nyala.left_out.bytes") == "") {
+				if at = headerOf(r, "__connect.errors.offset"); at == "3" && (r.Key != nil || r.Value != nil ||
+					headerOf(r, "nyala.left_out.bytes") == "") {
 					t.Errorf("a record that is too large for the topic: %+v", r.Headers)
 				}
 			})

@@ -42,8 +42,10 @@ func TestBlocks(t *testing.T) {
 			c.span.First = offset
 			for range 600 + rng.IntN(2000) {
 				event := fmt.Sprintf(`{"tenant":%d,"event_time":%d,"event_id":%d,"user_id":"u%d","session":"%08x-0000-4000-8000-%012x","event_name":"%s","url":"%s","country":%s,"duration_ms":%d,"value":%g,"ok":%t}`,
-					rng.IntN(3), 1_795_000_000_000_000+rng.Int64N(9), rng.IntN(200), rng.IntN(1000), rng.Uint32(), rng.Int64N(1<<48), []string{"a", "bb", ""}[rng.IntN(3)],
-					bytes.Repeat([]byte("x"), rng.IntN(40)), []string{"null", `"no"`}[rng.IntN(2)], rng.IntN(100), rng.Float64(), rng.IntN(2) == 0)
+					rng.IntN(3), 1_795_000_000_000_000+rng.Int64N(9), rng.IntN(200), rng.IntN(1000), rng.Uint32(), rng.Int64N(1<<48),
+					[]string{"a", "bb", ""}[rng.IntN(3)],
+					bytes.Repeat([]byte("x"), rng.IntN(40)), []string{"null", `"no"`}[rng.IntN(2)], rng.IntN(100), rng.Float64(),
+					rng.IntN(2) == 0)
 				if _, rejection := d.convert(&kgo.Record{Value: []byte(event), Offset: offset}, c.rows); rejection != nil {
 					t.Fatal(rejection.message)
 				}

@@ -53,7 +53,8 @@ type chaos struct {
 }
 
 func newChaos(t *testing.T, seed uint64) *chaos {
-	c := &chaos{world: newWorld(t, map[string]int32{"app": chaosPartitions}), random: rand.New(rand.NewPCG(seed, 99)), want: map[int32][]int{}}
+	c := &chaos{world: newWorld(t, map[string]int32{"app": chaosPartitions}), random: rand.New(rand.NewPCG(seed, 99)),
+		want: map[int32][]int{}}
 	if seed%2 == 1 {
 		c.addTable("events", rangeTable(), 0, 0)
 	}

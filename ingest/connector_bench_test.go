@@ -51,7 +51,8 @@ func benchIngest(b *testing.B, bad bool) {
 		b.Fatal(err)
 	}
 	defer k.Close()
-	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: k.Addresses(), Topic: "events", Partitions: partitions, Run: 4000, Start: time.UnixMicro(1_795_000_000_000_000)})
+	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: k.Addresses(), Topic: "events", Partitions: partitions, Run: 4000,
+		Start: time.UnixMicro(1_795_000_000_000_000)})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -76,8 +77,10 @@ func benchIngest(b *testing.B, bad bool) {
 	}})
 	defer sender.Close()
 	router := benchRouter{map[string]*Layout{
-		"events":                {Schema: benchSchema(), Ranges: []RangeTablets{{Low: -1 << 62, High: 1 << 62, Tablets: []uint64{2, 3, 4, 5}}}},
-		schema.DeadLettersTable: {Schema: schema.DeadLetters(), Ranges: []RangeTablets{{Low: -1 << 62, High: 1 << 62, Tablets: []uint64{6}}}},
+		"events": {Schema: benchSchema(),
+			Ranges: []RangeTablets{{Low: -1 << 62, High: 1 << 62, Tablets: []uint64{2, 3, 4, 5}}}},
+		schema.DeadLettersTable: {Schema: schema.DeadLetters(),
+			Ranges: []RangeTablets{{Low: -1 << 62, High: 1 << 62, Tablets: []uint64{6}}}},
 	}}
 	if bad {
 		router.layouts["events"].Schema.Columns[0].Name = "another"
@@ -86,7 +89,8 @@ func benchIngest(b *testing.B, bad bool) {
 	b.ResetTimer()
 	cpu := cpuTime(b)
 	c, err := New(Options{
-		Logger: slog.New(slog.DiscardHandler), Name: "bench", Topics: []string{"events"}, Table: "events", Kafka: Kafka{Brokers: k.Addresses()}, Settings: Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}},
+		Logger: slog.New(slog.DiscardHandler), Name: "bench", Topics: []string{"events"}, Table: "events",
+		Kafka: Kafka{Brokers: k.Addresses()}, Settings: Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}},
 		Router: router, Sender: sender,
 		CreateCheckpoint: func(_ context.Context, _ []offsets.Source, starts []int64) ([]int64, error) {
 			return starts, nil

@@ -225,7 +225,8 @@ func TestStart(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, map[string]int32{"app": 1})
 				for i := range 100 {
-					w.produceRecords(&kgo.Record{Topic: "app", Value: event(0, i), Timestamp: time.UnixMilli(1_000_000_000 + int64(i)*1000)})
+					w.produceRecords(&kgo.Record{Topic: "app", Value: event(0, i),
+						Timestamp: time.UnixMilli(1_000_000_000 + int64(i)*1000)})
 				}
 				if c.commit >= 0 {
 					w.setCommit("app", 0, c.commit)

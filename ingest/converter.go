@@ -59,7 +59,8 @@ func Letters() (list []Letter) {
 }
 
 // rangeRejected is the rejection of a row whose range the table does not accept.
-var rangeRejected = rejection{stage: "route", code: "range_refused", message: "range_refused: the table has no range partition for this row"}
+var rangeRejected = rejection{stage: "route", code: "range_refused",
+	message: "range_refused: the table has no range partition for this row"}
 
 // recordBytesMax bounds a record, including its key and headers, and also its row, because each
 // must fit in one log entry. It is not configurable: a record's outcome must not depend on the
@@ -68,7 +69,8 @@ const recordBytesMax = 32 << 20
 
 // tooLarge rejects a record or row of n bytes.
 func tooLarge(what string, n int) *rejection {
-	return &rejection{stage: "decode", code: string(decode.TooLarge), message: fmt.Sprintf("too_large: got a %s of %d bytes, want at most %d", what, n, recordBytesMax)}
+	return &rejection{stage: "decode", code: string(decode.TooLarge),
+		message: fmt.Sprintf("too_large: got a %s of %d bytes, want at most %d", what, n, recordBytesMax)}
 }
 
 // kafkaBytes is the size of a record's key, value and headers.

@@ -77,11 +77,13 @@ func (f *boundedDecompressor) polled() { f.bytesSincePoll.Store(0) }
 // tooLarge handles an unreadable batch according to the bad record policy: it skips the batch or
 // fails the partition. The records are unknown, so skipped offsets become a gap.
 func (s *session) tooLarge(o *owner, err *kgo.ErrDecompressTooLarge) {
-	why := fmt.Sprintf("batch_too_large: the batch of offsets %d to %d decompresses to more than %d MiB", err.Offset, err.NextOffset-1, batchBytesMax>>20)
+	why := fmt.Sprintf("batch_too_large: the batch of offsets %d to %d decompresses to more than %d MiB",
+		err.Offset, err.NextOffset-1, batchBytesMax>>20)
 	if s.options.BadRecords == BadRecordFail {
 		o.fail(Failed, why+"; to skip it and record it in nyala.gaps, set on_bad_record: dead_letter")
 		return
 	}
-	s.options.Logger.Warn("offsets lost", "topic", o.topic, "partition", o.source.Partition, "first", err.Offset, "next", err.NextOffset, "reason", "batch_too_large")
+	s.options.Logger.Warn("offsets lost", "topic", o.topic, "partition", o.source.Partition, "first", err.Offset, "next", err.NextOffset,
+		"reason", "batch_too_large")
 	s.command(command{kind: skipGap, owner: o, start: err.NextOffset, why: why})
 }

@@ -76,7 +76,8 @@ func BenchmarkEntry(b *testing.B) {
 		at, tablet := i/4*together%len(chunks), i%4
 		pieces = pieces[:0]
 		for _, c := range chunks[at : at+together] {
-			pieces = append(pieces, piece{chunk: c, block: tablet, rows: len(c.slots[tablet].rows), lane: &lane{owner: c.owner, next: c.span.First}})
+			pieces = append(pieces, piece{chunk: c, block: tablet, rows: len(c.slots[tablet].rows),
+				lane: &lane{owner: c.owner, next: c.span.First}})
 			built += len(c.slots[tablet].rows)
 		}
 		builder.build(pieces)
@@ -93,7 +94,8 @@ func BenchmarkEntryOfMany(b *testing.B) {
 		c.cut()
 		for i := range c.slots {
 			k := at/together*tablets + int(c.slots[i].tablet)
-			pieces[k] = append(pieces[k], piece{chunk: c, block: i, rows: len(c.slots[i].rows), lane: &lane{owner: c.owner, next: c.span.First}})
+			pieces[k] = append(pieces[k], piece{chunk: c, block: i, rows: len(c.slots[i].rows),
+				lane: &lane{owner: c.owner, next: c.span.First}})
 		}
 	}
 	var builder entryBuilder

@@ -15,9 +15,12 @@ import (
 // new one. Both tables have variable-length keys, in different columns.
 func TestBuilderOfTwoTables(t *testing.T) {
 	text, number := schema.Type{Kind: schema.String}, schema.Type{Kind: schema.Int64}
-	first := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Hash: []int{0}, Columns: []schema.Column{{ID: 1, Name: "k", Type: text}, {ID: 2, Name: "v", Type: number}}}
-	second := &schema.Schema{Version: 1, Buckets: 1, Key: []int{1}, Hash: []int{1}, Columns: []schema.Column{{ID: 1, Name: "v", Type: number}, {ID: 2, Name: "k", Type: text}}}
-	third := &schema.Schema{Version: 1, Buckets: 1, Key: []int{1}, Hash: []int{1}, Columns: []schema.Column{{ID: 1, Name: "v", Type: text}, {ID: 2, Name: "k", Type: text}}}
+	first := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Hash: []int{0}, Columns: []schema.Column{{ID: 1, Name: "k", Type: text},
+		{ID: 2, Name: "v", Type: number}}}
+	second := &schema.Schema{Version: 1, Buckets: 1, Key: []int{1}, Hash: []int{1},
+		Columns: []schema.Column{{ID: 1, Name: "v", Type: number}, {ID: 2, Name: "k", Type: text}}}
+	third := &schema.Schema{Version: 1, Buckets: 1, Key: []int{1}, Hash: []int{1}, Columns: []schema.Column{{ID: 1, Name: "v", Type: text},
+		{ID: 2, Name: "k", Type: text}}}
 	pieces := func(s *schema.Schema) []piece {
 		o := &owner{source: offsets.Source{Connector: "a"}}
 		c := &chunk{decoded: newDecodedPool(s, 1<<20).get(8), schema: s, owner: o}
@@ -34,7 +37,8 @@ func TestBuilderOfTwoTables(t *testing.T) {
 		}
 		c.span.Next = 5
 		c.seal()
-		if _, err := c.route(context.Background(), nil, "t", &Layout{Schema: s, Ranges: []RangeTablets{{Low: math.MinInt64, High: math.MaxInt64, Tablets: []uint64{1}}}}); err != nil {
+		if _, err := c.route(context.Background(), nil,
+			"t", &Layout{Schema: s, Ranges: []RangeTablets{{Low: math.MinInt64, High: math.MaxInt64, Tablets: []uint64{1}}}}); err != nil {
 			t.Fatal(err)
 		}
 		c.cut()

@@ -52,7 +52,8 @@ func TestQueueRestsAfterSmallEntry(t *testing.T) {
 		const tablets, trickle, backlog, entryRows = 4, 1000, 20_000, 100
 		w := newWorld(t, map[string]int32{"app": 1})
 		var entries, last atomic.Int64
-		sender := NewSender(SenderOptions{EntryRows: entryRows, EntryRate: 1e6, Write: func(_ context.Context, tablet uint64, entry []byte) (Answer, error) {
+		sender := NewSender(SenderOptions{EntryRows: entryRows, EntryRate: 1e6, Write: func(_ context.Context, tablet uint64,
+			entry []byte) (Answer, error) {
 			time.Sleep(time.Millisecond)
 			entries.Add(1)
 			last.Store(time.Now().UnixNano())

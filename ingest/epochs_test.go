@@ -31,7 +31,10 @@ func TestEpochAfterGap(t *testing.T) {
 		n.stop()
 		n = w.connector()
 		w.produce("app", 0, 4, 2)
-		w.await("the records after the gap", func() bool { p := n.partition(0); return p != nil && (p.Watermark == 6 || p.State != Running) })
+		w.await("the records after the gap", func() bool {
+			p := n.partition(0)
+			return p != nil && (p.Watermark == 6 || p.State != Running)
+		})
 		if p := n.partition(0); p.State != Running {
 			t.Errorf("a healthy partition is %s: %s", p.State, p.Reason)
 		}
@@ -84,7 +87,8 @@ func (w *world) transaction(id string) *kgo.Client {
 // TestLatestInTransaction starts at the end of a log while a transaction is open: it is read
 // completely or not at all.
 func TestLatestInTransaction(t *testing.T) {
-	for name, start := range map[string]Start{"latest": {Latest: true}, "a time to come": {Time: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)}} {
+	for name, start := range map[string]Start{"latest": {Latest: true},
+		"a time to come": {Time: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, map[string]int32{"app": 1})

@@ -33,7 +33,8 @@ func TestOutOfRangeFail(t *testing.T) {
 		}
 		n = w.connector()
 		w.await("a failed partition", func() bool { p := n.partition(0); return p != nil && p.State == Failed })
-		if r := n.partition(0).Reason; r != "offset 100 is out of range: the log begins at 150 and ends at 200; to continue at 150 and record the gap in nyala.gaps, set on_offset_out_of_range: skip and restart this node" {
+		if r := n.partition(0).Reason; r != "offset 100 is out of range: the log begins at 150 and ends at 200; to continue at 150 and "+
+			"record the gap in nyala.gaps, set on_offset_out_of_range: skip and restart this node" {
 			t.Errorf("reason: %s", r)
 		}
 		if st := n.Status(); st.State != Failed || !strings.HasPrefix(st.Reason, "app/0: offset 100 is out of range") {
@@ -145,7 +146,8 @@ func TestRewritten(t *testing.T) {
 			epoch  int32
 			want   string
 		}{
-			{5, 3, ""}, {6, 3, ""}, {9, 4, ""}, {10, -1, ""}, {11, 4, ""}, {12, 3, "leader epoch went back from 4 to 3"}, {2, 4, "offset went back from 5 to 2"},
+			{5, 3, ""}, {6, 3, ""}, {9, 4, ""}, {10, -1, ""}, {11, 4, ""}, {12, 3, "leader epoch went back from 4 to 3"},
+			{2, 4, "offset went back from 5 to 2"},
 		} {
 			got := o.check(&kgo.Record{Offset: c.offset, LeaderEpoch: c.epoch})
 			if (got == "") != (c.want == "") || !strings.HasPrefix(got, c.want) {

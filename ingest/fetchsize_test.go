@@ -11,7 +11,8 @@ import (
 func TestFetchSize(t *testing.T) {
 	f := newFetchSize(8 << 20)
 	read := func(broker int32, wire, memory, records int) {
-		f.OnFetchBatchRead(kgo.BrokerMetadata{NodeID: broker}, "t", 0, kgo.FetchBatchMetrics{CompressedBytes: wire, UncompressedBytes: memory, NumRecords: records})
+		f.OnFetchBatchRead(kgo.BrokerMetadata{NodeID: broker}, "t", 0,
+			kgo.FetchBatchMetrics{CompressedBytes: wire, UncompressedBytes: memory, NumRecords: records})
 	}
 	bytes, partition, changed := f.adjust(4)
 	if bytes != 1<<20 || partition != 128<<10 || !changed {

@@ -43,7 +43,8 @@ func (s *session) watchLagging() {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
 		if w.fetchesBringNothing(ctx) {
 			s.connector.longFetchWait.Store(true)
-			s.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: raising the fetch wait to %s", remoteWait))
+			s.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: "+
+				"raising the fetch wait to %s", remoteWait))
 		}
 		w.warnOfMissedDeletes(ctx)
 		cancel()
@@ -86,7 +87,8 @@ func (w *laggingPartitions) fetchesBringNothing(ctx context.Context) bool {
 func (o *owner) idleAt() (int64, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.mu.nextFromKafka, o.mu.state == Running && o.mu.queued == 0 && !o.mu.paused && !o.mu.offsetLookup && !o.mu.draining && o.mu.reason == ""
+	return o.mu.nextFromKafka, o.mu.state == Running && o.mu.queued == 0 && !o.mu.paused && !o.mu.offsetLookup && !o.mu.draining &&
+		o.mu.reason == ""
 }
 
 // warnOfMissedDeletes warns about partitions that may miss a delete. A compacted topic removes a
@@ -101,7 +103,8 @@ func (w *laggingPartitions) warnOfMissedDeletes(ctx context.Context) {
 	w.refreshRetention(ctx, owners)
 	now := time.Now()
 	for _, o := range owners {
-		w.connector.notice(subject{"deletes may be missed", topicPartition{o.topic, o.source.Partition}}, o.missesDeletes(time.Duration(w.deletesKept[o.topic]), now))
+		w.connector.notice(subject{"deletes may be missed", topicPartition{o.topic, o.source.Partition}},
+			o.missesDeletes(time.Duration(w.deletesKept[o.topic]), now))
 	}
 }
 

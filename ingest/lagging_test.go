@@ -24,9 +24,11 @@ func TestMissedDeletes(t *testing.T) {
 		hidden  bool // the topic's settings
 		want    string
 	}{
-		"in time":         {"compact", true, 11 * time.Hour, false, ""},
-		"soon":            {"compact", true, 13 * time.Hour, false, "app/0 is 13h0m0s behind, and this compacted topic keeps deletes for 24h0m0s only (delete.retention.ms): it must catch up"},
-		"too late":        {"compact,delete", true, 30 * time.Hour, false, "app/0 is 30h0m0s behind, and this compacted topic keeps deletes for 24h0m0s only (delete.retention.ms): deleted rows may remain"},
+		"in time": {"compact", true, 11 * time.Hour, false, ""},
+		"soon": {"compact", true, 13 * time.Hour, false,
+			"app/0 is 13h0m0s behind, and this compacted topic keeps deletes for 24h0m0s only (delete.retention.ms): it must catch up"},
+		"too late": {"compact,delete", true, 30 * time.Hour, false, "app/0 is 30h0m0s behind, and this compacted topic keeps " +
+			"deletes for 24h0m0s only (delete.retention.ms): deleted rows may remain"},
 		"not compacted":   {"delete", true, 30 * time.Hour, false, ""},
 		"deletes nothing": {"compact", false, 30 * time.Hour, false, ""},
 		"not authorized":  {"compact", true, 30 * time.Hour, true, ""},

@@ -25,13 +25,15 @@ import (
 
 // largeTopics returns a world whose brokers accept messages of 64 MiB.
 func largeTopics(t *testing.T, partitions int32) *world {
-	return newWorld(t, map[string]int32{"app": partitions, "letters": 1}, kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(64 << 20)}))
+	return newWorld(t, map[string]int32{"app": partitions, "letters": 1},
+		kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(64 << 20)}))
 }
 
 // produceLarge sends each record in a batch of its own.
 func (w *world) produceLarge(codec kgo.CompressionCodec, records ...*kgo.Record) {
 	w.t.Helper()
-	c, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	c, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(128<<20), kgo.BrokerMaxWriteBytes(256<<20))
 	if err != nil {
 		w.t.Fatal(err)
@@ -75,7 +77,8 @@ func TestLargeRecords(t *testing.T) {
 		}
 		letters := w.letters()
 		for at, want := range map[int64]string{
-			2: "bad_syntax: ", 3: fmt.Sprintf("too_large: got a record of %d bytes, want at most %d", recordBytesMax+1, recordBytesMax), 5: "too_large: got a record of ",
+			2: "bad_syntax: ", 3: fmt.Sprintf("too_large: got a record of %d bytes, want at most %d", recordBytesMax+1, recordBytesMax),
+			5: "too_large: got a record of ",
 		} {
 			if !strings.HasPrefix(letters[at], want) {
 				t.Errorf("dead letter %d: got %.100q, want %q", at, letters[at], want)
@@ -89,7 +92,9 @@ func TestLargeRecords(t *testing.T) {
 		n.stop()
 		w.produceLarge(kgo.NoCompression(), &kgo.Record{Topic: "app", Key: key, Value: []byte(`{"id":1}`)})
 		w.connector(func(o *Options) { o.Table, o.Add = "twice", map[string]string{"a": "key", "b": "key"} })
-		w.await("the dead letter of a row that is too large", func() bool { return strings.HasPrefix(w.letters()[8], "too_large: got a row of ") })
+		w.await("the dead letter of a row that is too large", func() bool {
+			return strings.HasPrefix(w.letters()[8], "too_large: got a row of ")
+		})
 		w.noProblems()
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -101,7 +106,8 @@ func TestLargeRecords(t *testing.T) {
 
 func twiceTable() *schema.Schema {
 	s := eventTable()
-	s.Columns = append(s.Columns[1:2:2], schema.Column{Name: "a", Type: schema.Type{Kind: schema.String}}, schema.Column{Name: "b", Type: schema.Type{Kind: schema.String}})
+	s.Columns = append(s.Columns[1:2:2], schema.Column{Name: "a", Type: schema.Type{Kind: schema.String}},
+		schema.Column{Name: "b", Type: schema.Type{Kind: schema.String}})
 	for i := range s.Columns {
 		s.Columns[i].ID = schema.ColumnID(i + 1)
 	}
@@ -127,7 +133,8 @@ func TestDecompressionBomb(t *testing.T) {
 				w.produce("app", 0, 4, 2)
 				failing := w.connector(func(o *Options) { o.BadRecords = BadRecordFail })
 				w.await("a failed partition", func() bool { p := failing.partition(0); return p != nil && p.State == Failed })
-				if r := failing.partition(0).Reason; !strings.HasPrefix(r, "batch_too_large: the batch of offsets 3 to 3 decompresses to more than 64 MiB") {
+				if r := failing.partition(0).Reason; !strings.HasPrefix(r,
+					"batch_too_large: the batch of offsets 3 to 3 decompresses to more than 64 MiB") {
 					t.Errorf("reason: %s", r)
 				}
 				w.checkpointed(map[int32]int64{0: 3})
@@ -155,7 +162,8 @@ func TestDecompressionIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, codec := range map[string]kgo.CompressionCodec{"gzip": codecs["gzip"], "snappy": codecs["snappy"], "lz4": codecs["lz4"], "zstd": kgo.ZstdCompression()} {
+	for name, codec := range map[string]kgo.CompressionCodec{"gzip": codecs["gzip"], "snappy": codecs["snappy"], "lz4": codecs["lz4"],
+		"zstd": kgo.ZstdCompression()} {
 		sizes := []int{batchBytesMax, batchBytesMax + 1, 2 * batchBytesMax}
 		if testing.Short() {
 			sizes = sizes[1:2]
@@ -247,7 +255,8 @@ func TestBrokenBatch(t *testing.T) {
 // produceBroken appends to partition 0 a batch that has a valid checksum but is not valid gzip.
 func (w *world) produceBroken() {
 	w.t.Helper()
-	b := kmsg.RecordBatch{Magic: 2, Attributes: 1, NumRecords: 1, PartitionLeaderEpoch: -1, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, Records: []byte("garbage")}
+	b := kmsg.RecordBatch{Magic: 2, Attributes: 1, NumRecords: 1, PartitionLeaderEpoch: -1, ProducerID: -1, ProducerEpoch: -1,
+		FirstSequence: -1, Records: []byte("garbage")}
 	b.Length = int32(49 + len(b.Records))
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))

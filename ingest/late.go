@@ -5,7 +5,8 @@ package ingest
 import "github.com/twmb/franz-go/pkg/kgo"
 
 // rangeDropped is the rejection of a row that arrived after its range was dropped.
-var rangeDropped = rejection{stage: "route", code: "range_dropped", message: "range_dropped: the table no longer keeps rows of this range (retain)"}
+var rangeDropped = rejection{stage: "route", code: "range_dropped",
+	message: "range_dropped: the table no longer keeps rows of this range (retain)"}
 
 // lateRecords counts the late records of one chunk.
 type lateRecords struct {

@@ -87,7 +87,8 @@ func TestLateRecordsCreateNoRanges(t *testing.T) {
 				t.Errorf("LateLetters %v: got %d dead letters: %.300q", letters, len(rows), rows)
 			}
 			if next := w.notedOf("app"); next < 300 {
-				t.Errorf("LateLetters %v: the dead letter tablets have recorded progress only up to %d, so new settings may decide late records again", letters, next)
+				t.Errorf("LateLetters %v: the dead letter tablets have recorded progress only up to %d, so new settings may decide late "+
+					"records again", letters, next)
 			}
 		})
 	}

@@ -75,8 +75,9 @@ func (l *pendingDeadLetter) done(err error) {
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = fmt.Errorf("no response within %s", deadLetterTimeout)
 		}
-		s.connector.notice(about, fmt.Sprintf("dead letter topic %s: %v; partition %s/%d is blocked until the topic accepts the record at offset %s",
-			l.record.Topic, err, at.topic, at.partition, headerOf(l.record, connectHeader+"offset")))
+		s.connector.notice(about,
+			fmt.Sprintf("dead letter topic %s: %v; partition %s/%d is blocked until the topic accepts the record at offset %s",
+				l.record.Topic, err, at.topic, at.partition, headerOf(l.record, connectHeader+"offset")))
 		l.owner.requestRestart()
 	}
 	l.owner.attempted(WorkDeadLetter, err)
@@ -99,8 +100,8 @@ func (p *deadLetterProducer) queue(l *pendingDeadLetter) bool {
 // buffers a single record, because the session's client would batch them again.
 func (p *deadLetterProducer) produceAlone() {
 	o := p.session.options
-	client, err := kgo.NewClient(append(o.Kafka.clientOptions(), kgo.WithContext(p.session.ctx), kgo.MaxBufferedRecords(1), kgo.ProducerLinger(0),
-		kgo.WithLogger(clientLogger{o.Logger}))...)
+	client, err := kgo.NewClient(append(o.Kafka.clientOptions(), kgo.WithContext(p.session.ctx), kgo.MaxBufferedRecords(1),
+		kgo.ProducerLinger(0), kgo.WithLogger(clientLogger{o.Logger}))...)
 	if err == nil {
 		defer client.Close()
 		defer context.AfterFunc(p.session.ctx, client.Close)() // fails in-flight requests
@@ -130,7 +131,8 @@ func (p *deadLetterProducer) fit(client *kgo.Client, l *pendingDeadLetter) error
 			l.record = stampedNow(l.record, time.Now())
 		}
 		// A failed record carries state of its client, and cannot be passed to another one.
-		l.record = &kgo.Record{Topic: l.record.Topic, Key: l.record.Key, Value: l.record.Value, Timestamp: l.record.Timestamp, Headers: l.record.Headers}
+		l.record = &kgo.Record{Topic: l.record.Topic, Key: l.record.Key, Value: l.record.Value, Timestamp: l.record.Timestamp,
+			Headers: l.record.Headers}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(l.owner.ctx), deadLetterTimeout)
 		err := client.ProduceSync(ctx, l.record).FirstErr()
 		cancel()

@@ -41,17 +41,19 @@ func (w *world) deadLetterRecords(n int) map[string]*kgo.Record {
 // rejectFuture lets the dead letter topic reject batches with a timestamp more than an hour ahead,
 // as Kafka does by default.
 func (w *world) rejectFuture() {
-	w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidTimestamp, Topic: "letters", Count: -1, When: func(r kmsg.Request) bool {
-		for _, t := range r.(*kmsg.ProduceRequest).Topics {
-			for _, p := range t.Partitions {
-				const maxTimestamp = 35 // its offset in a batch
-				if len(p.Records) > maxTimestamp+8 && time.UnixMilli(int64(binary.BigEndian.Uint64(p.Records[maxTimestamp:]))).After(time.Now().Add(time.Hour)) {
-					return true
+	w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidTimestamp, Topic: "letters", Count: -1,
+		When: func(r kmsg.Request) bool {
+			for _, t := range r.(*kmsg.ProduceRequest).Topics {
+				for _, p := range t.Partitions {
+					const maxTimestamp = 35 // its offset in a batch
+					if len(p.Records) > maxTimestamp+8 &&
+						time.UnixMilli(int64(binary.BigEndian.Uint64(p.Records[maxTimestamp:]))).After(time.Now().Add(time.Hour)) {
+						return true
+					}
 				}
 			}
-		}
-		return false
-	}})
+			return false
+		}})
 }
 
 // TestDeadLetterWithFutureTimestamp mixes in bad records from a producer with a wrong clock. They
@@ -61,7 +63,8 @@ func TestDeadLetterWithFutureTimestamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1})
 		now := time.Now().Truncate(time.Millisecond)
-		stamps := []time.Time{now.Add(-time.Minute), now.Add(48 * time.Hour), now.Add(-time.Second), now.Add(48 * time.Hour), now.AddDate(200, 0, 0)}
+		stamps := []time.Time{now.Add(-time.Minute), now.Add(48 * time.Hour), now.Add(-time.Second), now.Add(48 * time.Hour),
+			now.AddDate(200, 0, 0)}
 		for _, at := range stamps {
 			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte("garbage"), Timestamp: at})
 		}
@@ -95,8 +98,10 @@ func TestDeadLetterWithFutureTimestamp(t *testing.T) {
 // but not together. Only one that is too large by itself loses its content.
 func TestDeadLettersOfLargeBatchKeepTheirContent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, map[string]int32{"app": 1, "letters": 1}, kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(2 << 20)}))
-		if _, err := kadm.NewClient(w.admin).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: kadm.StringPtr("100000")}}, "letters"); err != nil {
+		w := newWorld(t, map[string]int32{"app": 1, "letters": 1},
+			kfake.BrokerConfigs(map[string]string{"message.max.bytes": fmt.Sprint(2 << 20)}))
+		if _, err := kadm.NewClient(w.admin).AlterTopicConfigs(context.Background(),
+			[]kadm.AlterConfig{{Name: "max.message.bytes", Value: kadm.StringPtr("100000")}}, "letters"); err != nil {
 			t.Fatal(err)
 		}
 		const n, large = 30, 17
@@ -159,7 +164,8 @@ func TestRejectingDeadLetterTopicIsReported(t *testing.T) {
 // microseconds that were read as milliseconds.
 func TestDeadLetterWithOverflowingTimestamp(t *testing.T) {
 	p := &deadLetterProducer{}
-	for ms, want := range map[int64]bool{-1: false, 0: false, time.Now().UnixMilli(): false, time.Now().UnixMicro(): true, -time.Now().UnixMicro(): true, math.MaxInt64: true} {
+	for ms, want := range map[int64]bool{-1: false, 0: false, time.Now().UnixMilli(): false, time.Now().UnixMicro(): true,
+		-time.Now().UnixMicro(): true, math.MaxInt64: true} {
 		if got := p.rejects(time.UnixMilli(ms)); got != want {
 			t.Errorf("%d ms: got %t, want %t", ms, got, want)
 		}

@@ -18,7 +18,8 @@ import (
 // fast path relies on the batch's CRC instead.
 func lz4Library(src []byte) ([]byte, error) {
 	out, err := io.ReadAll(lz4.NewReader(bytes.NewReader(src)))
-	if errors.Is(err, lz4.ErrInvalidFrameChecksum) || errors.Is(err, lz4.ErrInvalidBlockChecksum) || errors.Is(err, lz4.ErrInvalidHeaderChecksum) {
+	if errors.Is(err, lz4.ErrInvalidFrameChecksum) || errors.Is(err, lz4.ErrInvalidBlockChecksum) ||
+		errors.Is(err, lz4.ErrInvalidHeaderChecksum) {
 		return nil, errChecksum
 	}
 	return out, err
@@ -49,7 +50,8 @@ func lz4Frames(t testing.TB, content []byte) map[string][]byte {
 			for _, known := range []uint64{0, uint64(len(content))} {
 				var b bytes.Buffer
 				w := lz4.NewWriter(&b)
-				if err := w.Apply(lz4.BlockSizeOption(size), lz4.BlockChecksumOption(sums), lz4.ChecksumOption(sums), lz4.SizeOption(known)); err != nil {
+				if err := w.Apply(lz4.BlockSizeOption(size), lz4.BlockChecksumOption(sums), lz4.ChecksumOption(sums),
+					lz4.SizeOption(known)); err != nil {
 					t.Fatal(err)
 				}
 				if _, err := w.Write(content); err != nil {
@@ -74,8 +76,9 @@ func TestDecompressLZ4(t *testing.T) {
 		noise[i] = byte(rng.Uint32())
 	}
 	contents := map[string][]byte{
-		"one byte": {7}, "zeros": make([]byte, 3<<20), "noise": noise, "events": bytes.Repeat([]byte(`{"id":17,"url":"https://example.org/a/b","n":1.5}`), 10_000),
-		"both": slices.Concat(noise, make([]byte, 200_000), noise[:70_000]),
+		"one byte": {7}, "zeros": make([]byte, 3<<20), "noise": noise,
+		"events": bytes.Repeat([]byte(`{"id":17,"url":"https://example.org/a/b","n":1.5}`), 10_000),
+		"both":   slices.Concat(noise, make([]byte, 200_000), noise[:70_000]),
 	}
 	for name, content := range contents {
 		for kind, frame := range lz4Frames(t, content) {
@@ -158,7 +161,8 @@ func BenchmarkInflate(b *testing.B) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var content []byte
 	for len(content) < 1<<20 { // compresses to a half, as events do
-		content = fmt.Appendf(content, `{"id":%d,"session":"%016x%016x","url":"https://example.org/%x","country":"no","duration":%.3f}`, rng.Uint32(), rng.Uint64(), rng.Uint64(), rng.IntN(1000), rng.Float64())
+		content = fmt.Appendf(content, `{"id":%d,"session":"%016x%016x","url":"https://example.org/%x","country":"no","duration":%.3f}`,
+			rng.Uint32(), rng.Uint64(), rng.Uint64(), rng.IntN(1000), rng.Float64())
 	}
 	c, err := kgo.DefaultCompressor(kgo.Lz4Compression())
 	if err != nil {

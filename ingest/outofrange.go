@@ -73,7 +73,9 @@ const (
 // has it. A broker with tiered storage does that until it has located the offset in the remote log.
 // Other partitions continue meanwhile.
 func (s *session) retryRejectedOffset(o *owner, first, end int64) {
-	why := fmt.Sprintf("the broker rejects offset %d, although the log begins at %d and ends at %d, which can happen with tiered storage: retrying", o.nextFromKafka(), first, end)
+	why := fmt.Sprintf(
+		"the broker rejects offset %d, although the log begins at %d and ends at %d, which can happen with tiered storage: retrying",
+		o.nextFromKafka(), first, end)
 	o.setTransientError(why)
 	delay := o.rejectedFetchPause()
 	s.options.Logger.Warn("offset rejected", "topic", o.topic, "partition", o.source.Partition, "reason", why, "again", delay)
@@ -130,6 +132,8 @@ func (s *session) outOfRange(o *owner) {
 		s.options.Logger.Warn("offsets lost", "topic", o.topic, "partition", o.source.Partition, "first", at, "next", first)
 		s.command(command{kind: skipGap, owner: o, start: first, why: "out_of_range"})
 	default:
-		o.fail(Failed, fmt.Sprintf("%s; to continue at %d and record the gap in nyala.gaps, set on_offset_out_of_range: skip and restart this node", why, first))
+		o.fail(Failed,
+			fmt.Sprintf("%s; to continue at %d and record the gap in nyala.gaps, set on_offset_out_of_range: skip and restart this node",
+				why, first))
 	}
 }

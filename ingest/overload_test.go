@@ -61,7 +61,8 @@ func TestSlowTablet(t *testing.T) {
 		w.mu.Lock()
 		hot = w.mu.layouts["events"].Ranges[0].Tablets[0]
 		w.mu.Unlock()
-		sender := NewSender(SenderOptions{EntryRows: 100, Logger: w.logger, Write: func(ctx context.Context, tablet uint64, entry []byte) (Answer, error) {
+		sender := NewSender(SenderOptions{EntryRows: 100, Logger: w.logger, Write: func(ctx context.Context, tablet uint64,
+			entry []byte) (Answer, error) {
 			if tablet == hot && !wait.Sleep(ctx, time.Second) {
 				return Answer{}, ctx.Err()
 			}

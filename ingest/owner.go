@@ -318,7 +318,8 @@ func (o *owner) replaceFailure(state State, reason string) {
 }
 
 func (o *owner) logStopped(state State, reason string) {
-	o.session.options.Logger.Error("partition stopped", "topic", o.topic, "partition", o.source.Partition, "state", string(state), "reason", reason)
+	o.session.options.Logger.Error("partition stopped", "topic", o.topic, "partition", o.source.Partition, "state", string(state),
+		"reason", reason)
 }
 
 // watermark returns the offset below which everything is decided, and the leader epoch of the

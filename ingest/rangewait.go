@@ -37,7 +37,8 @@ func (o *owner) setRangeWait(reason string) {
 	defer o.mu.Unlock()
 	if reason != "" && o.mu.rangeWait == "" {
 		o.mu.rangeWaitSince = time.Now()
-		o.session.options.Logger.Warn("partition is waiting", "topic", o.topic, "partition", o.source.Partition, "offset", o.mu.position, "reason", reason)
+		o.session.options.Logger.Warn("partition is waiting", "topic", o.topic, "partition", o.source.Partition, "offset", o.mu.position,
+			"reason", reason)
 	}
 	o.mu.rangeWait = reason
 }

@@ -55,7 +55,8 @@ func TestNewSettingsUnblockPartition(t *testing.T) {
 		w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"at":"2010-01-01T00:00:00Z","id":1}`)})
 		w.await("a reason", func() bool { return n.partition(0).Held })
 		source := offsets.Source{Connector: "app", Topic: w.cluster.TopicInfo("app").TopicID}
-		decisions.Store(&SettingsVersions{Version: 2, Each: []SettingsVersion{{}, {Settings: bounded(decode.Milliseconds), From: map[offsets.Source]int64{source: 0}}}})
+		decisions.Store(&SettingsVersions{Version: 2,
+			Each: []SettingsVersion{{}, {Settings: bounded(decode.Milliseconds), From: map[offsets.Source]int64{source: 0}}}})
 		w.checkpointed(map[int32]int64{0: 1})
 		if letters := w.rows(schema.DeadLettersTable); len(letters) != 1 || !strings.Contains(letters[0], "|route|too_far_ahead: ") {
 			t.Errorf("got dead letters %q, want one that is too far ahead", letters)

@@ -32,7 +32,8 @@ func (w *worker) await(why *rejection, offset int64) error {
 		w.setRangeWait(err.Error())
 		if !logged {
 			logged = true
-			w.session.options.Logger.Warn("partition is waiting", "topic", w.topic, "partition", w.source.Partition, "offset", offset, "reason", err.Error())
+			w.session.options.Logger.Warn("partition is waiting", "topic", w.topic, "partition", w.source.Partition, "offset", offset,
+				"reason", err.Error())
 		}
 		if again := w.useSettingsAt(w.layout, offset); errors.Is(again, errRestartOwner) {
 			return again

@@ -209,7 +209,8 @@ func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 			return fmt.Errorf("ingest: offsets of %s/%d: %w", s.Topic, s.Source.Partition, errorOr(err))
 		}
 		if end.Offset < s.Wanted.Next {
-			return fmt.Errorf("ingest: %s/%d ends at %d, but was read up to %d: %w", s.Topic, s.Source.Partition, end.Offset, s.Wanted.Next, errEndsEarly)
+			return fmt.Errorf("ingest: %s/%d ends at %d, but was read up to %d: %w", s.Topic, s.Source.Partition, end.Offset, s.Wanted.Next,
+				errEndsEarly)
 		}
 		s.Found = offsets.Range{First: max(s.Wanted.First, first.Offset), Next: s.Wanted.Next}
 		if s.Found.Empty() {

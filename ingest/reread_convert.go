@@ -90,7 +90,8 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 
 // take converts the records of s up to the end of the wanted range, and recycles all of them. next
 // is the first missing offset.
-func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, next int64, records []*kgo.Record, visit func(*Reread) error) error {
+func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, next int64, records []*kgo.Record,
+	visit func(*Reread) error) error {
 	defer recycle(records)
 	if i, known := c.versions.at(s.Source, next); i < 0 {
 		return fmt.Errorf("ingest: %s/%d: the settings for records below offset %d are no longer kept, so their expected rows are unknown",
@@ -137,7 +138,8 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	for ; n < len(records) && n < c.options.Connector.ChunkRows && bytes < int64(c.options.Connector.ChunkBytes); n++ {
 		r := records[n]
 		if r.Offset < next {
-			return 0, fmt.Errorf("ingest: %s/%d: offset went back below %d: the partition's log was rewritten", s.Topic, s.Source.Partition, next)
+			return 0, fmt.Errorf("ingest: %s/%d: offset went back below %d: the partition's log was rewritten",
+				s.Topic, s.Source.Partition, next)
 		}
 		if r.Offset >= s.Wanted.Next {
 			c.out.Holes += s.Wanted.Next - next

@@ -104,7 +104,8 @@ func TestRegistryIsWaitedFor(t *testing.T) {
 			w.send(1, 10)
 			w.send(2, 10)
 			time.Sleep(time.Minute)
-			if p := n.partition(0); !p.Held || p.Checkpoint != 20 || !strings.Contains(p.Reason, "waits for schema 2: schema registry http://127.0.0.1:8081") {
+			if p := n.partition(0); !p.Held || p.Checkpoint != 20 ||
+				!strings.Contains(p.Reason, "waits for schema 2: schema registry http://127.0.0.1:8081") {
 				t.Errorf("failure %d: got %+v", failure, p)
 			}
 			began := time.Now() // on the bubble's clock

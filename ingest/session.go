@@ -75,7 +75,8 @@ const (
 )
 
 func newSession(c *Connector) (*session, error) {
-	s := &session{connector: c, options: &c.options, clientSet: make(chan struct{}), ended: make(chan struct{}), gate: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+	s := &session{connector: c, options: &c.options, clientSet: make(chan struct{}), ended: make(chan struct{}),
+		gate: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	s.letters.session = s
 	s.fetch = newFetchSize(c.options.SessionBytes / fetchShare)
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -18,7 +18,8 @@ import (
 
 func TestSettingsVersionAt(t *testing.T) {
 	s, other := offsets.Source{Connector: "app", Partition: 1}, offsets.Source{Connector: "app", Partition: 2}
-	d := &SettingsVersions{Version: 4, Each: []SettingsVersion{{}, {From: map[offsets.Source]int64{s: 10}}, {From: map[offsets.Source]int64{s: 10}}, {From: map[offsets.Source]int64{s: 15}}}}
+	d := &SettingsVersions{Version: 4, Each: []SettingsVersion{{}, {From: map[offsets.Source]int64{s: 10}},
+		{From: map[offsets.Source]int64{s: 10}}, {From: map[offsets.Source]int64{s: 15}}}}
 	forgotten := &SettingsVersions{Version: 4, Each: d.Each[3:]}
 	for _, c := range []struct {
 		d      *SettingsVersions
@@ -27,7 +28,8 @@ func TestSettingsVersionAt(t *testing.T) {
 		at     int
 		until  int64
 	}{
-		{d, s, 0, 0, 10}, {d, s, 9, 0, 10}, {d, s, 10, 2, 15}, {d, s, 14, 2, 15}, {d, s, 15, 3, math.MaxInt64}, {d, other, 0, 3, math.MaxInt64},
+		{d, s, 0, 0, 10}, {d, s, 9, 0, 10}, {d, s, 10, 2, 15}, {d, s, 14, 2, 15}, {d, s, 15, 3, math.MaxInt64},
+		{d, other, 0, 3, math.MaxInt64},
 		{forgotten, s, 14, -1, 15}, {forgotten, s, 15, 0, math.MaxInt64}, {forgotten, other, 0, 0, math.MaxInt64},
 	} {
 		if at, until := c.d.at(c.source, c.offset); at != c.at || until != c.until {
@@ -104,7 +106,8 @@ func TestSettingsChange(t *testing.T) {
 		if rows, letters := len(w.rows("events")), len(w.rows(schema.DeadLettersTable)); rows != 100 || letters != 0 {
 			t.Errorf("%d rows and %d dead letters during the change, want 100 and 0", rows, letters)
 		}
-		p.set(&SettingsVersions{Version: 2, Each: []SettingsVersion{{Settings: settings}, {Settings: strict, From: map[offsets.Source]int64{source: 150}}}}, false)
+		p.set(&SettingsVersions{Version: 2, Each: []SettingsVersion{{Settings: settings},
+			{Settings: strict, From: map[offsets.Source]int64{source: 150}}}}, false)
 		w.checkpointed(map[int32]int64{0: 200})
 		want := ids(200)
 		for i := 150; i < 200; i++ {

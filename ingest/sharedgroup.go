@@ -51,10 +51,13 @@ func (o *Options) otherMembers(group *kadm.DescribedGroup) (found []otherMember)
 // sharedGroup describes the other cluster in the group, and the remedy.
 func (o *Options) sharedGroup(found []otherMember) string {
 	first := slices.MinFunc(found, func(a, b otherMember) int { return strings.Compare(a.node, b.node) })
-	text := fmt.Sprintf("the consumer group %s is used by another Nyala cluster, %s (id %s, node %s at %s), and each would get only part of the rows: give this connector a `consumer_group` of its own, or stop the other cluster",
+	text := fmt.Sprintf("the consumer group %s is used by another Nyala cluster, %s (id %s, node %s at %s), and each would get only part "+
+		"of the rows: give this connector a `consumer_group` of its own, or stop the other cluster",
 		o.Group, first.cluster.Name, first.cluster.ID, first.node, first.host)
 	if first.cluster.Name == o.Cluster.Name {
-		text += fmt.Sprintf("; if that is this cluster before its data were deleted, wait: Kafka forgets it after %s, and this one joins %s later", o.SessionTimeout, otherClustersGone)
+		text += fmt.Sprintf(
+			"; if that is this cluster before its data were deleted, wait: Kafka forgets it after %s, and this one joins %s later",
+			o.SessionTimeout, otherClustersGone)
 	}
 	return text
 }
@@ -76,7 +79,8 @@ func (c *Connector) mayJoinGroup() bool {
 		c.exclude("")
 		return true
 	case err == nil:
-		c.exclude(fmt.Sprintf("another Nyala cluster has just left the consumer group %s: this one joins %s after that", c.options.Group, otherClustersGone))
+		c.exclude(fmt.Sprintf("another Nyala cluster has just left the consumer group %s: this one joins %s after that",
+			c.options.Group, otherClustersGone))
 	}
 	select {
 	case <-time.After(otherClustersLook):
@@ -116,7 +120,8 @@ func (c *Connector) NodesInGroup() (nodes []string) {
 // describeGroup uses a separate client, because a session's client joins the group immediately.
 // Describing a group needs no more permissions than consuming with it.
 func (c *Connector) describeGroup() (*kadm.DescribedGroup, error) {
-	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithHooks(brokerHook{c}), kgo.WithLogger(clientLogger{c.options.Logger}))...)
+	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithHooks(brokerHook{c}),
+		kgo.WithLogger(clientLogger{c.options.Logger}))...)
 	if err != nil {
 		return nil, err
 	}

@@ -60,7 +60,8 @@ func TestSecondClusterStaysOutOfGroup(t *testing.T) {
 // TestTwoClustersAtOnce starts two clusters at about the same time, so that each may find an empty
 // group. Soon one of them reads everything, and the other reports why it does not.
 func TestTwoClustersAtOnce(t *testing.T) {
-	for i, apart := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond, time.Second} {
+	for i, apart := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond,
+		time.Second} {
 		for _, pair := range [][2]Cluster{{clusters[i%2], clusters[(i+1)%2]}, {clusters[1], clusters[2]}} {
 			t.Run(fmt.Sprint(apart, pair[0].ID, pair[1].ID), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -92,7 +93,8 @@ func TestTwoClustersAtOnce(t *testing.T) {
 // TestMembersWithoutName adds members that do not count as another cluster: other consumers, and
 // nodes of release 9e26a73, which send only their node name.
 func TestMembersWithoutName(t *testing.T) {
-	for _, name := range []string{"", "n1", "consumer-1.example.org", "a.b.c.d", "n1.00000000000000ff", ".00000000000000ff.1.x", "n1.00000000000000fg.1.x", "n1.00000000000000ff.99999999999999999999.x"} {
+	for _, name := range []string{"", "n1", "consumer-1.example.org", "a.b.c.d", "n1.00000000000000ff", ".00000000000000ff.1.x",
+		"n1.00000000000000fg.1.x", "n1.00000000000000ff.99999999999999999999.x"} {
 		if _, _, ok := parseInstance(name); ok {
 			t.Errorf("%q is taken for a node that names its cluster", name)
 		}
@@ -101,7 +103,8 @@ func TestMembersWithoutName(t *testing.T) {
 	for _, c := range append(clusters, Cluster{Name: strings.Repeat("c", 128), ID: clusters[0].ID, Created: 1 << 62}) {
 		name := c.instance(long)
 		node, got, ok := parseInstance(name)
-		if !ok || node != long || got.ID != c.ID || got.Created != c.Created || !strings.HasPrefix(c.Name, got.Name) || len(name) > instanceMax {
+		if !ok || node != long || got.ID != c.ID || got.Created != c.Created || !strings.HasPrefix(c.Name, got.Name) ||
+			len(name) > instanceMax {
 			t.Errorf("%q became node %s of %+v, want %+v", name, node, got, c)
 		}
 	}
@@ -126,11 +129,12 @@ func TestLostState(t *testing.T) {
 		rows   int
 		says   string
 	}{
-		"a previous incarnation": {Cluster{Name: "tracking", ID: "000000000000000a", Created: 5}, Start{}, 150, "a previous incarnation of this cluster"},
-		"another":                {clusters[1], Start{}, 150, "another Nyala cluster, test"},
-		"from the end":           {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
-		"itself":                 {clusters[0], Start{}, 50, ""},
-		"release 9e26a73":        {Cluster{}, Start{}, 50, ""},
+		"a previous incarnation": {Cluster{Name: "tracking", ID: "000000000000000a", Created: 5}, Start{}, 150,
+			"a previous incarnation of this cluster"},
+		"another":         {clusters[1], Start{}, 150, "another Nyala cluster, test"},
+		"from the end":    {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
+		"itself":          {clusters[0], Start{}, 50, ""},
+		"release 9e26a73": {Cluster{}, Start{}, 50, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -67,7 +67,8 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 			return nil, err
 		}
 		i := slices.IndexFunc(candidates, func(c candidate) bool { return c.topic == topic })
-		if i < 0 || s.connector.appeared(topic) || slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
+		if i < 0 || s.connector.appeared(topic) ||
+			slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
 			continue
 		}
 		id := candidates[i].source.Topic

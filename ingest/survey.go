@@ -177,7 +177,8 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 			if o.TopicsRegex != "" {
 				break // it was deleted, and the client will notice
 			}
-			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka has no topic of this name: create it, or correct the connector's `topics`"})
+			out.Absent = append(out.Absent,
+				AbsentTopic{name, "Kafka has no topic of this name: create it, or correct the connector's `topics`"})
 		case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
 			out.Absent = append(out.Absent, AbsentTopic{name, "this cluster's Kafka user is not authorized: allow Read and Describe on it"})
 		case t.Err != nil:
@@ -220,7 +221,8 @@ func (v *surveyor) matching(ctx context.Context, out *Survey) (kadm.TopicDetails
 		}
 	}
 	if len(all) == 0 {
-		out.Absent = append(out.Absent, AbsentTopic{v.options.TopicsRegex, "no topic visible to this cluster's Kafka user matches this `topics_regex`: correct it, or create a topic"})
+		out.Absent = append(out.Absent, AbsentTopic{v.options.TopicsRegex,
+			"no topic visible to this cluster's Kafka user matches this `topics_regex`: correct it, or create a topic"})
 	}
 	return all, nil
 }

@@ -27,7 +27,8 @@ func (v *surveyor) dateUnread(ctx context.Context, out *Survey, topics kadm.Topi
 			asked++
 			at, err := v.batchTime(ctx, topics[p.Topic].Partitions[p.Partition].Leader, p)
 			if err != nil {
-				v.options.Logger.Debug("cannot determine the age of an unread record", "topic", p.Topic, "partition", p.Partition, "offset", p.Next, "error", err)
+				v.options.Logger.Debug("cannot determine the age of an unread record", "topic", p.Topic, "partition", p.Partition,
+					"offset", p.Next, "error", err)
 				continue
 			}
 			u.datedOffset, u.oldestRecord = p.Next, at
@@ -64,7 +65,8 @@ func (v *surveyor) batchTime(ctx context.Context, leader int32, p *UnreadPartiti
 	}
 	var b kmsg.RecordBatch
 	if err := b.ReadFrom(got.RecordBatches); err != nil {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %d bytes are not a valid batch: %w", p.Topic, p.Partition, len(got.RecordBatches), err)
+		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %d bytes are not a valid batch: %w",
+			p.Topic, p.Partition, len(got.RecordBatches), err)
 	}
 	return time.UnixMilli(b.FirstTimestamp), nil
 }

@@ -69,7 +69,8 @@ func TestPartitionsThatOthersRead(t *testing.T) {
 		n := w.connector(func(o *Options) { o.Kafka.ClientID, o.Members = "nyala-n1", []string{"nyala-n1", "nyala-n2"} })
 		w.awaitRows(40)
 		w.await("no partition is unread", func() bool { s := n.Status().Survey; return !s.At.IsZero() && len(s.Unread) == 0 })
-		other, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext), kgo.ClientID("console-consumer"),
+		other, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext),
+			kgo.ClientID("console-consumer"),
 			kgo.ConsumerGroup("nyala-app"), kgo.ConsumeTopics("app"), kgo.Balancers(kgo.CooperativeStickyBalancer()))
 		if err != nil {
 			t.Fatal(err)
@@ -91,7 +92,8 @@ func TestPartitionsThatOthersRead(t *testing.T) {
 				t.Errorf("got %+v", p)
 			}
 			if want := time.Since(began).Seconds(); p.End != 15 || records != p.End-next[p.Partition] || seconds < want-1 {
-				t.Errorf("partition %d: got %d records and %.0f s, want from offset %d and %.0f s: %+v", p.Partition, records, seconds, next[p.Partition], want, p)
+				t.Errorf("partition %d: got %d records and %.0f s, want from offset %d and %.0f s: %+v",
+					p.Partition, records, seconds, next[p.Partition], want, p)
 			}
 		}
 	})
@@ -134,7 +136,8 @@ func TestRecentRecords(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		got := r.snapshot()
-		if got.Records != 300 || got.Refused != 9 || len(got.Refusals) != 2 || got.Refusals[0] != (Refusal{Letter{"decode", "bad_type"}, 6, "column a"}) {
+		if got.Records != 300 || got.Refused != 9 || len(got.Refusals) != 2 ||
+			got.Refusals[0] != (Refusal{Letter{"decode", "bad_type"}, 6, "column a"}) {
 			t.Errorf("got %+v", got)
 		}
 		time.Sleep(RecentSpan)

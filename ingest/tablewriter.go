@@ -85,7 +85,8 @@ func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Co
 
 // answerOf writes one entry until it is applied, and returns the response. It calls origin for
 // every row in the entry's order. origin is nil for rows without origin.
-func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, rows []uint32, origin func(*batch.Write, uint32)) (answer Answer, err error) {
+func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, rows []uint32,
+	origin func(*batch.Write, uint32)) (answer Answer, err error) {
 	entry := c.entry(rows, origin)
 	err = retry(ctx, func() (err error) {
 		// A log may still hold the bytes of an earlier attempt.
@@ -97,7 +98,9 @@ func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, row
 	case answer.Status == Stale:
 		err = errStale
 	case answer.Status == Refused:
-		err = fmt.Errorf("ingest: tablet %d rejected segment %d of an entry of %d rows as a hole, although the segments of its source are contiguous", tablet, answer.Segment, len(rows))
+		err = fmt.Errorf(
+			"ingest: tablet %d rejected segment %d of an entry of %d rows as a hole, although the segments of its source are contiguous",
+			tablet, answer.Segment, len(rows))
 	}
 	return answer, err
 }

@@ -19,7 +19,8 @@ func TestOutOfRangeWithinLogIsRetried(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
 		w.produce("app", 0, 0, 10)
 		w.produce("app", 1, 0, 10)
-		fault := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.OffsetOutOfRange, Topic: "app", Partitions: []int32{0}, Count: -1})
+		fault := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.OffsetOutOfRange, Topic: "app", Partitions: []int32{0},
+			Count: -1})
 		n := w.connector()
 		w.await("a reason", func() bool {
 			p := n.partition(0)

@@ -125,7 +125,8 @@ func (p *timeBounds) rejection(v, recorded int64) *rejection {
 		}
 	}
 	return &rejection{stage: "route", code: code, message: fmt.Sprintf(
-		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, raise %s in the range of the table",
+		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, raise %s in the range "+
+			"of the table",
 		code, p.name, p.text(v), spanText(far), side, time.UnixMilli(recorded).UTC().Format(time.RFC3339), spanText(bound), unit, key)}
 }
 

@@ -17,10 +17,11 @@ import (
 
 // timeTable is keyed by (at, id) and partitioned by the day of at.
 func timeTable(kind schema.Kind) *schema.Schema {
-	s := &schema.Schema{Version: 1, Key: []int{0, 1}, Hash: []int{1}, Buckets: 1, Range: &schema.Range{Column: 0, Every: microsPerDay}, Columns: []schema.Column{
-		{ID: 1, Name: "at", Type: schema.Type{Kind: kind}},
-		{ID: 2, Name: "id", Type: schema.Type{Kind: schema.Int64}},
-	}}
+	s := &schema.Schema{Version: 1, Key: []int{0, 1}, Hash: []int{1}, Buckets: 1, Range: &schema.Range{Column: 0, Every: microsPerDay},
+		Columns: []schema.Column{
+			{ID: 1, Name: "at", Type: schema.Type{Kind: kind}},
+			{ID: 2, Name: "id", Type: schema.Type{Kind: schema.Int64}},
+		}}
 	if kind != schema.Timestamp {
 		s.Range.Every = 1
 	}
@@ -60,18 +61,22 @@ func TestTimeBounds(t *testing.T) {
 			[]string{"too_far_ahead: ", "400 days after", "want at most 366 days", "raise future"}},
 		{"seconds as ms", bounded(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Second),
 			[]string{"too_old: ", "1970-01-21", "numbers are read as ms", "as s it would be 2026-12-18T07:00:00"}},
-		{"microseconds as ms", first(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Microsecond), []string{"too_far_ahead: ", "as us it would be 2026-12-18"}},
-		{"nanoseconds as us", first(decode.Microseconds), schema.Timestamp, now, inUnit(now, time.Nanosecond), []string{"too_far_ahead: ", "as ns it would be 2026-12-18"}},
-		{"a column's own unit", Settings{Options: decode.Options{Times: map[string]decode.TimeForm{"at": {Unit: decode.Seconds}}}, Past: 1}, schema.Timestamp, now, text(now.Add(-day)),
-			[]string{"read as s ", "24h0m0s before"}},
-		{"a backfill with the times of then", bounded(decode.Milliseconds), schema.Timestamp, now.Add(-5000 * day), text(now.Add(-5000 * day)), nil},
+		{"microseconds as ms", first(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Microsecond),
+			[]string{"too_far_ahead: ", "as us it would be 2026-12-18"}},
+		{"nanoseconds as us", first(decode.Microseconds), schema.Timestamp, now, inUnit(now, time.Nanosecond),
+			[]string{"too_far_ahead: ", "as ns it would be 2026-12-18"}},
+		{"a column's own unit", Settings{Options: decode.Options{Times: map[string]decode.TimeForm{"at": {Unit: decode.Seconds}}}, Past: 1},
+			schema.Timestamp, now, text(now.Add(-day)), []string{"read as s ", "24h0m0s before"}},
+		{"a backfill with the times of then", bounded(decode.Milliseconds), schema.Timestamp, now.Add(-5000 * day),
+			text(now.Add(-5000 * day)), nil},
 		{"no timestamp", bounded(decode.Milliseconds), schema.Timestamp, time.UnixMilli(-1), text(now.Add(-9000 * day)), nil},
 		{"a timestamp of seconds", bounded(decode.Milliseconds), schema.Timestamp, time.UnixMilli(now.Unix()), text(now), nil},
 		{"a timestamp of microseconds", bounded(decode.Milliseconds), schema.Timestamp, time.UnixMilli(now.UnixMicro()), text(now), nil},
 		{"no bounds", Settings{}, schema.Timestamp, now, inUnit(now, time.Second), nil},
 		{"only one", Settings{Future: microsPerDay}, schema.Timestamp, now, text(now.Add(-70_000 * day)), nil},
 		{"a date", bounded(decode.Milliseconds), schema.Date, now, `"2016-12-20"`, nil},
-		{"an old date", bounded(decode.Milliseconds), schema.Date, now, `"2016-12-19"`, []string{"too_old: column at is 2016-12-19, 3651 days before"}},
+		{"an old date", bounded(decode.Milliseconds), schema.Date, now,
+			`"2016-12-19"`, []string{"too_old: column at is 2016-12-19, 3651 days before"}},
 		{"the last date", bounded(decode.Milliseconds), schema.Date, now, `"2027-12-19"`, nil},
 		{"a late date", bounded(decode.Milliseconds), schema.Date, now, `"2027-12-20"`, []string{"too_far_ahead: column at is 2027-12-20"}},
 		{"an integer", bounded(decode.Milliseconds), schema.Int64, now, "5", nil},

@@ -19,7 +19,8 @@ type Trial struct {
 
 // Try converts records as a connector would under a settings version, without changing the table.
 // listed receives the fields of each upsert, as reported by decode.FieldLister; it may be nil.
-func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field)) (*Trial, error) {
+func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field)) (*Trial,
+	error) {
 	c, err := v.converter(v.Schema, schemas)
 	if err != nil {
 		return nil, err

@@ -26,7 +26,8 @@ const (
 
 // truncation is the outcome for such a record. Its message is shown when a replayed dead letter
 // turns out to be a truncation.
-var truncation = rejection{stage: "decode", code: "truncate", message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
+var truncation = rejection{stage: "decode", code: "truncate",
+	message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
 
 // truncate turns c into a truncation chunk. The first call makes the record wait, which ends the
 // current chunk before it. The record is then retried as the first of a new chunk.
@@ -82,7 +83,8 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 	if sources == 1 {
 		return w.checkOrigin(ctx, r, scope)
 	}
-	return fmt.Errorf("offset %d truncates table %s, which %d %s write in no common order: set on_truncate to apply, which may also delete newer rows of the others, or to skip, which keeps the old rows",
+	return fmt.Errorf("offset %d truncates table %s, which %d %s write in no common order: set on_truncate to apply, which may also "+
+		"delete newer rows of the others, or to skip, which keeps the old rows",
 		offset, o.Table, sources, what)
 }
 
@@ -92,7 +94,8 @@ func (w *worker) sendTruncation(c *chunk) {
 	if next, _ := w.session.options.Checkpoint(w.source); next >= c.span.Next {
 		return // another owner has applied it, which a tablet created since then cannot know
 	}
-	w.session.options.Logger.Info("truncating table", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition, "offset", c.span.Next-1)
+	w.session.options.Logger.Info("truncating table", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition,
+		"offset", c.span.Next-1)
 	for _, r := range w.layout.Ranges {
 		for _, tablet := range r.Tablets {
 			if tablet < w.truncateBelow {

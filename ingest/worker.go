@@ -128,7 +128,8 @@ const spanMax = 1 << 30
 func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 	for n < len(records) && n < w.session.options.ChunkRows {
 		size := recordBytes(records[n])
-		if n > 0 && (bytes+size > w.session.options.ChunkBytes || records[n].Offset-records[0].Offset > spanMax || records[n].Offset >= w.versionEnd) {
+		if n > 0 && (bytes+size > w.session.options.ChunkBytes || records[n].Offset-records[0].Offset > spanMax ||
+			records[n].Offset >= w.versionEnd) {
 			break
 		}
 		bytes += size
@@ -252,7 +253,8 @@ func (w *worker) check(r *kgo.Record) string {
 	defer w.mu.Unlock()
 	n := len(w.mu.epochs)
 	if n > 0 && r.LeaderEpoch >= 0 && r.LeaderEpoch < w.mu.epochs[n-1].epoch {
-		return fmt.Sprintf("leader epoch went back from %d to %d at offset %d: the partition's log was rewritten", w.mu.epochs[n-1].epoch, r.LeaderEpoch, r.Offset)
+		return fmt.Sprintf("leader epoch went back from %d to %d at offset %d: the partition's log was rewritten",
+			w.mu.epochs[n-1].epoch, r.LeaderEpoch, r.Offset)
 	}
 	if r.LeaderEpoch >= 0 {
 		w.seenLocked()

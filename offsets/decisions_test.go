@@ -249,7 +249,8 @@ func TestSettingsChange(t *testing.T) {
 		worlds = append(worlds, [changeVersions][]int{{n % 3, n / 3 % 3}, {n / 9 % 3, n / 27}})
 	}
 	worlds = append(worlds,
-		[changeVersions][]int{{0, deadLetters, 0}, {0, 0, 0}}, [changeVersions][]int{{0, 0, 0}, {0, deadLetters, 0}}, [changeVersions][]int{{0, 0, deadLetters}, {deadLetters, deadLetters, 0}})
+		[changeVersions][]int{{0, deadLetters, 0}, {0, 0, 0}}, [changeVersions][]int{{0, 0, 0}, {0, deadLetters, 0}},
+		[changeVersions][]int{{0, 0, deadLetters}, {deadLetters, deadLetters, 0}})
 	total := 0
 	for _, route := range worlds {
 		r := &changeRules{records: int8(len(route[0])), route: route}

@@ -107,7 +107,8 @@ func parsePositions(b []byte, kind byte) (p positions, rest []byte, err error) {
 	count := int64(le.Uint32(b[4:]))
 	b = b[positionsHeader:]
 	if int64(len(b)) < count*entryBytes { // a corrupt count must not cause a large allocation
-		return nil, nil, fmt.Errorf("offsets: table: %d entries in %d bytes, want at least %d: %w", count, len(b), count*entryBytes, ErrMalformed)
+		return nil, nil, fmt.Errorf("offsets: table: %d entries in %d bytes, want at least %d: %w",
+			count, len(b), count*entryBytes, ErrMalformed)
 	}
 	p = make(positions, count)
 	var last Source
@@ -118,7 +119,8 @@ func parsePositions(b []byte, kind byte) (p positions, rest []byte, err error) {
 			return nil, nil, fmt.Errorf("offsets: table: entry %d of %d: %w", i, count, err)
 		}
 		if i > 0 && last.Compare(s) >= 0 {
-			return nil, nil, fmt.Errorf("offsets: table: entry %d of %d: source %s after %s, want ascending: %w", i, count, s, last, ErrMalformed)
+			return nil, nil, fmt.Errorf("offsets: table: entry %d of %d: source %s after %s, want ascending: %w",
+				i, count, s, last, ErrMalformed)
 		}
 		if len(rest) < 8 {
 			return nil, nil, short("table", len(rest), 8)

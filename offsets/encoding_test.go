@@ -81,7 +81,8 @@ func TestSegmentBytes(t *testing.T) {
 		}
 	}
 	for _, wrong := range []Segment{
-		{Source: g.Source, Start: 4, Range: g.Range}, {Source: g.Source, Start: -1, Range: g.Range}, {Source: g.Source, Start: 2, Range: Range{3, 2}},
+		{Source: g.Source, Start: 4, Range: g.Range}, {Source: g.Source, Start: -1, Range: g.Range},
+		{Source: g.Source, Start: 2, Range: Range{3, 2}},
 	} {
 		if _, _, err := ParseSegment(wrong.AppendTo(nil)); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%+v: %v, want malformed", wrong, err)

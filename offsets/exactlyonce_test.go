@@ -131,7 +131,8 @@ func (r *rules) next(w world, visit func(world, step)) {
 		r.copies(w, visit)
 	} else if len(r.backup) > 0 && w.backup.pieces != none {
 		b := w.backup
-		visit(world{tablets: b.tablets, checkpoint: b.checkpoint, starts: 1 << b.checkpoint, end: w.end, backup: worldBackup{pieces: none}}, step{name: "a new cluster starts from the backup"})
+		visit(world{tablets: b.tablets, checkpoint: b.checkpoint, starts: 1 << b.checkpoint, end: w.end, backup: worldBackup{pieces: none}},
+			step{name: "a new cluster starts from the backup"})
 	}
 }
 

@@ -22,7 +22,8 @@ var sources = rapid.Custom(func(t *rapid.T) Source {
 var segments = rapid.Custom(func(t *rapid.T) Segment {
 	start := rapid.Int64Range(-1, 30).Draw(t, "start")
 	first := start + rapid.Int64Range(-1, 20).Draw(t, "first")
-	return Segment{Source: sources.Draw(t, "source"), Start: start, Settings: rapid.Uint32Range(0, 3).Draw(t, "decision"), Range: Range{first, first + rapid.Int64Range(-1, 10).Draw(t, "length")}}
+	return Segment{Source: sources.Draw(t, "source"), Start: start, Settings: rapid.Uint32Range(0, 3).Draw(t, "decision"),
+		Range: Range{first, first + rapid.Int64Range(-1, 10).Draw(t, "length")}}
 })
 
 // entries returns the contents of m, sorted for comparison.
@@ -169,9 +170,11 @@ func TestSourceAndRangeStrings(t *testing.T) {
 	for got, want := range map[string]string{
 		s.String():                             "app/-wAAAAAAAAAAAAAAAAAAAQ/3",
 		Source{Connector: "writer:w"}.String(): "writer:w/0",
-		(&HoleError{Segment{Source: s, Start: 2, Range: Range{9, 12}}, 5}).Error(): "offsets: source app/-wAAAAAAAAAAAAAAAAAAAQ/3: segment [9,12) with start 2 " +
+		(&HoleError{Segment{Source: s, Start: 2, Range: Range{9, 12}},
+			5}).Error(): "offsets: source app/-wAAAAAAAAAAAAAAAAAAAQ/3: segment [9,12) with start 2 " +
 			"leaves a hole: want first at or below 5 (ledger 5)",
-		(&StaleError{Segment{Source: s, Settings: 2, Range: Range{9, 12}}, 3}).Error(): "offsets: source app/-wAAAAAAAAAAAAAAAAAAAQ/3: segment [9,12) of " +
+		(&StaleError{Segment{Source: s, Settings: 2, Range: Range{9, 12}},
+			3}).Error(): "offsets: source app/-wAAAAAAAAAAAAAAAAAAAQ/3: segment [9,12) of " +
 			"settings version 2, want at least 3",
 	} {
 		if got != want {

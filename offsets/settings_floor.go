@@ -25,7 +25,8 @@ type StaleError struct {
 }
 
 func (e *StaleError) Error() string {
-	return fmt.Sprintf("offsets: source %s: segment %s of settings version %d, want at least %d", e.Segment.Source, e.Segment.Range, e.Segment.Settings, e.Want)
+	return fmt.Sprintf("offsets: source %s: segment %s of settings version %d, want at least %d",
+		e.Segment.Source, e.Segment.Range, e.Segment.Settings, e.Want)
 }
 
 // RaiseFloor makes the ledger permanently reject the connector's older segments. It never lowers a
@@ -67,7 +68,8 @@ const floorBytes = 2 + 4 // minimum size of a settings floor
 func appendFloors(b []byte, list []SettingsFloor) []byte {
 	b = le.AppendUint32(b, uint32(len(list)))
 	for _, f := range list {
-		assert.That(len(f.Connector) <= MaxConnector, "offsets: connector name of %d bytes, want at most %d", len(f.Connector), MaxConnector)
+		assert.That(len(f.Connector) <= MaxConnector, "offsets: connector name of %d bytes, want at most %d",
+			len(f.Connector), MaxConnector)
 		b = le.AppendUint16(b, uint16(len(f.Connector)))
 		b = append(b, f.Connector...)
 		b = le.AppendUint32(b, f.Version)
@@ -83,7 +85,8 @@ func parseFloors(b []byte) (map[string]uint32, error) {
 	count := int64(le.Uint32(b))
 	b = b[4:]
 	if int64(len(b)) < count*floorBytes { // a corrupt count must not cause a large allocation
-		return nil, fmt.Errorf("offsets: settings floors: %d in %d bytes, want at least %d: %w", count, len(b), count*floorBytes, ErrMalformed)
+		return nil, fmt.Errorf("offsets: settings floors: %d in %d bytes, want at least %d: %w",
+			count, len(b), count*floorBytes, ErrMalformed)
 	}
 	if count == 0 && len(b) == 0 {
 		return nil, nil
@@ -95,11 +98,13 @@ func parseFloors(b []byte) (map[string]uint32, error) {
 		}
 		n := int(le.Uint16(b))
 		if n > MaxConnector || len(b) < floorBytes+n {
-			return nil, fmt.Errorf("offsets: settings floor %d of %d: connector name of %d bytes, want at most %d: %w", i, count, n, min(MaxConnector, len(b)-floorBytes), ErrMalformed)
+			return nil, fmt.Errorf("offsets: settings floor %d of %d: connector name of %d bytes, want at most %d: %w",
+				i, count, n, min(MaxConnector, len(b)-floorBytes), ErrMalformed)
 		}
 		name, version := string(b[2:2+n]), le.Uint32(b[2+n:])
 		if i > 0 && name <= last || version == 0 {
-			return nil, fmt.Errorf("offsets: settings floor %d of %d: connector %q after %q, settings version %d, want ascending names and versions above 0: %w", i, count, name, last, version, ErrMalformed)
+			return nil, fmt.Errorf("offsets: settings floor %d of %d: connector %q after %q, settings version %d, want ascending names "+
+				"and versions above 0: %w", i, count, name, last, version, ErrMalformed)
 		}
 		floors[name], last, b = version, name, b[floorBytes+n:]
 	}

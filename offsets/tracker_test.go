@@ -59,7 +59,8 @@ func TestTrackerAgainstASet(t *testing.T) {
 				t.Fatalf("the watermark went back from %d to %d", before, tracker.Low())
 			}
 			if tracker.Low() != model.low || tracker.Pending() != model.pending() {
-				t.Fatalf("low %d pending %d, want %d and %d; above %v", tracker.Low(), tracker.Pending(), model.low, model.pending(), tracker.above)
+				t.Fatalf("low %d pending %d, want %d and %d; above %v", tracker.Low(), tracker.Pending(), model.low, model.pending(),
+					tracker.above)
 			}
 		}
 	})

@@ -65,7 +65,8 @@ func TestChaos(t *testing.T) {
 			})
 		})
 	}
-	t.Logf("%d runs: %d acknowledged writes; by the instances that were left: %d manifests sent, %d installed, %d appends shifted", count, acked, sent, installs, shifted)
+	t.Logf("%d runs: %d acknowledged writes; by the instances that were left: %d manifests sent, %d installed, %d appends shifted",
+		count, acked, sent, installs, shifted)
 }
 
 func (c *chaos) run() {

@@ -235,11 +235,13 @@ func TestCrossingPreVotes(t *testing.T) {
 					g.election.asking.Store(asking)
 					defer g.election.asking.Store(false)
 					g.election.promised.Store(nil)
-					g.election.rememberPromise(&raft.RequestPreVoteRequest{RPCHeader: header(other.member(true).id()), Term: term}, &raft.RequestPreVoteResponse{Granted: true})
+					g.election.rememberPromise(&raft.RequestPreVoteRequest{RPCHeader: header(other.member(true).id()), Term: term},
+						&raft.RequestPreVoteResponse{Granted: true})
 					return g.election.keepsPromise(term)
 				}
 				if n != other && (!ask(false) || ask(true) != (g.turnAfterStart(other.name) < g.turnAfterStart(n.name))) {
-					t.Errorf("%s, place %d, asked by %s, place %d: promises %v, asking itself %v", n.name, g.turnAfterStart(n.name), other.name, g.turnAfterStart(other.name), ask(false), ask(true))
+					t.Errorf("%s, place %d, asked by %s, place %d: promises %v, asking itself %v",
+						n.name, g.turnAfterStart(n.name), other.name, g.turnAfterStart(other.name), ask(false), ask(true))
 				}
 				g.election.promised.Store(nil)
 			}
@@ -338,7 +340,9 @@ func TestLeaderProcessEnds(t *testing.T) {
 			return groups
 		}
 		for range 3 {
-			if !w.until(30*time.Second, func() bool { return len(led(w.nodes[0]))+len(led(w.nodes[1]))+len(led(w.nodes[2])) == len(w.groups) }) {
+			if !w.until(30*time.Second, func() bool {
+				return len(led(w.nodes[0]))+len(led(w.nodes[1]))+len(led(w.nodes[2])) == len(w.groups)
+			}) {
 				t.Fatalf("not all groups have a leader: %s", w.describe())
 			}
 			w.writes(3)
@@ -483,7 +487,8 @@ func TestCandidateNamesLeader(t *testing.T) {
 			t.Fatal(w.describe())
 		}
 		answer := make(chan raft.RPCResponse, 1)
-		(*f.group().tr.beat.Load())(raft.RPC{RespChan: answer, Command: &raft.AppendEntriesRequest{RPCHeader: header(l.group().log.self), Term: r.CurrentTerm()}})
+		(*f.group().tr.beat.Load())(raft.RPC{RespChan: answer, Command: &raft.AppendEntriesRequest{RPCHeader: header(l.group().log.self),
+			Term: r.CurrentTerm()}})
 		if leader, _ := r.LeaderWithID(); leader == "" || r.State() != raft.Candidate {
 			t.Fatalf("%s is a %s and names %q, want a candidate that names a leader", f.name, r.State(), leader)
 		}

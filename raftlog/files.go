@@ -154,7 +154,8 @@ func (l *Log) sendFile(conn net.Conn, h hello) error {
 	case l.sending <- struct{}{}:
 		defer func() { <-l.sending }()
 	default:
-		return l.rejectFile(conn, m.id, statusUnavailable, fmt.Sprintf("node %s is already sending %d files; try again later", l.o.Node, filesMax))
+		return l.rejectFile(conn, m.id, statusUnavailable, fmt.Sprintf("node %s is already sending %d files; try again later",
+			l.o.Node, filesMax))
 	}
 	if l.o.Files == nil {
 		return l.rejectFile(conn, m.id, statusError, "node "+l.o.Node+" serves no files")

@@ -181,7 +181,8 @@ func (f *frameReader) next() (*message, error) {
 // start reads a first frame. It returns the message if it has no parts.
 func (f *frameReader) start(h frameHeader) (*message, error) {
 	if h.length > metaBytesMax || h.parts > partsMax || 4*h.parts > h.length {
-		return nil, fmt.Errorf("raftlog: frame of kind %d: length %d with %d parts, want at most %d with %d", h.kind, h.length, h.parts, metaBytesMax, partsMax)
+		return nil, fmt.Errorf("raftlog: frame of kind %d: length %d with %d parts, want at most %d with %d",
+			h.kind, h.length, h.parts, metaBytesMax, partsMax)
 	}
 	payload := make([]byte, h.length)
 	if _, err := io.ReadFull(f.r, payload); err != nil {

@@ -100,7 +100,8 @@ func TestWire(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := back.(*raft.AppendEntriesRequest)
-	if e.Term != 3 || e.PrevLogEntry != 10 || e.Entries[0].Index != 11 || string(e.Entries[0].Data) != "abcdefgh" || !e.Entries[0].AppendedAt.Equal(time.Unix(1, 2)) {
+	if e.Term != 3 || e.PrevLogEntry != 10 || e.Entries[0].Index != 11 || string(e.Entries[0].Data) != "abcdefgh" ||
+		!e.Entries[0].AppendedAt.Equal(time.Unix(1, 2)) {
 		t.Errorf("decoded %+v", e)
 	}
 	var block bytes.Buffer

@@ -215,10 +215,12 @@ func (e *election) giveUp(stuck Member, match, last uint64) {
 	}
 	e.gaveUp = time.Now()
 	if d.does == keepsLeading {
-		g.log.logger.Error("follower is stuck, and no other voter can lead", "group", g.id, "follower", stuck.Node, "match", match, "last", last)
+		g.log.logger.Error("follower is stuck, and no other voter can lead", "group", g.id, "follower", stuck.Node, "match", match,
+			"last", last)
 		return
 	}
-	g.log.logger.Error("follower is stuck, leadership is given up", "group", g.id, "follower", stuck.Node, "match", match, "last", last, "to", d.to.Node)
+	g.log.logger.Error("follower is stuck, leadership is given up", "group", g.id, "follower", stuck.Node, "match", match, "last", last,
+		"to", d.to.Node)
 	g.log.counters.transfers.Add(1)
 	g.mu.Lock()
 	defer g.mu.Unlock()

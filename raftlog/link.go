@@ -31,7 +31,8 @@ type link struct {
 }
 
 func newLink() *link {
-	return &link{urgent: make(chan *message, urgentQueue), bulk: make(chan *message, bulkQueue), later: make(chan *message, laterQueue), broken: make(chan struct{})}
+	return &link{urgent: make(chan *message, urgentQueue), bulk: make(chan *message, bulkQueue), later: make(chan *message, laterQueue),
+		broken: make(chan struct{})}
 }
 
 // put queues a message without blocking. Only a message without parts can be urgent, because it may

@@ -95,14 +95,18 @@ func Open(o Options) (*Log, error) {
 		o.AwaitMemory = o.Room
 	}
 	o.SlowWrite = cmp.Or(o.SlowWrite, time.Second)
-	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), cutWanted: make(chan struct{}, 1), diskHangs: make(chan struct{}, 1),
-		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax), replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), cutWanted: make(chan struct{}, 1),
+		diskHangs: make(chan struct{}, 1),
+		inbounds:  make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),
+		replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
 	l.mu.groups, l.mu.starting, l.mu.begun, l.mu.peers = map[GroupID]*Group{}, map[GroupID]bool{}, map[GroupID]bool{}, map[string]*peer{}
 	l.mu.connections, l.mu.rejected = map[net.Conn]admitted{}, map[string]*RejectedError{}
-	w, err := wal.Open(o.FS, o.Dir, wal.Options{SegmentBytes: o.SegmentBytes, CacheBytes: o.CacheBytes, WriteTimeout: o.WriteTimeout, PageCache: o.PageCache, OnSync: l.noteWrite, SlowWrite: o.SlowWrite, OnSlow: l.noteHangingWrite, OnFailed: l.stopAll, Reached: o.walReached()})
+	w, err := wal.Open(o.FS, o.Dir, wal.Options{SegmentBytes: o.SegmentBytes, CacheBytes: o.CacheBytes, WriteTimeout: o.WriteTimeout,
+		PageCache: o.PageCache, OnSync: l.noteWrite, SlowWrite: o.SlowWrite, OnSlow: l.noteHangingWrite, OnFailed: l.stopAll,
+		Reached: o.walReached()})
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: open %s: %w", o.Dir, err)
 	}
@@ -110,7 +114,8 @@ func Open(o Options) (*Log, error) {
 	if err := errors.Join(l.checkIdentity(), l.openRuns()); err != nil {
 		return nil, errors.Join(fmt.Errorf("raftlog: open %s: %w", o.Dir, err), w.Close())
 	}
-	l.logger.Info("log opened", "member", string(l.self), "cluster", o.Cluster, "dir", o.Dir, "listen", o.Listener.Addr(), "page_cache", o.PageCache,
+	l.logger.Info("log opened", "member", string(l.self), "cluster", o.Cluster, "dir", o.Dir, "listen", o.Listener.Addr(),
+		"page_cache", o.PageCache,
 		"segment_bytes", o.SegmentBytes, "cache_bytes", o.CacheBytes, "write_timeout", o.WriteTimeout, "timings", o.Timings)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.wg.Go(l.accept)

@@ -72,7 +72,8 @@ func TestFailover(t *testing.T) {
 		}
 		slices.Sort(times)
 		worst := times[rounds-1]
-		t.Logf("time without a leader, the default timings: p50 %v, p90 %v, worst of %d %v", times[rounds/2], times[rounds*9/10], rounds, worst)
+		t.Logf("time without a leader, the default timings: p50 %v, p90 %v, worst of %d %v", times[rounds/2], times[rounds*9/10], rounds,
+			worst)
 		if worst > 2500*ms {
 			t.Errorf("a failover took %v", worst)
 		}

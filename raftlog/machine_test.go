@@ -306,7 +306,8 @@ func (t *truth) applied(node string, e Entry, i image) {
 		return
 	}
 	if was.Chain != i.Chain || was.Commands != i.Commands || was.Term != i.Term {
-		t.failLocked("%s: at %d the state is (%d commands, %x, term %d), elsewhere (%d, %x, %d)", node, e.Index, i.Commands, i.Chain, i.Term, was.Commands, was.Chain, was.Term)
+		t.failLocked("%s: at %d the state is (%d commands, %x, term %d), elsewhere (%d, %x, %d)", node, e.Index, i.Commands, i.Chain,
+			i.Term, was.Commands, was.Chain, was.Term)
 	}
 }
 

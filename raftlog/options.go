@@ -136,7 +136,8 @@ func (o Options) validate() error {
 		name    string
 		missing bool
 	}{
-		{"Node", o.Node == ""}, {"Incarnation", o.Incarnation == ""}, {"Cluster", o.Cluster == ""}, {"FS", o.FS == nil}, {"Dir", o.Dir == ""},
+		{"Node", o.Node == ""}, {"Incarnation", o.Incarnation == ""}, {"Cluster", o.Cluster == ""}, {"FS", o.FS == nil},
+		{"Dir", o.Dir == ""},
 		{"Listener", o.Listener == nil}, {"Dial", o.Dial == nil}, {"Address", o.Address == nil},
 	} {
 		if f.missing {

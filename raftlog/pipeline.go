@@ -66,7 +66,8 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 	if t.log.o.test.noPipeline {
 		return nil, raft.ErrPipelineReplicationNotSupported
 	}
-	return &pipeline{t: t, id: id, slots: make(chan struct{}, pipelineDepth), answers: make(chan raft.AppendFuture, answersMax), broken: make(chan struct{})}, nil
+	return &pipeline{t: t, id: id, slots: make(chan struct{}, pipelineDepth), answers: make(chan raft.AppendFuture, answersMax),
+		broken: make(chan struct{})}, nil
 }
 
 func (p *pipeline) markBroken() { p.once.Do(func() { close(p.broken) }) }

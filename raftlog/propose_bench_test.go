@@ -64,7 +64,8 @@ func (m *countMachine) Restore(d Durable, _ []byte) error {
 // BenchmarkPropose: three nodes in this process, loopback TCP, real files, every entry synced on
 // two.
 func BenchmarkPropose(b *testing.B) {
-	for _, c := range []struct{ groups, kib, flight int }{{1, 64, 1}, {1, 64, 4}, {1, 64, 16}, {1, 256, 4}, {1, 256, 16}, {4, 256, 4}, {32, 64, 2}} {
+	for _, c := range []struct{ groups, kib, flight int }{{1, 64, 1}, {1, 64, 4}, {1, 64, 16}, {1, 256, 4}, {1, 256, 16}, {4, 256, 4},
+		{32, 64, 2}} {
 		b.Run(fmt.Sprintf("groups=%d/entry=%dK/inflight=%d", c.groups, c.kib, c.flight), func(b *testing.B) {
 			benchPropose(b, c.groups, c.kib<<10, c.flight, false)
 		})

@@ -47,7 +47,9 @@ func TestReplayLeadersFirst(t *testing.T) {
 			if !held.Replaying() || !free.Replaying() {
 				t.Fatalf("nothing is to be applied again: %d, %d", held.replay.last.Load(), free.replay.last.Load())
 			}
-			if !w.until(time.Second, func() bool { return w.leader() == first && !free.Replaying() && !w.nodes[1].log.Group(8).Replaying() }) {
+			if !w.until(time.Second, func() bool {
+				return w.leader() == first && !free.Replaying() && !w.nodes[1].log.Group(8).Replaying()
+			}) {
 				t.Fatalf("%s does not lead, or others do not apply: %s", first.name, w.describe())
 			}
 			time.Sleep(w.timings.Heartbeat)

@@ -212,7 +212,8 @@ func TestRule04CommitIndexIsCapped(t *testing.T) {
 				w.net.Heal(old.name, n.name)
 			}
 		}
-		q := &raft.AppendEntriesRequest{Term: l.group().Status().Term, PrevLogEntry: prev, PrevLogTerm: e.Term, LeaderCommitIndex: old.group().Status().Last}
+		q := &raft.AppendEntriesRequest{Term: l.group().Status().Term, PrevLogEntry: prev, PrevLogTerm: e.Term,
+			LeaderCommitIndex: old.group().Status().Last}
 		setSender(q, l.log.self)
 		old.group().tr.shiftAppend(q)
 		if _, err := old.group().tr.pass(q, nil); err != nil {

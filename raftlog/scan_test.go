@@ -43,7 +43,8 @@ func TestStartScan(t *testing.T) {
 		s.beginScan()
 		var l raft.Log
 		for i := s.wal.First(); i < s.wal.Last(); i++ {
-			if err := s.GetLog(i, &l); err != nil || l.Index != i || l.Type == raft.LogCommand && l.Data != nil || l.Type == raft.LogConfiguration && len(l.Data) == 0 {
+			if err := s.GetLog(i, &l); err != nil || l.Index != i || l.Type == raft.LogCommand && l.Data != nil ||
+				l.Type == raft.LogConfiguration && len(l.Data) == 0 {
 				t.Errorf("searched entry %d: %+v, %v", i, l, err)
 			}
 		}

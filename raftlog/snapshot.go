@@ -68,7 +68,8 @@ func snapshotMeta(id string, d Durable, size int) (*raft.SnapshotMeta, error) {
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: members as of index %d: %w", d.Index, err)
 	}
-	return &raft.SnapshotMeta{Version: 1, ID: id, Index: d.Index, Term: d.Term, Configuration: c, ConfigurationIndex: d.MembersIndex, Size: int64(size)}, nil
+	return &raft.SnapshotMeta{Version: 1, ID: id, Index: d.Index, Term: d.Term, Configuration: c, ConfigurationIndex: d.MembersIndex,
+		Size: int64(size)}, nil
 }
 
 // List returns the manifest, or nothing if nothing is durable yet. At startup, this is raft's only
@@ -150,9 +151,11 @@ func (s *snapshotStore) pinned() bool {
 }
 
 // Create receives a manifest from a leader. It rejects one below the durable index (rule 3).
-func (s *snapshotStore) Create(_ raft.SnapshotVersion, index, _ uint64, _ raft.Configuration, _ uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s *snapshotStore) Create(_ raft.SnapshotVersion, index, _ uint64, _ raft.Configuration, _ uint64,
+	_ raft.Transport) (raft.SnapshotSink, error) {
 	if d := s.g.sm.Durable(); index < d.Index && !s.g.log.o.test.without(3) {
-		return nil, fmt.Errorf("raftlog: group %d: received a manifest of index %d, want at least the durable index %d", s.g.id, index, d.Index)
+		return nil, fmt.Errorf("raftlog: group %d: received a manifest of index %d, want at least the durable index %d",
+			s.g.id, index, d.Index)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

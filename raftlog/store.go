@@ -159,7 +159,8 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		return nil
 	}
 	r, err := s.wal.Get(index)
-	if d := s.g.sm.Durable(); index == d.Index && index != 0 && (err == wal.ErrNotFound || err == nil && r.Term != d.Term) && !s.g.log.o.test.without(1) {
+	if d := s.g.sm.Durable(); index == d.Index && index != 0 && (err == wal.ErrNotFound || err == nil && r.Term != d.Term) &&
+		!s.g.log.o.test.without(1) {
 		*l = raft.Log{Index: d.Index, Term: d.Term, Type: raft.LogNoop, Extensions: sentinelMark}
 		return nil
 	}
@@ -176,7 +177,8 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		*l = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
-	*l = raft.Log{Index: r.Index, Term: r.Term, Type: raft.LogType(r.Kind), Data: r.Data, Extensions: r.Extensions, AppendedAt: fromUnixNano(r.AppendedAt)}
+	*l = raft.Log{Index: r.Index, Term: r.Term, Type: raft.LogType(r.Kind), Data: r.Data, Extensions: r.Extensions,
+		AppendedAt: fromUnixNano(r.AppendedAt)}
 	return nil
 }
 
@@ -202,7 +204,8 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	}
 	records := make([]wal.Record, len(logs))
 	for i, l := range logs {
-		records[i] = wal.Record{Index: l.Index, Term: l.Term, Kind: uint8(l.Type), Data: l.Data, Extensions: l.Extensions, AppendedAt: unixNano(l.AppendedAt)}
+		records[i] = wal.Record{Index: l.Index, Term: l.Term, Kind: uint8(l.Type), Data: l.Data, Extensions: l.Extensions,
+			AppendedAt: unixNano(l.AppendedAt)}
 	}
 	if err := s.wal.Append(records); err != nil {
 		return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)

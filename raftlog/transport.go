@@ -161,7 +161,8 @@ func isHeartbeat(q *raft.AppendEntriesRequest) bool {
 
 // AppendEntries sends entries in messages of at most appendBytesMax. Heartbeats are batched with
 // those of all other groups.
-func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(q) {
 		return t.sendHeartbeat(id, q, resp)
 	}
@@ -202,7 +203,8 @@ func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, q *raft.
 	return err
 }
 
-func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse) error {
 	if err := t.group.election.checkCampaign(event{cause: timerFired, term: q.Term}, 0); err != nil {
 		return err
 	}
@@ -215,7 +217,8 @@ func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.T
 
 // InstallSnapshot sends the manifest. The follower responds once it has fetched its missing files,
 // which may take up to Timings.Install. Heartbeats continue in the meantime.
-func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, q *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, q *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	stream, err := io.ReadAll(io.LimitReader(data, streamBytesMax+1))
 	if err != nil {
 		return fmt.Errorf("raftlog: manifest for %s: %w", id, err)
@@ -281,7 +284,8 @@ func rejectSentinel(q *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 
 // sendAppend splits a request by size and sends it. done is called unless an error is returned. A
 // request without entries may be piggybacked on the next write to its peer.
-func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, later bool, abort <-chan struct{}, done func(error)) (*appendCall, error) {
+func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, later bool,
+	abort <-chan struct{}, done func(error)) (*appendCall, error) {
 	if slices.ContainsFunc(q.Entries, isSentinel) && !t.log.o.test.without(14) {
 		return nil, errSentinel
 	}

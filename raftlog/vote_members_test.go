@@ -24,7 +24,8 @@ func moveWhileOneLags(w *world) (lagging, removed, added *node, index uint64) {
 	added = w.add("n4")
 	added.up(nil)
 	g, ctx := l.group(), w.t.Context()
-	if g.AddNonvoter(ctx, added.member(false)) != nil || !w.until(10*time.Second, func() bool { return g.Promote(ctx, added.member(true)) == nil }) ||
+	if g.AddNonvoter(ctx, added.member(false)) != nil ||
+		!w.until(10*time.Second, func() bool { return g.Promote(ctx, added.member(true)) == nil }) ||
 		g.Remove(ctx, removed.member(true)) != nil || w.write(l, time.Second) != nil {
 		w.t.Fatalf("the replica did not move: %s", w.describe())
 	}

@@ -78,7 +78,8 @@ type node struct {
 }
 
 func newWorld(t testing.TB, seed uint64) *world {
-	w := &world{t: t, net: simnet.New(seed), truth: newTruth(), timings: simTimings(), diskTimeout: time.Second, groups: []GroupID{7}, start: time.Now()}
+	w := &world{t: t, net: simnet.New(seed), truth: newTruth(), timings: simTimings(), diskTimeout: time.Second, groups: []GroupID{7},
+		start: time.Now()}
 	w.mu.rng = rand.New(rand.NewPCG(seed, 1))
 	w.net.SetLatency(100*time.Microsecond, 2*ms)
 	t.Cleanup(w.closeAll) // inside the bubble, also when the test gave up
@@ -448,7 +449,8 @@ func (w *world) describe() string {
 	for _, n := range w.nodes {
 		if g := n.group(); g != nil {
 			cur, durable := n.machine.state()
-			s += fmt.Sprintf("\n  %s: machine %d (%d commands) durable %d restored %d; %+v; err %v", n.name, cur.Index, cur.Commands, durable.Index, n.machine.mu.restored, g.Status(), g.Err())
+			s += fmt.Sprintf("\n  %s: machine %d (%d commands) durable %d restored %d; %+v; err %v",
+				n.name, cur.Index, cur.Commands, durable.Index, n.machine.mu.restored, g.Status(), g.Err())
 		} else {
 			s += fmt.Sprintf("\n  %s: down", n.name)
 		}

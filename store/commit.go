@@ -197,7 +197,8 @@ func (t *Tablet) swap(f *frozenRowSet, w waitingCommit, r replacement, rowOf []u
 	s.disks, s.committed, s.durable, s.saved = r.disks, w.index, r.saved.durable, r.saved
 	s.resident = residentBytes(r.disks) + s.directory.bytes()
 	if err != nil {
-		s.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over to rowset %d: %w", t.spec.ID, w.index, w.freeze, err)
+		s.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over to rowset %d: %w",
+			t.spec.ID, w.index, w.freeze, err)
 	}
 	t.notifyLocked()
 	t.mu.Unlock()

@@ -168,12 +168,15 @@ func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, disks []*
 		return made, nil
 	}
 	if alone {
-		return names, fmt.Errorf("store: tablet %d: compaction at %d: got files %v, want %v, and there is no other replica to copy them from", t.spec.ID, w.index, own, a)
+		return names,
+			fmt.Errorf("store: tablet %d: compaction at %d: got files %v, want %v, and there is no other replica to copy them from",
+				t.spec.ID, w.index, own, a)
 	}
 	if err := t.fetchRowSet(ctx, t.manager.options.Fetch, a); err != nil {
 		return names, err
 	}
-	if same, err := rowset.SameRows(t.fs, path.Join(t.dir, baseName(a.id)+flushSuffix), path.Join(t.dir, baseName(a.id)+fetchSuffix)); err != nil || !same {
+	if same, err := rowset.SameRows(t.fs, path.Join(t.dir, baseName(a.id)+flushSuffix),
+		path.Join(t.dir, baseName(a.id)+fetchSuffix)); err != nil || !same {
 		t.differs(w.index, "compacted files", fmt.Sprint(own), a.String())
 	}
 	return copied, nil
@@ -221,7 +224,8 @@ func (t *Tablet) carryDeletions(ctx context.Context, disks []*diskRowSet, fresh 
 		return nil
 	})
 	if err == nil && uint64(row) != fresh.rows {
-		err = fmt.Errorf("store: tablet %d: compaction %d: got %d rows, want %d: %w", t.spec.ID, fresh.id, row, fresh.rows, rowset.ErrCorrupt)
+		err = fmt.Errorf("store: tablet %d: compaction %d: got %d rows, want %d: %w", t.spec.ID, fresh.id, row, fresh.rows,
+			rowset.ErrCorrupt)
 	}
 	if err != nil {
 		return nil, err
@@ -255,7 +259,8 @@ func (d *diskRowSet) markKeysDeleted(late []lateDeletion) error {
 }
 
 // swapCompacted replaces the inputs with the new DiskRowSet. The caller has written the manifest.
-func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *diskRowSet, after []*diskRowSet, saved *manifest, carried []int) error {
+func (t *Tablet) swapCompacted(w waitingCommit, disks []*diskRowSet, fresh *diskRowSet, after []*diskRowSet, saved *manifest,
+	carried []int) error {
 	t.lockTurn()
 	var err error
 	lookups := int64(0)

@@ -166,12 +166,14 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		return err
 	}
 	if m.durable.Index != d.Index || m.durable.Term != d.Term {
-		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d term %d, want index %d term %d", t.spec.ID, m.durable.Index, m.durable.Term, d.Index, d.Term)
+		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d term %d, want index %d term %d",
+			t.spec.ID, m.durable.Index, m.durable.Term, d.Index, d.Term)
 	}
 	t.lockDisk()
 	defer t.unlockDisk()
 	if now := t.Durable().Index; m.durable.Index < now {
-		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d", t.spec.ID, m.durable.Index, now)
+		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d",
+			t.spec.ID, m.durable.Index, now)
 	}
 	t.manager.replaced.forget(t.spec.ID)
 	have, need := t.durableFiles(), m.files()

@@ -84,7 +84,8 @@ func (t *Tablet) guard(d *diskRowSet) {
 // noteDamage records that a file of d is damaged, and wakes the tablet's goroutine to recopy it.
 func (t *Tablet) noteDamage(d *diskRowSet, file int, cause error) {
 	t.mu.Lock()
-	known := !slices.Contains(t.mu.disks, d) || slices.ContainsFunc(t.mu.damagedFiles, func(f *damagedFile) bool { return f.disk == d && f.file == file })
+	known := !slices.Contains(t.mu.disks, d) ||
+		slices.ContainsFunc(t.mu.damagedFiles, func(f *damagedFile) bool { return f.disk == d && f.file == file })
 	if !known {
 		t.mu.damagedFiles = append(t.mu.damagedFiles, &damagedFile{disk: d, file: file, cause: cause})
 	}

@@ -174,7 +174,8 @@ func (w *damageFixture) one(t *testing.T, name, kind string, bad []byte, found m
 	problems := Check(w.disk(t, name, bad), path.Dir(w.good.dir))
 	if len(problems) > 0 {
 		found["checked"]++
-		if text := errors.Join(problems...).Error(); !strings.Contains(text, strings.TrimSuffix(name, path.Ext(name))) || !namedOffset.MatchString(text) {
+		if text := errors.Join(problems...).Error(); !strings.Contains(text, strings.TrimSuffix(name, path.Ext(name))) ||
+			!namedOffset.MatchString(text) {
 			t.Fatalf("%s: Check says %s", what, text)
 		}
 	}

@@ -99,7 +99,8 @@ sync d/3/manifest
 		}
 	}
 	restored := calls()
-	if i, j := strings.LastIndex(restored, ".fetch "), strings.Index(restored, "syncdir d/3\ncreate d/3/manifest.tmp\nwrite d/3/manifest.tmp\nsync d/3/manifest.tmp\nrename d/3/manifest.tmp d/3/manifest\nsyncdir d/3\n"); i < 0 || j < i {
+	if i, j := strings.LastIndex(restored, ".fetch "), strings.Index(restored, "syncdir d/3\ncreate d/3/manifest.tmp\nwrite "+
+		"d/3/manifest.tmp\nsync d/3/manifest.tmp\nrename d/3/manifest.tmp d/3/manifest\nsyncdir d/3\n"); i < 0 || j < i {
 		t.Errorf("restore:\n%s", restored)
 	}
 }
@@ -110,8 +111,10 @@ func TestFaultyDisk(t *testing.T) {
 	broken := errors.New("broken disk")
 	for _, rule := range []vfs.Rule{
 		{Op: vfs.OpCreate, Path: "*.parquet"}, {Op: vfs.OpWrite, Path: "*.keys", Short: 10}, {Op: vfs.OpSync, Path: "*.parquet"},
-		{Op: vfs.OpSync, Path: "*.keys"}, {Op: vfs.OpRename, Path: "*.parquet"}, {Op: vfs.OpRename, Path: "*.keys"}, {Op: vfs.OpSyncDir, Path: "3"},
-		{Op: vfs.OpOpen, Path: "*.keys"}, {Op: vfs.OpRead, Path: "*.keys"}, {Op: vfs.OpWrite, Path: "manifest", Short: 30}, {Op: vfs.OpSync, Path: "manifest"},
+		{Op: vfs.OpSync, Path: "*.keys"}, {Op: vfs.OpRename, Path: "*.parquet"}, {Op: vfs.OpRename, Path: "*.keys"},
+		{Op: vfs.OpSyncDir, Path: "3"},
+		{Op: vfs.OpOpen, Path: "*.keys"}, {Op: vfs.OpRead, Path: "*.keys"}, {Op: vfs.OpWrite, Path: "manifest", Short: 30},
+		{Op: vfs.OpSync, Path: "manifest"},
 	} {
 		t.Run(string(rule.Op)+" "+rule.Path, func(t *testing.T) {
 			mem := vfs.NewMem()
@@ -200,7 +203,8 @@ func TestDivergentFlushAdoptsLeaderFiles(t *testing.T) {
 	if a.Status().Hash != b.Status().Hash {
 		t.Error("manifests differ")
 	}
-	if err := b.Status().Differs; err == nil || !strings.Contains(err.Error(), "flush 3: files differ from the leader's: got [3 rows 2 parquet ") || a.Status().Differs != nil {
+	if err := b.Status().Differs; err == nil ||
+		!strings.Contains(err.Error(), "flush 3: files differ from the leader's: got [3 rows 2 parquet ") || a.Status().Differs != nil {
 		t.Errorf("noticed %v", err)
 	}
 }
@@ -264,7 +268,8 @@ func TestCheck(t *testing.T) {
 		t.Fatal(p)
 	}
 	var dump strings.Builder
-	if err := DumpManifestFile(mem, "d/3/manifest", &dump); err != nil || strings.Count(dump.String(), "record ") != 3 || !strings.Contains(dump.String(), "rows 2 dead 1") {
+	if err := DumpManifestFile(mem, "d/3/manifest", &dump); err != nil || strings.Count(dump.String(), "record ") != 3 ||
+		!strings.Contains(dump.String(), "rows 2 dead 1") {
 		t.Fatalf("%v\n%s", err, dump.String())
 	}
 	for _, name := range []string{parquetName(2), keysName(2), manifestName} {

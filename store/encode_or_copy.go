@@ -173,7 +173,8 @@ type tabletFetcher = func(ctx context.Context, id ID, name string, off int64) (i
 
 func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a added) error {
 	if from == nil {
-		return fmt.Errorf("store: tablet %d: the files of flush %d are not on this node, and there is no other replica to copy them from", t.spec.ID, a.id)
+		return fmt.Errorf("store: tablet %d: the files of flush %d are not on this node, and there is no other replica to copy them from",
+			t.spec.ID, a.id)
 	}
 	fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
 		return from(ctx, t.spec.ID, name, off)
@@ -287,6 +288,7 @@ func (t *Tablet) differs(job uint64, what, got, want string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mu.differs == nil {
-		t.mu.differs = fmt.Errorf("store: tablet %d: flush %d: %s differ from the leader's: got %s, want %s", t.spec.ID, job, what, got, want)
+		t.mu.differs = fmt.Errorf("store: tablet %d: flush %d: %s differ from the leader's: got %s, want %s",
+			t.spec.ID, job, what, got, want)
 	}
 }

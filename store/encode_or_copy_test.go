@@ -71,7 +71,10 @@ func TestEncodesWhatCannotBeCopied(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 				defer g.close()
-				g.managers[2].options.Fetch = func(ctx context.Context, _ ID, _ string, _ int64) (io.ReadCloser, error) { return fetch(ctx) }
+				g.managers[2].options.Fetch = func(ctx context.Context, _ ID, _ string, _ int64) (io.ReadCloser,
+					error) {
+					return fetch(ctx)
+				}
 				g.write(1, 1, 2, 2)
 				for g.checked() {
 					g.write(1, 1)
@@ -207,7 +210,8 @@ func TestDivergenceIsDetected(t *testing.T) {
 			}
 		}
 		err := bad.Status().Differs
-		if err == nil || !strings.Contains(err.Error(), ": "+what+" differ from the leader's") || !strings.Contains(err.Error(), "tablet 3: flush ") || good.Status().Differs != nil {
+		if err == nil || !strings.Contains(err.Error(), ": "+what+" differ from the leader's") ||
+			!strings.Contains(err.Error(), "tablet 3: flush ") || good.Status().Differs != nil {
 			t.Errorf("%s: got %v, the leader %v", what, err, good.Status().Differs)
 		}
 		good.apply(AdvanceEntry(0), 0)

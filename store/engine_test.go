@@ -189,8 +189,10 @@ func TestSegments(t *testing.T) {
 func TestInvalidEntriesAreRejected(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	s.apply(pairs(batch.Upsert, 1, 1), 100)
-	other := &batch.Batch{Rows: 1, Columns: []batch.Column{{ID: 9, Type: schema.Type{Kind: schema.Int64}, Rows: 1, Values: make([]byte, 8)}}}
-	alien := batch.AppendWrite(nil, &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{*other}, Refs: []batch.Ref{{}}})
+	other := &batch.Batch{Rows: 1,
+		Columns: []batch.Column{{ID: 9, Type: schema.Type{Kind: schema.Int64}, Rows: 1, Values: make([]byte, 8)}}}
+	alien := batch.AppendWrite(nil, &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{*other},
+		Refs: []batch.Ref{{}}})
 	if r := s.apply(alien, 200); r.Outcome != Malformed || r.Timestamp != 200 {
 		t.Fatalf("got %+v", r)
 	}
@@ -221,7 +223,8 @@ func TestInvalidEntriesAreRejected(t *testing.T) {
 	if _, err := s.Scan(ScanOptions{}); !errors.Is(err, batch.ErrCorrupt) {
 		t.Fatalf("a failed tablet answered: %v", err)
 	}
-	for _, e := range [][]byte{damaged, command(batch.KindCommit, []byte{1}), command(batch.KindRows, nil), command(batch.KindFence, []byte{1}), {1, 2}} {
+	for _, e := range [][]byte{damaged, command(batch.KindCommit, []byte{1}), command(batch.KindRows, nil),
+		command(batch.KindFence, []byte{1}), {1, 2}} {
 		if Validate(e) == nil {
 			t.Errorf("Validate passed %x", e)
 		}

@@ -170,7 +170,8 @@ func TestEvictedKeysAreReloaded(t *testing.T) {
 		if keys, _ := evicted(tablet); !slices.Equal(keys, want) {
 			t.Errorf("%s: keys of %v are evicted, want %v", what, keys, want)
 		}
-		if got, held := m.budget.Usage().Resident, residentBytes(tablet.mu.disks)+tablet.mu.directory.bytes(); got != held || tablet.mu.resident != held {
+		if got, held := m.budget.Usage().Resident, residentBytes(tablet.mu.disks)+tablet.mu.directory.bytes(); got != held ||
+			tablet.mu.resident != held {
 			t.Errorf("%s: the budget counts %d bytes and the tablet %d, %d are held", what, got, tablet.mu.resident, held)
 		}
 	}

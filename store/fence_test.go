@@ -77,8 +77,9 @@ func TestNotedRowsAreNotDeduplicated(t *testing.T) {
 		b.Columns[0].AppendInt(key)
 		b.Columns[1].AppendInt(key)
 		return batch.AppendWrite(nil, &batch.Write{
-			Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{b.View()}, Refs: []batch.Ref{{}}, Op: batch.Insert, Noted: true,
-			Segments: []offsets.Segment{{Source: offsets.Source{Connector: "c"}, Settings: decision, Range: offsets.Range{Next: next}}},
+			Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{b.View()}, Refs: []batch.Ref{{}}, Op: batch.Insert,
+			Noted: true, Segments: []offsets.Segment{{Source: offsets.Source{Connector: "c"}, Settings: decision,
+				Range: offsets.Range{Next: next}}},
 		})
 	}
 	for _, key := range []int64{7, 3, 7} { // out of order, with a repeat

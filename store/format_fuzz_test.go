@@ -13,7 +13,8 @@ func sampleManifest() *manifest {
 	m.durable = Durable{Index: 12, Term: 3, Members: []byte("members"), MembersIndex: 2}
 	m.freeze, m.timestamp, m.horizon, m.committed = 12, 500, 20, 13
 	m.ledger.Advance(offsets.Segment{Source: offsets.Source{Connector: "c"}, Range: offsets.Range{Next: 7}})
-	m.rowsets = []manifestRowSet{{added: added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}}, deletions: []deletion{{0, 499}, {3, 500}, {9, 1}}}}
+	m.rowsets = []manifestRowSet{{added: added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}},
+		deletions: []deletion{{0, 499}, {3, 500}, {9, 1}}}}
 	return m
 }
 
@@ -58,7 +59,8 @@ func FuzzManifest(f *testing.F) {
 // Any file is either rejected or yields one of its records.
 func FuzzManifestFile(f *testing.F) {
 	one := manifestRecord(manifestMagic, 1, sampleManifest().written())
-	two := append(bytes.Clone(one), manifestRecord(manifestMagic, 2, emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil, nil))...)
+	two := append(bytes.Clone(one), manifestRecord(manifestMagic, 2, emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil,
+		nil))...)
 	f.Add(one)
 	f.Add(two)
 	f.Add(two[:len(two)-9])
@@ -137,7 +139,8 @@ func FuzzCommand(f *testing.F) {
 				t.Fatal("fence")
 			}
 		}
-		for _, k := range []batch.Kind{batch.KindWrite, batch.KindFreeze, batch.KindCommit, batch.KindAdvance, batch.KindFence, batch.KindSchema, 77} {
+		for _, k := range []batch.Kind{batch.KindWrite, batch.KindFreeze, batch.KindCommit, batch.KindAdvance, batch.KindFence,
+			batch.KindSchema, 77} {
 			DumpEntry(command(k, body))
 		}
 		if r, err := ParseResult(body); err == nil {

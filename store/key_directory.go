@@ -107,7 +107,8 @@ func (t *keyTable) join(d *diskRowSet) (number uint16) {
 
 // add inserts keys of a group into the table.
 func (t *keyTable) add(hashes []uint64, number uint16) {
-	assert.That(t.used+len(hashes) < len(t.slots), "store: key table: cannot add %d keys to %d in %d slots", len(hashes), t.used, len(t.slots))
+	assert.That(t.used+len(hashes) < len(t.slots), "store: key table: cannot add %d keys to %d in %d slots",
+		len(hashes), t.used, len(t.slots))
 	for _, h := range hashes {
 		at, tag := t.homeSlot(h)
 		for t.slots[at] != 0 {

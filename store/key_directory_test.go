@@ -84,7 +84,8 @@ func TestKeysListed(t *testing.T) {
 		}
 	}
 	if listed != 10 || len(tablet.mu.directory.tables) < 2 || tablet.mu.directory.keys() != 10*per {
-		t.Errorf("%d of 10 DiskRowSets are listed, %d keys in %d tables", listed, tablet.mu.directory.keys(), len(tablet.mu.directory.tables))
+		t.Errorf("%d of 10 DiskRowSets are listed, %d keys in %d tables", listed, tablet.mu.directory.keys(),
+			len(tablet.mu.directory.tables))
 	}
 	if got, want := tablet.mu.resident, residentBytes(tablet.mu.disks)+tablet.mu.directory.bytes(); got != want {
 		t.Errorf("%d bytes are counted, want %d", got, want)

@@ -18,7 +18,8 @@ func TestKeyRanges(t *testing.T) {
 		{ID: 2, Name: "long", Type: schema.Type{Kind: schema.Int64}},
 		{ID: 3, Name: "day", Type: schema.Type{Kind: schema.Date}},
 	}}
-	long := rapid.OneOf(rapid.Int64Range(-4, 4), rapid.SampledFrom([]int64{math.MinInt64, math.MinInt64 + 1, math.MaxInt64 - 1, math.MaxInt64}))
+	long := rapid.OneOf(rapid.Int64Range(-4, 4),
+		rapid.SampledFrom([]int64{math.MinInt64, math.MinInt64 + 1, math.MaxInt64 - 1, math.MaxInt64}))
 	day := rapid.OneOf(rapid.Int64Range(-4, 4), rapid.SampledFrom([]int64{math.MinInt32, math.MaxInt32}))
 	rows := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) [2]int64 { return [2]int64{long.Draw(r, "long"), day.Draw(r, "day")} }), 1, 5)
 	build := func(rows [][2]int64) *batch.Batch {
@@ -62,7 +63,8 @@ func TestKeyRanges(t *testing.T) {
 // If rows occupy only some parts of a range, no row that may be present is excluded, and an entry
 // that lies between those parts is excluded entirely.
 func TestKeyParts(t *testing.T) {
-	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}}}}
+	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1,
+		Columns: []schema.Column{{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}}}}
 	build := func(ids []int64) *batch.Batch {
 		b := batch.NewBuilder(s.Columns, len(ids))
 		for _, id := range ids {
@@ -73,10 +75,12 @@ func TestKeyParts(t *testing.T) {
 	}
 	near := rapid.Int64Range(-3, 200)
 	id := rapid.Custom(func(r *rapid.T) int64 {
-		return rapid.SampledFrom([]int64{math.MinInt64 + 3, -1 << 40, 0, 1 << 20, 1 << 40, math.MaxInt64 - 200}).Draw(r, "where") + near.Draw(r, "near")
+		return rapid.SampledFrom([]int64{math.MinInt64 + 3, -1 << 40, 0, 1 << 20, 1 << 40, math.MaxInt64 - 200}).Draw(r, "where") +
+			near.Draw(r, "near")
 	})
 	rapid.Check(t, func(r *rapid.T) {
-		old, left, fresh := rapid.SliceOfN(id, 1, 6).Draw(r, "old"), rapid.SliceOfN(id, 0, 3).Draw(r, "left out"), rapid.SliceOfN(id, 1, 4).Draw(r, "fresh")
+		old, left, fresh := rapid.SliceOfN(id, 1, 6).Draw(r, "old"), rapid.SliceOfN(id, 0, 3).Draw(r, "left out"),
+			rapid.SliceOfN(id, 1, 4).Draw(r, "fresh")
 		have, of := newKeyRanges(s), newKeyRanges(s)
 		have.take(build(old))
 		of.take(build(fresh))

@@ -160,9 +160,11 @@ func (t *Tablet) checkSkipped(d *diskRowSet, b *batch.Batch, keys *batch.Keys) {
 			continue
 		}
 		row, n, _ := d.Lookup(keys.At(i))
-		assert.That(n == 0 || !outside, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges", t.spec.ID, d.id, row)
+		assert.That(n == 0 || !outside, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges",
+			t.spec.ID, d.id, row)
 		for k := row; k < row+n; k++ {
-			assert.That(d.deletions.has(uint32(k)), "store: tablet %d: rowset %d: the key at row %d is missing from the directory", t.spec.ID, d.id, k)
+			assert.That(d.deletions.has(uint32(k)), "store: tablet %d: rowset %d: the key at row %d is missing from the directory",
+				t.spec.ID, d.id, k)
 		}
 	}
 }

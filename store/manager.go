@@ -70,7 +70,8 @@ func (o *ManagerOptions) fill() error {
 		return errors.New("store: options need a file system and a directory")
 	}
 	if o.MemoryBytes < 0 || o.KeysBytes < 0 || o.FlushBytes < 0 || o.FlushAge < 0 || o.Workers < 0 {
-		return fmt.Errorf("store: options must not be negative: got MemoryBytes %d, KeysBytes %d, FlushBytes %d, FlushAge %s, Workers %d", o.MemoryBytes, o.KeysBytes, o.FlushBytes, o.FlushAge, o.Workers)
+		return fmt.Errorf("store: options must not be negative: got MemoryBytes %d, KeysBytes %d, FlushBytes %d, FlushAge %s, Workers %d",
+			o.MemoryBytes, o.KeysBytes, o.FlushBytes, o.FlushAge, o.Workers)
 	}
 	o.MemoryBytes = cmp.Or(o.MemoryBytes, 1<<30)
 	o.KeysBytes = cmp.Or(o.KeysBytes, o.MemoryBytes/8*3)
@@ -146,7 +147,8 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 		return nil, fmt.Errorf("store: %w", err)
 	}
 	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
-		copies: make(chan struct{}, copiesMax), compactionSlot: make(chan struct{}, 1), done: make(chan struct{}), listAtLeast: listAtLeast, filterAfter: filterAfter}
+		copies: make(chan struct{}, copiesMax), compactionSlot: make(chan struct{}, 1), done: make(chan struct{}), listAtLeast: listAtLeast,
+		filterAfter: filterAfter}
 	for range o.Workers {
 		m.workers <- &worker{}
 	}
@@ -155,7 +157,8 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	go m.run(ctx)
-	o.Logger.Info("store opened", "dir", o.Dir, "memoryBytes", o.MemoryBytes, "flushBytes", o.FlushBytes, "flushAge", o.FlushAge, "workers", o.Workers)
+	o.Logger.Info("store opened", "dir", o.Dir, "memoryBytes", o.MemoryBytes, "flushBytes", o.FlushBytes, "flushAge", o.FlushAge,
+		"workers", o.Workers)
 	return m, nil
 }
 
@@ -214,7 +217,8 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	}
 	switch {
 	case isMissing(err) && first > 1:
-		return nil, damaged(fmt.Errorf("store: %s is missing and cannot be rebuilt: the log starts at %d, want 1", path.Join(dir, manifestName), first))
+		return nil, damaged(fmt.Errorf("store: %s is missing and cannot be rebuilt: the log starts at %d, want 1",
+			path.Join(dir, manifestName), first))
 	case isMissing(err):
 		if err := vfs.MakeDir(fsys, dir); err != nil {
 			return nil, fmt.Errorf("store: %w", err)

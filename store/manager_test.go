@@ -136,7 +136,8 @@ func (g *group) equal(rowsets int) {
 	defer func() { <-g.turn }()
 	for i, t := range g.tablets {
 		s := t.Status()
-		if s.Hash != first.Hash || s.Durable != first.Durable || s.Rows != first.Rows || s.RowSets != rowsets || s.Frozen != 0 || s.Fault != nil {
+		if s.Hash != first.Hash || s.Durable != first.Durable || s.Rows != first.Rows || s.RowSets != rowsets || s.Frozen != 0 ||
+			s.Fault != nil {
 			g.tb.Fatalf("replica %d: %+v\nreplica 0: %+v", i, s, first)
 		}
 		if g.durable[i] < rowsets { // idle tablets report it too

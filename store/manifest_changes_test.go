@@ -127,7 +127,8 @@ func TestManifestChanges(t *testing.T) {
 			f.reached, f.changes = func(Point) {}, func() bool { return true }
 			got := m.written()
 			if !slices.ContainsFunc(perhaps, func(b []byte) bool { return bytes.Equal(b, got) }) {
-				t.Fatalf("seed %d, step %d: got\n%swant one of %d, the last:\n%s", seed, step, m, len(perhaps), DumpManifest(perhaps[len(perhaps)-1]))
+				t.Fatalf("seed %d, step %d: got\n%swant one of %d, the last:\n%s",
+					seed, step, m, len(perhaps), DumpManifest(perhaps[len(perhaps)-1]))
 			}
 			perhaps = [][]byte{got}
 		}
@@ -151,7 +152,8 @@ func TestManifestOfAnOlderCluster(t *testing.T) {
 		if err != nil || m.durable.Index != s.Durable().Index || (len(last.bodies) == 1) == known {
 			t.Fatalf("changes known: %v: %d records are needed for %s %v", known, len(last.bodies), m, err)
 		}
-		if _, err := parseManifest(last.bodies[len(last.bodies)-1]); known && !strings.Contains(fmt.Sprint(err), "version 100, want at most 4") {
+		if _, err := parseManifest(last.bodies[len(last.bodies)-1]); known &&
+			!strings.Contains(fmt.Sprint(err), "version 100, want at most 4") {
 			t.Errorf("as a full manifest: %v", err)
 		}
 	}
@@ -178,6 +180,7 @@ func TestManifestShrinksAfterCompaction(t *testing.T) {
 		}
 	}
 	if f.size > manifestGrowth || long < 3*manifestGrowth {
-		t.Errorf("the file has %d bytes after merges, and had %d before, want at most %d, and more than three times that", f.size, long, manifestGrowth)
+		t.Errorf("the file has %d bytes after merges, and had %d before, want at most %d, and more than three times that",
+			f.size, long, manifestGrowth)
 	}
 }

@@ -160,7 +160,8 @@ func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
 	defer cancel()
 	err := t.awaitState(ctx, func(s *state) bool { return s.applied >= index && len(s.waiting) == 0 })
 	if err != nil && ctx.Err() != nil {
-		return errors.Join(fmt.Errorf("store: tablet %d: stopped waiting for its new files; compaction continues: %w", t.spec.ID, err), t.stateNow().fault)
+		return errors.Join(fmt.Errorf("store: tablet %d: stopped waiting for its new files; compaction continues: %w", t.spec.ID, err),
+			t.stateNow().fault)
 	}
 	return err
 }

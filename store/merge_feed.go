@@ -203,7 +203,8 @@ func (f *memFeed) load(r *run) error {
 		kept := r.refs[:from]
 		for _, k := range r.refs[from:] {
 			r.keys.Append(b.rows, int(k.Row), int(k.Row)+1)
-			if key := r.keys.At(len(kept)); f.last != nil && bytes.Compare(key, f.last) <= 0 || below != nil && bytes.Compare(key, below) >= 0 {
+			if key := r.keys.At(len(kept)); f.last != nil && bytes.Compare(key, f.last) <= 0 || below != nil &&
+				bytes.Compare(key, below) >= 0 {
 				r.keys.Truncate(len(kept))
 				continue
 			}

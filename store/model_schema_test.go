@@ -9,10 +9,13 @@ import (
 )
 
 func modelSchemas() []*schema.Schema {
-	value := []schema.Column{{ID: 7, Name: "value", Type: schema.Type{Kind: schema.Int64}}, {ID: 9, Name: "text", Type: schema.Type{Kind: schema.String}, Nullable: true}}
+	value := []schema.Column{{ID: 7, Name: "value", Type: schema.Type{Kind: schema.Int64}},
+		{ID: 9, Name: "text", Type: schema.Type{Kind: schema.String}, Nullable: true}}
 	return []*schema.Schema{
-		{Version: 1, Columns: append([]schema.Column{{ID: 1, Name: "k", Type: schema.Type{Kind: schema.Int32}}}, value...), Key: []int{0}, Buckets: 1},
-		{Version: 1, Columns: append([]schema.Column{{ID: 1, Name: "k", Type: schema.Type{Kind: schema.String}}}, value...), Key: []int{0}, Buckets: 1},
+		{Version: 1, Columns: append([]schema.Column{{ID: 1, Name: "k", Type: schema.Type{Kind: schema.Int32}}}, value...), Key: []int{0},
+			Buckets: 1},
+		{Version: 1, Columns: append([]schema.Column{{ID: 1, Name: "k", Type: schema.Type{Kind: schema.String}}}, value...), Key: []int{0},
+			Buckets: 1},
 	}
 }
 

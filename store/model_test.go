@@ -76,7 +76,8 @@ type modelReplica struct {
 }
 
 func newModel(t testing.TB, seed uint64) *model {
-	m := &model{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), live: map[string]int{}, rowsets: map[uint64]bool{}, clock: 1000, files: map[string]rowset.Hash{}, manifests: map[[2]uint64][]byte{}}
+	m := &model{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), live: map[string]int{}, rowsets: map[uint64]bool{}, clock: 1000,
+		files: map[string]rowset.Hash{}, manifests: map[[2]uint64][]byte{}}
 	s := modelSchemas()
 	m.schema = s[m.rng.IntN(len(s))]
 	m.schemas = []*schema.Schema{m.schema}
@@ -231,7 +232,8 @@ func (m *model) row(under int, segment uint16, delta uint32) modelRow {
 	m.values++
 	op := []batch.Op{batch.Upsert, batch.Upsert, batch.Insert, batch.Delete, batch.Update}[m.rng.IntN(5)]
 	keeps := m.rng.IntN(2) * m.rng.IntN(1<<(3+under)) &^ 1
-	return modelRow{keeps: keeps, key: string(rune('a' + m.rng.IntN(9))), value: m.values, op: op, segment: segment, delta: delta, schema: under}
+	return modelRow{keeps: keeps, key: string(rune('a' + m.rng.IntN(9))), value: m.values, op: op, segment: segment, delta: delta,
+		schema: under}
 }
 
 // truth defines the semantics of each row operation.
@@ -368,7 +370,8 @@ func (m *model) apply(r *modelReplica, n int) {
 	for i, b := range r.tablet.Apply(entries) {
 		got, err := ParseResult(b)
 		h := m.at[entries[i].Index-1]
-		if err != nil || got.Outcome != h.outcome && entries[i].Index > r.tablet.mu.committed || got.Timestamp != h.last || got.Outcome == Applied && (got.Rows != h.rows || got.Dropped != h.dropped) {
+		if err != nil || got.Outcome != h.outcome && entries[i].Index > r.tablet.mu.committed || got.Timestamp != h.last ||
+			got.Outcome == Applied && (got.Rows != h.rows || got.Dropped != h.dropped) {
 			m.failf("entry %d: got %+v %v, want %+v", entries[i].Index, got, err, h)
 		}
 	}
@@ -406,7 +409,8 @@ func (m *model) step(r *modelReplica) {
 // copy only what another replica has committed.
 func (m *model) chooseEncoder(r *modelReplica) {
 	for _, f := range r.tablet.mu.frozen {
-		there := slices.ContainsFunc(m.replicas, func(o *modelReplica) bool { _, ok := o.tablet.durableFiles()[parquetName(f.freeze)]; return ok })
+		there := slices.ContainsFunc(m.replicas,
+			func(o *modelReplica) bool { _, ok := o.tablet.durableFiles()[parquetName(f.freeze)]; return ok })
 		waits := slices.ContainsFunc(r.tablet.mu.waiting, func(w waitingCommit) bool { return w.freeze == f.freeze })
 		f.copyFailed = m.rng.IntN(3) == 0 || waits && !there
 	}

@@ -50,7 +50,8 @@ func (t *Tablet) beginCompletion(p *batch.Parsed) *completion {
 		return nil
 	}
 	m := t.mu.mem
-	return &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], columns: t.mu.schema.Columns, replaced: make([]replacedRow, p.Batch.Rows)}
+	return &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], columns: t.mu.schema.Columns,
+		replaced: make([]replacedRow, p.Batch.Rows)}
 }
 
 // note records the row that a row of the entry replaces: inMem if it is set, otherwise older[row].

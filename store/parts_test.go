@@ -141,7 +141,8 @@ func TestPositionsAreExactAtEachGrain(t *testing.T) {
 	const step, writes = 250_000, 4 * 3 * 3600 // each write covers ten offsets, with a row at the fourth
 	for i := range int64(writes) {
 		g := offsets.Segment{Range: offsets.Range{First: 10 * i, Next: 10*i + 10}}
-		tablet.mu.progress.note(&batch.Parsed{Segments: []offsets.Segment{g}, Segment: []uint16{0}, Delta: []uint32{3}}, tablet.mu.ledger, (i+1)*step)
+		tablet.mu.progress.note(&batch.Parsed{Segments: []offsets.Segment{g}, Segment: []uint16{0}, Delta: []uint32{3}}, tablet.mu.ledger,
+			(i+1)*step)
 		tablet.mu.ledger.Advance(g)
 	}
 	for i := range int64(writes) {

@@ -21,7 +21,8 @@ func TestRefill(t *testing.T) {
 		hasher.Write(content)
 		want := file{size, hasher.Sum()}
 		m, err := NewManager(ManagerOptions{FS: mem, Dir: "t", RefillRate: 1 << 20})
-		for _, err := range []error{err, mem.MkdirAll("t/5"), vfs.ReplaceFile(mem, "t/5/good", content), vfs.ReplaceFile(mem, "t/5/bad", make([]byte, size)), m.SetAside(5)} {
+		for _, err := range []error{err, mem.MkdirAll("t/5"), vfs.ReplaceFile(mem, "t/5/good", content),
+			vfs.ReplaceFile(mem, "t/5/bad", make([]byte, size)), m.SetAside(5)} {
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -64,7 +64,9 @@ func checkManifest(m *manifest, id ID, first uint64) error {
 	case m.tablet != uint64(id):
 		return fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d: %w", id, m.tablet, batch.ErrCorrupt)
 	case m.durable.Index+1 < first:
-		return fmt.Errorf("store: tablet %d: the manifest ends at index %d, want at least %d, where the log begins: it is an old copy or truncated: %w", id, m.durable.Index, first-1, batch.ErrCorrupt)
+		return fmt.Errorf(
+			"store: tablet %d: the manifest ends at index %d, want at least %d, where the log begins: it is an old copy or truncated: %w",
+			id, m.durable.Index, first-1, batch.ErrCorrupt)
 	}
 	return nil
 }
@@ -120,7 +122,8 @@ func verifyFileAs(fsys vfs.FS, fullPath, name string, want file) error {
 		return fmt.Errorf("store: %s: %w", name, err)
 	}
 	if got := (file{size, hash}); got != want {
-		return fmt.Errorf("store: %s: got %d bytes of hash %s, want %d of %s: %w", name, got.size, got.hash, want.size, want.hash, rowset.ErrCorrupt)
+		return fmt.Errorf("store: %s: got %d bytes of hash %s, want %d of %s: %w", name, got.size, got.hash, want.size, want.hash,
+			rowset.ErrCorrupt)
 	}
 	return nil
 }

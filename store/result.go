@@ -74,7 +74,8 @@ func (r Result) Err() error {
 	case Applied, Superseded:
 		return nil
 	case Hole:
-		return fmt.Errorf("store: entry %d: segment %d begins above %d, the next offset of its source: %w", r.Index, r.Segment, r.Next, ErrHole)
+		return fmt.Errorf("store: entry %d: segment %d begins above %d, the next offset of its source: %w",
+			r.Index, r.Segment, r.Next, ErrHole)
 	case Malformed:
 		return fmt.Errorf("store: entry %d: %w", r.Index, ErrMalformed)
 	case Stale:
@@ -86,7 +87,8 @@ func (r Result) Err() error {
 }
 
 func (o Outcome) String() string {
-	names := [...]string{Applied: "applied", Hole: "hole", Malformed: "malformed", Stale: "stale", Superseded: "superseded", Failed: "failed", Closed: "closed"}
+	names := [...]string{Applied: "applied", Hole: "hole", Malformed: "malformed", Stale: "stale", Superseded: "superseded",
+		Failed: "failed", Closed: "closed"}
 	if int(o) < len(names) && o > 0 {
 		return names[o]
 	}

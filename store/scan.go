@@ -129,9 +129,11 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	case t.mu.failed != nil:
 		return nil, t.mu.failed
 	case s.at > t.mu.last:
-		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at most %d, the time of its last entry: %w", t.spec.ID, s.at, t.mu.last, ErrNotYet)
+		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at most %d, the time of its last entry: %w",
+			t.spec.ID, s.at, t.mu.last, ErrNotYet)
 	case s.at < t.mu.horizon:
-		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w", t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
+		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w",
+			t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
 	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions})
 	s.indexes = append(s.indexes, t.mu.mem)

@@ -230,8 +230,10 @@ func TestExpectPreallocatesMemRowSet(t *testing.T) {
 				first = len(tab.mu.mem.index.slots) + len(tab.mu.mem.piece)
 			}
 		}
-		if has := tab.mu.mem.base + tab.mu.mem.bytes.Load(); tab.mu.mem.rows != rows || tab.manager.budget.Used()-before < has-tab.mu.mem.base {
-			t.Fatalf("%d rows, want %d; the budget has %d, want %d more than %d", tab.mu.mem.rows, rows, tab.manager.budget.Used(), has, before)
+		if has := tab.mu.mem.base + tab.mu.mem.bytes.Load(); tab.mu.mem.rows != rows ||
+			tab.manager.budget.Used()-before < has-tab.mu.mem.base {
+			t.Fatalf("%d rows, want %d; the budget has %d, want %d more than %d", tab.mu.mem.rows, rows, tab.manager.budget.Used(), has,
+				before)
 		}
 		return first, len(tab.mu.mem.index.slots) + len(tab.mu.mem.piece)
 	}

@@ -205,7 +205,8 @@ func openDisk(fsys vfs.FS, dir string, m manifestRowSet) (*diskRowSet, error) {
 	d.refs.Store(1)
 	if uint64(r.Rows()) != m.rows {
 		r.Close()
-		return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", path.Join(dir, parquetName(m.id)), r.Rows(), m.rows, rowset.ErrCorrupt)
+		return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", path.Join(dir, parquetName(m.id)), r.Rows(), m.rows,
+			rowset.ErrCorrupt)
 	}
 	for _, k := range m.deletions {
 		d.deletions.set(k.row, k.at)

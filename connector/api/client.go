@@ -55,7 +55,8 @@ func (c *Client) Do(ctx context.Context, method, path string, query url.Values, 
 }
 
 // Send is Do with a raw request body.
-func (c *Client) Send(ctx context.Context, method, path string, query url.Values, contentType string, in io.Reader) (*http.Response, error) {
+func (c *Client) Send(ctx context.Context, method, path string, query url.Values, contentType string, in io.Reader) (*http.Response,
+	error) {
 	u := url.URL{Scheme: "http", Host: c.Server, Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), in)
 	if err != nil {
@@ -80,7 +81,8 @@ func (c *Client) Send(ctx context.Context, method, path string, query url.Values
 	}
 	var e Error
 	if json.Unmarshal(text, &e) != nil || e.Error.Message == "" {
-		return nil, fmt.Errorf("api: %s answered %s: %s: is this the `http` address of a nyala node?", c.Server, res.Status, strings.TrimSpace(string(text)))
+		return nil, fmt.Errorf("api: %s answered %s: %s: is this the `http` address of a nyala node?",
+			c.Server, res.Status, strings.TrimSpace(string(text)))
 	}
 	return nil, &RemoteError{res.StatusCode, e.Error}
 }

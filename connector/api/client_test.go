@@ -25,7 +25,8 @@ func TestClientErrors(t *testing.T) {
 		t.Fatalf("got %+v, %v", s, err)
 	}
 	var remote *RemoteError
-	if err := c.Get(context.Background(), "/gone", nil, &s); !errors.As(err, &remote) || remote.Code != "table_not_found" || remote.Status != 404 {
+	if err := c.Get(context.Background(), "/gone", nil, &s); !errors.As(err, &remote) || remote.Code != "table_not_found" ||
+		remote.Status != 404 {
 		t.Fatalf("got %v", err)
 	}
 	if err := c.Get(context.Background(), "/odd", nil, &s); err == nil || !strings.Contains(err.Error(), "teapot") {

@@ -151,7 +151,7 @@ type Connector struct {
 	LagRecords int64       `json:"lag_records"`
 	LagSeconds float64     `json:"lag_seconds"`
 	LagUnknown bool        `json:"lag_unknown,omitempty"`  // the lag is not known yet; both numbers are lower bounds, and never 0
-	Late       int64       `json:"late_records,omitempty"` // skipped because retention dropped their ranges, since the reading nodes started
+	Late       int64       `json:"late_records,omitempty"` // skipped as older than retention, since the reading nodes started
 	Partitions []Partition `json:"partitions,omitempty"`
 }
 
@@ -237,7 +237,7 @@ type Local struct {
 	Connectors map[string]NodeConnector `json:"connectors"`         // by name
 	Settings   map[string]string        `json:"settings"`           // by connector: a fingerprint of the settings in its file
 	Tables     map[string]string        `json:"tables"`             // by table: a fingerprint of the definition in its file
-	Retain     map[string]int64         `json:"retain,omitempty"`   // by table: its file's retention, in the range column's unit; 0 means forever
+	Retain     map[string]int64         `json:"retain,omitempty"`   // by table: its file's retention, in the range column's unit; 0: none
 	Copies     map[string]int           `json:"copies,omitempty"`   // by table: the number of replicas in its file
 	Rules      int                      `json:"rules,omitempty"`    // the newest decoder rules that it knows; 0 means 1
 	Awake      string                   `json:"awake,omitempty"`    // why tablets that it leads cannot sleep

@@ -29,7 +29,8 @@ func NewWriter(columns []schema.Column, w io.Writer) *Writer {
 	for i, c := range columns {
 		fields[i] = arrow.Field{Name: c.Name, Type: arrowType(c.Type), Nullable: c.Nullable}
 		if c.Type.Kind == schema.UUID {
-			fields[i].Metadata = arrow.NewMetadata([]string{ipc.ExtensionTypeKeyName, ipc.ExtensionMetadataKeyName}, []string{"arrow.uuid", ""})
+			fields[i].Metadata = arrow.NewMetadata([]string{ipc.ExtensionTypeKeyName, ipc.ExtensionMetadataKeyName},
+				[]string{"arrow.uuid", ""})
 		}
 	}
 	s := arrow.NewSchema(fields, nil)

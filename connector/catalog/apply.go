@@ -112,7 +112,8 @@ func connectorName(c *Connector) string { return c.Name }
 
 func (cmd SetConnector) apply(c *change) Result {
 	if cmd.Name == "" || len(cmd.Name) > nameMax || (cmd.Desired != Running && cmd.Desired != Paused) {
-		return reject(Malformed, "connector %q: got desired state %q, want %q or %q, and a name of 1 to %d bytes", cmd.Name, cmd.Desired, Running, Paused, nameMax)
+		return reject(Malformed, "connector %q: got desired state %q, want %q or %q, and a name of 1 to %d bytes",
+			cmd.Name, cmd.Desired, Running, Paused, nameMax)
 	}
 	next := &Connector{Name: cmd.Name, Table: cmd.Table}
 	t, hasTable := c.view().Table(cmd.Table)
@@ -125,7 +126,8 @@ func (cmd SetConnector) apply(c *change) Result {
 			return c.unchanged()
 		}
 	} else if hasTable && t.Change != nil {
-		return reject(Conflict, "connector %s: the columns of table %s are being changed to schema version %d", cmd.Name, t.Name, t.Change.Schema.Version)
+		return reject(Conflict, "connector %s: the columns of table %s are being changed to schema version %d",
+			cmd.Name, t.Name, t.Change.Schema.Version)
 	} else if c.view().clearing(func(d DroppedConnector) bool { return d.Connector == cmd.Name }) {
 		return reject(Conflict, "connector %s: a dropped connector of this name is still being cleaned up", cmd.Name)
 	} else if hasTable {

@@ -39,10 +39,12 @@ func (cmd RegisterNode) apply(c *change) Result {
 	case cmd.Name == "" || cmd.Incarnation == "" || len(cmd.Name) > nameMax || len(cmd.Incarnation) > nameMax:
 		return reject(Malformed, "node %q, incarnation %q", cmd.Name, cmd.Incarnation)
 	case cmd.Cluster != "" && cmd.Cluster != cluster.ID:
-		return reject(WrongCluster, "node %s has data of the cluster with id %s; this is %s with id %s", cmd.Name, cmd.Cluster, cluster.Name, cluster.ID)
+		return reject(WrongCluster, "node %s has data of the cluster with id %s; this is %s with id %s",
+			cmd.Name, cmd.Cluster, cluster.Name, cluster.ID)
 	}
 	if c.view().IsRemoved(Member{cmd.Name, cmd.Incarnation}) {
-		return reject(NodeReplaced, "node %s: it was removed from the cluster, and cannot rejoin with its data directory %s", cmd.Name, cmd.Incarnation)
+		return reject(NodeReplaced, "node %s: it was removed from the cluster, and cannot rejoin with its data directory %s",
+			cmd.Name, cmd.Incarnation)
 	}
 	next := &Node{
 		Name: cmd.Name, Incarnation: cmd.Incarnation, Peer: cmd.Peer, HTTP: cmd.HTTP, Rack: cmd.Rack,
@@ -50,7 +52,8 @@ func (cmd RegisterNode) apply(c *change) Result {
 	}
 	if old, ok := c.view().Node(cmd.Name); ok {
 		if slices.Contains(old.Past, cmd.Incarnation) {
-			return reject(NodeReplaced, "node %s: its data directory %s was replaced by %s, and cannot rejoin", cmd.Name, cmd.Incarnation, old.Incarnation)
+			return reject(NodeReplaced, "node %s: its data directory %s was replaced by %s, and cannot rejoin",
+				cmd.Name, cmd.Incarnation, old.Incarnation)
 		}
 		next.Past = old.Past
 		if old.State == NodeDraining {
@@ -61,8 +64,10 @@ func (cmd RegisterNode) apply(c *change) Result {
 		}
 		if old.Incarnation != cmd.Incarnation {
 			if n := c.view().quorumsNeeding(old.Member()); n > 0 && cmd.KeepQuorum {
-				return reject(Conflict, "it is empty, and %s would have no quorum without the previous data directory of %s: mount its volume "+
-					"and restart the node. If that is lost permanently, run nyala unsafe recover %[2]s", english.Plural(n, "tablet", ""), cmd.Name)
+				return reject(Conflict,
+					"it is empty, and %s would have no quorum without the previous data directory of %s: mount its volume "+
+						"and restart the node. If that is lost permanently, run nyala unsafe recover %[2]s",
+					english.Plural(n, "tablet", ""), cmd.Name)
 			}
 			next.Past = append(slices.Clone(old.Past), old.Incarnation)
 		} else {

@@ -41,7 +41,8 @@ func (o *Options) validate() error {
 		faults = append(faults, errors.New("catalog: options: a file system and a directory are required"))
 	}
 	if o.SaveEntries < 0 || o.SaveBytes < 0 || o.SaveAge < 0 || o.SaveSoon < 0 {
-		faults = append(faults, fmt.Errorf("catalog: options: save entries %d, bytes %d, age %s or soon %s is negative", o.SaveEntries, o.SaveBytes, o.SaveAge, o.SaveSoon))
+		faults = append(faults, fmt.Errorf("catalog: options: save entries %d, bytes %d, age %s or soon %s is negative",
+			o.SaveEntries, o.SaveBytes, o.SaveAge, o.SaveSoon))
 	}
 	o.SaveEntries = cmp.Or(o.SaveEntries, 10_000)
 	o.SaveBytes = cmp.Or(o.SaveBytes, 4<<20)
@@ -98,7 +99,8 @@ func Open(o Options) (*Catalog, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	c := &Catalog{options: o, file: path.Join(o.Dir, fileName), saving: make(chan struct{}, 1), due: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
+	c := &Catalog{options: o, file: path.Join(o.Dir, fileName), saving: make(chan struct{}, 1), due: make(chan struct{}, 1),
+		changed: make(chan struct{}, 1)}
 	if err := vfs.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("catalog: directory %s: %w", o.Dir, err)
 	}
@@ -292,7 +294,8 @@ func (c *Catalog) Restore(d Durable, manifest []byte) error {
 		return fmt.Errorf("catalog: manifest: %w", err)
 	}
 	if got := saved.durable; got.Index != d.Index || got.Term != d.Term || got.MembersIndex != d.MembersIndex {
-		return fmt.Errorf("catalog: manifest: has index %d, term %d, members %d, want %d, %d, %d", got.Index, got.Term, got.MembersIndex, d.Index, d.Term, d.MembersIndex)
+		return fmt.Errorf("catalog: manifest: has index %d, term %d, members %d, want %d, %d, %d", got.Index, got.Term, got.MembersIndex,
+			d.Index, d.Term, d.MembersIndex)
 	}
 	c.saving <- struct{}{}
 	defer func() { <-c.saving }()

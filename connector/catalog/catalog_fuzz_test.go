@@ -26,7 +26,8 @@ func commands() []Command {
 		SettleTable{"events", 2, []SettleSettings{{"app", 2, []Position{{offsets.TopicID{7}, 3, 9}}}}},
 		SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
 		RaiseFormat{2}, Sleep{2, 1, Content{Closed: 7, Rows: 3}}, Wake{2, 1}, SetRetain{"events", microsPerDay},
-		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"}, ReplaceNode{"n1", "00000001", "n2"},
+		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},
+		ReplaceNode{"n1", "00000001", "n2"},
 	}
 }
 
@@ -86,7 +87,8 @@ func FuzzCommand(f *testing.F) {
 
 func FuzzResult(f *testing.F) {
 	f.Add(Result{}.AppendTo(nil))
-	f.Add(Result{Code: Done, Generation: 300, Table: 7, Low: -5, High: 1 << 60, Tablets: []TabletID{2, 300}, Values: []int64{-1, 5}, Reason: "why"}.AppendTo(nil))
+	f.Add(Result{Code: Done, Generation: 300, Table: 7, Low: -5, High: 1 << 60, Tablets: []TabletID{2, 300}, Values: []int64{-1, 5},
+		Reason: "why"}.AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := ParseResult(b)
 		if err != nil {

@@ -152,7 +152,8 @@ func TestTableLifecycle(t *testing.T) {
 		t.Errorf("range before 1970: got %+v", before)
 	}
 	table, _ := r.Snapshot().Table("events")
-	for v, want := range map[int64]bool{day(20_000): true, made.Low: true, made.High: false, made.Low - 1: false, 0: false, -1: true, -microsPerDay: true, math.MinInt64: false, math.MaxInt64: false} {
+	for v, want := range map[int64]bool{day(20_000): true, made.Low: true, made.High: false, made.Low - 1: false, 0: false, -1: true,
+		-microsPerDay: true, math.MinInt64: false, math.MaxInt64: false} {
 		if p, ok := table.Partition(v); ok != want || (ok && (v < p.Low || v >= p.High)) {
 			t.Errorf("partition of %d: got %+v, %v", v, p, ok)
 		}
@@ -256,7 +257,8 @@ func TestNodesRejoinAsNewIncarnations(t *testing.T) {
 	r.want(Conflict, ReplaceReplica{2, Member{"n1", "00000001"}, Member{"n4", "00000004"}})
 
 	// The group adds it, promotes it, removes the old one; reports may come late or twice.
-	n1, n2, old := Replica{Member: Member{"n1", "00000001"}, Voter: true}, Replica{Member: Member{"n2", "00000002"}, Voter: true}, Replica{Member: Member{"n3", "00000003"}, Voter: true}
+	n1, n2, old := Replica{Member: Member{"n1", "00000001"}, Voter: true}, Replica{Member: Member{"n2", "00000002"}, Voter: true},
+		Replica{Member: Member{"n3", "00000003"}, Voter: true}
 	r.want(Done, UpdateReplicas{2, 10, []Replica{n1, n2, old}})
 	if tablet, _ := r.Snapshot().Tablet(2); len(tablet.Replicas) != 4 || tablet.Bootstrap != nil {
 		t.Errorf("before the join: got %+v", tablet)
@@ -304,7 +306,8 @@ func TestReplacementIsReplaced(t *testing.T) {
 		}
 	}
 	tablet, _ := r.Snapshot().Tablet(2)
-	if got, want := replicasText(tablet.Replicas), "n1#00000001 n2#00000002 n3#00000003(leaving) n3#00000033(leaving) n3#00000034(joining)"; got != want {
+	if got, want := replicasText(tablet.Replicas),
+		"n1#00000001 n2#00000002 n3#00000003(leaving) n3#00000033(leaving) n3#00000034(joining)"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -356,17 +359,20 @@ func TestChangeOfSettings(t *testing.T) {
 	r.want(Done, EnsureRange{Table: "other", Value: day(3)})
 	r.want(Done, EnsureRange{Table: "events", Value: day(3)}) // a range from between the two steps
 	r.want(Stale, SettleSettings{Connector: "app", Version: 3})
-	r.want(Done, SettleSettings{Connector: "app", Version: 2, From: []Position{{Partition: 2, Next: 4}, {Partition: 0, Next: 40}, {Partition: 0, Next: 30}, {Partition: 1, Next: 80}}})
+	r.want(Done, SettleSettings{Connector: "app", Version: 2, From: []Position{{Partition: 2, Next: 4}, {Partition: 0, Next: 40},
+		{Partition: 0, Next: 30}, {Partition: 1, Next: 80}}})
 	r.want(Unchanged, SettleSettings{Connector: "app", Version: 2})
 
 	want := []Position{{Partition: 0, Next: 40}, {Partition: 1, Next: 90}, {Partition: 2, Next: 4}}
 	c := r.connector("app")
-	if d := c.InForce(); len(c.Versions) != 2 || c.Coming != nil || d.Version != 2 || d.Settings != "b" || d.Replaced != "a" || !slices.Equal(d.From, want) {
+	if d := c.InForce(); len(c.Versions) != 2 || c.Coming != nil || d.Version != 2 || d.Settings != "b" || d.Replaced != "a" ||
+		!slices.Equal(d.From, want) {
 		t.Errorf("got %+v", c)
 	}
 	for _, tablet := range r.Snapshot().Tablets {
 		table, _ := r.Snapshot().TableByID(tablet.Table)
-		if fenced := slices.Equal(tablet.Fences, []offsets.SettingsFloor{{Connector: "app", Version: 2}}); table != nil && fenced != (table.Name == "events") {
+		if fenced := slices.Equal(tablet.Fences, []offsets.SettingsFloor{{Connector: "app", Version: 2}}); table != nil &&
+			fenced != (table.Name == "events") {
 			t.Errorf("tablet %d of %s is created with the fences %v", tablet.ID, table.Name, tablet.Fences)
 		}
 	}
@@ -379,14 +385,16 @@ func TestChangeOfSettings(t *testing.T) {
 	r.want(Conflict, ForgetSettings{"app", 2}) // partition 2 has no checkpoint yet
 	r.want(Done, ChangeSettings{"app", 3, "a"})
 	r.want(Done, SettleSettings{Connector: "app", Version: 3}) // a dropped tablet's ledger is gone
-	if c = r.connector("app"); !slices.Equal(c.InForce().From, []Position{{Partition: 0, Next: 40}, {Partition: 1, Next: 95}, {Partition: 2, Next: 4}}) {
+	if c = r.connector("app"); !slices.Equal(c.InForce().From, []Position{{Partition: 0, Next: 40}, {Partition: 1, Next: 95},
+		{Partition: 2, Next: 4}}) {
 		t.Errorf("got %+v", c)
 	}
 	r.want(Done, CreateCheckpoints{[]Checkpoint{at(2, 4)}})
 	r.want(Conflict, ForgetSettings{"app", 4})
 	r.want(Done, ForgetSettings{"app", 3})
 	r.want(Unchanged, ForgetSettings{"app", 3})
-	if c = r.connector("app"); len(c.Versions) != 1 || c.InForce().Version != 3 || c.InForce().Replaced != "b" || len(c.InForce().From) != 3 {
+	if c = r.connector("app"); len(c.Versions) != 1 || c.InForce().Version != 3 || c.InForce().Replaced != "b" ||
+		len(c.InForce().From) != 3 {
 		t.Errorf("got %+v", c)
 	}
 }
@@ -486,7 +494,8 @@ func TestAwait(t *testing.T) {
 
 func TestRejectionIsAnError(t *testing.T) {
 	var rejected *RefusedError
-	if err := reject(TooFewNodes, "got %d", 1).Err(); !errors.As(err, &rejected) || rejected.Code != TooFewNodes || err.Error() != "catalog: too_few_nodes: got 1" {
+	if err := reject(TooFewNodes, "got %d", 1).Err(); !errors.As(err, &rejected) || rejected.Code != TooFewNodes ||
+		err.Error() != "catalog: too_few_nodes: got 1" {
 		t.Errorf("got %v", err)
 	}
 	if err := (Result{Code: Unchanged}).Err(); err != nil {
@@ -514,8 +523,10 @@ func TestDump(t *testing.T) {
 	for _, c := range Replacements(r.Snapshot()) {
 		r.want(Done, c)
 	}
-	r.want(Done, UpdateReplicas{1, 3, []Replica{{Member: Member{"n1", "00000001"}, Voter: true}, {Member: Member{"n2", "00000002"}, Voter: true}, {Member: Member{"n3", "00000033"}, Voter: true}}})
-	r.want(Done, CreateCheckpoints{[]Checkpoint{{offsets.Source{Connector: "app-events", Topic: offsets.TopicID{7}}, 12}, {offsets.Source{Connector: "writer:w"}, 1}}})
+	r.want(Done, UpdateReplicas{1, 3, []Replica{{Member: Member{"n1", "00000001"}, Voter: true},
+		{Member: Member{"n2", "00000002"}, Voter: true}, {Member: Member{"n3", "00000033"}, Voter: true}}})
+	r.want(Done, CreateCheckpoints{[]Checkpoint{{offsets.Source{Connector: "app-events", Topic: offsets.TopicID{7}}, 12},
+		{offsets.Source{Connector: "writer:w"}, 1}}})
 	r.Apply([]Entry{{Index: uint64(len(r.log) + 1), Term: 9, Membership: true, Data: []byte("members")}})
 	if err := r.Save(t.Context()); err != nil {
 		t.Fatal(err)

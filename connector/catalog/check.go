@@ -127,7 +127,8 @@ func (s *Snapshot) checkPartitions(t *Table, owned map[TabletID]*Table, fault fu
 		for bucket, id := range p.Tablets {
 			tablet, ok := s.Tablet(id)
 			if !ok || owned[id] != nil || tablet.Table != t.ID || tablet.Bucket != bucket || tablet.Low != p.Low || tablet.High != p.High {
-				fault("table %s: partition [%d,%d) bucket %d: tablet %d is missing, a duplicate, or belongs elsewhere", t.Name, p.Low, p.High, bucket, id)
+				fault("table %s: partition [%d,%d) bucket %d: tablet %d is missing, a duplicate, or belongs elsewhere",
+					t.Name, p.Low, p.High, bucket, id)
 			}
 			if ok && tablet.Schema > t.Newest().Version {
 				fault("tablet %d: created with schema version %d, table %s has %d", id, tablet.Schema, t.Name, t.Newest().Version)

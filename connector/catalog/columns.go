@@ -83,7 +83,8 @@ func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 		return nil, fmt.Errorf("catalog: table %s is a system table, and differs from its definition: new column %s", t.Name, fresh[0].Name)
 	}
 	if err := next.Follows(is.Schema); err != nil {
-		return nil, fmt.Errorf("catalog: table %s differs from its definition in the configuration, and cannot be changed to it: %w", t.Name, err)
+		return nil, fmt.Errorf("catalog: table %s differs from its definition in the configuration, and cannot be changed to it: %w",
+			t.Name, err)
 	}
 	return &next, nil
 }
@@ -117,7 +118,8 @@ func (cmd ChangeTable) apply(c *change) Result {
 	for i, k := range writers {
 		switch got := cmd.Connectors[i]; {
 		case got.Connector != k.Name || got.Version != k.InForce().Version+1:
-			return reject(Stale, "table %s: got connector %s with settings version %d, want %s with %d", t.Name, got.Connector, got.Version, k.Name, k.InForce().Version+1)
+			return reject(Stale, "table %s: got connector %s with settings version %d, want %s with %d", t.Name, got.Connector, got.Version,
+				k.Name, k.InForce().Version+1)
 		case k.Coming != nil:
 			return reject(Conflict, "connector %s: its settings are being changed to version %d", k.Name, k.Coming.Version)
 		case got.Settings == "":
@@ -158,7 +160,8 @@ func (cmd SettleTable) apply(c *change) Result {
 		return got.Connector == k.Name && k.Coming != nil && got.Version == k.Coming.Version
 	})
 	if !same {
-		return reject(Stale, "table %s: the %d connectors do not match the pending versions of its %d", t.Name, len(cmd.Connectors), len(writers))
+		return reject(Stale, "table %s: the %d connectors do not match the pending versions of its %d",
+			t.Name, len(cmd.Connectors), len(writers))
 	}
 	next := *t
 	next.Schema, next.Change = t.Change.Schema, nil

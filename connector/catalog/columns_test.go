@@ -62,7 +62,8 @@ func TestChangeOfColumns(t *testing.T) {
 
 	table, _ := r.Snapshot().Table("events")
 	if table.Schema.Version != 1 || table.Newest().Version != 2 {
-		t.Errorf("the columns are in force before all tablets have them: version %d, newest %d", table.Schema.Version, table.Newest().Version)
+		t.Errorf("the columns are in force before all tablets have them: version %d, newest %d",
+			table.Schema.Version, table.Newest().Version)
 	}
 	settled := []SettleSettings{{"app", 2, []Position{{Partition: 1, Next: 7}}}, {"web", 3, []Position{{Next: 9}}}}
 	r.want(Stale, SettleTable{"events", 2, settled[:1]})
@@ -95,7 +96,8 @@ func TestChangeOfColumns(t *testing.T) {
 			t.Errorf("tablet %d: version %d with %d columns", tablet.ID, got.Version, len(got.Columns))
 		}
 	}
-	if want := fmt.Sprintf("%d%v %d%v ", 1, []offsets.SettingsFloor(nil), 2, []offsets.SettingsFloor{{Connector: "app", Version: 2}, {Connector: "web", Version: 3}}); born != want {
+	if want := fmt.Sprintf("%d%v %d%v ", 1, []offsets.SettingsFloor(nil), 2, []offsets.SettingsFloor{{Connector: "app", Version: 2},
+		{Connector: "web", Version: 3}}); born != want {
 		t.Errorf("tablets are created with %s, want %s", born, want)
 	}
 	r.want(Done, SetConnector{Name: "new", Table: "events", Settings: "a", Desired: Running})
@@ -129,7 +131,8 @@ func TestPlanOfColumns(t *testing.T) {
 		t.Fatalf("got %+v, %v", commands, errs)
 	}
 	c, ok := commands[0].(ChangeTable)
-	if !ok || c.Schema.Version != 2 || c.Schema.Columns[5].Since != 2 || c.Schema.Columns[5].ID != 6 || fmt.Sprint(c.Connectors) != "[{app 2 c} {old 2 b}]" {
+	if !ok || c.Schema.Version != 2 || c.Schema.Columns[5].Since != 2 || c.Schema.Columns[5].ID != 6 ||
+		fmt.Sprint(c.Connectors) != "[{app 2 c} {old 2 b}]" {
 		t.Errorf("got %+v", commands[0])
 	}
 	r.want(Done, c)

@@ -158,7 +158,8 @@ func (s *Snapshot) checkDropped(fault func(string, ...any)) {
 			fault("dropped connector %s of table %s: settings version %d, or not sorted", d.Connector, d.Table, d.Version)
 		}
 		if k, ok := s.Connector(d.Connector); ok && (k.Life <= d.Version || d.Clearing) {
-			fault("connector %s: has life %d, but an earlier one had settings version %d, or is still being cleared", k.Name, k.Life, d.Version)
+			fault("connector %s: has life %d, but an earlier one had settings version %d, or is still being cleared",
+				k.Name, k.Life, d.Version)
 		}
 	}
 }

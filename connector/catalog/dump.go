@@ -36,7 +36,8 @@ func DumpManifest(manifest []byte, w io.Writer) error {
 		return fmt.Errorf("catalog: manifest: %w", err)
 	}
 	p := newPrinter(w)
-	p.line("catalog at index %d, term %d; members as of %d, %d bytes", m.durable.Index, m.durable.Term, m.durable.MembersIndex, len(m.durable.Members))
+	p.line("catalog at index %d, term %d; members as of %d, %d bytes", m.durable.Index, m.durable.Term, m.durable.MembersIndex,
+		len(m.durable.Members))
 	p.snapshot(m.state)
 	p.checkpoints(m.checkpoints)
 	return p.flush()
@@ -101,7 +102,8 @@ func (p *printer) snapshot(s *Snapshot) {
 	}
 	p.line("\nnode\tpeer\thttp\track\tstate\tsince\tpast")
 	for _, n := range s.Nodes {
-		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Member(), n.Peer, n.HTTP, cmp.Or(n.Rack, "-"), n.State, n.Since.text(), cmp.Or(strings.Join(n.Past, " "), "-"))
+		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Member(), n.Peer, n.HTTP, cmp.Or(n.Rack, "-"), n.State, n.Since.text(),
+			cmp.Or(strings.Join(n.Past, " "), "-"))
 	}
 	for _, t := range s.Tables {
 		p.table(t)
@@ -112,7 +114,8 @@ func (p *printer) snapshot(s *Snapshot) {
 		if table, ok := s.TableByID(t.Table); ok {
 			name, bounds = table.Name, table.rangeOf(t.Low, t.High)
 		}
-		p.line("%d\t%s\t%d\t%s\t%s\t%s\t%v\t%d\t%s", t.ID, name, t.Bucket, bounds, replicasText(t.Replicas), t.Leader, len(t.Bootstrap) > 0, t.MembersIndex, t.sleepText())
+		p.line("%d\t%s\t%d\t%s\t%s\t%s\t%v\t%d\t%s", t.ID, name, t.Bucket, bounds, replicasText(t.Replicas), t.Leader, len(t.Bootstrap) > 0,
+			t.MembersIndex, t.sleepText())
 	}
 	p.line("\nconnector\ttable\tdesired\tsince")
 	for _, c := range s.Connectors {
@@ -127,7 +130,8 @@ func (p *printer) snapshot(s *Snapshot) {
 			}
 		}
 		if c.Coming != nil {
-			p.line("%s\t%d is coming\t%d\t%s\t%s", c.Name, c.Coming.Version, c.Coming.Schema, c.Coming.Since.text(), withoutSecrets(c.Coming.Settings))
+			p.line("%s\t%d is coming\t%d\t%s\t%s", c.Name, c.Coming.Version, c.Coming.Schema, c.Coming.Since.text(),
+				withoutSecrets(c.Coming.Settings))
 		}
 	}
 	if len(s.DroppedConnectors) > 0 {
@@ -153,7 +157,8 @@ func (p *printer) table(t *Table) {
 		if t.Floor != math.MinInt64 {
 			floor = t.bound(t.Floor)
 		}
-		p.line("  ahead %d, retain %s, at most %d ranges, floor %s, rejected %d", t.Ahead, intervalText(t.Schema, t.Retain), t.RangesMax, floor, len(t.Refused))
+		p.line("  ahead %d, retain %s, at most %d ranges, floor %s, rejected %d", t.Ahead, intervalText(t.Schema, t.Retain), t.RangesMax,
+			floor, len(t.Refused))
 	}
 	for _, c := range t.Newest().Columns {
 		since := ""

@@ -78,7 +78,8 @@ func wrongHealing(s Snapshot, cases []nodeCase) string {
 		right := false
 		switch c := command.(type) {
 		case SetNodeState:
-			right = is[c.Name] == nodeCase{NodeDown, 0} && c.State == NodeUp || is[c.Name] == nodeCase{NodeUp, time.Minute} && c.State == NodeDown
+			right = is[c.Name] == nodeCase{NodeDown, 0} && c.State == NodeUp || is[c.Name] == nodeCase{NodeUp, time.Minute} &&
+				c.State == NodeDown
 		case Wake:
 			t, _ := s.Tablet(c.Tablet)
 			right, changed[t.ID] = !changed[t.ID] && t.Asleep != nil && moves(t), true

@@ -147,43 +147,48 @@ func TestLeastMovement(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 17))
 		nodes, racks, buckets := 4+rng.IntN(4), rng.IntN(4), 1+rng.IntN(9)
 		replicas := []int{1, 3}[rng.IntN(2)]
-		t.Run(fmt.Sprintf("seed %d: %d nodes, %d racks, %d buckets, %d replicas", seed, nodes, racks, buckets, replicas), func(t *testing.T) {
-			h := newHealed(t, nodes, racks, buckets, replicas)
-			if waits := h.settle(); len(waits) > 0 {
-				t.Fatalf("at the beginning: %q", waits)
-			}
-			h.moves, h.left = 0, map[string]bool{}
-			_, sum := h.loads()
-			doubled := h.doubledRacks()
-			h.join(nodes+1, racks)
-			h.settle()
-			if now := h.doubledRacks(); now > doubled {
-				t.Errorf("a new node: %d replicas share a rack, before %d", now, doubled)
-			}
-			loads, _ := h.loads()
-			fresh := fmt.Sprintf("n%d", nodes+1)
-			if share := sum / (nodes + 1); h.moves > share+1 || loads[fresh] < share-replicasSlack-share/5 {
-				t.Errorf("a new node: %d of %d replicas moved, and it has %v", h.moves, sum, loads)
-			}
-
-			dead := fmt.Sprintf("n%d", 1+rng.IntN(nodes))
-			before := loads[dead]
-			lost := slices.ContainsFunc(h.Snapshot().Tablets, func(t *Tablet) bool { return len(t.Replicas) == 1 && t.Replicas[0].Node == dead })
-			h.moves, h.left = 0, map[string]bool{}
-			h.silent[dead] = time.Hour
-			waits := h.settle()
-			loads, _ = h.loads()
-			if lost {
-				if len(waits) != 1 || !strings.Contains(waits[0], "no quorum of their replicas responds") {
-					t.Errorf("%s had the only replicas of tablets: got %q", dead, waits)
+		t.Run(fmt.Sprintf("seed %d: %d nodes, %d racks, %d buckets, %d replicas", seed, nodes, racks, buckets, replicas),
+			func(t *testing.T) {
+				h := newHealed(t, nodes, racks, buckets, replicas)
+				if waits := h.settle(); len(waits) > 0 {
+					t.Fatalf("at the beginning: %q", waits)
 				}
-				return
-			}
-			if h.moves != before || loads[dead] != 0 || len(h.left) != 1 || len(waits) > 0 {
-				t.Errorf("%s died with %d replicas: %d moved, from %v, and now it is %v, %q", dead, before, h.moves, h.left, loads, waits)
-			}
-			h.want(Done, RemoveNode{dead, fmt.Sprintf("%08s", dead[1:])})
-		})
+				h.moves, h.left = 0, map[string]bool{}
+				_, sum := h.loads()
+				doubled := h.doubledRacks()
+				h.join(nodes+1, racks)
+				h.settle()
+				if now := h.doubledRacks(); now > doubled {
+					t.Errorf("a new node: %d replicas share a rack, before %d", now, doubled)
+				}
+				loads, _ := h.loads()
+				fresh := fmt.Sprintf("n%d", nodes+1)
+				if share := sum / (nodes + 1); h.moves > share+1 || loads[fresh] < share-replicasSlack-share/5 {
+					t.Errorf("a new node: %d of %d replicas moved, and it has %v", h.moves, sum, loads)
+				}
+
+				dead := fmt.Sprintf("n%d", 1+rng.IntN(nodes))
+				before := loads[dead]
+				lost := slices.ContainsFunc(h.Snapshot().Tablets, func(t *Tablet) bool {
+					return len(t.Replicas) == 1 &&
+						t.Replicas[0].Node == dead
+				})
+				h.moves, h.left = 0, map[string]bool{}
+				h.silent[dead] = time.Hour
+				waits := h.settle()
+				loads, _ = h.loads()
+				if lost {
+					if len(waits) != 1 || !strings.Contains(waits[0], "no quorum of their replicas responds") {
+						t.Errorf("%s had the only replicas of tablets: got %q", dead, waits)
+					}
+					return
+				}
+				if h.moves != before || loads[dead] != 0 || len(h.left) != 1 || len(waits) > 0 {
+					t.Errorf("%s died with %d replicas: %d moved, from %v, and now it is %v, %q", dead, before, h.moves, h.left, loads,
+						waits)
+				}
+				h.want(Done, RemoveNode{dead, fmt.Sprintf("%08s", dead[1:])})
+			})
 	}
 }
 

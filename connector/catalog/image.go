@@ -96,7 +96,8 @@ func readImage(b []byte) (image, error) {
 		return image{}, err
 	}
 	if m.durable.MembersIndex > m.durable.Index || m.state.Generation > m.durable.Index {
-		return image{}, fmt.Errorf("index %d is below the members' index %d or the generation %d", m.durable.Index, m.durable.MembersIndex, m.state.Generation)
+		return image{}, fmt.Errorf("index %d is below the members' index %d or the generation %d", m.durable.Index, m.durable.MembersIndex,
+			m.state.Generation)
 	}
 	return m, nil
 }

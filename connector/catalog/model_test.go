@@ -23,7 +23,8 @@ import (
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first, crashing, installed := newModel(t), newModel(t), newModel(t)
-		promises := promises{ranges: map[string]Result{}, checkpoints: map[offsets.Source]int64{}, owners: map[TabletID]string{}, versions: map[string]uint32{}, lives: map[string]uint32{}}
+		promises := promises{ranges: map[string]Result{}, checkpoints: map[offsets.Source]int64{}, owners: map[TabletID]string{},
+			versions: map[string]uint32{}, lives: map[string]uint32{}}
 		var views []*Snapshot
 		var texts [][]byte
 		steps := rapid.IntRange(5, 120).Draw(t, "steps")
@@ -279,7 +280,8 @@ func drawSpec(t *rapid.T) TableSpec {
 
 func drawCheckpoints(t *rapid.T) []Checkpoint {
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Checkpoint {
-		s := offsets.Source{Connector: rapid.SampledFrom([]string{"", "c", "c", "c@2", "c@3", "writer:b"}).Draw(t, "connector"), Partition: rapid.Int32Range(0, 3).Draw(t, "partition")}
+		s := offsets.Source{Connector: rapid.SampledFrom([]string{"", "c", "c", "c@2", "c@3", "writer:b"}).Draw(t, "connector"),
+			Partition: rapid.Int32Range(0, 3).Draw(t, "partition")}
 		s.Topic[3] = rapid.Byte().Draw(t, "topic") & 1
 		return Checkpoint{s, rapid.Int64Range(0, 50).Draw(t, "next")}
 	}), 0, 4).Draw(t, "checkpoints")
@@ -294,7 +296,8 @@ func drawCommand(t *rapid.T) Command {
 	case KindInitCluster:
 		return InitCluster{"tracking", "c0ffee", []Member{member}}
 	case KindSetNodeState:
-		return SetNodeState{member.Node, member.Incarnation, rapid.SampledFrom([]NodeState{NodeUp, NodeDown, NodeDraining}).Draw(t, "state"), ""}
+		return SetNodeState{member.Node, member.Incarnation, rapid.SampledFrom([]NodeState{NodeUp, NodeDown, NodeDraining}).Draw(t,
+			"state"), ""}
 	case KindCreateTable, KindReplaceNode + 1:
 		return CreateTable{drawSpec(t)}
 	case KindDropTable:
@@ -304,7 +307,8 @@ func drawCommand(t *rapid.T) Command {
 	case KindDropRanges:
 		return DropRanges{drawTable(t), int64(days) * microsPerDay}
 	case KindSetConnector:
-		return SetConnector{"c", drawTable(t), rapid.SampledFrom([]string{"a", "b"}).Draw(t, "settings"), rapid.SampledFrom([]Desired{Running, Paused}).Draw(t, "desired")}
+		return SetConnector{"c", drawTable(t), rapid.SampledFrom([]string{"a", "b"}).Draw(t, "settings"),
+			rapid.SampledFrom([]Desired{Running, Paused}).Draw(t, "desired")}
 	case KindReplaceReplica:
 		return ReplaceReplica{tablet, member, drawMember(t)}
 	case KindUpdateReplicas:
@@ -368,5 +372,6 @@ func drawCommand(t *rapid.T) Command {
 		return c
 	}
 	n := drawMember(t)
-	return RegisterNode{Name: n.Node, Incarnation: n.Incarnation, Cluster: rapid.SampledFrom([]string{"", "", "c0ffee", "other"}).Draw(t, "cluster"), Rack: rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "rack")}
+	return RegisterNode{Name: n.Node, Incarnation: n.Incarnation, Cluster: rapid.SampledFrom([]string{"", "", "c0ffee", "other"}).Draw(t,
+		"cluster"), Rack: rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "rack")}
 }

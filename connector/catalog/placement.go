@@ -49,7 +49,8 @@ func Place(nodes []*Node, replicas, count int, existing []*Tablet) ([]Placement,
 		}
 	}
 	if len(nodes) < replicas || up < replicas/2+1 {
-		return nil, fmt.Errorf("catalog: %d replicas need %d nodes and %d of them up, got %d and %d", replicas, replicas, replicas/2+1, len(nodes), up)
+		return nil, fmt.Errorf("catalog: %d replicas need %d nodes and %d of them up, got %d and %d",
+			replicas, replicas, replicas/2+1, len(nodes), up)
 	}
 	placed := make([]Placement, count)
 	for i := range placed {

@@ -101,7 +101,8 @@ func TestPlaceIsEven(t *testing.T) {
 		for _, a := range counts {
 			for _, b := range counts {
 				if a.total-b.total > 2 || a.leads-b.leads > 3 {
-					t.Fatalf("%s has %d replicas and leads %d, %s has %d and leads %d", a.node.Name, a.total, a.leads, b.node.Name, b.total, b.leads)
+					t.Fatalf("%s has %d replicas and leads %d, %s has %d and leads %d", a.node.Name, a.total, a.leads, b.node.Name, b.total,
+						b.leads)
 				}
 			}
 		}
@@ -129,11 +130,13 @@ func TestRebalance(t *testing.T) {
 		t.Errorf("n3 is down: got %s, want %s", got, want)
 	}
 	r.want(Done, SetNodeState{"n1", "00000001", NodeDraining, ""})
-	if got, want := fmt.Sprint(Rebalance(r.Snapshot(), leaders, 10)), "[{1 n1 n2} {2 n1 n2} {4 n1 n2} {5 n1 n2} {6 n1 n2} {7 n1 n2}]"; got != want {
+	if got, want := fmt.Sprint(Rebalance(r.Snapshot(), leaders, 10)),
+		"[{1 n1 n2} {2 n1 n2} {4 n1 n2} {5 n1 n2} {6 n1 n2} {7 n1 n2}]"; got != want {
 		t.Errorf("n1 is drained: got %s, want %s", got, want)
 	}
 	r.want(Done, SetNodeState{"n3", "00000003", NodeUp, ""})
-	if got, want := fmt.Sprint(Rebalance(r.Snapshot(), leaders, 10)), "[{1 n1 n3} {2 n1 n2} {4 n1 n2} {5 n1 n2} {6 n1 n3} {7 n1 n3}]"; got != want {
+	if got, want := fmt.Sprint(Rebalance(r.Snapshot(), leaders, 10)),
+		"[{1 n1 n3} {2 n1 n2} {4 n1 n2} {5 n1 n2} {6 n1 n3} {7 n1 n3}]"; got != want {
 		t.Errorf("n1 is drained, n3 is back: got %s, want %s", got, want)
 	}
 	r.want(Done, SetNodeState{"n1", "00000001", NodeUp, ""})

@@ -105,7 +105,8 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 		case !exists:
 			commands = append(commands, SetConnector{Name: spec.Name, Table: spec.Table, Settings: spec.Settings, Desired: Running})
 		case c.Table != spec.Table:
-			errs = append(errs, fmt.Errorf("catalog: connector %s writes table %s, but the configuration says %s", c.Name, c.Table, spec.Table))
+			errs = append(errs, fmt.Errorf("catalog: connector %s writes table %s, but the configuration says %s",
+				c.Name, c.Table, spec.Table))
 		case c.Coming == nil && c.InForce().Settings != spec.Settings && !differ[spec.Table]:
 			commands = append(commands, ChangeSettings{Connector: c.Name, Version: c.InForce().Version + 1, Settings: spec.Settings})
 		}
@@ -152,7 +153,9 @@ func planRanges(t *Table, now Micros) ([]Command, error) {
 		_, rejected := slices.BinarySearch(t.Refused, low)
 		switch {
 		case rejected:
-			errs = append(errs, fmt.Errorf("catalog: table %s: the range from %d, %d ahead of now, was rejected when the table had too many", t.Name, low, i))
+			errs = append(errs,
+				fmt.Errorf("catalog: table %s: the range from %d, %d ahead of now, was rejected when the table had too many",
+					t.Name, low, i))
 		case !exists && low >= t.Floor: // the clock may move backwards
 			commands = append(commands, EnsureRange{Table: t.Name, Value: value, Scheduled: true})
 		}

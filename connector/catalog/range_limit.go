@@ -53,7 +53,8 @@ func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange
 	case len(t.Partitions) < rangesMost:
 		cmd.Scheduled = true
 		if n, most := s.countAwake(t), t.awakeMost(); n >= most {
-			err = fmt.Errorf("catalog: table %s has %d ranges awake, want fewer than %d: one of them has to go to sleep first", t.Name, n, most)
+			err = fmt.Errorf("catalog: table %s has %d ranges awake, want fewer than %d: one of them has to go to sleep first",
+				t.Name, n, most)
 		}
 	}
 	return cmd, rejected, err

@@ -41,7 +41,8 @@ func TestRecover(t *testing.T) {
 	r.want(Done, cmd)
 
 	tablet, _ := r.Snapshot().Tablet(id)
-	if want := []Replica{{Member: n1, Voter: true}}; !slices.Equal(tablet.Replicas, want) || tablet.Recovered == nil || tablet.Recovered.Member != n1 || r.Snapshot().NextTablet != 99 {
+	if want := []Replica{{Member: n1, Voter: true}}; !slices.Equal(tablet.Replicas, want) || tablet.Recovered == nil ||
+		tablet.Recovered.Member != n1 || r.Snapshot().NextTablet != 99 {
 		t.Errorf("the tablet: %+v, next %d", tablet, r.Snapshot().NextTablet)
 	}
 	for partition, want := range map[int32]int64{0: 20, 1: 30, 2: 300} { // an unlisted source restarts from its first offset

@@ -27,7 +27,8 @@ func (h *healer) repair() {
 	h.repairing = h.repairing || len(silent) > 0
 	for _, c := range silent {
 		if c.silent >= downAfter && !slices.Contains(gone, c) {
-			h.wait("%s is not responding: if it stays down for %g minutes, other nodes get its %s", c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
+			h.wait("%s is not responding: if it stays down for %g minutes, other nodes get its %s",
+				c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
 		}
 	}
 	if len(gone) == 0 {

@@ -34,7 +34,8 @@ func flat(t *testing.T) *replica {
 
 func TestNumberOfReplicas(t *testing.T) {
 	r := flat(t)
-	n1, n2, n3, n4 := Replica{member(1), true, false}, Replica{member(2), true, false}, Replica{member(3), true, false}, Replica{member(4), true, false}
+	n1, n2, n3, n4 := Replica{member(1), true, false}, Replica{member(2), true, false}, Replica{member(3), true, false},
+		Replica{member(4), true, false}
 	r.want(Conflict, AddReplica{2, member(4)}) // it has what its table wants
 	r.want(Malformed, SetReplicas{"flat", 4})
 	r.want(TooFewNodes, SetReplicas{"flat", 7})
@@ -91,7 +92,8 @@ func TestOlderNodesSkipCommands(t *testing.T) {
 	r.want(Done, RaiseFormat{FormatSleep})
 	r.want(Done, CreateTable{events("flat", 1, 0)})
 	before := r.Snapshot()
-	for _, c := range []Command{AddReplica{2, member(4)}, RemoveReplica{2, member(1)}, SetReplicas{"flat", 1}, SetLeader{2, "n2"}, RemoveNode{"n4", "00000004"}, ReplaceNode{"n4", "00000004", "n1"}} {
+	for _, c := range []Command{AddReplica{2, member(4)}, RemoveReplica{2, member(1)}, SetReplicas{"flat", 1}, SetLeader{2, "n2"},
+		RemoveNode{"n4", "00000004"}, ReplaceNode{"n4", "00000004", "n1"}} {
 		r.want(NotReady, c)
 	}
 	if r.Snapshot() != before {

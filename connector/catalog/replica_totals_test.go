@@ -23,7 +23,8 @@ func TestReplicaTotals(t *testing.T) {
 	} {
 		r.want(Done, c.command)
 		if under, joining := r.Snapshot().ReplicaTotals(); under != c.under || joining != c.joining {
-			t.Errorf("after %+v: got %d under-replicated tablets and %d joining replicas, want %d and %d", c.command, under, joining, c.under, c.joining)
+			t.Errorf("after %+v: got %d under-replicated tablets and %d joining replicas, want %d and %d",
+				c.command, under, joining, c.under, c.joining)
 		}
 	}
 }

@@ -136,7 +136,8 @@ func (cmd SettleSettings) apply(c *change) Result {
 	case old.Coming == nil || old.Coming.Version != cmd.Version:
 		return reject(Stale, "connector %s: settings version %d is not pending", old.Name, cmd.Version)
 	case old.Coming.Schema != old.InForce().Schema:
-		return reject(Conflict, "connector %s: settings version %d must be activated with the columns of table %s", old.Name, cmd.Version, old.Table)
+		return reject(Conflict, "connector %s: settings version %d must be activated with the columns of table %s",
+			old.Name, cmd.Version, old.Table)
 	}
 	return c.withConnector(c.settled(old, cmd.From))
 }
@@ -207,7 +208,8 @@ func (c *Connector) check(fault func(string, ...any)) {
 			fault("connector %s: settings version %d is 0, or not above the previous one", c.Name, d.Version)
 		}
 		if i > 0 && d.Schema < c.Versions[i-1].Schema {
-			fault("connector %s: settings version %d has schema version %d, but the previous one has %d", c.Name, d.Version, d.Schema, c.Versions[i-1].Schema)
+			fault("connector %s: settings version %d has schema version %d, but the previous one has %d",
+				c.Name, d.Version, d.Schema, c.Versions[i-1].Schema)
 		}
 		if !slices.IsSortedFunc(d.From, func(a, b Position) int { return a.source("").Compare(b.source("")) }) {
 			fault("connector %s: the start offsets of settings version %d are not sorted", c.Name, d.Version)

@@ -52,7 +52,8 @@ func (s TableSpec) Validate() error {
 	case s.Schema.Buckets > bucketsMax:
 		return fmt.Errorf("catalog: table %s: got %d buckets, want at most %d", s.Name, s.Schema.Buckets, bucketsMax)
 	case s.History < 0 || s.Retain < 0 || s.Ahead < 0 || s.Ahead > aheadMax:
-		return fmt.Errorf("catalog: table %s: history %s, retain %d or ahead %d (at most %d) is out of bounds", s.Name, s.History, s.Retain, s.Ahead, aheadMax)
+		return fmt.Errorf("catalog: table %s: history %s, retain %d or ahead %d (at most %d) is out of bounds",
+			s.Name, s.History, s.Retain, s.Ahead, aheadMax)
 	}
 	if err := s.Schema.Validate(); err != nil {
 		return fmt.Errorf("catalog: table %s: %w", s.Name, err)

@@ -36,8 +36,11 @@ func (p *program) check(dir string) error {
 		}
 	}
 	if len(r.Problems) > 0 {
-		return fmt.Errorf("%s is damaged (%s): if the other nodes are healthy, move the directory aside and start this node with an empty one", dir, plural(len(r.Problems), "problem"))
+		return fmt.Errorf(
+			"%s is damaged (%s): if the other nodes are healthy, move the directory aside and start this node with an empty one",
+			dir, plural(len(r.Problems), "problem"))
 	}
-	fmt.Fprintf(p.stdout, "%s is intact: node %s of cluster %s, incarnation %s, %s\n", dir, r.Identity.Node, r.Identity.Cluster, r.Identity.Incarnation, plural(r.Tablets, "tablet"))
+	fmt.Fprintf(p.stdout, "%s is intact: node %s of cluster %s, incarnation %s, %s\n", dir, r.Identity.Node, r.Identity.Cluster,
+		r.Identity.Incarnation, plural(r.Tablets, "tablet"))
 	return nil
 }

@@ -20,7 +20,8 @@ import (
 )
 
 func (p *program) clockCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "clock", Short: "Confirm the time after a long outage or a clock jump"}, p.clockConfirmCommand())
+	return onlyCommands(&cobra.Command{Use: "clock", Short: "Confirm the time after a long outage or a clock jump"},
+		p.clockConfirmCommand())
 }
 
 func (p *program) clockConfirmCommand() *cobra.Command {

@@ -24,7 +24,8 @@ func TestAtIsConvertedByTheCluster(t *testing.T) {
 func TestClockConfirm(t *testing.T) {
 	c := newCluster(t)
 	now := time.Date(2026, 11, 20, 10, 0, 0, 0, time.UTC)
-	clock := api.Clock{Time: now, Timestamp: now, Retention: now.AddDate(0, 0, -3), Tables: []api.ClockTable{{Name: "events", Ranges: 34, DueRanges: 3}}}
+	clock := api.Clock{Time: now, Timestamp: now, Retention: now.AddDate(0, 0, -3),
+		Tables: []api.ClockTable{{Name: "events", Ranges: 34, DueRanges: 3}}}
 	confirmed := 0
 	c.mux.HandleFunc("GET /api/v1/clock", func(w http.ResponseWriter, _ *http.Request) { c.json(w, clock) })
 	c.mux.HandleFunc("POST /api/v1/clock/confirm", func(w http.ResponseWriter, r *http.Request) {

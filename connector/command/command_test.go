@@ -218,7 +218,8 @@ func TestConfig(t *testing.T) {
 	nyala(nil, "config", "print", bad).want(t, exitUsage, "", bad+":2:3: ")
 	nyala(nil, "run", "--config", bad, "--node", "n1").want(t, exitUsage, "", bad+":2:3: ")
 	nyala(nil, "status", "--config", bad).want(t, exitUsage, "", bad+":2:3: ")
-	nyala([]string{"NYALA_CONFIG", good, "NYALA_NODE", "n9"}, "run").want(t, exitUsage, "", `node "n9" is not in `+good+", want one of n1, n2, n3")
+	nyala([]string{"NYALA_CONFIG", good, "NYALA_NODE", "n9"}, "run").want(t, exitUsage, "",
+		`node "n9" is not in `+good+", want one of n1, n2, n3")
 	nyala([]string{"NYALA_CONFIG", good}, "run", "--node", "n1", "--memory", "4").want(t, exitUsage, "", "--memory: ")
 	nyala([]string{"NYALA_CONFIG", good}, "status").want(t, exitFailed, "", "no node of cluster tracking responds ; n1: ")
 }
@@ -268,7 +269,8 @@ func newCluster(t *testing.T) *cluster {
 		c.json(w, api.TableDetail{Name: "events", Schema: export.Schema(s)})
 	})
 	c.system = map[string]*systemRows{
-		schema.DeadLettersTable: {schema: schema.DeadLetters()}, schema.GapsTable: {schema: schema.Gaps()}, schema.ReplaysTable: {schema: schema.Replays()},
+		schema.DeadLettersTable: {schema: schema.DeadLetters()}, schema.GapsTable: {schema: schema.Gaps()},
+		schema.ReplaysTable: {schema: schema.Replays()},
 	}
 	for name, system := range c.system {
 		mux.HandleFunc("GET /api/v1/tables/"+name, func(w http.ResponseWriter, _ *http.Request) {
@@ -283,8 +285,10 @@ func newCluster(t *testing.T) *cluster {
 	})
 	mux.HandleFunc("GET /api/v1/tables/events/snapshot", func(w http.ResponseWriter, r *http.Request) {
 		c.requests = append(c.requests, r.URL.RawQuery)
-		c.json(w, export.Snapshot{Cluster: "tracking", Table: "events", Schema: s, Timestamp: at, Tablets: []export.Tablet{{ID: 7}, {ID: 8}},
-			Sources: []api.ExportSource{{Connector: "app-events", Topic: "app-events", TopicID: "0", Partition: 3, CompleteBelow: 40, NothingFrom: 42}}})
+		c.json(w, export.Snapshot{Cluster: "tracking", Table: "events", Schema: s, Timestamp: at,
+			Tablets: []export.Tablet{{ID: 7}, {ID: 8}},
+			Sources: []api.ExportSource{{Connector: "app-events", Topic: "app-events", TopicID: "0", Partition: 3, CompleteBelow: 40,
+				NothingFrom: 42}}})
 	})
 	mux.HandleFunc("GET /api/v1/tables/{table}/rows", c.getRows)
 	mux.HandleFunc("GET /api/v1/tables/events/verify", c.getVerification)
@@ -369,17 +373,20 @@ func TestScan(t *testing.T) {
 	r := c.run("scan", "events")
 	r.want(t, exitDone, "tenant", "5 rows at 2026-11-20T10:00:00.123456Z")
 	golden(t, "scan_table", r.stdout)
-	c.run("scan", "events", "--format", "csv", "--columns", "url,event_id").want(t, exitDone, "url,event_id\n/p/1,1\n,2\n/p/3,3\n/p/4,4\n/p/5,5\n", "")
+	c.run("scan", "events", "--format", "csv", "--columns", "url,event_id").want(t, exitDone,
+		"url,event_id\n/p/1,1\n,2\n/p/3,3\n/p/4,4\n/p/5,5\n", "")
 	c.run("scan", "events", "--format", "ndjson", "--columns", "event_id,url").want(t, exitDone, `{"event_id":2,"url":null}`+"\n", "")
 	c.run("scan", "events", "--count").want(t, exitDone, "5\n", "")
 	c.requests = nil
-	c.run("scan", "events", "--where", "tenant = 7", "--where", "url is not null", "--at", "2026-11-20T10:00:00Z", "--limit", "3", "--order", "key", "--format", "csv")
+	c.run("scan", "events", "--where", "tenant = 7", "--where", "url is not null", "--at", "2026-11-20T10:00:00Z", "--limit", "3",
+		"--order", "key", "--format", "csv")
 	want := "at=1795168800000000&columns=tenant%2Cevent_id%2Curl&format=batches&limit=3&order=key&where=tenant+%3D+7&where=url+is+not+null"
 	if len(c.requests) != 1 || c.requests[0] != want {
 		t.Errorf("got %q, want %q", c.requests, want)
 	}
 	c.requests = nil
-	c.run("scan", "events", "--columns", "Tenant, event_id,", "--limit", "0010", "--at", "2026-11-20 11:00+0100", "--format", "JSON").want(t, exitDone, `{"tenant":7,"event_id":1}`, "")
+	c.run("scan", "events", "--columns", "Tenant, event_id,", "--limit", "0010", "--at", "2026-11-20 11:00+0100", "--format",
+		"JSON").want(t, exitDone, `{"tenant":7,"event_id":1}`, "")
 	if want := "at=1795168800000000&columns=tenant%2Cevent_id&format=batches&limit=10"; len(c.requests) != 1 || c.requests[0] != want {
 		t.Errorf("got %q, want %q", c.requests, want)
 	}
@@ -416,7 +423,8 @@ func TestScanParquet(t *testing.T) {
 		f.Close()
 	}
 	// Without --order, the file must not be marked as sorted.
-	if r := c.run("scan", "events", "--format", "parquet"); !strings.HasPrefix(r.stdout, "PAR1") || !strings.Contains(r.stdout, `"key":null`) {
+	if r := c.run("scan", "events", "--format", "parquet"); !strings.HasPrefix(r.stdout, "PAR1") ||
+		!strings.Contains(r.stdout, `"key":null`) {
 		t.Errorf("got %d, %q", r.status, r.stderr)
 	}
 }
@@ -424,7 +432,8 @@ func TestScanParquet(t *testing.T) {
 func TestScanFails(t *testing.T) {
 	c := newCluster(t)
 	c.run("scan", "nosuch").want(t, exitFailed, "", "nyala: there is no table; `nyala status` lists them\n")
-	c.run("scan", "events", "--columns", "tenant,ulr").want(t, exitUsage, "", `table events has no column "ulr", want one of tenant, event_id, url`)
+	c.run("scan", "events", "--columns", "tenant,ulr").want(t, exitUsage, "",
+		`table events has no column "ulr", want one of tenant, event_id, url`)
 	c.run("scan", "events", "--where", "tenant = seven").want(t, exitUsage, "", "tenant")
 	c.run("scan", "events", "--where", "tenant = 400").want(t, exitUsage, "", "the node does not like this")
 	c.run("scan", "events", "--where", "nope = 1", "--count").want(t, exitUsage, "", "nope")
@@ -482,14 +491,16 @@ func TestExport(t *testing.T) {
 	dir := t.TempDir()
 	r := c.run("export", "events", "--to", dir, "--at", "2026-11-20T10:00:00.123456Z")
 	r.want(t, exitDone, "Exported events of cluster tracking as of 2026-11-20T10:00:00.123456Z", "")
-	for _, want := range []string{"to     " + dir + "/events", "rows   5", "files  2, ", "app-events  app-events          3              40            42"} {
+	for _, want := range []string{"to     " + dir + "/events", "rows   5", "files  2, ",
+		"app-events  app-events          3              40            42"} {
 		if !strings.Contains(r.stdout, want) {
 			t.Errorf("no %q in\n%s", want, r.stdout)
 		}
 	}
 	if want := []string{"at=1795168800123456",
 		"at=1795168800123456&columns=tenant%2Cevent_id%2Curl&format=batches&order=key&tablet=7",
-		"at=1795168800123456&columns=tenant%2Cevent_id%2Curl&format=batches&order=key&tablet=8"}; strings.Join(c.requests, " ") != strings.Join(want, " ") {
+		"at=1795168800123456&columns=tenant%2Cevent_id%2Curl&format=batches&order=key&tablet=8"}; strings.Join(c.requests,
+		" ") != strings.Join(want, " ") {
 		t.Errorf("got %q, want %q", c.requests, want)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "events/_manifest.json"))

@@ -21,7 +21,8 @@ name. Also warns about settings that have no effect or may be unintended. Starts
 status is 0 if the file is valid, and 2 if it is not.`,
 		Args: arguments("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := configs.Load(args[0], control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { fmt.Fprintf(p.stderr, "%v\n\n", f) }))
+			c, err := configs.Load(args[0], control.DecodingChecks(),
+				configs.Doubts(func(f configs.Fault) { fmt.Fprintf(p.stderr, "%v\n\n", f) }))
 			if err != nil {
 				return err
 			}
@@ -43,7 +44,8 @@ status is 0 if the file is valid, and 2 if it is not.`,
 			return c.Print(p.stdout)
 		},
 	}
-	return onlyCommands(&cobra.Command{Use: "config", Short: "Check or print a configuration, or infer one from a topic"}, check, printing, p.inferCommand())
+	return onlyCommands(&cobra.Command{Use: "config", Short: "Check or print a configuration, or infer one from a topic"}, check, printing,
+		p.inferCommand())
 }
 
 // recommendEdition lists the connectors that do not set an edition.
@@ -57,7 +59,8 @@ func (p *program) recommendEdition(c *configs.Config) {
 	if len(names) > 0 {
 		fmt.Fprintf(p.stderr, "note: edition: %d is recommended for %s (%s). "+
 			"It keeps nulls, text in bytes, renamed fields and the fields of keys.\n"+
-			"Read \"Editions\" in docs/configuration.md before you change a connector that has written rows; edition: 1 keeps its behavior.\n\n",
+			"Read \"Editions\" in docs/configuration.md before you change a connector that has written rows; edition: 1 keeps its "+
+			"behavior.\n\n",
 			configs.NewestEdition, plural(len(names), "connector"), strings.Join(names, ", "))
 	}
 }

@@ -18,7 +18,8 @@ func TestConfigInfer(t *testing.T) {
 	}
 	defer kafka.Close()
 	address := kafka.ListenAddrs()[0]
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic("shop.orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic("shop.orders"),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +33,8 @@ func TestConfigInfer(t *testing.T) {
 	}
 	head := fmt.Sprintf("cluster: {name: c, nodes: [{id: n1, peer: 'h:1', http: 'h:2', data: d}]}\nkafka: {brokers: ['%s']}\n", address)
 	got := nyala(nil, "config", "infer", "--topic", "shop.orders", "--config", writeConfig(t, head))
-	if !strings.Contains(got.stdout, "accepts 1000 of the last 1000") || !strings.Contains(got.stdout, "seldom") || strings.Contains(got.stdout, "ancient") {
+	if !strings.Contains(got.stdout, "accepts 1000 of the last 1000") || !strings.Contains(got.stdout, "seldom") ||
+		strings.Contains(got.stdout, "ancient") {
 		t.Fatalf("got %+v", got)
 	}
 	nyala(nil, "config", "check", writeConfig(t, head+got.stdout)).want(t, 0, "", "1 table, 1 connector")

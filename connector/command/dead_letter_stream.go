@@ -49,13 +49,15 @@ const letterRows = 256 // rows per batch
 // states, and a limit of 0 means no limit.
 func openLetters(ctx context.Context, client *api.Client, state string, limit int64) (*letterStream, int64, error) {
 	s := &letterStream{state: state, limit: limit}
-	table, letters, err := s.open(ctx, client, schema.DeadLettersTable, append(letterRecord[:len(letterRecord):len(letterRecord)], "topic_id"))
+	table, letters, err := s.open(ctx, client, schema.DeadLettersTable, append(letterRecord[:len(letterRecord):len(letterRecord)],
+		"topic_id"))
 	if err != nil {
 		return nil, 0, err
 	}
 	s.letters = query.NewCursor(table.schema, letters.columns, letters)
 	s.columns = append(letters.columns[:len(letterRecord):len(letterRecord)], stateColumns...)
-	table, claims, err := s.open(ctx, client, schema.ReplaysTable, []string{"replayed", "note", "topic_id", "partition", "offset", "connector"})
+	table, claims, err := s.open(ctx, client, schema.ReplaysTable, []string{"replayed", "note", "topic_id", "partition", "offset",
+		"connector"})
 	if err != nil {
 		return nil, 0, errors.Join(err, s.Close())
 	}

@@ -68,7 +68,8 @@ To filter by other conditions, use nyala scan nyala.dead_letters.`,
 		}
 		return p.listLetters(c.Context(), t, state, o)
 	}
-	return onlyCommands(&cobra.Command{Use: "dead-letters", Short: "List and replay records that could not be stored as rows"}, list, p.replayCommand())
+	return onlyCommands(&cobra.Command{Use: "dead-letters", Short: "List and replay records that could not be stored as rows"}, list,
+		p.replayCommand())
 }
 
 // listLetters prints dead letters. The table format shows keys and values as text where possible.
@@ -164,8 +165,10 @@ func (p *program) printSystem(in query.Stream, l systemList) error {
 func letterBlock(b *batch.Batch, row int) string {
 	cell := func(column int) any { return systemCell(&b.Columns[column], row) }
 	reason := cutText(b.Columns[letterReason].Value(row).Bytes, reasonText)
-	return fmt.Sprintf("%v  %v\n  from    %v: topic %v, partition %v, offset %v\n  %-7v %s\n  key     %v\n  value   %v\n\n", cell(letterTime), cell(letterState),
-		cell(letterConnector), cell(letterTopic), cell(letterPartition), cell(letterOffset), cell(letterStage), reason, cell(letterKey), cell(letterValue))
+	return fmt.Sprintf("%v  %v\n  from    %v: topic %v, partition %v, offset %v\n  %-7v %s\n  key     %v\n  value   %v\n\n",
+		cell(letterTime), cell(letterState),
+		cell(letterConnector), cell(letterTopic), cell(letterPartition), cell(letterOffset), cell(letterStage), reason, cell(letterKey),
+		cell(letterValue))
 }
 
 // systemCell formats a value of a system table for display.

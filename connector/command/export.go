@@ -55,8 +55,10 @@ Amazon S3, also set AWS_ENDPOINT_URL.`,
 	t := p.target(c)
 	c.Flags().StringVar(&o.to, "to", "", "write to this local `directory`, or to s3://BUCKET/PREFIX")
 	c.Flags().StringVar(&o.since, "since", "", "write only the changes since the export that has this `manifest`")
-	c.Flags().StringVar(&o.manifest, "manifest", "", "write the manifest to this `file`, outside of DIR/TABLE (default: DIR/TABLE/_manifest.json)")
-	c.Flags().StringVar(&at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
+	c.Flags().StringVar(&o.manifest, "manifest", "",
+		"write the manifest to this `file`, outside of DIR/TABLE (default: DIR/TABLE/_manifest.json)")
+	c.Flags().StringVar(&at, "at", "",
+		"read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	c.Flags().StringVar(&uuid, "uuid", "binary", "write UUIDs as `binary` (Parquet's UUID type) or as text (required by Spark)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(c.Flags().Changed("since")); err != nil {
@@ -215,7 +217,8 @@ func (p *program) printExport(m *api.ExportManifest, where string, took time.Dur
 	fmt.Fprintf(p.stdout, "  to     %s\n", where)
 	fmt.Fprintf(p.stdout, "  rows   %s\n", count(m.Rows))
 	if m.Since != nil {
-		fmt.Fprintf(p.stdout, "  since  %s; %s deleted, in %s.deleted\n", instant(m.Since.Timestamp), plural(int(m.Since.DeletedRows), "key"), where)
+		fmt.Fprintf(p.stdout, "  since  %s; %s deleted, in %s.deleted\n",
+			instant(m.Since.Timestamp), plural(int(m.Since.DeletedRows), "key"), where)
 	}
 	fmt.Fprintf(p.stdout, "  files  %s, %s, in %s\n", count(int64(len(m.Files))), size(bytes), took.Round(time.Millisecond))
 	if len(m.Sources) == 0 {

@@ -45,8 +45,8 @@ instead, and nyala status reports it. To filter by conditions, use nyala scan ny
 			return err
 		}
 		return p.listSystem(c.Context(), t, systemList{
-			table: schema.GapsTable, columns: gapColumns, limit: o.Limit, none: "no gaps: nothing was lost before it was read", cells: gapCells,
-			heads: []string{"TIME", "CONNECTOR", "TOPIC", ">PARTITION", ">FIRST", ">NEXT", ">LOST", "REASON"},
+			table: schema.GapsTable, columns: gapColumns, limit: o.Limit, none: "no gaps: nothing was lost before it was read",
+			cells: gapCells, heads: []string{"TIME", "CONNECTOR", "TOPIC", ">PARTITION", ">FIRST", ">NEXT", ">LOST", "REASON"},
 		})
 	}
 	return c

@@ -84,10 +84,13 @@ func filesToLoad(names []string) (files []string, err error) {
 		var m api.ExportManifest
 		text, err := os.ReadFile(filepath.Join(name, "_manifest.json"))
 		if err != nil || json.Unmarshal(text, &m) != nil {
-			return nil, fmt.Errorf("%s is a directory without an export manifest: pass the table directory of an export, or files such as %s", name, parquetPattern(name))
+			return nil, fmt.Errorf(
+				"%s is a directory without an export manifest: pass the table directory of an export, or files such as %s",
+				name, parquetPattern(name))
 		}
 		if m.Format != api.ExportFormat {
-			return nil, fmt.Errorf("%s is not a full export: for an incremental export, load the files of deleted keys with --op delete, and then the other files", name)
+			return nil, fmt.Errorf("%s is not a full export: for an incremental export, load the files of deleted keys with --op delete, "+
+				"and then the other files", name)
 		}
 		for _, f := range m.Files {
 			if !filepath.IsLocal(f.Path) {

@@ -33,7 +33,8 @@ type newestRead struct {
 func openNewest(ctx context.Context, table *remoteTable, r query.Request, n int64) (*rowList, error) {
 	i := table.schema.Position(table.detail.RangeColumn)
 	if i < 0 {
-		return nil, usageError("--newest needs a range column, and table %s has none: use --follow to see rows as they are written", table.name)
+		return nil, usageError("--newest needs a range column, and table %s has none: use --follow to see rows as they are written",
+			table.name)
 	}
 	s := &newestRead{table: table, r: r, by: table.schema.Columns[i], n: n}
 	plan, err := table.bind(r)

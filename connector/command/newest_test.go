@@ -34,9 +34,10 @@ type written struct {
 }
 
 func newWritten(t *testing.T) (*written, *remoteTable) {
-	w := &written{t: t, now: at, asked: func() {}, schema: &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 1}, Columns: []schema.Column{
-		{ID: 1, Name: "time", Type: schema.Type{Kind: schema.Timestamp}}, {ID: 2, Name: "id", Type: schema.Type{Kind: schema.Int64}},
-	}}}
+	w := &written{t: t, now: at, asked: func() {}, schema: &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 1},
+		Columns: []schema.Column{
+			{ID: 1, Name: "time", Type: schema.Type{Kind: schema.Timestamp}}, {ID: 2, Name: "id", Type: schema.Type{Kind: schema.Int64}},
+		}}}
 	server := httptest.NewServer(w)
 	t.Cleanup(server.Close)
 	table, err := openTable(t.Context(), &api.Client{Server: strings.TrimPrefix(server.URL, "http://"), HTTP: http.DefaultClient}, "t")

@@ -46,7 +46,8 @@ func writeNodes(w io.Writer, nodes []api.Node) error {
 		if n.State == api.StateDown {
 			leaders, used, free = "-", "-", "-"
 		}
-		g.add(n.ID, nodeState(&n), since, dash(n.Rack), count(int64(n.Placed)), leaders, used, free, dash(n.Catalog), dash(pendingMoves(&n)))
+		g.add(n.ID, nodeState(&n), since, dash(n.Rack), count(int64(n.Placed)), leaders, used, free, dash(n.Catalog),
+			dash(pendingMoves(&n)))
 	}
 	return g.write(w)
 }
@@ -105,7 +106,9 @@ if the other nodes could not continue without it.`,
 			}
 			text = fmt.Sprintf("Node %s is fully drained", n.ID)
 			if n.Placed > 0 {
-				text = fmt.Sprintf("Node %s no longer leads anything. It keeps %s that no other node can take, but the cluster can run without it", n.ID, plural(n.Placed, "replica"))
+				text = fmt.Sprintf(
+					"Node %s no longer leads anything. It keeps %s that no other node can take, but the cluster can run without it",
+					n.ID, plural(n.Placed, "replica"))
 			}
 		}
 		_, err = fmt.Fprintf(p.stdout, "%s. nyala node undrain %s returns it to service.\n", text, n.ID)

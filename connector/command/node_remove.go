@@ -97,6 +97,7 @@ func (p *program) removeNode(ctx context.Context, client *api.Client, name, rout
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(p.stdout, "Node %s has left the cluster. Now remove it from the configuration file on every node, and delete its data directory.\n", name)
+	_, err = fmt.Fprintf(p.stdout,
+		"Node %s has left the cluster. Now remove it from the configuration file on every node, and delete its data directory.\n", name)
 	return err
 }

@@ -13,8 +13,10 @@ import (
 func nodesOfCluster() []api.Node {
 	since := time.Date(2026, 11, 20, 10, 0, 0, 123, time.UTC)
 	return []api.Node{
-		{ID: "n1", State: api.StateUp, Rack: "a", Since: since, Placed: 1_200, Joining: 1, Leaders: 9, Bytes: 41 << 30, DiskFree: 100 << 30, Catalog: api.CatalogLeads},
-		{ID: "n2", State: api.StateUp, Draining: true, Since: since, Placed: 17, Leaving: 2, ToMove: 5, Leaders: 4, Bytes: 5_000, DiskFree: 1 << 30, Catalog: api.CatalogVotes, Successor: "n4"},
+		{ID: "n1", State: api.StateUp, Rack: "a", Since: since, Placed: 1_200, Joining: 1, Leaders: 9, Bytes: 41 << 30, DiskFree: 100 << 30,
+			Catalog: api.CatalogLeads},
+		{ID: "n2", State: api.StateUp, Draining: true, Since: since, Placed: 17, Leaving: 2, ToMove: 5, Leaders: 4, Bytes: 5_000,
+			DiskFree: 1 << 30, Catalog: api.CatalogVotes, Successor: "n4"},
 		{ID: "n3", State: api.StateDown, Draining: true, Placed: 18},
 		{ID: "n4", State: api.StateStarting, Reason: "joining"},
 	}
@@ -86,7 +88,8 @@ func TestNodeRemove(t *testing.T) {
 		if len(d.asked) > 0 {
 			t.Errorf("%v without --yes: requested %q", c.command, d.asked)
 		}
-		d.run(append(c.command, "--yes")...).want(t, exitDone, "Node n2 has left the cluster. Now remove it from the configuration file", "one of its files is slow")
+		d.run(append(c.command, "--yes")...).want(t, exitDone, "Node n2 has left the cluster. Now remove it from the configuration file",
+			"one of its files is slow")
 		if got := strings.Join(d.asked, ", "); got != c.asked {
 			t.Errorf("%v: requested %q, want %q", c.command, got, c.asked)
 		}
@@ -96,7 +99,8 @@ func TestNodeRemove(t *testing.T) {
 	if len(d.asked) != 1 {
 		t.Errorf("a node that is needed: requested %q", d.asked)
 	}
-	for answer, want := range map[string]string{"n2\n": "", " n2 \n": "", "n3\n": `got "n3"`, "yes\n": "was not removed", "": "was not removed"} {
+	for answer, want := range map[string]string{"n2\n": "", " n2 \n": "", "n3\n": `got "n3"`, "yes\n": "was not removed",
+		"": "was not removed"} {
 		var asked strings.Builder
 		err := (&program{stdin: strings.NewReader(answer), stderr: &asked}).promptName("n2", "It will be removed.")
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

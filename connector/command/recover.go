@@ -74,7 +74,8 @@ Never start a lost node again with its old data directory. With an empty one, it
 		if _, err := call(c.Context(), client, http.MethodPost, "/api/v1/recovery", q, new(api.Recovery)); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(p.stderr, "The cluster is recovering without %s. nyala status shows the progress.\n", strings.Join(r.Lost, ", "))
+		_, err = fmt.Fprintf(p.stderr, "The cluster is recovering without %s. nyala status shows the progress.\n",
+			strings.Join(r.Lost, ", "))
 		return err
 	}
 	return c
@@ -88,7 +89,8 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 		return err
 	}
 	if !needsRecovery(r) {
-		_, err := fmt.Fprintf(w, "Without %s, each tablet still has a quorum: nothing is lost, and no recovery is needed.\n", strings.Join(r.Lost, ", "))
+		_, err := fmt.Fprintf(w, "Without %s, each tablet still has a quorum: nothing is lost, and no recovery is needed.\n",
+			strings.Join(r.Lost, ", "))
 		return err
 	}
 	fmt.Fprintf(w, "Without %s, %s no quorum:\n\n", strings.Join(r.Lost, ", "), has(len(r.Tablets), "tablet"))
@@ -99,7 +101,8 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 		_, err := fmt.Fprint(w, "\nNo records are missing from them.\n")
 		return err
 	}
-	fmt.Fprint(w, "\nSome of these records may be missing, from FIRST up to but not including NEXT. They will be read again. GONE counts those\nthat Kafka has deleted:\n\n")
+	fmt.Fprint(w, "\nSome of these records may be missing, from FIRST up to but not including NEXT. They will be read again. GONE counts "+
+		"those\nthat Kafka has deleted:\n\n")
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">FIRST", ">NEXT", ">GONE")
 	gone, unknown := int64(0), ""
 	for _, m := range r.Records {
@@ -119,7 +122,8 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 	if gone == 0 {
 		return nil
 	}
-	_, err := fmt.Fprint(w, "\nPartitions with GONE records will stop, unless the connector has on_offset_out_of_range: skip. In that case, nyala gaps lists them.\n")
+	_, err := fmt.Fprint(w, "\nPartitions with GONE records will stop, unless the connector has on_offset_out_of_range: skip. In that "+
+		"case, nyala gaps lists them.\n")
 	return err
 }
 
@@ -155,7 +159,8 @@ func writeLostTablets(w io.Writer, tablets []api.LostTablet) error {
 // confirmLost prompts the user to retype the names of the lost nodes.
 func (p *program) confirmLost(r *api.Recovery) error {
 	want := strings.Join(r.Lost, " ")
-	fmt.Fprintf(p.stderr, "\nThis cannot be undone. %s must never be started again with the old data directory.\nType %q to continue: ", strings.Join(r.Lost, ", "), want)
+	fmt.Fprintf(p.stderr, "\nThis cannot be undone. %s must never be started again with the old data directory.\nType %q to continue: ",
+		strings.Join(r.Lost, ", "), want)
 	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
 	if answer = strings.TrimSpace(answer); answer != want {
 		return fmt.Errorf("nothing was changed: got %q, want %q", answer, want)

@@ -13,7 +13,8 @@ func TestRecover(t *testing.T) {
 	r := api.Recovery{
 		Lost: []string{"n2", "n3"},
 		Tablets: []api.LostTablet{
-			{ID: "7", Table: "events", Node: "n1", Whole: true}, {ID: "8", Table: "events", Node: "n1"}, {ID: "9", Table: "events"}, {ID: "4", Table: "nyala.gaps", Node: "n1"},
+			{ID: "7", Table: "events", Node: "n1", Whole: true}, {ID: "8", Table: "events", Node: "n1"}, {ID: "9", Table: "events"},
+			{ID: "4", Table: "nyala.gaps", Node: "n1"},
 		},
 		Records: []api.MissingRecord{
 			{Connector: "app", Topic: "app", First: 1_000, Next: 4_000, Kept: 3_500},
@@ -37,7 +38,8 @@ func TestRecover(t *testing.T) {
 	c.run("unsafe", "recover", "n2", "n3", "--yes").want(t, exitDone, "GONE", "The cluster is recovering without n2, n3.")
 	c.run("unsafe", "recover", "--json").want(t, exitDone, `"kept": 3500`, "")
 
-	for answer, want := range map[string]string{"n2 n3\n": "", "n2\n": `got "n2"`, "yes\n": "nothing was changed", "": "nothing was changed"} {
+	for answer, want := range map[string]string{"n2 n3\n": "", "n2\n": `got "n2"`, "yes\n": "nothing was changed",
+		"": "nothing was changed"} {
 		var asked strings.Builder
 		err := (&program{stdin: strings.NewReader(answer), stderr: &asked}).confirmLost(&r)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

@@ -151,7 +151,8 @@ func (p *program) printReplay(r api.Replay) error {
 		if err := p.printSample(r); err != nil {
 			return err
 		}
-		fmt.Fprintf(p.stdout, "Of %s not yet replayed, %s would become rows and %s would not.\n", letterCount(r.Letters), count(r.Replayed), count(refused))
+		fmt.Fprintf(p.stdout, "Of %s not yet replayed, %s would become rows and %s would not.\n", letterCount(r.Letters), count(r.Replayed),
+			count(refused))
 	} else {
 		fmt.Fprintf(p.stdout, "Replayed %s.\n", letterCount(r.Replayed))
 	}

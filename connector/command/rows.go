@@ -39,7 +39,8 @@ func openTable(ctx context.Context, client *api.Client, name string) (*remoteTab
 		if err != nil {
 			return nil, fmt.Errorf("table %s: column %s: %w: the cluster may be newer than this binary", name, c.Name, err)
 		}
-		t.schema.Columns = append(t.schema.Columns, schema.Column{ID: schema.ColumnID(c.ID), Name: c.Name, Type: kind, Nullable: c.Nullable})
+		t.schema.Columns = append(t.schema.Columns, schema.Column{ID: schema.ColumnID(c.ID), Name: c.Name, Type: kind,
+			Nullable: c.Nullable})
 	}
 	for _, k := range d.Schema.PrimaryKey {
 		i := t.schema.Position(k)
@@ -93,7 +94,8 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 	res.Body = newReadAhead(res.Body)
 	in := query.NewStreamReader(bufio.NewReaderSize(res.Body, 256<<10))
 	if r.Since > 0 && res.Header.Get(api.SinceHeader) == "" {
-		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or select another node with --server", client.Server), res.Body.Close())
+		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or select another node with --server",
+			client.Server), res.Body.Close())
 	}
 	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at}, nil
 }
@@ -131,7 +133,8 @@ func (a *rowsResponse) Next() (*batch.Batch, error) {
 		return got.ID == want.ID && got.Type == want.Type
 	})
 	if !same {
-		return nil, fmt.Errorf("the %d columns received differ from the %d requested: the table may have changed during the read", len(b.Columns), len(a.columns))
+		return nil, fmt.Errorf("the %d columns received differ from the %d requested: the table may have changed during the read",
+			len(b.Columns), len(a.columns))
 	}
 	return b, nil
 }

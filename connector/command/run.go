@@ -96,7 +96,8 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		case <-poll.C:
 			if isReady(ctx, web) {
 				poll.Stop()
-				logger.Info("node ready", "node", self.ID, "http", self.HTTP, "peer", self.Peer, "data", self.Data, "took", time.Since(began).Round(time.Millisecond))
+				logger.Info("node ready", "node", self.ID, "http", self.HTTP, "peer", self.Peer, "data", self.Data,
+					"took", time.Since(began).Round(time.Millisecond))
 			}
 		case <-node.Done():
 			if errors.Is(node.Err(), connector.ErrRemoved) { // requested by a user, so not a failure

@@ -85,7 +85,8 @@ tables:
 	nyala(nil, "offsets", "--server", addresses[1]).want(t, exitDone, "", "no source has a checkpoint yet")
 	nyala(nil, "check", data).want(t, exitFailed, "", "in use by a running node")
 	nyala(nil, "run", "--config", config, "--node", "n1").want(t, exitFailed, "", "in use by another process")
-	if got := debug.SetMemoryLimit(-1); got != connector.MemoryLimit(256<<20) && got != connector.MemoryLimit(1<<30) { // set by the second run
+	// set by the second run
+	if got := debug.SetMemoryLimit(-1); got != connector.MemoryLimit(256<<20) && got != connector.MemoryLimit(1<<30) {
 		t.Errorf("memory limit %d", got)
 	}
 

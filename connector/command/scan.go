@@ -132,7 +132,8 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 		return err
 	}
 	if o.format == formatParquet && isTerminal(p.stdout) {
-		return usageError("--format parquet prints binary data: redirect it to a file, as in: nyala scan %s --format parquet > %s.parquet", name, name)
+		return usageError("--format parquet prints binary data: redirect it to a file, as in: nyala scan %s --format parquet > %s.parquet",
+			name, name)
 	}
 	client, err := t.client(ctx)
 	if err != nil {

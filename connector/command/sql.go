@@ -43,7 +43,8 @@ nyala.system.gaps. On its first run, DuckDB downloads its iceberg, avro and http
   nyala sql --format csv < report.sql`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usageError(`%s takes one QUERY, got %d words: put it in quotes, as "select * from events"`, c.CommandPath(), len(args))
+				return usageError(`%s takes one QUERY, got %d words: put it in quotes, as "select * from events"`,
+					c.CommandPath(), len(args))
 			}
 			return nil
 		},
@@ -56,7 +57,8 @@ nyala.system.gaps. On its first run, DuckDB downloads its iceberg, avro and http
 		}
 		duckdb, err := exec.LookPath("duckdb")
 		if err != nil {
-			return errors.New("duckdb is not on the PATH: install it with `pip install duckdb-cli` or `brew install duckdb`, or from https://duckdb.org/install")
+			return errors.New("duckdb is not on the PATH: install it with `pip install duckdb-cli` or `brew install duckdb`, or from " +
+				"https://duckdb.org/install")
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -135,7 +137,8 @@ func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 // namespace otherwise.
 func attachStatement(server string) string {
 	endpoint := url.URL{Scheme: "http", Host: server, Path: live.CatalogPath}
-	return fmt.Sprintf("ATTACH '' AS nyala (TYPE iceberg, ENDPOINT '%s', AUTHORIZATION_TYPE 'none', DEFAULT_SCHEMA 'main'); USE nyala.main;",
+	return fmt.Sprintf(
+		"ATTACH '' AS nyala (TYPE iceberg, ENDPOINT '%s', AUTHORIZATION_TYPE 'none', DEFAULT_SCHEMA 'main'); USE nyala.main;",
 		strings.ReplaceAll(endpoint.String(), "'", "''"))
 }
 

@@ -163,7 +163,8 @@ func (p *page) connectors(connectors []api.Connector) {
 			reasons = append(reasons, c.Name+": "+c.Reason)
 		}
 		if c.Late > 0 {
-			reasons = append(reasons, fmt.Sprintf("%s: %s records were skipped because they are older than the retention of %s", c.Name, count(c.Late), c.Table))
+			reasons = append(reasons, fmt.Sprintf("%s: %s records were skipped because they are older than the retention of %s",
+				c.Name, count(c.Late), c.Table))
 		}
 	}
 	p.section("Connectors", g)
@@ -183,7 +184,8 @@ func (p *page) stuck(connectors []api.Connector) {
 			if k.Reason == "" || k.State == api.ConnectorUnassigned || paused { // already shown on the connector's line
 				continue
 			}
-			list = append(list, fmt.Sprintf("%s/%d on %s, at offset %d: %s: %s", k.Topic, k.Partition, dash(k.Node), k.Position, p.paint(false, k.State), k.Reason))
+			list = append(list, fmt.Sprintf("%s/%d on %s, at offset %d: %s: %s", k.Topic, k.Partition, dash(k.Node), k.Position,
+				p.paint(false, k.State), k.Reason))
 		}
 	}
 	if len(list) > 0 {

@@ -24,17 +24,23 @@ func healthyStatus() api.Status {
 	return api.Status{
 		Cluster: "tracking", Healthy: true, Durability: "fsync", Version: "v1.2.3",
 		Nodes: []api.Node{
-			{ID: "n1", State: api.StateUp, HTTP: "10.0.0.1:7481", Rack: "a", MemoryUsed: 120 << 20, MemoryLimit: 4 << 30, Leaders: 2, Replicas: 3},
-			{ID: "n2", State: api.StateUp, HTTP: "10.0.0.2:7481", Rack: "b", MemoryUsed: 3 << 30, MemoryLimit: 4 << 30, Leaders: 1, Replicas: 3},
+			{ID: "n1", State: api.StateUp, HTTP: "10.0.0.1:7481", Rack: "a", MemoryUsed: 120 << 20, MemoryLimit: 4 << 30, Leaders: 2,
+				Replicas: 3},
+			{ID: "n2", State: api.StateUp, HTTP: "10.0.0.2:7481", Rack: "b", MemoryUsed: 3 << 30, MemoryLimit: 4 << 30, Leaders: 1,
+				Replicas: 3},
 			{ID: "n3", State: api.StateUp, HTTP: "10.0.0.3:7481", Rack: "c", MemoryUsed: 999, MemoryLimit: 4 << 30, Replicas: 3},
 		},
-		Tables: []api.Table{{Name: "events", Rows: 1_234_567_890, Bytes: 41 << 30, Tablets: 2}, {Name: "nyala.dead_letters", Rows: 3, Bytes: 1200, Tablets: 1}},
+		Tables: []api.Table{{Name: "events", Rows: 1_234_567_890, Bytes: 41 << 30, Tablets: 2},
+			{Name: "nyala.dead_letters", Rows: 3, Bytes: 1200, Tablets: 1}},
 		Tablets: []api.Tablet{
-			{ID: "4", Table: "events", Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)", Leader: "n1", Replicas: replicas(api.ReplicaRunning, api.ReplicaRunning, api.ReplicaRunning)},
-			{ID: "5", Table: "events", Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)", Bucket: 1, Leader: "n1", Replicas: replicas(api.ReplicaRunning, api.ReplicaRunning, api.ReplicaRunning)},
+			{ID: "4", Table: "events", Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)", Leader: "n1",
+				Replicas: replicas(api.ReplicaRunning, api.ReplicaRunning, api.ReplicaRunning)},
+			{ID: "5", Table: "events", Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)", Bucket: 1, Leader: "n1",
+				Replicas: replicas(api.ReplicaRunning, api.ReplicaRunning, api.ReplicaRunning)},
 		},
 		Connectors: []api.Connector{{Name: "app-events", Table: "events", State: api.ConnectorRunning, LagRecords: 1532, LagSeconds: 0.31,
-			Partitions: []api.Partition{{Topic: "app-events", State: "running", Node: "n1"}, {Topic: "app-events", Partition: 1, State: "running", Node: "n2"}}}},
+			Partitions: []api.Partition{{Topic: "app-events", State: "running", Node: "n1"},
+				{Topic: "app-events", Partition: 1, State: "running", Node: "n2"}}}},
 	}
 }
 
@@ -48,7 +54,8 @@ func unhealthyStatus() api.Status {
 	s.Tablets[1].Leader = ""
 	c := &s.Connectors[0]
 	c.State, c.Reason = api.ConnectorFailed, "offset 17 is gone"
-	c.Partitions[1].State, c.Partitions[1].Position, c.Partitions[1].Reason = "failed", 17, "offset 17 is gone: on_offset_out_of_range is fail"
+	c.Partitions[1].State, c.Partitions[1].Position, c.Partitions[1].Reason = "failed", 17,
+		"offset 17 is gone: on_offset_out_of_range is fail"
 	return s
 }
 
@@ -64,7 +71,9 @@ func pageOf(t *testing.T, s api.Status, colour bool) string {
 func TestStatusPage(t *testing.T) {
 	golden(t, "status_healthy", pageOf(t, healthyStatus(), false))
 	golden(t, "status_ill", pageOf(t, unhealthyStatus(), false))
-	golden(t, "status_empty", pageOf(t, api.Status{Cluster: "tracking", Durability: "fsync", Version: "v1.2.3", Reasons: []string{"the cluster has not been created yet"}, Warnings: []string{"connector app: its settings are about to change"}}, false))
+	golden(t, "status_empty", pageOf(t, api.Status{Cluster: "tracking", Durability: "fsync", Version: "v1.2.3",
+		Reasons: []string{"the cluster has not been created yet"}, Warnings: []string{"connector app: its settings are about to change"}},
+		false))
 
 	// Color must not change the text, so that columns stay aligned.
 	coloured := pageOf(t, unhealthyStatus(), true)
@@ -80,10 +89,12 @@ func TestStatusPage(t *testing.T) {
 // On an 80-column terminal, no line overflows and no text is lost.
 func TestStatusPageFitsATerminal(t *testing.T) {
 	s := unhealthyStatus()
-	long := "connector app-events: partitions 0, 1, 2 of app-events are read by another consumer of its group nyala-app-events, client console-consumer at 10.0.0.9: stop that one"
+	long := "connector app-events: partitions 0, 1, 2 of app-events are read by another consumer of its group nyala-app-events, client " +
+		"console-consumer at 10.0.0.9: stop that one"
 	s.Reasons, s.Warnings = append(s.Reasons, long), []string{long}
 	s.Connectors[0].Partitions[1].Reason = long
-	s.Connectors = append(s.Connectors, api.Connector{Name: "b", Table: "events", State: api.ConnectorRunning, Reason: long, LagRecords: 1, LagSeconds: 3, LagUnknown: true})
+	s.Connectors = append(s.Connectors, api.Connector{Name: "b", Table: "events", State: api.ConnectorRunning, Reason: long, LagRecords: 1,
+		LagSeconds: 3, LagUnknown: true})
 	var out strings.Builder
 	if err := writeStatus(&out, &s, false, 80); err != nil {
 		t.Fatal(err)
@@ -135,7 +146,8 @@ func TestStatusCommand(t *testing.T) {
 }
 
 var cannedOffsets = []api.Offset{
-	{Connector: "app-events", Topic: "app-events", TopicID: "t", Checkpoint: 100, Watermark: 120, Position: 130, End: 150, Node: "n1", State: "running"},
+	{Connector: "app-events", Topic: "app-events", TopicID: "t", Checkpoint: 100, Watermark: 120, Position: 130, End: 150, Node: "n1",
+		State: "running"},
 	{Connector: "app-events", TopicID: "0b4b1228-c7d1-8e58-e3fa-f2e8d46266c5", Partition: 11, Checkpoint: 7, Watermark: 7},
 }
 
@@ -145,7 +157,8 @@ func TestOffsets(t *testing.T) {
 	r.want(t, exitDone, "CONNECTOR", "")
 	golden(t, "offsets", r.stdout)
 	var list []api.Offset
-	if err := json.Unmarshal([]byte(c.run("offsets", "--json").stdout), &list); err != nil || len(list) != 2 || list[0] != cannedOffsets[0] {
+	if err := json.Unmarshal([]byte(c.run("offsets", "--json").stdout), &list); err != nil || len(list) != 2 ||
+		list[0] != cannedOffsets[0] {
 		t.Errorf("got %+v, %v", list, err)
 	}
 }
@@ -159,7 +172,8 @@ func TestDeadLetters(t *testing.T) {
 	r.want(t, exitDone, "offset 2", "there are more than 3")
 	golden(t, "dead_letters", r.stdout)
 	c.run("dead-letters", "list", "--limit", "4").want(t, exitDone, "bad 3", "")
-	c.run("dead-letters", "list", "--format", "ndjson").want(t, exitDone, `"connector":"app-events","topic":"app","partition":0,"offset":2,"stage":"decode","reason":"bad 2"`, "")
+	c.run("dead-letters", "list", "--format", "ndjson").want(t, exitDone,
+		`"connector":"app-events","topic":"app","partition":0,"offset":2,"stage":"decode","reason":"bad 2"`, "")
 	for state, offsets := range map[string]string{"new": "1\n3\n", "replaying": "2\n", "replayed": "0\n", "dropped": ""} {
 		got := ""
 		for line := range strings.Lines(c.run("dead-letters", "list", "--format", "csv", "--state", state).stdout) {
@@ -182,9 +196,11 @@ func TestReplay(t *testing.T) {
 	c := newCluster(t)
 	c.replays = []api.Replay{{Run: "r", Letters: 5}, {
 		Run: "r", Done: true, Letters: 1300, Replayed: 1200, Finished: 7, Elsewhere: 1,
-		Refused: []api.ReplayRefusal{{Connector: "app-events", Stage: "decode", Code: "bad_type", Letters: 99, Reason: "bad_type: column a"}},
+		Refused: []api.ReplayRefusal{{Connector: "app-events", Stage: "decode", Code: "bad_type", Letters: 99,
+			Reason: "bad_type: column a"}},
 	}}
-	r := c.run("dead-letters", "replay", "--connector", "app-events", "--topic", "t", "--partition", "3", "--from", "4", "--to", "9", "--limit", "10")
+	r := c.run("dead-letters", "replay", "--connector", "app-events", "--topic", "t", "--partition", "3", "--from", "4", "--to", "9",
+		"--limit", "10")
 	r.want(t, exitDone, "Replayed 1,200 dead letters.", "")
 	golden(t, "replay", r.stdout)
 	if want := "connector=app-events&from=4&limit=10&partition=3&to=9&topic=t"; len(c.requests) != 1 || c.requests[0] != want {
@@ -197,7 +213,8 @@ func TestReplay(t *testing.T) {
 	c.replays = []api.Replay{{Dry: true, Done: true, Letters: 3, Replayed: 1, Sample: []api.ReplayLetter{
 		{Connector: "app-events", Topic: "t", Offset: 7, Table: "events", Operation: "upsert"},
 		{Connector: "app-events", Topic: "t", Offset: 8, Stage: "decode", Reason: "bad_type: column a"},
-	}, Refused: []api.ReplayRefusal{{Connector: "app-events", Stage: "decode", Code: "bad_type", Letters: 2, Reason: "bad_type: column a"}}}}
+	}, Refused: []api.ReplayRefusal{{Connector: "app-events", Stage: "decode", Code: "bad_type", Letters: 2,
+		Reason: "bad_type: column a"}}}}
 	c.requests = nil
 	r = c.run("dead-letters", "replay", "--dry-run", "--topic", "t", "--partition", "0", "--offset", "8")
 	golden(t, "replay_dry", r.stdout)
@@ -244,8 +261,9 @@ func TestGaps(t *testing.T) {
 	b := batch.NewBuilder(s.Columns, 2)
 	for i, next := range []int64{7, 1_234_567} {
 		for k, v := range map[string]schema.Value{
-			"topic_id": {Bytes: make([]byte, 16)}, "partition": {Int: int64(i)}, "first": {Int: 4}, "connector": {Bytes: []byte("app-events")},
-			"next": {Int: next}, "topic": {Bytes: []byte("app")}, "reason": {Bytes: []byte("out_of_range")}, "time": {Int: at},
+			"topic_id": {Bytes: make([]byte, 16)}, "partition": {Int: int64(i)}, "first": {Int: 4},
+			"connector": {Bytes: []byte("app-events")},
+			"next":      {Int: next}, "topic": {Bytes: []byte("app")}, "reason": {Bytes: []byte("out_of_range")}, "time": {Int: at},
 		} {
 			b.Columns[s.Position(k)].AppendValue(v)
 		}
@@ -271,8 +289,9 @@ func letters(n int) *batch.Batch {
 		value := values[i%len(values)]
 		for k, v := range map[string]schema.Value{
 			"topic_id": {Bytes: make([]byte, 16)}, "partition": {}, "offset": {Int: int64(i)}, "connector": {Bytes: []byte("app-events")},
-			"topic": {Bytes: []byte("app")}, "timestamp": schema.Null, "key": schema.Null, "value": {Bytes: []byte(value)}, "headers": schema.Null,
-			"stage": {Bytes: []byte("decode")}, "reason": {Bytes: fmt.Appendf(nil, "bad %d", i)}, "time": {Int: at},
+			"topic": {Bytes: []byte("app")}, "timestamp": schema.Null, "key": schema.Null, "value": {Bytes: []byte(value)},
+			"headers": schema.Null,
+			"stage":   {Bytes: []byte("decode")}, "reason": {Bytes: fmt.Appendf(nil, "bad %d", i)}, "time": {Int: at},
 		} {
 			b.Columns[s.Position(k)].AppendValue(v)
 		}
@@ -303,7 +322,8 @@ func TestNumbers(t *testing.T) {
 			t.Errorf("%d: got %s, want %s", n, got, want)
 		}
 	}
-	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1.0 KiB", 1 << 20: "1.0 MiB", 999 << 20: "999 MiB", 41 << 30: "41.0 GiB", 1 << 62: "4096 PiB"} {
+	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1.0 KiB", 1 << 20: "1.0 MiB", 999 << 20: "999 MiB",
+		41 << 30: "41.0 GiB", 1 << 62: "4096 PiB"} {
 		if got := size(n); got != want {
 			t.Errorf("%d: got %s, want %s", n, got, want)
 		}

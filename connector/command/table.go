@@ -74,12 +74,14 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	}
 	if i := slices.IndexFunc(s.Tables, func(t api.Table) bool { return t.Name == d.Name }); i >= 0 {
 		t := s.Tables[i]
-		line("Table", "%s: %s, %s, %s of %s", d.Name, plural(t.Rows, "row"), size(t.Bytes), plural(t.Tablets, "tablet"), plural(d.Replicas, "replica"))
+		line("Table", "%s: %s, %s, %s of %s", d.Name, plural(t.Rows, "row"), size(t.Bytes), plural(t.Tablets, "tablet"),
+			plural(d.Replicas, "replica"))
 	}
 	line("Primary key", "%s", strings.Join(d.Schema.PrimaryKey, ", "))
 	line("Buckets", "%d, by the hash of %s", d.Buckets, strings.Join(d.Hash, ", "))
 	if n := len(d.Partitions); d.RangeColumn != "" && n > 0 {
-		line("Ranges", "%d, by %s: the first is %s, the last %s", n, d.RangeColumn, shortRange(d.Partitions[0].Range), shortRange(d.Partitions[n-1].Range))
+		line("Ranges", "%d, by %s: the first is %s, the last %s", n, d.RangeColumn, shortRange(d.Partitions[0].Range),
+			shortRange(d.Partitions[n-1].Range))
 	} else if d.RangeColumn != "" {
 		line("Ranges", "none yet, by %s", d.RangeColumn)
 	}

@@ -15,8 +15,11 @@ func TestTable(t *testing.T) {
 	c.status = healthyStatus()
 	c.mux.HandleFunc("GET /api/v1/tables", func(w http.ResponseWriter, _ *http.Request) { c.json(w, c.status.Tables) })
 	c.mux.HandleFunc("GET /api/v1/tables/days", func(w http.ResponseWriter, _ *http.Request) {
-		c.json(w, api.TableDetail{Name: "days", Schema: export.Schema(c.schema), Replicas: 3, Buckets: 4, Hash: []string{"event_id"}, RangeColumn: "event_time",
-			Retain: "for 90 days", KeptFrom: "2026-11-20T00:00:00Z", History: "1h0m0s", Partitions: []api.PartitionDetail{{Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)"}, {Range: "[2026-11-21T00:00:00Z, 2026-11-22T00:00:00Z)"}}})
+		c.json(w, api.TableDetail{Name: "days", Schema: export.Schema(c.schema), Replicas: 3, Buckets: 4, Hash: []string{"event_id"},
+			RangeColumn: "event_time",
+			Retain:      "for 90 days", KeptFrom: "2026-11-20T00:00:00Z", History: "1h0m0s",
+			Partitions: []api.PartitionDetail{{Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)"},
+				{Range: "[2026-11-21T00:00:00Z, 2026-11-22T00:00:00Z)"}}})
 	})
 	c.status.Tables = append(c.status.Tables, api.Table{Name: "days", Rows: 5, Bytes: 1234, Tablets: 8})
 	golden(t, "table_list", c.run("table", "list").stdout)
@@ -37,7 +40,8 @@ func TestDescribeOneRow(t *testing.T) {
 
 func TestShortDuration(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		time.Hour: "1h", 90 * time.Minute: "1h30m", time.Minute: "1m", 61 * time.Second: "1m1s", 10 * time.Second: "10s", 20 * time.Hour: "20h", 10 * time.Minute: "10m",
+		time.Hour: "1h", 90 * time.Minute: "1h30m", time.Minute: "1m", 61 * time.Second: "1m1s", 10 * time.Second: "10s",
+		20 * time.Hour: "20h", 10 * time.Minute: "10m",
 	} {
 		if got := shortDuration(d); got != want {
 			t.Errorf("%s: got %s, want %s", d, got, want)
@@ -57,11 +61,13 @@ func TestTableDrop(t *testing.T) {
 	if dropped > 0 {
 		t.Fatal("dropped without a yes")
 	}
-	c.run("table", "drop", "events", "--yes").want(t, exitDone, "Dropped table events with 2 tablets, and app-events, which wrote to it.\n", "")
+	c.run("table", "drop", "events", "--yes").want(t, exitDone, "Dropped table events with 2 tablets, and app-events, which wrote to it.\n",
+		"")
 	c.run("table", "drop", "events", "--yes").want(t, exitDone, "still being deleted", "")
 	c.run("table", "drop", "events", "--yes", "--json").want(t, exitDone, `"clearing": true`, "")
 
-	for answer, want := range map[string]string{"events\n": "", " events \n": "", "event\n": `got "event"`, "\n": "was not dropped", "": "was not dropped"} {
+	for answer, want := range map[string]string{"events\n": "", " events \n": "", "event\n": `got "event"`, "\n": "was not dropped",
+		"": "was not dropped"} {
 		var asked strings.Builder
 		p := &program{stdin: strings.NewReader(answer), stderr: &asked}
 		err := p.confirmDrop(&c.status, "events")

@@ -131,7 +131,8 @@ func (p *program) printWork(done []api.TabletWork, route, nothing string) error 
 		fmt.Fprintf(p.stdout, nothing, plural(idle, "tablet"))
 	}
 	if dead > 0 && route == "compact" {
-		fmt.Fprintf(p.stdout, "%s kept: reads at earlier timestamps may still need them, as far back as the table's `history`.\n", plural(int(dead), "dead row"))
+		fmt.Fprintf(p.stdout, "%s kept: reads at earlier timestamps may still need them, as far back as the table's `history`.\n",
+			plural(int(dead), "dead row"))
 	}
 	return nil
 }

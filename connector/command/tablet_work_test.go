@@ -58,7 +58,8 @@ func TestTabletWorkFails(t *testing.T) {
 		c.json(w, api.TabletWork{Tablet: r.PathValue("tablet")})
 	})
 	r := c.run("tablet", "compact", "events")
-	if r.status != exitFailed || !strings.Contains(r.stderr, "tablet "+bad+": out of space") || !strings.Contains(r.stdout, "nothing to do") {
+	if r.status != exitFailed || !strings.Contains(r.stderr, "tablet "+bad+": out of space") ||
+		!strings.Contains(r.stdout, "nothing to do") {
 		t.Errorf("got %+v", r)
 	}
 }

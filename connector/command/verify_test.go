@@ -23,10 +23,13 @@ func (c *cluster) getVerification(w http.ResponseWriter, r *http.Request) {
 
 func verifyResult() *api.Verification {
 	return &api.Verification{
-		Table: "events", Cluster: "tracking", Timestamp: at, Exact: true, Complete: true, Rows: 1_999_990, Records: 2_000_000, DeadLetters: 10,
-		Kinds: map[string]int64{}, Seconds: 4, Sources: []api.VerifiedSource{
-			{Connector: "app-events", Topic: "app-events", TopicID: "t", CompleteBelow: 1_000_000, NothingFrom: 1_000_000, Records: 1_000_000, DeadLetters: 10},
-			{Connector: "app-events", Topic: "app-events", TopicID: "t", Partition: 1, CompleteBelow: 1_000_000, NothingFrom: 1_000_000, Records: 1_000_000},
+		Table: "events", Cluster: "tracking", Timestamp: at, Exact: true, Complete: true, Rows: 1_999_990, Records: 2_000_000,
+		DeadLetters: 10,
+		Kinds:       map[string]int64{}, Seconds: 4, Sources: []api.VerifiedSource{
+			{Connector: "app-events", Topic: "app-events", TopicID: "t", CompleteBelow: 1_000_000, NothingFrom: 1_000_000,
+				Records: 1_000_000, DeadLetters: 10},
+			{Connector: "app-events", Topic: "app-events", TopicID: "t", Partition: 1, CompleteBelow: 1_000_000, NothingFrom: 1_000_000,
+				Records: 1_000_000},
 		},
 	}
 }

@@ -15,10 +15,13 @@ func TestClocks(t *testing.T) {
 		ok     bool
 		says   string
 	}{
-		"all alike":                       {[]int64{7 * hour, 7*hour + 1, 7*hour + 2}, 7 * hour, true, ""},
-		"one is ahead":                    {[]int64{7 * hour, 8 * hour, 7 * hour}, 7 * hour, true, "the clock of n2 is 1h0m0s ahead of that of n1: synchronize them with NTP"},
-		"the leader is ahead":             {[]int64{9 * hour, 7 * hour, -1}, 7 * hour, true, "the clock of n1 is 2h0m0s ahead of that of n2: synchronize them with NTP"},
-		"one is behind":                   {[]int64{7 * hour, 7 * hour, 7*hour - minute}, 7*hour - minute, true, "the clock of n1 is 1m0s ahead of that of n3: synchronize them with NTP"},
+		"all alike": {[]int64{7 * hour, 7*hour + 1, 7*hour + 2}, 7 * hour, true, ""},
+		"one is ahead": {[]int64{7 * hour, 8 * hour, 7 * hour}, 7 * hour, true,
+			"the clock of n2 is 1h0m0s ahead of that of n1: synchronize them with NTP"},
+		"the leader is ahead": {[]int64{9 * hour, 7 * hour, -1}, 7 * hour, true,
+			"the clock of n1 is 2h0m0s ahead of that of n2: synchronize them with NTP"},
+		"one is behind": {[]int64{7 * hour, 7 * hour, 7*hour - minute}, 7*hour - minute, true,
+			"the clock of n1 is 1m0s ahead of that of n3: synchronize them with NTP"},
 		"two are down":                    {[]int64{7 * hour, -1, -1}, 0, false, ""},
 		"the others are of older release": {[]int64{7 * hour, 0, 0}, 8 * hour, true, ""},
 	} {

@@ -26,8 +26,10 @@ func TestListen(t *testing.T) {
 		{"a restarts", time.Second, raftlog.PeerStatus{Member: a, Contact: 2 * time.Second}, nil},
 		{"a is silent", time.Second, raftlog.PeerStatus{Member: a, Contact: 4 * time.Second}, map[string]time.Duration{"a": time.Second}},
 		{"a has lost its vote, and does not follow yet", time.Second, raftlog.PeerStatus{}, map[string]time.Duration{"a": 2 * time.Second}},
-		{"a's former directory answers", time.Second, raftlog.PeerStatus{Member: raftlog.Member{Node: "a", Incarnation: "1"}}, map[string]time.Duration{"a": 3 * time.Second}},
-		{"this node stood still for an hour", time.Hour, raftlog.PeerStatus{Member: a, Contact: time.Hour}, map[string]time.Duration{"a": 3*time.Second + longRound}},
+		{"a's former directory answers", time.Second, raftlog.PeerStatus{Member: raftlog.Member{Node: "a", Incarnation: "1"}},
+			map[string]time.Duration{"a": 3 * time.Second}},
+		{"this node stood still for an hour", time.Hour, raftlog.PeerStatus{Member: a, Contact: time.Hour},
+			map[string]time.Duration{"a": 3*time.Second + longRound}},
 		{"a answers again", time.Second, raftlog.PeerStatus{Member: a}, nil},
 	} {
 		now = now.Add(c.after)

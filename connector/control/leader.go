@@ -100,7 +100,8 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	times := timesOf(l.Times, l.Now)
 	for _, c := range view.PlanClocks(times) {
 		if lower, ok := c.(catalog.LowerFloor); ok {
-			l.Logger.Warn("lowering a retention floor that is in the future; records that were skipped as late stay missing", "table", lower.Table)
+			l.Logger.Warn("lowering a retention floor that is in the future; records that were skipped as late stay missing",
+				"table", lower.Table)
 		}
 		l.propose(ctx, c)
 	}
@@ -108,7 +109,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	drops := slices.ContainsFunc(commands, isDrop)
 	if older := view.Format < catalog.NewestFormat; older || drops || needAgreement(commands) {
 		nodes := l.Node.Nodes(ctx)
-		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent, so read the clocks again
+		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent: read the clocks again
 			times.Now = at
 			commands, errs = catalog.PlanAt(l.Wanted, view, times)
 		} else if drops {

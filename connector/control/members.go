@@ -75,7 +75,8 @@ func planFollowers(view *catalog.Snapshot, have []raftlog.Member) (changes []mem
 
 // reportMembers returns the command that reports a group's members to the catalog, and whether the
 // catalog needs it. index is that of the membership's log entry.
-func reportMembers(view *catalog.Snapshot, t *catalog.Tablet, members []raftlog.Member, index uint64) (report catalog.UpdateReplicas, changed bool) {
+func reportMembers(view *catalog.Snapshot, t *catalog.Tablet, members []raftlog.Member, index uint64) (report catalog.UpdateReplicas,
+	changed bool) {
 	report = catalog.UpdateReplicas{Tablet: t.ID, Index: index}
 	for _, m := range members {
 		r := catalog.Replica{Member: catalogMember(m), Voter: m.Voter}

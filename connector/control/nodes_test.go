@@ -23,8 +23,9 @@ func nodesOf(list ...said) Nodes {
 	n := Nodes{Said: map[string]api.Local{}}
 	for i, s := range list {
 		name := []string{"n1", "n2", "n3"}[i]
-		l := api.Local{Node: api.Node{ID: name, State: api.StateUp}, Rules: s.rules, Format: s.format, Settings: map[string]string{"app": Fingerprint(s.settings)},
-			Tables: map[string]string{"events": DefinitionOf(columns(s.columns))}, Connectors: map[string]api.NodeConnector{"app": {}}}
+		l := api.Local{Node: api.Node{ID: name, State: api.StateUp}, Rules: s.rules, Format: s.format,
+			Settings: map[string]string{"app": Fingerprint(s.settings)},
+			Tables:   map[string]string{"events": DefinitionOf(columns(s.columns))}, Connectors: map[string]api.NodeConnector{"app": {}}}
 		if s.state != "" {
 			l = api.Local{Node: api.Node{ID: name, State: s.state}}
 		}
@@ -38,7 +39,8 @@ func nodesOf(list ...said) Nodes {
 func columns(count int) *schema.Schema {
 	s := &schema.Schema{Version: uint32(count), Buckets: 1, Key: []int{0}, Hash: []int{0}}
 	for i := range count {
-		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: string(rune('a' + i)), Type: schema.Type{Kind: schema.Int64}, Nullable: i > 0, Since: uint32(i + 1)})
+		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: string(rune('a' + i)),
+			Type: schema.Type{Kind: schema.Int64}, Nullable: i > 0, Since: uint32(i + 1)})
 	}
 	return s
 }
@@ -78,9 +80,10 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 		settings string
 		want     string
 	}{
-		"all nodes are new":                  {nodesOf(said{rules: 2}, said{rules: 2}), `{"format":"json","rules":2}`, `"rules":2`},
-		"one runs data format 1":             {nodesOf(said{rules: 2}, said{}), `{"format":"json","past":7,"rules":2}`, ""},
-		"the settings need the newest rules": {nodesOf(said{rules: 2}, said{}), `{"format":"json","time_zone":"UTC","rules":2}`, `"rules":2`},
+		"all nodes are new":      {nodesOf(said{rules: 2}, said{rules: 2}), `{"format":"json","rules":2}`, `"rules":2`},
+		"one runs data format 1": {nodesOf(said{rules: 2}, said{}), `{"format":"json","past":7,"rules":2}`, ""},
+		"the settings need the newest rules": {nodesOf(said{rules: 2}, said{}), `{"format":"json","time_zone":"UTC","rules":2}`,
+			`"rules":2`},
 	} {
 		got, errs := c.nodes.agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: c.settings}})
 		if len(errs) > 0 || len(got) != 1 {
@@ -100,7 +103,8 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 func TestFormatOfAll(t *testing.T) {
 	const first, previous, newest = catalog.FirstFormat, catalog.FormatRecords, catalog.NewestFormat
 	fresh, older, down := said{format: newest}, said{format: previous}, said{state: api.StateDown}
-	const guards, all = "the guards against wrong clocks and connectors of edition 2 are unavailable", "all changes of tables, connectors and replicas wait"
+	const guards, all = "the guards against wrong clocks and connectors of edition 2 are unavailable",
+		"all changes of tables, connectors and replicas wait"
 	for name, c := range map[string]struct {
 		nodes         Nodes
 		current, want int
@@ -144,17 +148,22 @@ func TestSettingsWait(t *testing.T) {
 		of    *catalog.Connector
 		want  string
 	}{
-		"all files have those in force":     {nodesOf(one, one, one), version("1", ""), ""},
-		"one node was restarted":            {nodesOf(two, one, one), version("1", ""), "waiting for n2, n3 to be restarted with the new configuration that n1 has"},
-		"one was restarted, one is down":    {nodesOf(two, said{state: api.StateDown}, one), version("1", ""), "waiting for n3 to be restarted"},
-		"two new files differ":              {nodesOf(two, three, one), version("1", ""), "differ on n1, n2"},
-		"all have the new file":             {nodesOf(two, two, two), version("1", ""), "are about to change"},
-		"one has the file of before":        {nodesOf(two, two, one), version("2", "1"), "waiting for n3 to be restarted with the configuration that n1, n2 has"},
-		"all have the file of before":       {nodesOf(one, one, one), version("2", "1"), "are about to change back"},
-		"a version is coming":               {nodesOf(two, two, two), coming, "are changing to version 2"},
-		"an older nyala runs on n2 and n3":  {nodesOf(said{settings: "1", rules: 2}, one, one), version("1", ""), "waiting for n2, n3 to be restarted with the newer nyala that runs on n1"},
-		"an older nyala cannot read them":   {nodesOf(said{rules: 2}, said{}), version(`{"rules":2}`, ""), ""},
-		"a connector that no file has":      {nodesOf(one, one, one), &catalog.Connector{Name: "other", Versions: version("1", "").Versions}, ""},
+		"all files have those in force": {nodesOf(one, one, one), version("1", ""), ""},
+		"one node was restarted": {nodesOf(two, one, one), version("1", ""),
+			"waiting for n2, n3 to be restarted with the new configuration that n1 has"},
+		"one was restarted, one is down": {nodesOf(two, said{state: api.StateDown}, one), version("1", ""),
+			"waiting for n3 to be restarted"},
+		"two new files differ":  {nodesOf(two, three, one), version("1", ""), "differ on n1, n2"},
+		"all have the new file": {nodesOf(two, two, two), version("1", ""), "are about to change"},
+		"one has the file of before": {nodesOf(two, two, one), version("2", "1"),
+			"waiting for n3 to be restarted with the configuration that n1, n2 has"},
+		"all have the file of before": {nodesOf(one, one, one), version("2", "1"), "are about to change back"},
+		"a version is coming":         {nodesOf(two, two, two), coming, "are changing to version 2"},
+		"an older nyala runs on n2 and n3": {nodesOf(said{settings: "1", rules: 2}, one, one), version("1", ""),
+			"waiting for n2, n3 to be restarted with the newer nyala that runs on n1"},
+		"an older nyala cannot read them": {nodesOf(said{rules: 2}, said{}), version(`{"rules":2}`, ""), ""},
+		"a connector that no file has": {nodesOf(one, one, one),
+			&catalog.Connector{Name: "other", Versions: version("1", "").Versions}, ""},
 		"only a node that is down is older": {nodesOf(two, two, said{state: api.StateDown}), version("2", "1"), ""},
 	} {
 		if got := c.nodes.SettingsWait(c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
@@ -177,8 +186,10 @@ func TestColumnsWait(t *testing.T) {
 		"all files have those in force": {nodesOf(said{columns: 2}, said{columns: 2}), table(2), "", ""},
 		"one node was restarted":        {nodesOf(said{columns: 2}, said{columns: 1}), table(1), "waiting for n2 to be restarted", ""},
 		"they are coming":               {nodesOf(said{columns: 2}, said{columns: 2}), changing, "are changing to schema version 2", ""},
-		"one has an old file":           {nodesOf(said{columns: 3}, said{columns: 1}), table(3), "", "the configuration of n2 predates the table's columns b, c"},
-		"two have old files":            {nodesOf(said{columns: 3}, said{columns: 2}, said{columns: 2}), table(3), "", "of n2, n3 predates the table's columns c:"},
+		"one has an old file": {nodesOf(said{columns: 3}, said{columns: 1}), table(3), "",
+			"the configuration of n2 predates the table's columns b, c"},
+		"two have old files": {nodesOf(said{columns: 3}, said{columns: 2}, said{columns: 2}), table(3), "",
+			"of n2, n3 predates the table's columns c:"},
 	} {
 		if got := c.nodes.ColumnsWait(nil, c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -69,7 +69,8 @@ func (n *notes) write(ctx context.Context, g *Groups, view *catalog.Snapshot, le
 
 // planNote lists the sources whose checkpoint is ahead of a tablet's ledger. It skips connectors
 // with pending settings, because the tablet may already reject their current version.
-func planNote(view *catalog.Snapshot, t *catalog.Tablet, ledger *offsets.Ledger, checkpoints []catalog.Checkpoint) (note []offsets.Segment) {
+func planNote(view *catalog.Snapshot, t *catalog.Tablet, ledger *offsets.Ledger,
+	checkpoints []catalog.Checkpoint) (note []offsets.Segment) {
 	table, ok := view.TableByID(t.Table)
 	if !ok {
 		return nil

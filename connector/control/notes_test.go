@@ -26,7 +26,8 @@ func TestPlanNote(t *testing.T) {
 			{Name: "other", Table: "others", Versions: settled},
 		},
 	}
-	checkpoints := []catalog.Checkpoint{{Source: source("app", 0), Next: 10}, {Source: source("app", 1), Next: 20}, {Source: source("changing", 0), Next: 30}, {Source: source("gone", 0), Next: 40}, {Source: source("other", 0), Next: 50}}
+	checkpoints := []catalog.Checkpoint{{Source: source("app", 0), Next: 10}, {Source: source("app", 1), Next: 20},
+		{Source: source("changing", 0), Next: 30}, {Source: source("gone", 0), Next: 40}, {Source: source("other", 0), Next: 50}}
 	ledger := &offsets.Ledger{}
 	ledger.Advance(offsets.Segment{Source: source("app", 1), Range: offsets.Range{Next: 20}})
 	for table, want := range map[catalog.TableID][]catalog.Checkpoint{

@@ -126,7 +126,8 @@ func (n Nodes) Outdated(c *catalog.Connector) string {
 	if len(older) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%s cannot decode its records: its nyala is older than the settings require, so partitions wait; restart %s with the newer nyala",
+	text := fmt.Sprintf(
+		"%s cannot decode its records: its nyala is older than the settings require, so partitions wait; restart %s with the newer nyala",
 		strings.Join(older, ", "), strings.Join(older, ", "))
 	if len(newer) > 0 {
 		text += " that runs on " + strings.Join(newer, ", ")
@@ -181,11 +182,13 @@ func (n Nodes) filesWait(what string, printOf func(*api.Local) string, ageOf fun
 	case len(prints) > 1:
 		return fmt.Sprintf("its %s differ on %s: give all nodes the same configuration", what, strings.Join(newer, ", "))
 	case len(newer) > 0 && len(behind) > 0:
-		return fmt.Sprintf("its %s change: waiting for %s to be restarted with the new configuration that %s has", what, strings.Join(behind, ", "), strings.Join(newer, ", "))
+		return fmt.Sprintf("its %s change: waiting for %s to be restarted with the new configuration that %s has",
+			what, strings.Join(behind, ", "), strings.Join(newer, ", "))
 	case len(newer) > 0:
 		return cmp.Or(n.upgradeWait(what), "its "+what+" are about to change")
 	case len(older) > 0 && len(current) > 0:
-		return fmt.Sprintf("its %s have changed: waiting for %s to be restarted with the configuration that %s has", what, strings.Join(older, ", "), strings.Join(current, ", "))
+		return fmt.Sprintf("its %s have changed: waiting for %s to be restarted with the configuration that %s has",
+			what, strings.Join(older, ", "), strings.Join(current, ", "))
 	case len(older) > 0:
 		return "its " + what + " are about to change back"
 	}

@@ -23,9 +23,11 @@ func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
 	case len(values) == 0 || len(values) == 1 && values[0] == t.Replicas:
 		return ""
 	case len(values) > 1:
-		return fmt.Sprintf("`replicas` differs between the nodes (%s): it keeps %d until all have the same configuration", which, t.Replicas)
+		return fmt.Sprintf("`replicas` differs between the nodes (%s): it keeps %d until all have the same configuration",
+			which, t.Replicas)
 	case values[0] > len(view.Nodes):
-		return fmt.Sprintf("it keeps its number of replicas, %d, until %d nodes have joined; there are %d", t.Replicas, values[0], len(view.Nodes))
+		return fmt.Sprintf("it keeps its number of replicas, %d, until %d nodes have joined; there are %d",
+			t.Replicas, values[0], len(view.Nodes))
 	}
 	return fmt.Sprintf("it has %d replicas, and will soon have %d", t.Replicas, values[0])
 }

@@ -33,7 +33,8 @@ func TestReplicasAgreed(t *testing.T) {
 		{copies(5, 5, 5), 5, true, "it has 3 replicas, and will soon have 5"},
 		{copies(5, -1, 5), 5, true, "it has 3 replicas, and will soon have 5"},
 		{copies(5, 5, 5), 4, true, "it keeps its number of replicas, 3, until 5 nodes have joined; there are 4"},
-		{copies(5, 3, 5), 5, false, "`replicas` differs between the nodes (5 on n1, n3; 3 on n2): it keeps 3 until all have the same configuration"},
+		{copies(5, 3, 5), 5, false,
+			"`replicas` differs between the nodes (5 on n1, n3; 3 on n2): it keeps 3 until all have the same configuration"},
 		{copies(5, -1, -1), 5, false, "it has 3 replicas, and will soon have 5"},
 	} {
 		got, _ := c.nodes.agreed([]catalog.Command{catalog.SetReplicas{Table: "events", Replicas: 5}})

@@ -36,7 +36,8 @@ func TestRetainAgreed(t *testing.T) {
 	}{
 		{retaining(30, 30, 30), true, "its rows are kept for 90 days, and will soon be kept for 30 days"},
 		{retaining(30, 30, -1), true, "its rows are kept for 90 days, and will soon be kept for 30 days"},
-		{retaining(30, 90, 0), false, "`retain` differs between the nodes (for 30 days on n1; for 90 days on n2; forever on n3): its rows are kept for 90 days until all have the same configuration"},
+		{retaining(30, 90, 0), false, "`retain` differs between the nodes (for 30 days on n1; for 90 days on n2; forever on n3): its " +
+			"rows are kept for 90 days until all have the same configuration"},
 		{retaining(90, 90, 90), false, ""},
 	} {
 		got, _ := c.nodes.agreed([]catalog.Command{catalog.SetRetain{Table: "events", Retain: 30}})

@@ -80,7 +80,8 @@ type timeForm struct {
 }
 
 // errNewerSettings means that a newer release wrote the settings, and this binary cannot read them.
-var errNewerSettings = errors.New("a newer nyala wrote them: restart this node with the nyala that the others run; until then its partitions wait")
+var errNewerSettings = errors.New(
+	"a newer nyala wrote them: restart this node with the nyala that the others run; until then its partitions wait")
 
 // needsRecords reports whether a node without catalog.FormatRecords would reject the settings, or
 // misread them by treating every format as JSON.
@@ -170,11 +171,13 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 		return ingest.Settings{}, fmt.Errorf("%w (%w)", errNewerSettings, err)
 	}
 	if s.Rules > newest {
-		return ingest.Settings{}, fmt.Errorf("%w (they need version %d of the decoder's rules, and this binary supports up to version %d)", errNewerSettings, s.Rules, newest)
+		return ingest.Settings{}, fmt.Errorf("%w (they need version %d of the decoder's rules, and this binary supports up to version %d)",
+			errNewerSettings, s.Rules, newest)
 	}
 	out := ingest.Settings{
 		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
-		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns, Secret: transform.Secret(s.HashSecret)},
+		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns,
+			Secret: transform.Secret(s.HashSecret)},
 		Options: decode.Options{
 			Rules: max(s.Rules, decode.FirstRules), Edition: s.Edition, Changes: s.Write == configs.WriteChanges,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat),
@@ -225,7 +228,8 @@ func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rule
 	return out
 }
 
-var truncations = map[configs.OnTruncate]ingest.Truncations{configs.TruncateApply: ingest.TruncateAlways, configs.TruncateSkip: ingest.TruncateNever}
+var truncations = map[configs.OnTruncate]ingest.Truncations{configs.TruncateApply: ingest.TruncateAlways,
+	configs.TruncateSkip: ingest.TruncateNever}
 
 var timestampUnits = map[configs.TimestampUnit]decode.Unit{
 	configs.Seconds: decode.Seconds, configs.Milliseconds: decode.Milliseconds,

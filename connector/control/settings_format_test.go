@@ -19,13 +19,15 @@ func TestFormatsWaitForAllNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s, err := parseSettings(text, decode.NewestRules); err != nil || s.Given != (decode.Given{Value: k.Schema.Text, Key: k.KeySchema.Text}) {
+		if s, err := parseSettings(text, decode.NewestRules); err != nil ||
+			s.Given != (decode.Given{Value: k.Schema.Text, Key: k.KeySchema.Text}) {
 			t.Errorf("%s: got %+v, %v", text, s.Given, err)
 		}
 		for _, format := range []int{catalog.FormatRecords, catalog.FormatGuards} {
 			change := catalog.ChangeSettings{Settings: text}
 			known, errs := withKnownSettings([]catalog.Command{
-				catalog.SetConnector{Settings: text}, change, catalog.ChangeTable{Connectors: []catalog.ChangeSettings{change}}, catalog.RaiseFormat{},
+				catalog.SetConnector{Settings: text}, change, catalog.ChangeTable{Connectors: []catalog.ChangeSettings{change}},
+				catalog.RaiseFormat{},
 			}, format)
 			waiting := 0
 			if k.KeyFormat != "" && format < catalog.FormatGuards {

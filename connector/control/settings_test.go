@@ -17,8 +17,9 @@ import (
 // settings.
 func TestSettingsText(t *testing.T) {
 	plain := configs.Connector{
-		Name: "events", Table: "events", Format: configs.FormatJSON, Write: configs.WriteInsert, TimestampUnit: configs.Milliseconds, OnUnknownField: configs.UnknownFieldIgnore,
-		Fields: []configs.Field{{Column: "event_time", Path: "ts"}}, Add: []configs.Add{{Column: "at", From: configs.AddOffset}},
+		Name: "events", Table: "events", Format: configs.FormatJSON, Write: configs.WriteInsert, TimestampUnit: configs.Milliseconds,
+		OnUnknownField: configs.UnknownFieldIgnore, Fields: []configs.Field{{Column: "event_time", Path: "ts"}},
+		Add: []configs.Add{{Column: "at", From: configs.AddOffset}},
 	}
 	newer := func(s ingest.Settings) ingest.Settings { s.Rules = 2; return s }
 	text := `{"format":"json","write":"insert","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"event_time":"ts"},"add":{"at":"offset"}`
@@ -33,7 +34,8 @@ func TestSettingsText(t *testing.T) {
 	}
 	wantTimes.Fields = map[string]string{"event_time": "ts", "seen": "seen", "same": "same"}
 	wantTimes.TimeZone, wantTimes.EmptyAsNull = "Europe/Berlin", true
-	wantTimes.Times = map[string]decode.TimeForm{"event_time": {Unit: decode.Microseconds, Zone: "Europe/Berlin"}, "seen": {Unit: decode.Milliseconds, Zone: "+02:00"}}
+	wantTimes.Times = map[string]decode.TimeForm{"event_time": {Unit: decode.Microseconds, Zone: "Europe/Berlin"},
+		"seen": {Unit: decode.Milliseconds, Zone: "+02:00"}}
 	for _, c := range []struct {
 		of    configs.Connector
 		rules decode.Rules
@@ -43,7 +45,8 @@ func TestSettingsText(t *testing.T) {
 		{plain, 1, text + `}`, want},
 		{plain, 2, text + `,"rules":2}`, newer(want)},
 		{times, 2, `{"format":"json","write":"insert","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"event_time":"ts","same":"same","seen":"seen"},"add":{"at":"offset"},` +
-			`"time_zone":"Europe/Berlin","times":{"event_time":{"unit":"us"},"seen":{"zone":"+02:00"}},"empty_as_null":true,"rules":2}`, newer(wantTimes)},
+			`"time_zone":"Europe/Berlin","times":{"event_time":{"unit":"us"},"seen":{"zone":"+02:00"}},"empty_as_null":true,"rules":2}`,
+			newer(wantTimes)},
 	} {
 		specs, err := wantedConnectors(&configs.Config{Connectors: []configs.Connector{c.of}}, c.rules)
 		if err != nil || specs[0].Settings != c.text {
@@ -59,7 +62,8 @@ func TestSettingsText(t *testing.T) {
 // TestNewerSettings: settings that need a newer nyala are rejected, with a remedy.
 func TestNewerSettings(t *testing.T) {
 	for _, text := range []string{`{"format":"json","rules":3}`, `{"format":"json","rules":2,"what":1}`} {
-		if _, err := parseSettings(text, 2); !errors.Is(err, errNewerSettings) || !strings.Contains(err.Error(), "restart this node with the nyala that the others run") {
+		if _, err := parseSettings(text, 2); !errors.Is(err, errNewerSettings) ||
+			!strings.Contains(err.Error(), "restart this node with the nyala that the others run") {
 			t.Errorf("%s: got %v", text, err)
 		}
 	}

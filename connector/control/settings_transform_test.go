@@ -51,7 +51,8 @@ func TestEachTransformIsPartOfTheSettings(t *testing.T) {
 	const secret = "hunter2-hunter2-hunter2!"
 	seen := map[string]bool{}
 	for _, line := range []string{
-		"", "where: id > 1", "drop_fields: [a]", "constants: {at: 2026-01-31T12:00:00Z}", "cloudevents: true", "format: csv", "format: csv\n  csv: {header: true}",
+		"", "where: id > 1", "drop_fields: [a]", "constants: {at: 2026-01-31T12:00:00Z}", "cloudevents: true", "format: csv",
+		"format: csv\n  csv: {header: true}",
 		"hash_columns: [email]\n  hash_secret: " + secret, "hash_columns: [email]\n  hash_secret: " + secret + "2",
 	} {
 		c, err := configs.Parse("n.yaml", []byte(ordersFile+line), nil, nil, DecodingChecks())
@@ -69,7 +70,8 @@ func TestEachTransformIsPartOfTheSettings(t *testing.T) {
 		if err == nil {
 			err = catalog.DumpCommand(command, &dump)
 		}
-		if got := dump.String(); err != nil || strings.Contains(got, secret) || strings.Contains(got, base64.StdEncoding.EncodeToString([]byte(secret))) {
+		if got := dump.String(); err != nil || strings.Contains(got, secret) ||
+			strings.Contains(got, base64.StdEncoding.EncodeToString([]byte(secret))) {
 			t.Errorf("got the dump %s, %v", got, err)
 		}
 	}

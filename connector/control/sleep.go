@@ -197,7 +197,9 @@ func (s *Sleepers) Awake() string {
 		return ""
 	}
 	slices.Sort(names)
-	return fmt.Sprintf("old ranges cannot sleep or be dropped until %s has reread some records: add it back to the configuration file for a while", strings.Join(names, ", "))
+	return fmt.Sprintf(
+		"old ranges cannot sleep or be dropped until %s has reread some records: add it back to the configuration file for a while",
+		strings.Join(names, ", "))
 }
 
 // sleep marks tablets as asleep in the catalog once all their replicas have flushed everything.

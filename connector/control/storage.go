@@ -31,7 +31,8 @@ func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
 			every = storageMoving
 		}
 	}
-	if time.Since(h.asked) < every || !slices.ContainsFunc(view.Tables, func(t *catalog.Table) bool { return t.Replicas < len(view.Nodes) }) {
+	if time.Since(h.asked) < every ||
+		!slices.ContainsFunc(view.Tables, func(t *catalog.Table) bool { return t.Replicas < len(view.Nodes) }) {
 		return false
 	}
 	h.storage = h.Node.Nodes(ctx).storage(h.DiskPercent)
@@ -44,7 +45,8 @@ func (n Nodes) storage(percent int64) catalog.Storage {
 	out := catalog.Storage{Nodes: map[string]catalog.NodeStorage{}, Bytes: map[catalog.TabletID]int64{}}
 	for _, name := range n.up() {
 		l := n.Said[name]
-		s := catalog.NodeStorage{Used: l.Node.DiskSize - l.Node.DiskFree, Limit: l.Node.DiskSize / 100 * percent, Spare: map[catalog.TabletID]bool{}}
+		s := catalog.NodeStorage{Used: l.Node.DiskSize - l.Node.DiskFree, Limit: l.Node.DiskSize / 100 * percent,
+			Spare: map[catalog.TabletID]bool{}}
 		for _, id := range l.Spare {
 			s.Spare[catalog.TabletID(id)] = true
 		}

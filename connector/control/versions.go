@@ -49,7 +49,8 @@ func comingVersions(view *catalog.Snapshot) (list []comingVersion) {
 	}
 	for _, c := range view.Connectors {
 		if c.Coming != nil && !changing[c.Table] {
-			list = append(list, comingVersion{name: settingsFault + c.Name, version: c.Coming.Version, table: c.Table, connectors: []*catalog.Connector{c}})
+			list = append(list, comingVersion{name: settingsFault + c.Name, version: c.Coming.Version, table: c.Table,
+				connectors: []*catalog.Connector{c}})
 		}
 	}
 	return list
@@ -187,7 +188,8 @@ func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v c
 // prepareTablet sends a tablet the new columns, fences it against older settings versions, and then
 // reads its ledger. The ledger is read last, because an entry of an older version may still be
 // applied until the fence is.
-func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v comingVersion, id catalog.TabletID) (map[offsets.Source]int64, error) {
+func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v comingVersion, id catalog.TabletID) (map[offsets.Source]int64,
+	error) {
 	t, ok := view.Tablet(id)
 	if !ok {
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog", id)

@@ -38,7 +38,8 @@ func TestComingVersions(t *testing.T) {
 		"settings change": {&catalog.Snapshot{Tables: []*catalog.Table{table("users", 0)}, Connectors: []*catalog.Connector{other, still}},
 			[]comingVersion{{name: "settings of c", version: 3, table: "users", connectors: []*catalog.Connector{other}}}},
 		"columns change, and with them the settings of all connectors of the table": {
-			&catalog.Snapshot{Tables: []*catalog.Table{table("events", 2), table("users", 0)}, Connectors: []*catalog.Connector{a, b, other}},
+			&catalog.Snapshot{Tables: []*catalog.Table{table("events", 2), table("users", 0)},
+				Connectors: []*catalog.Connector{a, b, other}},
 			[]comingVersion{
 				{name: "columns of events", version: 2, table: "events", columns: columns(2), connectors: []*catalog.Connector{a, b}},
 				{name: "settings of c", version: 3, table: "users", connectors: []*catalog.Connector{other}},
@@ -75,9 +76,10 @@ func TestPlanForget(t *testing.T) {
 		checkpoint int64
 		want       []catalog.Command
 	}{
-		"few versions":                         {connector("a", "events", 3, false), 0, nil},
-		"a version is coming":                  {connector("a", "events", 5, true), 0, nil},
-		"two too many":                         {connector("a", "events", 5, false), 0, []catalog.Command{catalog.ForgetSettings{Connector: "a", Below: 3}}},
+		"few versions":        {connector("a", "events", 3, false), 0, nil},
+		"a version is coming": {connector("a", "events", 5, true), 0, nil},
+		"two too many": {connector("a", "events", 5, false), 0,
+			[]catalog.Command{catalog.ForgetSettings{Connector: "a", Below: 3}}},
 		"an old one that decides on no record": {undecided, 100, []catalog.Command{catalog.ForgetSettings{Connector: "a", Below: 3}}},
 	} {
 		checkpoint := func(s offsets.Source) (int64, bool) { return c.checkpoint, s == source }
@@ -88,7 +90,10 @@ func TestPlanForget(t *testing.T) {
 	for i := range undecided.Versions[2:] {
 		undecided.Versions[i+2].From = []catalog.Position{{Next: 100}}
 	}
-	if got := planForget(&catalog.Snapshot{Connectors: []*catalog.Connector{undecided}}, func(offsets.Source) (int64, bool) { return 99, true }, 3); !reflect.DeepEqual(got, []catalog.Command{catalog.ForgetSettings{Connector: "a", Below: 2}}) {
+	if got := planForget(&catalog.Snapshot{Connectors: []*catalog.Connector{undecided}}, func(offsets.Source) (int64, bool) {
+		return 99,
+			true
+	}, 3); !reflect.DeepEqual(got, []catalog.Command{catalog.ForgetSettings{Connector: "a", Below: 2}}) {
 		t.Errorf("version 2 still decides on records: got %v", got)
 	}
 }

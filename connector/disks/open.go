@@ -54,7 +54,8 @@ func (s *Set) claim(dir string, known bool) error {
 	fsys := s.options.FS
 	owner, err := vfs.ReadFile(fsys, path.Join(dir, ownerFile))
 	if got := strings.TrimSpace(string(owner)); err == nil && got != s.options.Owner {
-		return fmt.Errorf("it belongs to %q, but this node is %q: check that the volumes of this disk and of the data directory %s are both mounted; if they are, %w", got, s.options.Owner, s.options.Data, errNotOurs)
+		return fmt.Errorf("it belongs to %q, but this node is %q: check that the volumes of this disk and of the data directory %s are "+
+			"both mounted; if they are, %w", got, s.options.Owner, s.options.Data, errNotOurs)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := fsys.List(dir); err != nil && known {

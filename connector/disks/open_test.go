@@ -17,7 +17,8 @@ func TestDisksOfOthersAreRejected(t *testing.T) {
 		_, err := Open(Options{FS: vfs.OS(), Data: root, Dirs: dirs, Owner: owner, Logger: slog.New(slog.DiscardHandler)})
 		return err
 	}
-	err := errors.Join(open("n1", at("a"), root), os.Symlink(at("a"), at("link")), os.MkdirAll(at("old/tablets"), 0o755), os.WriteFile(at("file"), nil, 0o644))
+	err := errors.Join(open("n1", at("a"), root), os.Symlink(at("a"), at("link")), os.MkdirAll(at("old/tablets"), 0o755),
+		os.WriteFile(at("file"), nil, 0o644))
 	if err != nil {
 		t.Fatal(err)
 	}

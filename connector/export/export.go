@@ -120,7 +120,8 @@ func (r *run) checkEmpty(ctx context.Context, dir string) error {
 }
 
 func notEmpty(dir string) error {
-	return fmt.Errorf("export: %s is not empty, and readers would treat its files as part of this export: use another directory, or remove this one", dir)
+	return fmt.Errorf(
+		"export: %s is not empty, and readers would treat its files as part of this export: use another directory, or remove this one", dir)
 }
 
 func (r *run) writeFiles(ctx context.Context) error {
@@ -166,7 +167,9 @@ func (r *run) locateManifest() error {
 	}
 	r.manifest = path.Clean(r.o.Manifest)
 	if strings.HasPrefix(r.manifest, r.root+"/") {
-		return fmt.Errorf("export: the manifest %s is inside %s, where readers would treat it as part of the table: choose a path outside it", r.manifest, r.root)
+		return fmt.Errorf(
+			"export: the manifest %s is inside %s, where readers would treat it as part of the table: choose a path outside it",
+			r.manifest, r.root)
 	}
 	if _, err := r.o.FS.Stat(r.manifest); err == nil {
 		return fmt.Errorf("export: the manifest %s already exists, possibly from another export: choose another name", r.manifest)

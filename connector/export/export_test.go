@@ -162,7 +162,8 @@ func checkFile(t *testing.T, fsys vfs.FS, m *api.ExportManifest, f api.ExportFil
 		t.Fatal(err)
 	}
 	sum := sha256.Sum256(content)
-	if hash := hex.EncodeToString(sum[:]); int64(len(content)) != f.Bytes || hash != f.SHA256 || !strings.HasSuffix(name, "-"+hash[:16]+".parquet") {
+	if hash := hex.EncodeToString(sum[:]); int64(len(content)) != f.Bytes || hash != f.SHA256 ||
+		!strings.HasSuffix(name, "-"+hash[:16]+".parquet") {
 		t.Errorf("%s: %d bytes of sha256 %s, manifest %+v", name, len(content), hash, f)
 	}
 	if err := rowset.VerifyFile(fsys, name); err != nil {
@@ -272,7 +273,8 @@ func TestExportIsNeverMixed(t *testing.T) {
 	if _, err := Run(context.Background(), w.snapshot, w.options); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Run(context.Background(), w.snapshot, w.options); err == nil || !strings.Contains(err.Error(), "already contains an export") {
+	if _, err := Run(context.Background(), w.snapshot, w.options); err == nil ||
+		!strings.Contains(err.Error(), "already contains an export") {
 		t.Fatalf("over an export: got %v", err)
 	}
 	if w.opened != w.closed {
@@ -282,7 +284,8 @@ func TestExportIsNeverMixed(t *testing.T) {
 
 // The paths in a manifest outside the table's directory are relative to the manifest.
 func TestManifestOutsideTheTableDirectory(t *testing.T) {
-	for manifest, way := range map[string]string{"out/events.json": "events/", "out/all/of/it.json": "../../events/", "./events.json": "out/events/"} {
+	for manifest, way := range map[string]string{"out/events.json": "events/", "out/all/of/it.json": "../../events/",
+		"./events.json": "out/events/"} {
 		fsys := vfs.NewMem()
 		w := newWorld(fsys)
 		w.options.Manifest = manifest
@@ -385,10 +388,11 @@ func TestTextUUID(t *testing.T) {
 		}
 	}
 	view, closed, fsys := b.View(), 0, vfs.NewMem()
-	m, err := Run(context.Background(), &Snapshot{Table: "t", Schema: s, Tablets: []Tablet{{ID: 1, Low: november20}}}, Options{FS: fsys, Dir: "out", TextUUID: true,
-		Open: func(context.Context, uint64) (query.Stream, error) {
-			return &canned{[]*batch.Batch{&view}, nil, &closed}, nil
-		}})
+	m, err := Run(context.Background(), &Snapshot{Table: "t", Schema: s, Tablets: []Tablet{{ID: 1, Low: november20}}},
+		Options{FS: fsys, Dir: "out", TextUUID: true,
+			Open: func(context.Context, uint64) (query.Stream, error) {
+				return &canned{[]*batch.Batch{&view}, nil, &closed}, nil
+			}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -419,7 +423,8 @@ func TestTextUUID(t *testing.T) {
 	if got := string(c.Columns[1].Bytes(2)); got != "30303030-3030-3030-3030-303030303032" {
 		t.Errorf("got %q", got)
 	}
-	if got := string(c.Columns[2].Bytes(2)); got != "00112233-4455-6677-8899-aabbccddeeff" || !c.Columns[2].IsNull(1) || c.Columns[2].IsNull(0) {
+	if got := string(c.Columns[2].Bytes(2)); got != "00112233-4455-6677-8899-aabbccddeeff" || !c.Columns[2].IsNull(1) ||
+		c.Columns[2].IsNull(0) {
 		t.Errorf("got %q", got)
 	}
 }

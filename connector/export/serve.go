@@ -48,7 +48,8 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 	if err != nil {
 		return nil, err
 	}
-	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp, KeptFrom: t.Table.KeptFrom()}
+	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp,
+		KeptFrom: t.Table.KeptFrom()}
 	s.confirm(ctx, out, t.Table.ID)
 	for _, p := range t.Table.Partitions {
 		for _, id := range p.Tablets {

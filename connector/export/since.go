@@ -47,7 +47,8 @@ func OpenChain(ctx context.Context, manifest string, o place.Options) (c Chain, 
 			l, err = openLink(ctx, manifest, o)
 		}
 		if err != nil && len(c) > 0 {
-			return c, fmt.Errorf("export: %s builds on an export that cannot be read: restore it, or run a full export without --since: %w", c[len(c)-1].uri(), err)
+			return c, fmt.Errorf("export: %s builds on an export that cannot be read: restore it, or run a full export without --since: %w",
+				c[len(c)-1].uri(), err)
 		} else if err != nil {
 			return c, fmt.Errorf("export: --since needs the manifest of an earlier export, such as DIR/TABLE/%s: %w", manifestName, err)
 		}
@@ -56,7 +57,8 @@ func OpenChain(ctx context.Context, manifest string, o place.Options) (c Chain, 
 		}
 		manifest = l.Since.Manifest
 	}
-	return c, fmt.Errorf("export: more than %d exports build on each other: run a full export without --since, and continue from that", chainMax)
+	return c, fmt.Errorf("export: more than %d exports build on each other: run a full export without --since, and continue from that",
+		chainMax)
 }
 
 func openLink(ctx context.Context, manifest string, o place.Options) (l link, err error) {
@@ -93,20 +95,24 @@ func (c Chain) check(s *Snapshot, written *schema.Schema) error {
 	for i, l := range c {
 		switch {
 		case l.Table != s.Table || l.Cluster != s.Cluster:
-			return fmt.Errorf("export: %s belongs to table %s of cluster %s, want table %s of cluster %s", l.uri(), l.Table, l.Cluster, s.Table, s.Cluster)
+			return fmt.Errorf("export: %s belongs to table %s of cluster %s, want table %s of cluster %s",
+				l.uri(), l.Table, l.Cluster, s.Table, s.Cluster)
 		case s.TableID == "":
 			return errors.New("export: the node cannot reach the catalog, or is too old for --since: see nyala status")
 		case l.TableID == "":
-			return fmt.Errorf("export: %s was written by an older nyala, or while the catalog was unavailable: run a full export without --since, and continue from that", l.uri())
+			return fmt.Errorf("export: %s was written by an older nyala, or while the catalog was unavailable: run a full export without "+
+				"--since, and continue from that", l.uri())
 		case l.TableID != s.TableID:
 			return fmt.Errorf("export: table %s was recreated after %s: run a full export without --since", s.Table, l.uri())
 		case i > 0 && l.Timestamp != c[i-1].Since.Timestamp:
 			return fmt.Errorf("export: %s was replaced after %s built on it: run a full export without --since", l.uri(), c[i-1].uri())
 		case l.Timestamp > s.Timestamp:
-			return fmt.Errorf("export: %s is as of %s: --at must be later", l.uri(), time.UnixMicro(l.Timestamp).UTC().Format(time.RFC3339Nano))
+			return fmt.Errorf("export: %s is as of %s: --at must be later",
+				l.uri(), time.UnixMicro(l.Timestamp).UTC().Format(time.RFC3339Nano))
 		}
 		for _, old := range l.Schema.Columns {
-			if at := written.PositionOf(schema.ColumnID(old.ID)); at >= 0 && (old.Type == "uuid") != (written.Columns[at].Type.Kind == schema.UUID) {
+			if at := written.PositionOf(schema.ColumnID(old.ID)); at >= 0 &&
+				(old.Type == "uuid") != (written.Columns[at].Type.Kind == schema.UUID) {
 				return fmt.Errorf("export: %s has column %s as %s: pass the same --uuid as for that export", l.uri(), old.Name, old.Type)
 			}
 		}

@@ -37,7 +37,8 @@ func textBatch(b *batch.Batch) *batch.Batch {
 			continue
 		}
 		in := c.Values
-		c.Type, c.Values, c.Offsets = schema.Type{Kind: schema.String}, make([]byte, 0, b.Rows*uuidLength+slackBytes), make([]int32, 1, b.Rows+1)
+		c.Type, c.Values, c.Offsets = schema.Type{Kind: schema.String}, make([]byte, 0, b.Rows*uuidLength+slackBytes),
+			make([]int32, 1, b.Rows+1)
 		for row := range b.Rows {
 			if !c.IsNull(row) {
 				c.Values = schema.AppendUUID(c.Values, in[row*16:row*16+16])

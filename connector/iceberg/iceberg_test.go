@@ -22,7 +22,8 @@ func must[T any](v T, err error) T {
 }
 
 func oneColumn(typ string) *schema.Schema {
-	return &schema.Schema{Version: 1, Buckets: 1, Columns: []schema.Column{{ID: 1, Name: "c", Type: must(schema.ParseType(typ)), Nullable: true}}}
+	return &schema.Schema{Version: 1, Buckets: 1,
+		Columns: []schema.Column{{ID: 1, Name: "c", Type: must(schema.ParseType(typ)), Nullable: true}}}
 }
 
 func TestBoundsSpanAllRowGroups(t *testing.T) {
@@ -67,7 +68,8 @@ func TestManifestsAreAlwaysTheSameBytes(t *testing.T) {
 		}
 	}
 	r := must(ocf.NewReader(bytes.NewReader(m.Body)))
-	if h := r.Metadata(); string(h["content"]) != "deletes" || string(h["format-version"]) != "2" || !bytes.Contains(h["avro.schema"], []byte("field-id")) {
+	if h := r.Metadata(); string(h["content"]) != "deletes" || string(h["format-version"]) != "2" ||
+		!bytes.Contains(h["avro.schema"], []byte("field-id")) {
 		t.Errorf("header: %s", h)
 	}
 	var e entry

@@ -53,6 +53,7 @@ func ManifestList(s Snapshot, manifests ...ManifestFile) ([]byte, error) {
 			list = append(list, e)
 		}
 	}
-	header := []string{"format-version", "2", "snapshot-id", strconv.FormatInt(s.ID, 10), "sequence-number", strconv.FormatInt(s.Sequence, 10)}
+	header := []string{"format-version", "2", "snapshot-id", strconv.FormatInt(s.ID, 10), "sequence-number", strconv.FormatInt(s.Sequence,
+		10)}
 	return container(listSchema(), header, len(list), func(i int) any { return &list[i] })
 }

@@ -64,12 +64,13 @@ type logEntry struct {
 // Metadata returns the content of a NAME.metadata.json file.
 func (t Table) Metadata() ([]byte, error) {
 	if len(t.Schemas) == 0 || len(t.Snapshots) == 0 {
-		return nil, fmt.Errorf("iceberg: table %s: got %d schemas and %d snapshots, want one or more of each", t.Location, len(t.Schemas), len(t.Snapshots))
+		return nil, fmt.Errorf("iceberg: table %s: got %d schemas and %d snapshots, want one or more of each",
+			t.Location, len(t.Schemas), len(t.Snapshots))
 	}
 	now := t.Snapshots[len(t.Snapshots)-1]
 	m := metadata{
-		Format: 2, Table: t, Sequence: now.Sequence, UpdatedMillis: now.TimeMillis, Schema: t.Schemas[len(t.Schemas)-1].ID, Snapshot: now.ID,
-		Refs:          fmt.Appendf(nil, `{"main":{"type":"branch","snapshot-id":%d}}`, now.ID),
+		Format: 2, Table: t, Sequence: now.Sequence, UpdatedMillis: now.TimeMillis, Schema: t.Schemas[len(t.Schemas)-1].ID,
+		Snapshot: now.ID, Refs: fmt.Appendf(nil, `{"main":{"type":"branch","snapshot-id":%d}}`, now.ID),
 		Specs:         []byte(`[{"spec-id":0,"fields":[]}]`),
 		Orders:        []byte(`[{"order-id":0,"fields":[]}]`),
 		LastPartition: 999, // partition field ids start at 1000

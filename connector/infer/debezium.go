@@ -17,7 +17,8 @@ import (
 // hasEvents reports whether the records are Debezium events, as opposed to other Kafka Connect
 // JSON.
 func (in *inference) hasEvents(d *draft) bool {
-	return d.format == configs.FormatDebeziumAvro || d.format == configs.FormatDebeziumJSON && slices.ContainsFunc(in.Records, isChangeEvent)
+	return d.format == configs.FormatDebeziumAvro || d.format == configs.FormatDebeziumJSON &&
+		slices.ContainsFunc(in.Records, isChangeEvent)
 }
 
 // isRouted reports whether Debezium has added the source table to a key.

@@ -97,7 +97,8 @@ func formatOfSchema(s *decode.WriterSchema) configs.Format {
 const deletedField = "__deleted"
 
 func isEnvelope(names []string) bool {
-	return slices.Contains(names, "op") && slices.Contains(names, "after") && (slices.Contains(names, "before") || slices.Contains(names, "source"))
+	return slices.Contains(names, "op") && slices.Contains(names, "after") && (slices.Contains(names, "before") ||
+		slices.Contains(names, "source"))
 }
 
 func namesOf(fields []decode.Field) (names []string) {

@@ -40,7 +40,8 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	}
 	d := newDraft(in.Topic, values)
 	if len(d.columns) == 0 {
-		return nil, fmt.Errorf("its last %d records, read as %s, have no field with a value: retry when there are more records", len(in.Records), d.format)
+		return nil, fmt.Errorf("its last %d records, read as %s, have no field with a value: retry when there are more records",
+			len(in.Records), d.format)
 	}
 	if err := in.guessTypes(ctx, d, values.typed); err != nil {
 		return nil, err
@@ -54,7 +55,8 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.head = fmt.Sprintf("Inferred for topic %s. It accepts %d of the last %d records.", in.Topic, len(in.Records)-len(t.Refused), len(in.Records))
+	d.head = fmt.Sprintf("Inferred for topic %s. It accepts %d of the last %d records.", in.Topic, len(in.Records)-len(t.Refused),
+		len(in.Records))
 	if len(in.Records) == 0 {
 		d.head = fmt.Sprintf("Inferred for topic %s from its schema. The topic has no records to test it with.", in.Topic)
 	} else if len(t.Refused) > 0 {

@@ -78,7 +78,8 @@ func TestTypesFromValues(t *testing.T) {
 	wantWords(t, sampleOf(
 		`{"id":"6f1c2d3e-0000-4000-8000-0123456789ab","price":1,"born":"1980-01-01T00:00:00Z","createdAt":1790000001,"phone":1790000001,"on":"2026-01-31","local":"2026-01-31 10:00:00","x":1,"never":null}`,
 		`{"id":"6f1c2d3e-0000-4000-8000-0123456789ac","price":1.5,"born":"1981-01-01T00:00:00Z","createdAt":1790000002.5,"x":"a","tags":[]}`, `broken`), nil,
-		"accepts 2 of the last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64", `"on", type: date`,
+		"accepts 2 of the last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64",
+		`"on", type: date`,
 		"local, type: string", "time_zone", "x, type: string", "tags, type: json", `Field "never"`, "createdAt: {path: createdAt, unit: s}",
 		"primary_key: [createdAt, kafka_partition, kafka_offset]", "All 2 records differ in id")
 	wantWords(t, sampleOf("a,b", "c,d"), nil, "accepts 2 of", "format: raw", "value, type: string")
@@ -88,15 +89,17 @@ func TestTypesFromValues(t *testing.T) {
 }
 
 func TestOddNames(t *testing.T) {
-	wantWords(t, sampleOf(`{"a.b":1,"A_B":2,"${HOME}":3,"x\n# y: ":4,"/p":5,"null":6,"kafka_offset":"x","password":"p","\u2028":null}`), nil,
-		"accepts 1 of", `a_b: "a\\.b"`, "A_B_2: A_B", `"$${HOME}"`, `Field "/p"`, "kafka_offset_2: offset")
+	wantWords(t, sampleOf(`{"a.b":1,"A_B":2,"${HOME}":3,"x\n# y: ":4,"/p":5,"null":6,"kafka_offset":"x","password":"p","\u2028":null}`),
+		nil, "accepts 1 of", `a_b: "a\\.b"`, "A_B_2: A_B", `"$${HOME}"`, `Field "/p"`, "kafka_offset_2: offset")
 }
 
 func TestKeysMergeOnlyWhatTheTopicMerges(t *testing.T) {
 	const all, kafkas = "kafka_partition, kafka_offset]\n", "primary_key: [kafka_key]"
 	wantWords(t, sampleOf(`1 => {"id":1}`, `2 => {"id":2}`), nil, all, "The records' key is [id]")
-	wantWords(t, sampleOf(`1 => {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`), nil, all, "id, type: int32")
-	wantWords(t, sampleOf(`1 => {"n":1,"id":1}`, `2 => {"n":1,"id":2}`, `1 => `), nil, "accepts 3 of", "primary_key: [id]", "write: changes")
+	wantWords(t, sampleOf(`1 => {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`), nil, all,
+		"id, type: int32")
+	wantWords(t, sampleOf(`1 => {"n":1,"id":1}`, `2 => {"n":1,"id":2}`, `1 => `), nil, "accepts 3 of", "primary_key: [id]",
+		"write: changes")
 	wantWords(t, sampleOf(`1 => {"id":1}`, `{"id":1}`, `1 => `), nil, all)
 	wantWords(t, compacted(`{"b":1,"a":"x"} => {"a":"x","b":1}`), nil, "primary_key: [b, a]")
 	wantWords(t, compacted(`{"tenant":1,"id":1} => {"id":1}`, `{"tenant":1,"id":1} => `), nil, kafkas, "accepts 2 of")
@@ -111,14 +114,17 @@ func TestFromSchemas(t *testing.T) {
 		{decode.Avro, `{"type":"record","name":"K","fields":[{"name":"id","type":"long"}]}`,
 			`{"type":"record","name":"V","fields":[{"name":"id","type":"long"},{"name":"more","type":["null",{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}]}]}`,
 			first + "\x02 => " + second + "\x02\x00", "avro", `"decimal(9,2)"`},
-		{decode.Protobuf, `syntax = "proto3"; message K { int64 id = 1; }`, `syntax = "proto3"; message V { int64 id = 1; float more = 2; }`,
+		{decode.Protobuf, `syntax = "proto3"; message K { int64 id = 1; }`,
+			`syntax = "proto3"; message V { int64 id = 1; float more = 2; }`,
 			first + "\x00\x08\x01 => " + second + "\x00\x08\x01", "protobuf", "float32"},
-		{decode.JSONSchema, `{"properties":{"id":{"type":"integer"}}}`, `{"properties":{"id":{"type":"integer"},"more":{"type":["null","number"]}}}`,
+		{decode.JSONSchema, `{"properties":{"id":{"type":"integer"}}}`,
+			`{"properties":{"id":{"type":"integer"},"more":{"type":["null","number"]}}}`,
 			first + `{"id":1} => ` + second + `{"id":1,"more":1}`, "json-schema", "float64"},
 	} {
 		key, value := answer(c.kind, c.key), answer(c.kind, c.value)
 		schemas := registryOf(t, map[string]json.RawMessage{
-			"/schemas/ids/1": key, "/subjects/shop.orders-key/versions/latest": key, "/schemas/ids/2": value, "/subjects/shop.orders-value/versions/latest": value,
+			"/schemas/ids/1": key, "/subjects/shop.orders-key/versions/latest": key, "/schemas/ids/2": value,
+			"/subjects/shop.orders-value/versions/latest": value,
 		})
 		words := []string{"format: " + c.format + " ", "more, type: " + c.column, "primary_key: [id]"}
 		wantWords(t, compacted(), schemas, words...)
@@ -158,7 +164,8 @@ func TestDebezium(t *testing.T) {
 			case table == "kinds" && !strings.HasSuffix(form, "bare"): // a time is infinity
 				taken, why = taken-1, "out_of_range: column at"
 			}
-			wantWords(t, s, schemas, fmt.Sprintf("accepts %d of", taken), why, "format: debezium-", "write: changes", "These columns are the records' key")
+			wantWords(t, s, schemas, fmt.Sprintf("accepts %d of", taken), why, "format: debezium-", "write: changes",
+				"These columns are the records' key")
 		}
 	}
 }

@@ -21,7 +21,8 @@ type property struct {
 
 var (
 	kindsOfTypes = map[string]schema.Kind{
-		"boolean": schema.Bool, "integer": schema.Int64, "number": schema.Float64, "string": schema.String, "object": schema.JSON, "array": schema.JSON,
+		"boolean": schema.Bool, "integer": schema.Int64, "number": schema.Float64, "string": schema.String, "object": schema.JSON,
+		"array": schema.JSON,
 	}
 	kindsOfFormats = map[string]schema.Kind{"date-time": schema.Timestamp, "date": schema.Date, "uuid": schema.UUID}
 )

@@ -23,7 +23,9 @@ const (
 )
 
 func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
-	if slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Timestamp < secondsFirst*1000 || r.Timestamp >= secondsNext*1000 }) {
+	if slices.ContainsFunc(in.Records, func(r decode.Record) bool {
+		return r.Timestamp < secondsFirst*1000 || r.Timestamp >= secondsNext*1000
+	}) {
 		return // the producers set no usable timestamp
 	}
 	by := in.eventTime(d, plain)

@@ -39,7 +39,8 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	if err != nil {
 		return nil, err
 	}
-	s := &shape{format: format, why: fmt.Sprintf("%d of the records %s", n, signs[format]), at: map[string]int{}, mixed: map[string]string{}}
+	s := &shape{format: format, why: fmt.Sprintf("%d of the records %s", n, signs[format]), at: map[string]int{},
+		mixed: map[string]string{}}
 	switch format {
 	case "":
 		err = in.shapeOfSubject(ctx, s, in.Topic+suffix)

@@ -22,7 +22,7 @@ func (s *Server) Admitted(next http.Handler) http.Handler {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(status)
 			body := object{"error": object{"message": err.Error(), "type": exceptionOf(status, ""), "code": status}}
-			_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
+			_ = json.NewEncoder(w).Encode(body) // fails only if the client has left
 		}
 	})
 }

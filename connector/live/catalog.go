@@ -50,7 +50,7 @@ func (s *Server) Catalog() http.Handler {
 			} else if r.Method == http.MethodHead {
 				w.WriteHeader(http.StatusNoContent)
 			}
-			_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
+			_ = json.NewEncoder(w).Encode(body) // fails only if the client has left
 		})
 	}
 	const get = "GET " + CatalogPath + "/v1/"
@@ -65,7 +65,8 @@ func (s *Server) Catalog() http.Handler {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			return nil, web.Errorf(http.StatusMethodNotAllowed, "read_only", readOnly+"; they need no credentials")
 		}
-		return nil, web.Errorf(http.StatusNotFound, "not_found", "no route at %s: configure engines with the address http://%s%s", r.URL.Path, r.Host, CatalogPath)
+		return nil, web.Errorf(http.StatusNotFound, "not_found", "no route at %s: configure engines with the address http://%s%s",
+			r.URL.Path, r.Host, CatalogPath)
 	})
 	return mux
 }
@@ -96,7 +97,8 @@ func getNamespaces(r *http.Request) (object, error) {
 func namespaceOf(r *http.Request) (string, error) {
 	namespace := strings.ToLower(r.PathValue("namespace"))
 	if namespace != mainNamespace && namespace != systemNamespace {
-		return "", web.Errorf(http.StatusNotFound, "namespace_not_found", "there is no namespace %q: tables are in %s", r.PathValue("namespace"), mainNamespace)
+		return "", web.Errorf(http.StatusNotFound, "namespace_not_found", "there is no namespace %q: tables are in %s",
+			r.PathValue("namespace"), mainNamespace)
 	}
 	return namespace, nil
 }
@@ -185,7 +187,8 @@ func (s *Server) pin(ctx context.Context, p *present, asOf string) (int64, error
 	}
 	wanted, ok := parseOffsets(asOf)
 	if !ok {
-		return 0, web.BadRequest("invalid %q after @: want a time such as 2026-11-20T10:00:00Z, a snapshot id, or a comma-separated list of TOPIC:PARTITION:OFFSET", asOf)
+		return 0, web.BadRequest("invalid %q after @: want a time such as 2026-11-20T10:00:00Z, a snapshot id, or a comma-separated list "+
+			"of TOPIC:PARTITION:OFFSET", asOf)
 	}
 	return s.instantOf(ctx, p, wanted)
 }

@@ -41,10 +41,13 @@ type node struct {
 func newNode(tb testing.TB, tablets int) *node {
 	columns := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}}
 	for i := range 10 {
-		columns.Columns = append(columns.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i), Type: schema.Type{Kind: schema.Int64}})
+		columns.Columns = append(columns.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i),
+			Type: schema.Type{Kind: schema.Int64}})
 	}
-	table := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "events", Schema: columns, History: time.Hour}, Partitions: []catalog.Partition{{}}}
-	n := &node{tb: tb, fs: vfs.NewMem(), view: &catalog.Snapshot{NextTable: 2, Tables: []*catalog.Table{table}}, index: make(chan uint64, 1)}
+	table := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "events", Schema: columns, History: time.Hour},
+		Partitions: []catalog.Partition{{}}}
+	n := &node{tb: tb, fs: vfs.NewMem(), view: &catalog.Snapshot{NextTable: 2, Tables: []*catalog.Table{table}},
+		index: make(chan uint64, 1)}
 	n.index <- 0
 	n.clock.Store(time.Date(2026, 11, 20, 10, 0, 30, 5e8, time.UTC).UnixMicro())
 	now := func() time.Time { return time.UnixMicro(n.clock.Load()) }
@@ -64,7 +67,8 @@ func newNode(tb testing.TB, tablets int) *node {
 		n.view.Tablets = append(n.view.Tablets, &catalog.Tablet{ID: id, Table: 1, Replicas: []catalog.Replica{{}}})
 	}
 	n.server = New(read.New(read.Options{
-		Node: n, Budget: n.tablets.Budget(), Now: now, Logger: slog.New(slog.DiscardHandler), Go: func(f func(context.Context)) { go f(tb.Context()) },
+		Node: n, Budget: n.tablets.Budget(), Now: now, Logger: slog.New(slog.DiscardHandler),
+		Go: func(f func(context.Context)) { go f(tb.Context()) },
 	}), n.tablets)
 	return n
 }
@@ -162,7 +166,8 @@ func TestRangesOfAStoredFile(t *testing.T) {
 			"": file, "bytes=0-": file, "bytes=2-2": file[2:3], "bytes=-8": file[size-8:], "bytes=-99999999": file, "bytes=0-1,5-6": file,
 			"bytes=1000-600000": file[1000:600001], "bytes=700000-99999999999999999999": file[700000:],
 		} {
-			if w := n.do("GET", uri, part); !bytes.Equal(w.Body.Bytes(), want) || w.Header().Get("Content-Length") != fmt.Sprint(len(want)) {
+			if w := n.do("GET", uri, part); !bytes.Equal(w.Body.Bytes(), want) ||
+				w.Header().Get("Content-Length") != fmt.Sprint(len(want)) {
 				t.Errorf("%q: got status %d and %d bytes that are not the file's %d", part, w.Code, w.Body.Len(), len(want))
 			}
 		}

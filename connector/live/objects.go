@@ -40,7 +40,8 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 		var unsure error // the error from a node that may have the object
 		ask := func(node *catalog.Node) (err error) {
 			size, err = s.readThere(ctx, node, n, b, off)
-			if remote := (*api.RemoteError)(nil); err != nil && !(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
+			if remote := (*api.RemoteError)(nil); err != nil &&
+				!(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
 				unsure = err
 			}
 			return err
@@ -90,7 +91,7 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	b := within(piece[:length], int64(off), size)
 	w.Header().Set(sizeHeader, strconv.FormatInt(size, 10))
 	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
-	_, _ = w.Write(b) // fails only if the client has disconnected
+	_, _ = w.Write(b) // fails only if the client has left
 	return nil
 }
 

@@ -58,7 +58,8 @@ func (s *Server) sources(ctx context.Context, p *present, listings []*listing) [
 			id := read.TopicID(c.Source.Topic)
 			places[c.Source] = len(out)
 			out = append(out, api.ExportSource{
-				Connector: writer.Name, Topic: s.topics.name(ctx, s.reader.Node, id), TopicID: id, Partition: c.Source.Partition, CompleteBelow: c.Next,
+				Connector: writer.Name, Topic: s.topics.name(ctx, s.reader.Node, id), TopicID: id, Partition: c.Source.Partition,
+				CompleteBelow: c.Next,
 			})
 		}
 	}
@@ -143,12 +144,14 @@ func lacking(table string, sources []api.ExportSource, wanted []wantedOffset) er
 			if slices.ContainsFunc(sources, func(s api.ExportSource) bool { return s.Topic == "" }) {
 				status = http.StatusServiceUnavailable // the topic with the unknown name may be the wanted one
 			}
-			return web.Errorf(status, "source_not_found", "table %s does not read partition %d of topic %s: `nyala offsets` lists what it reads", table, w.partition, w.topic)
+			return web.Errorf(status, "source_not_found",
+				"table %s does not read partition %d of topic %s: `nyala offsets` lists what it reads", table, w.partition, w.topic)
 		}
 		for _, s := range found {
 			if s.CompleteBelow < w.next {
 				return web.Errorf(http.StatusServiceUnavailable, "offset_not_reached",
-					"table %s has partition %d of topic %s below offset %d, want below %d: retry later", table, w.partition, w.topic, s.CompleteBelow, w.next)
+					"table %s has partition %d of topic %s below offset %d, want below %d: retry later",
+					table, w.partition, w.topic, s.CompleteBelow, w.next)
 			}
 		}
 	}

@@ -28,7 +28,8 @@ func (s *Server) ServeObject(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		writeS3Error(w, http.StatusMethodNotAllowed, "MethodNotAllowed", readOnly)
 	case bucket != bucketOf(cluster):
-		writeS3Error(w, http.StatusNotFound, "NoSuchBucket", fmt.Sprintf("got the bucket %s, want %s: this node belongs to another cluster", bucket, bucketOf(cluster)))
+		writeS3Error(w, http.StatusNotFound, "NoSuchBucket", fmt.Sprintf("got the bucket %s, want %s: this node belongs to another cluster",
+			bucket, bucketOf(cluster)))
 	case key == "":
 		writeS3Error(w, http.StatusForbidden, "AccessDenied", "objects cannot be listed: use the Iceberg catalog at /iceberg")
 	case !ok:
@@ -52,7 +53,7 @@ func writeS3Error(w http.ResponseWriter, status int, code, message string) {
 	type Error struct{ Code, Message string }
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
-	_ = xml.NewEncoder(w).Encode(Error{code, message}) // fails only if the client has disconnected
+	_ = xml.NewEncoder(w).Encode(Error{code, message}) // fails only if the client has left
 }
 
 // sendObject returns an error only before the response has started. After that, it aborts the
@@ -66,7 +67,8 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 	}
 	off, end, partial := parseRange(r.Header.Get("Range"), size)
 	if off >= end {
-		return web.Errorf(http.StatusRequestedRangeNotSatisfiable, "bad_range", "got the range %s, want a part of %d bytes", r.Header.Get("Range"), size)
+		return web.Errorf(http.StatusRequestedRangeNotSatisfiable, "bad_range", "got the range %s, want a part of %d bytes",
+			r.Header.Get("Range"), size)
 	}
 	piece := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(piece)

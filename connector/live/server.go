@@ -143,7 +143,8 @@ var errGone = web.Errorf(http.StatusNotFound, "file_gone",
 	"this snapshot file is no longer retained: reload the table and rerun the query")
 
 func (s *Server) behind() error {
-	return web.Errorf(http.StatusServiceUnavailable, "replica_behind", "node %s has no replica, or is still catching up", s.reader.Member.Node)
+	return web.Errorf(http.StatusServiceUnavailable, "replica_behind", "node %s has no replica, or is still catching up",
+		s.reader.Member.Node)
 }
 
 // statusOf returns the HTTP status for an error.

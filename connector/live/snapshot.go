@@ -100,7 +100,8 @@ func (p *present) nameAt(k kind, at int64) name {
 // snapshot before its transaction started, and there is one for each second. All tables in a join
 // therefore have the same instant, even if a new second starts between their loads.
 func (p *present) snapshotOf(list name) iceberg.Snapshot {
-	return iceberg.Snapshot{ID: list.at, Sequence: list.at, TimeMillis: (list.at - p.ahead) / 1000, SchemaID: int(list.version), List: list.uri(p.bucket)}
+	return iceberg.Snapshot{ID: list.at, Sequence: list.at, TimeMillis: (list.at - p.ahead) / 1000, SchemaID: int(list.version),
+		List: list.uri(p.bucket)}
 }
 
 // publish caches an object of the table so that it can be read, and completes its name.
@@ -126,7 +127,8 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 	}
 	var all listing
 	for _, l := range made.listings {
-		all.RowSets, all.Runs, all.Deletes = append(all.RowSets, l.RowSets...), append(all.Runs, l.Runs...), append(all.Deletes, l.Deletes...)
+		all.RowSets, all.Runs, all.Deletes = append(all.RowSets, l.RowSets...), append(all.Runs, l.Runs...),
+			append(all.Deletes, l.Deletes...)
 	}
 	n.kind, n.ticket = kindAvro, ticket{}
 	made.bodies = map[digest][]byte{}

@@ -191,7 +191,8 @@ func (l *Loader) check(ctx context.Context, file *io.SectionReader, skip int64) 
 // send sends the current part, with retries.
 func (l *Loader) send(ctx context.Context, p *parts, q url.Values) (w api.Written, err error) {
 	for name, value := range map[string]string{
-		"op": l.Op, "timestamp_unit": l.TimestampUnit, "time_zone": l.File.TimeZone, "null": nullWord, "ignore_unknown": strconv.FormatBool(l.File.IgnoreUnknown),
+		"op": l.Op, "timestamp_unit": l.TimestampUnit, "time_zone": l.File.TimeZone, "null": nullWord,
+		"ignore_unknown": strconv.FormatBool(l.File.IgnoreUnknown),
 	} {
 		q.Set(name, value)
 	}

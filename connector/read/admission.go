@@ -87,7 +87,8 @@ func (a *admission) wait(ctx context.Context, l *lane, bytes int64) error {
 		}
 	}
 	return web.Errorf(http.StatusServiceUnavailable, "busy",
-		"the node is busy: other %s hold all of their %d MiB of memory. Retry later or on another node, or raise node.memory", l.name, l.bytes/mib)
+		"the node is busy: other %s hold all of their %d MiB of memory. Retry later or on another node, or raise node.memory",
+		l.name, l.bytes/mib)
 }
 
 // reason returns why reads are queued, or "" if none is.
@@ -95,7 +96,8 @@ func (a *admission) reason() string {
 	var parts []string
 	for _, l := range []*lane{&a.scans, &a.lookups, &a.objects} {
 		if n := l.waiting.Load(); n > 0 {
-			parts = append(parts, fmt.Sprintf("%s wait for memory: %d are queued, and the running ones may use %d MiB", l.name, n, l.bytes/mib))
+			parts = append(parts, fmt.Sprintf("%s wait for memory: %d are queued, and the running ones may use %d MiB",
+				l.name, n, l.bytes/mib))
 		}
 	}
 	return strings.Join(parts, "; ")

@@ -49,7 +49,10 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 // namesOneKey reports whether the conditions fix the entire primary key.
 func namesOneKey(p *query.Plan) bool {
 	return !slices.ContainsFunc(p.Schema.Key, func(k int) bool {
-		return !slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool { return w.Column == p.Schema.Columns[k].ID && w.Op == rowset.Equal })
+		return !slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool {
+			return w.Column == p.Schema.Columns[k].ID &&
+				w.Op == rowset.Equal
+		})
 	})
 }
 

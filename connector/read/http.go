@@ -153,7 +153,8 @@ func (r *Reader) awaitRecord(ctx context.Context, after, timeout string) error {
 			}
 		}
 		if ctx.Err() != nil {
-			return web.Errorf(http.StatusGatewayTimeout, "not_in_yet", "the record %s is not readable after %s: `nyala status` shows how far its partition has been read", after, limit)
+			return web.Errorf(http.StatusGatewayTimeout, "not_in_yet",
+				"the record %s is not readable after %s: `nyala status` shows how far its partition has been read", after, limit)
 		}
 		wait.Sleep(ctx, 20*time.Millisecond)
 	}
@@ -209,7 +210,8 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	}
 	defer s.Close()
 	if !values.Has("wait") && !s.answers(diskTimeout) {
-		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s", r.Member.Node, diskTimeout)
+		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s",
+			r.Member.Node, diskTimeout)
 	}
 	repeatSince(w, q)
 	return r.writeBatches(w, s)

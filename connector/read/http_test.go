@@ -34,7 +34,8 @@ func (f *failing) Next() (*batch.Batch, error) {
 	b := batch.Batch{Rows: f.b.Rows, Columns: slices.Clone(f.b.Columns)}
 	b.Columns[0].Values = slices.Clone(b.Columns[0].Values)
 	ids := b.Columns[0].Int64s()
-	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] }) // otherwise Parquet would compress too well to send any bytes
+	// otherwise Parquet would compress too well to send any bytes
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return &b, nil
 }
 
@@ -113,7 +114,8 @@ func TestRowsThatFailAtOnceHaveAStatus(t *testing.T) {
 		}
 		text, err := io.ReadAll(res.Body)
 		res.Body.Close()
-		if err != nil || res.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(text), `"tablet 7 went away"`) || len(res.Trailer) > 0 {
+		if err != nil || res.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(text), `"tablet 7 went away"`) ||
+			len(res.Trailer) > 0 {
 			t.Errorf("%d batches: got status %d, %q, trailer %v, %v", batches, res.StatusCode, text, res.Trailer, err)
 		}
 	}

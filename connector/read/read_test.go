@@ -49,7 +49,8 @@ func TestKeyLookupReadsOneTablet(t *testing.T) {
 		batch.HashRows(s, &view, 0, 1, hash)
 		bucket := catalog.TabletID(schema.BucketOf(hash[0], s.Buckets))
 		seen[bucket] = true
-		key := []string{fmt.Sprintf("tenant = %d and name = 'n%d'", -i, i), fmt.Sprintf("id = '%s'", schema.AppendText(nil, s.Columns[3].Type, schema.Value{Bytes: id[:]}))}
+		key := []string{fmt.Sprintf("tenant = %d and name = 'n%d'", -i, i), fmt.Sprintf("id = '%s'",
+			schema.AppendText(nil, s.Columns[3].Type, schema.Value{Bytes: id[:]}))}
 		if got := chosen(key...); !slices.Equal(got, []catalog.TabletID{bucket, 10 + bucket, 20 + bucket}) {
 			t.Errorf("row %d of bucket %d: tablets %v are read", i, bucket, got)
 		}

@@ -57,7 +57,8 @@ func newLogs(t *testing.T, ranges bool) (*logs, *Reader) {
 		t.Fatal(err)
 	}
 	l := &logs{t: t, catalog: c, proposed: map[catalog.TabletID]int{}, leaders: map[catalog.TabletID]*store.Tablet{},
-		here: map[catalog.TabletID]*store.Tablet{}, cut: map[catalog.TabletID]bool{}, late: map[catalog.TabletID]bool{}, elsewhere: map[catalog.TabletID]bool{}}
+		here: map[catalog.TabletID]*store.Tablet{}, cut: map[catalog.TabletID]bool{}, late: map[catalog.TabletID]bool{},
+		elsewhere: map[catalog.TabletID]bool{}}
 	now := time.Now().UnixMicro()
 	l.command(now, catalog.InitCluster{Name: "c", ID: "1", System: []catalog.Member{{Node: "n1", Incarnation: "1"}}})
 	l.command(now, catalog.RegisterNode{Name: "n1", Incarnation: "1", Cluster: "1", Peer: "p:1", HTTP: "h:1"})

@@ -183,7 +183,8 @@ type remoteStream struct {
 
 // openRemote reads another node's replica through ServeTabletRows. With wait, that node waits for
 // its disk indefinitely.
-func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.TabletID, scan tabletScan, wait bool) (query.Stream, error) {
+func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.TabletID, scan tabletScan, wait bool) (query.Stream,
+	error) {
 	q := query.Request{At: scan.at, Since: scan.since, Where: scan.plan.Conditions, Count: len(scan.plan.Fetch) == 0, Limit: scan.limit}
 	for _, c := range scan.plan.Fetch {
 		q.Columns = append(q.Columns, c.Name)
@@ -207,7 +208,8 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		return nil, err
 	}
 	if scan.since > 0 && res.Header.Get(api.SinceHeader) == "" {
-		return nil, errors.Join(errors.New("it runs a release that does not support since= and would return all rows: upgrade it"), res.Body.Close())
+		return nil, errors.Join(errors.New("it runs a release that does not support since= and would return all rows: upgrade it"),
+			res.Body.Close())
 	}
 	return &remoteStream{query.NewStreamReader(res.Body), res.Body}, nil
 }

@@ -70,7 +70,8 @@ func (r *Reader) openCSV(l *lines) error {
 		r.next = f.nextRow
 		return nil
 	}
-	return fmt.Errorf("found no header: want a first line with names of the table's columns, such as %.200s", strings.Join(namesOf(r.options.Columns), ","))
+	return fmt.Errorf("found no header: want a first line with names of the table's columns, such as %.200s",
+		strings.Join(namesOf(r.options.Columns), ","))
 }
 
 func (f *csvFile) takeHeader(line []byte) bool {
@@ -142,7 +143,8 @@ func (f *csvFile) nextRow() (Row, error) {
 	for {
 		line, err := f.lines.next()
 		if err == io.EOF && f.options.RejectThousands && f.separator == ';' && f.doubtful != "" && !f.decimalPoint {
-			err = fmt.Errorf("the point of %q may separate thousands, as is usual in files with semicolons: pass --decimal-comma if it does, or --decimal-point if it does not", f.doubtful)
+			err = fmt.Errorf("the point of %q may separate thousands, as is usual in files with semicolons: pass --decimal-comma if it "+
+				"does, or --decimal-point if it does not", f.doubtful)
 		}
 		if err != nil {
 			return Row{}, err
@@ -169,7 +171,8 @@ func (f *csvFile) fillCells() error {
 		}
 	}
 	if !fits {
-		return fmt.Errorf("its fields do not fit the header: got %d, want %d; a value with %q in it needs quotes", len(f.record), len(f.names), f.separator)
+		return fmt.Errorf("its fields do not fit the header: got %d, want %d; a value with %q in it needs quotes",
+			len(f.record), len(f.names), f.separator)
 	}
 	f.cells = f.cells[:0]
 	for k, field := range f.fields {
@@ -233,14 +236,16 @@ func (f *csvFile) number(text []byte) ([]byte, error) {
 			f.doubtful = string(text)
 		}
 	case !told && maybeThousands.Match(text):
-		return nil, fmt.Errorf("the comma of %q may separate decimals or thousands: for decimals use nyala load --decimal-comma, otherwise save the numbers without it", text)
+		return nil, fmt.Errorf("the comma of %q may separate decimals or thousands: for decimals use nyala load --decimal-comma, "+
+			"otherwise save the numbers without it", text)
 	case withComma.Match(text):
 		text, f.decimalComma = bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1), true
 	case told && bytes.IndexByte(text, '.') >= 0:
 		return nil, fmt.Errorf("got %.60q, want a number with a decimal comma", text)
 	}
 	if f.decimalComma && f.doubtful != "" {
-		return nil, fmt.Errorf("the file has decimal commas, and also %q: if that point separates thousands, use nyala load --decimal-comma", f.doubtful)
+		return nil, fmt.Errorf(
+			"the file has decimal commas, and also %q: if that point separates thousands, use nyala load --decimal-comma", f.doubtful)
 	}
 	return text, nil
 }

@@ -47,7 +47,8 @@ func sample(t testing.TB, name string) string {
 func TestOtherWriters(t *testing.T) {
 	const want = "1:1|é \"a\",\r\n" + `|1969-12-31T23:59:59.999999Z|1960-02-29|-0.05|5e-324|/wA=|{"a":[[1,null],[],null],"b":true}|` +
 		`2:2|∅|∅|∅|∅|∅|∅|∅|3:4000000000||2026-03-01T00:00:00Z|2026-03-01|1234.50|-Inf||{"a":[],"b":null}|EOF`
-	for _, name := range []string{"pyarrow.parquet", "int96.parquet", "duckdb.parquet", "polars.parquet", "polars.arrows", "polars.arrow", "pyarrow.arrows"} {
+	for _, name := range []string{"pyarrow.parquet", "int96.parquet", "duckdb.parquet", "polars.parquet", "polars.arrows", "polars.arrow",
+		"pyarrow.arrows"} {
 		file := sample(t, name)
 		if got := readAll(file, Options{}); got != want {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, want)
@@ -92,7 +93,8 @@ func TestText(t *testing.T) {
 		{file: "text\n\xe9", want: "2:é|EOF", options: Options{Encoding: "windows-1252"}},
 		{file: "text\nNULL\n\"NULL\"", want: "2:∅|3:NULL|EOF", options: Options{Null: "NULL"}},
 		{file: "id;price\n1;1,500", want: "line 2: column price: the comma"},
-		{file: "id;price\n1;1,500\n2;1.500\n3;1.5", want: "2:1|1.500|3:2|1500|line 4: column price: got", options: Options{DecimalComma: true}},
+		{file: "id;price\n1;1,500\n2;1.500\n3;1.5", want: "2:1|1.500|3:2|1500|line 4: column price: got",
+			options: Options{DecimalComma: true}},
 		{file: "id;price\n1;1.500\n2;1,5", want: "2:1|1.500|line 3: column price: the file has decimal commas"},
 		{file: "id,text\n1,a,b", want: "line 2: its fields do not fit the header: got 3"},
 		{file: "id,text\n1", want: "line 2: its fields do not fit the header: got 1"},

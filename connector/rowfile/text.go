@@ -127,7 +127,9 @@ func (l *lines) next() ([]byte, error) {
 	case !more:
 		return nil, io.EOF
 	case !utf8.Valid(l.in.Bytes()), l.number == 1 && bytes.IndexByte(l.in.Bytes(), 0) >= 0:
-		return nil, fmt.Errorf("line %d: the text is not UTF-8: save it as UTF-8, or pass its encoding to nyala load, such as --encoding windows-1252", l.number)
+		return nil, fmt.Errorf(
+			"line %d: the text is not UTF-8: save it as UTF-8, or pass its encoding to nyala load, such as --encoding windows-1252",
+			l.number)
 	}
 	return l.in.Bytes(), nil
 }

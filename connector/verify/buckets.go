@@ -135,7 +135,8 @@ func sortDigests(list []digest) {
 		case a.key[1] != b.key[1]:
 			return cmp.Compare(a.key[1], b.key[1])
 		}
-		return cmp.Or(cmp.Compare(a.part, b.part), cmp.Compare(a.kind, b.kind), cmp.Compare(a.source, b.source), cmp.Compare(a.offset, b.offset))
+		return cmp.Or(cmp.Compare(a.part, b.part), cmp.Compare(a.kind, b.kind), cmp.Compare(a.source, b.source),
+			cmp.Compare(a.offset, b.offset))
 	})
 }
 
@@ -148,7 +149,8 @@ func fold(list []digest) []digest {
 	for _, d := range list {
 		if n := len(out); n > 0 && d.kind == recordKind && !d.open {
 			last := &out[n-1]
-			if last.key == d.key && last.part == d.part && last.kind == recordKind && last.source == d.source && !last.open && (last.op == batch.Insert) == (d.op == batch.Insert) {
+			if last.key == d.key && last.part == d.part && last.kind == recordKind && last.source == d.source && !last.open &&
+				(last.op == batch.Insert) == (d.op == batch.Insert) {
 				if d.op != batch.Insert || d.part > 0 { // a truncation may lie between two that keep a column
 					*last = d
 				}

@@ -28,7 +28,8 @@ func draw(rng *rand.Rand, keys, digests int) []digest {
 	var out []digest
 	for i := range digests {
 		key := rng.Uint64N(uint64(keys)) * 0x9e3779b97f4a7c15
-		out = append(out, digest{key: [2]uint64{key, key}, row: rng.Uint64(), offset: int64(i), source: uint32(i * 3 / digests), open: i%50 == 49})
+		out = append(out, digest{key: [2]uint64{key, key}, row: rng.Uint64(), offset: int64(i), source: uint32(i * 3 / digests),
+			open: i%50 == 49})
 	}
 	return out
 }

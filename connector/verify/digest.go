@@ -72,7 +72,8 @@ type hasher struct {
 }
 
 func newHasher(s *schema.Schema) *hasher {
-	return &hasher{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, a: rand.Uint64(), b: rand.Uint64(), null: rand.Uint64(), keys: batch.NewKeys(s)}
+	return &hasher{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, a: rand.Uint64(), b: rand.Uint64(), null: rand.Uint64(),
+		keys: batch.NewKeys(s)}
 }
 
 // mix adds a value to a hash, using both halves of the product.

@@ -67,7 +67,8 @@ func TestHashSeesEveryColumn(t *testing.T) {
 // TestHashIgnoresWhatANullHides has the same rows in two batches whose null slots hold different
 // bytes.
 func TestHashIgnoresWhatANullHides(t *testing.T) {
-	s := &schema.Schema{Version: 1, Columns: []schema.Column{{ID: 1, Name: "n", Type: schema.Type{Kind: schema.Int64}, Nullable: true}}, Key: []int{0}, Buckets: 1}
+	s := &schema.Schema{Version: 1, Columns: []schema.Column{{ID: 1, Name: "n", Type: schema.Type{Kind: schema.Int64}, Nullable: true}},
+		Key: []int{0}, Buckets: 1}
 	rows := batch.NewBuilder(s.Columns, 2)
 	rows.Columns[0].AppendInt(7)
 	rows.Columns[0].AppendNull()

@@ -103,7 +103,8 @@ func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) erro
 		if !open {
 			s.letters++
 		}
-		d := digest{key: r.letters.letterKey(at, o), row: hashes[i], offset: o, kind: badKind, open: open || o >= s.CompleteBelow, source: at}
+		d := digest{key: r.letters.letterKey(at, o), row: hashes[i], offset: o, kind: badKind, open: open ||
+			o >= s.CompleteBelow, source: at}
 		if err := r.buckets.add(&d); err != nil {
 			return err
 		}
@@ -187,7 +188,8 @@ func (r *Run) judgePart(list []digest) bool {
 	case r.explainedByWrite(v):
 		r.result.ByHand++
 	case culprit >= 0:
-		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: int(records[culprit].source), offset: records[culprit].offset})
+		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: int(records[culprit].source),
+			offset: records[culprit].offset})
 	default:
 		r.differ(found{kind: rowKinds[v], key: first.key, source: -1})
 	}

@@ -126,9 +126,11 @@ func (r *Run) findRound(ctx context.Context, c ingest.Options, which []int, out 
 	var wanted []ingest.RereadSource
 	for _, i := range which {
 		f := &r.found[i]
-		wanted = append(wanted, ingest.RereadSource{Source: r.sources[f.source].Source.Source, Wanted: offsets.Range{First: f.offset, Next: f.offset + 1}})
+		wanted = append(wanted, ingest.RereadSource{Source: r.sources[f.source].Source.Source,
+			Wanted: offsets.Range{First: f.offset, Next: f.offset + 1}})
 	}
-	reader, err := ingest.OpenReread(ctx, ingest.RereadOptions{Connector: c, Schema: r.o.Table.Schema, Sources: wanted, FetchBytes: 1 << 20})
+	reader, err := ingest.OpenReread(ctx, ingest.RereadOptions{Connector: c, Schema: r.o.Table.Schema, Sources: wanted,
+		FetchBytes: 1 << 20})
 	if err != nil {
 		return err
 	}

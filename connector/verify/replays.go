@@ -41,7 +41,8 @@ func (s *Server) replayedBefore(ctx context.Context, table string) (map[offsets.
 	return next, each(in.Stream, nil, func(b *batch.Batch) error {
 		for i := range b.Rows {
 			if string(b.Columns[3].Bytes(i)) == table {
-				run := offsets.Source{Connector: read.ReplayPrefix + string(b.Columns[0].Bytes(i)), Topic: offsets.TopicID(b.Columns[1].Value(i).Bytes)}
+				run := offsets.Source{Connector: read.ReplayPrefix + string(b.Columns[0].Bytes(i)),
+					Topic: offsets.TopicID(b.Columns[1].Value(i).Bytes)}
 				next[run] = max(next[run], b.Columns[2].Int(i)+1)
 			}
 		}

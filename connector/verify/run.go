@@ -39,9 +39,10 @@ type Options struct {
 	SettingsSince map[string]int64
 	Created       map[string]time.Time // by connector: an upper bound of its creation time
 
-	Scan     func(ctx context.Context, tablet catalog.TabletID) (query.Stream, error) // all columns of a tablet, as of the snapshot
-	System   func(ctx context.Context, table string) (query.Stream, error)            // all columns of a system table, by primary key, as of now
-	Began    func(context.Context, offsets.Source) bool                               // whether a source is known by now; slow for unknown ones
+	Scan   func(ctx context.Context, tablet catalog.TabletID) (query.Stream, error) // all columns of a tablet, as of the snapshot
+	System func(ctx context.Context, table string) (query.Stream, error)            // a system table's current rows, by primary key
+	// whether a source is known by now; slow for unknown ones
+	Began    func(context.Context, offsets.Source) bool
 	Progress func(api.VerifyProgress)
 	Limit    int   // differences that are looked up and listed; the others are counted
 	Values   bool  // list values, too
@@ -119,7 +120,8 @@ type found struct {
 
 // Prepare queries Kafka for the records to read. The caller closes the run.
 func Prepare(ctx context.Context, o Options) (*Run, error) {
-	r := &Run{o: o, began: time.Now(), readers: map[string]*ingest.Rereader{}, index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}}
+	r := &Run{o: o, began: time.Now(), readers: map[string]*ingest.Rereader{}, index: map[offsets.Source]uint32{},
+		later: map[offsets.Source]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.hash, r.letters = newHasher(o.Table.Schema), newLetterHasher()
 	for i := range o.Table.Schema.Columns {
@@ -204,7 +206,8 @@ func (r *Run) wanted(connector string) []ingest.RereadSource {
 	var out []ingest.RereadSource
 	for i := range r.sources {
 		if s := &r.sources[i]; s.Connector == connector {
-			out = append(out, ingest.RereadSource{Source: s.Source.Source, Wanted: offsets.Range{First: s.Begun, Next: max(s.NothingFrom, s.CompleteBelow)}})
+			out = append(out, ingest.RereadSource{Source: s.Source.Source,
+				Wanted: offsets.Range{First: s.Begun, Next: max(s.NothingFrom, s.CompleteBelow)}})
 		}
 	}
 	return out
@@ -245,8 +248,8 @@ func (r *Run) finish() *api.Verification {
 		}
 		v.Records += s.records
 		v.Sources = append(v.Sources, api.VerifiedSource{
-			Connector: s.Connector, Topic: s.topic, TopicID: read.TopicID(s.Topic), Partition: s.Partition, Begun: s.Begun, First: s.wanted.First,
-			CompleteBelow: s.CompleteBelow, NothingFrom: s.NothingFrom, Records: s.records, DeadLetters: s.letters,
+			Connector: s.Connector, Topic: s.topic, TopicID: read.TopicID(s.Topic), Partition: s.Partition, Begun: s.Begun,
+			First: s.wanted.First, CompleteBelow: s.CompleteBelow, NothingFrom: s.NothingFrom, Records: s.records, DeadLetters: s.letters,
 			Gaps: lost, Gone: max(0, s.gone-lost), Compacted: s.holes, Skipped: s.skipped, Reason: s.unknown,
 		})
 	}
@@ -402,7 +405,8 @@ func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 		if open && !late && !in.Former(i) {
 			r.result.Open++
 		}
-		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], offset: offset, kind: recordKind, op: in.Op(i), open: open || late, source: at}
+		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], offset: offset, kind: recordKind, op: in.Op(i), open: open ||
+			late, source: at}
 		if err := r.addRecord(d, b, i); err != nil {
 			return err
 		}

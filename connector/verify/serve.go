@@ -76,7 +76,8 @@ func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) err
 		}
 	}
 	if !s.Running.CompareAndSwap(false, true) {
-		return web.Errorf(http.StatusConflict, "verify_running", "node %s is already verifying a table: wait for it to finish, or use another node", s.node())
+		return web.Errorf(http.StatusConflict, "verify_running",
+			"node %s is already verifying a table: wait for it to finish, or use another node", s.node())
 	}
 	defer s.Running.Store(false)
 	return s.verify(req.Context(), web.NewAnswer(w, req), req.PathValue("table"), o)
@@ -96,7 +97,8 @@ func (s *Server) verify(ctx context.Context, w *web.Answer, table string, o Opti
 	bounded, cancel := context.WithTimeout(ctx, read.AdmitTimeout)
 	defer cancel()
 	if err := budget.Acquire(bounded, o.MemoryBytes); err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "node %s has no memory free for a verification: retry later or on another node", s.node())
+		return web.Errorf(http.StatusServiceUnavailable, "busy",
+			"node %s has no memory free for a verification: retry later or on another node", s.node())
 	}
 	defer budget.Release(o.MemoryBytes)
 	return s.run(ctx, w, table, o)
@@ -121,7 +123,8 @@ func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options
 	}
 	run, err := Prepare(ctx, o)
 	if err != nil {
-		return w.Fail(web.Errorf(http.StatusServiceUnavailable, "kafka_unavailable", "table %s cannot be verified by node %s: %s", table, s.node(), strings.TrimPrefix(err.Error(), "ingest: ")))
+		return w.Fail(web.Errorf(http.StatusServiceUnavailable, "kafka_unavailable", "table %s cannot be verified by node %s: %s",
+			table, s.node(), strings.TrimPrefix(err.Error(), "ingest: ")))
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(o.Timestamp, 10))
@@ -177,7 +180,8 @@ func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 		return nil, web.NoTable(table)
 	}
 	if strings.HasPrefix(table, "nyala.") {
-		return nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is a system table and has no topic: verify the connectors' tables, which also compares their dead letters and gaps", table)
+		return nil, web.Errorf(http.StatusBadRequest, "system_table",
+			"%s is a system table and has no topic: verify the connectors' tables, which also compares their dead letters and gaps", table)
 	}
 	var out []ingest.Options
 	for _, c := range s.Connectors {
@@ -186,7 +190,8 @@ func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 		}
 		if state, ok := view.Connector(c.Name); ok && state.Coming != nil {
 			return nil, web.Errorf(http.StatusConflict, "settings_changing",
-				"connector %s: its settings are being changed, and it is not yet known which records the new ones apply to: try again in a minute", c.Name)
+				"connector %s: its settings are being changed, and it is not yet known which records the new ones apply to: try again in "+
+					"a minute", c.Name)
 		}
 		o, err := s.Options(c)
 		if err != nil {
@@ -195,7 +200,8 @@ func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 		out = append(out, o)
 	}
 	if len(out) == 0 {
-		return nil, web.Errorf(http.StatusBadRequest, "no_connector", "no connector writes table %s, so it has no topic to compare with", table)
+		return nil, web.Errorf(http.StatusBadRequest, "no_connector", "no connector writes table %s, so it has no topic to compare with",
+			table)
 	}
 	return out, nil
 }

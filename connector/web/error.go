@@ -56,7 +56,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err er
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(api.Error{Error: api.ErrorBody{Code: code, Message: err.Error()}}) // fails only if the client has disconnected
+	_ = json.NewEncoder(w).Encode(api.Error{Error: api.ErrorBody{Code: code, Message: err.Error()}}) // fails only if the client has left
 }
 
 // WriteJSON responds with a value as indented JSON.
@@ -66,6 +66,6 @@ func WriteJSON(w http.ResponseWriter, v any) error {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(append(text, '\n')) // fails only if the client has disconnected
+	_, _ = w.Write(append(text, '\n')) // fails only if the client has left
 	return nil
 }

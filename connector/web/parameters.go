@@ -20,7 +20,8 @@ var repeatable = []string{"where", "columns"}
 func Parameters(r *http.Request, known ...string) (url.Values, error) {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, BadRequest("the query of the URL: %v: write %% as %%25, ; as %%3B and a space as %%20 (curl does: -G --data-urlencode 'where=..')", err)
+		return nil, BadRequest(
+			"the query of the URL: %v: write %% as %%25, ; as %%3B and a space as %%20 (curl does: -G --data-urlencode 'where=..')", err)
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {

@@ -73,5 +73,6 @@ func (p *progress) explain(ctx context.Context, err error) error {
 		return err
 	}
 	return web.Errorf(http.StatusServiceUnavailable, "write_unfinished",
-		"the write stalled for %s, and some rows may be in the table: send the same request again. The cause: %v", stallLimit, *p.fault.Load())
+		"the write stalled for %s, and some rows may be in the table: send the same request again. The cause: %v",
+		stallLimit, *p.fault.Load())
 }

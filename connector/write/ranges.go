@@ -35,7 +35,8 @@ func (s *Server) checkRanges(t *catalog.Table, b *body) error {
 		case v > high:
 			return b.reject(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
 		case v < kept && r.RangeOf(v)+r.Every <= kept:
-			return b.reject(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)", c.Name, text(v), text(r.RangeOf(kept)))
+			return b.reject(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
+				c.Name, text(v), text(r.RangeOf(kept)))
 		}
 	}
 	return nil

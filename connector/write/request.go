@@ -36,7 +36,8 @@ type request struct {
 
 var (
 	sourceName = regexp.MustCompile(`^[\pL\pN_.:/@+-]+$`)
-	operations = map[string]batch.Op{"": batch.Upsert, "upsert": batch.Upsert, "insert": batch.Insert, "update": batch.Update, "delete": batch.Delete}
+	operations = map[string]batch.Op{"": batch.Upsert, "upsert": batch.Upsert, "insert": batch.Insert, "update": batch.Update,
+		"delete": batch.Delete}
 )
 
 const sourceBytesMax = 128
@@ -46,13 +47,15 @@ func parseRequest(r *http.Request) (*request, error) {
 	// Browsers send Origin with every POST, and none of the node's pages writes. Comparing it with
 	// Host would allow DNS rebinding.
 	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-		return nil, web.Errorf(http.StatusForbidden, "from_browser", "a page in a browser may not write rows: send them from a program, without the header Origin")
+		return nil, web.Errorf(http.StatusForbidden, "from_browser",
+			"a page in a browser may not write rows: send them from a program, without the header Origin")
 	}
 	v, err := web.Parameters(r, "op", "source", "sequence", "dry_run", "timestamp_unit", "time_zone", "ignore_unknown", "null")
 	if err != nil {
 		return nil, err
 	}
-	q := &request{table: r.PathValue("table"), source: v.Get("source"), file: rowfile.Options{TimeZone: v.Get("time_zone"), Null: v.Get("null")}}
+	q := &request{table: r.PathValue("table"), source: v.Get("source"), file: rowfile.Options{TimeZone: v.Get("time_zone"),
+		Null: v.Get("null")}}
 	var ok bool
 	if q.op, ok = operations[strings.ToLower(v.Get("op"))]; !ok {
 		return nil, web.BadRequest("op %q: want insert, upsert, update or delete", v.Get("op"))
@@ -69,10 +72,13 @@ func parseRequest(r *http.Request) (*request, error) {
 		return q, nil
 	}
 	if !sourceName.MatchString(q.source) || len(q.source) > sourceBytesMax {
-		return nil, web.BadRequest("source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in ?source=fixes&sequence=1", q.source, sourceBytesMax)
+		return nil, web.BadRequest(
+			"source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in ?source=fixes&sequence=1",
+			q.source, sourceBytesMax)
 	}
 	if q.sequence, err = strconv.ParseInt(v.Get("sequence"), 10, 64); err != nil || q.sequence < 0 {
-		return nil, web.BadRequest("sequence %q: want an integer of 0 or more, higher for each new request of the source", v.Get("sequence"))
+		return nil, web.BadRequest("sequence %q: want an integer of 0 or more, higher for each new request of the source",
+			v.Get("sequence"))
 	}
 	return q, nil
 }
@@ -106,8 +112,11 @@ func (q *request) takeBody(r *http.Request, u *upload) error {
 		text = rowfile.CSV
 	}
 	q.file.Format = cmp.Or(rowfile.ByMagic(q.body), text)
-	if q.file.Format == rowfile.Parquet || bytes.HasPrefix(q.body, []byte(rowfile.GzipMagic)) || bytes.HasPrefix(q.body, []byte(rowfile.ArrowFileMagic)) { // a few bytes in these formats can expand without bound
-		return web.Errorf(http.StatusUnsupportedMediaType, "unsupported_format", "got Parquet, Feather or gzip, want NDJSON, CSV or an Arrow stream: nyala load reads such files")
+	// a few bytes in these formats can expand without bound
+	if q.file.Format == rowfile.Parquet || bytes.HasPrefix(q.body, []byte(rowfile.GzipMagic)) ||
+		bytes.HasPrefix(q.body, []byte(rowfile.ArrowFileMagic)) {
+		return web.Errorf(http.StatusUnsupportedMediaType, "unsupported_format",
+			"got Parquet, Feather or gzip, want NDJSON, CSV or an Arrow stream: nyala load reads such files")
 	}
 	h := sha256.New()
 	fmt.Fprintf(h, "%d %d %q %q %q\n", q.op, q.unit, q.file.Format, q.file.TimeZone, q.file.Null)

@@ -39,7 +39,8 @@ func (b *body) reject(row int, format string, args ...any) error {
 
 // decode reads all rows.
 func (q *request) decode(s *schema.Schema) (*body, error) {
-	d, err := json.New(decode.Options{Schema: s, Op: q.op, TimestampUnit: q.unit, TimeZone: q.file.TimeZone, RefuseUnknownFields: !q.file.IgnoreUnknown})
+	d, err := json.New(decode.Options{Schema: s, Op: q.op, TimestampUnit: q.unit, TimeZone: q.file.TimeZone,
+		RefuseUnknownFields: !q.file.IgnoreUnknown})
 	if err != nil {
 		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))
 	}
@@ -62,7 +63,8 @@ func (q *request) decode(s *schema.Schema) (*body, error) {
 			return nil, b.reject(len(b.places)-1, "%s", f.explain(err))
 		}
 		if len(b.places) > api.WriteRowsMax || b.rows.Bytes() > rowsBytesMax {
-			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns", b.unit, f.row.Place, api.WriteRowsMax, rowsBytesMax)
+			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns",
+				b.unit, f.row.Place, api.WriteRowsMax, rowsBytesMax)
 		}
 	}
 }

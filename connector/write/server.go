@@ -68,7 +68,8 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-time.After(stallLimit):
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again", cap(s.slots))
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again",
+			cap(s.slots))
 	case <-r.Context().Done():
 		return r.Context().Err()
 	}
@@ -119,7 +120,8 @@ func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *ca
 		case <-view.Superseded():
 			view, err = s.Barrier(ctx, s.Now().UnixMicro())
 		case <-ctx.Done():
-			err = web.Errorf(http.StatusServiceUnavailable, "not_ready", "rows cannot be written directly until every node has been upgraded to data format 5")
+			err = web.Errorf(http.StatusServiceUnavailable, "not_ready",
+				"rows cannot be written directly until every node has been upgraded to data format 5")
 		}
 	}
 	if err != nil {
@@ -170,10 +172,12 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	defer s.Release(held)
 	rows, err := writer.Place(ctx, q.table, layout, b.rows, q.op)
 	if err == nil && needsRanges && len(rows.Unplaced) > 0 {
-		err = b.reject(int(rows.Unplaced[0]), "column %s: the table has no range partition for this row", t.Schema.Columns[t.Schema.Range.Column].Name)
+		err = b.reject(int(rows.Unplaced[0]), "column %s: the table has no range partition for this row",
+			t.Schema.Columns[t.Schema.Range.Column].Name)
 	}
 	if err == nil && !begun {
-		k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows, Deletes: q.op == batch.Delete})
+		k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
+			Deletes: q.op == batch.Delete})
 	}
 	if err != nil || k.Timestamp != 0 {
 		return k, true, err
@@ -181,7 +185,8 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	a, err := writer.Apply(ctx, rows, offsets.Source{Connector: offsets.WriterPrefix + q.source}, k.First)
 	if err == nil {
 		k, err = s.note(ctx, q, t.ID, catalog.FinishWrite{
-			Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp), Ignored: k.Rows - int64(a.Rows+a.Seen),
+			Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp),
+			Ignored: k.Rows - int64(a.Rows+a.Seen),
 		})
 	}
 	return k, false, err
@@ -207,7 +212,8 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 	}
 	k, begun, err := q.standing(t)
 	if err == nil && !begun {
-		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again", q.source)
+		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again",
+			q.source)
 	}
 	return k, err
 }
@@ -218,21 +224,27 @@ func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err e
 	k, begun = w.Find(q.sequence)
 	last, wrote := w.Last()
 	conflict := func(code, format string, args ...any) error {
-		return web.Errorf(http.StatusConflict, code, "source %s, sequence %d: nothing of this request was written: "+format, append([]any{q.source, q.sequence}, args...)...)
+		return web.Errorf(http.StatusConflict, code, "source %s, sequence %d: nothing of this request was written: "+format,
+			append([]any{q.source, q.sequence}, args...)...)
 	}
 	switch {
 	case q.dry:
 		return catalog.Write{}, false, nil
 	case begun && k.Sum != q.sum:
-		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d", last.Sequence)
+		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d",
+			last.Sequence)
 	case begun:
 	case !wrote && len(t.Writers) >= catalog.WritersMax:
-		err = conflict("too_many_sources", "the table has its limit of %d sources. Use the name of an earlier one, with a higher number", catalog.WritersMax)
+		err = conflict("too_many_sources", "the table has its limit of %d sources. Use the name of an earlier one, with a higher number",
+			catalog.WritersMax)
 	case !wrote:
 	case q.sequence < last.Sequence:
-		err = conflict("sequence_out_of_order", "the source is at %d, and this number is not among its %d remembered ones. For new rows, use a higher number", last.Sequence, len(w.Writes))
+		err = conflict("sequence_out_of_order",
+			"the source is at %d, and this number is not among its %d remembered ones. For new rows, use a higher number",
+			last.Sequence, len(w.Writes))
 	case last.Timestamp == 0:
-		err = conflict("sequence_unfinished", "sequence %d is in progress or was interrupted, and may be partly written. Send it again first; if its body is lost, continue under another source", last.Sequence)
+		err = conflict("sequence_unfinished", "sequence %d is in progress or was interrupted, and may be partly written. Send it again "+
+			"first; if its body is lost, continue under another source", last.Sequence)
 	}
 	return k, begun, err
 }

@@ -67,13 +67,16 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 			}
 		} else if a.part, ok = origins[source]; !ok {
 			if a.header, ok = strings.CutPrefix(source, headerPrefix); !ok || a.header == "" {
-				errs = append(errs, fmt.Errorf("decode: add: column %s: got %q, want topic, partition, offset, timestamp, key or headers.NAME", c.Name, source))
+				errs = append(errs,
+					fmt.Errorf("decode: add: column %s: got %q, want topic, partition, offset, timestamp, key or headers.NAME",
+						c.Name, source))
 				continue
 			}
 			a.part = fromHeader
 		}
 		if kinds := takes[a.part]; kinds != nil && !slices.Contains(kinds, c.Type.Kind) {
-			errs = append(errs, fmt.Errorf("decode: add: column %s of type %s cannot take the %s, want %s", c.Name, c.Type, source, kinds[0]))
+			errs = append(errs, fmt.Errorf("decode: add: column %s of type %s cannot take the %s, want %s",
+				c.Name, c.Type, source, kinds[0]))
 		}
 		out = append(out, a)
 	}

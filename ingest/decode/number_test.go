@@ -52,7 +52,8 @@ func TestHexDigits(t *testing.T) {
 	}
 }
 func TestFastFloatAgrees(t *testing.T) {
-	for _, text := range []string{"0", "-0", "0.5", "123456789012345", "1.23456789012345", "0.000000000000001", "99999.9999999999", "5e3", "7.25"} {
+	for _, text := range []string{"0", "-0", "0.5", "123456789012345", "1.23456789012345", "0.000000000000001", "99999.9999999999", "5e3",
+		"7.25"} {
 		fast, next, ok := FastFloat([]byte(text), 0)
 		slow, reason := parseFloat([]byte(text), 64)
 		if reason != "" || ok && (next != len(text) || math.Float64bits(fast) != math.Float64bits(slow)) {

@@ -183,7 +183,8 @@ func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
 		return nil, p.unknownKeySchema(id)
 	} else if errors.Is(err, ErrUnknownSchema) {
 		p.row.Fault.Got = fmt.Sprintf("a %s of schema %s", parts[p.part].name, id)
-		return nil, p.row.Stop(UnknownSchema, -1, 0, "a schema that the registry has: is kafka.schema_registry the one that the producer uses?")
+		return nil, p.row.Stop(UnknownSchema, -1, 0,
+			"a schema that the registry has: is kafka.schema_registry the one that the producer uses?")
 	} else if err != nil {
 		return nil, Wait
 	}

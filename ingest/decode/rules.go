@@ -35,7 +35,9 @@ func checkRules(r Rules) (Rules, error) {
 		return NewestRules, nil
 	}
 	if r > NewestRules {
-		return r, fmt.Errorf("decode: the settings have rules %d of a newer release, but this binary supports up to %d: upgrade nyala on this node", r, NewestRules)
+		return r, fmt.Errorf(
+			"decode: the settings have rules %d of a newer release, but this binary supports up to %d: upgrade nyala on this node",
+			r, NewestRules)
 	}
 	return r, nil
 }

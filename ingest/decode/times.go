@@ -99,7 +99,8 @@ func compileTimes(o Options) ([]times, error) {
 			continue
 		}
 		if kind := o.Schema.Columns[i].Type.Kind; kind != schema.Timestamp {
-			errs = append(errs, fmt.Errorf("decode: fields: column %s has type %s, but only a timestamp takes a unit or zone", name, o.Schema.Columns[i].Type))
+			errs = append(errs, fmt.Errorf("decode: fields: column %s has type %s, but only a timestamp takes a unit or zone",
+				name, o.Schema.Columns[i].Type))
 		}
 		own := zone
 		if form.Zone != "" {

@@ -54,7 +54,8 @@ func loadZone(name string) (*time.Location, error) {
 		}
 		return time.LoadLocationFromTZData(f.Name, data)
 	}
-	return nil, fmt.Errorf("%q is not a time zone, want a name such as Europe/Berlin, America/New_York or UTC, or an offset such as +05:30", name)
+	return nil, fmt.Errorf("%q is not a time zone, want a name such as Europe/Berlin, America/New_York or UTC, or an offset such as +05:30",
+		name)
 }
 
 // inZone converts a local time in the zone to UTC. Both are seconds since 1970.

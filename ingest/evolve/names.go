@@ -46,7 +46,8 @@ func Path(names ...string) (string, error) {
 	}
 	path := strings.Join(escaped, ".")
 	if slices.Contains(names, "") || len(path) > pathMax || !utf8.ValidString(path) {
-		return "", fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to create a column for it", len(names[len(names)-1]), pathMax)
+		return "", fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to create a column for it",
+			len(names[len(names)-1]), pathMax)
 	}
 	return path, nil
 }

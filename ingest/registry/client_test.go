@@ -89,7 +89,8 @@ func TestReferencesAndNames(t *testing.T) {
 	if _, err := c.Newest(t.Context(), "other"); !errors.Is(err, decode.ErrUnknownSchema) {
 		t.Errorf("an unknown subject: got %v", err)
 	}
-	if _, err := c.Fetch(t.Context(), decode.SchemaID{Number: 2}); !strings.Contains(fmt.Sprint(err), `subject "gone"`) || errors.Is(err, decode.ErrUnknownSchema) {
+	if _, err := c.Fetch(t.Context(), decode.SchemaID{Number: 2}); !strings.Contains(fmt.Sprint(err), `subject "gone"`) ||
+		errors.Is(err, decode.ErrUnknownSchema) {
 		t.Errorf("a missing reference: got %v", err)
 	}
 }

@@ -81,38 +81,43 @@ func TestRecords(t *testing.T) {
 		"changes by key": {orders, Options{Where: "id < 5"}, decode.Options{Changes: true}, map[string]string{
 			`{"id":7,"n":2}`: "no row", "-7": "no row", "-1": "delete id=1 n=0",
 		}},
-		"hash": {"k string key; s string null; n int32 null", Options{Hash: []string{"k", "s"}, Secret: secret, Where: "k like 'what%' and n is null"}, decode.Options{Changes: true}, map[string]string{
+		"hash": {"k string key; s string null; n int32 null", Options{Hash: []string{"k", "s"}, Secret: secret,
+			Where: "k like 'what%' and n is null"}, decode.Options{Changes: true}, map[string]string{
 			`{"k":"` + plain + `"}`:                     "k=" + hashed,
 			`{"k":"` + plain + `","s":"` + plain + `"}`: "k=" + hashed + " s=" + hashed,
 			`{"k":"` + plain + `","s":"x","n":1}`:       "delete k=" + hashed,
 			`{"k":"` + plain + `","s":{},"n":1}`:        "delete k=" + hashed,
 			"-" + plain:                                 "delete k=" + hashed,
 		}},
-		"Debezium": {orders + "; mail string", Options{Where: "kind = order", Hash: []string{"mail"}, Secret: secret}, decode.Options{Format: "debezium-json", Changes: true}, map[string]string{
-			update + `"kind":"order","n":2,"mail":"` + plain + `"}}`:                "id=1 kind=order n=2 mail=" + hashed,
-			update + `"kind":"order","n":2,"mail":` + withheld + `}}`:               "id=1 kind=order n=2 mail= (kept)",
-			update + `"kind":"gone","n":2,"mail":` + withheld + `}}`:                "delete id=1 n=0 mail=",
-			update + `"kind":"gone","n":"x","mail":"a"}}`:                           "delete id=1 n=0 mail=",
-			update + `"kind":` + withheld + `,"n":2,"mail":"a"}}`:                   "!missing_value did not send",
-			`{"op":"d","source":{},"after":null,"before":{"id":1,"kind":"","n":0}}`: "delete id=1 n=0 mail=",
-		}},
-		"constant": {"site string key; id int64 key", Options{}, decode.Options{Changes: true, Add: map[string]string{"site": decode.ConstantPrefix + "eu"}}, map[string]string{
-			`{"id":1,"site":"us"}`: "site=eu id=1", "-1": "delete site=eu id=1",
-		}},
+		"Debezium": {orders + "; mail string", Options{Where: "kind = order", Hash: []string{"mail"}, Secret: secret},
+			decode.Options{Format: "debezium-json", Changes: true}, map[string]string{
+				update + `"kind":"order","n":2,"mail":"` + plain + `"}}`:                "id=1 kind=order n=2 mail=" + hashed,
+				update + `"kind":"order","n":2,"mail":` + withheld + `}}`:               "id=1 kind=order n=2 mail= (kept)",
+				update + `"kind":"gone","n":2,"mail":` + withheld + `}}`:                "delete id=1 n=0 mail=",
+				update + `"kind":"gone","n":"x","mail":"a"}}`:                           "delete id=1 n=0 mail=",
+				update + `"kind":` + withheld + `,"n":2,"mail":"a"}}`:                   "!missing_value did not send",
+				`{"op":"d","source":{},"after":null,"before":{"id":1,"kind":"","n":0}}`: "delete id=1 n=0 mail=",
+			}},
+		"constant": {"site string key; id int64 key", Options{},
+			decode.Options{Changes: true, Add: map[string]string{"site": decode.ConstantPrefix + "eu"}}, map[string]string{
+				`{"id":1,"site":"us"}`: "site=eu id=1", "-1": "delete site=eu id=1",
+			}},
 		"drop": {"id int64 key; age int32 null; user json null; city string null", Options{}, decode.Options{
-			RefuseUnknownFields: true, Fields: map[string]string{"city": "home.city"}, Drop: []string{"age", "pin", "home.street", "user.cards.number"},
+			RefuseUnknownFields: true, Fields: map[string]string{"city": "home.city"},
+			Drop: []string{"age", "pin", "home.street", "user.cards.number"},
 		}, map[string]string{
 			`{"id":1,"age":"old","pin":1,"home":{"street":"x","city":"Ulm"}}`:               "id=1 city=Ulm",
 			`{"id":1,"user":{"number":1,"cards":[{"number":1,"a":2},{"\u006eumber":3},4]}}`: `id=1 user={"number":1,"cards":[{"a":2},{},4]}`,
 			`{"id":1,"user":"{\"cards\":{\"number\":1}}"}`:                                  `id=1 user="{\"cards\":{}}"`,
 			`{"id":1,"street":"x"}`: "!unknown_field",
 		}},
-		"events": {"id string key; type string; n int32", Options{CloudEvents: true, Where: "type = paid"}, decode.Options{Add: map[string]string{"id": "headers.ce_id", "type": "headers.ce_type"}}, map[string]string{
-			`{"specversion":"1.0","id":"a","type":"paid","data":{"n":1}}`: "id=a type=paid n=1",
-			`{"specversion":"1.0","id":"a","type":"seen"}`:                "no row",
-			`{"specversion":"1.0","type":"seen","data":"<xml/>"}`:         "no row",
-			`{"specversion":"1.0","type":"paid","data":{"n":1}}`:          "!missing_value column id",
-		}},
+		"events": {"id string key; type string; n int32", Options{CloudEvents: true, Where: "type = paid"},
+			decode.Options{Add: map[string]string{"id": "headers.ce_id", "type": "headers.ce_type"}}, map[string]string{
+				`{"specversion":"1.0","id":"a","type":"paid","data":{"n":1}}`: "id=a type=paid n=1",
+				`{"specversion":"1.0","id":"a","type":"seen"}`:                "no row",
+				`{"specversion":"1.0","type":"seen","data":"<xml/>"}`:         "no row",
+				`{"specversion":"1.0","type":"paid","data":{"n":1}}`:          "!missing_value column id",
+			}},
 	} {
 		c.options.Schema = decodetest.Table(c.table)
 		d, err := New(c.transforms, c.options, newFormat)
@@ -171,7 +176,8 @@ func FuzzCut(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		var got, want any
-		if end, reason := decode.SkipValue([]byte(text), 0, 0); reason != "" || end != len(text) || standard.Unmarshal([]byte(text), &want) != nil {
+		if end, reason := decode.SkipValue([]byte(text), 0, 0); reason != "" || end != len(text) ||
+			standard.Unmarshal([]byte(text), &want) != nil {
 			return
 		}
 		cut := new(cutter).without(nil, []byte(text), []string{"a"})

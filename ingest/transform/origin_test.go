@@ -27,7 +27,8 @@ func newEventDecoder(t *testing.T, table string, transforms Options, o decode.Op
 func TestEventsOfOtherSourceTablesAreLeftOut(t *testing.T) {
 	const table, row, small = "id int64 key; n int32 null; tbl string null", `{"id":1,"n":5}`, `{"id":1,"n":0}`
 	const routed = `-{"id":1,"__dbz__physicalTableIdentifier":"pg.public.`
-	for _, condition := range []string{"tbl = 'orders' and n > 0", "not (tbl != 'orders' or n <= 0)", "tbl like 'o%' and (n > 0 or id = 7)"} {
+	for _, condition := range []string{"tbl = 'orders' and n > 0", "not (tbl != 'orders' or n <= 0)",
+		"tbl like 'o%' and (n > 0 or id = 7)"} {
 		d := newEventDecoder(t, table, Options{Where: condition}, decode.Options{})
 		for record, want := range map[string]string{
 			eventOf("c", "orders", "null", row):                 "id=1 n=5 tbl=orders",
@@ -67,7 +68,8 @@ func TestScopeOfATruncation(t *testing.T) {
 	}{
 		{table: "id int64 key; tbl string; topic string; site string", want: plain},
 		{table: "id int64 key; tbl string key; topic string key; site string key", want: plain + " shop eu"},
-		{table: "id int64 key; tbl string; topic string; site string", want: hashed, transforms: Options{Hash: []string{"tbl"}, Secret: secret}},
+		{table: "id int64 key; tbl string; topic string; site string", want: hashed,
+			transforms: Options{Hash: []string{"tbl"}, Secret: secret}},
 		{table: "id int64 key; tbl string key; topic string; site string", rules: decode.SecondRules},
 	} {
 		d := newEventDecoder(t, c.table, c.transforms, decode.Options{Add: add, Rules: c.rules})

@@ -454,7 +454,8 @@ func TestDamagedFiles(t *testing.T) {
 	}
 	try("older copy of all", "", older.restore(t, "", nil))
 	t.Log(found)
-	for _, what := range []string{"zeroed page: rejected", "zeroed page: intact", "older copy: rejected", "another's copy: rejected", "garbage: intact"} {
+	for _, what := range []string{"zeroed page: rejected", "zeroed page: intact", "older copy: rejected", "another's copy: rejected",
+		"garbage: intact"} {
 		if found[what] == 0 {
 			t.Errorf("%s: never", what)
 		}

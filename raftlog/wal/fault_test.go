@@ -324,7 +324,8 @@ func TestPins(t *testing.T) {
 			check(t, w.Group(1).CutBelow(i))
 		}
 		pins := w.Pins()
-		if len(pins) != 2 || pins[0].Group != 3 || pins[0].Segment != 1 || pins[0].First != 5 || pins[1].Group != 1 || pins[1].First != 200 {
+		if len(pins) != 2 || pins[0].Group != 3 || pins[0].Segment != 1 || pins[0].First != 5 || pins[1].Group != 1 ||
+			pins[1].First != 200 {
 			t.Fatalf("pins %v", pins)
 		}
 		// Group 3's single entry pins its segment, but not the later ones.

@@ -88,7 +88,8 @@ func (s *simulation) wish(id uint64) wish {
 		if index+1 < m.next {
 			after.truncate(index + 1)
 		}
-		return wish{fmt.Sprintf("group %d truncate after %d", id, index), func() error { return g.TruncateAfter(index) }, []*modelGroup{m, after}}
+		return wish{fmt.Sprintf("group %d truncate after %d", id, index), func() error { return g.TruncateAfter(index) },
+			[]*modelGroup{m, after}}
 	case 2:
 		first := 1 + s.rng.Uint64N(300)
 		*after = *newModelGroup()

@@ -89,7 +89,8 @@ func TestLogLifecycle(t *testing.T) {
 	check(t, a.TruncateAfter(15))
 	check(t, a.Append(entries(1, 16, 18, 2, 10)))
 	check(t, b.CutBelow(105))
-	if a.Append(entries(1, 20, 20, 2, 10)) == nil || a.Append(entries(1, 18, 18, 2, 10)) == nil || w.Group(9).Append(entries(9, 0, 0, 1, 1)) == nil {
+	if a.Append(entries(1, 20, 20, 2, 10)) == nil || a.Append(entries(1, 18, 18, 2, 10)) == nil ||
+		w.Group(9).Append(entries(9, 0, 0, 1, 1)) == nil {
 		t.Fatal("an entry that does not follow was taken")
 	}
 	for range 2 {

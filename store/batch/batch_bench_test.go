@@ -10,7 +10,8 @@ import (
 // BenchmarkAppendWrite sorts and gathers 8,192 event-like rows from two batches, and reports ns per
 // row.
 func BenchmarkAppendWrite(b *testing.B) {
-	kinds := []schema.Kind{schema.Int32, schema.Timestamp, schema.Int64, schema.String, schema.UUID, schema.String, schema.String, schema.String, schema.Int64, schema.Float64, schema.Bool}
+	kinds := []schema.Kind{schema.Int32, schema.Timestamp, schema.Int64, schema.String, schema.UUID, schema.String, schema.String,
+		schema.String, schema.Int64, schema.Float64, schema.Bool}
 	s := &schema.Schema{Key: []int{0, 1, 2}, Hash: []int{2}, Buckets: 4}
 	for i, k := range kinds {
 		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: string(rune('a' + i)), Type: schema.Type{Kind: k}})

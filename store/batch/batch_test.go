@@ -91,7 +91,8 @@ func TestWriteRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		views, rows := drawBatches(t, s)
 		w := &Write{Header: Header{Kind: KindWrite, Timestamp: 7, SchemaVersion: 3}, Batches: views}
-		w.Segments = []offsets.Segment{{Source: offsets.Source{Connector: "c", Partition: 4}, Settings: 2, Range: offsets.Range{First: 10, Next: 5000}}}
+		w.Segments = []offsets.Segment{{Source: offsets.Source{Connector: "c", Partition: 4}, Settings: 2,
+			Range: offsets.Range{First: 10, Next: 5000}}}
 		keys := NewKeys(s)
 		var refs []Ref
 		for b := range views {
@@ -215,7 +216,8 @@ func small(t testing.TB) []byte {
 		c.AppendValue(v)
 	}
 	w := &Write{Header: Header{Kind: KindWrite}, Batches: []Batch{b.View()}, Refs: []Ref{{0, 0}, {0, 1}}, Ops: []Op{0, 2},
-		Segments: []offsets.Segment{{Source: offsets.Source{Connector: "x"}, Range: offsets.Range{Next: 2}}}, Segment: []uint16{0, 0}, Delta: []uint32{0, 1}}
+		Segments: []offsets.Segment{{Source: offsets.Source{Connector: "x"}, Range: offsets.Range{Next: 2}}}, Segment: []uint16{0, 0},
+		Delta: []uint32{0, 1}}
 	return AppendWrite(nil, w)
 }
 
@@ -261,7 +263,8 @@ func FuzzParseWrite(f *testing.F) {
 
 // The hash and bucket of a row are frozen, because a record must always reach the same tablet.
 func TestHashIsFrozen(t *testing.T) {
-	s := &schema.Schema{Columns: []schema.Column{{ID: 1, Name: "a", Type: schema.Type{Kind: schema.Int64}}, {ID: 2, Name: "b", Type: schema.Type{Kind: schema.String}}}, Key: []int{0, 1}, Hash: []int{0, 1}, Buckets: 4}
+	s := &schema.Schema{Columns: []schema.Column{{ID: 1, Name: "a", Type: schema.Type{Kind: schema.Int64}},
+		{ID: 2, Name: "b", Type: schema.Type{Kind: schema.String}}}, Key: []int{0, 1}, Hash: []int{0, 1}, Buckets: 4}
 	b := NewBuilder(s.Columns, 3)
 	for i, text := range []string{"", "nyala", "\x00"} {
 		b.Columns[0].AppendInt(int64(i) - 1)

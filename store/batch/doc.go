@@ -33,7 +33,8 @@
 //	       A truncation has no rows, or one with the columns of its Scope
 //	13  1  1: rows have origins (segment and offset); 2: they have none, and segments carry their sources' progress; 0: neither
 //	14  2  zero
-//	16     segments, each: 8 start, 8 first, 8 next, 16 topic id, 4 partition, 4 settings version, 4 zero, 4 name length, name, zeros to 8 bytes
+//	16     segments, each: 8 start, 8 first, 8 next, 16 topic id, 4 partition, 4 settings version, 4 zero,
+//	       4 name length, name, zeros to 8 bytes
 //	 .     if rows have origins: 2 bytes a row, the segment; then 4 bytes a row, offset minus the segment's first
 //	 .     if operations differ: 1 byte a row
 //	 .     column directory, 32 bytes a column:

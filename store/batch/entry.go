@@ -77,7 +77,8 @@ func Open(entry []byte) (Header, []byte, error) {
 		return Header{}, nil, fmt.Errorf("batch: entry of %d bytes, want at least %d: %w", len(entry), HeaderSize, ErrCorrupt)
 	}
 	if got := binary.LittleEndian.Uint32(entry); got != magic || entry[5] != formatVersion {
-		return Header{}, nil, fmt.Errorf("batch: entry begins with %08x version %d, want %08x version %d: %w", got, entry[5], magic, formatVersion, ErrCorrupt)
+		return Header{}, nil, fmt.Errorf("batch: entry begins with %08x version %d, want %08x version %d: %w",
+			got, entry[5], magic, formatVersion, ErrCorrupt)
 	}
 	if got, want := crc32.Checksum(entry[:32], castagnoli), binary.LittleEndian.Uint32(entry[32:]); got != want {
 		return Header{}, nil, fmt.Errorf("batch: entry header: crc %08x, want %08x: %w", got, want, ErrCorrupt)

@@ -23,8 +23,9 @@ func TestSortPrefixes(t *testing.T) {
 		}
 	}
 	cases := map[string]func(i int) []byte{
-		"random of 20 bytes": random(20), "random of 8": random(8), "random of 3": random(3), "random of 40": random(40), "random of 1": random(1),
-		"equal": func(int) []byte { return make([]byte, 20) },
+		"random of 20 bytes": random(20), "random of 8": random(8), "random of 3": random(3), "random of 40": random(40),
+		"random of 1": random(1),
+		"equal":       func(int) []byte { return make([]byte, 20) },
 		"one far from all": func(i int) []byte {
 			b := binary.BigEndian.AppendUint64(nil, rng.Uint64N(5000))
 			b[0] = byte(i / 2999 << 7)

@@ -56,8 +56,8 @@ type Write struct {
 func (w *Write) Reset(h Header, noted bool) {
 	*w = Write{
 		Header: h, Noted: noted,
-		Batches: w.Batches[:0], Refs: w.Refs[:0], Places: w.Places[:0], Segments: w.Segments[:0], Segment: w.Segment[:0], Delta: w.Delta[:0],
-		gathering: w.gathering,
+		Batches: w.Batches[:0], Refs: w.Refs[:0], Places: w.Places[:0], Segments: w.Segments[:0], Segment: w.Segment[:0],
+		Delta: w.Delta[:0], gathering: w.gathering,
 	}
 }
 

@@ -251,7 +251,8 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 	if w.level != levelNone {
 		body = w.compress(body, false)
 	}
-	h := format.PageHeader{Type: format.DictionaryPage, UncompressedPageSize: int32(len(w.body)), CompressedPageSize: int32(len(body)), CRC: int32(crc32.ChecksumIEEE(body)),
+	h := format.PageHeader{Type: format.DictionaryPage, UncompressedPageSize: int32(len(w.body)), CompressedPageSize: int32(len(body)),
+		CRC:                  int32(crc32.ChecksumIEEE(body)),
 		DictionaryPageHeader: thrift.New(format.DictionaryPageHeader{NumValues: int32(w.dict.n), Encoding: format.Plain})}
 	header := w.marshal(&h)
 	c.meta.DictionaryPageOffset = w.out.size()
@@ -260,7 +261,8 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 	c.sums = append([]uint32{crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, body)}, c.sums...)
 	c.meta.TotalUncompressedSize += int64(len(header) + len(w.body))
 	c.meta.TotalCompressedSize += int64(len(header) + len(body))
-	c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DictionaryPage, Encoding: format.Plain, Count: 1})
+	c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DictionaryPage, Encoding: format.Plain,
+		Count: 1})
 	c.meta.DataPageOffset = w.out.size()
 	for i := range c.oix.PageLocations {
 		c.oix.PageLocations[i].Offset += c.meta.DataPageOffset
@@ -280,8 +282,10 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, rows, null
 	}
 	h := format.PageHeader{Type: format.DataPageV2, UncompressedPageSize: int32(size), CompressedPageSize: int32(len(w.levels) + len(body)),
 		CRC: int32(crc32.Update(crc32.ChecksumIEEE(w.levels), crc32.IEEETable, body)),
-		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: int32(rows), NumNulls: int32(nulls), NumRows: int32(rows), Encoding: enc,
-			DefinitionLevelsByteLength: int32(len(w.levels)), IsCompressed: thrift.New(compressed), Statistics: format.Statistics{NullCount: int64(nulls)}})}
+		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: int32(rows), NumNulls: int32(nulls), NumRows: int32(rows),
+			Encoding:                   enc,
+			DefinitionLevelsByteLength: int32(len(w.levels)), IsCompressed: thrift.New(compressed),
+			Statistics: format.Statistics{NullCount: int64(nulls)}})}
 	header := w.marshal(&h)
 	total := len(header) + len(w.levels) + len(body)
 	place := format.PageLocation{Offset: w.out.size(), CompressedPageSize: int32(total), FirstRowIndex: c.rows}
@@ -356,7 +360,8 @@ func (c *writtenChunk) finish() {
 		if e := format.Encoding(e); e != format.Plain || c.meta.DictionaryPageOffset == 0 {
 			c.meta.Encoding = append(c.meta.Encoding, e)
 		}
-		c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DataPageV2, Encoding: format.Encoding(e), Count: n})
+		c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DataPageV2,
+			Encoding: format.Encoding(e), Count: n})
 	}
 }
 

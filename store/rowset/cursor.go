@@ -210,7 +210,8 @@ func newColumnOut(c schema.Column, rows int) *columnOut {
 }
 
 func (o *columnOut) view() batch.Column {
-	return batch.Column{ID: o.column.ID, Type: o.column.Type, Rows: o.rows, Nulls: o.nulls, Valid: o.valid, Values: o.values, Offsets: o.offsets}
+	return batch.Column{ID: o.column.ID, Type: o.column.Type, Rows: o.rows, Nulls: o.nulls, Valid: o.valid, Values: o.values,
+		Offsets: o.offsets}
 }
 
 // take appends the given rows of a page, which are ascending and relative to the page. total is the

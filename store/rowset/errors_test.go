@@ -59,12 +59,17 @@ func TestDamageErrorTexts(t *testing.T) {
 		file, want string
 		damage     func([]byte) []byte
 	}{
-		{ParquetSuffix, `row group 0: column key_string: page 0 at \d+: (dictionary: at \d+: )?\d+ bytes: got crc \w{8}, want \w{8}: corrupt`, flip(20)},
+		{ParquetSuffix,
+			`row group 0: column key_string: page 0 at \d+: (dictionary: at \d+: )?\d+ bytes: got crc \w{8}, want \w{8}: corrupt`,
+			flip(20)},
 		{ParquetSuffix, `indexes and footer at \d+: got crc \w{8}, want \w{8}: corrupt`, flip(-20)},
-		{ParquetSuffix, `got "QAR1" at 0, "PAR1" at the end and a footer of \d+ bytes, want a Parquet file, which has "PAR1" at both and a footer of at most \d+: corrupt`, flip(0)},
-		{ParquetSuffix, `got its end at 7, want a Parquet file, which has at least 12 bytes: corrupt`, func(d []byte) []byte { return d[:7] }},
+		{ParquetSuffix,
+			`got "QAR1" at 0, "PAR1" at the end and a footer of \d+ bytes, want a Parquet file, which has "PAR1" at both and a footer of at most \d+: corrupt`, flip(0)},
+		{ParquetSuffix, `got its end at 7, want a Parquet file, which has at least 12 bytes: corrupt`,
+			func(d []byte) []byte { return d[:7] }},
 		{KeysSuffix, `section 0: \d+ bytes at 8: got crc \w{8}, want \w{8}: corrupt`, flip(20)},
-		{KeysSuffix, `at 0: got 9 bytes, want a keys file, which begins and ends with ".+": corrupt`, func(d []byte) []byte { return d[:9] }},
+		{KeysSuffix, `at 0: got 9 bytes, want a keys file, which begins and ends with ".+": corrupt`,
+			func(d []byte) []byte { return d[:9] }},
 		{KeysSuffix, `footer at \d+: got crc \w{8}, want \w{8}: corrupt`, flip(-20)},
 	} {
 		put(t, fsys, "1"+c.file, c.damage(append([]byte{}, contents[c.file]...)))
@@ -143,7 +148,8 @@ func TestErrorTextsWithValidChecksums(t *testing.T) {
 	for i, s := range r.keys.Load().sections {
 		part := keys[s.off : s.off+min(s.size, 300)]
 		flipped(part, func() {
-			binary.LittleEndian.PutUint32(footer[footerHead+i*sectionEntry+16:], crc32.Checksum(keys[s.off:s.off+s.size+-s.size&7], castagnoli))
+			binary.LittleEndian.PutUint32(footer[footerHead+i*sectionEntry+16:], crc32.Checksum(keys[s.off:s.off+s.size+-s.size&7],
+				castagnoli))
 			binary.LittleEndian.PutUint32(keys[end+4:], crc32.Checksum(footer, castagnoli))
 			k := &keysFile{}
 			if err := k.parse(append(append([]byte{}, keys...), make([]byte, packedSlack)...)[:len(keys)]); err != nil {

@@ -19,14 +19,17 @@ func eventSchema() *schema.Schema {
 	for i, c := range []struct {
 		name string
 		kind schema.Kind
-	}{{"tenant", schema.Int32}, {"event_time", schema.Timestamp}, {"event_id", schema.Int64}, {"user_id", schema.String}, {"session", schema.UUID},
-		{"event_name", schema.String}, {"url", schema.String}, {"country", schema.String}, {"duration_ms", schema.Int64}, {"value", schema.Float64}, {"ok", schema.Bool}} {
+	}{{"tenant", schema.Int32}, {"event_time", schema.Timestamp}, {"event_id", schema.Int64}, {"user_id", schema.String},
+		{"session", schema.UUID},
+		{"event_name", schema.String}, {"url", schema.String}, {"country", schema.String}, {"duration_ms", schema.Int64},
+		{"value", schema.Float64}, {"ok", schema.Bool}} {
 		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: c.name, Type: schema.Type{Kind: c.kind}})
 	}
 	return s
 }
 
-var eventCountries = []string{"CN", "IN", "ID", "US", "DE", "FR", "ES", "BR", "RU", "VN", "TH", "PH", "MX", "GB", "IT", "PL", "JP", "KR", "TR", "EG"}
+var eventCountries = []string{"CN", "IN", "ID", "US", "DE", "FR", "ES", "BR", "RU", "VN", "TH", "PH", "MX", "GB", "IT", "PL", "JP", "KR",
+	"TR", "EG"}
 
 // eventRows generates n events for one of four tablets, in key-sorted batches of size rows, and
 // their order. The batches' insert times are 8 ms apart.
@@ -65,7 +68,8 @@ func appendEvent(b *batch.Builder, r *rand.Rand, now, id int64) {
 	c[2].AppendInt(id)
 	c[3].AppendBytes(fmt.Appendf(nil, "%016x", u))
 	c[4].AppendFixed16(session)
-	c[5].AppendBytes(fmt.Appendf(nil, "%s_%s_%02d", []string{"page", "click", "cart", "login", "video"}[name%5], []string{"view", "open", "done"}[name%3], name))
+	c[5].AppendBytes(fmt.Appendf(nil, "%s_%s_%02d", []string{"page", "click", "cart", "login", "video"}[name%5],
+		[]string{"view", "open", "done"}[name%3], name))
 	c[6].AppendBytes([]byte("https://app.example.com/p/" + strconv.Itoa(r.IntN(20000)+10000) + "?ref=home" + strconv.Itoa(r.IntN(10))))
 	c[7].AppendBytes([]byte(eventCountries[int(math.Abs(r.NormFloat64())*6)%20]))
 	c[8].AppendInt(int64(r.ExpFloat64() * 800))

@@ -166,7 +166,8 @@ func python(t *testing.T) string {
 	if _, err := os.Stat(done); err == nil {
 		return interpreter
 	}
-	for _, args := range [][]string{{"python3", "-m", "venv", "--clear", env}, {interpreter, "-m", "pip", "install", "--quiet", "-r", requirements}} {
+	for _, args := range [][]string{{"python3", "-m", "venv", "--clear", env}, {interpreter, "-m", "pip", "install", "--quiet",
+		"-r", requirements}} {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}

@@ -113,7 +113,8 @@ func parseInsertTimes(b []byte, rows int) (*insertTimes, error) {
 	}
 	n, width := int(binary.LittleEndian.Uint32(b)), uint(b[4])
 	if n < 1 || n > rows || width != widthOf(uint64(n-1)) {
-		return nil, corrupt("got %d distinct times with ids of %d bits, want 1 to %d with ids of %d bits", n, width, rows, widthOf(uint64(n-1)))
+		return nil, corrupt("got %d distinct times with ids of %d bits, want 1 to %d with ids of %d bits",
+			n, width, rows, widthOf(uint64(n-1)))
 	}
 	s := &insertTimes{table: make([]int64, 1, n), rows: rows}
 	s.table[0] = int64(binary.LittleEndian.Uint64(b[8:]))

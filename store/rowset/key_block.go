@@ -154,7 +154,8 @@ func (b *keyBlock) parts(out []partReader) ([]partReader, error) {
 	d := b.data
 	for range b.widths {
 		if len(d) < partHeader || d[16] > 64 {
-			return nil, corrupt("key column %d: got %d bytes, want %d that begin with values of at most 64 bits", len(out), len(d), partHeader)
+			return nil, corrupt("key column %d: got %d bytes, want %d that begin with values of at most 64 bits",
+				len(out), len(d), partHeader)
 		}
 		p := partReader{base: binary.LittleEndian.Uint64(d), step: binary.LittleEndian.Uint64(d[8:]), residuals: packed{width: uint(d[16])}}
 		n := packedBytes(b.rows, p.residuals.width)
@@ -254,7 +255,8 @@ func (b *keyBlock) prefixed() (keys, restarts []byte, err error) {
 func nextPrefixed(last, d []byte) (key, rest []byte, err error) {
 	shared, n := binary.Uvarint(d)
 	if n <= 0 || shared > uint64(len(last)) {
-		return nil, nil, corrupt("got a key that is truncated, or shares %d bytes with the previous one, want at most %d", shared, len(last))
+		return nil, nil, corrupt("got a key that is truncated, or shares %d bytes with the previous one, want at most %d",
+			shared, len(last))
 	}
 	length, k := binary.Uvarint(d[n:])
 	if k <= 0 || length > uint64(len(d)-n-k) {

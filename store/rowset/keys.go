@@ -89,7 +89,8 @@ func (k *keysFile) parse(d []byte) error {
 	k.parquet = int64(binary.LittleEndian.Uint64(footer[24:]))
 	lo, hi := int(binary.LittleEndian.Uint32(footer[32:])), int(binary.LittleEndian.Uint32(footer[36:]))
 	if sections := binary.LittleEndian.Uint32(footer[40:]); lo+hi != length-keysFooter || sections != sectionCount || k.rows < 1 {
-		return corrupt("footer at %d: got %d rows, %d sections and bounds of %d bytes, want at least 1, %d and %d", end-length, k.rows, sections, lo+hi, sectionCount, length-keysFooter)
+		return corrupt("footer at %d: got %d rows, %d sections and bounds of %d bytes, want at least 1, %d and %d",
+			end-length, k.rows, sections, lo+hi, sectionCount, length-keysFooter)
 	}
 	k.lo, k.hi = footer[keysFooter:keysFooter+lo], footer[keysFooter+lo:]
 	var sections [sectionCount][]byte
@@ -116,7 +117,8 @@ func (k *keysFile) parse(d []byte) error {
 
 func (k *keysFile) bind(sections [sectionCount][]byte) (err error) {
 	if b := sections[sectionBloom]; len(b) == 0 || len(b)%bloom.BlockSize != 0 {
-		return corrupt("Bloom filter at %d: got %d bytes, want one or more blocks of %d", k.sections[sectionBloom].off, len(b), bloom.BlockSize)
+		return corrupt("Bloom filter at %d: got %d bytes, want one or more blocks of %d", k.sections[sectionBloom].off, len(b),
+			bloom.BlockSize)
 	}
 	k.filter = bloom.MakeSplitBlockFilter(sections[sectionBloom])
 	k.blocks = sections[sectionBlocks]
@@ -161,7 +163,8 @@ func (k *keysFile) bindIndex(d []byte) error {
 		}
 	}
 	if k.place(k.count) != uint64(len(k.blocks)) || k.firstAt(k.count) != len(k.firsts) {
-		return corrupt("got blocks of %d bytes and first keys of %d, want %d and %d", k.place(k.count), k.firstAt(k.count), len(k.blocks), len(k.firsts))
+		return corrupt("got blocks of %d bytes and first keys of %d, want %d and %d", k.place(k.count), k.firstAt(k.count), len(k.blocks),
+			len(k.firsts))
 	}
 	return nil
 }

@@ -59,7 +59,8 @@ func keyValue(k schema.Kind, x int64) schema.Value {
 
 // TestLookup looks up every present key and as many absent ones, singly and in bulk.
 func TestLookup(t *testing.T) {
-	for i, types := range [][]schema.Kind{{schema.Int64}, {schema.UUID}, {schema.Int32, schema.Int8}, {schema.String}, {schema.Int16, schema.String, schema.Int64}, {schema.Int8, schema.Int8, schema.Timestamp, schema.Date}} {
+	for i, types := range [][]schema.Kind{{schema.Int64}, {schema.UUID}, {schema.Int32, schema.Int8}, {schema.String},
+		{schema.Int16, schema.String, schema.Int64}, {schema.Int8, schema.Int8, schema.Timestamp, schema.Date}} {
 		for _, n := range []int{1, 255, 256, 257, 5000} {
 			t.Run(fmt.Sprint(types, n), func(t *testing.T) {
 				s, rows := keyedRows(t, uint64(i), n, 2*n, min(n, 800)*(i%2), types...)

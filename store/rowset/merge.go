@@ -61,7 +61,8 @@ func (w *Writer) check(s *schema.Schema) error {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		if p := own.PositionOf(c.ID); p < 0 || !holds(&own.Columns[p], c.Type) || c.Nullable && !own.Columns[p].Nullable {
-			return fmt.Errorf("column %s: got type %s (nullable: %t), want one that schema version %d has", c.Name, c.Type, c.Nullable, own.Version)
+			return fmt.Errorf("column %s: got type %s (nullable: %t), want one that schema version %d has",
+				c.Name, c.Type, c.Nullable, own.Version)
 		}
 	}
 	same := len(own.Key) == len(s.Key)
@@ -109,7 +110,8 @@ func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error 
 		}
 	}
 	if w.keys.rows != out.Rows {
-		return fmt.Errorf("rowset: merge: got %d rows, want %d: LeftOut changed its result after the rows were counted", w.keys.rows, out.Rows)
+		return fmt.Errorf("rowset: merge: got %d rows, want %d: LeftOut changed its result after the rows were counted",
+			w.keys.rows, out.Rows)
 	}
 	return w.finish(out)
 }

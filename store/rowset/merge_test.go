@@ -184,7 +184,8 @@ func TestMergeRejectsIncompatibleSchema(t *testing.T) {
 	less, moved := *s, *s
 	less.Columns = s.Columns[:len(s.Columns)-1]
 	moved.Key = []int{s.Key[1], s.Key[0], s.Key[2], s.Key[3]}
-	for want, other := range map[string]*schema.Schema{"want one that schema version ": &less, "primary key: got different columns, want those of schema version ": &moved} {
+	for want, other := range map[string]*schema.Schema{"want one that schema version ": &less,
+		"primary key: got different columns, want those of schema version ": &moved} {
 		w, err := NewWriter(other, Options{})
 		if err != nil {
 			t.Fatal(err)

@@ -52,9 +52,11 @@ func edges(t schema.Type) []schema.Value {
 		most := int64(math.Pow10(int(t.Precision))) - 1
 		return ints(-most, -1, 0, 1, most)
 	case schema.Float32:
-		return floats(0, negativeZero, 1.5, math.MaxFloat32, -math.MaxFloat32, math.SmallestNonzeroFloat32, math.Inf(1), math.Inf(-1), math.NaN())
+		return floats(0, negativeZero, 1.5, math.MaxFloat32, -math.MaxFloat32, math.SmallestNonzeroFloat32, math.Inf(1), math.Inf(-1),
+			math.NaN())
 	case schema.Float64:
-		return floats(0, negativeZero, 1.5, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64, math.Inf(1), math.Inf(-1), math.NaN())
+		return floats(0, negativeZero, 1.5, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64, math.Inf(1), math.Inf(-1),
+			math.NaN())
 	case schema.UUID:
 		return texts(strings.Repeat("\x00", 16), strings.Repeat("\xff", 16), "0123456789abcdef", strings.Repeat("\x00", 15)+"\x01")
 	case schema.Binary:
@@ -62,7 +64,8 @@ func edges(t schema.Type) []schema.Value {
 	case schema.JSON:
 		return texts(`null`, `{}`, `{"a":[1,2,"`+strings.Repeat("x", 60)+`"]}`, `"ü"`)
 	}
-	return texts("", "\x00", "a\x00b", "ü", strings.Repeat("\U0010ffff", 20), strings.Repeat("~", 31)+"\u07ff\u07ff", strings.Repeat("a", 31)+"\ud7ffx", strings.Repeat("long ", 100))
+	return texts("", "\x00", "a\x00b", "ü", strings.Repeat("\U0010ffff", 20), strings.Repeat("~", 31)+"\u07ff\u07ff",
+		strings.Repeat("a", 31)+"\ud7ffx", strings.Repeat("long ", 100))
 }
 
 // randomValue returns a value of t, drawn from few distinct ones, or from all if few is 0.

@@ -111,7 +111,8 @@ func (t *pageTools) split(b []byte, sum *uint32) (h format.PageHeader, body []by
 	}
 	body = b[t.reader.BytesRead():]
 	if len(body) != int(h.CompressedPageSize) || h.UncompressedPageSize < 0 || h.UncompressedPageSize > pageSizeMax {
-		return h, nil, corrupt("page header: got sizes of %d and uncompressed %d, want %d and at most %d", h.CompressedPageSize, h.UncompressedPageSize, len(body), pageSizeMax)
+		return h, nil, corrupt("page header: got sizes of %d and uncompressed %d, want %d and at most %d",
+			h.CompressedPageSize, h.UncompressedPageSize, len(body), pageSizeMax)
 	}
 	if got := crc32.ChecksumIEEE(body); sum == nil && got != uint32(h.CRC) {
 		return h, nil, corrupt("%d bytes: got crc %08x, want %08x", len(body), got, uint32(h.CRC))
@@ -141,10 +142,13 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 		return err
 	}
 	v, ok := h.DataPageHeaderV2.Get()
-	if h.Type != format.DataPageV2 || !ok || v.RepetitionLevelsByteLength != 0 || v.NumRows < 0 || v.NumRows > bitPageRows || v.NumRows != v.NumValues ||
+	if h.Type != format.DataPageV2 || !ok || v.RepetitionLevelsByteLength != 0 || v.NumRows < 0 || v.NumRows > bitPageRows ||
+		v.NumRows != v.NumValues ||
 		v.NumNulls < 0 || v.NumNulls > v.NumRows || v.DefinitionLevelsByteLength < 0 || int(v.DefinitionLevelsByteLength) > len(body) {
-		return corrupt("page header: got %s of %d rows with %d values, %d of them null, and levels of %d and %d bytes, want %s of at most %d rows with a value each, and levels of 0 and at most %d bytes",
-			h.Type, v.NumRows, v.NumValues, v.NumNulls, v.RepetitionLevelsByteLength, v.DefinitionLevelsByteLength, format.DataPageV2, bitPageRows, len(body))
+		return corrupt("page header: got %s of %d rows with %d values, %d of them null, and levels of %d and %d bytes, want %s of at "+
+			"most %d rows with a value each, and levels of 0 and at most %d bytes",
+			h.Type, v.NumRows, v.NumValues, v.NumNulls, v.RepetitionLevelsByteLength, v.DefinitionLevelsByteLength, format.DataPageV2,
+			bitPageRows, len(body))
 	}
 	levels := body[:v.DefinitionLevelsByteLength]
 	compressed, set := v.IsCompressed.Get()
@@ -378,7 +382,8 @@ func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.Compression
 	}
 	v, ok := h.DictionaryPageHeader.Get()
 	if h.Type != format.DictionaryPage || !ok || v.Encoding != format.Plain || v.NumValues < 0 {
-		return nil, corrupt("page header: got type %s in encoding %s with %d values, want %s in %s", h.Type, v.Encoding, v.NumValues, format.DictionaryPage, format.Plain)
+		return nil, corrupt("page header: got type %s in encoding %s with %d values, want %s in %s",
+			h.Type, v.Encoding, v.NumValues, format.DictionaryPage, format.Plain)
 	}
 	if body, err = d.decompress(body, int(h.UncompressedPageSize), codec == format.Zstd); err != nil {
 		return nil, err

@@ -98,7 +98,8 @@ func (p *parquetFile) load() (err error) {
 	}
 	length := int64(binary.LittleEndian.Uint32(end[:]))
 	if string(head[:]) != parquetMagic || string(end[4:]) != parquetMagic || length > p.size-parquetEnd-int64(len(head)) {
-		return corrupt("got %q at 0, %q at the end and a footer of %d bytes, want a Parquet file, which has %q at both and a footer of at most %d",
+		return corrupt(
+			"got %q at 0, %q at the end and a footer of %d bytes, want a Parquet file, which has %q at both and a footer of at most %d",
 			head[:], end[4:], length, parquetMagic, p.size-parquetEnd-int64(len(head)))
 	}
 	start := p.size - parquetEnd - length
@@ -120,7 +121,8 @@ func (p *parquetFile) load() (err error) {
 		}
 	}
 	meta := new(format.FileMetaData)
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), tailBytes[int64(len(tailBytes))-parquetEnd-length:len(tailBytes)-parquetEnd], meta); err != nil {
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), tailBytes[int64(len(tailBytes))-parquetEnd-length:len(tailBytes)-parquetEnd],
+		meta); err != nil {
 		return corrupt("footer: cannot be decoded: %v", err)
 	}
 	return p.bind(meta)
@@ -204,7 +206,8 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 	for i, l := range c.pages {
 		if l.FirstRowIndex <= last || i == 0 && l.FirstRowIndex != 0 || l.FirstRowIndex >= int64(rows) ||
 			l.Offset < int64(len(parquetMagic)) || l.CompressedPageSize < 1 || l.Offset+int64(l.CompressedPageSize) > p.size {
-			return corrupt("offset index: page %d: got %d bytes at %d from row %d on, want them within %d bytes, and rows that ascend from 0 to less than %d",
+			return corrupt("offset index: page %d: got %d bytes at %d from row %d on, want them within %d bytes, and rows that ascend "+
+				"from 0 to less than %d",
 				i, l.CompressedPageSize, l.Offset, l.FirstRowIndex, p.size, rows)
 		}
 		last = l.FirstRowIndex
@@ -233,8 +236,10 @@ func (c *columnChunk) checkIndex(width int) error {
 		width = 1
 	}
 	for i := range n {
-		if c.meta.Type != format.ByteArray && !c.index.NullPages[i] && (len(c.index.MinValues[i]) != width || len(c.index.MaxValues[i]) != width) {
-			return corrupt("column index: page %d: got bounds of %d and %d bytes, want %d", i, len(c.index.MinValues[i]), len(c.index.MaxValues[i]), width)
+		if c.meta.Type != format.ByteArray && !c.index.NullPages[i] && (len(c.index.MinValues[i]) != width ||
+			len(c.index.MaxValues[i]) != width) {
+			return corrupt("column index: page %d: got bounds of %d and %d bytes, want %d",
+				i, len(c.index.MinValues[i]), len(c.index.MaxValues[i]), width)
 		}
 	}
 	return nil

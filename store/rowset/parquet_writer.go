@@ -207,7 +207,8 @@ func (w *parquetWriter) writeGroup(batches []*batch.Batch, refs []Ref) error {
 func (w *parquetWriter) writeColumns(rows columns, n int) error {
 	w.column = rows
 	defer func() { w.column = nil }()
-	g := format.RowGroup{NumRows: int64(n), FileOffset: w.out.size(), Ordinal: int16(len(w.groups)), Columns: make(thrift.Slice[format.ColumnChunk], 0, len(w.plans))}
+	g := format.RowGroup{NumRows: int64(n), FileOffset: w.out.size(), Ordinal: int16(len(w.groups)),
+		Columns: make(thrift.Slice[format.ColumnChunk], 0, len(w.plans))}
 	for _, k := range w.schema.Key {
 		g.SortingColumns = append(g.SortingColumns, format.SortingColumn{ColumnIdx: int32(k)})
 	}
@@ -289,7 +290,8 @@ var physTypes = [...]format.Type{physBool: format.Boolean, physInt32: format.Int
 // schemaElement describes a column, with both its logical type and its legacy converted type.
 func schemaElement(c *schema.Column) format.SchemaElement {
 	kind := physicalOf(c.Type)
-	e := format.SchemaElement{Type: thrift.New(physTypes[kind]), Name: c.Name, FieldID: int32(c.ID), RepetitionType: thrift.New(format.Required)}
+	e := format.SchemaElement{Type: thrift.New(physTypes[kind]), Name: c.Name, FieldID: int32(c.ID),
+		RepetitionType: thrift.New(format.Required)}
 	if c.Nullable {
 		e.RepetitionType = thrift.New(format.Optional)
 	}
@@ -312,7 +314,8 @@ func schemaElement(c *schema.Column) format.SchemaElement {
 	case schema.Date:
 		logical(&format.DateType{}, deprecated.Date)
 	case schema.Timestamp:
-		logical(&format.TimestampType{IsAdjustedToUTC: true, Unit: format.TimeUnit{Value: &format.MicroSeconds{}}}, deprecated.TimestampMicros)
+		logical(&format.TimestampType{IsAdjustedToUTC: true, Unit: format.TimeUnit{Value: &format.MicroSeconds{}}},
+			deprecated.TimestampMicros)
 	case schema.UUID:
 		e.LogicalType.Value, e.TypeLength = &format.UUIDType{}, thrift.New(int32(16))
 	}

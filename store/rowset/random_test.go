@@ -18,7 +18,8 @@ func drawSchema(t *rapid.T) *schema.Schema {
 	s := &schema.Schema{Version: rapid.Uint32Range(1, 5).Draw(t, "version"), Buckets: 1}
 	ids := rapid.Permutation([]int{1, 2, 3, 4, 5, 6, 7, 800, 90_000}).Draw(t, "ids")
 	for i := range rapid.IntRange(1, 8).Draw(t, "columns") {
-		c := schema.Column{ID: schema.ColumnID(ids[i]), Type: schema.Type{Kind: schema.Kind(rapid.IntRange(int(schema.Bool), int(schema.JSON)).Draw(t, "kind"))}}
+		c := schema.Column{ID: schema.ColumnID(ids[i]),
+			Type: schema.Type{Kind: schema.Kind(rapid.IntRange(int(schema.Bool), int(schema.JSON)).Draw(t, "kind"))}}
 		if i == 0 {
 			c.Type.Kind = schema.Int32 // so that there is a key
 		}
@@ -64,7 +65,10 @@ func TestRandomSchemas(t *testing.T) {
 		}
 		set := open(t, fsys, "a")
 		defer set.Close()
-		if !slices.EqualFunc(set.Schema().Columns, s.Columns, func(x, y schema.Column) bool { return x.ID == y.ID && x.Type == y.Type && x.Name == y.Name }) {
+		if !slices.EqualFunc(set.Schema().Columns, s.Columns, func(x, y schema.Column) bool {
+			return x.ID == y.ID && x.Type == y.Type &&
+				x.Name == y.Name
+		}) {
 			rt.Fatalf("schema %v, want %v", set.Schema(), s)
 		}
 		scan, err := set.Scan(ScanOptions{Columns: s.Columns})

@@ -56,7 +56,8 @@ func openRowSet(fsys vfs.FS, base string, known func(*keysFile) error) (*RowSet,
 	r := &RowSet{base: base, parquet: p}
 	r.keys.Store(k)
 	if p.rows != k.rows || p.size != k.parquet {
-		return nil, errors.Join(corrupt("rowset: %s: got its end at %d with %d rows, want it at %d with %d according to the keys file", p.name, p.size, p.rows, k.parquet, k.rows), r.Close())
+		return nil, errors.Join(corrupt("rowset: %s: got its end at %d with %d rows, want it at %d with %d according to the keys file",
+			p.name, p.size, p.rows, k.parquet, k.rows), r.Close())
 	}
 	return r, nil
 }
@@ -138,7 +139,8 @@ func (r *RowSet) Lookup(key []byte) (row, count int, err error) {
 // ascending, and hashes must come from AppendHashes. It performs no I/O unless the RowSet is
 // evicted. An absent key costs a few nanoseconds.
 func (r *RowSet) LookupAll(keys *batch.Keys, hashes []uint64, skip []bool, hits []Hit) ([]Hit, error) {
-	assert.That(len(hashes) == keys.Len() && len(skip) == keys.Len(), "rowset: %d hashes and %d marks of %d keys", len(hashes), len(skip), keys.Len())
+	assert.That(len(hashes) == keys.Len() && len(skip) == keys.Len(), "rowset: %d hashes and %d marks of %d keys",
+		len(hashes), len(skip), keys.Len())
 	return r.keys.Load().lookupAll(keys, hashes, skip, hits)
 }
 
@@ -197,7 +199,8 @@ func (f *File) Footer() []Pair { return f.parquet.footer }
 // file has no insert times.
 func (f *File) Scan(o ScanOptions) (*Scan, error) {
 	if o.At != 0 || o.After != 0 {
-		return nil, fmt.Errorf("rowset: %s: cannot scan as of a time: an exported file does not record when its rows were written", f.parquet.name)
+		return nil, fmt.Errorf("rowset: %s: cannot scan as of a time: an exported file does not record when its rows were written",
+			f.parquet.name)
 	}
 	return newScan(f.parquet, o)
 }

@@ -325,7 +325,8 @@ func TestGolden(t *testing.T) {
 	got := fmt.Sprintf("%s\n%s\n%s\n%s\n", out.Parquet.Hash, out.Keys.Hash, events.Parquet.Hash, events.Keys.Hash)
 	want, err := os.ReadFile("testdata/golden.txt")
 	if err != nil || got != string(want) {
-		t.Fatalf("got\n%s, want\n%s (%v): a change of format needs a new format version; one of klauspost/compress does not", got, want, err)
+		t.Fatalf("got\n%s, want\n%s (%v): a change of format needs a new format version; one of klauspost/compress does not",
+			got, want, err)
 	}
 }
 

@@ -332,7 +332,8 @@ func keepIDs(p *page, hit []byte, from, n int, selection []uint64, at int) {
 
 // read builds a ScanBatch from the selected rows.
 func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
-	out := &ScanBatch{Batch: batch.Batch{Rows: left, Columns: make([]batch.Column, len(s.options.Columns))}, Numbers: make([]uint32, 0, left)}
+	out := &ScanBatch{Batch: batch.Batch{Rows: left, Columns: make([]batch.Column, len(s.options.Columns))},
+		Numbers: make([]uint32, 0, left)}
 	for i, w := range s.selection {
 		for ; w != 0; w &= w - 1 {
 			out.Numbers = append(out.Numbers, uint32(first+i*64+bits.TrailingZeros64(w)))

@@ -158,7 +158,8 @@ func TestIndexesPrunePages(t *testing.T) {
 	defer r.Close()
 	ref := rows.Refs[31_234]
 	b := rows.Batches[ref.Batch]
-	where := []Predicate{{Column: 1, Op: Equal, Values: []schema.Value{b.Columns[0].Value(int(ref.Row))}}, {Column: 2, Op: Equal, Values: []schema.Value{b.Columns[1].Value(int(ref.Row))}}}
+	where := []Predicate{{Column: 1, Op: Equal, Values: []schema.Value{b.Columns[0].Value(int(ref.Row))}},
+		{Column: 2, Op: Equal, Values: []schema.Value{b.Columns[1].Value(int(ref.Row))}}}
 	counted.bytes = 0
 	checkWhere(t, "one key", r, s, rows, ScanOptions{Columns: s.Columns}, where)
 	if counted.bytes > out.Parquet.Size/4 {
@@ -203,7 +204,8 @@ func TestAddedColumn(t *testing.T) {
 	for _, c := range []struct {
 		p    Predicate
 		want int
-	}{{Predicate{20, Equal, []schema.Value{{Int: 7}}}, 3000}, {Predicate{20, Less, []schema.Value{{Int: 7}}}, 0}, {Predicate{21, IsNull, nil}, 3000}, {Predicate{21, IsNotNull, nil}, 0}} {
+	}{{Predicate{20, Equal, []schema.Value{{Int: 7}}}, 3000}, {Predicate{20, Less, []schema.Value{{Int: 7}}}, 0},
+		{Predicate{21, IsNull, nil}, 3000}, {Predicate{21, IsNotNull, nil}, 0}} {
 		f, err := NewFilter([]Predicate{c.p}, newer.Columns)
 		if err != nil {
 			t.Fatal(err)
@@ -235,7 +237,8 @@ func TestAddedColumn(t *testing.T) {
 func TestStream(t *testing.T) {
 	s := everyType()
 	rows := modelRows(t, seeded(8), s, 9000)
-	for _, o := range []Options{{}, {GroupRows: 2500, SHA256: true}, {GroupBytes: 400_000, Level: Default, Footer: []Pair{{"nyala.cluster", "c"}}}} {
+	for _, o := range []Options{{}, {GroupRows: 2500, SHA256: true},
+		{GroupBytes: 400_000, Level: Default, Footer: []Pair{{"nyala.cluster", "c"}}}} {
 		fsys := vfs.NewMem()
 		var want FileInfo
 		for _, size := range []int{100, 9000, 3331} {
@@ -353,13 +356,19 @@ func TestWriterRejectsInvalidInput(t *testing.T) {
 		t.Fatal(err)
 	}
 	wrong := map[string]func(r *Rows){ // keyed by the expected error
-		"rowset: got no rows, want at least one":                                                 func(r *Rows) { r.Refs = nil },
-		"rowset: got insert times of 0 batches, want 1":                                          func(r *Rows) { r.Births = nil },
-		"row 5: got a key and insert time below those of the previous row, want ascending order": func(r *Rows) { r.Refs[4], r.Refs[5] = r.Refs[5], r.Refs[4] },
-		"ref 4: got batch 0 row 100, want one of 1 batches and a row of it":                      func(r *Rows) { r.Refs[4].Row = 100 },
-		"got type timestamp, want ":                                                              func(r *Rows) { r.Batches[0].Columns[8].Type.Kind = schema.Timestamp },
-		"got 1 nulls, want none":                                                                 func(r *Rows) { r.Batches[0].Columns[0].Nulls, r.Batches[0].Columns[0].Valid = 1, make([]byte, 13) },
-		"batch 0: got 2 insert times, want 1 or 100":                                             func(r *Rows) { r.Births[0] = []int64{1, 2} },
+		"rowset: got no rows, want at least one":        func(r *Rows) { r.Refs = nil },
+		"rowset: got insert times of 0 batches, want 1": func(r *Rows) { r.Births = nil },
+		"row 5: got a key and insert time below those of the previous row, want ascending order": func(r *Rows) {
+			r.Refs[4], r.Refs[5] = r.Refs[5], r.Refs[4]
+		},
+		"ref 4: got batch 0 row 100, want one of 1 batches and a row of it": func(r *Rows) { r.Refs[4].Row = 100 },
+		"got type timestamp, want ": func(r *Rows) {
+			r.Batches[0].Columns[8].Type.Kind = schema.Timestamp
+		},
+		"got 1 nulls, want none": func(r *Rows) {
+			r.Batches[0].Columns[0].Nulls, r.Batches[0].Columns[0].Valid = 1, make([]byte, 13)
+		},
+		"batch 0: got 2 insert times, want 1 or 100": func(r *Rows) { r.Births[0] = []int64{1, 2} },
 	}
 	for want, spoil := range wrong {
 		b := *rows.Batches[0]
@@ -387,7 +396,8 @@ func TestWriterRejectsInvalidInput(t *testing.T) {
 func TestCutBounds(t *testing.T) {
 	for _, v := range edges(schema.Type{Kind: schema.String}) {
 		lo, hi := cutBelow(v.Bytes, true), cutAbove(v.Bytes, true)
-		if bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 || !bytes.Equal(bytes.ToValidUTF8(lo, nil), lo) || !bytes.Equal(bytes.ToValidUTF8(hi, nil), hi) {
+		if bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 || !bytes.Equal(bytes.ToValidUTF8(lo, nil), lo) ||
+			!bytes.Equal(bytes.ToValidUTF8(hi, nil), hi) {
 			t.Errorf("%q: bounds %q and %q", v.Bytes, lo, hi)
 		}
 	}

@@ -104,7 +104,8 @@ type source struct {
 func checkRefs(batches []*batch.Batch, refs []Ref) error {
 	for i, r := range refs {
 		if int(r.Batch) >= len(batches) || int(r.Row) >= batches[r.Batch].Rows {
-			return fmt.Errorf("rowset: ref %d: got batch %d row %d, want one of %d batches and a row of it", i, r.Batch, r.Row, len(batches))
+			return fmt.Errorf("rowset: ref %d: got batch %d row %d, want one of %d batches and a row of it",
+				i, r.Batch, r.Row, len(batches))
 		}
 	}
 	return nil

@@ -297,7 +297,8 @@ func (c *columnChunk) bounds(t schema.Type) string {
 	case t.Layout() == schema.Bytes:
 		return fmt.Sprintf("%q to %q", lo, hi)
 	case t.Integral():
-		return fmt.Sprintf("%s to %s", schema.AppendText(nil, t, schema.Value{Int: plainOrdinal(t, lo)}), schema.AppendText(nil, t, schema.Value{Int: plainOrdinal(t, hi)}))
+		return fmt.Sprintf("%s to %s", schema.AppendText(nil, t, schema.Value{Int: plainOrdinal(t, lo)}),
+			schema.AppendText(nil, t, schema.Value{Int: plainOrdinal(t, hi)}))
 	}
 	return fmt.Sprintf("%x to %x", lo, hi)
 }

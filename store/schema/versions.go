@@ -120,7 +120,8 @@ func (s *Schema) validateAdded() error {
 	for i, c := range s.Columns {
 		switch {
 		case c.Since < since || c.Since > s.Version:
-			return fmt.Errorf("schema: column %s is of version %d, after one of version %d in version %d", c.Name, c.Since, since, s.Version)
+			return fmt.Errorf("schema: column %s is of version %d, after one of version %d in version %d",
+				c.Name, c.Since, since, s.Version)
 		case c.Since == 0:
 			continue
 		case c.Default != nil && (math.IsNaN(c.Default.Float) || math.IsInf(c.Default.Float, 0)):
@@ -149,7 +150,8 @@ func (s *Schema) validateWidened() error {
 		switch {
 		case c.Widened == 0:
 		case c.Widened <= max(c.Since, 1) || c.Widened > s.Version || c.Narrow().Type == c.Type:
-			return fmt.Errorf("schema: column %s of type %s cannot have been widened in version %d of %d", c.Name, c.Type, c.Widened, s.Version)
+			return fmt.Errorf("schema: column %s of type %s cannot have been widened in version %d of %d",
+				c.Name, c.Type, c.Widened, s.Version)
 		case slices.Contains(s.Key, i):
 			return fmt.Errorf("schema: column %s is in the primary key and cannot be widened", c.Name)
 		}

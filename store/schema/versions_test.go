@@ -25,7 +25,8 @@ func with(s *Schema, columns ...Column) *Schema {
 
 func TestVersions(t *testing.T) {
 	one := versioned()
-	two := with(one, Column{ID: 3, Name: "n", Type: Type{Kind: Int32}, Nullable: true}, Column{ID: 4, Name: "d", Type: Type{Kind: Float64}, Default: &Value{Float: 0.5}})
+	two := with(one, Column{ID: 3, Name: "n", Type: Type{Kind: Int32}, Nullable: true}, Column{ID: 4, Name: "d", Type: Type{Kind: Float64},
+		Default: &Value{Float: 0.5}})
 	three := with(two, Column{ID: 9, Name: "e", Type: Type{Kind: String}, Default: &Value{Bytes: []byte("x")}})
 	for _, p := range [][2]*Schema{{one, two}, {two, three}} {
 		if err := p[1].Follows(p[0]); err != nil {
@@ -40,7 +41,8 @@ func TestVersions(t *testing.T) {
 	if got, err := ParseSchema(three.Text()); err != nil || !got.Equal(three) {
 		t.Errorf("got %v %v", got, err)
 	}
-	for _, text := range []string{"", "{}", string(three.Text()) + " ", strings.Replace(string(three.Text()), `"since":3`, `"since":4`, 1)} {
+	for _, text := range []string{"", "{}", string(three.Text()) + " ", strings.Replace(string(three.Text()), `"since":3`,
+		`"since":4`, 1)} {
 		if _, err := ParseSchema([]byte(text)); err == nil {
 			t.Errorf("%q is taken", text)
 		}
@@ -61,11 +63,19 @@ func TestFollows(t *testing.T) {
 		"has no new column":                  next(func(s *Schema) { s.Columns = s.Columns[:2] }),
 		"got id 2":                           next(func(s *Schema) { s.Columns[1].ID, s.Columns[2].ID = 3, 2 }),
 		"is not nullable and has no default": next(func(s *Schema) { s.Columns[2].Nullable = false }),
-		"with the default null":              next(func(s *Schema) { s.Columns[2].Nullable, s.Columns[2].Default = false, &Value{Null: true} }),
-		"cannot be in the primary key":       next(func(s *Schema) { s.Columns[2].Nullable, s.Columns[2].Default, s.Key = false, &Value{}, []int{0, 2} }),
-		"want 16":                            next(func(s *Schema) { s.Columns[2].Type.Kind, s.Columns[2].Default = UUID, &Value{Bytes: []byte("x")} }),
-		"want a finite number":               next(func(s *Schema) { s.Columns[2].Type.Kind, s.Columns[2].Default = Float64, &Value{Float: math.NaN()} }),
-		"is of version 0, after one of ":     next(func(s *Schema) { s.Columns[1].Since, s.Columns[2].Since = 2, 0 }),
+		"with the default null": next(func(s *Schema) {
+			s.Columns[2].Nullable, s.Columns[2].Default = false, &Value{Null: true}
+		}),
+		"cannot be in the primary key": next(func(s *Schema) {
+			s.Columns[2].Nullable, s.Columns[2].Default, s.Key = false, &Value{}, []int{0, 2}
+		}),
+		"want 16": next(func(s *Schema) {
+			s.Columns[2].Type.Kind, s.Columns[2].Default = UUID, &Value{Bytes: []byte("x")}
+		}),
+		"want a finite number": next(func(s *Schema) {
+			s.Columns[2].Type.Kind, s.Columns[2].Default = Float64, &Value{Float: math.NaN()}
+		}),
+		"is of version 0, after one of ": next(func(s *Schema) { s.Columns[1].Since, s.Columns[2].Since = 2, 0 }),
 	} {
 		old := versioned()
 		if want == "got id 2" {

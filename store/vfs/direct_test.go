@@ -54,7 +54,8 @@ func TestCreateDirect(t *testing.T) {
 	everyFS(t, func(t *testing.T, fsys FS, dir string) {
 		var want []byte
 		name := path.Join(dir, "a")
-		for _, sizes := range [][]int{{100}, {2 * directMin(), 100}, {directMin() - 1, directMin()}, {directMin(), directMin(), 2*directMin() + 100}, {len(page), len(page)}} {
+		for _, sizes := range [][]int{{100}, {2 * directMin(), 100}, {directMin() - 1, directMin()},
+			{directMin(), directMin(), 2*directMin() + 100}, {len(page), len(page)}} {
 			f, err := CreateDirect(fsys, name)
 			check(t, err)
 			want = want[:0]

@@ -81,7 +81,8 @@ func must(t *rapid.T, err error) {
 func step(t *rapid.T, m *Mem, model *naive) {
 	name := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "name")
 	full, f := path.Join(naiveDir, name), model.files[name]
-	switch rapid.SampledFrom([]string{"create", "write", "write", "write", "truncate", "sync", "rename", "remove", "syncdir"}).Draw(t, "op") {
+	switch rapid.SampledFrom([]string{"create", "write", "write", "write", "truncate", "sync", "rename", "remove", "syncdir"}).Draw(t,
+		"op") {
 	case "create":
 		file, err := m.Create(full)
 		must(t, err)

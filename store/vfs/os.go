@@ -73,7 +73,8 @@ func (osFS) SyncDir(dir string) error {
 	err = d.Sync()
 	if errors.Is(err, syscall.EINVAL) {
 		unsynced.Do(func() {
-			slog.Warn("the file system cannot sync directories: a power loss may undo recent creations, renames and deletions of files", "directory", dir, "error", err)
+			slog.Warn("the file system cannot sync directories: a power loss may undo recent creations, renames and deletions of files",
+				"directory", dir, "error", err)
 		})
 		err = nil
 	}

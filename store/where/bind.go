@@ -147,7 +147,8 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	switch op {
 	case Holds:
 		if column.Type.Kind != schema.Bool {
-			return nil, b.fail(left, fmt.Errorf("column %s is of type %s: want an operator and a value after it, as in: %s = %s", column.Name, column.Type, column.Name, exampleOf(column.Type)))
+			return nil, b.fail(left, fmt.Errorf("column %s is of type %s: want an operator and a value after it, as in: %s = %s",
+				column.Name, column.Type, column.Name, exampleOf(column.Type)))
 		}
 		return t.bool(!negated), nil
 	case IsTrue, IsFalse:

@@ -74,7 +74,8 @@ func numberOf(t schema.Type, written string) (constant, error) {
 	integer := t.Kind >= schema.Int8 && t.Kind <= schema.Int64
 	if m := commaNumber.FindStringSubmatch(text); m != nil {
 		if integer || len(m[2]) == 3 {
-			return constant{}, fmt.Errorf("want a number without a comma, as %s%s or %s.%s; several are: in (%s, %s)", m[1], m[2], m[1], m[2], m[1], m[2])
+			return constant{}, fmt.Errorf("want a number without a comma, as %s%s or %s.%s; several are: in (%s, %s)",
+				m[1], m[2], m[1], m[2], m[1], m[2])
 		}
 		text = m[1] + "." + m[2]
 	}
@@ -159,8 +160,10 @@ func binaryOf(text string) (constant, error) {
 }
 
 var examples = map[schema.Kind]string{
-	schema.Bool: "true", schema.Decimal: "1.5", schema.Float32: "1.5", schema.Float64: "1.5", schema.String: "'a text'", schema.Binary: "'aGVsbG8='",
-	schema.UUID: "'3be89c7d-275b-8346-e9a2-9df7bc7e22f2'", schema.Date: "'2026-11-20'", schema.Timestamp: "'2026-11-20 10:00'", schema.JSON: `'{"a":1}'`,
+	schema.Bool: "true", schema.Decimal: "1.5", schema.Float32: "1.5", schema.Float64: "1.5", schema.String: "'a text'",
+	schema.Binary: "'aGVsbG8='",
+	schema.UUID:   "'3be89c7d-275b-8346-e9a2-9df7bc7e22f2'", schema.Date: "'2026-11-20'", schema.Timestamp: "'2026-11-20 10:00'",
+	schema.JSON: `'{"a":1}'`,
 }
 
 // exampleOf returns an example literal of a type.

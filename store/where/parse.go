@@ -143,7 +143,8 @@ func (p *parser) test() (*Node, error) {
 	if !ok {
 		if p.at = at; !p.ends() {
 			p.space()
-			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, is null, is not null after %s", left.Text)
+			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, is null, is not null after %s",
+				left.Text)
 		}
 		return &Node{Op: Holds, Left: left}, nil
 	}
@@ -251,7 +252,8 @@ func (p *parser) comparison() (Op, bool) {
 	for _, s := range []struct {
 		text string
 		op   Op
-	}{{"===", Equal}, {"==", Equal}, {"=>", GreaterEqual}, {"=<", LessEqual}, {"=", Equal}, {"≠", NotEqual}, {"≥", GreaterEqual}, {"≤", LessEqual}} {
+	}{{"===", Equal}, {"==", Equal}, {"=>", GreaterEqual}, {"=<", LessEqual}, {"=", Equal}, {"≠", NotEqual}, {"≥", GreaterEqual},
+		{"≤", LessEqual}} {
 		if p.symbol(s.text) {
 			return s.op, true
 		}
@@ -324,7 +326,8 @@ func (p *parser) word(w string) bool {
 	if len(rest) < len(w) || !strings.EqualFold(rest[:len(w)], w) {
 		return false
 	}
-	if next, _ := utf8.DecodeRuneInString(rest[len(w):]); len(rest) > len(w) && (next == '_' || next == '.' || unicode.IsLetter(next) || unicode.IsDigit(next)) {
+	if next, _ := utf8.DecodeRuneInString(rest[len(w):]); len(rest) > len(w) && (next == '_' || next == '.' || unicode.IsLetter(next) ||
+		unicode.IsDigit(next)) {
 		return false
 	}
 	p.at += len(w)

@@ -46,7 +46,8 @@ func (t *test) constant(o Operand) (constant, error) {
 	}
 	if kind := t.column.Type.Kind; t.lasting && (kind == schema.Timestamp || kind == schema.Date) {
 		if _, moves := relative(strings.ToLower(strings.TrimFunc(o.Text, isSpace)), t.now); moves || err != nil {
-			err = fmt.Errorf("want a fixed time, as 2026-11-20 or '2026-11-20 10:00': a record that is read again must give the same result")
+			err = fmt.Errorf(
+				"want a fixed time, as 2026-11-20 or '2026-11-20 10:00': a record that is read again must give the same result")
 		}
 	}
 	if err != nil {
@@ -164,7 +165,8 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 		if anyCase {
 			flags = "(?si)"
 		}
-		fits := &Condition{kind: pattern, test: rowset.Predicate{Column: t.column.ID}, match: regexp.MustCompile(flags + "^" + p.expression + "$")}
+		fits := &Condition{kind: pattern, test: rowset.Predicate{Column: t.column.ID},
+			match: regexp.MustCompile(flags + "^" + p.expression + "$")}
 		if negated {
 			return t.outside(fits), nil
 		}

@@ -31,7 +31,8 @@ func TimeOf(text string, now time.Time) (int64, error) {
 	}
 	at, ok := schema.ParseTime(text, schema.ZoneNames)
 	if !ok {
-		return 0, fmt.Errorf("want a time, as '2026-11-20 10:00', '2026-11-20T10:00:00+01:00', 2026-11-20 or '5m ago', or microseconds since 1970")
+		return 0, fmt.Errorf(
+			"want a time, as '2026-11-20 10:00', '2026-11-20T10:00:00+01:00', 2026-11-20 or '5m ago', or microseconds since 1970")
 	}
 	return at.UnixMicro(), nil
 }

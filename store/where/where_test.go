@@ -31,27 +31,28 @@ func TestParse(t *testing.T) {
 		"a = 1 or b = 2 and not c = 3": "a = '1' or (b = '2' and not c = '3')",
 		"(a = 1 or b = 2) and c":       "(a = '1' or b = '2') and c",
 		"!(a = 1) && b = 2 || c":       "(not a = '1' and b = '2') or c",
-		"a between 1 and 2 and b not between 3 AND 4":                            "a between '1' and '2' and not b between '3' and '4'",
-		"a in (1, 'x,y' , z) and b = 1":                                          "a in ('1', 'x,y', 'z') and b = '1'",
-		"a IN[1,2] or a in 1,2 or a not in(3)":                                   "a in ('1', '2') or a in ('1', '2') or not a in ('3')",
-		"a is null and b is  not NULL and c isnull and d not null and e is none": "a is null and not b is null and c is null and not d is null and e is null",
-		"a = null or b = 'null'":                                                 "a = null or b = 'null'",
-		"a is not true":                                                          "not a is true",
-		"not a like '%x' and b ILIKE y":                                          "not a like '%x' and b ilike 'y'",
-		`"a b" = "c d"`:                                                          `"a b" = 'c d'`,
-		"“a” = ‘it’s’ and b = „x“":                                               "a = 'it’s' and b = 'x'",
-		`a = 'it''s'`:                                                            "a = 'it''s'",
-		`a = 'it\'s'`:                                                            "a = 'it''s'",
-		`a = 'x\' and b = 'y'`:                                                   `a = 'x\' and b = 'y'`,
-		"a = it's":                                                               "a = 'it''s'",
-		"a = a b  c and b = 1":                                                   "a = 'a b  c' and b = '1'",
-		"a = /x?b=c&d=(1);e":                                                     "a = '/x?b=c&d=(1);e'",
-		"(a = /x(1))":                                                            "a = '/x(1)'",
-		"a = ('x')":                                                              "a = 'x'",
-		"a = x)":                                                                 "a = 'x)'",
-		"a=''":                                                                   "a = ''",
-		"at >= 2026-12-18 18:00:00 and at < now":                                 "at >= '2026-12-18 18:00:00' and at < 'now'",
-		"not = 1":                                                                `"not" = '1'`,
+		"a between 1 and 2 and b not between 3 AND 4": "a between '1' and '2' and not b between '3' and '4'",
+		"a in (1, 'x,y' , z) and b = 1":               "a in ('1', 'x,y', 'z') and b = '1'",
+		"a IN[1,2] or a in 1,2 or a not in(3)":        "a in ('1', '2') or a in ('1', '2') or not a in ('3')",
+		"a is null and b is  not NULL and c isnull and d not null and e is none": "a is null and not b is null and c is null and not d " +
+			"is null and e is null",
+		"a = null or b = 'null'":                 "a = null or b = 'null'",
+		"a is not true":                          "not a is true",
+		"not a like '%x' and b ILIKE y":          "not a like '%x' and b ilike 'y'",
+		`"a b" = "c d"`:                          `"a b" = 'c d'`,
+		"“a” = ‘it’s’ and b = „x“":               "a = 'it’s' and b = 'x'",
+		`a = 'it''s'`:                            "a = 'it''s'",
+		`a = 'it\'s'`:                            "a = 'it''s'",
+		`a = 'x\' and b = 'y'`:                   `a = 'x\' and b = 'y'`,
+		"a = it's":                               "a = 'it''s'",
+		"a = a b  c and b = 1":                   "a = 'a b  c' and b = '1'",
+		"a = /x?b=c&d=(1);e":                     "a = '/x?b=c&d=(1);e'",
+		"(a = /x(1))":                            "a = '/x(1)'",
+		"a = ('x')":                              "a = 'x'",
+		"a = x)":                                 "a = 'x)'",
+		"a=''":                                   "a = ''",
+		"at >= 2026-12-18 18:00:00 and at < now": "at >= '2026-12-18 18:00:00' and at < 'now'",
+		"not = 1":                                `"not" = '1'`,
 	} {
 		n, err := Parse(text)
 		if err != nil || n.String() != want {
@@ -91,7 +92,8 @@ func TestParseRejectsInvalidConditions(t *testing.T) {
 
 // A printed tree parses back to the same tree.
 func FuzzParse(f *testing.F) {
-	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`, "a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3"} {
+	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`,
+		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -107,7 +109,8 @@ func FuzzParse(f *testing.F) {
 }
 
 func same(a, b *Node) bool {
-	return a.Op == b.Op && sameOperand(a.Left, b.Left) && slices.EqualFunc(a.Values, b.Values, sameOperand) && slices.EqualFunc(a.Args, b.Args, same)
+	return a.Op == b.Op && sameOperand(a.Left, b.Left) && slices.EqualFunc(a.Values, b.Values, sameOperand) &&
+		slices.EqualFunc(a.Args, b.Args, same)
 }
 
 func sameOperand(a, b Operand) bool { return a.Text == b.Text && a.Null == b.Null }
@@ -161,7 +164,8 @@ func naive(n *Node, row map[string]any) truth {
 		} else {
 			c = a.(int) - b.(int)
 		}
-		return truthOf(map[Op]bool{Equal: c == 0, NotEqual: c != 0, Less: c < 0, LessEqual: c <= 0, Greater: c > 0, GreaterEqual: c >= 0}[op])
+		return truthOf(map[Op]bool{Equal: c == 0, NotEqual: c != 0, Less: c < 0, LessEqual: c <= 0, Greater: c > 0,
+			GreaterEqual: c >= 0}[op])
 	}
 	out := yes
 	switch n.Op {
@@ -223,7 +227,8 @@ func drawLeaf(t *rapid.T) *Node {
 			return Operand{Text: "null", Null: true}
 		}
 		return Operand{Text: rapid.SampledFrom(map[string][]string{
-			"n": {"0", "1", "2", "-3", "1.5", "127", "128", "-300"}, "s": {"", "a", "ab", "b", "B"}, "ok": {"0", "1"}, "d": {"0", ".5", "0.55", "-0.1", "9.9", "10", "-10"},
+			"n": {"0", "1", "2", "-3", "1.5", "127", "128", "-300"}, "s": {"", "a", "ab", "b", "B"}, "ok": {"0", "1"},
+			"d": {"0", ".5", "0.55", "-0.1", "9.9", "10", "-10"},
 		}[column]).Draw(t, "value")}
 	}
 	n := &Node{Left: Operand{Text: column}}
@@ -349,7 +354,8 @@ func TestEvaluation(t *testing.T) {
 // Values as people type them, by the type of the column.
 func TestValues(t *testing.T) {
 	s := &schema.Schema{}
-	for i, name := range []string{"int32", "int64", "float64", "decimal(9,2)", "string", "bool", "date", "timestamp", "uuid", "binary", "json"} {
+	for i, name := range []string{"int32", "int64", "float64", "decimal(9,2)", "string", "bool", "date", "timestamp", "uuid", "binary",
+		"json"} {
 		kind, err := schema.ParseType(name)
 		if err != nil {
 			t.Fatal(err)

@@ -108,7 +108,8 @@ func New(binary, dir, broker string, n int) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"), http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
+	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"),
+		http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
 	var list strings.Builder
 	for i := range n {
 		list.WriteString(c.newProcess(ports[2*i], ports[2*i+1]).line())
@@ -119,7 +120,8 @@ func New(binary, dir, broker string, n int) (*Cluster, error) {
 
 func (c *Cluster) newProcess(peerPort, httpPort int) *Process {
 	c.made++
-	p := &Process{ID: fmt.Sprintf("n%d", c.made), Peer: fmt.Sprintf("127.0.0.1:%d", peerPort), HTTP: fmt.Sprintf("127.0.0.1:%d", httpPort), cluster: c}
+	p := &Process{ID: fmt.Sprintf("n%d", c.made), Peer: fmt.Sprintf("127.0.0.1:%d", peerPort), HTTP: fmt.Sprintf("127.0.0.1:%d", httpPort),
+		cluster: c}
 	p.Data, p.Log = filepath.Join(c.Dir, "data", p.ID), filepath.Join(c.Dir, p.ID+".log")
 	c.Nodes = append(c.Nodes, p)
 	return p

@@ -162,7 +162,8 @@ func churn(r *trial) {
 			held++
 		}
 	}
-	r.say("%d strangers were in the group for %s each; %d were given partitions; checkpoints rose by %d meanwhile", strangers, strangerIn, held, r.checkpointed()-before)
+	r.say("%d strangers were in the group for %s each; %d were given partitions; checkpoints rose by %d meanwhile",
+		strangers, strangerIn, held, r.checkpointed()-before)
 }
 
 // checkpointed returns the sum of the checkpoints of the group that foreign consumers join.

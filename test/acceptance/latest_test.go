@@ -18,7 +18,8 @@ type latestRow struct{ id, offset int64 }
 // entry that was applied late or twice would have restored an older row. Rows from an earlier
 // incarnation of the topic may also be present.
 func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
-	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "latest", "--format", "csv", "--columns", "kafka_partition,tenant,event_id,kafka_offset")
+	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "latest", "--format", "csv", "--columns",
+		"kafka_partition,tenant,event_id,kafka_offset")
 	r.must(err)
 	rows, err := csv.NewReader(strings.NewReader(string(out))).ReadAll()
 	r.must(err)

@@ -217,7 +217,8 @@ func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, ba
 func (r *trial) verify(rows, gone, records, back int) {
 	v, err := r.verification("events")
 	r.must(err)
-	if v.Exact != (back == 0) || v.Kinds["missing row"] != int64(back) || v.Differences != v.Kinds["missing row"]+v.Kinds["gap of a record"] || v.Rows != int64(rows) || v.NotCheckable != int64(gone) || v.Records != int64(records) {
+	if v.Exact != (back == 0) || v.Kinds["missing row"] != int64(back) || v.Differences != v.Kinds["missing row"]+
+		v.Kinds["gap of a record"] || v.Rows != int64(rows) || v.NotCheckable != int64(gone) || v.Records != int64(records) {
 		r.Fatalf("nyala verify: %v, %d rows, %d not checkable, %d records; want %d missing rows, %d rows, %d not checkable, %d records",
 			v.Kinds, v.Rows, v.NotCheckable, v.Records, back, rows, gone, records)
 	}

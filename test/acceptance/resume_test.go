@@ -102,7 +102,8 @@ func (r *trial) sayResumes() {
 		at := func(share float64) time.Duration {
 			return took[int(share*float64(len(took)-1))].Round(10 * time.Millisecond)
 		}
-		r.say("all partitions moved again after a kill of %s: %d times, median %s, 90 %% %s, longest %s", name, len(took), at(0.5), at(0.9), at(1))
+		r.say("all partitions moved again after a kill of %s: %d times, median %s, 90 %% %s, longest %s",
+			name, len(took), at(0.5), at(0.9), at(1))
 	}
 	if n := r.resumes.mu.none; n > 0 {
 		r.say("%d kills had the next fault before all partitions moved", n)

@@ -68,10 +68,12 @@ func begin(t *testing.T, seed uint64, partitions int32, policy string) *trial {
 
 // beginWith is like begin, with a separate seed for the events and a binary that build creates in a
 // directory.
-func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64, build func(t *testing.T, dir string) string) *trial {
+func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64,
+	build func(t *testing.T, dir string) string) *trial {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	r := &trial{T: t, ctx: ctx, begin: time.Now(), rng: rand.New(rand.NewPCG(seed, 0)), seed: seed, events: events, partitions: partitions, deleted: map[int32]int64{}}
+	r := &trial{T: t, ctx: ctx, begin: time.Now(), rng: rand.New(rand.NewPCG(seed, 0)), seed: seed, events: events, partitions: partitions,
+		deleted: map[int32]int64{}}
 	var err error
 	r.dir, err = os.MkdirTemp(*folder, fmt.Sprintf("nyala-%s-", strings.ReplaceAll(t.Name(), "/", "-")))
 	r.must(err)

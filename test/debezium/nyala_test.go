@@ -89,7 +89,8 @@ func (c *cluster) hasRead(t *testing.T, topics ...string) error {
 			return fmt.Errorf("%d records of %s are not read", left, topic)
 		}
 	}
-	if letters, err := c.Run(t.Context(), c.Any(), "scan", "nyala.dead_letters", "--columns", "topic,reason", "--limit", "5", "--format", "ndjson"); err != nil {
+	if letters, err := c.Run(t.Context(), c.Any(), "scan", "nyala.dead_letters", "--columns", "topic,reason", "--limit", "5", "--format",
+		"ndjson"); err != nil {
 		return err
 	} else if len(letters) > 0 {
 		t.Fatalf("there are dead letters:\n%s", letters)

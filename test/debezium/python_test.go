@@ -33,7 +33,8 @@ func testPython(t *testing.T, broker string, registry *registry) {
 	tables, connectors := "tables:\n", "connectors:\n"
 	for i, c := range cases {
 		tables += fmt.Sprintf("  - {name: t%d, columns: [%s], primary_key: [id]}\n", i, strings.Join(columns, ", "))
-		connectors += fmt.Sprintf("  - {name: python%[1]d, table: t%[1]d, topics: [%s], format: %s, write: changes}\n", i, c.Topic, c.Format)
+		connectors += fmt.Sprintf("  - {name: python%[1]d, table: t%[1]d, topics: [%s], format: %s, write: changes}\n",
+			i, c.Topic, c.Format)
 		check(t, kafka.CreateTopic(t.Context(), broker, c.Topic, 1))
 		produce(t, broker, c.Topic, c.Records)
 	}
@@ -41,7 +42,8 @@ func testPython(t *testing.T, broker string, registry *registry) {
 	for i, c := range cases {
 		registry.await(t, func() error { return nyala.hasRead(t, c.Topic) })
 		for j, want := range c.Rows {
-			checkRow(t, c.Topic, nyala.run(t, "scan", fmt.Sprint("t", i), "--where", fmt.Sprint("id = ", want[0].Int), "--format", "ndjson"), want)
+			checkRow(t, c.Topic, nyala.run(t, "scan", fmt.Sprint("t", i), "--where", fmt.Sprint("id = ", want[0].Int), "--format",
+				"ndjson"), want)
 			c.Records[j].Value = nil
 		}
 		produce(t, broker, c.Topic, c.Records)

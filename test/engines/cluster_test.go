@@ -160,7 +160,8 @@ func (c *cluster) awaitReady() {
 // nyala runs a command against the cluster.
 func (c *cluster) nyala(args ...string) (string, error) {
 	var out, words bytes.Buffer
-	if status := command.Main(append(args, "--server", c.balancer), nil, &out, &words, func(string) (string, bool) { return "", false }, command.Tools{}); status != 0 {
+	if status := command.Main(append(args, "--server", c.balancer), nil, &out, &words, func(string) (string, bool) { return "", false },
+		command.Tools{}); status != 0 {
 		return "", fmt.Errorf("nyala %s: exit status %d: %s", strings.Join(args, " "), status, &words)
 	}
 	return strings.TrimSpace(out.String()), nil

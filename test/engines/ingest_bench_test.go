@@ -76,7 +76,8 @@ func BenchmarkIngestBesideQueries(b *testing.B) {
 // ingest produces events at a rate (0 means unlimited), and returns how many per second reached the
 // table.
 func (c *cluster) ingest(before, rate int64) float64 {
-	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: c.broker.Addresses(), Topic: "events", Partitions: partitions, Run: 500, FirstID: before})
+	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: c.broker.Addresses(), Topic: "events", Partitions: partitions, Run: 500,
+		FirstID: before})
 	check(c.t, err)
 	defer p.Close()
 	began := time.Now()

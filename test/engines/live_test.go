@@ -29,7 +29,8 @@ func TestEnginesReadLiveTables(t *testing.T) {
 }
 
 func TestSparkReadsLiveTables(t *testing.T) {
-	t.Setenv("ICEBERG_JARS", fetchArtifacts(t, "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0", "org.apache.iceberg:iceberg-aws-bundle:1.12.0"))
+	t.Setenv("ICEBERG_JARS", fetchArtifacts(t, "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0",
+		"org.apache.iceberg:iceberg-aws-bundle:1.12.0"))
 	runTrial(t, "requirements-spark.txt", "spark")
 }
 
@@ -246,7 +247,8 @@ func (r *trial) checkFilters(table string) {
 			{"id = " + some[0], 0, some[0]}, {"c_int32 = " + some[6], 6, some[6]}, {"c_string = ''", 12, ""},
 			{"tier = 'free'", 17, fmt.Sprintf("%x", "free")}, {"score > 6", 18, "7"}, {"note is null", 19, "null"},
 		} {
-			r.expect(e, request{Table: "events", Where: f.where}, slices.DeleteFunc(slices.Clone(all), func(cells []string) bool { return cells[f.column] != f.cell }))
+			r.expect(e, request{Table: "events", Where: f.where},
+				slices.DeleteFunc(slices.Clone(all), func(cells []string) bool { return cells[f.column] != f.cell }))
 		}
 	}
 }

@@ -175,7 +175,8 @@ func (m *model) rowsAt(s snapshot, versions map[int]int) (rows [][]string, err e
 			version = none
 		}
 		if !slices.Contains(possible[id], version) {
-			return nil, fmt.Errorf("snapshot %d: row %d has version %d, want one of %v by the offsets %+v", s.id, id, version, possible[id], s.sources)
+			return nil, fmt.Errorf("snapshot %d: row %d has version %d, want one of %v by the offsets %+v",
+				s.id, id, version, possible[id], s.sources)
 		}
 		if alive {
 			rows = append(rows, m.changes[version].cells)

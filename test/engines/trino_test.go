@@ -27,7 +27,8 @@ func TestTrinoReadsLiveTables(t *testing.T) {
 	ports, err := kafka.FreePorts(1)
 	check(t, err)
 	log := filepath.Join(dir, "log")
-	args := []string{"-Xmx2g", "-XX:+UseG1GC", "-XX:TieredStopAtLevel=1", "-Djdk.attach.allowAttachSelf=true", "--add-modules=jdk.incubator.vector",
+	args := []string{"-Xmx2g", "-XX:+UseG1GC", "-XX:TieredStopAtLevel=1", "-Djdk.attach.allowAttachSelf=true",
+		"--add-modules=jdk.incubator.vector",
 		"-Dnode.environment=test", "-Dnode.bind-ip=127.0.0.1", "-Dnode.internal-address=127.0.0.1", "-Dhttp-server.log.enabled=false",
 		fmt.Sprint("-Dhttp-server.http.port=", ports[0]), fmt.Sprint("-Ddiscovery.uri=http://127.0.0.1:", ports[0]),
 		"-Dcatalog.management=dynamic", "-Dcatalog.store=memory", "-Dplugin.dir=" + filepath.Join(dir, "iceberg"),

@@ -20,7 +20,8 @@ func Conda(name, version, program string) (string, error) {
 	if _, err := os.Stat(program); err == nil {
 		return program, nil
 	}
-	if out, err := exec.Command("micromamba", "create", "-q", "-y", "-p", dir, "-c", "conda-forge", name+"="+version).CombinedOutput(); err != nil {
+	if out, err := exec.Command("micromamba", "create", "-q", "-y", "-p", dir, "-c",
+		"conda-forge", name+"="+version).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("micromamba is needed to install %s: %w\n%s", name, err, out)
 	}
 	return program, nil

@@ -47,7 +47,8 @@ func TestEnginesOpenAnExport(t *testing.T) {
 	rows := produce(t, b.Addresses(), 3000)
 	nyala := func(args ...string) (string, error) {
 		var out, words bytes.Buffer
-		if status := command.Main(append(args, "--server", server), nil, &out, &words, func(string) (string, bool) { return "", false }, command.Tools{}); status != 0 {
+		if status := command.Main(append(args, "--server", server), nil, &out, &words, func(string) (string, bool) { return "", false },
+			command.Tools{}); status != 0 {
 			return "", fmt.Errorf("nyala %s: exit status %d: %s", strings.Join(args, " "), status, &words)
 		}
 		return strings.TrimSpace(out.String()), nil
@@ -72,7 +73,8 @@ func TestEnginesOpenAnExport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	read := exec.Command(interpreter, "read.py", filepath.Join(exports, "events"), filepath.Join(dir, "model.json"), filepath.Join(exports, "nyala.gaps"))
+	read := exec.Command(interpreter, "read.py", filepath.Join(exports, "events"), filepath.Join(dir, "model.json"),
+		filepath.Join(exports, "nyala.gaps"))
 	out, err := read.CombinedOutput()
 	t.Logf("%s", out)
 	if err != nil {
@@ -96,7 +98,8 @@ func node(t *testing.T, dir string, brokers []string) string {
 	server := fmt.Sprintf("127.0.0.1:%d", ports[1])
 	for _, change := range [][2]string{
 		{`(?m)^ +- \{id: n[23],.*\n`, ""},
-		{`(?m)^( +- )\{id: n1,.*$`, fmt.Sprintf("$1{id: n1, peer: '127.0.0.1:%d', http: '%s', data: '%s'}", ports[0], server, filepath.Join(dir, "data"))},
+		{`(?m)^( +- )\{id: n1,.*$`, fmt.Sprintf("$1{id: n1, peer: '127.0.0.1:%d', http: '%s', data: '%s'}",
+			ports[0], server, filepath.Join(dir, "data"))},
 		{`(?m)^( +- )\{name: url,.*$`, "${0}\n${1}{name: session, type: uuid}\n${1}{name: value, type: float64, nullable: true}"},
 		{`replicas: 3`, "replicas: 1"},
 		{`brokers: \[.*\]`, "brokers: ['" + strings.Join(brokers, "', '") + "']"},
@@ -136,7 +139,8 @@ func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
 	for i := range n {
 		at := first.Add(time.Duration(i) * 48 * time.Hour / time.Duration(n-1)).Truncate(time.Microsecond) // spans both midnights
 		session := fmt.Sprintf("%08x-0000-4000-8000-%012x", i*7919, i)
-		record := map[string]any{"tenant": i % 5, "ts": at.Format(time.RFC3339Nano), "event_id": i, "user": map[string]any{"id": i % 100}, "session": session}
+		record := map[string]any{"tenant": i % 5, "ts": at.Format(time.RFC3339Nano), "event_id": i, "user": map[string]any{"id": i % 100},
+			"session": session}
 		row := [5]any{i, at.UnixMicro(), session, nil, nil}
 		if i%3 > 0 {
 			record["url"], record["value"] = fmt.Sprintf("/p/%d?q=ä", i%50), float64(i)/8

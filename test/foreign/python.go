@@ -26,7 +26,8 @@ func Python(requirements string) (string, error) {
 	if _, err := os.Stat(done); err == nil {
 		return interpreter, nil
 	}
-	for _, args := range [][]string{{"python3", "-m", "venv", "--clear", env}, {interpreter, "-m", "pip", "install", "--quiet", "--no-compile", "-r", requirements}} {
+	for _, args := range [][]string{{"python3", "-m", "venv", "--clear", env}, {interpreter, "-m", "pip", "install", "--quiet",
+		"--no-compile", "-r", requirements}} {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%v: %w\n%s", args, err, out)
 		}

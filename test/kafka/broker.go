@@ -213,10 +213,11 @@ func (b *Broker) java(class string, args ...string) []string {
 // internal topics have one replica and few partitions. Topics are never created automatically.
 func (b *Broker) properties() []byte {
 	set := map[string]string{
-		"process.roles":                                    "broker,controller",
-		"node.id":                                          "1",
-		"controller.quorum.voters":                         fmt.Sprintf("1@%s:%d", host, b.control),
-		"listeners":                                        fmt.Sprintf("PLAINTEXT://%s:%d,CONTROLLER://%s:%d", host, b.broker, host, b.control),
+		"process.roles":            "broker,controller",
+		"node.id":                  "1",
+		"controller.quorum.voters": fmt.Sprintf("1@%s:%d", host, b.control),
+		"listeners": fmt.Sprintf("PLAINTEXT://%s:%d,CONTROLLER://%s:%d",
+			host, b.broker, host, b.control),
 		"advertised.listeners":                             fmt.Sprintf("PLAINTEXT://%s:%d", host, b.broker),
 		"controller.listener.names":                        "CONTROLLER",
 		"listener.security.protocol.map":                   "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",

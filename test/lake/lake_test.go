@@ -159,8 +159,10 @@ func (w *world) round(n int, added bool) {
 		}
 		r := row{"id": id, "round": n}
 		if at := time.UnixMicro(int64(id-20) * 86_400_000_001).UTC(); id%5 > 0 {
-			maps.Copy(r, row{"ratio": float64(id) / 4, "tiny": int8(id), "flag": id%2 == 0, "price": fmt.Sprintf("%d.25", id-50), "text": strings.Repeat("é", id%4),
-				"raw": []byte{0xff, byte(id)}, "session": fmt.Sprintf("%02x000000-0000-4000-8000-%012x", byte(id), n), "day": at.Format(time.DateOnly),
+			maps.Copy(r, row{"ratio": float64(id) / 4, "tiny": int8(id), "flag": id%2 == 0, "price": fmt.Sprintf("%d.25", id-50),
+				"text": strings.Repeat("é", id%4),
+				"raw":  []byte{0xff, byte(id)}, "session": fmt.Sprintf("%02x000000-0000-4000-8000-%012x", byte(id), n),
+				"day":  at.Format(time.DateOnly),
 				"time": at.Format(time.RFC3339Nano), "doc": []int{id}})
 		}
 		if w.rows[id] = r; added {
@@ -185,7 +187,8 @@ func (w *world) exportManually(args ...string) (to string) {
 	await(w.t, func() error {
 		var out bytes.Buffer
 		to = "s3://lake/" + rand.Text()
-		status := command.Main(append([]string{"export", "events", "--server", w.Node, "--to", to}, args...), nil, &out, &out, os.LookupEnv, command.Tools{})
+		status := command.Main(append([]string{"export", "events", "--server", w.Node, "--to", to}, args...), nil, &out, &out, os.LookupEnv,
+			command.Tools{})
 		if w.t.Log(&out); status != 0 {
 			return fmt.Errorf("exit status %d", status)
 		}
@@ -233,7 +236,8 @@ func TestExportsThroughErrorsOfS3(t *testing.T) {
 	w.Since = w.exportManually("--since", w.Whole+"/_manifest.json")
 
 	read := exec.Command(python, "-B", "read.py")
-	read.Stdin, read.Env = bytes.NewReader(must(json.Marshal(w))), append(os.Environ(), "PYTHONPATH=../engines", "AWS_ENDPOINT_URL_S3=http://"+w.S3)
+	read.Stdin, read.Env = bytes.NewReader(must(json.Marshal(w))), append(os.Environ(), "PYTHONPATH=../engines",
+		"AWS_ENDPOINT_URL_S3=http://"+w.S3)
 	out, err := read.CombinedOutput()
 	if t.Logf("%s", out); err != nil {
 		t.Error(err)

@@ -45,7 +45,8 @@ func minioProgram(t *testing.T) string {
 
 // startS3 runs a server with the bucket "lake".
 func startS3(t *testing.T, dir, address string) {
-	for name, value := range map[string]string{"MINIO_ROOT_USER": accessKey, "MINIO_ROOT_PASSWORD": secretKey, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off"} {
+	for name, value := range map[string]string{"MINIO_ROOT_USER": accessKey, "MINIO_ROOT_PASSWORD": secretKey, "MINIO_UPDATE": "off",
+		"MINIO_BROWSER": "off"} {
 		t.Setenv(name, value)
 	}
 	t.Cleanup(must(child.StartLogged(filepath.Join(dir, "minio.log"), minioProgram(t), "server", "--address", address,

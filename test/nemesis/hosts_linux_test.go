@@ -137,7 +137,8 @@ func (h *hosts) plugIn(name string) error {
 		return err
 	}
 	ip := exec.Command("ip", "-batch", "-")
-	ip.Stdin = strings.NewReader(fmt.Sprintf("link set lo up\naddress add %s/16 dev nemesis\nlink set nemesis mtu %d up\n", h.last, packetMax))
+	ip.Stdin = strings.NewReader(fmt.Sprintf("link set lo up\naddress add %s/16 dev nemesis\nlink set nemesis mtu %d up\n",
+		h.last, packetMax))
 	if out, err := ip.CombinedOutput(); err != nil {
 		return fmt.Errorf("ip: %w: %s", err, out)
 	}

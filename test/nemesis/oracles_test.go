@@ -158,8 +158,9 @@ func TestOraclesCanFail(t *testing.T) {
 	}
 	status := func(spoil func(*api.Status, *api.Replica)) error {
 		s := api.Status{
-			Nodes:   slices.Repeat([]api.Node{{State: api.StateUp, Catalog: api.CatalogVotes}}, replicas),
-			Tablets: []api.Tablet{{Table: "events", Replicas: slices.Repeat([]api.Replica{{State: api.ReplicaRunning, Rows: 1, Hash: "a"}}, replicas)}},
+			Nodes: slices.Repeat([]api.Node{{State: api.StateUp, Catalog: api.CatalogVotes}}, replicas),
+			Tablets: []api.Tablet{{Table: "events", Replicas: slices.Repeat([]api.Replica{{State: api.ReplicaRunning, Rows: 1, Hash: "a"}},
+				replicas)}},
 		}
 		spoil(&s, &s.Tablets[0].Replicas[1])
 		return cmp.Or(checkReplicated(s), checkEqual(s))

@@ -175,7 +175,8 @@ func TestProxy(t *testing.T) {
 		link     link // from a to b
 		from, to net.Conn
 		held     bool
-	}{{link{cut: true}, a, b, true}, {link{cut: true}, b, a, false}, {link{walled: true}, b, a, true}, {link{delay: time.Hour}, a, b, true}} {
+	}{{link{cut: true}, a, b, true}, {link{cut: true}, b, a, false}, {link{walled: true}, b, a, true},
+		{link{delay: time.Hour}, a, b, true}} {
 		n.set("a", "b", c.link)
 		fmt.Fprint(c.from, "x")
 		if c.held {

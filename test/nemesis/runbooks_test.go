@@ -20,12 +20,12 @@ const upgrade = "An upgrade"
 
 // mishaps sets up the incident for each runbook, by its heading.
 var mishaps = map[string]func(*operator){
-	"A lost disk":     func(o *operator) { o.lose("n2", "wal") },
-	"A lost node":     func(o *operator) { o.lose("n3", "") },
-	"A lost majority": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
-	"A wrong clock":   func(*operator) {},
-	"New machines":    func(*operator) {},
-	upgrade:           func(*operator) {},
+	"A lost disk":   func(o *operator) { o.lose("n2", "wal") },
+	"A lost node":   func(o *operator) { o.lose("n3", "") },
+	"A lost quorum": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
+	"A wrong clock": func(*operator) {},
+	"New machines":  func(*operator) {},
+	upgrade:         func(*operator) {},
 }
 
 // TestRunbooks runs the commands of each runbook against a cluster of the real binary, during

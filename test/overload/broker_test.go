@@ -85,9 +85,10 @@ func produce(brokers []string, partitions int, f flood) error {
 	if f.Codec == "lz4" {
 		codec = kgo.Lz4Compression()
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(20*time.Millisecond), kgo.MaxBufferedRecords(50_000), kgo.DisableClientMetrics(),
-		kgo.ProducerBatchMaxBytes(batchMax), kgo.MaxBufferedBytes(batchMax*2))
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(topic),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(20*time.Millisecond), kgo.MaxBufferedRecords(50_000),
+		kgo.DisableClientMetrics(), kgo.ProducerBatchMaxBytes(batchMax), kgo.MaxBufferedBytes(batchMax*2))
 	if err != nil {
 		return err
 	}
@@ -108,7 +109,8 @@ func produce(brokers []string, partitions int, f flood) error {
 		if random.IntN(100) >= f.Hot {
 			tenant = 1 + random.Int64N(4096)
 		}
-		client.Produce(ctx, &kgo.Record{Partition: int32(i / int64(max(f.Run, 1)) % int64(partitions)), Value: value(random, tenant, id, size)}, func(_ *kgo.Record, err error) {
+		client.Produce(ctx, &kgo.Record{Partition: int32(i / int64(max(f.Run, 1)) % int64(partitions)),
+			Value: value(random, tenant, id, size)}, func(_ *kgo.Record, err error) {
 			if err != nil {
 				failed.CompareAndSwap(nil, &err)
 			}

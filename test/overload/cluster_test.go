@@ -69,7 +69,8 @@ func newWorld(t *testing.T, s setting) *world {
 	for i := range s.nodes {
 		a, b := freePort(t), freePort(t)
 		web = append(web, b)
-		fmt.Fprintf(&list, "    - {id: n%d, peer: '%s', http: '%s', data: '%s'}\n", i+1, a, b, filepath.Join(w.dir, "data", fmt.Sprintf("n%d", i+1)))
+		fmt.Fprintf(&list, "    - {id: n%d, peer: '%s', http: '%s', data: '%s'}\n",
+			i+1, a, b, filepath.Join(w.dir, "data", fmt.Sprintf("n%d", i+1)))
 	}
 	text := fmt.Sprintf(configuration, s.nodes, list.String(), s.memory, w.broker.address, s.buckets)
 	if err := os.WriteFile(filepath.Join(w.dir, "nyala.yaml"), []byte(text), 0o644); err != nil {
@@ -188,7 +189,8 @@ func partitions(s *api.Status) (n int) {
 // checkRows checks that the table contains every id below count exactly once, and nothing else.
 func (w *world) checkRows(count int64) {
 	w.t.Helper()
-	res, err := w.client(0).Do(w.t.Context(), http.MethodGet, "/api/v1/tables/events/rows", url.Values{"columns": {"id"}, "format": {"csv"}}, nil)
+	res, err := w.client(0).Do(w.t.Context(), http.MethodGet, "/api/v1/tables/events/rows", url.Values{"columns": {"id"},
+		"format": {"csv"}}, nil)
 	if err != nil {
 		w.t.Fatal(err)
 	}

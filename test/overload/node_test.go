@@ -49,8 +49,8 @@ func serveNode(args []string) error {
 		disk = vfs.NewSlow(disk, *rate, *sync)
 	}
 	node, err := connector.Start(connector.Options{
-		Config: config, Node: *id, FS: disk, Logger: slog.New(slog.NewTextHandler(os.Stdout, nil)), Version: "overload", Entropy: rand.Reader,
-		Listen: func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) },
+		Config: config, Node: *id, FS: disk, Logger: slog.New(slog.NewTextHandler(os.Stdout, nil)), Version: "overload",
+		Entropy: rand.Reader, Listen: func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) },
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 		},
@@ -93,7 +93,8 @@ func writeHeap(name string) error {
 		HeapAlloc, HeapSys, HeapIdle, HeapReleased, HeapInuse, StackInuse, MSpanSys, GCSys, OtherSys, Sys, NextGC uint64
 		GCs                                                                                                       uint32
 		GCCPU                                                                                                     float64
-	}{m.HeapAlloc, m.HeapSys, m.HeapIdle, m.HeapReleased, m.HeapInuse, m.StackInuse, m.MSpanSys, m.GCSys, m.OtherSys, m.Sys, m.NextGC, m.NumGC, m.GCCPUFraction}), 0o644)
+	}{m.HeapAlloc, m.HeapSys, m.HeapIdle, m.HeapReleased, m.HeapInuse, m.StackInuse, m.MSpanSys, m.GCSys, m.OtherSys, m.Sys, m.NextGC,
+		m.NumGC, m.GCCPUFraction}), 0o644)
 }
 
 // nodeProcess is a running node.
@@ -110,7 +111,8 @@ func startNode(dir, id, http string, args ...string) (*nodeProcess, error) {
 		return nil, err
 	}
 	defer log.Close()
-	cmd, err := again("node", append([]string{"-config", filepath.Join(dir, "nyala.yaml"), "-node", id, "-heap", filepath.Join(dir, id)}, args...)...)
+	cmd, err := again("node", append([]string{"-config", filepath.Join(dir, "nyala.yaml"), "-node", id, "-heap", filepath.Join(dir, id)},
+		args...)...)
 	if err != nil {
 		return nil, err
 	}

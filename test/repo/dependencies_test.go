@@ -66,7 +66,8 @@ func requirements(t *testing.T, name string) map[string]requirement {
 		t.Fatal(err)
 	}
 	list := map[string]requirement{}
-	for _, line := range regexp.MustCompile(`(?m)^(?:\s+|require )(\S+\.\S+/\S+|\S+\.\S+) (v\S+)( // indirect)?`).FindAllStringSubmatch(string(b), -1) {
+	for _, line := range regexp.MustCompile(
+		`(?m)^(?:\s+|require )(\S+\.\S+/\S+|\S+\.\S+) (v\S+)( // indirect)?`).FindAllStringSubmatch(string(b), -1) {
 		list[line[1]] = requirement{line[2], line[3] != ""}
 	}
 	return list

@@ -194,7 +194,8 @@ func importFault(f sourceFile, imported string) string {
 		}
 		return ownImportFault(f.dir(), dir)
 	}
-	if first, _, _ := strings.Cut(imported, "/"); !strings.Contains(first, ".") && imported != "net/http" || from == "test" || from == "tools" {
+	if first, _, _ := strings.Cut(imported, "/"); !strings.Contains(first, ".") && imported != "net/http" || from == "test" ||
+		from == "tools" {
 		return "" // the standard library; and tests of the whole, and tools, may use anything
 	}
 	if imported == "net/http" && f.dir() == "ingest/registry" {

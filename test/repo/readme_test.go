@@ -34,7 +34,8 @@ func TestREADMEsConfigurationIsAccepted(t *testing.T) {
 			continue
 		}
 		if len(c.Tables) == 0 || len(c.Connectors) == 0 || len(c.Cluster.Nodes) < 3 {
-			t.Errorf("block %d: %d nodes, %d tables, %d connectors: not one of each kind", i+1, len(c.Cluster.Nodes), len(c.Tables), len(c.Connectors))
+			t.Errorf("block %d: %d nodes, %d tables, %d connectors: not one of each kind", i+1, len(c.Cluster.Nodes), len(c.Tables),
+				len(c.Connectors))
 		}
 	}
 }

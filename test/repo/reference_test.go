@@ -113,7 +113,8 @@ func monitoring(t *testing.T) string {
 func nodeSources(t *testing.T) (sources []string) {
 	t.Helper()
 	walk(t, false, func(name string) {
-		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || !slices.Contains([]string{"connector", "ingest", "raftlog", "store"}, room(name)) {
+		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") ||
+			!slices.Contains([]string{"connector", "ingest", "raftlog", "store"}, room(name)) {
 			return
 		}
 		text, err := os.ReadFile(filepath.FromSlash(name))

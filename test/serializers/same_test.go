@@ -113,11 +113,13 @@ func draw(t *rapid.T, name string) (inJSON, inAvro, inProtobuf any) {
 	midnight := at.Truncate(24 * time.Hour)
 	switch kind {
 	case "price":
-		return big.NewRat(n, 100).FloatString(2), big.NewRat(n, 100), object{"value": binary.BigEndian.AppendUint64(nil, uint64(n)), "scale": 2}
+		return big.NewRat(n, 100).FloatString(2), big.NewRat(n, 100), object{"value": binary.BigEndian.AppendUint64(nil, uint64(n)),
+			"scale": 2}
 	case "day":
 		return at.Format(time.DateOnly), midnight, object{"year": at.Year(), "month": at.Month(), "day": at.Day()}
 	case "clock":
-		return at.Format("15:04:05.999999"), at.Sub(midnight), object{"hours": at.Hour(), "minutes": at.Minute(), "seconds": at.Second(), "nanos": at.Nanosecond()}
+		return at.Format("15:04:05.999999"), at.Sub(midnight), object{"hours": at.Hour(), "minutes": at.Minute(), "seconds": at.Second(),
+			"nanos": at.Nanosecond()}
 	case "took":
 		seconds, _ := big.NewRat(n, 1e9).Float64()
 		return seconds, seconds, big.NewRat(n, 1e9).FloatString(9) + "s"
@@ -145,7 +147,8 @@ func TestTheSameEventIsTheSameRow(t *testing.T) {
 			e[f.name] = must(standard.Marshal(v))
 		}
 		must(0, protojson.Unmarshal(must(standard.Marshal(inProtobuf)), message))
-		values := map[string][]byte{"json": must(standard.Marshal(e)), "avro": must(encoder.Encode(inAvro)), "protobuf": must(proto.Marshal(message))}
+		values := map[string][]byte{"json": must(standard.Marshal(e)), "avro": must(encoder.Encode(inAvro)),
+			"protobuf": must(proto.Marshal(message))}
 		home, _ := inAvro["home"].(object)
 		e["city"] = must(standard.Marshal(home["city"]))
 		for format, f := range decoders {

@@ -64,7 +64,8 @@ func Python(ctx context.Context, registryURL string) ([]Case, error) {
 func Java(ctx context.Context) ([]Case, error) {
 	return write(func(string) (*exec.Cmd, error) {
 		jars, err := kafka.FetchProject(ctx, "", "avro-1.12.0-protobuf-3.25.5", pom)
-		return exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(jars, "*"), "Write.java"), err
+		return exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(jars, "*"),
+			"Write.java"), err
 	})
 }
 

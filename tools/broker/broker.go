@@ -37,7 +37,8 @@ func Start(o Options) (*Broker, error) {
 	o.Brokers, o.Partitions = max(o.Brokers, 1), max(o.Partitions, 1)
 	opts := []kfake.Opt{
 		kfake.NumBrokers(o.Brokers),
-		kfake.BrokerConfigs(map[string]string{"message.max.bytes": strconv.Itoa(batchBytesMax), "log.segment.bytes": strconv.Itoa(segmentBytes)}),
+		kfake.BrokerConfigs(map[string]string{"message.max.bytes": strconv.Itoa(batchBytesMax),
+			"log.segment.bytes": strconv.Itoa(segmentBytes)}),
 	}
 	if len(o.Topics) > 0 {
 		opts = append(opts, kfake.SeedTopics(int32(o.Partitions), o.Topics...))

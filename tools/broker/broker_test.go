@@ -21,7 +21,8 @@ func TestProduce(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer b.Close()
-		p, err := NewProducer(ProducerOptions{Brokers: b.Addresses(), Dial: network.DialContext, Topic: "events", Partitions: 3, Codec: "none"})
+		p, err := NewProducer(ProducerOptions{Brokers: b.Addresses(), Dial: network.DialContext, Topic: "events", Partitions: 3,
+			Codec: "none"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +66,8 @@ func TestProduce(t *testing.T) {
 }
 
 // readEach reads n records of a topic from its start.
-func readEach(t *testing.T, b *Broker, dial func(context.Context, string, string) (net.Conn, error), topic string, n int, each func(*kgo.Record)) {
+func readEach(t *testing.T, b *Broker, dial func(context.Context, string, string) (net.Conn, error), topic string, n int,
+	each func(*kgo.Record)) {
 	t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.Dialer(dial), kgo.ConsumeTopics(topic))
 	if err != nil {

@@ -38,7 +38,8 @@ func TestHeldBrokerReturnsNoRecordsUntilReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	asked := make(fetchHook, 1)
-	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithHooks(asked), kgo.FetchMaxWait(20*time.Millisecond))
+	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.WithHooks(asked), kgo.FetchMaxWait(20*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,8 @@ func testPrepared(t *testing.T, ahead int64) {
 	}
 	defer b.Close()
 	const count, rate = 1500, 1230
-	p, err := Prepare(ProducerOptions{Brokers: b.Addresses(), Dial: network.DialContext, Topic: "events", Partitions: 3, FirstID: 7}, count, rate, ahead)
+	p, err := Prepare(ProducerOptions{Brokers: b.Addresses(), Dial: network.DialContext, Topic: "events", Partitions: 3, FirstID: 7}, count,
+		rate, ahead)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -120,7 +120,8 @@ func (r *reserved) release() {
 func (c *cluster) text() string {
 	var list strings.Builder
 	for _, n := range c.nodes {
-		fmt.Fprintf(&list, "    - {id: %s, peer: '%s', http: '%s', data: %s}\n", n.id, n.peer, n.http, strconv.Quote(filepath.Join(c.dir, n.id)))
+		fmt.Fprintf(&list, "    - {id: %s, peer: '%s', http: '%s', data: %s}\n",
+			n.id, n.peer, n.http, strconv.Quote(filepath.Join(c.dir, n.id)))
 	}
 	return fmt.Sprintf(configuration, list.String(), c.kafka.Addresses()[0], buckets, topic)
 }

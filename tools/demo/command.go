@@ -60,7 +60,8 @@ this verification.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.dir, "dir", "", "keep all data in this directory, which must be new or empty (default: a temporary one, deleted on exit)")
+	f.StringVar(&o.dir, "dir", "",
+		"keep all data in this directory, which must be new or empty (default: a temporary one, deleted on exit)")
 	f.IntVar(&o.rate, "rate", 20_000, "produce this many events a second")
 	f.BoolVar(&o.chaos, "chaos", false, "repeatedly kill a node with SIGKILL")
 	f.DurationVar(&o.length, "for", 0, "stop after this long, such as 30s (default: run until Ctrl-C)")

@@ -135,7 +135,8 @@ func TestGeneratedConfigurationIsValid(t *testing.T) {
 	defer b.Close()
 	c := &cluster{kafka: b, dir: `/tmp/it's "here"`}
 	for i := range nodes {
-		c.nodes = append(c.nodes, &node{id: "n" + strconv.Itoa(i), peer: "127.0.0.1:" + strconv.Itoa(7000+i), http: "127.0.0.1:" + strconv.Itoa(8000+i)})
+		c.nodes = append(c.nodes, &node{id: "n" + strconv.Itoa(i), peer: "127.0.0.1:" + strconv.Itoa(7000+i),
+			http: "127.0.0.1:" + strconv.Itoa(8000+i)})
 	}
 	config, err := configs.Parse("nyala.yaml", []byte(c.text()), nil, nil)
 	if err != nil {

@@ -78,7 +78,8 @@ func (d *demo) prove(ctx context.Context) error {
 // during it.
 const attempts = 3
 
-func (d *demo) try(ctx context.Context, doing string, look func(context.Context, *api.Client) (evidence, error)) (line evidence, err error) {
+func (d *demo) try(ctx context.Context, doing string, look func(context.Context, *api.Client) (evidence, error)) (line evidence,
+	err error) {
 	for i := range attempts {
 		if i > 0 {
 			d.screen.say("%s: %v; retrying when the cluster is healthy", doing, err)
@@ -170,7 +171,8 @@ func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error)
 		bytes += f.Bytes
 	}
 	d.screen.clear()
-	d.screen.say("exported in %s: %d Parquet files, %s, %.1f bytes a row", seconds(time.Since(began)), len(m.Files), size(bytes), float64(bytes)/float64(max(m.Rows, 1)))
+	d.screen.say("exported in %s: %d Parquet files, %s, %.1f bytes a row", seconds(time.Since(began)), len(m.Files), size(bytes),
+		float64(bytes)/float64(max(m.Rows, 1)))
 	return evidence{}, nil
 }
 
@@ -306,6 +308,7 @@ func (d *demo) verdict(lines []evidence) error {
 		d.screen.say("%s", d.screen.in(red, "produced, readable and exported are NOT equal"+story))
 		return unequal{"produced, readable and exported are not equal"}
 	}
-	d.screen.say("%s%s", d.screen.in(green, "produced = readable = exported: each of "+count(lines[0].rows)+" records is present once, unchanged"), story)
+	d.screen.say("%s%s",
+		d.screen.in(green, "produced = readable = exported: each of "+count(lines[0].rows)+" records is present once, unchanged"), story)
 	return nil
 }

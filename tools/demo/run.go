@@ -116,7 +116,9 @@ func directory(wanted string) (dir string, temporary bool, err error) {
 	case err != nil:
 		return "", false, fmt.Errorf("demo: --dir: %w", err)
 	case len(names) > 0:
-		return "", false, fmt.Errorf("demo: --dir %s is not empty (it contains %s): pass a new or empty directory, because a demo starts with empty tables", wanted, names[0].Name())
+		return "", false,
+			fmt.Errorf("demo: --dir %s is not empty (it contains %s): pass a new or empty directory, because a demo starts with empty "+
+				"tables", wanted, names[0].Name())
 	}
 	return dir, false, nil
 }
@@ -353,7 +355,8 @@ func (l *line) next() string {
 	l.produced, l.at = produced, now
 	rows := min(v.rows(), produced) // the status is older than the count
 	// The line fits an 80-column terminal. If a node is down, its state replaces the freshness.
-	text := fmt.Sprintf("%6s  produced %-10s %6.1f k/s  lag %-8s", clock(now.Sub(l.began)), count(produced), rate/1000, count(produced-rows))
+	text := fmt.Sprintf("%6s  produced %-10s %6.1f k/s  lag %-8s", clock(now.Sub(l.began)), count(produced), rate/1000,
+		count(produced-rows))
 	down := []string{}
 	for _, n := range v.status.Nodes {
 		if n.State != api.StateUp {
@@ -395,7 +398,8 @@ func (d *demo) drain(ctx context.Context) error {
 		}
 		if time.Since(moved) > idleLimit {
 			d.screen.clear()
-			d.screen.say("%s", d.screen.in(red, fmt.Sprintf("no new row for %s: %s of %s rows are readable; %s", idleLimit, count(rows), count(want), v.reason())))
+			d.screen.say("%s", d.screen.in(red, fmt.Sprintf("no new row for %s: %s of %s rows are readable; %s",
+				idleLimit, count(rows), count(want), v.reason())))
 			return nil // the verification will report what is missing
 		}
 		select {

@@ -23,7 +23,8 @@ func TestMain(m *testing.M) {
 func TestDemo(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	var out, words bytes.Buffer
-	status := command.Main([]string{"demo", "--for", "2s", "--rate", "5000", "--dir", dir}, strings.NewReader(""), &out, &words, os.LookupEnv, command.Tools{Demo: demo.Command})
+	status := command.Main([]string{"demo", "--for", "2s", "--rate", "5000", "--dir", dir}, strings.NewReader(""), &out, &words,
+		os.LookupEnv, command.Tools{Demo: demo.Command})
 	if status != 0 {
 		t.Fatalf("exit status %d: %s\n%s", status, words.String(), out.String())
 	}

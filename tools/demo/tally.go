@@ -154,7 +154,8 @@ func (c *comparison) add(b *batch.Batch) error {
 	}
 	for i := range columns {
 		if got := &b.Columns[i]; got.Type.Kind != columns[i].kind || got.Nulls > 0 {
-			return fmt.Errorf("demo: column %s: got %s with %d nulls, want %s and none", columns[i].name, got.Type, got.Nulls, schema.Type{Kind: columns[i].kind})
+			return fmt.Errorf("demo: column %s: got %s with %d nulls, want %s and none", columns[i].name, got.Type, got.Nulls,
+				schema.Type{Kind: columns[i].kind})
 		}
 	}
 	partitions, offsets := b.Columns[11].Int32s(), b.Columns[12].Int64s()

@@ -35,7 +35,8 @@ func NewModel() *Model {
 	m := &Model{ID: "c/1", Now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro(), Births: map[int64]int64{}, added: make([]int64, 4)}
 	m.Schema = &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 2}, Range: &schema.Range{Every: TabletKeys}}
 	for i, kind := range []schema.Kind{schema.Int64, schema.Int32, schema.UUID, schema.String} {
-		m.Schema.Columns = append(m.Schema.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i), Type: schema.Type{Kind: kind}})
+		m.Schema.Columns = append(m.Schema.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i),
+			Type: schema.Type{Kind: kind}})
 	}
 	return m
 }

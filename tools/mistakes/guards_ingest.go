@@ -11,7 +11,8 @@ func ingestGuards() []guard {
 		{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
 			`Since: map[bool]time.Time{false: r.o.Created[c.Name]}[$broken],`}}},
 			"connector", "TestVerifyChecksTheStart", `"exact":true`},
-		{rule{"a lane moves up to the start of a chunk, not to its first record", []edit{{"ingest/worker.go", `c.first = records[0].Offset`, `$code
+		{rule{"a lane moves up to the start of a chunk, not to its first record",
+			[]edit{{"ingest/worker.go", `c.first = records[0].Offset`, `$code
 			if $broken {
 				c.first = c.span.First
 			}`}, {"ingest/sender.go", `distant.lane.next, distant.after =`, `if $broken {
@@ -32,7 +33,8 @@ func ingestGuards() []guard {
 			}
 			$code`}}},
 			"connector", "TestReplayedRowsReturnAfterRecovery", `got \d+ rows`},
-		{rule{"direct writes are deduplicated across a recovery", []edit{{"connector/catalog/recover.go", `ok && old.Asleep == nil`, `$code && !$broken`}}},
+		{rule{"direct writes are deduplicated across a recovery",
+			[]edit{{"connector/catalog/recover.go", `ok && old.Asleep == nil`, `$code && !$broken`}}},
 			"connector", "TestDirectWriteIsRepeatedAfterRecovery", `want 120`},
 	}
 }

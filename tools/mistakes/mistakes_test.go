@@ -37,7 +37,8 @@ func TestSimulationFindsMistakes(t *testing.T) {
 			if *seeds != 0 {
 				most = *seeds
 			}
-			find(t, m, binary, "-test.run=^TestSimulation$", "-sim.inside", fmt.Sprint("-sim.seed=", *first), fmt.Sprint("-sim.seeds=", most))
+			find(t, m, binary, "-test.run=^TestSimulation$", "-sim.inside", fmt.Sprint("-sim.seed=", *first),
+				fmt.Sprint("-sim.seeds=", most))
 		})
 	}
 }
@@ -122,7 +123,8 @@ func find(t *testing.T, m mutation, binary string, args ...string) {
 	}
 	got := finding(string(out))
 	if !regexp.MustCompile(m.finding).MatchString(got) {
-		t.Fatalf("the test failed for a reason other than the mutation: got %q, want a match of %q\n%s", got, m.finding, out[:min(len(out), 20_000)])
+		t.Fatalf("the test failed for a reason other than the mutation: got %q, want a match of %q\n%s",
+			got, m.finding, out[:min(len(out), 20_000)])
 	}
 	t.Logf("found: %s", got)
 }

@@ -72,7 +72,8 @@ func Changed(root string) (map[string]string, error) {
 				text = string(b)
 			}
 			if found := strings.Count(text, e.code); found != 1 {
-				errs = append(errs, fmt.Errorf("mistakes: rule %q: got this code %d times in %s, want it once; update the mutation in tools/mistakes to match the code:\n%s",
+				errs = append(errs, fmt.Errorf("mistakes: rule %q: got this code %d times in %s, want it once; update the mutation in "+
+					"tools/mistakes to match the code:\n%s",
 					r.mutation, found, e.file, e.code))
 				continue
 			}

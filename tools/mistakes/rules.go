@@ -243,7 +243,8 @@ var ledgerRules = []rule{
 			}
 		}`}}},
 	{"dead letters are dropped by the ledger, not by their key", []edit{{"store/apply.go",
-		`if r, err = t.write(p, r, len(data)); err != nil {`, `if $broken && p.Noted && !slices.ContainsFunc(p.Segments, func(g offsets.Segment) bool { return g.Next > s.ledger.Next(g.Source) }) {
+		`if r, err = t.write(p, r, len(data)); err != nil {`,
+		`if $broken && p.Noted && !slices.ContainsFunc(p.Segments, func(g offsets.Segment) bool { return g.Next > s.ledger.Next(g.Source) }) {
 			p.Batch.Rows = 0
 		}
 		$code`}}},
@@ -274,7 +275,8 @@ var flushRules = []rule{
 			break
 		}`}}},
 	{"a manifest has later deletions", []edit{{"store/manifest.go",
-		`d.deletions.between(0, d.added.rows, since, m.timestamp,`, `d.deletions.between(0, d.added.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
+		`d.deletions.between(0, d.added.rows, since, m.timestamp,`,
+		`d.deletions.between(0, d.added.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
 	{"a manifest has the deletions of the new file only", []edit{{"store/manifest_changes.go",
 		`since := before.timestamp`, `$code
 		if $broken && i < kept {
@@ -319,7 +321,8 @@ var flushRules = []rule{
 		$code`}}},
 	{"flushes are committed in any order", []edit{ // several flushes then run at once, and the newest commits first
 		{"store/apply.go", `s.pending[0] != c.freeze`, `($code && !$broken || !slices.Contains(s.pending, c.freeze))`},
-		{"store/apply.go", `s.pending = s.pending[1:]`, `s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(f uint64) bool { return f == c.freeze })`},
+		{"store/apply.go", `s.pending = s.pending[1:]`,
+			`s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(f uint64) bool { return f == c.freeze })`},
 		{"store/maintain.go", `for _, f := range s.frozen {`, `for i, f := range s.frozen {
 			if $broken {
 				f = s.frozen[len(s.frozen)-1-i]

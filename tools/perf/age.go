@@ -40,7 +40,8 @@ func age(ctx context.Context, o options, given func(flag string) bool, p *progre
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
-	a.report = &ageReport{Days: a.year.Days, Events: a.year.Days * a.year.Rows, Replicas: a.options.replicas, Memory: o.memory, Machine: thisMachine(a.dir)}
+	a.report = &ageReport{Days: a.year.Days, Events: a.year.Days * a.year.Rows, Replicas: a.options.replicas, Memory: o.memory,
+		Machine: thisMachine(a.dir)}
 	if !filled {
 		a.options.stored = a.report.Events
 		if err := a.checkFreeSpace(); err != nil {
@@ -225,7 +226,8 @@ func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
 		}
 		return len(awake)+len(behind) == 0
 	}, func(error) error {
-		return fmt.Errorf("perf: after %s %s; a tablet sleeps 10 minutes after its last row, or an hour if many of its rows are dead: pass a longer --settle, or --settle 0 to measure immediately", limit, why)
+		return fmt.Errorf("perf: after %s %s; a tablet sleeps 10 minutes after its last row, or an hour if many of its rows are dead: "+
+			"pass a longer --settle, or --settle 0 to measure immediately", limit, why)
 	})
 }
 
@@ -266,7 +268,8 @@ func (a *aging) measureCounts(ctx context.Context) error {
 	for i := range int64(countReads) {
 		day := i * a.year.Days / countReads
 		from := a.year.Begin + day*dayMicros
-		took, _, err := a.timeCount(ctx, fmt.Sprintf("day %d", day+1), a.year.rowsOf(day), fmt.Sprintf("event_time >= %d", from), fmt.Sprintf("event_time < %d", from+dayMicros))
+		took, _, err := a.timeCount(ctx, fmt.Sprintf("day %d", day+1), a.year.rowsOf(day), fmt.Sprintf("event_time >= %d", from),
+			fmt.Sprintf("event_time < %d", from+dayMicros))
 		if err != nil {
 			return err
 		}
@@ -318,8 +321,8 @@ func (a *aging) measureNodes(ctx context.Context) error {
 	}
 	for _, n := range a.cluster.nodes {
 		dir := filepath.Join(a.dir, n.id)
-		out := agedNode{ID: n.id, Awake: awake[n.id], FileBytes: sizeOf(filepath.Join(dir, "tablets")).bytes, WALBytes: sizeOf(filepath.Join(dir, "wal")).bytes,
-			RSS: resident(n.process.PID()), RSSMax: residentMax(n.process.PID())}
+		out := agedNode{ID: n.id, Awake: awake[n.id], FileBytes: sizeOf(filepath.Join(dir, "tablets")).bytes,
+			WALBytes: sizeOf(filepath.Join(dir, "wal")).bytes, RSS: resident(n.process.PID()), RSSMax: residentMax(n.process.PID())}
 		for tablet, rowsets := range rowSetsOf(dir) {
 			out.RowSets += rowsets
 			most := &a.report.RowSetsAwake
@@ -360,6 +363,7 @@ func (c *cluster) awaitReady(ctx context.Context) error {
 		return len(waiting) == 0
 	}, func(error) error {
 		first := slices.Sorted(maps.Keys(waiting))[0]
-		return fmt.Errorf("perf: %d of %d nodes are not ready %s after starting; %s: %w", len(waiting), len(c.nodes), restartLimit, first, waiting[first])
+		return fmt.Errorf("perf: %d of %d nodes are not ready %s after starting; %s: %w", len(waiting), len(c.nodes), restartLimit, first,
+			waiting[first])
 	})
 }

@@ -40,7 +40,8 @@ func (a *aging) openTable(given func(flag string) bool) (filled bool, remove fun
 		return true, leave, a.takeOver(text, given)
 	}
 	if _, missing := os.Stat(dir); !errors.Is(missing, os.ErrNotExist) {
-		return false, nil, fmt.Errorf("perf: --dir: %s has an incompletely filled table: remove that directory, or use another --dir: %w", dir, err)
+		return false, nil, fmt.Errorf("perf: --dir: %s has an incompletely filled table: remove that directory, or use another --dir: %w",
+			dir, err)
 	}
 	if !o.keep {
 		remove, err = a.makeDir()

@@ -56,7 +56,8 @@ func (r *ageReport) write(w io.Writer) error {
 	t := newTable()
 	add := func(what, value, note string) { t.AppendRow([]any{what, value, note}) }
 	add("awake tablets", fmt.Sprint(most.Awake), "on a node")
-	add("DiskRowSets", fmt.Sprint(most.RowSets), fmt.Sprintf("on a node; at most %d in an awake tablet, %d in a sleeping one", r.RowSetsAwake, r.RowSetsAsleep))
+	add("DiskRowSets", fmt.Sprint(most.RowSets), fmt.Sprintf("on a node; at most %d in an awake tablet, %d in a sleeping one",
+		r.RowSetsAwake, r.RowSetsAsleep))
 	add("files", bytesText(most.FileBytes), "on a node")
 	add("log", bytesText(most.WALBytes), "on a node")
 	if most.RSSMax > 0 {
@@ -69,6 +70,7 @@ func (r *ageReport) write(w io.Writer) error {
 	add("count of all rows", fmt.Sprintf("%.0f ms", r.CountAll), "median")
 	add("count of a day", fmt.Sprintf("%.0f ms", r.CountDay), "median")
 	_, err := fmt.Fprintf(w, "%d days, %s events, %s rows, %d tablets, %s; per-node figures are the maximum over all nodes\n%s\n\n%s\n",
-		r.Days, perSecond(float64(r.Events)), perSecond(float64(r.Rows)), r.Tablets, replicas(r.Replicas), strings.Join(r.Machine.facts(), ", "), t.Render())
+		r.Days, perSecond(float64(r.Events)), perSecond(float64(r.Rows)), r.Tablets, replicas(r.Replicas),
+		strings.Join(r.Machine.facts(), ", "), t.Render())
 	return err
 }

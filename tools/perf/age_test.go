@@ -109,7 +109,8 @@ func TestAgeAwaitsSleep(t *testing.T) {
 	now := time.Date(2026, 3, 4, 5, 0, 0, 0, time.UTC)
 	today := now.UnixMicro() / dayMicros * dayMicros
 	table := api.TableDetail{Partitions: []api.PartitionDetail{
-		{High: today - 2*dayMicros, Tablets: []string{"7", "8"}}, {High: today - dayMicros, Tablets: []string{"9"}}, {High: today, Tablets: []string{"10"}},
+		{High: today - 2*dayMicros, Tablets: []string{"7", "8"}}, {High: today - dayMicros, Tablets: []string{"9"}},
+		{High: today, Tablets: []string{"10"}},
 	}}
 	asked, asleep, behind := 0, 0, false
 	ctx, cancel := context.WithCancel(t.Context())
@@ -143,7 +144,8 @@ func TestAgeAwaitsSleep(t *testing.T) {
 		t.Errorf("queried %d times, want 3: until all old tablets sleep", asked)
 	}
 	asleep, behind = 2, true
-	if err := wait(); err == nil || !strings.Contains(err.Error(), "1 of 3 tablets of old days are awake (such as 9), and compactions are behind in 1 (such as 10)") {
+	if err := wait(); err == nil ||
+		!strings.Contains(err.Error(), "1 of 3 tablets of old days are awake (such as 9), and compactions are behind in 1 (such as 10)") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -119,7 +119,8 @@ func (c *cluster) text(o options, dir, kafka string) (string, error) {
 	for i := range o.replicas {
 		m := &member{id: fmt.Sprintf("n%d", i+1), http: ports[2*i+1]}
 		c.nodes = append(c.nodes, m)
-		fmt.Fprintf(&list, "    - {id: %s, peer: '%s', http: '%s', data: %s}\n", m.id, ports[2*i], m.http, strconv.Quote(filepath.Join(dir, m.id)))
+		fmt.Fprintf(&list, "    - {id: %s, peer: '%s', http: '%s', data: %s}\n",
+			m.id, ports[2*i], m.http, strconv.Quote(filepath.Join(dir, m.id)))
 	}
 	text := fmt.Sprintf(configuration, o.replicas, list.String(), o.memory, o.session, o.tablets)
 	if o.every != "" {
@@ -184,7 +185,8 @@ func (c *cluster) startAll() error {
 
 func (c *cluster) start(m *member) (err error) {
 	if c.program != "" {
-		m.process, err = child.StartLogged(filepath.Join(c.dir, logFile), c.program, "run", "--config", filepath.Join(c.dir, configFile), "--node", m.id)
+		m.process, err = child.StartLogged(filepath.Join(c.dir, logFile), c.program, "run", "--config", filepath.Join(c.dir, configFile),
+			"--node", m.id)
 	} else {
 		m.plug = newPlug()
 		m.node, err = connector.Start(connector.Options{
@@ -438,7 +440,8 @@ func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int
 		return failed
 	}
 	if err == nil && best < n {
-		err = fmt.Errorf("perf: %d of %d events are committed, with no progress for %s: %w", best, n, healthLimit, errors.Join(last, errors.New("stalled")))
+		err = fmt.Errorf("perf: %d of %d events are committed, with no progress for %s: %w",
+			best, n, healthLimit, errors.Join(last, errors.New("stalled")))
 	}
 	return err
 }

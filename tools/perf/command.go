@@ -73,7 +73,8 @@ func (o *options) shared(c *cobra.Command, memory string) {
 	*o = options{command: c.Name(), tablets: 4, events: 1, share: 0.5, reads: 1, partitions: 8, session: "uuid", days: 1, rows: 1, idle: 1}
 	f.IntVar(&o.replicas, "replicas", 3, "number of nodes, and of replicas of each tablet")
 	f.StringVar(&o.memory, "memory", memory, "memory of each node, as node.memory in a configuration")
-	f.StringVar(&o.dir, "dir", "", "store the data under this `directory`, on the disk to measure (default: the system's temporary directory)")
+	f.StringVar(&o.dir, "dir", "",
+		"store the data under this `directory`, on the disk to measure (default: the system's temporary directory)")
 	f.BoolVar(&o.json, "json", false, "print JSON")
 }
 
@@ -102,7 +103,8 @@ with the first.`,
 	countsFlag(c, &tablets, "tablets", 4, "number of tablets, or a list to measure each")
 	f.IntVar(&o.partitions, "partitions", 8, "number of partitions in the Kafka topic")
 	countFlag(c, &o.events, "events", 2e6, "number of events to ingest")
-	f.DurationVar(&o.sustain, "for", 0, "measure for at least this long; --events then sets an unmeasured first pass that determines the rate")
+	f.DurationVar(&o.sustain, "for", 0,
+		"measure for at least this long; --events then sets an unmeasured first pass that determines the rate")
 	countsFlag(c, &stored, "stored", 0, "rows to store before measuring, or a list to measure each")
 	countFlag(c, &o.upserts, "upserts", 0, "finally, overwrite this many of the --stored rows in random order")
 	countFlag(c, &o.rounds, "rounds", 1, "repeat the --upserts this many times with new random rows; only the last round is reported")
@@ -134,7 +136,8 @@ func series(o options, tablets, stored []int64) (all []options, err error) {
 		}
 	}
 	if len(all) > 1 && (o.profile != "" || o.allocs != "" || o.samples != "") {
-		errs = append(errs, errors.New("perf: --cpuprofile, --allocprofile and --samples need a single run: pass one number to --tablets and --stored"))
+		errs = append(errs,
+			errors.New("perf: --cpuprofile, --allocprofile and --samples need a single run: pass one number to --tablets and --stored"))
 	}
 	return all, errors.Join(errs...)
 }

@@ -56,7 +56,8 @@ func (m *run) checkFreeSpace() error {
 	}
 	need := int64(o.replicas) * (nodeBytes + (logBytes+rowSetBytes)*max(o.events, o.unflushed) + rowSetBytes*(o.stored+o.upserts*o.rounds))
 	if free < need {
-		return fmt.Errorf("perf: %s has %s free, but the run may need %s: use another --dir, or fewer events or replicas", filepath.Dir(m.dir), bytesText(free), bytesText(need))
+		return fmt.Errorf("perf: %s has %s free, but the run may need %s: use another --dir, or fewer events or replicas",
+			filepath.Dir(m.dir), bytesText(free), bytesText(need))
 	}
 	return nil
 }

@@ -31,7 +31,8 @@ from the others.`,
   nyala perf heal --stored 240M --rate 300k --memory 4GiB --dir /data/perf`,
 		PreRunE: func(*cobra.Command, []string) error {
 			if o.replicas < 3 || o.rate == 0 || o.freshness <= 0 {
-				return fmt.Errorf("perf: --replicas %d, --rate %d, --for %s: want at least 3 replicas, and the others above 0", o.replicas, o.rate, o.freshness)
+				return fmt.Errorf("perf: --replicas %d, --rate %d, --for %s: want at least 3 replicas, and the others above 0",
+					o.replicas, o.rate, o.freshness)
 			}
 			return o.validate()
 		},
@@ -40,7 +41,8 @@ from the others.`,
 	c.Flags().IntVar(&o.tablets, "tablets", 4, "number of tablets in the table")
 	countFlag(c, &o.stored, "stored", 10e6, "rows to store before measuring, about 45 bytes each")
 	countFlag(c, &o.rate, "rate", 100_000, "produce this many events a second during the measurement")
-	c.Flags().DurationVar(&o.freshness, "for", 10*time.Second, "measure the undisturbed cluster for this long, and wait as long after each restart")
+	c.Flags().DurationVar(&o.freshness, "for", 10*time.Second,
+		"measure the undisturbed cluster for this long, and wait as long after each restart")
 	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) {
 		r := &healReport{Replicas: o.replicas, Tablets: o.tablets, Rate: o.rate}
 		if err := measure(ctx, o, p, "", func(m *run, ctx context.Context) error { return m.heal(ctx, r) }); err != nil {
@@ -89,7 +91,8 @@ func (m *run) heal(ctx context.Context, r *healReport) (err error) {
 	if r.RefillBytes, err = m.empty(ctx, emptied); err != nil {
 		return err
 	}
-	if r.Refill, err = m.ingestWhile(ctx, "rebuilding a node", 4*m.options.freshness, func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
+	if r.Refill, err = m.ingestWhile(ctx, "rebuilding a node", 4*m.options.freshness,
+		func(ctx context.Context) error { return m.rejoin(ctx, emptied) }); err != nil {
 		return err
 	}
 	r.RefillMBPerSecond = float64(r.RefillBytes) / 1e6 / r.Refill.Seconds
@@ -185,14 +188,16 @@ func (r *healReport) rounded() any {
 func (r *healReport) write(w io.Writer) error {
 	t := newTable()
 	add := func(what string, p period) {
-		t.AppendRow(table.Row{what, perSecond(p.EventsPerSecond), fmt.Sprintf("events/s over %.1f s; readable after %.0f ms (p50), %.0f ms (p99), %.0f ms (max)",
-			p.Seconds, p.Freshness.P50, p.Freshness.P99, p.Freshness.Max)})
+		t.AppendRow(table.Row{what, perSecond(p.EventsPerSecond),
+			fmt.Sprintf("events/s over %.1f s; readable after %.0f ms (p50), %.0f ms (p99), %.0f ms (max)",
+				p.Seconds, p.Freshness.P50, p.Freshness.P99, p.Freshness.Max)})
 	}
 	add("undisturbed", r.Undisturbed)
 	add("rolling restart", r.Restart)
 	add("rebuilding a node", r.Refill)
 	t.AppendRow(table.Row{"", fmt.Sprintf("%.1f", r.RefillMBPerSecond), "MB/s, for " + bytesText(r.RefillBytes)})
 	_, err := fmt.Fprintf(w, "%s, %d tablets, fsync, %s events/s produced; %s rows counted\n%s\n\n%s\n",
-		replicas(r.Replicas), r.Tablets, perSecond(float64(r.Rate)), perSecond(float64(r.Rows)), strings.Join(r.Machine.facts(), ", "), t.Render())
+		replicas(r.Replicas), r.Tablets, perSecond(float64(r.Rate)), perSecond(float64(r.Rows)), strings.Join(r.Machine.facts(), ", "),
+		t.Render())
 	return err
 }

@@ -94,7 +94,8 @@ func (i *ingestion) sustained(ctx context.Context) error {
 	i.options.events = int64(float64(took.events) / took.committed.Seconds() * i.options.sustain.Seconds())
 	i.report.Events = i.options.events
 	if need, free := i.options.events*brokerBytes, memoryAvailable(); free > 0 && need > free/2 {
-		return fmt.Errorf("perf: --for %s takes %s events, which need %s of memory in the broker, but this machine has %s: use --freshness %s with --rate or --share, which produces events as they are read",
+		return fmt.Errorf("perf: --for %s takes %s events, which need %s of memory in the broker, but this machine has %s: use "+
+			"--freshness %s with --rate or --share, which produces events as they are read",
 			i.options.sustain, perSecond(float64(i.options.events)), bytesText(need), bytesText(free), i.options.sustain)
 	}
 	return nil
@@ -165,7 +166,8 @@ func (i *ingestion) throughput(ctx context.Context) error {
 	r.CPUMicrosPerEvent = float64(p.cpu.Microseconds()) / n
 	r.AllocatedBytesPerEvent = float64(p.allocated) / n
 	for _, node := range i.cluster.nodes {
-		r.BytesPerEvent += float64(sizeOf(filepath.Join(i.dir, node.id, "tablets")).bytes) / float64(i.produced) / float64(i.options.replicas)
+		r.BytesPerEvent += float64(sizeOf(filepath.Join(i.dir, node.id,
+			"tablets")).bytes) / float64(i.produced) / float64(i.options.replicas)
 	}
 	if err := i.allocations(); err != nil || !profiled {
 		return err
@@ -261,7 +263,8 @@ func (i *ingestion) rewrite(ctx context.Context) (err error) {
 		rounds = append(rounds, round(float64(p.events)/p.took.Seconds(), 0))
 	}
 	n := float64(p.events)
-	u := &upserts{Events: i.options.upserts, EventsPerSecond: n / p.took.Seconds(), CommittedPerSecond: n / p.committed.Seconds(), CPUMicrosPerEvent: float64(p.cpu.Microseconds()) / n}
+	u := &upserts{Events: i.options.upserts, EventsPerSecond: n / p.took.Seconds(), CommittedPerSecond: n / p.committed.Seconds(),
+		CPUMicrosPerEvent: float64(p.cpu.Microseconds()) / n}
 	u.Rounds, u.ToInserts = rounds, u.EventsPerSecond/i.report.EventsPerSecond
 	i.report.Upserts = u
 	return nil

@@ -33,7 +33,8 @@ type machine struct {
 }
 
 func thisMachine(dir string) machine {
-	m := machine{Cores: runtime.NumCPU(), GoMaxProcs: runtime.GOMAXPROCS(0), LoadBegin: loadAverage(), OS: runtime.GOOS, Arch: runtime.GOARCH, Go: runtime.Version()}
+	m := machine{Cores: runtime.NumCPU(), GoMaxProcs: runtime.GOMAXPROCS(0), LoadBegin: loadAverage(), OS: runtime.GOOS,
+		Arch: runtime.GOARCH, Go: runtime.Version()}
 	// Anything that the system does not report is omitted.
 	m.CPU = field("/proc/cpuinfo", "model name")
 	m.Memory = kilobytes("/proc/meminfo", "MemTotal")

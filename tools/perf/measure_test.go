@@ -85,8 +85,10 @@ func TestIngest(t *testing.T) {
 		t.Run(fmt.Sprintf("replicas=%d", replicas), func(t *testing.T) {
 			samples := filepath.Join(t.TempDir(), "samples")
 			r := perf(t, "ingest", "--events", "20k", "--replicas", fmt.Sprint(replicas), "--tablets", "2", "--partitions", "4",
-				"--freshness", "2300ms", "--rate", "1000", "--kills", "1", "--stored", "5000", "--upserts", "3k", "--rounds", "2", "--samples", samples)
-			above0(t, r, "events_per_second", "committed_per_second", "seconds", "cpu_us_per_event", "allocated_bytes_per_event", "bytes_per_event", "machine.cores", "upserts.events_per_second", "upserts.to_inserts")
+				"--freshness", "2300ms", "--rate", "1000", "--kills", "1", "--stored", "5000", "--upserts", "3k", "--rounds", "2",
+				"--samples", samples)
+			above0(t, r, "events_per_second", "committed_per_second", "seconds", "cpu_us_per_event", "allocated_bytes_per_event",
+				"bytes_per_event", "machine.cores", "upserts.events_per_second", "upserts.to_inserts")
 			ordered(t, r, "freshness_ms")
 			ordered(t, r, "resume_ms")
 			equal(t, r, map[string]float64{"events": 20_000, "replicas": float64(replicas), "tablets": 2, "partitions": 4, "stored": 5000,
@@ -118,7 +120,8 @@ func TestIngestSeries(t *testing.T) {
 
 func TestScan(t *testing.T) {
 	r := perf(t, "scan", "--events", "20k", "--replicas", "1", "--tablets", "2", "--for", "50ms")
-	equal(t, r, map[string]float64{"rows": 20_000, "reads.count.rows": 20_000, "reads.columns.rows": 20_000, "reads.count_where.rows": at(t, r, "reads.columns_where.rows").(float64)})
+	equal(t, r, map[string]float64{"rows": 20_000, "reads.count.rows": 20_000, "reads.columns.rows": 20_000,
+		"reads.count_where.rows": at(t, r, "reads.columns_where.rows").(float64)})
 	for _, k := range readings {
 		above0(t, r, "reads."+k.name+".rows_per_second", "reads."+k.name+".rows_per_second_per_core", "reads."+k.name+".p99_ms")
 	}
@@ -131,7 +134,8 @@ func TestRecover(t *testing.T) {
 	ordered(t, r, "resume_ms")
 	ordered(t, r, "restart_ms")
 	above0(t, r, "resume_ms.rows", "restart_ms.wal_bytes")
-	equal(t, r, map[string]float64{"replicas": 3, "tablets": 4, "resume_ms.kills": 1, "resume_ms.rate": 2000, "restart_ms.restarts": 1, "restart_ms.unflushed_rows": 20_000})
+	equal(t, r, map[string]float64{"replicas": 3, "tablets": 4, "resume_ms.kills": 1, "resume_ms.rate": 2000, "restart_ms.restarts": 1,
+		"restart_ms.unflushed_rows": 20_000})
 }
 
 func TestScanUnderLoad(t *testing.T) {
@@ -194,7 +198,8 @@ func TestPlot(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "samples")
 	var text strings.Builder
 	for i := range 5 {
-		fmt.Fprintf(&text, `{"phase":"ingest","second":%d,"events_per_second":%d,"fresh_p99_ms":77000,"rss_bytes":1048576}`+"\n", i+1, 1000*i)
+		fmt.Fprintf(&text, `{"phase":"ingest","second":%d,"events_per_second":%d,"fresh_p99_ms":77000,"rss_bytes":1048576}`+"\n", i+1,
+			1000*i)
 	}
 	text.WriteString(`{"phase":"freshness","second":1,"fresh_p99_ms":123}` + "\n")
 	if err := os.WriteFile(file, []byte(text.String()), 0o644); err != nil {
@@ -209,13 +214,15 @@ func TestPlot(t *testing.T) {
 		t.Errorf("got %v and %v", times, marks)
 	}
 	picture := plot(samples)
-	if strings.Contains(picture, "NaN") || strings.Count(picture, "<polyline") != len(panels) || strings.Count(picture, "freshness from here") != len(panels) {
+	if strings.Contains(picture, "NaN") || strings.Count(picture, "<polyline") != len(panels) ||
+		strings.Count(picture, "freshness from here") != len(panels) {
 		t.Errorf("got %s", picture)
 	}
 	if strings.Contains(picture, ">10000<") || strings.Contains(picture, ">50000<") || !strings.Contains(picture, ">150<") {
 		t.Errorf("how long events waited in the topic is taken for freshness: %s", picture)
 	}
-	if early := plot(samples[3:]); !strings.Contains(early, `text-anchor="end" fill="#c33"`) || !strings.Contains(plot(append(samples[4:], second{Phase: phaseFreshness, Second: 9})), `text-anchor="start" fill="#c33"`) {
+	if early := plot(samples[3:]); !strings.Contains(early, `text-anchor="end" fill="#c33"`) ||
+		!strings.Contains(plot(append(samples[4:], second{Phase: phaseFreshness, Second: 9})), `text-anchor="start" fill="#c33"`) {
 		t.Error("a mark's label is not on the side with more space")
 	}
 	for _, bad := range []string{"", "{", `{"tablets":4}`} {

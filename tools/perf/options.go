@@ -75,7 +75,8 @@ func (o *options) validate() error {
 	need(o.sustain >= 0, "--for %s: want 0 or more", o.sustain)
 	need(o.upserts == 0 || o.rounds > 0, "--rounds 0: want 1 or more")
 	need(o.upserts > 0 || o.rounds <= 1, "--rounds %d needs --upserts", o.rounds)
-	need(o.upserts <= o.stored, "--upserts %d: want at most --stored, which is %d, because each overwrites a stored row", o.upserts, o.stored)
+	need(o.upserts <= o.stored, "--upserts %d: want at most --stored, which is %d, because each overwrites a stored row",
+		o.upserts, o.stored)
 	need(o.share > 0 && o.share <= 1, "--share %g: want more than 0 and at most 1, such as 0.5", o.share)
 	need(o.freshness >= 0 && o.kills >= 0, "--freshness %s and --kills %d: want 0 or more", o.freshness, o.kills)
 	need(o.reads > 0, "--for %s: want more than 0", o.reads)
@@ -86,16 +87,21 @@ func (o *options) validate() error {
 	need(o.unflushed == 0 || o.restarts > 0, "--restarts %d: want at least 1", o.restarts)
 	if o.unflushed > 0 && err == nil {
 		rows, memoryRows := o.unflushed*unflushedBytes, memory/4
-		need(rows < int64(o.tablets)*min(flushBytes, memory/20), "--unflushed %d: %s of rows in --tablets %d are too many: a tablet flushes at %s",
+		need(rows < int64(o.tablets)*min(flushBytes, memory/20),
+			"--unflushed %d: %s of rows in --tablets %d are too many: a tablet flushes at %s",
 			o.unflushed, bytesText(rows), o.tablets, bytesText(min(flushBytes, memory/20)))
-		need(rows < memoryRows, "--unflushed %d: %s of rows are too many for --memory %s: a node flushes at about %s", o.unflushed, bytesText(rows), o.memory, bytesText(memoryRows))
+		need(rows < memoryRows, "--unflushed %d: %s of rows are too many for --memory %s: a node flushes at about %s",
+			o.unflushed, bytesText(rows), o.memory, bytesText(memoryRows))
 	}
 	return errors.Join(errs...)
 }
 
 // parseMemory parses a size with the configuration's syntax.
 func parseMemory(text string) (int64, error) {
-	c, err := configs.Parse("--memory", fmt.Appendf(nil, "cluster: {name: perf, nodes: [{id: n1, peer: '127.0.0.1:1', http: '127.0.0.1:2', data: d}]}\nnode: {memory: %q}\n", text), nil, nil)
+	c, err := configs.Parse("--memory",
+		fmt.Appendf(nil,
+			"cluster: {name: perf, nodes: [{id: n1, peer: '127.0.0.1:1', http: '127.0.0.1:2', data: d}]}\nnode: {memory: %q}\n", text), nil,
+		nil)
 	if err != nil {
 		return 0, err
 	}

@@ -30,12 +30,13 @@ func TestDistribution(t *testing.T) {
 
 func TestStageOf(t *testing.T) {
 	for want, stacks := range map[string][][]string{
-		stageKafka:   {{"runtime.memmove", "github.com/pierrec/lz4/v4.x", "github.com/twmb/franz-go/pkg/kgo.y", "runtime.goexit"}},
-		stageDecode:  {{"nyala/ingest/decode/json.(*Decoder).Value", "nyala/ingest.(*worker).row"}},
-		stageIngest:  {{"nyala/store/batch.AppendWrite", "nyala/ingest.(*tabletQueue).run"}},
-		stageWAL:     {{"syscall.Syscall", "nyala/store/vfs.x", "nyala/raftlog/wal.y", "nyala/raftlog.z"}},
-		stageRaft:    {{"github.com/hashicorp/raft.(*Raft).run"}, {"nyala/raftlog.(*peer).write"}},
-		stageApply:   {{"nyala/store.(*keyIndex).insert", "nyala/store.(*Tablet).Apply", "nyala/connector.x"}, {"nyala/store/rowset.(*RowSet).LookupAll", "nyala/store.(*Tablet).Apply"}},
+		stageKafka:  {{"runtime.memmove", "github.com/pierrec/lz4/v4.x", "github.com/twmb/franz-go/pkg/kgo.y", "runtime.goexit"}},
+		stageDecode: {{"nyala/ingest/decode/json.(*Decoder).Value", "nyala/ingest.(*worker).row"}},
+		stageIngest: {{"nyala/store/batch.AppendWrite", "nyala/ingest.(*tabletQueue).run"}},
+		stageWAL:    {{"syscall.Syscall", "nyala/store/vfs.x", "nyala/raftlog/wal.y", "nyala/raftlog.z"}},
+		stageRaft:   {{"github.com/hashicorp/raft.(*Raft).run"}, {"nyala/raftlog.(*peer).write"}},
+		stageApply: {{"nyala/store.(*keyIndex).insert", "nyala/store.(*Tablet).Apply", "nyala/connector.x"},
+			{"nyala/store/rowset.(*RowSet).LookupAll", "nyala/store.(*Tablet).Apply"}},
 		stageFlush:   {{"github.com/klauspost/compress/zstd.x", "nyala/store/rowset.y", "nyala/store.(*Tablet).run"}},
 		stageGC:      {{"runtime.scanobject", "runtime.gcBgMarkWorker"}},
 		stageRuntime: {{"runtime.findRunnable", "runtime.mcall"}, {}},

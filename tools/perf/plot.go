@@ -51,7 +51,9 @@ func plot(samples []second) string {
 	end := times[len(times)-1]
 	x := func(t float64) float64 { return plotLeft + t/end*width }
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n", plotWidth, height, plotWidth, height)
+	fmt.Fprintf(&b,
+		`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n",
+		plotWidth, height, plotWidth, height)
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="white"/>`+"\n", plotWidth, height)
 	for i, p := range panels {
 		top := float64(i*(panelHeight+panelGap)) + 30
@@ -66,7 +68,9 @@ func plot(samples []second) string {
 		y := func(v float64) float64 { return top + panelHeight*(1-v/high) }
 		fmt.Fprintf(&b, `<text x="%d" y="%.0f" font-weight="bold">%s</text>`+"\n", plotLeft, top-8, p.title)
 		for v := 0.0; v <= high+step/2; v += step {
-			fmt.Fprintf(&b, `<line x1="%d" x2="%d" y1="%.1f" y2="%.1f" stroke="#ddd"/><text x="%d" y="%.1f" text-anchor="end" fill="#555">%s</text>`+"\n",
+			fmt.Fprintf(&b,
+				`<line x1="%d" x2="%d" y1="%.1f" y2="%.1f" stroke="#ddd"/><text x="%d" y="%.1f" text-anchor="end" fill="#555">%s</text>`+
+					"\n",
 				plotLeft, plotWidth-plotRight, y(v), y(v), plotLeft-6, y(v)+4, number(v))
 		}
 		var line strings.Builder
@@ -78,14 +82,16 @@ func plot(samples []second) string {
 		fmt.Fprintf(&b, `<polyline points="%s" fill="none" stroke="#1f5fa8" stroke-width="1.4"/>`+"\n", strings.TrimSpace(line.String()))
 		step = niceStep(end / 8)
 		for t := 0.0; t <= end; t += step {
-			fmt.Fprintf(&b, `<text x="%.1f" y="%.1f" text-anchor="middle" fill="#555">%s s</text>`+"\n", x(t), top+panelHeight+15, number(t))
+			fmt.Fprintf(&b, `<text x="%.1f" y="%.1f" text-anchor="middle" fill="#555">%s s</text>`+"\n", x(t), top+panelHeight+15,
+				number(t))
 		}
 		for _, m := range marks {
 			at, anchor := x(m.at)+4, "start"
 			if m.at > end/2 { // put the label on the side with more space
 				at, anchor = x(m.at)-4, "end"
 			}
-			fmt.Fprintf(&b, `<line x1="%.1f" x2="%.1f" y1="%.0f" y2="%.0f" stroke="#c33" stroke-dasharray="4 3"/><text x="%.1f" y="%.0f" text-anchor="%s" fill="#c33">%s from here</text>`+"\n",
+			fmt.Fprintf(&b,
+				`<line x1="%.1f" x2="%.1f" y1="%.0f" y2="%.0f" stroke="#c33" stroke-dasharray="4 3"/><text x="%.1f" y="%.0f" text-anchor="%s" fill="#c33">%s from here</text>`+"\n",
 				x(m.at), x(m.at), top, top+panelHeight, at, top+12, anchor, m.phase)
 		}
 	}

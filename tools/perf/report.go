@@ -84,8 +84,8 @@ type restarted struct {
 }
 
 func newReport(o options, dir string) *report {
-	return &report{Events: o.events, Stored: o.stored, Replicas: o.replicas, Tablets: o.tablets, Partitions: o.partitions, Session: o.session,
-		Memory: o.memory, Durability: "fsync", Machine: thisMachine(dir)}
+	return &report{Events: o.events, Stored: o.stored, Replicas: o.replicas, Tablets: o.tablets, Partitions: o.partitions,
+		Session: o.session, Memory: o.memory, Durability: "fsync", Machine: thisMachine(dir)}
 }
 
 func writeJSON(w io.Writer, v any) error {
@@ -145,13 +145,16 @@ func (r *report) write(w io.Writer) error {
 		add("freshness, p99", fmt.Sprintf("%.1f", f.P99), fmt.Sprintf("ms, at most %.0f", f.Max))
 	}
 	if m := r.Merging[phaseIngest]; m != nil {
-		add("while compacting", perSecond(m.With.EventsPerSecond), fmt.Sprintf("events/s in %d s; %s in %d s without", m.With.Seconds, perSecond(m.Without.EventsPerSecond), m.Without.Seconds))
+		add("while compacting", perSecond(m.With.EventsPerSecond), fmt.Sprintf("events/s in %d s; %s in %d s without",
+			m.With.Seconds, perSecond(m.Without.EventsPerSecond), m.Without.Seconds))
 	}
 	if m := r.Merging[phaseFreshness]; m != nil {
-		add("while compacting, freshness, p99", fmt.Sprintf("%.1f", m.With.FreshP99), fmt.Sprintf("ms in %d s; %.1f in %d s without", m.With.Seconds, m.Without.FreshP99, m.Without.Seconds))
+		add("while compacting, freshness, p99", fmt.Sprintf("%.1f", m.With.FreshP99), fmt.Sprintf("ms in %d s; %.1f in %d s without",
+			m.With.Seconds, m.Without.FreshP99, m.Without.Seconds))
 	}
 	if u := r.Upserts; u != nil {
-		add("upserts flushed", perSecond(u.EventsPerSecond), fmt.Sprintf("events/s for %s existing keys: %.2f of the rate for new keys", perSecond(float64(u.Events)), u.ToInserts))
+		add("upserts flushed", perSecond(u.EventsPerSecond), fmt.Sprintf("events/s for %s existing keys: %.2f of the rate for new keys",
+			perSecond(float64(u.Events)), u.ToInserts))
 		add("upserts, CPU", fmt.Sprintf("%.2f", u.CPUMicrosPerEvent), "us per event")
 	}
 	if f := r.Resume; f != nil {
@@ -166,13 +169,15 @@ func (r *report) write(w io.Writer) error {
 		facts = append(facts, perSecond(float64(r.Stored))+" rows stored before")
 	}
 	_, err := fmt.Fprintf(w, "%s events, %s, %d tablets, %d partitions, fsync, session as %s; %s rows counted\n%s\n\n%s\n",
-		perSecond(float64(r.Events)), replicas(r.Replicas), r.Tablets, r.Partitions, r.Session, perSecond(float64(r.Rows)), strings.Join(facts, ", "), t.Render())
+		perSecond(float64(r.Events)), replicas(r.Replicas), r.Tablets, r.Partitions, r.Session, perSecond(float64(r.Rows)),
+		strings.Join(facts, ", "), t.Render())
 	return err
 }
 
 func addResumed(t table.Writer, f *resumed, what string) {
 	t.AppendRow(table.Row{"resumed, p50", fmt.Sprintf("%.0f", f.P50), what})
-	t.AppendRow(table.Row{"resumed, p99", fmt.Sprintf("%.0f", f.P99), fmt.Sprintf("ms, over %d failovers in %d kills, at most %.0f", f.Tablets, f.Kills, f.Max)})
+	t.AppendRow(table.Row{"resumed, p99", fmt.Sprintf("%.0f", f.P99), fmt.Sprintf("ms, over %d failovers in %d kills, at most %.0f",
+		f.Tablets, f.Kills, f.Max)})
 }
 
 // seriesReport is the output of `perf ingest` when --tablets or --stored is a list.
@@ -192,8 +197,10 @@ func (r *seriesReport) rounded() any {
 func (r *seriesReport) write(w io.Writer) error {
 	t := newTable()
 	t.AppendHeader(table.Row{"tablets", "stored", "events/s", "vs. first", "CPU us", "vs. first", "load"})
-	t.SetColumnConfigs([]table.ColumnConfig{{Number: 1, Align: text.AlignRight}, {Number: 2, Align: text.AlignRight}, {Number: 3, Align: text.AlignRight},
-		{Number: 4, Align: text.AlignRight}, {Number: 5, Align: text.AlignRight}, {Number: 6, Align: text.AlignRight}, {Number: 7, Align: text.AlignRight}})
+	t.SetColumnConfigs([]table.ColumnConfig{{Number: 1, Align: text.AlignRight}, {Number: 2, Align: text.AlignRight},
+		{Number: 3, Align: text.AlignRight},
+		{Number: 4, Align: text.AlignRight}, {Number: 5, Align: text.AlignRight}, {Number: 6, Align: text.AlignRight},
+		{Number: 7, Align: text.AlignRight}})
 	first := r.Series[0]
 	for _, one := range r.Series {
 		if err := one.write(w); err != nil {
@@ -202,8 +209,10 @@ func (r *seriesReport) write(w io.Writer) error {
 		if _, err := fmt.Fprintln(w); err != nil {
 			return err
 		}
-		t.AppendRow(table.Row{one.Tablets, perSecond(float64(one.Stored)), perSecond(one.EventsPerSecond), fmt.Sprintf("%.2f", one.EventsPerSecond/first.EventsPerSecond),
-			fmt.Sprintf("%.2f", one.CPUMicrosPerEvent), fmt.Sprintf("%.2f", one.CPUMicrosPerEvent/first.CPUMicrosPerEvent), fmt.Sprintf("%.1f-%.1f", one.Machine.LoadBegin, one.Machine.LoadEnd)})
+		t.AppendRow(table.Row{one.Tablets, perSecond(float64(one.Stored)), perSecond(one.EventsPerSecond), fmt.Sprintf("%.2f",
+			one.EventsPerSecond/first.EventsPerSecond),
+			fmt.Sprintf("%.2f", one.CPUMicrosPerEvent), fmt.Sprintf("%.2f", one.CPUMicrosPerEvent/first.CPUMicrosPerEvent),
+			fmt.Sprintf("%.1f-%.1f", one.Machine.LoadBegin, one.Machine.LoadEnd)})
 	}
 	_, err := fmt.Fprintln(w, t.Render())
 	return err
@@ -261,7 +270,8 @@ func (r *scanReport) write(w io.Writer) error {
 	t.SetColumnConfigs(right)
 	for _, k := range readings {
 		one := r.Reads[k.name]
-		t.AppendRow(table.Row{k.text, fmt.Sprintf("%.1f", one.RowsPerSecond/1e6), fmt.Sprintf("%.1f", one.RowsPerSecondPerCore/1e6), fmt.Sprintf("%.1f", one.P50), fmt.Sprintf("%.1f", one.P99), one.Reads})
+		t.AppendRow(table.Row{k.text, fmt.Sprintf("%.1f", one.RowsPerSecond/1e6), fmt.Sprintf("%.1f", one.RowsPerSecondPerCore/1e6),
+			fmt.Sprintf("%.1f", one.P50), fmt.Sprintf("%.1f", one.P99), one.Reads})
 	}
 	p := r.Points
 	t.AppendRow(table.Row{"one row by its primary key", "", "", fmt.Sprintf("%.1f", p.P50), fmt.Sprintf("%.1f", p.P99), p.Reads})
@@ -296,13 +306,17 @@ func (r *recoverReport) rounded() any {
 func (r *recoverReport) write(w io.Writer) error {
 	t := newTable()
 	if f := r.Resume; f != nil {
-		addResumed(t, f, fmt.Sprintf("ms without writes after SIGKILL of a leader, at %s events/s; %s rows counted", perSecond(float64(f.Rate)), perSecond(float64(f.Rows))))
+		addResumed(t, f, fmt.Sprintf("ms without writes after SIGKILL of a leader, at %s events/s; %s rows counted",
+			perSecond(float64(f.Rate)), perSecond(float64(f.Rows))))
 	}
 	if f := r.Restart; f != nil {
-		t.AppendRow(table.Row{"all readable, p50", fmt.Sprintf("%.0f", f.P50), fmt.Sprintf("ms from the start of all nodes, killed with %s unflushed rows (%s of log on each)", perSecond(float64(f.Unflushed)), bytesText(f.WALBytes))})
+		t.AppendRow(table.Row{"all readable, p50", fmt.Sprintf("%.0f", f.P50),
+			fmt.Sprintf("ms from the start of all nodes, killed with %s unflushed rows (%s of log on each)",
+				perSecond(float64(f.Unflushed)), bytesText(f.WALBytes))})
 		t.AppendRow(table.Row{"all readable, max", fmt.Sprintf("%.0f", f.Max), fmt.Sprintf("ms, over %d restarts", f.Restarts)})
 	}
-	_, err := fmt.Fprintf(w, "%s, %d tablets, fsync; each node is a process that is killed with SIGKILL, so the page cache survives\n%s\n\n%s\n",
+	_, err := fmt.Fprintf(w,
+		"%s, %d tablets, fsync; each node is a process that is killed with SIGKILL, so the page cache survives\n%s\n\n%s\n",
 		replicas(r.Replicas), r.Tablets, strings.Join(r.Machine.facts(), ", "), t.Render())
 	return err
 }

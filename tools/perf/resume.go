@@ -158,7 +158,8 @@ func write(ctx context.Context, client *api.Client, tablet string) error {
 	defer cancel()
 	began := time.Now()
 	var rows int64
-	err := client.Get(ctx, rowsPath, url.Values{"tablet": {tablet}, "count": {"true"}, "where": {"event_time < 1970-01-02T00:00:00Z"}}, &rows)
+	err := client.Get(ctx, rowsPath, url.Values{"tablet": {tablet}, "count": {"true"}, "where": {"event_time < 1970-01-02T00:00:00Z"}},
+		&rows)
 	if err != nil && time.Since(began) < probeLimit/8 {
 		<-time.After(probeLimit / 8) // back off after an immediate rejection
 	}

@@ -117,8 +117,9 @@ func (s *sampler) run(ctx context.Context, phase string, c *cluster, merges *mer
 			continue
 		}
 		d, took := c.recently(&distribution{}), now.at.Sub(last.at).Seconds()
-		x := second{Phase: phase, Second: round(now.at.Sub(begin.at).Seconds(), 2), Events: n - first, EventsPerSecond: round(float64(n-events)/took, 0),
-			FreshP50: round(d.quantile(0.5), 2), FreshP99: round(d.quantile(0.99), 2), FreshMax: round(d.quantile(1), 2),
+		x := second{Phase: phase, Second: round(now.at.Sub(begin.at).Seconds(), 2), Events: n - first,
+			EventsPerSecond: round(float64(n-events)/took, 0),
+			FreshP50:        round(d.quantile(0.5), 2), FreshP99: round(d.quantile(0.99), 2), FreshMax: round(d.quantile(1), 2),
 			CPUCores: round((now.cpu-last.cpu).Seconds()/took, 2), RSSBytes: resident(os.Getpid())}
 		for _, m := range c.nodes {
 			tablets, wal := sizeOf(filepath.Join(c.dir, m.id, "tablets")), sizeOf(filepath.Join(c.dir, m.id, "wal"))
@@ -149,7 +150,8 @@ func readSamples(name string) (samples []second, err error) {
 			return nil, fmt.Errorf("perf: samples: %s: after %d samples: %w", name, len(samples), err)
 		}
 		if s.Phase == "" {
-			return nil, fmt.Errorf("perf: samples: %s: line %d has no phase: want a file written by perf ingest --samples", name, len(samples)+1)
+			return nil, fmt.Errorf("perf: samples: %s: line %d has no phase: want a file written by perf ingest --samples",
+				name, len(samples)+1)
 		}
 		samples = append(samples, s)
 	}

@@ -98,7 +98,8 @@ func (s *scanning) read(ctx context.Context, r reading) error {
 		if err != nil {
 			return err
 		}
-		if out.Rows = rows; s.options.rate == 0 && r.query.Has("where") == (rows == s.report.Rows) || !r.query.Has("where") && rows < s.report.Rows {
+		if out.Rows = rows; s.options.rate == 0 && r.query.Has("where") == (rows == s.report.Rows) || !r.query.Has("where") &&
+			rows < s.report.Rows {
 			return fmt.Errorf("%d rows of %d", rows, s.report.Rows)
 		}
 		d.add(float64(time.Since(one).Microseconds())/1000, 1)
@@ -153,7 +154,8 @@ func (s *scanning) points(ctx context.Context, keys []eventKey) (err error) {
 		k := keys[rand.IntN(len(keys))]
 		one := time.Now()
 		var rows int64
-		where := []string{fmt.Sprintf("tenant = %d", k.tenant), "event_time = " + strconv.FormatInt(k.time, 10), fmt.Sprintf("event_id = %d", k.id)}
+		where := []string{fmt.Sprintf("tenant = %d", k.tenant), "event_time = " + strconv.FormatInt(k.time, 10),
+			fmt.Sprintf("event_id = %d", k.id)}
 		if rows, err = s.rows(ctx, url.Values{"where": where}, nil); err == nil && rows != 1 {
 			err = fmt.Errorf("%d rows", rows)
 		}
@@ -164,8 +166,8 @@ func (s *scanning) points(ctx context.Context, keys []eventKey) (err error) {
 	}
 	end := used()
 	n := float64(len(d.values))
-	s.report.Points = &pointReport{Reads: len(d.values), P50: d.quantile(0.5), P99: d.quantile(0.99), ReadsPerSecond: n / end.at.Sub(begin.at).Seconds(),
-		CPUMicrosPerRead: float64((end.cpu - begin.cpu).Microseconds()) / n}
+	s.report.Points = &pointReport{Reads: len(d.values), P50: d.quantile(0.5), P99: d.quantile(0.99),
+		ReadsPerSecond: n / end.at.Sub(begin.at).Seconds(), CPUMicrosPerRead: float64((end.cpu - begin.cpu).Microseconds()) / n}
 	return nil
 }
 

@@ -158,7 +158,8 @@ func (a *attempt) claim(ctx context.Context) error {
 		return fmt.Errorf("%s contains %.200s, but this is %s: export to another destination, or remove that one", uri, got, want)
 	}
 	if err = a.Place.PutNew(ctx, claimName, got); err == nil {
-		return fmt.Errorf("the server of %s ignores If-None-Match, so two nodes could overwrite each other: use a server with conditional writes", uri)
+		return fmt.Errorf(
+			"the server of %s ignores If-None-Match, so two nodes could overwrite each other: use a server with conditional writes", uri)
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}

@@ -195,7 +195,8 @@ func (s *Scheduler) export(ctx context.Context, j *job, p place.Place) (*api.Exp
 		return nil, err
 	}
 	if done.RepairedTablets > 0 {
-		s.Logger.Warn("exported files were missing, damaged or inconsistent with the table, and were rewritten", "table", j.Table, "tablets", done.RepairedTablets)
+		s.Logger.Warn("exported files were missing, damaged or inconsistent with the table, and were rewritten", "table", j.Table,
+			"tablets", done.RepairedTablets)
 	}
 	s.Logger.Info("export done", "table", j.Table, "metadata", done.Metadata, "rows", done.Rows,
 		"written_rows", done.WrittenRows, "written_bytes", done.WrittenBytes, "took", time.Since(began))
@@ -228,7 +229,8 @@ func (s *Scheduler) Status() (out []api.Export) {
 }
 
 func (s *Scheduler) status(j *job, now jobState) api.Export {
-	e := api.Export{Table: j.Table, To: j.Location(), EverySeconds: j.Every.Seconds(), Node: s.Node, State: api.ExportWaiting, Last: now.last}
+	e := api.Export{Table: j.Table, To: j.Location(), EverySeconds: j.Every.Seconds(), Node: s.Node, State: api.ExportWaiting,
+		Last: now.last}
 	if now.last != nil {
 		now.since = time.UnixMicro(now.last.Timestamp)
 	}

@@ -30,7 +30,8 @@ const (
 
 var (
 	versionPattern = regexp.MustCompile(`^v([1-9][0-9]*)\.metadata\.json$`)
-	ownPattern     = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}-([0-9]+(-deletes)?\.parquet|(data|deletes|list)\.avro|state\.json)$`)
+	ownPattern     = regexp.MustCompile(
+		`^([0-9]{8,})-nyala-[0-9a-f]{16}-([0-9]+(-deletes)?\.parquet|(data|deletes|list)\.avro|state\.json)$`)
 )
 
 func versionName(n int64) string { return fmt.Sprintf("%sv%d.metadata.json", metadataDir, n) }
@@ -174,7 +175,9 @@ func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error
 	case last < 0 || t.Snapshots[last].Sequence != n || t.Snapshots[last].Summary[stateKey] == "":
 		return t, s, fmt.Errorf("another program wrote %s: export to a destination that only nyala writes to", p.URI(versionName(n)))
 	case strings.TrimPrefix(t.Location, fileScheme) != p.URI(""):
-		return t, s, fmt.Errorf("%s was written as %s, and Iceberg refers to files by absolute path: use that path, or an empty destination", p.URI(""), t.Location)
+		return t, s, fmt.Errorf(
+			"%s was written as %s, and Iceberg refers to files by absolute path: use that path, or an empty destination",
+			p.URI(""), t.Location)
 	}
 	err = readJSON(ctx, p, t.Snapshots[last].Summary[stateKey], &s)
 	if err == nil && s.Format != stateFormat {

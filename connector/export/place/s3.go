@@ -43,7 +43,8 @@ func (o Options) env(names ...string) string {
 }
 
 func openS3(to string, o Options) (Place, error) {
-	endpoint, err := configs.ParseEndpoint(cmp.Or(o.S3.Endpoint, o.env("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	endpoint, err := configs.ParseEndpoint(cmp.Or(o.S3.Endpoint, o.env("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"),
+		"https://s3.amazonaws.com"))
 	if err != nil {
 		return nil, fmt.Errorf("the S3 endpoint in AWS_ENDPOINT_URL: %w", err)
 	}

@@ -66,15 +66,16 @@ func (k *keyFinder) choose() (credentials.Provider, string) {
 	}
 	home := filepath.Join(o.env("HOME"), ".aws", "credentials")
 	role := func(endpoint string, proxy func(*http.Request) (*url.URL, error)) credentials.Provider {
-		return &credentials.IAM{Endpoint: endpoint, Client: &http.Client{Timeout: roleLimit, Transport: &http.Transport{Proxy: proxy, DisableKeepAlives: true}}}
+		return &credentials.IAM{Endpoint: endpoint,
+			Client: &http.Client{Timeout: roleLimit, Transport: &http.Transport{Proxy: proxy, DisableKeepAlives: true}}}
 	}
 	switch {
 	case o.S3.CredentialsFile != "":
 		return fromFile(o.S3.CredentialsFile)
 	case o.env("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY") != "":
 		return &credentials.Static{Value: credentials.Value{
-			AccessKeyID: o.env("AWS_ACCESS_KEY_ID"), SecretAccessKey: o.env("AWS_SECRET_ACCESS_KEY"), SessionToken: o.env("AWS_SESSION_TOKEN"),
-			SignerType: credentials.SignatureV4,
+			AccessKeyID: o.env("AWS_ACCESS_KEY_ID"), SecretAccessKey: o.env("AWS_SECRET_ACCESS_KEY"),
+			SessionToken: o.env("AWS_SESSION_TOKEN"), SignerType: credentials.SignatureV4,
 		}}, "credentials from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 	case o.env("AWS_SHARED_CREDENTIALS_FILE") != "":
 		return fromFile(o.env("AWS_SHARED_CREDENTIALS_FILE"))
@@ -87,7 +88,8 @@ func (k *keyFinder) choose() (credentials.Provider, string) {
 	case strings.EqualFold(o.env("AWS_EC2_METADATA_DISABLED"), "true"):
 		return nil, ""
 	}
-	return role(strings.TrimRight(o.env("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/"), nil), noKeys + "; the instance metadata service provided none"
+	return role(strings.TrimRight(o.env("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/"), nil), noKeys +
+		"; the instance metadata service provided none"
 }
 
 func exists(name string) bool {

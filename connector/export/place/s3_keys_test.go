@@ -16,7 +16,8 @@ import (
 // environment.
 func TestCredentialSourcePrecedence(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	for _, name := range []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"} {
+	for _, name := range []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI"} {
 		t.Setenv(name, "") // minio-go reads these directly
 	}
 	var asked atomic.Int32
@@ -25,7 +26,9 @@ func TestCredentialSourcePrecedence(t *testing.T) {
 			fmt.Fprint(w, "role")
 			return
 		}
-		fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"instance%d","SecretAccessKey":"s","Token":"t","Expiration":"2100-01-01T00:00:00Z"}`, asked.Add(1))
+		fmt.Fprintf(w,
+			`{"Code":"Success","AccessKeyId":"instance%d","SecretAccessKey":"s","Token":"t","Expiration":"2100-01-01T00:00:00Z"}`,
+			asked.Add(1))
 	}))
 	defer instance.Close()
 	var signed atomic.Value
@@ -55,7 +58,8 @@ func TestCredentialSourcePrecedence(t *testing.T) {
 		if asked.Load() > 0 {
 			t.Fatal("the metadata service was queried although it is disabled")
 		}
-		all := env{"AWS_EC2_METADATA_DISABLED": "true", "AWS_EC2_METADATA_SERVICE_ENDPOINT": instance.URL, "AWS_ENDPOINT_URL": bucket.URL, "AWS_REGION": "r"}
+		all := env{"AWS_EC2_METADATA_DISABLED": "true", "AWS_EC2_METADATA_SERVICE_ENDPOINT": instance.URL, "AWS_ENDPOINT_URL": bucket.URL,
+			"AWS_REGION": "r"}
 		maps.Copy(all, c.env)
 		o := Options{Env: func(name string) (string, bool) { return all[name], all[name] != "" }}
 		if c.file != "" {

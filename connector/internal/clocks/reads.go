@@ -49,7 +49,9 @@ func (c *Keeper) timestampText(text string) (string, error) {
 	}
 	timestamp, ok := c.TimestampAt(t)
 	if !ok {
-		return text, web.Errorf(http.StatusBadRequest, "history_too_old", "the cluster's timestamps are ahead of its clocks, and this node does not know the timestamp at %s: pass a later time, or a timestamp in microseconds", timeOfDay(catalog.Micros(t)).Format(time.RFC3339))
+		return text, web.Errorf(http.StatusBadRequest, "history_too_old", "the cluster's timestamps are ahead of its clocks, and this "+
+			"node does not know the timestamp at %s: pass a later time, or a timestamp in microseconds",
+			timeOfDay(catalog.Micros(t)).Format(time.RFC3339))
 	}
 	return strconv.FormatInt(timestamp, 10), nil
 }

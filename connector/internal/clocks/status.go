@@ -49,13 +49,16 @@ func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 		case t.FloorAhead(at):
 			remedy := remedy
 			if view.Format < catalog.FormatGuards {
-				remedy = "if the clocks are wrong, correct them; if they are right, this is repaired once every node is upgraded to data format 6"
+				remedy = "if the clocks are wrong, correct them; if they are right, this is repaired once every node is upgraded to data " +
+					"format 6"
 			}
 			s.Healthy = false
-			s.Reasons = append(s.Reasons, fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
-				t.Name, t.KeptFrom(), now, remedy))
+			s.Reasons = append(s.Reasons,
+				fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
+					t.Name, t.KeptFrom(), now, remedy))
 		case c.overdueFor(t) > OverdueNoted:
-			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: its tablets need all their replicas, and checkpoints past their rows", t.Name)
+			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: its tablets "+
+				"need all their replicas, and checkpoints past their rows", t.Name)
 		case lag > clocksNoted:
 			warn("table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
 				t.Name, lag, now, remedy)
@@ -125,7 +128,8 @@ func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := c.describe(at)
 	if c.catalog.Snapshot().Format < catalog.FormatGuards {
-		return web.Errorf(http.StatusConflict, "not_ready", "the time cannot be confirmed until every node has been upgraded to data format 6")
+		return web.Errorf(http.StatusConflict, "not_ready",
+			"the time cannot be confirmed until every node has been upgraded to data format 6")
 	}
 	done, err := c.System.ProposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
 	if err == nil {

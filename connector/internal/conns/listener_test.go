@@ -98,7 +98,8 @@ func TestSlowRequestsFinish(t *testing.T) {
 }
 
 func TestIdleConnectionsAreEvicted(t *testing.T) {
-	for name, request := range map[string]string{"silent": "", "idle": get, "half a header": get[:9], "body": halfPost, "answer": getLarge} {
+	for name, request := range map[string]string{"silent": "", "idle": get, "half a header": get[:9], "body": halfPost,
+		"answer": getLarge} {
 		synctest.Test(t, func(t *testing.T) {
 			send := serve(t, 2, answer)
 			first := send(request)

@@ -99,7 +99,8 @@ func (d *Monitor) look() {
 		use.full = used >= limit
 		disks = append(disks, use)
 		if use.full && full == "" {
-			full = fmt.Sprintf("the disk of %s is %d %% full, with %d MiB free: free up space or enlarge the disk; reading from Kafka resumes below %d %%",
+			full = fmt.Sprintf(
+				"the disk of %s is %d %% full, with %d MiB free: free up space or enlarge the disk; reading from Kafka resumes below %d %%",
 				dir, used, space.Free>>20, d.Limit-diskResume)
 		}
 	}

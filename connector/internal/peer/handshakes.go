@@ -42,13 +42,15 @@ func (h *Handshakes) Explain(r *raftlog.RejectedError) error {
 	case r.Objection == raftlog.OlderCopy:
 		return olderCopy(peer, "it", self)
 	case r.Objection == raftlog.Duplicate && r.Self:
-		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: stop this one. A new node needs its own id and an empty directory", self, h.Self.Data, peer)
+		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: stop this "+
+			"one. A new node needs its own id and an empty directory", self, h.Self.Data, peer)
 	case r.Objection == raftlog.Duplicate:
 		return fmt.Errorf("two processes run as %s with copies of one data directory: stop the one that was started last", peer)
 	case r.Objection == raftlog.OlderRelease:
 		return fmt.Errorf("an older nyala runs on %s, and the cluster has been upgraded: start the newer nyala there", peer)
 	}
-	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: if this persists, check that its volume is mounted", peer)
+	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: if this persists, check that "+
+		"its volume is mounted", peer)
 }
 
 // OtherCluster returns the error for two nodes whose data directories belong to different clusters.
@@ -65,9 +67,11 @@ func OtherCluster(self string, own raftlog.ClusterID, peer string, other raftlog
 }
 
 func olderCopy(node, dir, witness string) error {
-	return fmt.Errorf("the data directory of %[1]s is an older copy of itself, such as a restored snapshot: it lacks writes that %[3]s has seen. "+
-		"Put the current directory back, or move %[2]s away and start %[1]s again to re-replicate it. If most nodes were restored, "+
-		"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover", node, dir, witness)
+	return fmt.Errorf(
+		"the data directory of %[1]s is an older copy of itself, such as a restored snapshot: it lacks writes that %[3]s has seen. "+
+			"Put the current directory back, or move %[2]s away and start %[1]s again to re-replicate it. If most nodes were restored, "+
+			"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover",
+		node, dir, witness)
 }
 
 // explainSilence adds to a request's error a likely reason why the node did not respond.

@@ -129,7 +129,8 @@ func (t *leftTablet) holds(k *catalog.Connector) bool {
 func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
 	view := r.catalog.Snapshot()
 	if view.Format < catalog.FormatMembers {
-		return nil, web.Errorf(http.StatusConflict, "not_ready", "recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
+		return nil, web.Errorf(http.StatusConflict, "not_ready",
+			"recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
 	}
 	said, silent := r.askAll(ctx, view)
 	lost, err := checkLost(view, said, silent, lost)
@@ -211,7 +212,9 @@ func checkLost(view *catalog.Snapshot, said map[string]nodeState, silent map[str
 	}
 	for _, name := range lost {
 		if !slices.Contains(named, name) {
-			return nil, web.Errorf(http.StatusConflict, "node_down", "node %s does not answer: start it, since it may have data that the others lost, or name it as lost too (%v)", name, silent[name])
+			return nil, web.Errorf(http.StatusConflict, "node_down",
+				"node %s does not answer: start it, since it may have data that the others lost, or name it as lost too (%v)",
+				name, silent[name])
 		}
 	}
 	return lost, nil
@@ -225,7 +228,8 @@ func runs(said map[string]nodeState, m catalog.Member) bool { return said[m.Node
 func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[string]nodeState) {
 	table, _ := view.TableByID(t.Table)
 	partition, _ := table.PartitionOf(t)
-	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket, Whole: t.Asleep != nil}
+	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket,
+		Whole: t.Asleep != nil}
 	var best replicaState
 	var from catalog.Member
 	for _, m := range t.Replicas {
@@ -276,7 +280,8 @@ func (p *recoveryPlan) fall(k *catalog.Connector, checkpoints []catalog.Checkpoi
 
 // missing lists the records of a connector that some tablets may lack, and checks which of them
 // Kafka still has.
-func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, from []catalog.Position) []api.MissingRecord {
+func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
+	from []catalog.Position) []api.MissingRecord {
 	var sources []ingest.RereadSource
 	for _, p := range from {
 		source := offsets.Source{Connector: k.Name, Topic: p.Topic, Partition: p.Partition}
@@ -293,7 +298,8 @@ func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *cata
 	var out []api.MissingRecord
 	for i, s := range sources {
 		m := api.MissingRecord{
-			Connector: k.Name, TopicID: read.TopicID(s.Source.Topic), Partition: s.Source.Partition, First: s.Wanted.First, Next: s.Wanted.Next, Kept: s.Wanted.First,
+			Connector: k.Name, TopicID: read.TopicID(s.Source.Topic), Partition: s.Source.Partition, First: s.Wanted.First,
+			Next: s.Wanted.Next, Kept: s.Wanted.First,
 		}
 		if err != nil {
 			m.Unknown = err.Error()
@@ -308,7 +314,8 @@ func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *cata
 }
 
 // askKafka fills in the offsets that Kafka still has for a connector's sources.
-func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
+func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
+	sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
 	configured := r.Config.Connectors
 	i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name })
 	table, ok := view.Table(k.Table)
@@ -383,7 +390,8 @@ func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) erro
 	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
 	defer cancel()
 	if _, err := r.Log.Call(ctx, plan.Catalog, peer.MethodForceLeader, body); err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v", plan.Catalog, err)
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v",
+			plan.Catalog, err)
 	}
 	_, err = r.System.Latest(ctx)
 	return err

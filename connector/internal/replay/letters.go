@@ -77,7 +77,8 @@ type unclaimedLetters struct {
 }
 
 func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
-	letters, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.Where, Order: query.OrderKey})
+	letters, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.Where,
+		Order: query.OrderKey})
 	if err != nil {
 		return nil, err
 	}
@@ -135,15 +136,17 @@ func (f *unclaimedLetters) connector() string { return string(f.letters.Value(re
 
 // bytes estimates the memory needed to claim the dead letter: its own size plus its row's.
 func (f *unclaimedLetters) bytes() int64 {
-	return 2*int64(len(f.letters.Value(letterKey).Bytes)+len(f.letters.Value(letterValue).Bytes)+len(f.letters.Value(letterHeaders).Bytes)) + 256
+	return 2*int64(len(f.letters.Value(letterKey).Bytes)+len(f.letters.Value(letterValue).Bytes)+
+		len(f.letters.Value(letterHeaders).Bytes)) + 256
 }
 
 // letter returns the current dead letter, which is valid until next is called.
 func (f *unclaimedLetters) letter() *ingest.DeadLetter {
 	v := f.letters.Value
 	return &ingest.DeadLetter{
-		Topic: string(v(letterTopic).Bytes), Partition: int32(v(replayPartition).Int), Offset: v(replayOffset).Int, Timestamp: v(letterTimestamp).Int,
-		Key: bytesOrNil(v(letterKey)), Value: bytesOrNil(v(letterValue)), Headers: bytesOrNil(v(letterHeaders)),
+		Topic: string(v(letterTopic).Bytes), Partition: int32(v(replayPartition).Int), Offset: v(replayOffset).Int,
+		Timestamp: v(letterTimestamp).Int, Key: bytesOrNil(v(letterKey)), Value: bytesOrNil(v(letterValue)),
+		Headers: bytesOrNil(v(letterHeaders)),
 	}
 }
 
@@ -157,7 +160,8 @@ func bytesOrNil(v schema.Value) []byte {
 
 func sampleOf(f *unclaimedLetters, table string, v *ingest.Verdict) api.ReplayLetter {
 	l := f.letter()
-	s := api.ReplayLetter{Connector: f.connector(), Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Stage: v.Stage, Reason: v.Reason}
+	s := api.ReplayLetter{Connector: f.connector(), Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Stage: v.Stage,
+		Reason: v.Reason}
 	if v.Row != nil {
 		s.Table, s.Operation = table, operations[v.Op]
 	}
@@ -204,7 +208,8 @@ func (o *openClaims) claim(row int) (ingest.Claim, error) {
 	name := string(o.Columns[replayOperation].Bytes(row))
 	op, ok := operationOf(name)
 	if !ok {
-		return ingest.Claim{}, web.Errorf(http.StatusInternalServerError, "claim_unknown", "table %s: unknown operation %q: it may have been written by a newer nyala", schema.ReplaysTable, name)
+		return ingest.Claim{}, web.Errorf(http.StatusInternalServerError, "claim_unknown",
+			"table %s: unknown operation %q: it may have been written by a newer nyala", schema.ReplaysTable, name)
 	}
 	return ingest.Claim{
 		Source:   offsets.Source{Connector: read.ReplayPrefix + string(o.Columns[replayConnector].Bytes(row)), Topic: o.run(row)},

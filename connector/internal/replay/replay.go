@@ -247,7 +247,8 @@ func (r *Replay) reject(connector string, v *ingest.Verdict) {
 			return
 		}
 	}
-	r.progress.Refused = append(r.progress.Refused, api.ReplayRefusal{Connector: connector, Stage: v.Stage, Code: v.Code, Letters: 1, Reason: v.Reason})
+	r.progress.Refused = append(r.progress.Refused, api.ReplayRefusal{Connector: connector, Stage: v.Stage, Code: v.Code, Letters: 1,
+		Reason: v.Reason})
 }
 
 // claim writes claims. A claim for an already claimed dead letter has no effect.
@@ -308,7 +309,8 @@ func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows 
 	}
 	outcomes, err = r.writer.Send(ctx, table, claims)
 	if errors.Is(err, ingest.ErrClaim) {
-		return nil, web.Errorf(http.StatusConflict, "claim_does_not_fit", "%v: table %s has changed, and a previously claimed dead letter no longer fits it", err, table)
+		return nil, web.Errorf(http.StatusConflict, "claim_does_not_fit",
+			"%v: table %s has changed, and a previously claimed dead letter no longer fits it", err, table)
 	}
 	if err != nil {
 		return nil, err

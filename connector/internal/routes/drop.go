@@ -79,11 +79,14 @@ func (s *Routes) mayDrop(ctx context.Context, table string, connectors []string)
 		if len(connectors) > 0 {
 			what = " and its connectors (" + strings.Join(connectors, ", ") + ")"
 		}
-		return web.Errorf(http.StatusConflict, "table_in_file", "table %s is still in the configuration file of %s: remove it%s from the file, restart these nodes one at a time, and then drop it",
+		return web.Errorf(http.StatusConflict, "table_in_file", "table %s is still in the configuration file of %s: remove it%s from the "+
+			"file, restart these nodes one at a time, and then drop it",
 			table, strings.Join(have, ", "), what)
 	}
 	if len(silent) > 0 {
-		return web.Errorf(http.StatusConflict, "node_down", "%s is down, and table %s may still be in its configuration file: start it with the current file, and then drop the table", strings.Join(silent, ", "), table)
+		return web.Errorf(http.StatusConflict, "node_down",
+			"%s is down, and table %s may still be in its configuration file: start it with the current file, and then drop the table",
+			strings.Join(silent, ", "), table)
 	}
 	return nil
 }

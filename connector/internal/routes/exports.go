@@ -40,7 +40,8 @@ func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
 		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", errors.Join(failed...))
 	}
 	if len(done) == 0 {
-		return web.Errorf(http.StatusNotFound, "export_not_found", "the configuration has no such export: nyala status lists the configured exports")
+		return web.Errorf(http.StatusNotFound, "export_not_found",
+			"the configuration has no such export: nyala status lists the configured exports")
 	}
 	return web.WriteJSON(w, done)
 }

@@ -49,7 +49,8 @@ func atMost(n int, what string, next route) route {
 			defer func() { <-running }()
 			return next(w, r)
 		case <-time.After(read.AdmitTimeout):
-			return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other %s: retry later or on another node", n, what)
+			return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other %s: retry later or on another node",
+				n, what)
 		case <-r.Context().Done():
 			return r.Context().Err()
 		}

@@ -55,7 +55,8 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 			return noNode(nodes, by)
 		}
 		if by == node.Name || nodes[i].Draining || nodes[i].State == api.StateDown {
-			return web.Errorf(http.StatusConflict, "bad_successor", "node %s cannot replace %s: want a different node that is up and not drained", by, node.Name)
+			return web.Errorf(http.StatusConflict, "bad_successor",
+				"node %s cannot replace %s: want a different node that is up and not drained", by, node.Name)
 		}
 		if why := cannotSpare(view, nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be replaced: %s", node.Name, why)
@@ -79,7 +80,8 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, t := range view.WithoutDropped().Tablets {
 		if _, placed := t.Replica(node.Member()); placed {
-			return web.Errorf(http.StatusConflict, "node_in_use", "node %s still has replicas, or a vote on the catalog: drain it first", node.Name)
+			return web.Errorf(http.StatusConflict, "node_in_use", "node %s still has replicas, or a vote on the catalog: drain it first",
+				node.Name)
 		}
 	}
 	err := s.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation})
@@ -90,7 +92,8 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 // changeNode applies a change to the node that a request names, and responds with its new status.
-func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, change func(context.Context, *catalog.Snapshot, *catalog.Node, url.Values) error, parameters ...string) error {
+func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, change func(context.Context, *catalog.Snapshot, *catalog.Node,
+	url.Values) error, parameters ...string) error {
 	given, err := web.Parameters(r, parameters...)
 	if err != nil {
 		return err
@@ -116,7 +119,8 @@ func noNode(nodes []api.Node, name string) error {
 	var names []string
 	for _, node := range nodes {
 		if node.ID == name {
-			return web.Errorf(http.StatusNotFound, "node_not_found", "node %s is in the configuration, but has never joined the cluster: %s", name, node.Reason)
+			return web.Errorf(http.StatusNotFound, "node_not_found",
+				"node %s is in the configuration, but has never joined the cluster: %s", name, node.Reason)
 		}
 		names = append(names, node.ID)
 	}
@@ -195,7 +199,9 @@ func cannotLose(view *catalog.Snapshot, name string) string {
 		most = max(most, t.Replicas)
 	}
 	if most > left {
-		return fmt.Sprintf("tables have %d replicas, each on a different node, and %d nodes would be left: first add a node, or change `replicas`", most, left)
+		return fmt.Sprintf(
+			"tables have %d replicas, each on a different node, and %d nodes would be left: first add a node, or change `replicas`",
+			most, left)
 	}
 	return ""
 }

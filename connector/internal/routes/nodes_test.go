@@ -20,7 +20,8 @@ func TestCannotSpare(t *testing.T) {
 		{3, []api.Node{up, up}, ""},
 		{3, []api.Node{up, draining}, "more than half of 3 replicas must run, and only n2 would be left (n3 is drained)"},
 		{3, []api.Node{up, up, draining, down}, ""},
-		{5, []api.Node{up, up, draining, draining}, "more than half of 5 replicas must run, and only n2, n3 would be left (n4 is drained, n5 is drained)"},
+		{5, []api.Node{up, up, draining, draining},
+			"more than half of 5 replicas must run, and only n2, n3 would be left (n4 is drained, n5 is drained)"},
 		{5, []api.Node{up, up, up, draining}, ""},
 	} {
 		nodes := []api.Node{{ID: "n1", State: api.StateUp}}

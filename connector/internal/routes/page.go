@@ -17,7 +17,8 @@ import (
 var pageText string
 
 // pageTemplate escapes names that users have chosen.
-var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"count": grouped, "mib": mebibytes, "mark": stateMark}).Parse(pageText))
+var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"count": grouped, "mib": mebibytes,
+	"mark": stateMark}).Parse(pageText))
 
 // getPage serves the cluster's status page, with links to more detail. It has no scripts.
 func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
@@ -33,7 +34,7 @@ func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'")
-	_, _ = out.WriteTo(w) // fails only if the client has disconnected
+	_, _ = out.WriteTo(w) // fails only if the client has left
 	return nil
 }
 

@@ -35,7 +35,8 @@ func (n *Local) ConnectorStatus() map[string]api.NodeConnector {
 }
 
 func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.NodeConnector {
-	feed := api.NodeConnector{State: strings.ToLower(string(s.State)), Reason: s.Reason, LagSeconds: s.LagSeconds, Filled: api.Filled(s.Filled), Late: s.Counters.Late}
+	feed := api.NodeConnector{State: strings.ToLower(string(s.State)), Reason: s.Reason, LagSeconds: s.LagSeconds,
+		Filled: api.Filled(s.Filled), Late: s.Counters.Late}
 	for _, p := range s.Partitions {
 		checkpoint, _ := n.catalog.Checkpoint(offsets.Source{Connector: name, Topic: p.TopicID, Partition: p.Partition})
 		feed.Partitions = append(feed.Partitions, api.Partition{
@@ -62,11 +63,13 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		feed.Absent[t.Topic] = t.Why
 	}
 	if silence := s.Silence; silence >= ingest.SilentAfter {
-		feed.Silent = fmt.Sprintf("Kafka has not responded for %s: %s", silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
+		feed.Silent = fmt.Sprintf("Kafka has not responded for %s: %s",
+			silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
 	}
 	feed.Recent = api.Recent{Records: s.Recent.Records, Refused: s.Recent.Refused}
 	for _, r := range s.Recent.Refusals {
-		feed.Recent.Refusals = append(feed.Recent.Refusals, api.Refusal{Stage: r.Stage, Reason: r.Reason, Records: r.Records, Example: r.Example})
+		feed.Recent.Refusals = append(feed.Recent.Refusals, api.Refusal{Stage: r.Stage, Reason: r.Reason, Records: r.Records,
+			Example: r.Example})
 	}
 	return feed
 }
@@ -87,7 +90,8 @@ func unreadPartition(topic, id string, partition int32, next, end int64) api.Par
 // mergeConnectors adds the connectors, each with the worst state that any node reports.
 func (s *clusterStatus) mergeConnectors() {
 	for _, c := range s.config.Connectors {
-		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, State: api.ConnectorUnassigned, Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
+		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, State: api.ConnectorUnassigned,
+			Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
 		worst := -1
 		for _, node := range s.nodes.Names {
 			if local, ok := s.nodes.Said[node].Connectors[c.Name]; ok {

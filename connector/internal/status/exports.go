@@ -49,7 +49,8 @@ func (s *clusterStatus) mergeExports() {
 		e := Export(wanted, s.nodes)
 		s.Exports = append(s.Exports, e)
 		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
-			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials", e.Table, e.To, overdue, e.Reason)
+			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials",
+				e.Table, e.To, overdue, e.Reason)
 		}
 		if e.Reason != "" {
 			s.warn("export of %s to %s: %s", e.Table, e.To, e.Reason)

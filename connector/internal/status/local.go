@@ -126,7 +126,8 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	}
 	out.Node.Disk = n.Space.Reason()
 	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that is out of disk space is slow too
-		out.Node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the disk's load and health"
+		out.Node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the " +
+			"disk's load and health"
 	}
 	out.Exports, out.Failing, out.Config = n.Scheduler.Status(), n.Failures.reasons(), n.configParts
 	out.Node.Reads = n.Reader.Waiting()
@@ -146,7 +147,8 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	budget := n.tablets.Budget()
 	out.Node.MemoryUsed, out.Node.MemoryLimit = budget.Used(), budget.Limit()
 	if u := budget.Usage(); u.Crowded {
-		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk use %d MiB of memory, but node.memory of %d MiB leaves only %d MiB for them: raise node.memory, or add nodes",
+		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk use %d MiB of memory, but node.memory of %d MiB leaves "+
+			"only %d MiB for them: raise node.memory, or add nodes",
 			u.Resident/mib, n.Config.Node.MemoryBytes/mib, budget.Limit()*3/4/mib)
 	}
 	if excess := memoryExcess(n.Machine, n.Config.Node.MemoryBytes); excess != "" {
@@ -173,7 +175,8 @@ func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica
 	out := api.Replica{
 		Node: node, State: api.ReplicaRunning, Leader: g.State == "Leader",
 		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed, Hash: hex.EncodeToString(t.Hash[:]),
-		Rows: t.Rows, Bytes: t.Bytes, DiskRowSets: t.RowSets, Height: t.Height, DeadRows: t.Deleted, DeadBytes: t.DeadBytes, MergesBehind: t.Behind,
+		Rows: t.Rows, Bytes: t.Bytes, DiskRowSets: t.RowSets, Height: t.Height, DeadRows: t.Deleted, DeadBytes: t.DeadBytes,
+		MergesBehind: t.Behind,
 	}
 	switch {
 	case t.Failed != nil:

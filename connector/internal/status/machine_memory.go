@@ -26,7 +26,8 @@ func memoryExcess(root fs.FS, want int64) string {
 	if have == 0 || want <= have {
 		return ""
 	}
-	return fmt.Sprintf("node.memory is %d MiB, but %s only %d MiB, so the kernel may kill the node: set node.memory to %dMiB or less, and restart it",
+	return fmt.Sprintf(
+		"node.memory is %d MiB, but %s only %d MiB, so the kernel may kill the node: set node.memory to %dMiB or less, and restart it",
 		want/mib, what, have/mib, have*10/11/mib)
 }
 
@@ -59,7 +60,8 @@ func cgroupMemory(root fs.FS) (least int64) {
 		}
 		for group := path.Join("/", fields[2]); ; group = path.Dir(group) {
 			value, _ := fs.ReadFile(root, path.Join(mount, group, file))
-			if limit, err := strconv.ParseInt(strings.TrimSpace(string(value)), 10, 64); err == nil && limit > 0 && (least == 0 || limit < least) {
+			if limit, err := strconv.ParseInt(strings.TrimSpace(string(value)), 10, 64); err == nil && limit > 0 &&
+				(least == 0 || limit < least) {
 				least = limit
 			}
 			if group == "/" {

@@ -60,15 +60,18 @@ func (s *clusterStatus) merge() {
 			s.unhealthy("node %s lacks the files of %d of its replicas, and is copying them from other nodes", node.ID, node.Missing)
 		}
 		if node.Draining {
-			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s", node.ID, node.Since.Format(time.RFC3339), node.ID)
+			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s",
+				node.ID, node.Since.Format(time.RFC3339), node.ID)
 		}
 	}
 	for _, known := range s.view.Nodes {
 		if !slices.Contains(s.nodes.Names, known.Name) {
-			node := api.Node{ID: known.Name, State: api.StateDown, Reason: "it is not in the configuration file", HTTP: known.HTTP, Peer: known.Peer, Rack: known.Rack}
+			node := api.Node{ID: known.Name, State: api.StateDown, Reason: "it is not in the configuration file", HTTP: known.HTTP,
+				Peer: known.Peer, Rack: known.Rack}
 			placed.describe(s.view, &node)
 			s.Nodes = append(s.Nodes, node)
-			s.unhealthy("node %s has joined the cluster and is not in the configuration file: add it to the file, or remove it from the cluster with nyala node remove %s", node.ID, node.ID)
+			s.unhealthy("node %s has joined the cluster and is not in the configuration file: add it to the file, or remove it from the "+
+				"cluster with nyala node remove %s", node.ID, node.ID)
 		}
 	}
 	if s.view.Cluster.ID == "" {
@@ -158,7 +161,8 @@ func (s *clusterStatus) mergeTables() {
 func replacements(what string, t *catalog.Tablet) (reasons []string) {
 	for _, r := range t.Replicas {
 		if r.Leaving {
-			reasons = append(reasons, fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail", what, r.Node))
+			reasons = append(reasons, fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail",
+				what, r.Node))
 		}
 	}
 	return reasons
@@ -174,7 +178,7 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 		have, runs := l.Replicas[out.ID]
 		switch {
 		case r.Leaving:
-			have = api.Replica{Node: r.Node, State: api.ReplicaLeaving, Reason: "it was replaced"} // the replica running on that node may be its successor
+			have = api.Replica{Node: r.Node, State: api.ReplicaLeaving, Reason: "it was replaced"} // that node may run its successor
 		case !r.Voter:
 			have = api.Replica{Node: r.Node, State: api.ReplicaJoining, Reason: "receiving the files and the log"}
 		case !known || l.Node.State == api.StateDown:

@@ -18,7 +18,8 @@ import (
 func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 	for name, tablet := range map[string]catalog.TabletID{"tablet 7": 7, "system group": catalog.SystemTablet} {
 		replicas := func(leaving bool) (out []catalog.Replica) {
-			for _, m := range []catalog.Member{{Node: "n1", Incarnation: "a"}, {Node: "n2", Incarnation: "new"}, {Node: "n3", Incarnation: "c"}} {
+			for _, m := range []catalog.Member{{Node: "n1", Incarnation: "a"}, {Node: "n2", Incarnation: "new"},
+				{Node: "n3", Incarnation: "c"}} {
 				out = append(out, catalog.Replica{Member: m, Voter: true})
 			}
 			if leaving {
@@ -27,7 +28,8 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 			return out
 		}
 		for _, leaving := range []bool{false, true} {
-			table := &catalog.Table{TableSpec: catalog.TableSpec{Name: "events", Replicas: 3, Schema: &schema.Schema{}}, Partitions: []catalog.Partition{{Tablets: []catalog.TabletID{7}}}}
+			table := &catalog.Table{TableSpec: catalog.TableSpec{Name: "events", Replicas: 3, Schema: &schema.Schema{}},
+				Partitions: []catalog.Partition{{Tablets: []catalog.TabletID{7}}}}
 			view := &catalog.Snapshot{Tables: []*catalog.Table{table}}
 			for _, id := range []catalog.TabletID{catalog.SystemTablet, 7} {
 				view.Tablets = append(view.Tablets, &catalog.Tablet{ID: id, Replicas: replicas(leaving && id == tablet)})
@@ -40,7 +42,8 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 			}
 			s := clusterStatus{config: &configs.Config{}, view: view, nodes: control.Nodes{Names: []string{"n1", "n2", "n3"}, Said: locals}}
 			s.mergeTables()
-			if got := slices.ContainsFunc(s.Reasons, func(r string) bool { return strings.HasPrefix(r, name) }); got != leaving || len(s.Reasons) > 1 {
+			if got := slices.ContainsFunc(s.Reasons, func(r string) bool { return strings.HasPrefix(r, name) }); got != leaving ||
+				len(s.Reasons) > 1 {
 				t.Errorf("%s, leaving %v: reasons %q", name, leaving, s.Reasons)
 			}
 		}
@@ -49,7 +52,8 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 
 // merged merges a connector's status from three nodes, as the cluster status does.
 func merged(feeds ...api.NodeConnector) *mergedConnector {
-	m := &mergedConnector{Connector: api.Connector{Name: "app", Table: "events", State: api.ConnectorRunning}, group: "nyala-app", absent: map[string]string{}}
+	m := &mergedConnector{Connector: api.Connector{Name: "app", Table: "events", State: api.ConnectorRunning}, group: "nyala-app",
+		absent: map[string]string{}}
 	for i, f := range feeds {
 		if slices.Index(api.ConnectorStates, f.State) > slices.Index(api.ConnectorStates, m.State) {
 			m.State, m.Reason = f.State, f.Reason
@@ -64,7 +68,8 @@ func TestRejectedRecordsInTheStatus(t *testing.T) {
 		f := api.NodeConnector{State: api.ConnectorRunning, Recent: api.Recent{Records: records}}
 		for i, n := range rejected {
 			f.Recent.Refused += n
-			f.Recent.Refusals = append(f.Recent.Refusals, api.Refusal{Stage: "decode", Reason: []string{"bad_type", "bad_syntax"}[i], Records: n, Example: []string{"bad_type: column a", "bad_syntax"}[i]})
+			f.Recent.Refusals = append(f.Recent.Refusals, api.Refusal{Stage: "decode", Reason: []string{"bad_type", "bad_syntax"}[i],
+				Records: n, Example: []string{"bad_type: column a", "bad_syntax"}[i]})
 		}
 		return f
 	}
@@ -74,11 +79,14 @@ func TestRejectedRecordsInTheStatus(t *testing.T) {
 		want      string
 	}{
 		{[]api.NodeConnector{feed(1000), feed(500)}, false, ""},
-		{[]api.NodeConnector{feed(1000, 1), feed(500)}, false, "1 of 1500 records of the last 5 minutes was rejected for bad_type: column a. To see them: nyala dead-letters list"},
+		{[]api.NodeConnector{feed(1000, 1), feed(500)}, false,
+			"1 of 1500 records of the last 5 minutes was rejected for bad_type: column a. To see them: nyala dead-letters list"},
 		{[]api.NodeConnector{feed(10, 1)}, false, "1 of 10 records"},
 		{[]api.NodeConnector{feed(1, 1)}, true, "1 of 1 records"},
-		{[]api.NodeConnector{feed(100, 1), feed(100, 4, 9)}, true, "14 of 200 records of the last 5 minutes were rejected, 9 of them for bad_syntax."},
-		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false, "10 of 200 records of the last 5 minutes were rejected for bad_type: column a."},
+		{[]api.NodeConnector{feed(100, 1), feed(100, 4, 9)}, true,
+			"14 of 200 records of the last 5 minutes were rejected, 9 of them for bad_syntax."},
+		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false,
+			"10 of 200 records of the last 5 minutes were rejected for bad_type: column a."},
 	} {
 		m := merged(c.feeds...)
 		reasons, hints := m.reasons(), m.hints()
@@ -99,7 +107,8 @@ func TestColumnsWithoutValuesInTheStatus(t *testing.T) {
 	feed := func(rows int64, empty ...string) api.NodeConnector {
 		return api.NodeConnector{State: api.ConnectorRunning, Filled: api.Filled{Rows: rows, Empty: empty}}
 	}
-	oneLine(t, merged(feed(600, "url", "value"), feed(0), feed(500, "url")).hints(), "column url of events had no value in any of the last 1100 records", "`fields`")
+	oneLine(t, merged(feed(600, "url", "value"), feed(0), feed(500, "url")).hints(),
+		"column url of events had no value in any of the last 1100 records", "`fields`")
 	for _, m := range []*mergedConnector{merged(feed(900, "url")), merged(feed(9000, "url"), feed(9000, "value"))} {
 		if h := m.hints(); len(h) != 0 {
 			t.Errorf("got %q", h)
@@ -120,8 +129,10 @@ func TestUnreadPartitionsInTheStatus(t *testing.T) {
 	}
 	console := "client console-consumer at 10.0.0.9"
 	m := merged(
-		api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(0)}, Unread: []api.Partition{lost(1, 10, ""), lost(2, 10, console), lost(3, 10, console)}},
-		api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(1)}, Unread: []api.Partition{lost(2, 20, console), lost(3, 10, console)}},
+		api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(0)},
+			Unread: []api.Partition{lost(1, 10, ""), lost(2, 10, console), lost(3, 10, console)}},
+		api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(1)}, Unread: []api.Partition{lost(2, 20, console),
+			lost(3, 10, console)}},
 	)
 	m.addUnread(nil)
 	m.sum()
@@ -131,7 +142,8 @@ func TestUnreadPartitionsInTheStatus(t *testing.T) {
 	oneLine(t, m.reasons(), "partitions 2, 3 of app are read by another consumer of its group nyala-app, "+console, "stop that consumer")
 
 	m = merged(api.NodeConnector{State: api.ConnectorRunning, Partitions: []api.Partition{own(0)}})
-	m.addUnread([]api.Partition{unreadPartition("", "t", 0, 3, -1), unreadPartition("", "t", 1, 3, -1), unreadPartition("", "deleted", 0, 3, -1)})
+	m.addUnread([]api.Partition{unreadPartition("", "t", 0, 3, -1), unreadPartition("", "t", 1, 3, -1),
+		unreadPartition("", "deleted", 0, 3, -1)})
 	m.sum()
 	if len(m.Partitions) != 2 || !m.LagUnknown || m.LagRecords != 6 {
 		t.Errorf("got %+v", m.Connector)
@@ -157,7 +169,8 @@ func oneLine(t *testing.T, list []string, want ...string) {
 func TestCompactionBacklogInTheStatus(t *testing.T) {
 	var b compactionBacklog
 	add := func(id, leaderSays string) {
-		b.add(&api.Tablet{ID: id, Replicas: []api.Replica{{Node: "n1", MergesBehind: "it waits for files"}, {Node: "n2", Leader: true, MergesBehind: leaderSays}}})
+		b.add(&api.Tablet{ID: id, Replicas: []api.Replica{{Node: "n1", MergesBehind: "it waits for files"},
+			{Node: "n2", Leader: true, MergesBehind: leaderSays}}})
 	}
 	add("4", "")
 	if got := b.text(); got != "" {

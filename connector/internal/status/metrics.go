@@ -44,7 +44,8 @@ func NewMetrics(onFreshness func(seconds float64, rows int)) *Metrics {
 	m.fsync = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "nyala_wal_fsync_seconds", Help: "Duration of an fsync of the write-ahead log.", Buckets: fastBuckets})
 	m.compaction = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: "nyala_compaction_seconds", Help: "Duration of a compaction performed by this node.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
+		Name: "nyala_compaction_seconds", Help: "Duration of a compaction performed by this node.",
+		Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
 	m.Registry.MustRegister(m.Duplicates, m.Scanned, m.freshness, m.fsync, m.compaction,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
@@ -83,14 +84,16 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descRecords     = describe("ingest_records_total", "Offsets consumed from Kafka.", "connector")
-	descBytes       = describe("ingest_bytes_total", "Bytes of records consumed from Kafka.", "connector")
-	descRows        = describe("ingest_rows_total", "Rows acknowledged.", "connector")
-	descLag         = describe("ingest_lag_records", "Offsets from the watermark to the end of the partition.", "connector", "topic", "partition")
+	descRecords = describe("ingest_records_total", "Offsets consumed from Kafka.", "connector")
+	descBytes   = describe("ingest_bytes_total", "Bytes of records consumed from Kafka.", "connector")
+	descRows    = describe("ingest_rows_total", "Rows acknowledged.", "connector")
+	descLag     = describe("ingest_lag_records", "Offsets from the watermark to the end of the partition.", "connector", "topic",
+		"partition")
 	descLagSeconds  = describe("ingest_lag_seconds", "Age of the oldest record that may be unprocessed.", "connector", "topic", "partition")
 	descPaused      = describe("paused_partitions", "Partitions paused because memory is exhausted or a disk is nearly full.", "connector")
 	descDeadLetters = describe("dead_letters_total", "Records that could not be converted to rows.", "connector", "stage", "reason")
-	descSkipped     = describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.", "connector", "table")
+	descSkipped     = describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.",
+		"connector", "table")
 	descLate        = describe("late_records_total", "Records skipped because retention has dropped their range.", "connector", "table")
 	descGaps        = describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
 	descLeaders     = describe("raft_leaders", "Groups that this node leads.")
@@ -98,12 +101,14 @@ var (
 	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
 	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of a data directory.", "directory")
 	descDiskTotal   = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
-	descRefilled    = describe("repair_bytes_total", "Bytes received by new, lagging and damaged replicas, from other nodes or from files that this node still had.", "from")
-	descTablets     = describe("tablets", "Replicas on this node.", "state")
-	descUnder       = describe("under_replicated_tablets", "Tablets with too few replicas on running nodes, reported by the node that leads the catalog.")
-	descMoving      = describe("moving_replicas", "Replicas being created on another node, reported by the node that leads the catalog.")
-	descWALBytes    = describe("wal_bytes", "Bytes of write-ahead log segments in use.")
-	descWALPinned   = describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
+	descRefilled    = describe("repair_bytes_total",
+		"Bytes received by new, lagging and damaged replicas, from other nodes or from files that this node still had.", "from")
+	descTablets = describe("tablets", "Replicas on this node.", "state")
+	descUnder   = describe("under_replicated_tablets",
+		"Tablets with too few replicas on running nodes, reported by the node that leads the catalog.")
+	descMoving    = describe("moving_replicas", "Replicas being created on another node, reported by the node that leads the catalog.")
+	descWALBytes  = describe("wal_bytes", "Bytes of write-ahead log segments in use.")
+	descWALPinned = describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
 )
 
 // Describe implements prometheus.Collector.

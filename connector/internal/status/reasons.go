@@ -82,7 +82,8 @@ func (m *mergedConnector) unreadReasons() (list []string) {
 			list = append(list, fmt.Sprintf(": %s currently read by no node: the consumer group should assign one within a minute", what))
 			continue
 		}
-		list = append(list, fmt.Sprintf(": %s read by another consumer of its group %s, %s, so those rows do not reach the table: stop that consumer, or move it to its own group", what, m.group, k.reader))
+		list = append(list, fmt.Sprintf(": %s read by another consumer of its group %s, %s, so those rows do not reach the table: stop "+
+			"that consumer, or move it to its own group", what, m.group, k.reader))
 	}
 	return list
 }
@@ -97,7 +98,8 @@ func (m *mergedConnector) hints() (list []string) {
 		if len(f.Empty) > 1 {
 			noun, path = "columns ", "their paths"
 		}
-		list = append(list, fmt.Sprintf("%s%s of %s had no value in any of the last %d records: check %s in `fields`", noun, shorten(f.Empty), m.Table, f.Rows, path))
+		list = append(list, fmt.Sprintf("%s%s of %s had no value in any of the last %d records: check %s in `fields`",
+			noun, shorten(f.Empty), m.Table, f.Rows, path))
 	}
 	return list
 }
@@ -118,7 +120,8 @@ func (m *mergedConnector) matchedInPart(pattern string) []string {
 	if len(topics) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("its `topics_regex` matches only a part of the names of %s; if that is not intended, write %s", shorten(topics), whole)}
+	return []string{fmt.Sprintf("its `topics_regex` matches only a part of the names of %s; if that is not intended, write %s",
+		shorten(topics), whole)}
 }
 
 // rejectsMany reports whether too many records were rejected. A single one counts only if it was

@@ -8,7 +8,8 @@ import (
 )
 
 func TestPartialRegexMatchIsNoted(t *testing.T) {
-	m := mergedConnector{Connector: api.Connector{Partitions: []api.Partition{{Topic: "app-1"}, {Topic: "old-app-1"}, {Topic: "old-app-1", Partition: 1}, {Topic: "app-1-copy"}}}}
+	m := mergedConnector{Connector: api.Connector{Partitions: []api.Partition{{Topic: "app-1"}, {Topic: "old-app-1"},
+		{Topic: "old-app-1", Partition: 1}, {Topic: "app-1-copy"}}}}
 	for pattern, want := range map[string]string{
 		"app-[0-9]":     "names of old-app-1, app-1-copy; if that is not intended, write ^(app-[0-9])$",
 		"^app-[0-9]":    "names of old-app-1, app-1-copy; if",

@@ -68,7 +68,8 @@ func (s *Group) Knows(node, incarnation string) bool {
 		return true
 	}
 	g := s.Member()
-	return g != nil && slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
+	return g != nil &&
+		slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
 }
 
 // RejectsOlder is raftlog.Options.RejectOlder. Releases before FormatGuards present no credentials,

@@ -91,12 +91,14 @@ func TestBind(t *testing.T) {
 	if low, high, ok := p.RangeBounds(); low != 20 || high != 40 || !ok || len(p.Columns) != 1 || len(p.Fetch) != 3 {
 		t.Fatalf("got [%d,%d] %v, %d columns of %d", low, high, ok, len(p.Columns), len(p.Fetch))
 	}
-	for _, bad := range []Request{{Columns: []string{"x"}}, {Where: []string{"x = 1"}}, {Where: []string{"tenant = a"}}, {Where: []string{"tenant"}}} {
+	for _, bad := range []Request{{Columns: []string{"x"}}, {Where: []string{"x = 1"}}, {Where: []string{"tenant = a"}},
+		{Where: []string{"tenant"}}} {
 		if _, err := Bind("t", s, bad); err == nil {
 			t.Fatalf("%+v: got no error", bad)
 		}
 	}
-	r := Request{Columns: []string{"v", "at"}, Where: []string{"a = 1", "b in (1,2)"}, At: 5, Limit: 7, Order: OrderKey, Tablet: 9, Count: true}
+	r := Request{Columns: []string{"v", "at"}, Where: []string{"a = 1", "b in (1,2)"}, At: 5, Limit: 7, Order: OrderKey, Tablet: 9,
+		Count: true}
 	again, err := ParseRequest(r.Values())
 	if err != nil || again.Values().Encode() != r.Values().Encode() {
 		t.Fatalf("got %+v, %v", again, err)

@@ -15,7 +15,8 @@ import (
 	"nyala/ingest/decode/json"
 )
 
-var columnTypes = strings.Fields("bool int8 int16 int32 int64 float32 float64 decimal(9,2) decimal(18,0) string binary uuid date timestamp json")
+var columnTypes = strings.Fields(
+	"bool int8 int16 int32 int64 float32 float64 decimal(9,2) decimal(18,0) string binary uuid date timestamp json")
 
 // TestAgreesWithJSON writes random values as Avro with the library, and as JSON with encoding/json.
 // Each column must decode both to the same value, or reject both for the same reason.
@@ -36,7 +37,8 @@ func TestAgreesWithJSON(t *testing.T) {
 		{`"string"`, columnTypes, func() any { return texts[rng.IntN(len(texts))] }},
 		{money, columnTypes, func() any { return big.NewRat(number(), 100) }},
 		{`"bytes"`, []string{"binary", "string", "json"}, func() any { return []byte(long(number())) }},
-		{logical("long", "timestamp-nanos"), []string{"timestamp", "date", "string", "json"}, func() any { return time.Unix(0, number()).UTC() }},
+		{logical("long", "timestamp-nanos"), []string{"timestamp", "date", "string", "json"},
+			func() any { return time.Unix(0, number()).UTC() }},
 		{array(longs), []string{"json", "string"}, func() any { return []map[string]int64{{}, {texts[rng.IntN(len(texts))]: number()}} }},
 	} {
 		text := record("R", "v", c.avro, "next", `"double"`)

@@ -36,7 +36,8 @@ func events(n int) (asAvro, asJSON [][]byte) {
 
 func eventDecoders(t testing.TB) (*Decoder, *json.Decoder) {
 	s := avroSchema(eventSchema)
-	d := newDecoder(t, eventTable, decode.Options{TimestampUnit: decode.Microseconds, Schemas: decodetest.Schemas{{Number: 1}: s, {Number: 2}: s}})
+	d := newDecoder(t, eventTable, decode.Options{TimestampUnit: decode.Microseconds,
+		Schemas: decodetest.Schemas{{Number: 1}: s, {Number: 2}: s}})
 	return d, must(json.New(d.Options))
 }
 

@@ -39,8 +39,10 @@ func TestRecords(t *testing.T) {
 	d := newDecoder(t, "id int64 key; n int32 null; in json null", o)
 	o.RefuseUnknownFields = true
 	strict := newDecoder(t, "id int64 key; n int32 null", o)
-	added := newDecoder(t, "id int64 key; k string null; j json null", decode.Options{Schemas: registry, Add: map[string]string{"k": "key", "j": "key"}})
-	given := newDecoder(t, "id int64 key", decode.Options{Changes: true, Given: decode.Given{Value: record("R", "id", `"long"`), Key: `"int"`}})
+	added := newDecoder(t, "id int64 key; k string null; j json null",
+		decode.Options{Schemas: registry, Add: map[string]string{"k": "key", "j": "key"}})
+	given := newDecoder(t, "id int64 key",
+		decode.Options{Changes: true, Given: decode.Given{Value: record("R", "id", `"long"`), Key: `"int"`}})
 	for i, c := range []struct {
 		d    *Decoder
 		r    r
@@ -93,7 +95,8 @@ func TestRecords(t *testing.T) {
 func TestFields(t *testing.T) {
 	got, err := Fields(avroSchema(record("R", "a", `"int","default":1`, "b", `["null",`+logical("long", "timestamp-millis")+`]`,
 		"c", money, "d", strings.Replace(money, "30", "9", 1), "e", list, "f", `["int","string"]`)))
-	const want = "[{a int32 true []} {b timestamp true []} {c string false []} {d decimal(9,2) false []} {e json false [{next json true []}]} {f json false []}]"
+	const want = "[{a int32 true []} {b timestamp true []} {c string false []} {d decimal(9,2) false []} {e json false [{next json true " +
+		"[]}]} {f json false []}]"
 	if fmt.Sprint(got) != want || err != nil {
 		t.Errorf("got %v, %v", got, err)
 	}

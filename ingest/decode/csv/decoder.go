@@ -55,9 +55,11 @@ func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
 	case reason != "":
 		return 0, reason
 	case !l.known && len(d.plain.names) > 0:
-		return 0, d.reject(decode.BadSyntax, 0, "names that match no column", "the names of columns, or those in fields"+d.otherSeparator(data))
+		return 0, d.reject(decode.BadSyntax, 0, "names that match no column",
+			"the names of columns, or those in fields"+d.otherSeparator(data))
 	case len(l.unknown) > 0 && d.Options.RefuseUnknownFields:
-		return 0, d.reject(decode.UnknownField, 0, fmt.Sprintf("an unknown field with a name of %d bytes", len(l.unknown[0].Name)), "only fields that a column takes")
+		return 0, d.reject(decode.UnknownField, 0, fmt.Sprintf("an unknown field with a name of %d bytes", len(l.unknown[0].Name)),
+			"only fields that a column takes")
 	}
 	return d.Options.Op, d.fill(l, row)
 }
@@ -152,14 +154,17 @@ func (d *Decoder) fill(l *layout, row csvline.Line) (reason decode.Reason) {
 // checkShape rejects a fully read line that does not fit the layout or is not the last one.
 func (d *Decoder) checkShape(l *layout, end csvline.Line) decode.Reason {
 	if end.Fault != "" {
-		return d.reject(decode.BadSyntax, end.At, end.Fault, `quotes around an entire value, and "" for a quote within`+d.otherSeparator(end.Data))
+		return d.reject(decode.BadSyntax, end.At, end.Fault, `quotes around an entire value, and "" for a quote within`+
+			d.otherSeparator(end.Data))
 	}
 	if more, found := csvline.From(end.Data, end.Rest, d.separator); found {
-		return d.reject(decode.BadSyntax, more.Rest, "a second row", "one row per record: send each line separately, or set csv.header if the first has names")
+		return d.reject(decode.BadSyntax, more.Rest, "a second row",
+			"one row per record: send each line separately, or set csv.header if the first has names")
 	}
 	if end.Values < l.least || end.Filled > len(l.columns) {
 		return d.reject(decode.BadSyntax, 0, fmt.Sprintf("a line whose number of values is %d", end.Values),
-			fmt.Sprintf("%d%s", len(l.columns), cmp.Or(d.otherSeparator(end.Data), "; csv.names lists the values of records without a header")))
+			fmt.Sprintf("%d%s",
+				len(l.columns), cmp.Or(d.otherSeparator(end.Data), "; csv.names lists the values of records without a header")))
 	}
 	return ""
 }

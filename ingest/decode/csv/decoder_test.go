@@ -69,7 +69,8 @@ var cases = []struct {
 		"1,tea,2.5":                              "!bad_syntax list its names in csv.names",
 		strings.Repeat("a,", namesMax) + "id\n1": "!too_large",
 	}},
-	{decode.Options{CSV: decode.CSV{Separator: "\t", Header: true, Names: []string{"Item Name", "x", "id"}, NullText: `\N`}, Fields: map[string]string{"name": "Item Name"}}, map[string]string{
+	{decode.Options{CSV: decode.CSV{Separator: "\t", Header: true, Names: []string{"Item Name", "x", "id"}, NullText: `\N`},
+		Fields: map[string]string{"name": "Item Name"}}, map[string]string{
 		"Item Name\tx\tid": "no row",
 		"tea\t\t1":         "id=1 name=tea",
 		"\t\t1":            "id=1 name=",
@@ -115,7 +116,8 @@ func TestTombstones(t *testing.T) {
 		{"a string key; b int32 key", "x", "!bad_key"},
 		{"a string key; b int32 key", "x,", "!bad_key"},
 	} {
-		if got := decodetest.Outcome(decoder(t, c[0], decode.Options{Changes: true}), decode.Record{Key: []byte(c[1])}); !decodetest.Matches(got, c[2]) {
+		if got := decodetest.Outcome(decoder(t, c[0], decode.Options{Changes: true}),
+			decode.Record{Key: []byte(c[1])}); !decodetest.Matches(got, c[2]) {
 			t.Errorf("%q: got %s, want %s", c[1], got, c[2])
 		}
 	}
@@ -162,7 +164,8 @@ func FuzzRecords(f *testing.F) {
 	f.Add(uint8(0), append(bytes.Repeat([]byte(","), 1<<16), '1'))
 	f.Fuzz(func(t *testing.T, i uint8, value []byte) {
 		d, got := used[int(i)%len(used)], ""
-		decodetest.Bounded(t, len(value), 16<<10+300*min(namesMax, len(value)), func() { got = decodetest.Outcome(d, decode.Record{Value: value}) })
+		decodetest.Bounded(t, len(value), 16<<10+300*min(namesMax, len(value)),
+			func() { got = decodetest.Outcome(d, decode.Record{Value: value}) })
 		if want := decodetest.Outcome(decoder(t, table, d.Options), decode.Record{Value: value}); got != want {
 			t.Fatalf("got %s, and of a new decoder %s", got, want)
 		}

@@ -142,7 +142,8 @@ func TestTypesOfPostgreSQL(t *testing.T) {
 
 func TestInfinities(t *testing.T) {
 	for _, form := range forms {
-		for column, want := range map[string]string{"single float32": "id=4 single=NaN", "double float64": "id=4 double=-Inf", "atz timestamp": "!bad_type"} {
+		for column, want := range map[string]string{"single float32": "id=4 single=NaN", "double float64": "id=4 double=-Inf",
+			"atz timestamp": "!bad_type"} {
 			expect(t, form, newFormat(t, form, "id int32 key;"+column, decode.Options{}), records(form, "kinds")[5:], want)
 		}
 	}
@@ -150,7 +151,8 @@ func TestInfinities(t *testing.T) {
 
 func TestValuesThatWereNotSent(t *testing.T) {
 	for _, form := range forms {
-		for _, column := range []string{"words string", "bytes binary", "doc json", "names json", "numbers json", "bigs json", "uids json", "pairs json", "docs json", "blobs json"} {
+		for _, column := range []string{"words string", "bytes binary", "doc json", "names json", "numbers json", "bigs json", "uids json",
+			"pairs json", "docs json", "blobs json"} {
 			name := strings.Fields(column)[0]
 			if form == "flat_schemas" && name == "blobs" {
 				continue // with binary.handling.mode=hex, Debezium writes null
@@ -161,7 +163,8 @@ func TestValuesThatWereNotSent(t *testing.T) {
 			if !strings.HasPrefix(form, "flat") {
 				want = append(want, "truncate")
 			}
-			expect(t, form+": "+column, newFormat(t, form, "id int32 key; n int32 null;"+column+" null", decode.Options{}), records(form, "toast"), want...)
+			expect(t, form+": "+column, newFormat(t, form, "id int32 key; n int32 null;"+column+" null", decode.Options{}),
+				records(form, "toast"), want...)
 		}
 	}
 }
@@ -169,7 +172,8 @@ func TestValuesThatWereNotSent(t *testing.T) {
 func TestKeysOfLogicalTypes(t *testing.T) {
 	const key = "day=2024-02-29 price=1.50 at=2024-02-29T13:14:15.123456Z"
 	for _, form := range []string{"avro", "schemas", "flat_avro", "flat_bare"} {
-		f := newFormat(t, form, "day date key; price decimal(6,2) key; at timestamp key; n int32 null", decode.Options{RefuseUnknownFields: true})
+		f := newFormat(t, form, "day date key; price decimal(6,2) key; at timestamp key; n int32 null",
+			decode.Options{RefuseUnknownFields: true})
 		expect(t, form, f, records(form, "keyed"), key+" n=1", "delete "+key, "delete "+key)
 		f = newFormat(t, form, "day date key; n int32 key", decode.Options{})
 		expect(t, form, f, records(form, "keyed"), "day=2024-02-29 n=1", "!bad_key REPLICA IDENTITY FULL", "!bad_key message.key.columns")
@@ -182,7 +186,8 @@ func TestNoticesAreNotRows(t *testing.T) {
 	for _, form := range forms[:3] {
 		f := newFormat(t, form, "id string key", decode.Options{RefuseUnknownFields: true, Evolve: true})
 		topics := captured().Topics
-		for _, r := range append([]decode.Record{topics["__debezium-heartbeat."+form][0], topics[form+".message"][0]}, topics[form+".transaction"][:2]...) {
+		for _, r := range append([]decode.Record{topics["__debezium-heartbeat."+form][0], topics[form+".message"][0]},
+			topics[form+".transaction"][:2]...) {
 			if got, fields := outcome(f, r), f.(decode.FieldLister).Fields(); got != "no row" || fields != nil {
 				t.Errorf("%s: %q: got %s and the fields %v", form, r.Value, got, fields)
 			}
@@ -192,11 +197,13 @@ func TestNoticesAreNotRows(t *testing.T) {
 
 func TestColumnsOfTheEnvelope(t *testing.T) {
 	for _, form := range forms {
-		f := newFormat(t, form, "id int32 key; lsn int64; __source_lsn int64; __op string", decode.Options{Fields: map[string]string{"lsn": "source.lsn"}})
+		f := newFormat(t, form, "id int32 key; lsn int64; __source_lsn int64; __op string",
+			decode.Options{Fields: map[string]string{"lsn": "source.lsn"}})
 		expect(t, form, f, records(form, "last"), "id=1 lsn=23051456 __source_lsn=23051456 __op=c")
 	}
 	for _, form := range forms[:3] {
-		f := newFormat(t, form, "id int32 key; kind string; op string null; at timestamp", decode.Options{Fields: map[string]string{"kind": "op", "at": "source.ts_us"}})
+		f := newFormat(t, form, "id int32 key; kind string; op string null; at timestamp",
+			decode.Options{Fields: map[string]string{"kind": "op", "at": "source.ts_us"}})
 		expect(t, form, f, records(form, "last"), "id=1 kind=c at=2026-12-24T23:18:40.582789Z")
 	}
 }

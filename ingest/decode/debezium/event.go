@@ -133,7 +133,8 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 		moved := created || e.row.Event.Moved || e.row.Record.Header(oldKeyHeader) != nil
 		if moved && !e.history || slices.Contains(e.key, column) {
 			e.row.Fault.Got = unavailable + " for a key, or in a row whose key is new"
-			return e.row.Stop(decode.MissingValue, column, 0, "the value: set REPLICA IDENTITY FULL for the source's table, then update this row there")
+			return e.row.Stop(decode.MissingValue, column, 0,
+				"the value: set REPLICA IDENTITY FULL for the source's table, then update this row there")
 		}
 		e.row.Keep(column)
 	}
@@ -180,7 +181,8 @@ func (e *events) delete(value []byte) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	return e.requireFullKey("a delete without this column", "the complete primary key: use the source's key, or set REPLICA IDENTITY FULL for the source's table")
+	return e.requireFullKey("a delete without this column",
+		"the complete primary key: use the source's key, or set REPLICA IDENTITY FULL for the source's table")
 }
 
 // rereadKey replaces the key columns with the values in the record's key.
@@ -231,7 +233,8 @@ func (e *events) tombstone(key []byte) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	return e.requireFullKey("a tombstone whose key lacks this column", "the complete primary key: use the source's key, or add the column to Debezium's message.key.columns")
+	return e.requireFullKey("a tombstone whose key lacks this column",
+		"the complete primary key: use the source's key, or add the column to Debezium's message.key.columns")
 }
 
 func (e *events) requireFullKey(got, want string) decode.Reason {

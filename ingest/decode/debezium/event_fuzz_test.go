@@ -11,7 +11,8 @@ import (
 	"nyala/store/batch"
 )
 
-const fuzzTable = usualTable + "; v json null; price decimal(12,2) null; at timestamp null; place json null; x float32 null; kind string null"
+const fuzzTable = usualTable +
+	"; v json null; price decimal(12,2) null; at timestamp null; place json null; x float32 null; kind string null"
 
 var fuzzOptions = decode.Options{Fields: map[string]string{"x": "place.x", "kind": "op"}, TimestampUnit: decode.Microseconds}
 
@@ -36,7 +37,8 @@ func FuzzEvents(f *testing.F) {
 	for _, c := range shapes {
 		f.Add([]byte(c.key), []byte(c.value))
 	}
-	inAvro, inJSON, forgetful := newFormat(f, "avro", fuzzTable, fuzzOptions), newFormat(f, "json", fuzzTable, fuzzOptions), newFormat(f, "json", fuzzTable, fuzzOptions)
+	inAvro, inJSON, forgetful := newFormat(f, "avro", fuzzTable, fuzzOptions), newFormat(f, "json", fuzzTable, fuzzOptions),
+		newFormat(f, "json", fuzzTable, fuzzOptions)
 	shardOptions := decode.Options{Edition: 2, TimeZone: "+01:00", Fields: map[string]string{"shard": "source.table"}}
 	const shardTable = "id int32 key; small int32 key; shard string key; at timestamp null; days json null"
 	shards := []decode.Format{newFormat(f, "avro", shardTable, shardOptions), newFormat(f, "json", shardTable, shardOptions)}
@@ -69,8 +71,9 @@ func TestMemoryOfLargeRecords(t *testing.T) {
 	for name, value := range map[string]string{
 		"fields":   wrapped(`"type":"struct","fields":[`+fields.String()+`{"type":"map","field":"z"}]`, "{}"),
 		"decimals": wrapped(`"type":"array","items":{`+decimalOf(40)+`}`, "["+strings.Repeat(`"",`, 10*n)+`""]`),
-		"dates":    wrapped(`"type":"array","items":{"type":"int32","name":"io.debezium.time.Date"}`, "["+strings.Repeat(`20000,`, 5*n)+`1]`),
-		"names":    `{` + strings.Repeat(`"\n":1,`, 5*n) + `"id":1}`,
+		"dates": wrapped(`"type":"array","items":{"type":"int32","name":"io.debezium.time.Date"}`,
+			"["+strings.Repeat(`20000,`, 5*n)+`1]`),
+		"names": `{` + strings.Repeat(`"\n":1,`, 5*n) + `"id":1}`,
 	} {
 		t.Run(name, func(t *testing.T) { bounded(t, newFormat(t, "json", fuzzTable, fuzzOptions), one("", value)[0]) })
 	}

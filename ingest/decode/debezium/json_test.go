@@ -15,7 +15,8 @@ func one(key, value string, headers ...decode.Header) []decode.Record {
 
 // wrapped is a flattened row with its schema. attributes are those of the field v.
 func wrapped(attributes, v string) string {
-	return `{"schema":{"type":"struct","fields":[{"type":"int32","field":"id"},{"field":"v",` + attributes + `}]},"payload":{"id":1,"v":` + v + `}}`
+	return `{"schema":{"type":"struct","fields":[{"type":"int32","field":"id"},{"field":"v",` + attributes + `}]},"payload":{"id":1,"v":` +
+		v + `}}`
 }
 
 func decimalOf(scale int) string {
@@ -25,7 +26,8 @@ func decimalOf(scale int) string {
 var shapes = []struct{ key, value, want string }{
 	{"", "\xef\xbb\xbf {\r\n\"op\" : \"u\" , \"aft\\u0065r\" : { \"id\" : 1 } }\r\n", "id=1"},
 	{"", "\x00\x00\x00\x00\x07" + `{"op":"r","after":{"id":1}}`, "id=1"},
-	{"", `{"payload":{"id":1,"v":1},"schema":{"fields":[{"field":"v","name":"io.debezium.time.Date","type":"int32"}],"type":"struct"}}`, "id=1 v=1970-01-02"},
+	{"", `{"payload":{"id":1,"v":1},"schema":{"fields":[{"field":"v","name":"io.debezium.time.Date","type":"int32"}],"type":"struct"}}`,
+		"id=1 v=1970-01-02"},
 	{"", `{"schema":null,"payload":{"op":"c","after":{"id":1}}}`, "id=1"},
 	{"", `{"id":1,"v":"a","v":null,"id":2}`, "id=2"},
 	{"", `{"id":1,"op":"d","before":"a","after":null,"source":"b","ddl":"c","schema":null,"payload":"d"}`, "id=1"},
@@ -62,7 +64,8 @@ func TestShapes(t *testing.T) {
 		expect(t, c.key+" "+c.value, f, one(c.key, c.value), c.want)
 	}
 	expect(t, "op in a header", f, one("", `{"id":1}`, decode.Header{Key: "__op", Value: opDelete}), "delete id=1")
-	expect(t, "a new key", f, one("", `{"id":1,"v":"`+unavailable+`"}`, decode.Header{Key: oldKeyHeader, Value: []byte("{}")}), "!missing_value")
+	expect(t, "a new key", f, one("", `{"id":1,"v":"`+unavailable+`"}`, decode.Header{Key: oldKeyHeader, Value: []byte("{}")}),
+		"!missing_value")
 	expect(t, "JSON as Avro", newFormat(t, "avro", "id int32 key", decode.Options{}), records("bare", "last"), "!bad_syntax debezium-json")
 }
 

@@ -14,8 +14,10 @@ import (
 // Advice for values that are ambiguous without their schema.
 const (
 	wantNumber = "a number: this text may be a decimal in base64, whose scale is unknown. " +
-		"Set schemas.enable=true for Kafka Connect's converters, or their decimal.format=NUMERIC with Debezium's decimal.handling.mode=precise"
-	wantUnit = "a timestamp whose unit is known: set schemas.enable=true for Kafka Connect's converters, or give the column a unit in fields: ms if the source has up to 3 fractional digits, us up to 6, else ns"
+		"Set schemas.enable=true for Kafka Connect's converters, or their decimal.format=NUMERIC with Debezium's " +
+		"decimal.handling.mode=precise"
+	wantUnit = "a timestamp whose unit is known: set schemas.enable=true for Kafka Connect's converters, or give the column a unit in " +
+		"fields: ms if the source has up to 3 fractional digits, us up to 6, else ns"
 )
 
 // cell appends a value, which is valid JSON. It appends nothing for null and for the placeholder.

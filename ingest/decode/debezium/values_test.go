@@ -60,7 +60,8 @@ func TestZoneAppliesToTimestampsWithoutOne(t *testing.T) {
 	typed := []string{"avro", "schemas"}
 	datetime := number(millis).named("io.debezium.time.Timestamp")
 	for _, v := range []datum{datetime, number(millis * 1e3).named("io.debezium.time.MicroTimestamp"),
-		number(millis * 1e6).named("io.debezium.time.NanoTimestamp"), text("2026-11-20T20:00:00.001Z").named("io.debezium.time.IsoTimestamp")} {
+		number(millis * 1e6).named("io.debezium.time.NanoTimestamp"),
+		text("2026-11-20T20:00:00.001Z").named("io.debezium.time.IsoTimestamp")} {
 		updateOf(v).check(t, table, own, inShanghai, typed...)
 		updateOf(v).check(t, table, common, inShanghai, typed...)
 		updateOf(v).check(t, table, decode.Options{}, inUTC, typed...)

@@ -22,7 +22,8 @@ func Table(text string) *schema.Schema {
 		words := strings.Fields(column)
 		t, err := schema.ParseType(words[1])
 		assert.That(err == nil, "decodetest: column %s: %v", words[0], err)
-		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: words[0], Type: t, Nullable: slices.Contains(words[2:], "null")})
+		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: words[0], Type: t,
+			Nullable: slices.Contains(words[2:], "null")})
 		if slices.Contains(words[2:], "key") {
 			s.Key = append(s.Key, i)
 		}

@@ -152,8 +152,10 @@ func TestAgreement(t *testing.T) {
 			if other, errOther := read(decoder(decode.FirstRules, careful), record); fmt.Sprint(got, err) != fmt.Sprint(other, errOther) {
 				t.Fatalf("%q: got %v, %v; with nothing before it, careful %v: %v, %v", record, got, err, careful, other, errOther)
 			}
-			if other, errOther := read(decoder(decode.NewestRules, careful), record); fmt.Sprint(gotNewest, errNewest) != fmt.Sprint(other, errOther) {
-				t.Fatalf("%q, newest rules: got %v, %v; with nothing before it, careful %v: %v, %v", record, gotNewest, errNewest, careful, other, errOther)
+			if other, errOther := read(decoder(decode.NewestRules, careful), record); fmt.Sprint(gotNewest, errNewest) != fmt.Sprint(other,
+				errOther) {
+				t.Fatalf("%q, newest rules: got %v, %v; with nothing before it, careful %v: %v, %v", record, gotNewest, errNewest, careful,
+					other, errOther)
 			}
 		}
 		want, ok := oracle(s, record)
@@ -170,8 +172,10 @@ func TestAgreement(t *testing.T) {
 // oracle: on arbitrary records and keys.
 func FuzzNewestRules(f *testing.F) {
 	for _, seed := range [][2]string{
-		{`{"a":1,"z":NaN}`, ""}, {"\ufeff{\"a\":1}\x00", ""}, {`"{\"a\":1,\"n\":{\"o\":2}}"`, ""}, {`{"n":"{\"o\":5}","__deleted":"true"}`, ""}, {"\x00\x00\x00\x00\x01{}", ""},
-		{`{"schema":{},"payload":{"a":1}}`, ""}, {"", `{"schema":{},"payload":{"a":1}}`}, {"", "\x00\x00\x00\x00\x07{\"a\":1}"}, {"", " 5\n"}, {"", "Struct{a=5}"},
+		{`{"a":1,"z":NaN}`, ""}, {"\ufeff{\"a\":1}\x00", ""}, {`"{\"a\":1,\"n\":{\"o\":2}}"`, ""},
+		{`{"n":"{\"o\":5}","__deleted":"true"}`, ""}, {"\x00\x00\x00\x00\x01{}", ""},
+		{`{"schema":{},"payload":{"a":1}}`, ""}, {"", `{"schema":{},"payload":{"a":1}}`}, {"", "\x00\x00\x00\x00\x07{\"a\":1}"},
+		{"", " 5\n"}, {"", "Struct{a=5}"},
 	} {
 		f.Add([]byte(seed[0]), []byte(seed[1]))
 	}

@@ -23,7 +23,8 @@ import (
 // fuzzSchema has a nullable column of every type and one nested path.
 func fuzzSchema() *schema.Schema {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1}
-	for i, typ := range []string{"int64", "bool", "int8", "int16", "int32", "float32", "float64", "decimal(9,3)", "string", "binary", "uuid", "date", "timestamp", "json", "int64"} {
+	for i, typ := range []string{"int64", "bool", "int8", "int16", "int32", "float32", "float64", "decimal(9,3)", "string", "binary",
+		"uuid", "date", "timestamp", "json", "int64"} {
 		t, err := schema.ParseType(typ)
 		if err != nil {
 			panic(err)
@@ -39,8 +40,10 @@ func fuzzSchema() *schema.Schema {
 func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{
 		`{"a":1,"b":true,"c":-128,"d":1e2,"e":"7","f":1.5,"g":-0.0,"h":12.345,"i":"x\u00e4\ud83d\ude00","j":"AAE=","k":"00112233445566778899aabbccddeeff","l":"2024-02-29","m":"2026-11-20T12:00:00.123456+01:00","n":{"o":[1,2,{}]}}`,
-		`{"a":9223372036854775807,"m":1795000000123.456,"n":{"o":3},"n":{"p":1}}`, `{"z":[[[]],{"q":null}],"g":1e309}`, `{"i":"\ud800"}`, `{"a":1,"a":null,"c":300}`,
-		` { "h" : 0.0010 , "g" : "NaN" } `, `{"f":3.4028236e38,"e":2147483648}`, "{\"i\":\"\xff\"}", `{"n":5}`, `{}`, `[]`, `{"a":1}x`, `{"\u0061":5,"m":"1"}`,
+		`{"a":9223372036854775807,"m":1795000000123.456,"n":{"o":3},"n":{"p":1}}`, `{"z":[[[]],{"q":null}],"g":1e309}`, `{"i":"\ud800"}`,
+		`{"a":1,"a":null,"c":300}`,
+		` { "h" : 0.0010 , "g" : "NaN" } `, `{"f":3.4028236e38,"e":2147483648}`, "{\"i\":\"\xff\"}", `{"n":5}`, `{}`, `[]`, `{"a":1}x`,
+		`{"\u0061":5,"m":"1"}`,
 	} {
 		f.Add([]byte(seed))
 	}

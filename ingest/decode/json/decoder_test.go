@@ -64,8 +64,10 @@ func TestFirstTypes(t *testing.T) {
 		{"int64", `18446744073709551616`, "! out_of_range"}, {"int64", `184467440737095516160`, "! out_of_range"},
 		{"int64", `1.0`, "1"}, {"int64", `1e3`, "1000"}, {"int64", `70e-1`, "7"}, {"int64", `1.5e1`, "15"}, {"int64", `1.5`, "! inexact"},
 		{"int64", `-0`, "0"}, {"int64", `0e999999999999999999999`, "0"}, {"int64", `1e999999999999999999999`, "! out_of_range"},
-		{"int64", `1e-999999999999999999999`, "! inexact"}, {"int64", `0.000`, "0"}, {"int64", `10000000000000000000e-1`, "1000000000000000000"},
-		{"int64", `"12"`, "12"}, {"int64", `"-1.0e1"`, "-10"}, {"int64", `"\u0031"`, "1"}, {"int64", `""`, "! bad_type"}, {"int64", `" 1"`, "! bad_type"},
+		{"int64", `1e-999999999999999999999`, "! inexact"}, {"int64", `0.000`, "0"},
+		{"int64", `10000000000000000000e-1`, "1000000000000000000"},
+		{"int64", `"12"`, "12"}, {"int64", `"-1.0e1"`, "-10"}, {"int64", `"\u0031"`, "1"}, {"int64", `""`, "! bad_type"},
+		{"int64", `" 1"`, "! bad_type"},
 		{"int64", `"+1"`, "! bad_type"}, {"int64", `+1`, "! bad_syntax"}, {"int64", `01`, "! bad_syntax"}, {"int64", `1.`, "! bad_syntax"},
 		{"int64", `.5`, "! bad_syntax"}, {"int64", `1e`, "! bad_syntax"}, {"int64", `--1`, "! bad_syntax"}, {"int64", `-`, "! bad_syntax"},
 		{"int64", `{}`, "! bad_type"}, {"int64", `[1]`, "! bad_type"}, {"int64", `[1`, "! bad_syntax"}, {"int64", `true`, "! bad_type"},
@@ -74,31 +76,50 @@ func TestFirstTypes(t *testing.T) {
 		{"float64", `4.9e-324`, "5e-324"}, {"float64", `1e309`, "! out_of_range"}, {"float64", `1e-400`, "0"}, {"float64", `0.1`, "0.1"},
 		{"float64", `"2.5"`, "2.5"}, {"float64", `"NaN"`, "NaN"}, {"float64", `"-Infinity"`, "-Inf"}, {"float64", `"nan"`, "! bad_type"},
 		{"float64", `123456789012345678901234567890`, "1.2345678901234568e+29"}, {"float64", `00`, "! bad_syntax"},
-		{"float32", `3.4028235e38`, "3.4028235e+38"}, {"float32", `3.5e38`, "! out_of_range"}, {"float32", `16777217`, "1.6777216e+07"}, {"float32", `-0.0`, "-0"},
+		{"float32", `3.4028235e38`, "3.4028235e+38"}, {"float32", `3.5e38`, "! out_of_range"}, {"float32", `16777217`, "1.6777216e+07"},
+		{"float32", `-0.0`, "-0"},
 		{"decimal(10,2)", `12.34`, "12.34"}, {"decimal(10,2)", `12.340`, "12.34"}, {"decimal(10,2)", `12.345`, "! inexact"},
-		{"decimal(10,2)", `99999999.99`, "99999999.99"}, {"decimal(10,2)", `100000000`, "! out_of_range"}, {"decimal(10,2)", `"-0.05"`, "-0.05"},
+		{"decimal(10,2)", `99999999.99`, "99999999.99"}, {"decimal(10,2)", `100000000`, "! out_of_range"},
+		{"decimal(10,2)", `"-0.05"`, "-0.05"},
 		{"decimal(18,18)", `0.123456789012345678`, "0.123456789012345678"}, {"decimal(18,0)", `-999999999999999999`, "-999999999999999999"},
 		{"decimal(4,2)", `1e-2`, "0.01"}, {"decimal(4,2)", `12e1`, "! out_of_range"},
-		{"string", `"a\u0000b"`, "a\x00b"}, {"string", `"\ud83d\ude00"`, "😀"}, {"string", `"\ud83d"`, "! bad_utf8"}, {"string", `"\ude00\ud83d"`, "! bad_utf8"},
-		{"string", `"\ud83dx"`, "! bad_utf8"}, {"string", `"\ud83d\u0041"`, "! bad_utf8"}, {"string", `"\"\\\/\b\f\n\r\t"`, "\"\\/\b\f\n\r\t"},
-		{"string", `"\x"`, "! bad_syntax"}, {"string", `"\u12g4"`, "! bad_syntax"}, {"string", "\"a\nb\"", "! bad_syntax"}, {"string", `"`, "! bad_syntax"},
-		{"string", "\"\xff\"", "! bad_utf8"}, {"string", "\"\xc0\x80\"", "! bad_utf8"}, {"string", "\"\xed\xa0\x80\"", "! bad_utf8"}, {"string", "\"\x7f\"", "\x7f"},
+		{"string", `"a\u0000b"`, "a\x00b"}, {"string", `"\ud83d\ude00"`, "😀"}, {"string", `"\ud83d"`, "! bad_utf8"},
+		{"string", `"\ude00\ud83d"`, "! bad_utf8"},
+		{"string", `"\ud83dx"`, "! bad_utf8"}, {"string", `"\ud83d\u0041"`, "! bad_utf8"},
+		{"string", `"\"\\\/\b\f\n\r\t"`, "\"\\/\b\f\n\r\t"},
+		{"string", `"\x"`, "! bad_syntax"}, {"string", `"\u12g4"`, "! bad_syntax"}, {"string", "\"a\nb\"", "! bad_syntax"},
+		{"string", `"`, "! bad_syntax"},
+		{"string", "\"\xff\"", "! bad_utf8"}, {"string", "\"\xc0\x80\"", "! bad_utf8"}, {"string", "\"\xed\xa0\x80\"", "! bad_utf8"},
+		{"string", "\"\x7f\"", "\x7f"},
 		{"string", `"` + long + `"`, long}, {"string", `1`, "! bad_type"}, {"string", `{}`, "! bad_type"}, {"string", `""`, ""},
 		{"uuid", `"00112233-4455-6677-8899-AABBCCDDEEFF"`, "00112233-4455-6677-8899-aabbccddeeff"},
-		{"uuid", `"00112233445566778899aabbccddeeff"`, "00112233-4455-6677-8899-aabbccddeeff"}, {"uuid", `"0011223-34455-6677-8899-aabbccddeeff"`, "! bad_type"},
+		{"uuid", `"00112233445566778899aabbccddeeff"`, "00112233-4455-6677-8899-aabbccddeeff"},
+		{"uuid", `"0011223-34455-6677-8899-aabbccddeeff"`, "! bad_type"},
 		{"uuid", `"g0112233445566778899aabbccddeeff"`, "! bad_type"}, {"uuid", `""`, "! bad_type"},
-		{"binary", `"AAEC/w=="`, "AAEC/w=="}, {"binary", `""`, ""}, {"binary", `"AAEC/w"`, "! bad_type"}, {"binary", `"AAEC\n/w=="`, "! bad_type"}, {"binary", `"AB=="`, "! bad_type"},
-		{"date", `"2024-02-29"`, "2024-02-29"}, {"date", `"2023-02-29"`, "! bad_type"}, {"date", `"1900-02-29"`, "! bad_type"}, {"date", `"2000-02-29"`, "2000-02-29"},
-		{"date", `"1969-12-31"`, "1969-12-31"}, {"date", `"0000-01-01"`, "0000-01-01"}, {"date", `"9999-12-31"`, "9999-12-31"}, {"date", `20240229`, "! bad_type"},
-		{"date", `"2024-13-01"`, "! bad_type"}, {"date", `"2024-04-31"`, "! bad_type"}, {"date", `"2024-4-3"`, "! bad_type"}, {"date", `"2024-00-10"`, "! bad_type"},
-		{"timestamp", `"2026-11-20T12:34:56.123456Z"`, "2026-11-20T12:34:56.123456Z"}, {"timestamp", `"2026-11-20t12:34:56z"`, "2026-11-20T12:34:56Z"},
-		{"timestamp", `"2026-11-20T12:34:56.1234560000+02:30"`, "2026-11-20T10:04:56.123456Z"}, {"timestamp", `"2026-11-20T12:34:56.1234567Z"`, "! inexact"},
-		{"timestamp", `"1960-01-01T00:00:00-00:00"`, "1960-01-01T00:00:00Z"}, {"timestamp", `"2026-11-20T12:34:56"`, "! bad_type"}, {"timestamp", `"2026-11-20T24:00:00Z"`, "! bad_type"},
-		{"timestamp", `"2026-11-20T12:34:60Z"`, "! bad_type"}, {"timestamp", `"2026-11-20T12:34:56.Z"`, "! bad_type"}, {"timestamp", `"2026-11-20"`, "! bad_type"},
-		{"timestamp", `1795000000123`, "2026-11-18T11:06:40.123Z"}, {"timestamp", `1795000000123.4565`, "! inexact"}, {"timestamp", `1795000000123.456`, "2026-11-18T11:06:40.123456Z"},
-		{"timestamp", `"1795000000123"`, "2026-11-18T11:06:40.123Z"}, {"timestamp", `-1`, "1969-12-31T23:59:59.999Z"}, {"timestamp", `1e30`, "! out_of_range"},
-		{"json", `{"a": [1, 2.50, "x"]}`, `{"a": [1, 2.50, "x"]}`}, {"json", `"s"`, `"s"`}, {"json", `1e5`, `1e5`}, {"json", `null`, "NULL"},
-		{"json", `[1,]`, "! bad_syntax"}, {"json", `{"a":1,}`, "! bad_syntax"}, {"json", `{a:1}`, "! bad_syntax"}, {"json", `["\ud800"]`, "! bad_utf8"}, {"json", `[]`, "[]"},
+		{"binary", `"AAEC/w=="`, "AAEC/w=="}, {"binary", `""`, ""}, {"binary", `"AAEC/w"`, "! bad_type"},
+		{"binary", `"AAEC\n/w=="`, "! bad_type"}, {"binary", `"AB=="`, "! bad_type"},
+		{"date", `"2024-02-29"`, "2024-02-29"}, {"date", `"2023-02-29"`, "! bad_type"}, {"date", `"1900-02-29"`, "! bad_type"},
+		{"date", `"2000-02-29"`, "2000-02-29"},
+		{"date", `"1969-12-31"`, "1969-12-31"}, {"date", `"0000-01-01"`, "0000-01-01"}, {"date", `"9999-12-31"`, "9999-12-31"},
+		{"date", `20240229`, "! bad_type"},
+		{"date", `"2024-13-01"`, "! bad_type"}, {"date", `"2024-04-31"`, "! bad_type"}, {"date", `"2024-4-3"`, "! bad_type"},
+		{"date", `"2024-00-10"`, "! bad_type"},
+		{"timestamp", `"2026-11-20T12:34:56.123456Z"`, "2026-11-20T12:34:56.123456Z"},
+		{"timestamp", `"2026-11-20t12:34:56z"`, "2026-11-20T12:34:56Z"},
+		{"timestamp", `"2026-11-20T12:34:56.1234560000+02:30"`, "2026-11-20T10:04:56.123456Z"},
+		{"timestamp", `"2026-11-20T12:34:56.1234567Z"`, "! inexact"},
+		{"timestamp", `"1960-01-01T00:00:00-00:00"`, "1960-01-01T00:00:00Z"}, {"timestamp", `"2026-11-20T12:34:56"`, "! bad_type"},
+		{"timestamp", `"2026-11-20T24:00:00Z"`, "! bad_type"},
+		{"timestamp", `"2026-11-20T12:34:60Z"`, "! bad_type"}, {"timestamp", `"2026-11-20T12:34:56.Z"`, "! bad_type"},
+		{"timestamp", `"2026-11-20"`, "! bad_type"},
+		{"timestamp", `1795000000123`, "2026-11-18T11:06:40.123Z"}, {"timestamp", `1795000000123.4565`, "! inexact"},
+		{"timestamp", `1795000000123.456`, "2026-11-18T11:06:40.123456Z"},
+		{"timestamp", `"1795000000123"`, "2026-11-18T11:06:40.123Z"}, {"timestamp", `-1`, "1969-12-31T23:59:59.999Z"},
+		{"timestamp", `1e30`, "! out_of_range"},
+		{"json", `{"a": [1, 2.50, "x"]}`, `{"a": [1, 2.50, "x"]}`}, {"json", `"s"`, `"s"`}, {"json", `1e5`, `1e5`},
+		{"json", `null`, "NULL"},
+		{"json", `[1,]`, "! bad_syntax"}, {"json", `{"a":1,}`, "! bad_syntax"}, {"json", `{a:1}`, "! bad_syntax"},
+		{"json", `["\ud800"]`, "! bad_utf8"}, {"json", `[]`, "[]"},
 		{"json", strings.Repeat("[", 511) + strings.Repeat("]", 511), strings.Repeat("[", 511) + strings.Repeat("]", 511)},
 		{"json", strings.Repeat("[", 512) + strings.Repeat("]", 512), "! too_deep"}, {"json", strings.Repeat("[", 1_000_000), "! too_deep"},
 	} {
@@ -111,9 +132,12 @@ func TestFirstTypes(t *testing.T) {
 
 func TestFirstTimestampUnits(t *testing.T) {
 	for _, c := range []struct{ unit, json, want string }{
-		{"s", `1`, "1970-01-01T00:00:01Z"}, {"s", `0.000001`, "1970-01-01T00:00:00.000001Z"}, {"s", `9223372036854`, "294247-01-10T04:00:54Z"},
-		{"s", `9223372036855`, "! out_of_range"}, {"ms", `9223372036854775`, "294247-01-10T04:00:54.775Z"}, {"ms", `9223372036854776`, "! out_of_range"},
-		{"us", `1`, "1970-01-01T00:00:00.000001Z"}, {"us", `0.5`, "! inexact"}, {"ns", `1000`, "1970-01-01T00:00:00.000001Z"}, {"ns", `1001`, "! inexact"},
+		{"s", `1`, "1970-01-01T00:00:01Z"}, {"s", `0.000001`, "1970-01-01T00:00:00.000001Z"},
+		{"s", `9223372036854`, "294247-01-10T04:00:54Z"},
+		{"s", `9223372036855`, "! out_of_range"}, {"ms", `9223372036854775`, "294247-01-10T04:00:54.775Z"},
+		{"ms", `9223372036854776`, "! out_of_range"},
+		{"us", `1`, "1970-01-01T00:00:00.000001Z"}, {"us", `0.5`, "! inexact"}, {"ns", `1000`, "1970-01-01T00:00:00.000001Z"},
+		{"ns", `1001`, "! inexact"},
 		{"ns", `-1000`, "1969-12-31T23:59:59.999999Z"}, {"ns", `1795000000000000000`, "2026-11-18T11:06:40Z"},
 	} {
 		unit, err := decode.ParseUnit(c.unit)
@@ -181,7 +205,8 @@ func TestShapes(t *testing.T) {
 		{`{"id":1,"user":{}}`, `0|1|none|{}|NULL|NULL|0.5`},
 		{`{}`, `decode: missing_value: column id: got no value at byte 0, want int64`},
 		{`{"id":null}`, `decode: missing_value: column id: got no value at byte 0, want int64`},
-		{`{"id":1,"user":5}`, `decode: bad_type: column user_id: got a number of 1 characters at byte 15, want an object on the path to it`},
+		{`{"id":1,"user":5}`,
+			`decode: bad_type: column user_id: got a number of 1 characters at byte 15, want an object on the path to it`},
 		{`{"id":"secret"}`, `decode: bad_type: column id: got a string of 6 bytes at byte 6, want int64`},
 		{`{"id":1,}`, `decode: bad_syntax: got no value at byte 8, want a field name`},
 		{`{"id":1 "kind":"x"}`, `decode: bad_syntax: got a string of 4 bytes at byte 8, want , or }`},
@@ -219,7 +244,8 @@ func TestShapes(t *testing.T) {
 
 func TestPaths(t *testing.T) {
 	o := decode.Options{Schema: shape(), Fields: map[string]string{"id": `m.n.o`, "kind": `x\.y`, "score": "m.n.p", "user_id": "m.n.o"}}
-	if got, want := decodeAll(t, o, &decode.Record{Value: []byte(`{"m":{"q":1,"n":{"p":9,"o":4}},"x.y":"dot"}`)}), "0|4|dot|NULL|4|NULL|9"; got != want {
+	if got, want := decodeAll(t, o, &decode.Record{Value: []byte(`{"m":{"q":1,"n":{"p":9,"o":4}},"x.y":"dot"}`)}),
+		"0|4|dot|NULL|4|NULL|9"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	for _, bad := range []decode.Options{
@@ -246,8 +272,10 @@ func TestAdded(t *testing.T) {
 		{ID: 6, Name: "h", Type: schema.Type{Kind: schema.Int16}, Nullable: true},
 		{ID: 7, Name: "v", Type: schema.Type{Kind: schema.String}, Nullable: true},
 	}}
-	o := decode.Options{Schema: s, Add: map[string]string{"p": "partition", "o": "offset", "t": "topic", "ts": "timestamp", "k": "key", "h": "headers.n"}}
-	r := decode.Record{Topic: "top", Partition: 3, Offset: 99, Timestamp: 1500, Key: []byte{0, 255}, Value: []byte(`{"v":"x","o":"ignored","p":{}}`),
+	o := decode.Options{Schema: s, Add: map[string]string{"p": "partition", "o": "offset", "t": "topic", "ts": "timestamp", "k": "key",
+		"h": "headers.n"}}
+	r := decode.Record{Topic: "top", Partition: 3, Offset: 99, Timestamp: 1500, Key: []byte{0, 255},
+		Value:   []byte(`{"v":"x","o":"ignored","p":{}}`),
 		Headers: []decode.Header{{Key: "n", Value: []byte("1")}, {Key: "m", Value: []byte("z")}, {Key: "n", Value: []byte("-2")}}}
 	if got, want := decodeAll(t, o, &r), "0|3|99|top|1970-01-01T00:00:01.5Z|AP8=|-2|x"; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -263,9 +291,11 @@ func TestAdded(t *testing.T) {
 }
 
 func TestChanges(t *testing.T) {
-	two := decode.Options{Schema: shape(), Rules: decode.FirstRules, Changes: true, Fields: map[string]string{"user_id": "user.id", "id": "nested.id"}}
-	one := decode.Options{Rules: decode.FirstRules, Changes: true, Schema: &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{
-		{ID: 1, Name: "name", Type: schema.Type{Kind: schema.String}}, {ID: 2, Name: "u", Type: schema.Type{Kind: schema.UUID}}}}}
+	two := decode.Options{Schema: shape(), Rules: decode.FirstRules, Changes: true, Fields: map[string]string{"user_id": "user.id",
+		"id": "nested.id"}}
+	one := decode.Options{Rules: decode.FirstRules, Changes: true, Schema: &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1,
+		Columns: []schema.Column{
+			{ID: 1, Name: "name", Type: schema.Type{Kind: schema.String}}, {ID: 2, Name: "u", Type: schema.Type{Kind: schema.UUID}}}}}
 	number := decode.Options{Changes: true, Schema: &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{
 		{ID: 1, Name: "n", Type: schema.Type{Kind: schema.Int32}}}}}
 	for _, c := range []struct {
@@ -279,8 +309,10 @@ func TestChanges(t *testing.T) {
 		{two, `{"id":"x"}`, "decode: bad_key: column id: got a string of 1 bytes at byte 6, want int64"},
 		{one, `abc`, "2|abc|00000000-0000-0000-0000-000000000000"}, {one, `"abc"`, "2|abc|00000000-0000-0000-0000-000000000000"},
 		{one, `"ab`, `2|"ab|00000000-0000-0000-0000-000000000000`}, {one, `{"name":"n"}`, "2|n|00000000-0000-0000-0000-000000000000"},
-		{one, "\xff", "decode: bad_key: column name: got a key of 1 bytes at byte 0, want string"}, {one, ``, "2||00000000-0000-0000-0000-000000000000"},
-		{number, `42`, "2|42"}, {number, `"42"`, "2|42"}, {number, `4.5`, "decode: bad_key: column n: got a key of 3 bytes at byte 0, want int32"},
+		{one, "\xff", "decode: bad_key: column name: got a key of 1 bytes at byte 0, want string"},
+		{one, ``, "2||00000000-0000-0000-0000-000000000000"},
+		{number, `42`, "2|42"}, {number, `"42"`, "2|42"},
+		{number, `4.5`, "decode: bad_key: column n: got a key of 3 bytes at byte 0, want int32"},
 	} {
 		if got := decodeAll(t, c.o, &decode.Record{Key: []byte(c.key)}); got != c.want {
 			t.Errorf("key %s:\n got %s\nwant %s", c.key, got, c.want)
@@ -331,8 +363,9 @@ func TestNoAllocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	events := eventRecords(64)
-	events = append(events, []byte(`{"ok":true,"tenant":"5","event_time":"2026-11-20T12:00:00Z","x":{"y":[1,null]},"event_id":1e3,"user_id":"a\u00e4\n",`+
-		`"session":"00112233445566778899aabbccddeeff","event_name":"n","url":"ü","country":"","duration_ms":1.0,"value":1e22, "value" : 2}`))
+	events = append(events,
+		[]byte(`{"ok":true,"tenant":"5","event_time":"2026-11-20T12:00:00Z","x":{"y":[1,null]},"event_id":1e3,"user_id":"a\u00e4\n",`+
+			`"session":"00112233445566778899aabbccddeeff","event_name":"n","url":"ü","country":"","duration_ms":1.0,"value":1e22, "value" : 2}`))
 	rows := batch.NewBuilder(s.Columns, 100)
 	r := decode.Record{}
 	run := func() {

@@ -33,7 +33,8 @@ type reading struct {
 // Programs that are not installed are skipped.
 func TestForeignClocks(t *testing.T) {
 	moments := []string{
-		"0", "-1", "1700000040000000000", "1699999999123456789", "1711846800000000000", "1729992600500000000", "-310995000123456789", "4102444800000001000",
+		"0", "-1", "1700000040000000000", "1699999999123456789", "1711846800000000000", "1729992600500000000", "-310995000123456789",
+		"4102444800000001000",
 	}
 	script := func(name string) string { return filepath.Join("testdata", "clocks", name) }
 	t.Run("Go", func(t *testing.T) { checkReadings(t, goClock(t, moments)) })
@@ -60,14 +61,16 @@ func TestForeignClocks(t *testing.T) {
 		need(t, "postgres")
 		dir := openDir(t)
 		data := filepath.Join(dir, "data")
-		asNobody(t, exec.Command("initdb", "--no-locale", "--encoding", "UTF8", "--no-sync", "--auth", "trust", "--username", "postgres", "--pgdata", data))
+		asNobody(t, exec.Command("initdb", "--no-locale", "--encoding", "UTF8", "--no-sync", "--auth", "trust", "--username", "postgres",
+			"--pgdata", data))
 		server := exec.Command("postgres", "--single", "-j", "-D", data, "postgres")
 		checkReadings(t, runScript(t, server, dir, script("postgres.sql")))
 	})
 	t.Run("MariaDB", func(t *testing.T) {
 		need(t, "mariadbd")
 		dir := openDir(t)
-		server := exec.Command("mariadbd", "--no-defaults", "--bootstrap", "--skip-innodb", "--default-storage-engine=MyISAM", "--datadir="+dir)
+		server := exec.Command("mariadbd", "--no-defaults", "--bootstrap", "--skip-innodb", "--default-storage-engine=MyISAM",
+			"--datadir="+dir)
 		checkReadings(t, runScript(t, server, dir, script("mariadb.sql")))
 	})
 }

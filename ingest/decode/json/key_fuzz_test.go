@@ -13,7 +13,8 @@ import (
 // column holds valid JSON.
 func FuzzKeyColumn(f *testing.F) {
 	for _, key := range []string{
-		"\x00\x00\x00\x00\x07" + `{"a":"x","b":[1]}`, byteOrderMark + ` {"schema":{},"payload":{"\u0061":null}}`, `{"schema":null,"payload":"\ud83d"}`,
+		"\x00\x00\x00\x00\x07" + `{"a":"x","b":[1]}`, byteOrderMark + ` {"schema":{},"payload":{"\u0061":null}}`,
+		`{"schema":null,"payload":"\ud83d"}`,
 	} {
 		for end := range len(key) + 1 {
 			f.Add([]byte(key[:end]))

@@ -24,9 +24,12 @@ func TestSameMoment(t *testing.T) {
 		layout string
 		unit   time.Duration // the format's precision
 	}{
-		{"2006-01-02T15:04:05.999999999Z07:00", 0}, {"2006-01-02 15:04:05.999999999-0700", 0}, {"2006-01-02T15:04:05,000000000-07:00", 0}, {"2006/1/2 15:04:05.000000 -07:00:00", 0},
-		{"20060102T150405.000000000Z0700", 0}, {"2006-01-02 15:04:05.999999999 -0700 MST", 0}, {"2006-01-02T15:04:05.000000-07:00[Some/Place]", 0}, {"Mon Jan _2 15:04:05.000000 -0700 2006", 0},
-		{time.RFC1123Z, time.Second}, {time.RubyDate, time.Second}, {"02/Jan/2006:15:04:05 -0700", time.Second}, {"2 Jan 2006 15:04:05 -0700", time.Second}, {"2006-01-02T15:04:05-07:00", time.Second},
+		{"2006-01-02T15:04:05.999999999Z07:00", 0}, {"2006-01-02 15:04:05.999999999-0700", 0}, {"2006-01-02T15:04:05,000000000-07:00", 0},
+		{"2006/1/2 15:04:05.000000 -07:00:00", 0},
+		{"20060102T150405.000000000Z0700", 0}, {"2006-01-02 15:04:05.999999999 -0700 MST", 0},
+		{"2006-01-02T15:04:05.000000-07:00[Some/Place]", 0}, {"Mon Jan _2 15:04:05.000000 -0700 2006", 0},
+		{time.RFC1123Z, time.Second}, {time.RubyDate, time.Second}, {"02/Jan/2006:15:04:05 -0700", time.Second},
+		{"2 Jan 2006 15:04:05 -0700", time.Second}, {"2006-01-02T15:04:05-07:00", time.Second},
 		{"2006-01-02T15:04Z07:00", time.Minute}, {"20060102T1504-0700", time.Minute},
 	}
 	first, last := time.Date(1, 1, 2, 0, 0, 0, 0, time.UTC).Unix(), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC).Unix()
@@ -46,7 +49,8 @@ func TestSameMoment(t *testing.T) {
 			checkMoment(t, strconv.Quote(at.Format(l.layout)), decode.Milliseconds, want)
 		}
 		if second > -1e9 && second < 4e9 && (second < -1e8 || second > 1e8) {
-			for unit, places := range map[decode.Unit]int{decode.Seconds: 9, decode.Milliseconds: 6, decode.Microseconds: 3, decode.Nanoseconds: 0} {
+			for unit, places := range map[decode.Unit]int{decode.Seconds: 9, decode.Milliseconds: 6, decode.Microseconds: 3,
+				decode.Nanoseconds: 0} {
 				text := strconv.FormatInt(at.UnixNano(), 10)
 				if places > 0 {
 					text = text[:len(text)-places] + "." + text[len(text)-places:]
@@ -72,8 +76,10 @@ func checkMoment(t *testing.T, json string, unit decode.Unit, want int64) {
 // table's text format.
 func FuzzText(f *testing.F) {
 	for _, s := range []string{
-		"2024-01-02T03:04:05.123456789+01:00[Europe/Berlin]", "20240102T030405Z", "Tue Jan  2 03:04:05 GMT+01:00 2024", "Tue, 02 Jan 2024 03:04:05 GMT", "02/Jan/2024:03:04:05 +0000",
-		"2024-01-02 03:04:05 +0100 CET m=+0.5", "/Date(-1+0100)/", "−01:00", "+1.5E+3", "-.5e-3", "1.000", "NaN", "-inf", "tRue", "{6f1c2d3e-0000-4000-8000-0123456789ab}", "-_8", "aGVsbG8=\n", "19724", " ", "",
+		"2024-01-02T03:04:05.123456789+01:00[Europe/Berlin]", "20240102T030405Z", "Tue Jan  2 03:04:05 GMT+01:00 2024",
+		"Tue, 02 Jan 2024 03:04:05 GMT", "02/Jan/2024:03:04:05 +0000",
+		"2024-01-02 03:04:05 +0100 CET m=+0.5", "/Date(-1+0100)/", "−01:00", "+1.5E+3", "-.5e-3", "1.000", "NaN", "-inf", "tRue",
+		"{6f1c2d3e-0000-4000-8000-0123456789ab}", "-_8", "aGVsbG8=\n", "19724", " ", "",
 	} {
 		f.Add(s)
 	}
@@ -84,7 +90,8 @@ func FuzzText(f *testing.F) {
 		if err != nil {
 			f.Fatal(err)
 		}
-		s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{{ID: 1, Name: "c", Type: ct, Nullable: true}, {ID: 2, Name: "h", Type: ct, Nullable: true}}}
+		s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1, Columns: []schema.Column{{ID: 1, Name: "c", Type: ct, Nullable: true},
+			{ID: 2, Name: "h", Type: ct, Nullable: true}}}
 		schemas = append(schemas, s)
 		for _, zone := range []string{"", "Europe/Berlin"} {
 			d, err := New(decode.Options{Schema: s, Add: map[string]string{"h": "headers.h"}, TimeZone: zone})

@@ -72,13 +72,16 @@ func vary(rng *rand.Rand, event []byte) []byte {
 		rng.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
 		return []byte("{" + strings.Join(pairs, ",") + "}")
 	case 4: // fields that are null, repeated or unknown
-		return []byte(text[:len(text)-1] + []string{`,"ok":null}`, `,"user_id":null}`, `,"tenant":5}`, `,"x":[{"ok":1}]}`, `,"value":1e3 }`, "\n}", `,}`}[rng.IntN(7)])
+		return []byte(text[:len(text)-1] + []string{`,"ok":null}`, `,"user_id":null}`, `,"tenant":5}`, `,"x":[{"ok":1}]}`, `,"value":1e3 }`,
+			"\n}", `,}`}[rng.IntN(7)])
 	case 5: // text that is not plain
-		return []byte(strings.Replace(text, "https://", []string{"\u00e4\u20ac\U0001F600", `\u00e4\n`, `\"`, "\xc3", `\ud800`, "\x7f", "\x01", ""}[rng.IntN(8)], 1))
+		return []byte(strings.Replace(text, "https://", []string{"\u00e4\u20ac\U0001F600", `\u00e4\n`, `\"`, "\xc3", `\ud800`, "\x7f",
+			"\x01", ""}[rng.IntN(8)], 1))
 	case 6: // numbers of every length
 		digits := "1234567890123456789012"[:1+rng.IntN(22)]
 		name := []string{`"event_id":`, `"value":`, `"tenant":`, `"event_time":`}[rng.IntN(4)]
-		return []byte(strings.Replace(text, name, name+[]string{"-", "", "0", "0.", "-0.00"}[rng.IntN(5)]+digits+[]string{"", ".5", "e2", ".", "E", "."}[rng.IntN(6)]+`,"y":`, 1))
+		return []byte(strings.Replace(text, name, name+[]string{"-", "", "0", "0.", "-0.00"}[rng.IntN(5)]+digits+[]string{"", ".5", "e2",
+			".", "E", "."}[rng.IntN(6)]+`,"y":`, 1))
 	}
 	return event
 }

@@ -106,7 +106,8 @@ func otherFormat(s []byte) (got, want string) {
 	case bytes.HasPrefix(s, []byte("\x28\xb5\x2f\xfd")):
 		return "data compressed by zstd", "plain JSON: use the producer's compression.type instead"
 	case len(s) > headerBytes && s[0] == 0 && afterHeader(s) == 0:
-		return "a schema registry's header with no JSON after it, as in Avro or Protobuf", "JSON: set the connector's format to avro or protobuf"
+		return "a schema registry's header with no JSON after it, as in Avro or Protobuf",
+			"JSON: set the connector's format to avro or protobuf"
 	}
 	return "", ""
 }
@@ -169,7 +170,8 @@ func envelope(s []byte, i int, n *fieldTree) (got, want string) {
 	switch {
 	case schema && payload:
 		return "an envelope of schema and payload, as Kafka Connect writes it",
-			"the payload alone: set format: debezium-json for Debezium's records, or value.converter.schemas.enable to false, or name paths such as payload.id in the connector's fields"
+			"the payload alone: set format: debezium-json for Debezium's records, or value.converter.schemas.enable to false, or name " +
+				"paths such as payload.id in the connector's fields"
 	case before && after && op:
 		return "an envelope of before, after and op, as Debezium writes it",
 			"the row alone: set format: debezium-json, or name paths such as after.id in the connector's fields"

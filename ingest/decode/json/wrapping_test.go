@@ -23,8 +23,10 @@ func TestWrappedValues(t *testing.T) {
 		{"\xff\xfe{\x00\"\x00i\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"{\x00\"\x00i\x00d\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"\x00{\x00\"\x00i\x00d", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
-		{"\x1f\x8b\x08\x00", `bad_syntax: got data compressed by gzip at byte 0, want plain JSON: use the producer's compression.type instead`},
-		{header + "\x02\x0asecret", `bad_syntax: got a schema registry's header with no JSON after it, as in Avro or Protobuf at byte 0, want JSON: set the connector's format to avro or protobuf`},
+		{"\x1f\x8b\x08\x00",
+			`bad_syntax: got data compressed by gzip at byte 0, want plain JSON: use the producer's compression.type instead`},
+		{header + "\x02\x0asecret",
+			`bad_syntax: got a schema registry's header with no JSON after it, as in Avro or Protobuf at byte 0, want JSON: set the connector's format to avro or protobuf`},
 		{`[{"id":1}]`, `bad_syntax: got an array at byte 0, want a JSON object`},
 	} {
 		o := decode.Options{Schema: shape(), Fields: map[string]string{"user_id": "user.id"}}
@@ -43,22 +45,28 @@ func TestWrappedValues(t *testing.T) {
 func TestUnmappedFieldsAreLenient(t *testing.T) {
 	deep := func(n int) string { return strings.Repeat("[", n) + "NaN" + strings.Repeat("]", n) }
 	for _, good := range []string{
-		`NaN`, `-Infinity`, `"\ud83d"`, `"a\x22b"`, "\"a\tb\nc\"", `None`, `-`, `007`, `[1,NaN,{"a":undefined,"b":"\ude00]"}]`, `"C:\Users"`, deep(511), `1e999999`,
+		`NaN`, `-Infinity`, `"\ud83d"`, `"a\x22b"`, "\"a\tb\nc\"", `None`, `-`, `007`, `[1,NaN,{"a":undefined,"b":"\ude00]"}]`,
+		`"C:\Users"`, deep(511), `1e999999`,
 	} {
-		for _, record := range []string{`{"z":` + good + `,"id":1}`, `{"id":1,"z": ` + good + "\n}", `{"id":1,"user":{"id":null,"z":` + good + `}}`} {
+		for _, record := range []string{`{"z":` + good + `,"id":1}`, `{"id":1,"z": ` + good + "\n}",
+			`{"id":1,"user":{"id":null,"z":` + good + `}}`} {
 			o := decode.Options{Schema: shape(), Fields: map[string]string{"user_id": "user.id", "user": "u"}}
-			if got, want := decodeAll(t, o, &decode.Record{Value: []byte(record)}), `0|1|none|NULL|NULL|NULL|0.5`; got != want && len(good) < 512 {
+			if got, want := decodeAll(t, o, &decode.Record{Value: []byte(record)}), `0|1|none|NULL|NULL|NULL|0.5`; got != want &&
+				len(good) < 512 {
 				t.Errorf("%s: got %s, want %s", record, got, want)
 			}
 		}
 	}
-	for _, bad := range []string{`"a`, `"a\"`, `[1`, `[1}`, `{"a":1]`, ``, `:`, `]`, `'a'`, `1/*c*/`, `a b`, "\"caf\xe9\"", "[NaN,\"\xff\"]", deep(512)} {
-		if got := decodeAll(t, decode.Options{Schema: shape()}, &decode.Record{Value: []byte(`{"id":1,"z":` + bad + `}`)}); !strings.HasPrefix(got, "decode: ") {
+	for _, bad := range []string{`"a`, `"a\"`, `[1`, `[1}`, `{"a":1]`, ``, `:`, `]`, `'a'`, `1/*c*/`, `a b`, "\"caf\xe9\"",
+		"[NaN,\"\xff\"]", deep(512)} {
+		if got := decodeAll(t, decode.Options{Schema: shape()},
+			&decode.Record{Value: []byte(`{"id":1,"z":` + bad + `}`)}); !strings.HasPrefix(got, "decode: ") {
 			t.Errorf("%.50q was taken: %s", bad, got)
 		}
 	}
 	for _, name := range []string{`"\ud83d"`, `"\u0000"`} {
-		if got := decodeAll(t, decode.Options{Schema: shape()}, &decode.Record{Value: []byte(`{` + name + `:1,"id":1}`)}); strings.HasPrefix(got, "decode: ") {
+		if got := decodeAll(t, decode.Options{Schema: shape()},
+			&decode.Record{Value: []byte(`{` + name + `:1,"id":1}`)}); strings.HasPrefix(got, "decode: ") {
 			t.Errorf("a field %s: %s", name, got)
 		}
 	}
@@ -76,7 +84,8 @@ func TestObjectsInStrings(t *testing.T) {
 		{`{"u":"{\"a\":\"x\\ny\",\"v\":{\"b\":5}}"}`, "0|7|x\ny|5"}, {`{"u":"{\"v\":\"{\\\"b\\\":5}\",\"a\":\"\\u00e4\"}"}`, "0|7|ä|5"},
 		{`{"u":" { } "}`, "0|7|NULL|NULL"}, {`{"u":[]}`, "0|7|NULL|NULL"}, {`{"u":{"a":"x","v":[ ]}}`, "0|7|x|NULL"},
 		{`{"u":{"a":"x"},"u":[]}`, "0|7|NULL|NULL"}, {`{"u":{"a":"x"},"u":"{}"}`, "0|7|NULL|NULL"},
-		{`{"u":"{\"v\":{\"b\":\"secret\"}}"}`, "decode: bad_type: column b: got a string of 6 bytes in the JSON of a string at byte 5, want int32"},
+		{`{"u":"{\"v\":{\"b\":\"secret\"}}"}`,
+			"decode: bad_type: column b: got a string of 6 bytes in the JSON of a string at byte 5, want int32"},
 		{`{"u":"{\"a\":\"x\""}`, "decode: bad_syntax: got the end in the JSON of a string at byte 5, want , or }"},
 		{`{"u":"{}{}"}`, "decode: bad_syntax: column a: got an object in the JSON of a string at byte 5, want nothing after the object"},
 		{`{"u":""}`, "decode: bad_type: column a: got a string of 0 bytes at byte 5, want an object on the path to it"},
@@ -120,7 +129,8 @@ func TestEnvelopes(t *testing.T) {
 			t.Errorf("%s with %v: got %s, want %s", c.value, c.fields, got, c.want)
 		}
 	}
-	if got := decodeAll(t, decode.Options{Schema: all, Rules: decode.FirstRules}, &decode.Record{Value: []byte(connect)}); got != "0|7|none|NULL|NULL|NULL|0.5" {
+	if got := decodeAll(t, decode.Options{Schema: all, Rules: decode.FirstRules},
+		&decode.Record{Value: []byte(connect)}); got != "0|7|none|NULL|NULL|NULL|0.5" {
 		t.Errorf("under the first rules: %s", got)
 	}
 }

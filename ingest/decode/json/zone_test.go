@@ -12,17 +12,22 @@ import (
 // occur twice or never.
 func TestTimeZone(t *testing.T) {
 	for _, c := range []struct{ zone, json, want string }{
-		{"Europe/Berlin", `"2024-01-15 12:00:00"`, "2024-01-15T11:00:00Z"}, {"Europe/Berlin", `"2024-07-15T12:00:00,25"`, "2024-07-15T10:00:00.25Z"},
-		{"Europe/Berlin", `"2024-07-15T12:00:00Z"`, "2024-07-15T12:00:00Z"}, {"Europe/Berlin", `"2024-07-15T12:00:00-05:00"`, "2024-07-15T17:00:00Z"},
+		{"Europe/Berlin", `"2024-01-15 12:00:00"`, "2024-01-15T11:00:00Z"}, {"Europe/Berlin", `"2024-07-15T12:00:00,25"`,
+			"2024-07-15T10:00:00.25Z"},
+		{"Europe/Berlin", `"2024-07-15T12:00:00Z"`, "2024-07-15T12:00:00Z"}, {"Europe/Berlin", `"2024-07-15T12:00:00-05:00"`,
+			"2024-07-15T17:00:00Z"},
 		{"Europe/Berlin", `"2024-10-27 02:30:00"`, "2024-10-27T00:30:00Z"}, // twice: summer time
 		{"Europe/Berlin", `"2024-10-27 03:00:00"`, "2024-10-27T02:00:00Z"},
 		// never: what the clock calls 03:30
 		{"Europe/Berlin", `"2024-03-31 02:30:00"`, "2024-03-31T01:30:00Z"},
 		{"Europe/Berlin", `"2024-03-31 03:30:00"`, "2024-03-31T01:30:00Z"},
-		{"Europe/Berlin", `[2024,7,15,12,0]`, "2024-07-15T10:00:00Z"}, {"Europe/Berlin", `[2024,7,15,12,0,1,999999999]`, "2024-07-15T10:00:01.999999Z"},
-		{"Europe/Berlin", `"Mon Jul 15 12:00:00 2024"`, "2024-07-15T10:00:00Z"}, {"Europe/Berlin", `"2024-07-15T12:00"`, "2024-07-15T10:00:00Z"},
+		{"Europe/Berlin", `[2024,7,15,12,0]`, "2024-07-15T10:00:00Z"}, {"Europe/Berlin", `[2024,7,15,12,0,1,999999999]`,
+			"2024-07-15T10:00:01.999999Z"},
+		{"Europe/Berlin", `"Mon Jul 15 12:00:00 2024"`, "2024-07-15T10:00:00Z"},
+		{"Europe/Berlin", `"2024-07-15T12:00"`, "2024-07-15T10:00:00Z"},
 		{"Europe/Berlin", `"2024-07-15 12:00:00 EST"`, "! bad_type"}, {"Europe/Berlin", `1721037600000`, "2024-07-15T10:00:00Z"},
-		{"UTC", `"2024/07/15 12:00:00"`, "2024-07-15T12:00:00Z"}, {"+05:30", `"2024-07-15 12:00:00"`, "2024-07-15T06:30:00Z"}, {"-03:00", `"2024-07-15 12:00:00"`, "2024-07-15T15:00:00Z"},
+		{"UTC", `"2024/07/15 12:00:00"`, "2024-07-15T12:00:00Z"}, {"+05:30", `"2024-07-15 12:00:00"`, "2024-07-15T06:30:00Z"},
+		{"-03:00", `"2024-07-15 12:00:00"`, "2024-07-15T15:00:00Z"},
 		{"Asia/Tokyo", `"0001-01-01 00:00:00"`, "! out_of_range"}, {"America/New_York", `"9999-12-31 23:59:59"`, "! out_of_range"},
 		{"America/New_York", `"2060-07-15 12:00:00"`, "2060-07-15T16:00:00Z"},
 	} {
@@ -37,9 +42,11 @@ func TestTimeZone(t *testing.T) {
 func TestTimesOfColumns(t *testing.T) {
 	s := &schema.Schema{Version: 1, Key: []int{0}, Buckets: 1}
 	for i, name := range []string{"a", "b", "c", "d"} {
-		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: name, Type: schema.Type{Kind: schema.Timestamp}, Nullable: i > 0})
+		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: name, Type: schema.Type{Kind: schema.Timestamp},
+			Nullable: i > 0})
 	}
-	o := decode.Options{Schema: s, TimeZone: "UTC", Times: map[string]decode.TimeForm{"b": {Unit: decode.Microseconds, Zone: "Asia/Tokyo"}, "c": {Unit: decode.Seconds}, "d": {Unit: decode.Nanoseconds}}}
+	o := decode.Options{Schema: s, TimeZone: "UTC", Times: map[string]decode.TimeForm{"b": {Unit: decode.Microseconds, Zone: "Asia/Tokyo"},
+		"c": {Unit: decode.Seconds}, "d": {Unit: decode.Nanoseconds}}}
 	const at = "|2024-07-15T10:00:00Z"
 	for _, json := range []string{
 		`{"a":1721037600000,"b":1721037600000000,"c":1721037600,"d":1721037600000000000}`,
@@ -51,7 +58,8 @@ func TestTimesOfColumns(t *testing.T) {
 		}
 	}
 	for _, bad := range []decode.Options{
-		{Schema: s, TimeZone: "Mars/Olympus"}, {Schema: s, Times: map[string]decode.TimeForm{"x": {}}}, {Schema: s, Times: map[string]decode.TimeForm{"a": {Zone: "CEST"}}},
+		{Schema: s, TimeZone: "Mars/Olympus"}, {Schema: s, Times: map[string]decode.TimeForm{"x": {}}},
+		{Schema: s, Times: map[string]decode.TimeForm{"a": {Zone: "CEST"}}},
 		{Schema: shape(), Times: map[string]decode.TimeForm{"id": {}}}, {Schema: s, Rules: decode.NewestRules + 1},
 	} {
 		if _, err := New(bad); err == nil {
@@ -109,7 +117,8 @@ func TestEmptyAsNullIsNamed(t *testing.T) {
 	} {
 		got := decodeAll(t, c.o, &c.r)
 		if !strings.HasPrefix(got, "decode: bad_") || strings.Contains(got, "empty_as_null") != c.named {
-			t.Errorf("%q with headers %v and empty_as_null: %v: got %s, want the setting named: %v", c.r.Value, c.r.Headers, c.o.EmptyAsNull, got, c.named)
+			t.Errorf("%q with headers %v and empty_as_null: %v: got %s, want the setting named: %v",
+				c.r.Value, c.r.Headers, c.o.EmptyAsNull, got, c.named)
 		}
 	}
 }

@@ -133,7 +133,8 @@ func (d *Decoder) spend(bytes int) decode.Reason {
 }
 
 func (d *Decoder) tooLarge() decode.Reason {
-	return d.Refuse(decode.TooLarge, fmt.Sprintf("values that take at most %d times the record's size, plus %d bytes", growthMax, growthFreeBytes))
+	return d.Refuse(decode.TooLarge, fmt.Sprintf("values that take at most %d times the record's size, plus %d bytes",
+		growthMax, growthFreeBytes))
 }
 
 // read fills the columns of a binding from the bytes of its message.

@@ -15,7 +15,8 @@ import (
 
 // The reference event.
 const (
-	eventText = proto3 + `message Event { int32 tenant = 1; int64 event_time = 2; int64 event_id = 3; string user_id = 4; string session = 5;
+	eventText = proto3 +
+		`message Event { int32 tenant = 1; int64 event_time = 2; int64 event_id = 3; string user_id = 4; string session = 5;
 		string event_name = 6; string url = 7; string country = 8; int64 duration_ms = 9; double value = 10; bool ok = 11; }`
 	eventTable = `tenant int32 key; event_time timestamp key; event_id int64 key; user_id string; session string;
 		event_name string; url string; country string; duration_ms int64; value float64; ok bool`
@@ -58,8 +59,10 @@ func BenchmarkEvent(b *testing.B) {
 // TestNoAllocation alternates records of two messages.
 func TestNoAllocation(t *testing.T) {
 	d := registered(allText, "inner json; text string null; at timestamp null", decode.Options{})
-	plain := &decode.Record{Value: append([]byte(prefix+"\x00"), encode(descriptorOf(allText, "Plain"), "text: 'a' inner {numbers: 1 named {key: 'b'} named {key: 'a'}}")...)}
-	known := &decode.Record{Value: append([]byte(prefix+"\x02\x02"), encode(descriptorOf(allText, "Known"), "at {} inner {at {} price {}}")...)}
+	plain := &decode.Record{Value: append([]byte(prefix+"\x00"),
+		encode(descriptorOf(allText, "Plain"), "text: 'a' inner {numbers: 1 named {key: 'b'} named {key: 'a'}}")...)}
+	known := &decode.Record{Value: append([]byte(prefix+"\x02\x02"),
+		encode(descriptorOf(allText, "Known"), "at {} inner {at {} price {}}")...)}
 	rows := batch.NewBuilder(d.Options.Schema.Columns, 4096)
 	if n := testing.AllocsPerRun(50, func() { must(decode.Decode(d, plain, rows)); must(decode.Decode(d, known, rows)) }); n > 0 {
 		t.Errorf("%v allocations for two records", n)

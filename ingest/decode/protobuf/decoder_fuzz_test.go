@@ -32,7 +32,8 @@ func allFieldsDecoder(name string, typed bool) *Decoder {
 		}
 		columns = append(columns, fmt.Sprintf("%s %s null", f.Name, f.Type))
 	}
-	return must(New(decode.Options{Schema: decodetest.Table(strings.Join(columns, ";")), Given: decode.Given{Value: allText, Message: name}}))
+	return must(New(decode.Options{Schema: decodetest.Table(strings.Join(columns, ";")),
+		Given: decode.Given{Value: allText, Message: name}}))
 }
 
 // treeOf is what the library has read, as values for encoding/json.
@@ -165,7 +166,8 @@ func FuzzRecords(f *testing.F) {
 		}
 	}
 	plain := descriptorOf(allText, "Plain")
-	decoders := []*Decoder{allFieldsDecoder("Plain", false), allFieldsDecoder("Plain", true), allFieldsDecoder("Known", false), allFieldsDecoder("Known", true)}
+	decoders := []*Decoder{allFieldsDecoder("Plain", false), allFieldsDecoder("Plain", true), allFieldsDecoder("Known", false),
+		allFieldsDecoder("Known", true)}
 	var builders []*batch.Builder
 	for _, d := range decoders {
 		builders = append(builders, batch.NewBuilder(d.Options.Schema.Columns, 1))

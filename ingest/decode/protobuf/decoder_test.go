@@ -127,7 +127,8 @@ var valueCases = map[string][][4]string{
 		{`price {value: "\xff" scale: 1}`, "price", "decimal(9,2)", "v=-0.10"},
 		{"price {}", "price", "decimal(9,2)", "v=0.00"},
 		{`price {value: "\x01" scale: -2147483648}`, "price", "decimal(9,2)", "!out_of_range"},
-		{`inner {at {nanos: 1} count {} extra {} price {value: "\x01" scale: 2}}`, "inner", "json", `v={"at":"1970-01-01T00:00:00.000000001Z","count":0,"extra":{},"price":0.01}`},
+		{`inner {at {nanos: 1} count {} extra {} price {value: "\x01" scale: 2}}`, "inner", "json",
+			`v={"at":"1970-01-01T00:00:00.000000001Z","count":0,"extra":{},"price":0.01}`},
 	},
 }
 
@@ -136,7 +137,8 @@ func TestValues(t *testing.T) {
 		m := descriptorOf(allText, name)
 		for _, c := range cases {
 			d := must(New(decode.Options{
-				Schema: decodetest.Table("v " + c[2] + " null"), Fields: map[string]string{"v": c[1]}, Given: decode.Given{Value: allText, Message: name},
+				Schema: decodetest.Table("v " + c[2] + " null"), Fields: map[string]string{"v": c[1]},
+				Given: decode.Given{Value: allText, Message: name},
 			}))
 			if got := decodetest.Outcome(d, decode.Record{Value: encode(m, c[0])}); !decodetest.Matches(got, c[3]) {
 				t.Errorf("%.80q: %s into %s: got %.200s, want %s", c[0], c[1], c[2], got, c[3])
@@ -173,9 +175,11 @@ var schemaCases = [][3]string{
 	{nested, "\x04\x02", "!bad_syntax message path"},
 	{nested, "", "!bad_syntax message path"},
 	{proto3 + `import "x/all.proto"; message M { x.Leaf a = 1 [(nowhere.pii) = true]; }`, "\x00\x0a\x02\x08\x07", `a={"n":7}`},
-	{proto3 + `message M { repeated .M.AEntry a = 1; message AEntry { option map_entry = true; string key = 1; int32 value = 2; } }`, "\x00\x0a\x03\x0a\x01k", `a={"k":0}`},
+	{proto3 + `message M { repeated .M.AEntry a = 1; message AEntry { option map_entry = true; string key = 1; int32 value = 2; } }`,
+		"\x00\x0a\x03\x0a\x01k", `a={"k":0}`},
 	{proto3 + `package google.type; message M { Date a = 1; } message Date { int32 n = 1; }`, "\x00\x0a\x00", `a={"n":0}`},
-	{"\ufeffmessage M {\r\n optional sint32 a = 1 [default = -3]; optional int32 b = 2; optional group C = 3 { required int32 n = 1; } }", "\x00\x1b\x08\x07\x1c", `a=-3 c={"n":7}`},
+	{"\ufeffmessage M {\r\n optional sint32 a = 1 [default = -3]; optional int32 b = 2; optional group C = 3 { required int32 n = 1; } }",
+		"\x00\x1b\x08\x07\x1c", `a=-3 c={"n":7}`},
 	{`edition = "2023"; message M { int32 a = 1; int32 b = 2 [features.field_presence = IMPLICIT]; }`, "\x00", "b=0"},
 	{proto3 + `import "missing.proto"; message M {}`, "\x00", "!bad_schema missing.proto"},
 	{proto3 + `import "loop.proto"; message M {}`, "\x00", "!bad_schema cycle"},
@@ -187,9 +191,11 @@ var schemaCases = [][3]string{
 const abc = "a json null; b json null; c json null"
 
 func TestSchemasAndMessagePaths(t *testing.T) {
-	descriptor := base64.StdEncoding.EncodeToString(must(proto.Marshal(protodesc.ToFileDescriptorProto(descriptorOf(nested, "").ParentFile()))))
+	descriptor := base64.StdEncoding.EncodeToString(must(proto.Marshal(protodesc.ToFileDescriptorProto(descriptorOf(nested,
+		"").ParentFile()))))
 	for _, c := range append(schemaCases, [3]string{descriptor, "\x02\x02\x08\x07", "b=7"}) {
-		if got := decodetest.Outcome(registered(c[0], abc, decode.Options{}), decode.Record{Value: []byte(prefix + c[1])}); !decodetest.Matches(got, c[2]) {
+		if got := decodetest.Outcome(registered(c[0], abc, decode.Options{}),
+			decode.Record{Value: []byte(prefix + c[1])}); !decodetest.Matches(got, c[2]) {
 			t.Errorf("%s: %q: got %s, want %s", c[0], c[1], got, c[2])
 		}
 	}
@@ -244,8 +250,10 @@ func TestAValueSaysThatItWasDeleted(t *testing.T) {
 }
 
 func TestUnknownFields(t *testing.T) {
-	d := registered(proto3+"message M { int32 a = 1; optional int32 b = 2; int32 pin = 3; }", "a int32", decode.Options{RefuseUnknownFields: true, Drop: []string{"pin"}})
-	for body, want := range map[string]string{"\x18\x01": "a=0", "\x10\x00": "!unknown_field field b", "\x20\x00": "!unknown_field number 4"} {
+	d := registered(proto3+"message M { int32 a = 1; optional int32 b = 2; int32 pin = 3; }", "a int32",
+		decode.Options{RefuseUnknownFields: true, Drop: []string{"pin"}})
+	for body, want := range map[string]string{"\x18\x01": "a=0", "\x10\x00": "!unknown_field field b",
+		"\x20\x00": "!unknown_field number 4"} {
 		if got := decodetest.Outcome(d, decode.Record{Value: []byte(prefix + "\x00" + body)}); !decodetest.Matches(got, want) {
 			t.Errorf("%q: got %s, want %s", body, got, want)
 		}
@@ -255,9 +263,11 @@ func TestUnknownFields(t *testing.T) {
 func TestFields(t *testing.T) {
 	d := registered(allText, abc, decode.Options{})
 	decodetest.Outcome(d, decode.Record{Value: []byte(prefix + "\x02\x02")})
-	const want = "[{at timestamp true []} {took float64 true []} {count int64 true []} {note string true []} {extra json true []} {any json true []} " +
+	const want = "[{at timestamp true []} {took float64 true []} {count int64 true []} {note string true []} {extra json true []} {any " +
+		"json true []} " +
 		"{day date true []} {clock string true []} {amount string true []} " +
-		"{money json true [{currency_code string false []} {units int64 false []} {nanos int32 false []}]} {price string true []} {inner json true []}]"
+		"{money json true [{currency_code string false []} {units int64 false []} {nanos int32 false []}]} {price string true []} {inner " +
+		"json true []}]"
 	if got := fmt.Sprint(d.Fields()); got != want {
 		t.Errorf("got %s", got)
 	}
@@ -271,7 +281,8 @@ func TestGrowthIsBounded(t *testing.T) {
 	}
 	d := registered(proto3+"message M { repeated M a = 1; M b = 2; int32 "+strings.Repeat("x", 200)+" = 3; }", abc, decode.Options{})
 	for _, body := range [][]byte{merges, bytes.Repeat([]byte{0x0a, 0}, 100_000)} {
-		if got := decodetest.Outcome(d, decode.Record{Value: append([]byte(prefix+"\x00"), body...)}); !decodetest.Matches(got, "!too_large") {
+		if got := decodetest.Outcome(d, decode.Record{Value: append([]byte(prefix+"\x00"), body...)}); !decodetest.Matches(got,
+			"!too_large") {
 			t.Errorf("got %.100s", got)
 		}
 		if cap(d.text) > scratchMax {

@@ -22,7 +22,8 @@ func TestRecords(t *testing.T) {
 		{"body json", []byte("[1"), "!bad_syntax column body"},
 		{"note string null; value float64", []byte("21.5\r\n"), "k=AAE= value=21.5"},
 	} {
-		d, err := New(decode.Options{Schema: decodetest.Table("k binary key; " + c.columns), Add: map[string]string{"k": "key"}, Changes: true})
+		d, err := New(decode.Options{Schema: decodetest.Table("k binary key; " + c.columns), Add: map[string]string{"k": "key"},
+			Changes: true})
 		if err != nil {
 			t.Fatal(err)
 		}
