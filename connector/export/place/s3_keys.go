@@ -46,7 +46,7 @@ func (k *keyFinder) RetrieveWithCredContext(cc *credentials.CredContext) (creden
 	keys, err := source.RetrieveWithCredContext(cc)
 	if file, ok := source.(*credentials.FileAWSCredentials); ok && err != nil && !errors.As(err, new(*os.PathError)) {
 		// The parser's own error quotes lines of the file, which may contain secrets.
-		err = fmt.Errorf("want a section [%s] with the lines aws_access_key_id = ... and aws_secret_access_key = ...", file.Profile)
+		err = fmt.Errorf("want a section [%s] with the lines aws_access_key_id = ID and aws_secret_access_key = SECRET", file.Profile)
 	}
 	if err == nil && (keys.AccessKeyID == "" || keys.SecretAccessKey == "") {
 		err = errors.New("the access key or the secret key is missing")
