@@ -121,8 +121,9 @@ var simulated = []mutation{
 	{rules: []string{"a settings version's start is read before tablets reject older versions"}, seeds: 150, finding: wrongSettings},
 	{rules: []string{"new settings apply to all offsets"}, seeds: 40, finding: wrongSettings + "|" + verifyOther},
 	{rules: []string{"tablets are not sent the new columns"}, seeds: 20, finding: notCaughtUp},
-	{rules: []string{"records are decoded under the newest columns"}, seeds: 60, finding: wrongSettings + "|" + verifyOther + "|" +
-		rowsLost, quick: true},
+	// A record becomes both a row and a dead letter, so a replay may apply it a second time.
+	{rules: []string{"records are decoded under the newest columns"}, seeds: 60, quick: true,
+		finding: wrongSettings + "|" + verifyOther + "|" + rowsLost + "|" + rowsDoubled},
 	{rules: []string{"a manifest forgets added columns"}, seeds: 80, finding: replicaOther},
 	{rules: []string{"a replay marks claims before their rows are sent", "marked claims are not sent again"}, seeds: 40,
 		finding: letterWrong},
