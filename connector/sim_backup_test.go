@@ -1,96 +1,164 @@
 package connector
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/backup"
 )
 
-// backups are taken during the last faults of a seed. When all other oracles have passed, every disk
-// is lost, and the first complete backup is restored into a smaller cluster.
+// backups are taken during the last faults of a seed, and once more while the cluster changes
+// between the steps of the backup. When all other oracles have passed, every disk is lost, and each
+// complete backup is restored into a smaller cluster.
 type backups struct {
-	running sync.WaitGroup
-	first   atomic.Pointer[api.Backup]
+	running  sync.WaitGroup
+	restored bool // the cluster has the definition of a backup, which may not be the newest
+	mu       struct {
+		sync.Mutex
+		ids []string
+	}
 }
 
 func (s *simulation) prepareBackups() {
-	if s.seed%8 == 6 {
+	if s.seed%8 == 6 || s.seed%16 == 12 { // only the second kind applies definitions online
 		s.backups = &backups{}
 		s.allowVault()
 	}
 }
 
+func (b *backups) take(ctx context.Context, n *Node) error {
+	done, err := n.backups.Create(ctx, testVault, &backup.Progress{})
+	if err == nil && len(done.Backup.Tables) > 0 {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.mu.ids = append(b.mu.ids, done.Backup.ID)
+	}
+	return err
+}
+
 func (s *simulation) backUpSome(step int) {
 	n := s.nodes[s.ids()[(step+int(s.seed/8))%len(s.ids())]]
-	if s.backups == nil || n == nil || step < simSteps-3 {
+	if s.backups == nil || n == nil || step < simSteps-2 {
 		return
 	}
 	s.backups.running.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, 90*time.Second)
 		defer cancel()
-		if done, err := n.backups.Create(ctx, testVault, &backup.Progress{}); err == nil && len(done.Backup.Tables) > 0 {
-			s.backups.first.CompareAndSwap(nil, done.Backup)
-		}
+		_ = s.backups.take(ctx, n) // the faults may prevent it
 	})
 }
 
-func (s *simulation) finishBackups() {
+// backUpAmidChange suspends a backup at one of its steps, and meanwhile makes the change that is
+// most dangerous there.
+func (s *simulation) backUpAmidChange() {
 	if s.backups == nil {
 		return
 	}
 	s.backups.running.Wait()
-	s.await(time.Now().Add(endLimit), func() error {
-		if s.backups.first.Load() != nil {
-			return nil
+	s.awaitTruth()
+	point, change := "backup.pinned", s.ingestSome
+	switch kind := s.seed / 8 % 4; {
+	case s.online:
+		point, change = "backup.listed", s.flipSettings
+	case kind == 1:
+		point, change = "backup.cut", s.compactAll
+	case kind == 2 && s.orders != nil:
+		point, change = "backup.listed", func() { s.writeOrders(0, 1) }
+	}
+	s.note("a backup waits at %s", point)
+	held, done := &trap{point: point, hold: make(chan struct{})}, make(chan error, 1)
+	s.armTrap(held)
+	go func(n *Node) { done <- s.backups.take(n.ctx, n) }(s.nodes["n1"])
+	func() {
+		defer close(held.hold)
+		if held.await(endLimit) {
+			change()
 		}
-		done, err := s.nodes["n1"].backups.Create(s.t.Context(), testVault, &backup.Progress{})
-		s.backups.first.Store(done.Backup)
-		return err
-	})
+	}()
+	if err := <-done; err != nil {
+		s.t.Fatalf("the backup failed: %v", err)
+	}
 }
 
-func (s *simulation) checkRestore() {
+// ingestSome leaves time for the checkpoints to rise.
+func (s *simulation) ingestSome() {
+	s.produceSome()
+	s.produceSome()
+	time.Sleep(5 * time.Second)
+}
+
+func (s *simulation) flipSettings() {
+	s.rejects = !s.rejects
+	s.newest = rejecting(cmp.Or(s.newest, s.config), s.rejects)
+	s.finishApplies()
+	time.Sleep(5 * time.Second)
+	s.ingestSome()
+}
+
+// compactAll replaces the files of the first table, and waits until they may be deleted.
+func (s *simulation) compactAll() {
+	s.ingestSome()
+	t, _ := s.nodes["n1"].catalog.Snapshot().Table(s.streams[0].table)
+	for _, id := range t.Partitions[0].Tablets {
+		for _, action := range []string{"flush", "compact"} {
+			s.note("%s: %v", action, s.callNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/%s", id, action), nil, nil))
+		}
+	}
+	time.Sleep(90 * time.Second)
+}
+
+func (s *simulation) checkRestores() {
 	if s.backups == nil {
 		return
 	}
-	b := s.backups.first.Load()
-	s.note("all disks are lost, and %s is restored", b.ID)
+	s.backups.restored = true
+	for _, id := range s.backups.mu.ids {
+		s.checkRestore(id)
+	}
+}
+
+func (s *simulation) checkRestore(id string) {
+	s.note("all disks are lost, and %s is restored", id)
 	s.replaceCluster(len(s.ids()) - 2)
-	s.restore(api.RestoreRequest{Backup: b.ID})
+	s.restore(api.RestoreRequest{Backup: id})
+	s.await(time.Now().Add(endLimit), s.compareRestoredWrites)
 	for _, st := range s.streams {
 		if _, ok := s.nodes["n1"].catalog.Snapshot().Connector(st.connector); !ok {
 			return // the faults had kept the cluster from creating it
 		}
 		s.resumeConnector(st.connector)
 	}
-	s.await(time.Now().Add(endLimit), s.compareRestored)
+	s.await(time.Now().Add(endLimit), func() error { return s.compareAll("n1") })
 }
 
-// compareRestored omits the odd records, because the backup may predate the newest settings.
-func (s *simulation) compareRestored() error {
-	if err := s.compareCheckpoints("n1"); err != nil {
-		return err
+// compareRestoredWrites checks that the rows of direct writes match the restored sequence number.
+func (s *simulation) compareRestoredWrites() error {
+	t, ok := s.nodes["n1"].catalog.Snapshot().Table(ordersTable)
+	if !ok || s.orders.layout > 0 {
+		return nil
 	}
-	gaps, err := s.readGaps("n1")
+	rows, err := s.readOrders("n1", 20*time.Second)
 	if err != nil {
 		return err
 	}
-	for _, table := range s.tables() {
-		stream, _, err := s.readAt("n1", table, 0, rowColumns, 20*time.Second)
-		if err != nil {
-			return err
-		}
-		rows, err := readRows(stream)
-		if stream.Close(); err == nil {
-			err = s.checkTable(table, rows, s.final(gaps))
-		}
-		if err != nil {
-			return err
+	last, _ := t.Writer("sim").Last()
+	for _, w := range s.orders.writes {
+		there := slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, strconv.Itoa(w.id(0))+"|") })
+		ahead, lasting := w.sequence > int(last.Sequence), w.after == len(s.orders.truncated)
+		if there && ahead || !there && lasting && w.sequence < int(last.Sequence) {
+			return &wrongRows{fmt.Sprintf("direct write %d is restored: %v, but its source is at sequence %d", w.sequence, there, last.Sequence)}
 		}
 	}
 	return nil
 }
+
+// isRestored reports whether the cluster was restored from a backup.
+func (s *simulation) isRestored() bool { return s.backups != nil && s.backups.restored }

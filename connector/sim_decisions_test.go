@@ -131,13 +131,13 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 		return err
 	}
 	for _, spec := range wanted.Connectors {
-		if spec.Name == c.Name && spec.Settings != c.InForce().Settings {
+		if spec.Name == c.Name && spec.Settings != c.InForce().Settings && !s.isRestored() {
 			return fmt.Errorf("%s: %s is in force on %s, want %s", c.Name, c.InForce().Settings, id, spec.Settings)
 		}
 	}
 	t, ok := s.nodes[id].catalog.Snapshot().Table(st.table)
-	if !ok || t.Change != nil || appendedIn(t.Schema) != s.wide ||
-		s.alters > 0 && levelAs(int64(s.alters), t, c.InForce()) != "" {
+	if !ok || t.Change != nil ||
+		!s.isRestored() && (appendedIn(t.Schema) != s.wide || s.alters > 0 && levelAs(int64(s.alters), t, c.InForce()) != "") {
 		return fmt.Errorf("%s: want %d columns to have come on %s", st.table, s.wide, id)
 	}
 	found := map[place]uint64{}

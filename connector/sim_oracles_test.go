@@ -415,7 +415,7 @@ func (s *simulation) compareTables(id string) error {
 		if err == nil {
 			err = s.checkTable(table, rows, s.final(gaps))
 		}
-		if err == nil {
+		if err == nil && !s.isRestored() {
 			err = s.checkColumns(id, table, 0, 20*time.Second)
 		}
 		if err != nil {

@@ -196,7 +196,7 @@ func (s *simulation) checkClaim(c *catalog.Connector, t *catalog.Table, d catalo
 		return &wrongRows{text}
 	case marked && !isRow:
 		return errors.New(text) // rows are read before claims are
-	case s.replaying != nil && s.replaying.ended && (claimed != marked || takes(t, c.InForce(), key) && !marked):
+	case s.replaying != nil && s.replaying.ended && !s.isRestored() && (claimed != marked || takes(t, c.InForce(), key) && !marked):
 		return &wrongRows{text + ", and all dead letters were replayed"}
 	}
 	return nil

@@ -247,7 +247,7 @@ func (s *simulation) play() {
 	}
 	s.phase(simSteps, 0)
 	s.endFaults()
-	s.finishBackups()
+	s.backUpAmidChange()
 	s.checkEnd()
 }
 
@@ -301,7 +301,7 @@ func (s *simulation) checkEnd() {
 	s.checkOrders()
 	s.checkSeen()
 	s.checkMarks()
-	s.checkRestore()
+	s.checkRestores()
 	s.renewClients()
 	s.stopAll()
 }

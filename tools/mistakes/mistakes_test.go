@@ -36,13 +36,17 @@ func TestSimulationFindsMistakes(t *testing.T) {
 			t.Parallel()
 			// A seed fixes the faults but not the scheduling, so any oracle may be the first to fail.
 			// Such a seed is not a finding, and the next one is tried.
+			played := m.among
 			for seed := range cmp.Or(*seeds, m.seeds) {
-				got, err := run(m, binary, "-test.run=^TestSimulation$", "-sim.inside", fmt.Sprint("-sim.seed=", *first+seed))
+				played = append(played, *first+seed)
+			}
+			for _, seed := range played {
+				got, err := run(m, binary, "-test.run=^TestSimulation$", "-sim.inside", fmt.Sprint("-sim.seed=", seed))
 				if err == nil {
 					t.Logf("found: %s", got)
 					return
 				}
-				t.Logf("seed %d: %.600v", *first+seed, err)
+				t.Logf("seed %d: %.600v", seed, err)
 			}
 			t.Error("no seed found the mutation")
 		})

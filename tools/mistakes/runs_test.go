@@ -9,6 +9,7 @@ type mutation struct {
 	rules   []string // enabled together
 	finding string   // a regular expression
 	seeds   int      // number of seeds that the simulation may need, counting from the first
+	among   []int    // if set, these seeds are played instead, because few have the feature
 	quick   bool     // also run without -all
 }
 
@@ -131,6 +132,11 @@ var simulated = []mutation{
 	{rules: []string{"a resent truncation empties newer tablets"}, seeds: 100, finding: `orders: the row .* is missing`},
 	{rules: []string{"a lane moves up to the start of a chunk, not to its first record"}, seeds: 40, finding: notCaughtUp},
 	{rules: []string{"nodes decode with the newest rules that they know"}, seeds: 80, finding: wrongSettings},
+	{rules: []string{"backup: checkpoints are read last"}, among: []int{6, 30, 38}, finding: rowsLost},
+	{rules: []string{"backup: settings change during the cut"}, among: []int{12, 28, 44, 60, 76, 92}, finding: wrongSettings},
+	{rules: []string{"backup: ledgers are ahead of sequence numbers"}, among: []int{22, 54, 86, 118, 150, 182},
+		finding: `direct write \d+ is restored: true`},
+	{rules: []string{"backup: pinned files are deleted"}, among: []int{14, 46, 78}, finding: `the backup failed`},
 }
 
 // settled are the mutations that the tests of how reads settle their timestamp must detect.
