@@ -56,3 +56,10 @@ func (b *boundRouter) EnsureRange(ctx context.Context, table string, value int64
 	}
 	return b.router.EnsureRange(ctx, name, value)
 }
+
+// EnsureRanges implements ingest.BulkRouter.
+func (b *boundRouter) EnsureRanges(ctx context.Context, table string, values []int64) {
+	if name, err := b.resolve(b.catalog.Snapshot(), table); err == nil {
+		b.router.EnsureRanges(ctx, name, values)
+	}
+}

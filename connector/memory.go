@@ -21,6 +21,8 @@ const (
 
 	programBytes = 48 * mib // approximate resident size of the binary
 
+	awakeTabletBytes = 2 * mib // node.memory per tablet that a backfill keeps awake
+
 	cacheMax   = 64 * mib  // more would only help followers that lag far behind
 	recordsMax = 256 * mib // more would only add latency: this is the queue between Kafka and the tablets
 

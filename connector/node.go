@@ -329,7 +329,7 @@ func (n *Node) assemble() {
 	// Writes.
 	n.router = &router{
 		catalog: n.catalog, system: n.system, raft: n.raft, replicas: n.replicas, clocks: n.clocks, failures: n.failures,
-		metrics: n.metrics,
+		metrics: n.metrics, backfillTablets: int(o.Config.Node.MemoryBytes / awakeTabletBytes),
 	}
 	n.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: n.router.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached),

@@ -82,6 +82,26 @@ func TestOutOfBoundsTimesCreateNoRanges(t *testing.T) {
 	})
 }
 
+// TestBackfillWaitsForNoSleep has one chunk with more days than a table usually keeps awake.
+func TestBackfillWaitsForNoSleep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 1, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		var times []int64
+		for d := range 320 {
+			times = append(times, time.Now().AddDate(0, 0, -d).UnixMilli())
+		}
+		c.produceAt(times...)
+		c.startAll()
+		defer c.stopAll()
+		c.await("n1", len(times))
+		for _, tablet := range c.nodes["n1"].catalog.Snapshot().Tablets {
+			if tablet.Wakes > 0 {
+				t.Fatalf("tablet %d slept before it got its row", tablet.ID)
+			}
+		}
+	})
+}
+
 // TestRangeWaits stops two of three nodes, so that no range can be created. The status says what
 // the partition is waiting for.
 func TestRangeWaits(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"math"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clocks"
 	"nyala/connector/internal/replicas"
@@ -29,6 +31,8 @@ type router struct {
 	clocks   *clocks.Keeper
 	failures *status.Failures
 	metrics  *status.Metrics
+
+	backfillTablets int // how many tablets of a table a backfill may keep awake
 
 	cache atomic.Pointer[layouts]
 }
@@ -118,6 +122,31 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 		return fmt.Errorf("set a shorter `future` in the table's range, so that times this far ahead become dead letters: %w", err)
 	}
 	return err
+}
+
+// rangesAtOnce bounds the concurrent proposals of EnsureRanges, well below a group's queue.
+const rangesAtOnce = 32
+
+// EnsureRanges implements ingest.BulkRouter.
+func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
+	view := r.catalog.Snapshot()
+	t, ok := view.Table(table)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
+	defer cancel()
+	var g errgroup.Group
+	g.SetLimit(rangesAtOnce)
+	for _, ask := range view.PlanRanges(t, values, r.clocks.Times(), r.backfillTablets) {
+		g.Go(func() error {
+			_, err := r.system.Propose(ctx, ask)
+			return err
+		})
+	}
+	if g.Wait() == nil {
+		_, _ = r.system.Barrier(ctx, 0) // so that the next layout has them
+	}
 }
 
 // writeRows proposes an entry for ingest, and parses the result. It wakes a sleeping tablet; ingest

@@ -27,6 +27,7 @@ type decoded struct {
 	hashes       []uint64
 	slots        []slot
 	slotOfBucket []int32
+	slotOfTablet map[uint64]int32
 }
 
 func newDecoded(s *schema.Schema, rows int) *decoded {
@@ -35,7 +36,7 @@ func newDecoded(s *schema.Schema, rows int) *decoded {
 
 // footprint returns the allocated memory, used or not.
 func (d *decoded) footprint() int64 {
-	n := d.rows.Capacity() + 8*cap(d.offsets) + 4*cap(d.records) + cap(d.ops) + 8*cap(d.hashes)
+	n := d.rows.Capacity() + 8*cap(d.offsets) + 4*cap(d.records) + cap(d.ops) + 8*cap(d.hashes) + 32*len(d.slotOfTablet)
 	for _, s := range d.slots[:cap(d.slots)] {
 		n += 4 * cap(s.rows)
 	}

@@ -74,18 +74,24 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 	s := cmp.Or(c.schema, l.Schema) // the columns may have other positions in the layout's version
 	batch.HashRows(s, &c.view, 0, n, c.hashes)
 	c.slots = c.slots[:0]
+	clear(c.slotOfTablet)
 	var column *batch.Column
 	if rg := s.Range; rg != nil {
 		column = &c.view.Columns[rg.Column]
 	}
 	var at *RangeTablets // the current range
 	var place []int32    // bucket -> slot, or -1
+	asked := false       // for all missing ranges at once
 	for i := range n {
 		v := int64(0)
 		if column != nil {
 			v = column.Int(i)
 		}
 		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
+			if !asked && column != nil && v >= l.Floor && l.find(v) < 0 {
+				asked = true
+				ensureScattered(ctx, r, table, l, column)
+			}
 			if l, at, err = ensure(ctx, r, table, l, v); errors.Is(err, ErrRangeDropped) {
 				out.late = append(out.late, uint32(i))
 				continue
@@ -115,10 +121,8 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 }
 
 func (c *chunk) slotOf(tablet uint64) int32 {
-	for i := range c.slots {
-		if c.slots[i].tablet == tablet {
-			return int32(i)
-		}
+	if i, ok := c.slotOfTablet[tablet]; ok {
+		return i
 	}
 	return -1
 }
@@ -133,6 +137,10 @@ func (c *chunk) addSlot(tablet uint64) int32 {
 	}
 	s := &c.slots[n]
 	s.tablet, s.rows = tablet, s.rows[:0]
+	if c.slotOfTablet == nil {
+		c.slotOfTablet = map[uint64]int32{}
+	}
+	c.slotOfTablet[tablet] = int32(n)
 	return int32(n)
 }
 

@@ -31,6 +31,13 @@ func (r *waitReportingRouter) EnsureRange(ctx context.Context, table string, val
 	return err
 }
 
+// EnsureRanges implements BulkRouter.
+func (r *waitReportingRouter) EnsureRanges(ctx context.Context, table string, values []int64) {
+	if bulk, ok := r.Router.(BulkRouter); ok {
+		bulk.EnsureRanges(ctx, table, values)
+	}
+}
+
 // setRangeWait records why the worker is waiting for a range. An empty reason clears it.
 func (o *owner) setRangeWait(reason string) {
 	o.mu.Lock()

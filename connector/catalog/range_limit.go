@@ -33,12 +33,24 @@ const (
 // its rejection is correct. The proposer does the counting instead of Apply, because the log of an
 // earlier release must still produce the same state.
 func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange, rejected bool, err error) {
+	cmd, rejected, throttled := t.planRange(value, now)
+	if !throttled {
+		return cmd, rejected, nil
+	}
+	if n, most := s.countAwake(t), t.awakeMost(); n >= most {
+		err = fmt.Errorf("catalog: table %s has %d ranges awake, want fewer than %d: one of them has to go to sleep first", t.Name, n, most)
+	}
+	return cmd, false, err
+}
+
+// planRange is PlanRange, except that it only reports whether the limit on awake ranges applies.
+func (t *Table) planRange(value int64, now Micros) (cmd EnsureRange, rejected, throttled bool) {
 	cmd = EnsureRange{Table: t.Name, Value: value}
 	if t.Schema.Range == nil {
-		return cmd, false, nil
+		return cmd, false, false
 	}
 	if _, exists := t.Partition(value); exists {
-		return cmd, false, nil
+		return cmd, false, false
 	}
 	low := t.Schema.Range.RangeOf(value)
 	present, timed := t.timeOf(now)
@@ -51,13 +63,25 @@ func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange
 	case (old || !timed) && t.rejectsUnrecorded(made):
 		rejected = true
 	case len(t.Partitions) < rangesMost:
-		cmd.Scheduled = true
-		if n, most := s.countAwake(t), t.awakeMost(); n >= most {
-			err = fmt.Errorf("catalog: table %s has %d ranges awake, want fewer than %d: one of them has to go to sleep first",
-				t.Name, n, most)
+		cmd.Scheduled, throttled = true, true
+	}
+	return cmd, rejected, throttled
+}
+
+// PlanRanges returns the commands that create the ranges of a backfill at once. The table may then
+// have that many tablets awake, or its usual limit if that is higher. Each value is of another range.
+// PlanRange must decide those that are left out: rejected and due ranges, and those beyond a limit.
+func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, tablets int) (commands []EnsureRange) {
+	room := min(max(tablets/t.rangeTablets(), t.awakeMost())-s.countAwake(t), rangesMost-len(t.Partitions))
+	for _, v := range values {
+		if len(commands) >= room {
+			break
+		}
+		if cmd, _, _ := t.planRange(v, at.Now); cmd.Scheduled && v >= max(t.Floor, t.Due(at)) {
+			commands = append(commands, cmd)
 		}
 	}
-	return cmd, rejected, err
+	return commands
 }
 
 func (t *Table) awakeMost() int { return max(awakeTablets/t.rangeTablets(), awakeRanges) }

@@ -81,3 +81,23 @@ func TestUnrecordedRejectionIsPermanent(t *testing.T) {
 		}
 	})
 }
+
+// TestPlanRangesKeepsTheLimits plans a backfill of 1,000 days, of which 3 have ranges.
+func TestPlanRangesKeepsTheLimits(t *testing.T) {
+	view := agedTable(t, 3, 0).Snapshot()
+	table, _ := view.Table("events")
+	var values []int64
+	for d := range 1000 {
+		values = append(values, day(2-d))
+	}
+	floored := *table
+	floored.Floor = day(-10)
+	for _, c := range []struct {
+		table         *Table
+		tablets, want int
+	}{{table, 0, awakeTablets - 3}, {table, 500, 497}, {table, 5000, 997}, {&floored, 5000, 10}} {
+		if got := view.PlanRanges(c.table, values, TimesAt(Micros(day(2))), c.tablets); len(got) != c.want {
+			t.Errorf("%d tablets above %d: got %d ranges, want %d", c.tablets, c.table.Floor, len(got), c.want)
+		}
+	}
+}

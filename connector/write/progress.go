@@ -58,6 +58,14 @@ func (p *progress) EnsureRange(ctx context.Context, table string, value int64) e
 	return p.note(ctx, p.Router.EnsureRange(ctx, table, value))
 }
 
+// EnsureRanges implements ingest.BulkRouter.
+func (p *progress) EnsureRanges(ctx context.Context, table string, values []int64) {
+	bulk, ok := p.Router.(ingest.BulkRouter)
+	if _, err := p.Layout(table); ok && err == nil {
+		bulk.EnsureRanges(ctx, table, values)
+	}
+}
+
 func (p *progress) note(ctx context.Context, err error) error {
 	if err == nil {
 		p.timer.Reset(stallLimit)
