@@ -154,7 +154,8 @@ func (s *simulation) compareRestoredWrites() error {
 		there := slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, strconv.Itoa(w.id(0))+"|") })
 		ahead, lasting := w.sequence > int(last.Sequence), w.after == len(s.orders.truncated)
 		if there && ahead || !there && lasting && w.sequence < int(last.Sequence) {
-			return &wrongRows{fmt.Sprintf("direct write %d is restored: %v, but its source is at sequence %d", w.sequence, there, last.Sequence)}
+			return &wrongRows{fmt.Sprintf("direct write %d is restored: %v, but its source is at sequence %d",
+				w.sequence, there, last.Sequence)}
 		}
 	}
 	return nil
