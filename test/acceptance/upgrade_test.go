@@ -155,7 +155,11 @@ func (r *trial) upgradeOne(old, today string) {
 	r.must(one.Replace("format: json\n    add", "format: json\n    consumer_group: one-latest\n    add"))
 	r.must(one.Nodes[0].Start())
 	whole := func(s api.Status) bool {
-		return s.Healthy && s.Tables[0].Rows+s.Tables[1].Rows+s.Tables[2].Rows > 0 && r.reads(s) && lag(s) == 0
+		var rows int64
+		for _, t := range s.Tables {
+			rows += t.Rows
+		}
+		return s.Healthy && rows > 0 && r.reads(s) && lag(s) == 0
 	}
 	_, err = one.Await(r.ctx, "complete with the old release", whole)
 	r.must(err)
