@@ -446,3 +446,38 @@ func TestReloadReportsWhatItCannotApply(t *testing.T) {
 		c.awaitStatusText(true, "node.memory takes effect only after a restart")
 	})
 }
+
+// A table exists on every node from the moment that apply has returned.
+func TestNewTableOnLaggingNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, 1)
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		leader, _ := c.nodes["n1"].system.Member().Leader()
+		lagging := "n3"
+		if leader == lagging {
+			lagging = "n2"
+		}
+		c.net.SetDistance(leader, lagging, 100*time.Millisecond)
+		for i, path := range []string{
+			"/api/v1/tables/%s", "/api/v1/tables/%s/rows", "/api/v1/tablets?table=%s", "/iceberg/v1/namespaces/main/tables/%s",
+		} {
+			time.Sleep(5 * time.Second)
+			name := fmt.Sprint("new", i)
+			if _, err := c.submit(leader, adding("tables: [{name: "+name+", columns: [{name: id, type: int64}], primary_key: [id]}]")); err != nil {
+				t.Fatal(err)
+			}
+			for _, known := c.nodes[leader].catalog.Snapshot().Table(name); !known; _, known = c.nodes[leader].catalog.Snapshot().Table(name) {
+				time.Sleep(time.Millisecond)
+			}
+			res, err := c.outsider().Get("http://" + lagging + ":7481" + fmt.Sprintf(path, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if res.Body.Close(); res.StatusCode != http.StatusOK {
+				t.Errorf("%s: got %s", path, res.Status)
+			}
+		}
+	})
+}

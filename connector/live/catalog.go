@@ -134,11 +134,16 @@ func splitName(r *http.Request) (table, asOf string, pinned bool) {
 // case-insensitively, as SQL does, unless that is ambiguous.
 func (s *Server) findTable(r *http.Request) (*catalog.Table, error) {
 	wanted, _, _ := splitName(r)
+	matches := func(t *catalog.Table) bool { return strings.EqualFold(shortName(t), wanted) }
 	_, tables, err := s.tablesOf(r)
+	if err == nil && !slices.ContainsFunc(tables, matches) {
+		s.reader.CatchUp(r.Context())
+		_, tables, err = s.tablesOf(r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	tables = slices.DeleteFunc(tables, func(t *catalog.Table) bool { return !strings.EqualFold(shortName(t), wanted) })
+	tables = slices.DeleteFunc(tables, func(t *catalog.Table) bool { return !matches(t) })
 	for _, t := range tables {
 		if len(tables) == 1 || shortName(t) == wanted {
 			return t, access.CheckRead(r.Context(), t.Name)

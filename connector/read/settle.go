@@ -83,6 +83,17 @@ func (r *Reader) settle(ctx context.Context, table string, at int64, choose choi
 	return s, r.reachesBack(s)
 }
 
+// catchUpLimit bounds CatchUp, so that a misspelled name is also reported without a quorum.
+const catchUpLimit = 2 * time.Second
+
+// CatchUp brings this node's catalog up to date. Call it before a table is reported as missing,
+// because the table may just have been created through another node.
+func (r *Reader) CatchUp(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpLimit)
+	defer cancel()
+	_, _ = r.Node.Barrier(ctx, r.Now().UnixMicro())
+}
+
 // look returns this node's view of a table, with the ranges visible at at, or now if at is 0.
 func (r *Reader) look(table string, at int64, choose choice) (*Settled, error) {
 	view := r.Node.Catalog()

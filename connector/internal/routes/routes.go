@@ -3,6 +3,7 @@ package routes
 // The HTTP routes of a node.
 
 import (
+	"cmp"
 	"io"
 	"log/slog"
 	"net/http"
@@ -111,6 +112,9 @@ func New(o Options) *Routes {
 			if err := s.Check(r); err != nil && e.need > access.Public { // its errors are not for strangers
 				return err
 			}
+			if e.at&users != 0 && e.need > access.Public {
+				s.catchUpWithTable(r)
+			}
 			if e.need == access.Read || e.need == access.Keys {
 				if err := s.Cleaner.CheckRead(r.PathValue("table")); err != nil {
 					return err
@@ -129,6 +133,15 @@ func New(o Options) *Routes {
 		}
 	}
 	return s
+}
+
+// catchUpWithTable updates the catalog if it lacks the table that a request names.
+func (s *Routes) catchUpWithTable(r *http.Request) {
+	if name := cmp.Or(r.PathValue("table"), r.URL.Query().Get("table")); name != "" {
+		if _, ok := s.catalog.Snapshot().Table(name); !ok {
+			s.Reader.CatchUp(r.Context())
+		}
+	}
 }
 
 // Users returns the routes of the http address, without the checks of a Server.
