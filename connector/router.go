@@ -58,6 +58,7 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
 			c.tables[t.Name] = tableLayout{t, layoutOf(t)}
+			c.tables[t.Name].layout.Sparse = view.Format >= catalog.FormatGuards
 		}
 		r.cache.Store(c)
 	}

@@ -101,9 +101,22 @@ func (c *chunk) free() {
 }
 
 // seal marks the chunk's rows as complete.
-func (c *chunk) seal() {
-	c.view = c.rows.View()
-	c.count, c.keeps = c.view.Rows, c.view.Keeps()
+func (c *chunk) seal() { c.sealAs(c.rows.View()) }
+
+// sealAs is seal with a given view of the rows.
+func (c *chunk) sealAs(view batch.Batch) {
+	c.view, c.count, c.keeps = view, view.Rows, view.Keeps()
+}
+
+// expansionMax bounds how much larger than its entry a batch is once a scan has made it dense.
+const expansionMax = 8
+
+// entryBytes returns the size of the sealed rows, as it counts towards SenderOptions.EntryBytes.
+func (c *chunk) entryBytes() (n int) {
+	for i := range c.view.Columns {
+		n += c.view.Columns[i].Size()
+	}
+	return max(n, c.rows.Bytes()/expansionMax)
 }
 
 // endsAfter reports whether the chunk must end after its current n records.

@@ -23,6 +23,8 @@ type Layout struct {
 	// Closing is the span [Low, High) of ranges that retention is about to drop. Routing a row to
 	// one of them calls EnsureRange, which waits for the drop.
 	Closing struct{ Low, High int64 }
+	// Sparse is set if every replica can apply entries with sparse columns (batch.Sparse).
+	Sparse bool
 }
 
 // RangeTablets is a range partition [Low, High) of the range column and its tablet per hash bucket.

@@ -217,7 +217,11 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		c.released = make(chan struct{})
 		defer w.awaitChunk(c)
 	}
-	c.seal()
+	if w.layout.Sparse {
+		c.sealAs(c.rows.SparseView())
+	} else {
+		c.seal()
+	}
 	w.counters.emptyColumns.count(c.schema, &c.view)
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
@@ -351,7 +355,7 @@ func (w *worker) send(c *chunk) {
 		return
 	}
 	c.pending.Add(int32(len(c.slots)))
-	size := c.rows.Bytes()
+	size := c.entryBytes()
 	c.cut()
 	for i := range c.slots {
 		s := &c.slots[i]

@@ -271,7 +271,7 @@ func (t *Tablet) commitLocked(body []byte, r Result) Result {
 // match the table, only the tablet's timestamp changes.
 func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	s := &t.mu.state
-	p, err := batch.ParseWrite(data)
+	p, err := batch.ParseSparse(data)
 	if err != nil {
 		if _, _, broken := batch.Open(data); broken != nil {
 			return t.fail(r, broken) // corrupted on this node; other replicas may have an intact copy

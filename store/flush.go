@@ -152,6 +152,7 @@ func withoutDeletes(s *schema.Schema, b *batch.Batch) *batch.Batch {
 		if out == b {
 			out = &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
 		}
+		out.Columns[i] = *b.Columns[i].Dense()
 		out.Columns[i].Nulls, out.Columns[i].Valid = 0, nil
 	}
 	return out

@@ -17,12 +17,16 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	out := &batch.Batch{Rows: len(refs), Columns: make([]batch.Column, len(columns))}
 	in := make([]*batch.Column, len(batches))
 	for i, c := range columns {
-		nulls := false
+		nulls, sparse := false, false
 		for k, b := range batches {
-			in[k] = b.Column(c.ID)
-			nulls = nulls || in[k].Nulls > 0
+			in[k] = b.Find(i, c.ID)
+			nulls, sparse = nulls || in[k].Nulls > 0, sparse || in[k].Sparse != nil
 		}
 		o := &out.Columns[i]
+		if sparse {
+			*o = gatherCells(c, in, refs)
+			continue
+		}
 		*o = batch.Column{ID: c.ID, Type: c.Type, Rows: len(refs)}
 		if nulls {
 			gatherNulls(o, in, refs)
@@ -50,6 +54,19 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 		}
 	}
 	return out
+}
+
+// gatherCells gathers a column that is sparse in some batch.
+func gatherCells(c schema.Column, in []*batch.Column, refs []batch.Ref) batch.Column {
+	out := &batch.NewBuilder([]schema.Column{c}, len(refs)).Columns[0]
+	for _, r := range refs {
+		if from := in[r.Batch]; from.IsNull(int(r.Row)) {
+			out.AppendNull()
+		} else {
+			out.AppendCell(from, int(r.Row))
+		}
+	}
+	return out.View()
 }
 
 func gatherFixed[T int8 | int16 | int32 | int64 | [16]byte](in []*batch.Column, refs []batch.Ref) []byte {

@@ -153,7 +153,11 @@ func (m *memRowSet) footprint() int64 {
 // dominates in a small entry.
 func entryBytes(data []byte, b *batch.Batch) int64 {
 	const parsed = 512
-	return int64(cap(data)) + parsed + int64(len(b.Columns))*int64(unsafe.Sizeof(batch.Column{}))
+	n := int64(cap(data)) + parsed + int64(len(b.Columns))*int64(unsafe.Sizeof(batch.Column{}))
+	for i := range b.Columns {
+		n += b.Columns[i].Sparse.Overhead()
+	}
+	return n
 }
 
 // hashKeys appends the hash of keys [from, k.Len()) to out.

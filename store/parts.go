@@ -87,7 +87,7 @@ func runLength(batches []memBatch) (n int) {
 		b := batches[n].rows
 		rows += b.Rows
 		for i := range b.Columns {
-			bytes += len(b.Columns[i].Values)
+			bytes += len(b.Columns[i].Stored().Values)
 		}
 	}
 	return n

@@ -382,7 +382,7 @@ func (s *Scanner) project(b *memBatch, dead *deletions) *batch.Batch {
 		return rowset.Fill(b.rows, s.columns)
 	}
 	s.refs = appendSelected(s.refs[:0], s.selection, 0)
-	return gather(s.columns, []*batch.Batch{rowset.Fill(b.rows, s.columns)}, s.refs)
+	return gather(s.columns, []*batch.Batch{rowset.FillSparse(b.rows, s.columns)}, s.refs)
 }
 
 // appendSelected appends a Ref for each selected row of the batch with index at.

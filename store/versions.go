@@ -34,7 +34,7 @@ func (t *Tablet) beginVersionCheck(b *batch.Batch, base uint32) (*versionCheck, 
 	if position < 0 {
 		return nil, nil
 	}
-	v.column, v.base = b.Find(position, s.Columns[position].ID), base
+	v.column, v.base = b.Find(position, s.Columns[position].ID).Dense(), base
 	if cap(m.versions)-len(m.versions) < b.Rows {
 		m.versions = slices.Grow(m.versions, max(b.Rows, len(m.versions)))
 	}

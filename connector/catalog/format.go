@@ -20,8 +20,8 @@ const (
 	// FormatRecords adds input formats other than JSON, schema evolution, partial updates, direct
 	// writes and scheduled exports.
 	FormatRecords = 5
-	// FormatGuards adds guards against wrong clocks and operator errors, connector editions, and the
-	// stored definition.
+	// FormatGuards adds guards against wrong clocks and operator errors, connector editions, the
+	// stored definition, and sparse columns in entries.
 	FormatGuards = 6
 	NewestFormat = FormatGuards
 )

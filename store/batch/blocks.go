@@ -15,10 +15,14 @@ type Blocks struct {
 	data    []byte
 	blocks  []block
 	texts   []int32  // per block and text column: the total length
-	columns []Column // the batch's columns without buffers; Nulls is 1 and Kept non-nil if any occur
+	columns []Column // the batch's columns without buffers; Nulls is 1, and Kept and Sparse non-nil, if any occur
+	picked  []uint32 // scratch memory of addSparse
 }
 
 type block struct{ at, rows, texts int } // start in data, number of rows, and start in texts
+
+// anySparse marks a sparse column without referring to its buffers.
+var anySparse Sparse
 
 // Reset empties b for rows of from, and reuses its memory.
 func (b *Blocks) Reset(from *Batch) {
@@ -30,25 +34,30 @@ func (b *Blocks) Reset(from *Batch) {
 		if c.Kept != nil {
 			b.columns[i].Kept = []byte{}
 		}
-		size += len(c.Values) + 4*len(c.Offsets) + len(c.Valid)
+		if c.Sparse != nil {
+			b.columns[i].Sparse = &anySparse
+		}
+		size += c.Size()
 	}
 	b.data = slices.Grow(b.data[:0], size+size/4)
 }
 
 // Capacity returns the memory that b holds.
 func (b *Blocks) Capacity() int {
-	return cap(b.data) + 24*cap(b.blocks) + 4*cap(b.texts) + 128*cap(b.columns)
+	return cap(b.data) + 24*cap(b.blocks) + 4*cap(b.texts) + 4*cap(b.picked) + 136*cap(b.columns)
 }
 
 // Add appends a block of some rows of from.
 func (b *Blocks) Add(from *Batch, rows []uint32) {
 	b.blocks = append(b.blocks, block{len(b.data), len(rows), len(b.texts)})
 	for i := range from.Columns {
-		c := &from.Columns[i]
+		c, rows := &from.Columns[i], rows
 		if c.Kept != nil {
 			b.addKept(c, rows)
 		}
-		if b.columns[i].Nulls > 0 {
+		if c.Sparse != nil {
+			c, rows = &c.Sparse.Values, b.addSparse(c.Sparse, rows)
+		} else if b.columns[i].Nulls > 0 {
 			out := b.alloc((len(rows) + 7) / 8)
 			clear(out)
 			for k, r := range rows {
@@ -124,12 +133,16 @@ func (b *Blocks) Batch(i int, columns []Column) Batch {
 	}
 	columns = append(columns[:0], b.columns...)
 	for k := range columns {
-		c := &columns[k]
+		c, rows := &columns[k], rows
 		if c.Kept != nil {
 			c.Kept = next((rows + 7) / 8)
 		}
 		if c.Rows = rows; c.Nulls > 0 {
 			c.Valid = next((rows + 7) / 8)
+		}
+		if c.Sparse != nil {
+			c.Sparse = newSparse(c)
+			c, rows = &c.Sparse.Values, c.Sparse.Values.Rows
 		}
 		switch c.Type.Layout() {
 		case schema.Bytes:

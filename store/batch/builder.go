@@ -5,6 +5,7 @@ package batch
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"nyala/store/schema"
 )
@@ -16,7 +17,9 @@ type ColumnBuilder struct {
 	Type    schema.Type
 	rows    int
 	nulls   int
-	valid   []byte // nil until the first null
+	omitted int    // the last so many nulls have no slot in values or offsets until spread adds it
+	valid   []byte // nil until the first null; may lack the bytes of the last nulls
+	spare   []byte // memory for valid
 	values  []byte
 	offsets []int32
 	kept    []byte // nil until the first KeepLast; ends at the last mark
@@ -54,12 +57,22 @@ func (b *Builder) Rows() int {
 	return b.Columns[0].rows
 }
 
-// Bytes returns the memory that the rows use.
+// Bytes returns the size of the rows in a View.
 func (b *Builder) Bytes() int {
 	n := 0
 	for i := range b.Columns {
 		c := &b.Columns[i]
-		n += len(c.valid) + len(c.values) + 4*len(c.offsets)
+		if c.valid != nil {
+			n += (c.rows + 7) / 8
+		}
+		switch c.Type.Layout() {
+		case schema.Bytes:
+			n += len(c.values) + 4*(c.rows+1)
+		case schema.Bits:
+			n += (c.rows + 7) / 8
+		default:
+			n += c.rows * c.Type.Width()
+		}
 	}
 	return n
 }
@@ -69,7 +82,7 @@ func (b *Builder) Capacity() int {
 	n := 0
 	for i := range b.Columns {
 		c := &b.Columns[i]
-		n += cap(c.valid) + cap(c.values) + 4*cap(c.offsets)
+		n += max(cap(c.valid), cap(c.spare)) + cap(c.values) + 4*cap(c.offsets)
 	}
 	return n
 }
@@ -95,16 +108,27 @@ func (b *Builder) View() Batch {
 
 // View returns the column built so far. It aliases the builder until the next change.
 func (c *ColumnBuilder) View() Column {
+	c.finish()
 	return Column{ID: c.ID, Type: c.Type, Rows: c.rows, Nulls: c.nulls, Valid: c.valid, Values: c.values, Offsets: c.offsets, Kept: c.kept}
+}
+
+// finish brings the buffers into the layout of a Column.
+func (c *ColumnBuilder) finish() {
+	if c.omitted > 0 {
+		c.valid = growBits(c.valid, c.rows)
+		c.spread()
+	}
 }
 
 // LastInt64 returns the last value of an 8-byte column.
 func (c *ColumnBuilder) LastInt64() int64 {
+	c.finish()
 	return int64(binary.LittleEndian.Uint64(c.values[len(c.values)-8:]))
 }
 
 // LastInt32 returns the last value of a 4-byte column.
 func (c *ColumnBuilder) LastInt32() int32 {
+	c.finish()
 	return int32(binary.LittleEndian.Uint32(c.values[len(c.values)-4:]))
 }
 
@@ -118,23 +142,25 @@ func (c *ColumnBuilder) Truncate(n int) {
 	}
 	c.truncateKept(n)
 	if c.valid != nil {
-		for i := n; i < c.rows; i++ {
-			if c.valid[i>>3]&(1<<(i&7)) == 0 {
-				c.nulls--
+		removed := c.nulls
+		if c.valid = growBits(c.valid, c.rows); n > 0 {
+			removed = 0
+			for i := n; i < c.rows; i++ {
+				removed += int(^c.valid[i>>3] >> (i & 7) & 1)
 			}
 		}
-		c.valid = truncateBits(c.valid, n)
+		c.nulls, c.omitted, c.valid = c.nulls-removed, max(c.omitted-removed, 0), truncateBits(c.valid, n)
 		if c.nulls == 0 {
-			c.valid = nil
+			c.valid, c.spare = nil, c.valid
 		}
 	}
-	switch c.Type.Layout() {
+	switch slots := n - c.omitted; c.Type.Layout() {
 	case schema.Bytes:
-		c.values, c.offsets = c.values[:c.offsets[n]], c.offsets[:n+1]
+		c.values, c.offsets = c.values[:c.offsets[slots]], c.offsets[:slots+1]
 	case schema.Bits:
-		c.values = truncateBits(c.values, n)
+		c.values = truncateBits(growBits(c.values, n), n)
 	default:
-		c.values = c.values[:n*c.Type.Width()]
+		c.values = c.values[:slots*c.Type.Width()]
 	}
 	c.rows = n
 }
@@ -148,12 +174,10 @@ func truncateBits(b []byte, n int) []byte {
 	return b
 }
 
-func appendBit(b []byte, row int, set bool) []byte {
-	if row&7 == 0 {
+// growBits appends zeros until b has at least n bits.
+func growBits(b []byte, n int) []byte {
+	for 8*len(b) < n {
 		b = append(b, 0)
-	}
-	if set {
-		b[row>>3] |= 1 << (row & 7)
 	}
 	return b
 }
@@ -161,37 +185,36 @@ func appendBit(b []byte, row int, set bool) []byte {
 // next counts a non-null row.
 func (c *ColumnBuilder) next() {
 	if c.valid != nil {
-		c.valid = appendBit(c.valid, c.rows, true)
+		c.valid = growBits(c.valid, c.rows+1)
+		c.valid[c.rows>>3] |= 1 << (c.rows & 7)
 	}
 	c.rows++
 }
 
-// AppendNull appends a null.
+// AppendNull appends a null. It only counts, so that a wide table costs little for absent values.
 func (c *ColumnBuilder) AppendNull() {
 	if c.valid == nil {
-		c.valid = make([]byte, (c.rows+7)/8, cap(c.values)/8+64)
-		for i := range c.valid {
-			c.valid[i] = 0xff
-		}
-		c.valid = truncateBits(c.valid, c.rows)
+		c.beginNulls()
 	}
-	c.valid = appendBit(c.valid, c.rows, false)
 	c.nulls++
-	switch c.Type.Layout() {
-	case schema.Bytes:
-		c.offsets = append(c.offsets, int32(len(c.values)))
-	case schema.Bits:
-		c.values = appendBit(c.values, c.rows, false)
-	default:
-		var zero [16]byte
-		c.values = append(c.values, zero[:c.Type.Width()]...)
-	}
+	c.omitted++
 	c.rows++
+}
+
+// beginNulls creates the bitmap of the rows so far.
+func (c *ColumnBuilder) beginNulls() {
+	c.valid = slices.Grow(c.spare[:0], c.rows/8+columnsTail)[:(c.rows+7)/8]
+	for i := range c.valid {
+		c.valid[i] = 0xff
+	}
+	c.valid = truncateBits(c.valid, c.rows)
 }
 
 // AppendBool appends to a bool column.
 func (c *ColumnBuilder) AppendBool(v bool) {
-	c.values = appendBit(c.values, c.rows, v)
+	if c.values = growBits(c.values, c.rows+1); v {
+		c.values[c.rows>>3] |= 1 << (c.rows & 7)
+	}
 	c.next()
 }
 
@@ -281,7 +304,7 @@ func (c *ColumnBuilder) AppendValue(v schema.Value) {
 // AppendCell is AppendValue for a row of a column. It is faster if the types are equal.
 func (c *ColumnBuilder) AppendCell(from *Column, row int) {
 	switch w := c.Type.Width(); {
-	case from.Type != c.Type, from.IsNull(row), c.Type.Kind == schema.Bool:
+	case from.Type != c.Type, from.IsNull(row), c.Type.Kind == schema.Bool, from.Sparse != nil:
 		c.AppendValue(from.Value(row))
 	case w == 0:
 		c.AppendBytes(from.Bytes(row))

@@ -19,6 +19,7 @@ type Column struct {
 	Values  []byte  // fixed-width values, bits, or the bytes that Offsets indexes
 	Offsets []int32 // Rows+1 offsets for variable-length types, otherwise nil
 	Kept    []byte  // bitmap of cells that keep the stored value (IsKept); may be short; only in writes
+	Sparse  *Sparse // if not nil, it replaces Values and Offsets
 }
 
 // Batch is a set of rows, all columns of the same length.
@@ -99,6 +100,9 @@ func (c *Column) Value(i int) schema.Value {
 	if c.IsNull(i) {
 		return schema.Null
 	}
+	if c.Sparse != nil {
+		return c.Sparse.Values.Value(int(c.Sparse.Index(uint32(i))))
+	}
 	switch c.Type.Kind {
 	case schema.Float32:
 		return schema.Value{Float: float64(c.Float32s()[i])}
@@ -116,14 +120,19 @@ func (c *Column) Value(i int) schema.Value {
 	return schema.Value{Int: c.Int(i)}
 }
 
+// Size returns the bytes of the column's bitmap, values and offsets.
+func (c *Column) Size() int { return len(c.Valid) + len(c.Stored().Values) + 4*len(c.Stored().Offsets) }
+
 // columnBytes estimates the overhead of a column.
 const columnBytes = 192
 
-// MemoryBytes estimates the memory of the batch, including its buffers.
+// MemoryBytes estimates the memory of the batch in dense form, including its buffers.
 func (b *Batch) MemoryBytes() (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
-		n += int64(columnBytes + len(c.Values) + len(c.Valid) + 4*len(c.Offsets))
+		if n += int64(columnBytes + c.Size()); c.Sparse != nil {
+			n += int64(c.Nulls * max(c.Type.Width(), 4))
+		}
 	}
 	return n
 }

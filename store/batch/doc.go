@@ -38,7 +38,7 @@
 //	 .     if rows have origins: 2 bytes a row, the segment; then 4 bytes a row, offset minus the segment's first
 //	 .     if operations differ: 1 byte a row
 //	 .     column directory, 32 bytes a column:
-//	         4 column id, 1 kind, 1 precision, 1 scale, 1 zero,
+//	         4 column id, 1 kind, 1 precision, 1 scale, 1 flags (1: sparse),
 //	         4 null count, 4 validity bitmap's offset (0: no nulls), 4 values' offset, 4 values' length,
 //	         4 offsets' offset (0: none), 4 offset of the bitmap of cells that keep their current value (0: none)
 //	 .     buffers
@@ -47,6 +47,9 @@
 //	kinds of columns: 1 bool, 2 int8, 3 int16, 4 int32, 5 int64, 6 float32, 7 float64, 8 decimal (an unscaled int64;
 //	above 18 digits, 16 bytes of big-endian two's complement),
 //	9 string, 10 binary, 11 uuid, 12 date (int32 days), 13 timestamp (int64 microseconds), 14 json
+//
+// A sparse column (data format 6) has values and offsets only for its rows that are not null. So the
+// size of an entry follows its values, however many columns the table has. A bool is never sparse.
 //
 // Every part is aligned to 8 bytes.
 package batch

@@ -16,6 +16,7 @@ type gathering struct {
 	runs   []run
 	places []uint32
 	at     []columnPlace
+	sparse sparseGathering
 }
 
 // run is the refs [from, to), which all refer to one batch.
@@ -28,9 +29,10 @@ type run struct {
 // columnPlace locates a column's buffers in the entry.
 type columnPlace struct {
 	nulls, values, offsets int
-	length                 int // size of the values
-	null                   int // number of nulls
-	kept                   int // offset of the kept bitmap, or 0 if no cell is kept
+	length                 int     // size of the values
+	null                   int     // number of nulls
+	kept                   int     // offset of the kept bitmap, or 0 if no cell is kept
+	built                  *Column // from gatherSparse; all its buffers start at values
 }
 
 // A Write whose runs are shorter than runMin is filled batch by batch, not column by column. A
@@ -71,12 +73,6 @@ func (w *Write) textLength(i int) (n int) {
 // appendPicked appends the directory and the columns of the selected rows, up to end.
 func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 	g := &w.gathering
-	if g.places = w.Places; g.places == nil {
-		g.places = make([]uint32, len(w.Refs))
-		for i := range g.places {
-			g.places[i] = uint32(i)
-		}
-	}
 	directory := len(dst)
 	dst = dst[:end]
 	clear(dst[end-columnsTail:])
@@ -118,7 +114,13 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 // layOut computes the positions of the columns in the entry, starting at at, and returns their end.
 func (w *Write) layOut(at int, columns []Column) (end int) {
 	w.findRuns()
-	rows := len(w.Refs)
+	rows, g := len(w.Refs), &w.gathering
+	if g.places = w.Places; g.places == nil {
+		g.places = make([]uint32, rows)
+		for i := range g.places {
+			g.places[i] = uint32(i)
+		}
+	}
 	alloc := func(n int) (begin int) {
 		begin, at = at, at+(n+7)&^7
 		return begin
@@ -126,18 +128,25 @@ func (w *Write) layOut(at int, columns []Column) (end int) {
 	w.gathering.at = slices.Grow(w.gathering.at[:0], len(columns))[:len(columns)]
 	for i := range columns {
 		p := &w.gathering.at[i]
-		*p = columnPlace{null: w.countNulls(i)}
+		if w.hasSparse(i) {
+			*p = columnPlace{built: w.gatherSparse(i)}
+		} else {
+			*p = columnPlace{null: w.countNulls(i)}
+		}
 		if p.null > 0 {
 			p.nulls = alloc((rows + 7) / 8)
 		}
 		if w.keeps(i) {
 			p.kept = alloc((rows + 7) / 8)
 		}
-		switch t := columns[i].Type; t.Layout() {
-		case schema.Bytes:
+		switch t := columns[i].Type; {
+		case p.built != nil:
+			values := p.built.Stored()
+			p.length = (len(p.built.Valid)+7)&^7 + (4*len(values.Offsets)+7)&^7 + len(values.Values)
+		case t.Layout() == schema.Bytes:
 			p.offsets = alloc(4 * (rows + 1))
 			p.length = w.textLength(i)
-		case schema.Bits:
+		case t.Layout() == schema.Bits:
 			p.length = (rows + 7) / 8
 		default:
 			p.length = rows * t.Width()
@@ -166,6 +175,10 @@ func (w *Write) countNulls(i int) (n int) {
 func (w *Write) describe(dst, d []byte, c *Column, p *columnPlace) {
 	clear(d)
 	c.describe(d)
+	if p.built != nil {
+		p.built.appendTo(dst[:p.values], d)
+		return
+	}
 	bits := (len(w.Refs) + 7) / 8
 	padded := func(at, n int) {
 		clear(dst[at+n : at+(n+7)&^7])
@@ -189,6 +202,9 @@ func (w *Write) describe(dst, d []byte, c *Column, p *columnPlace) {
 // fill copies the values of a run to their positions. For text, it copies only the lengths.
 func (w *Write) fill(dst []byte, r run, i int) {
 	c, p, places := &w.Batches[r.batch].Columns[i], &w.gathering.at[i], w.gathering.places[r.from:r.to]
+	if p.built != nil {
+		return
+	}
 	refs := w.Refs[r.from:r.to]
 	if p.null > 0 {
 		nulls := dst[p.nulls:]

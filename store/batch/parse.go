@@ -4,7 +4,9 @@ package batch
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"slices"
 
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -40,7 +42,20 @@ func (p *Parsed) Offset(i int) int64 { return p.Segments[p.Segment[i]].First + i
 
 // ParseWrite returns a view of a Write or Rows entry, which must be 8-byte aligned. It validates
 // everything that later accesses rely on, so a malformed entry causes an error and never a panic.
+// Sparse columns are copied into dense ones.
 func ParseWrite(entry []byte) (*Parsed, error) {
+	p, err := ParseSparse(entry)
+	if err != nil {
+		return nil, err
+	}
+	for i := range p.Batch.Columns {
+		p.Batch.Columns[i] = *p.Batch.Columns[i].Dense()
+	}
+	return p, nil
+}
+
+// ParseSparse is ParseWrite, except that the sparse columns of Batch stay sparse.
+func ParseSparse(entry []byte) (*Parsed, error) {
 	h, body, err := Open(entry)
 	if err != nil {
 		return nil, err
@@ -120,7 +135,11 @@ func (c *cursor) parse(p *Parsed) error {
 	}
 	if p.Truncates() && rows == 1 {
 		p.Segment, p.Delta = nil, nil
-		return c.columns(&p.Scope.Batch, rows, columns)
+		err := c.columns(&p.Scope.Batch, rows, columns)
+		if err == nil && slices.ContainsFunc(p.Scope.Columns, func(c Column) bool { return c.Sparse != nil }) {
+			err = errors.New("a truncation with a sparse column")
+		}
+		return err
 	}
 	return c.columns(&p.Batch, rows, columns)
 }
@@ -205,6 +224,16 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 		if out.Kept, err = c.slice(at, uint32(rows+7)/8); err != nil {
 			return err
 		}
+	}
+	if d[7] != 0 {
+		if d[7] != sparseFlag || out.Nulls == 0 || out.Type.Kind == schema.Bool {
+			return fmt.Errorf("flags %d with %d nulls of type %s", d[7], out.Nulls, out.Type)
+		}
+		out.Sparse = newSparse(out)
+		if rows -= out.Nulls; rows != out.Sparse.Values.Rows {
+			return fmt.Errorf("%d values in the bitmap, want %d", out.Sparse.Values.Rows, rows)
+		}
+		out = &out.Sparse.Values
 	}
 	if out.Values, err = c.slice(le.Uint32(d[16:]), le.Uint32(d[20:])); err != nil {
 		return err

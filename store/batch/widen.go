@@ -19,6 +19,7 @@ func (c *Column) As(t schema.Type) *Column {
 	if c.Type == t || c.Type.Widest() != t.Widest() {
 		return c
 	}
+	c = c.Dense()
 	out := *c
 	switch out.Type = t; t.Kind {
 	case schema.Int64:

@@ -150,6 +150,9 @@ func appendSegments(dst []byte, segments []offsets.Segment) []byte {
 
 const directoryEntry = 32
 
+// sparseFlag marks a sparse column in its directory entry. It needs data format 6.
+const sparseFlag = 1
+
 // appendColumns appends the directory and each column's unchanged buffers.
 func appendColumns(dst []byte, columns []Column) []byte {
 	at := len(dst)
@@ -193,6 +196,9 @@ func (c *Column) appendTo(dst, d []byte) []byte {
 	}
 	if c.Kept != nil {
 		dst = c.appendKept(dst, d)
+	}
+	if c.Sparse != nil {
+		c, d[7] = &c.Sparse.Values, sparseFlag
 	}
 	values := c.Values
 	if c.Offsets != nil {

@@ -70,7 +70,7 @@ func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 			filled := constantColumn(&f.columns[i], b.Rows)
 			c = &filled
 		}
-		f.matchers[i].apply(c, 0, b.Rows, selection, 0)
+		f.matchers[i].apply(c.Dense(), 0, b.Rows, selection, 0)
 	}
 }
 

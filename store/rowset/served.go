@@ -82,7 +82,7 @@ func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Se
 	}
 	filled := make([]*batch.Batch, len(batches))
 	for i, b := range batches {
-		filled[i] = Fill(b, s.Columns)
+		filled[i] = FillSparse(b, s.Columns)
 		for k, c := range s.Columns {
 			if own := b.Column(c.ID); own != nil && !own.Fits(c.Type) {
 				return Served{}, errWidened(c)

@@ -3,7 +3,9 @@ package rowset
 // Gathers the rows of one column from many batches.
 
 import (
+	"encoding/binary"
 	"fmt"
+	"iter"
 	"math/bits"
 	"unsafe"
 
@@ -85,6 +87,7 @@ type piece struct {
 	limit  int // size of values in bytes
 	off    unsafe.Pointer
 	valid  unsafe.Pointer // nil if there are no nulls
+	sparse *batch.Sparse  // if not nil, values and off lack the nulls
 }
 
 // source gathers the rows of one column into its own memory, in the order of refs. It reads through
@@ -97,10 +100,12 @@ type source struct {
 	layout  schema.Layout
 	pieces  []piece
 	nulls   bool // some piece has nulls
+	sparse  bool // some piece is sparse
 
 	data    []byte
 	off     []uint32
 	valid   []byte
+	present []Ref          // the values that gatherSparse found
 	touched byte           // keeps the compiler from eliminating the loads of touch
 	keep    []batch.Column // default columns for batches that lack the column
 }
@@ -119,10 +124,10 @@ func checkRefs(batches []*batch.Batch, refs []Ref) error {
 // reset implements columns. The refs must have been checked. A batch that predates the column reads
 // as its default or null.
 func (s *source) reset(c *schema.Column) error {
-	s.kind, s.layout, s.nulls = physicalOf(c.Type), c.Type.Layout(), false
+	s.kind, s.layout, s.nulls, s.sparse = physicalOf(c.Type), c.Type.Layout(), false, false
 	s.pieces, s.keep = s.pieces[:0], s.keep[:0]
 	for i, b := range s.batches {
-		col := b.Column(c.ID)
+		col := b.Find(int(c.ID)-1, c.ID) // ids count from 1, until a column is dropped
 		if col == nil {
 			filled := constantColumn(c, b.Rows)
 			col = &filled
@@ -133,9 +138,9 @@ func (s *source) reset(c *schema.Column) error {
 			return fmt.Errorf("rowset: batch %d column %s: %w", i, c.Name, err)
 		}
 		p := pieceOf(col)
-		s.nulls = s.nulls || p.valid != nil
+		s.nulls, s.sparse = s.nulls || p.valid != nil, s.sparse || p.sparse != nil
 		s.pieces = append(s.pieces, p)
-		s.touch(col)
+		s.touch(col.Stored())
 	}
 	return nil
 }
@@ -145,7 +150,9 @@ func (s *source) finish() error { return nil }
 
 // pieceOf returns a view of a validated column.
 func pieceOf(c *batch.Column) piece {
-	p := piece{values: unsafe.Pointer(unsafe.SliceData(c.Values)), limit: len(c.Values), off: unsafe.Pointer(unsafe.SliceData(c.Offsets))}
+	values, off := c.Stored().Values, c.Stored().Offsets
+	p := piece{values: unsafe.Pointer(unsafe.SliceData(values)), limit: len(values), off: unsafe.Pointer(unsafe.SliceData(off)),
+		sparse: c.Sparse}
 	if c.Valid != nil && c.Nulls > 0 {
 		p.valid = unsafe.Pointer(unsafe.SliceData(c.Valid))
 	}
@@ -192,6 +199,8 @@ func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
 		return fmt.Errorf("got %d nulls and a bitmap of %d bytes, want %d", c.Nulls, len(c.Valid), bitmap)
 	case c.Nulls > 0 && !want.Nullable:
 		return fmt.Errorf("got %d nulls, want none", c.Nulls)
+	case c.Sparse != nil:
+		return checkColumn(&schema.Column{Type: c.Sparse.Values.Type}, &c.Sparse.Values, rows-c.Nulls)
 	case l == schema.Bytes && len(c.Offsets) < rows+1:
 		return fmt.Errorf("got %d offsets, want %d", len(c.Offsets), rows+1)
 	case l == schema.Bits && len(c.Values) < bitmap:
@@ -226,11 +235,20 @@ func widened(values *batch.Column, c *schema.Column) *batch.Column {
 }
 
 // Fill returns a view of the given columns of a batch, in that order. Columns that the batch
-// predates are filled with their default or null, and widened columns are converted.
+// predates are filled with their default or null, and widened and sparse columns are converted.
 func Fill(b *batch.Batch, columns []schema.Column) *batch.Batch {
+	out := FillSparse(b, columns)
+	for i := range out.Columns {
+		out.Columns[i] = *out.Columns[i].Dense()
+	}
+	return out
+}
+
+// FillSparse is Fill, except that sparse columns may stay sparse.
+func FillSparse(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: make([]batch.Column, len(columns))}
 	for i := range columns {
-		if c := b.Column(columns[i].ID); c != nil {
+		if c := b.Find(i, columns[i].ID); c != nil {
 			out.Columns[i] = *c.As(columns[i].Type)
 		} else {
 			out.Columns[i] = constantColumn(&columns[i], b.Rows)
@@ -260,8 +278,50 @@ func (s *source) take(at, n, limit int) span {
 	if s.nulls {
 		s.gatherValid(refs, &sp)
 	}
-	s.gatherValues(refs, &sp, limit)
+	if s.sparse {
+		s.gatherSparse(refs, &sp, limit)
+	} else {
+		s.gatherValues(refs, &sp, limit)
+	}
 	return sp
+}
+
+// gatherSparse is gatherValues for a column with sparse pieces. It gives the same span.
+func (s *source) gatherSparse(refs []Ref, sp *span, limit int) {
+	s.present = s.present[:0]
+	for row := range ones(s.valid) {
+		r := refs[row]
+		if sparse := s.pieces[r.Batch].sparse; sparse != nil {
+			r.Row = sparse.Index(r.Row)
+		}
+		s.present = append(s.present, r)
+	}
+	values := span{rows: len(s.present)}
+	s.gatherValues(s.present, &values, limit)
+	if sp.data, sp.off = values.data, values.off; s.layout != schema.Bytes || len(sp.data) < limit {
+		return
+	}
+	for row := range ones(s.valid) { // the span ends with the value that reached the limit
+		if values.rows--; values.rows == 0 {
+			s.cut(sp, row+1)
+			return
+		}
+	}
+}
+
+// ones iterates over the positions of the set bits of a bitmap.
+func ones(bitmap []byte) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for at := 0; at < len(bitmap); at += 8 {
+			var word [8]byte
+			copy(word[:], bitmap[at:])
+			for w := binary.LittleEndian.Uint64(word[:]); w != 0; w &= w - 1 {
+				if !yield(8*at + bits.TrailingZeros64(w)) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // gatherValues gathers the values of refs that are not null.
@@ -287,15 +347,18 @@ func (s *source) gatherValues(refs []Ref, sp *span, limit int) {
 
 func (s *source) gatherValid(refs []Ref, sp *span) {
 	s.valid = grow(s.valid, (len(refs)+7)/8)
-	clear(s.valid)
-	n := 0
-	for i, r := range refs {
-		v := byte(1)
-		if p := s.pieces[r.Batch].valid; p != nil {
-			v = *(*byte)(unsafe.Add(p, r.Row>>3)) >> (r.Row & 7) & 1
+	n, pieces := 0, s.pieces
+	for at := 0; at < len(refs); at += 8 {
+		var b byte
+		for i, r := range refs[at:min(at+8, len(refs))] {
+			v := byte(1)
+			if p := pieces[r.Batch].valid; p != nil {
+				v = *(*byte)(unsafe.Add(p, r.Row>>3)) >> (r.Row & 7) & 1
+			}
+			b |= v << (i & 7)
 		}
-		s.valid[i>>3] |= v << (i & 7)
-		n += int(v)
+		s.valid[at>>3] = b
+		n += bits.OnesCount8(b)
 	}
 	if sp.nulls = len(refs) - n; sp.nulls > 0 {
 		sp.valid = s.valid
@@ -403,11 +466,11 @@ func (s *source) cut(sp *span, n int) {
 	if n&7 != 0 {
 		sp.valid[n>>3] &= 1<<(n&7) - 1
 	}
-	ones := 0
+	set := 0
 	for _, b := range sp.valid {
-		ones += bits.OnesCount8(b)
+		set += bits.OnesCount8(b)
 	}
-	if sp.nulls = n - ones; sp.nulls == 0 {
+	if sp.nulls = n - set; sp.nulls == 0 {
 		sp.valid = nil
 	}
 }
