@@ -280,7 +280,7 @@ func (m *model) encode(w *batch.Write, rows []modelRow) []byte {
 		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
 		w.Segment, w.Delta, w.Ops = append(w.Segment, r.segment), append(w.Delta, r.delta), append(w.Ops, r.op)
 	}
-	w.Batches = []batch.Batch{b.View()}
+	w.Batches = []batch.Batch{b.SparseView()}
 	if len(rows) == 0 {
 		w.Ops = nil
 	}

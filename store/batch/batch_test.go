@@ -239,6 +239,7 @@ func TestFlippedBits(t *testing.T) {
 // exercised.
 func FuzzParseWrite(f *testing.F) {
 	f.Add(small(f)[HeaderSize:])
+	f.Add(sparseEntry()[HeaderSize:])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		entry := append(Begin(nil), body...)
 		Seal(entry, Header{Kind: KindWrite})
