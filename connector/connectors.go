@@ -49,6 +49,10 @@ type connectors struct {
 	start  func(configs.Connector) (*ingest.Connector, error)
 	cutOff atomic.Pointer[error] // why no connector may run; set and reset by contact
 
+	// Owned by the goroutine that calls reconcile.
+	settingsOf *definition.Definition
+	settings   map[string]string // startSettings of its connectors, by name
+
 	mu struct {
 		sync.Mutex
 		running  map[string]*runningConnector // by name
@@ -68,13 +72,19 @@ func (s *connectors) reconcile(ctx context.Context, view *catalog.Snapshot, d *d
 		s.abandon(ctx, *why)
 		return false
 	}
-	s.retire(ctx, view, d.Config.Connectors)
+	if s.settingsOf != d {
+		s.settingsOf, s.settings = d, map[string]string{}
+		for _, c := range d.Config.Connectors {
+			s.settings[c.Name] = startSettings(c)
+		}
+	}
+	s.retire(ctx, view)
 	running := s.all()
 	for _, c := range d.Config.Connectors {
 		// A new topic must not be decoded with the settings that its revision replaces. With files,
 		// a node cannot wait for that, because it would read nothing during a rolling restart.
 		if running[c.Name] != nil || !view.Definition.Online || definition.HasSettings(d.Wanted, view, c.Name) {
-			s.follow(view, c, len(d.Config.Connectors))
+			s.follow(view, c, running[c.Name], len(d.Config.Connectors))
 		}
 	}
 	return len(s.all()) == len(d.Config.Connectors)
@@ -84,17 +94,14 @@ func (s *connectors) reconcile(ctx context.Context, view *catalog.Snapshot, d *d
 //
 // An instance sizes its buffers when it starts, so it also restarts once it has more than twice its
 // share of memory. An exact share would interrupt all connectors whenever one is added.
-func (s *connectors) retire(ctx context.Context, view *catalog.Snapshot, wanted []configs.Connector) {
-	settings := map[string]string{}
-	for _, c := range wanted {
-		settings[c.Name] = startSettings(c)
-	}
+func (s *connectors) retire(ctx context.Context, view *catalog.Snapshot) {
+	settings := s.settings
 	ctx, cancel := context.WithTimeout(ctx, retireLimit)
 	defer cancel()
 	var closing sync.WaitGroup
 	for name, running := range s.all() {
 		k, known := view.Connector(name)
-		if known && k.Restarts == running.restarts && running.started == settings[name] && len(wanted) <= 2*running.among {
+		if known && k.Restarts == running.restarts && running.started == settings[name] && len(settings) <= 2*running.among {
 			continue
 		}
 		if !known || running.Life() != k.Life {
@@ -115,9 +122,10 @@ func (s *connectors) retire(ctx context.Context, view *catalog.Snapshot, wanted 
 }
 
 // follow starts a connector once its table exists, and pauses and resumes it as the catalog requires.
-func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector, among int) {
+// running is its instance, or nil.
+func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector, running *runningConnector, among int) {
 	wanted, known := view.Connector(c.Name)
-	if running := s.all()[c.Name]; running != nil && (!known || running.Life() != wanted.Life) {
+	if running != nil && (!known || running.Life() != wanted.Life) {
 		s.drop(c.Name)
 	}
 	if _, ok := view.Table(c.Table); !ok || !known {

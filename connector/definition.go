@@ -38,6 +38,7 @@ func (n *Node) runDefinition(ctx context.Context) {
 		if n.connectors.reconcile(ctx, view, running.Definition) && n.local.Revision.Swap(revision) != revision {
 			n.log.Info("definition running", "revision", revision, "from_file", running.Definition == running.File)
 		}
+		view.Pace(ctx)
 		view.AwaitChange(ctx, replicas.ReconcileInterval)
 	}
 	n.connectors.stop(ctx) // immediately, since ctx is done

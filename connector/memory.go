@@ -13,6 +13,7 @@ type memoryShares struct {
 	rows    int64 // store.Budget: rows in memory, keys of rows on disk, and records being converted
 	records int64 // the part of rows for fetched but unprocessed records, across all connectors
 	cache   int64 // the newest log entries, which share memory with rows until those are flushed
+	tablets int   // how many of a table a backfill may keep awake
 	appends int   // entries read at a time for a lagging follower, per group and follower
 }
 
@@ -21,7 +22,7 @@ const (
 
 	programBytes = 48 * mib // approximate resident size of the binary
 
-	awakeTabletBytes = 2 * mib // node.memory per tablet that a backfill keeps awake
+	awakeTabletBytes = mib / 2 // node.memory per tablet that a backfill keeps awake
 
 	cacheMax   = 64 * mib  // more would only help followers that lag far behind
 	recordsMax = 256 * mib // more would only add latency: this is the queue between Kafka and the tablets
@@ -39,6 +40,7 @@ func divideMemory(memory int64) memoryShares {
 		rows:    min(memory*7/16, max(memory*5/16, (memory-programBytes)/2)), // the program takes much of a small node
 		records: min(memory/16, recordsMax),
 		cache:   min(memory/16, cacheMax),
+		tablets: int(memory / awakeTabletBytes),
 		appends: int(min(max(memory/appendShare, appendsMin), appendsMax)),
 	}
 }

@@ -139,13 +139,14 @@ func (r *router) EnsureRanges(ctx context.Context, table string, values []int64)
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(rangesAtOnce)
-	for _, ask := range view.PlanRanges(t, values, r.clocks.Times(), r.backfillTablets) {
+	asks := view.PlanRanges(t, values, r.clocks.Times(), r.backfillTablets)
+	for _, ask := range asks {
 		g.Go(func() error {
 			_, err := r.system.Propose(ctx, ask)
 			return err
 		})
 	}
-	if g.Wait() == nil {
+	if g.Wait() == nil && len(asks) > 0 {
 		_, _ = r.system.Barrier(ctx, 0) // so that the next layout has them
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -337,6 +338,17 @@ func (s *Snapshot) AwaitChange(ctx context.Context, limit time.Duration) {
 	case <-s.superseded:
 	case <-time.After(limit):
 	case <-ctx.Done():
+	}
+}
+
+// Pace waits between two rounds of a loop whose work grows with the catalog. Such a loop would
+// otherwise never rest while hundreds of tables or ranges are created one command after another.
+// The wait is over when the first change after a quiet time arrives. A small catalog needs none.
+func (s *Snapshot) Pace(ctx context.Context) {
+	const perTablet, perConnector = 100 * time.Microsecond, 500 * time.Microsecond
+	const least, most = 20 * time.Millisecond, 250 * time.Millisecond
+	if d := perTablet*time.Duration(len(s.Tablets)) + perConnector*time.Duration(len(s.Connectors)); d >= least {
+		wait.Sleep(ctx, min(d, most))
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"nyala/connector/catalog"
 	"nyala/raftlog"
 )
@@ -133,7 +135,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	if c := l.PlanRevision(view, query, slices.ContainsFunc(commands, isChange)); c != nil {
 		commands = []catalog.Command{c} // the others are planned again from the new revision
 	}
-	for _, c := range commands {
+	for _, c := range l.createAtOnce(ctx, commands) {
 		if isDrop(c) {
 			l.reached(RangesDropping)
 		}
@@ -143,4 +145,29 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		}
 	}
 	l.Faults.Set(ConfigurationFault, errors.Join(errs...))
+}
+
+// createsAtOnce bounds the concurrent proposals of createAtOnce.
+const createsAtOnce = 32
+
+// createAtOnce proposes the commands that create tables and connectors concurrently, if there are
+// many, and returns the others. They do not depend on each other, because a plan creates no connector
+// together with its table.
+func (l *Leader) createAtOnce(ctx context.Context, commands []catalog.Command) []catalog.Command {
+	creates := func(c catalog.Command) bool {
+		return c.Kind() == catalog.KindCreateTable || c.Kind() == catalog.KindSetConnector
+	}
+	others := slices.DeleteFunc(slices.Clone(commands), creates)
+	if len(commands)-len(others) < createsAtOnce {
+		return commands
+	}
+	var g errgroup.Group
+	g.SetLimit(createsAtOnce)
+	for _, c := range commands {
+		if creates(c) {
+			g.Go(func() error { l.propose(ctx, c); return nil })
+		}
+	}
+	_ = g.Wait() // propose records failures
+	return others
 }

@@ -52,6 +52,7 @@ func every(ctx context.Context, n Node, round func(*catalog.Snapshot)) {
 	for ctx.Err() == nil {
 		view := n.Catalog()
 		round(view)
+		view.Pace(ctx)
 		view.AwaitChange(ctx, interval)
 	}
 }

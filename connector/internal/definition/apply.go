@@ -140,7 +140,7 @@ func (s *Server) plan(in configs.Submission, base *Definition, view *catalog.Sna
 		}
 		renamed, _ := view.Renamed(wanted)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))
-		return slices.Concat(rejections(wanted, renamed), exportRejections(s.At(view).File.Config, base.Config, next),
+		return slices.Concat(rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
 			backupRejections(s.At(view).File.Config, base.Config, next))
 	}, control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { plan.Warnings = append(plan.Warnings, f.Error()) }))
 	if err != nil {

@@ -18,11 +18,11 @@ func reject(path []string, hint, format string, args ...any) configs.Rejection {
 }
 
 // rejections lists what keeps the catalog from following a definition.
-func rejections(w catalog.Wanted, view *catalog.Snapshot) (list []configs.Rejection) {
+func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []configs.Rejection) {
 	for _, spec := range w.Tables {
 		list = append(list, mappingRejections(spec, w, view)...)
 		if t, exists := view.Table(spec.Name); exists {
-			list = slices.Concat(list, tableRejections(spec, t), originRejections(spec, t, view))
+			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
 		} else if _, renames := view.ToRename(spec); renames {
 			list = append(list, reject([]string{"tables", spec.Name, "renamed_from"}, "run nyala apply FILE",
 				"table %s cannot be renamed by editing the nodes' files", spec.RenamedFrom))
@@ -36,6 +36,20 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot) (list []configs.Reject
 				"use a new name and consumer group for the new table, or set renamed_from in the table to rename it",
 				"connector %s has written table %s, and cannot move to %s", k.Name, k.Table, spec.Table))
 		}
+	}
+	return list
+}
+
+// fitting holds, by name, the last version of each table that could follow one definition. Tables are
+// immutable, so a change of the catalog costs a comparison only for those that it replaced.
+type fitting map[string]*catalog.Table
+
+func (f fitting) check(spec catalog.TableSpec, t *catalog.Table) (list []configs.Rejection) {
+	if f[t.Name] == t {
+		return nil
+	}
+	if list = tableRejections(spec, t); len(list) == 0 {
+		f[t.Name] = t
 	}
 	return list
 }

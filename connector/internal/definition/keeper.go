@@ -24,6 +24,7 @@ type Keeper struct {
 		stored  *Definition       // the last revision that was parsed; reset by SetFile
 		view    *catalog.Snapshot // from which running was derived; reset by SetFile
 		running *Running
+		fitting fitting // of file; reset by SetFile
 	}
 }
 
@@ -66,7 +67,7 @@ func (k *Keeper) SetFile(c *configs.Config) (err error) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.mu.file, k.mu.stored, k.mu.view = file, nil, nil
+	k.mu.file, k.mu.stored, k.mu.view, k.mu.fitting = file, nil, nil, fitting{}
 	return nil
 }
 
@@ -98,7 +99,7 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 		r.Notes = []string{fmt.Sprintf("the edited definition is not applied, because it could undo the online change of revision %d: "+
 			"run nyala apply FILE, or update the file from nyala config pull", newest.Number)}
 	default:
-		if no := rejections(file.Wanted, view); len(no) > 0 {
+		if no := rejections(file.Wanted, view, k.mu.fitting); len(no) > 0 {
 			r.rejected = true
 			r.Errors = []string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
 				"(nyala config check FILE --server HOST:PORT shows the lines)", no[0].Message, no[0].Hint)}

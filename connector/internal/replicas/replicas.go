@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/disks"
@@ -199,6 +201,7 @@ func (r *Set) Run(ctx context.Context) {
 		r.holdStaged()
 		r.deleteUnplaced(ctx, view)
 		r.closeIdle()
+		view.Pace(ctx)
 		select {
 		case <-view.Superseded():
 		case <-r.look:
@@ -224,6 +227,7 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		r.view, r.placed = view, view.ReplicasOn(r.self)
 	}
 	r.placed = slices.DeleteFunc(r.placed, func(t *catalog.Tablet) bool { return t.Asleep != nil && r.slept[t.ID] })
+	var fresh []*catalog.Tablet
 	for _, t := range r.placed {
 		if ctx.Err() != nil || t.ID == catalog.SystemTablet || r.underRepair(t.ID) {
 			continue
@@ -257,11 +261,45 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			r.Faults.Set(Fault(t.ID), nil) // no further start is attempted
 			continue
 		}
-		err := r.start(view, t)
-		r.Faults.Set(Fault(t.ID), err)
-		if errors.Is(err, store.ErrDamaged) {
-			r.repair(view, t, err)
+		if r.Log.Next(raftlog.GroupID(t.ID)) == 0 {
+			fresh = append(fresh, t)
+		} else {
+			r.started(view, t, r.start(view, t))
 		}
+	}
+	r.startFresh(ctx, view, fresh)
+}
+
+// startsAtOnce bounds the concurrent starts of new replicas.
+const startsAtOnce = 64
+
+// startFresh starts replicas that have no log yet. Each waits for several syncs, which concurrent
+// starts share.
+func (r *Set) startFresh(ctx context.Context, view *catalog.Snapshot, fresh []*catalog.Tablet) {
+	var g errgroup.Group
+	g.SetLimit(startsAtOnce)
+	errs := make([]error, len(fresh))
+	for i, t := range fresh {
+		g.Go(func() error {
+			if ctx.Err() == nil {
+				errs[i] = r.start(view, t)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // errs has the errors
+	for i, t := range fresh {
+		r.started(view, t, errs[i])
+	}
+}
+
+// started handles the result of start.
+func (r *Set) started(view *catalog.Snapshot, t *catalog.Tablet, err error) {
+	r.Faults.Set(Fault(t.ID), err)
+	if err == nil {
+		delete(r.slept, t.ID)
+	} else if errors.Is(err, store.ErrDamaged) {
+		r.repair(view, t, err)
 	}
 }
 
@@ -319,7 +357,6 @@ func (r *Set) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	r.mu.Lock()
 	r.mu.running[t.ID] = &Replica{ID: t.ID, Tablet: tablet, Group: group, Applied: machine.applied, began: time.Now()}
 	r.mu.Unlock()
-	delete(r.slept, t.ID)
 	r.Logger.Info("replica started", "tablet", t.ID, "table", spec.Table, "durable", tablet.Durable().Index)
 	return nil
 }
