@@ -53,6 +53,7 @@ type cluster struct {
 	starts    uint64
 	seed      uint64
 	entry     int // maximum rows per entry; 0 means the default
+	crowd     int // Options.crowd
 	openFiles int // limit of open tablet files; 0 means the default
 	traps     traps
 	eyes      *witness
@@ -203,7 +204,7 @@ func (c *cluster) tryStart(id string) error {
 		Logger: c.logger(), Listen: func(addr string) (net.Listener, error) { return c.net.Host(addr).Listen(), nil },
 		Flush: c.flush, Segment: c.segment, Timings: c.timings,
 		rules: c.knows[id], format: c.formatOf(id), reached: c.reachedOn(id), rows: c.entry, openFiles: c.openFiles, replays: c.replays,
-		sleepAfter: c.sleep, heartbeat: c.beat,
+		sleepAfter: c.sleep, heartbeat: c.beat, crowd: c.crowd,
 	})
 	if err == nil {
 		c.nodes[id] = n

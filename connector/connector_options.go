@@ -49,6 +49,7 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		life = known.Life
 	}
 	notes := sourceNotes{n.catalog, n.system, n.log, c.Name, view.RunOf(c.Name)}
+	connectors := max(1, len(n.definition.Connectors()))
 	o := ingest.Options{
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
 		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
@@ -67,14 +68,15 @@ func (n *Node) connectorOptions(c configs.Connector) (ingest.Options, error) {
 		Checkpoint: n.catalog.Checkpoint, Decided: n.catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas(notes.run),
 		ChangeTable: notes.changeTable, Acquire: n.acquire, Release: n.tablets.Budget().Release, DiskFull: n.disks.Reason,
 		Attempted:    n.failures.Attempted,
-		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(max(1, len(n.definition.Connectors()))),
+		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(connectors),
 		Freshness:    n.peaks.Freshness(c.Name, n.metrics.ObserveFreshness(c.Name)),
 		Logger:       n.log, Reached: failpoint.ByName[ingest.Point](n.options.reached),
 		TableConnectors: notes.countConnectors,
-		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat,
+		ChunkRows:       n.options.rows, Heartbeat: n.options.heartbeat, Connectors: max(connectors, n.options.crowd),
 	}
 	o.TakesScopes = func() bool { return n.catalog.Snapshot().Format >= catalog.FormatGuards }
 	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
+	o.Lookout, o.Reaches = &n.lookout, n.raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.system.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
 	for _, node := range n.options.Config.Cluster.Nodes {

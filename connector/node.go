@@ -86,6 +86,7 @@ type Options struct {
 	format       int                // the newest format that the node knows (catalog/format.go); 0 means the newest
 	reached      func(point string) // called at each failpoint that a package's Points lists
 	sleepAfter   time.Duration      // idle time before a tablet whose range has passed sleeps; 0 means the default
+	crowd        int                // connectors behave as if the node had at least this many
 	heartbeat    time.Duration      // consumer group heartbeat interval; 0 means the default
 	openFiles    int                // limit of open tablet files; 0 derives it from the process's limit
 	rows         int                // rows per chunk and per entry; 0 means the defaults
@@ -145,6 +146,7 @@ type Node struct {
 	cluster      *status.Cluster
 	router       *router
 	sender       *ingest.Sender
+	lookout      ingest.Lookout
 	longReads    *longReads
 	reader       *read.Reader
 	systemTables *systemTables
@@ -329,7 +331,7 @@ func (n *Node) assemble() {
 	// Writes.
 	n.router = &router{
 		catalog: n.catalog, system: n.system, raft: n.raft, replicas: n.replicas, clocks: n.clocks, failures: n.failures,
-		metrics: n.metrics, backfillTablets: int(o.Config.Node.MemoryBytes / awakeTabletBytes),
+		metrics: n.metrics, backfillTablets: divideMemory(o.Config.Node.MemoryBytes).tablets,
 	}
 	n.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: n.router.writeRowsTracked, EntryRows: o.rows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.reached),

@@ -110,12 +110,7 @@ func TestRangeWaits(t *testing.T) {
 		c.startAll()
 		c.produceAt(time.Now().UnixMilli())
 		c.await("n1", 1)
-		reader := ""
-		for id, n := range c.nodes {
-			if len(n.local.ConnectorStatus()["app"].Partitions) > 0 {
-				reader = id
-			}
-		}
+		reader := c.reader()
 		for _, node := range c.config.Cluster.Nodes {
 			if node.ID != reader {
 				c.kill(node.ID, 1)

@@ -130,6 +130,9 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	if seed%2 == 0 { // files are closed and opened again all the time
 		s.openFiles = 2
 	}
+	if seed%5 == 4 { // nodes stand by for the connectors with few partitions, and all poll less often
+		s.crowd = 40
+	}
 	if seed%3 == 0 { // keys of rows on disk are read on demand
 		s.flush.Keys = 1
 	}

@@ -49,12 +49,13 @@ type chunk struct {
 
 // piece is the part of a chunk that belongs to one tablet.
 type piece struct {
-	chunk *chunk
-	block int // index in the chunk's blocks
-	rows  int
-	lane  *lane // nil: the rows have no origin
-	after int64 // where the lane's previous piece ended
-	bytes int
+	chunk   *chunk
+	block   int // index in the chunk's blocks
+	rows    int
+	lane    *lane // nil: the rows have no origin
+	after   int64 // where the lane's previous piece ended
+	bytes   int
+	lingers bool // it may wait for later pieces
 }
 
 // lane is an owner's stream of segments to one tablet. A segment is derived from a chain of pieces,

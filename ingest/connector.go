@@ -29,10 +29,13 @@ type Connector struct {
 	done     chan struct{}            // closed when the supervisor has returned
 	restart  chan struct{}            // requests a new session; capacity 1
 	closing  sync.Once
+	watch    *watch // of Options.Lookout, or nil; owned by the supervisor
 	// fetches wait for remoteWait; set once, after short fetches returned nothing
 	longFetchWait atomic.Bool
-	idle          atomic.Bool // set while watchIdle runs
-	skipsDrain    atomic.Bool // set once, by SkipDrain
+	// fetches wait for fetchWait, however many connectors there are; set once, by shortenFetchWait
+	shortFetchWait atomic.Bool
+	idle           atomic.Bool // set while watchIdle runs
+	skipsDrain     atomic.Bool // set once, by SkipDrain
 	// when the supervisor last found another cluster in the group; zero: the group is free
 	otherClusterSeen time.Time
 
@@ -129,6 +132,11 @@ func (c *Connector) isPaused() bool {
 // supervise runs one session at a time until Close.
 func (c *Connector) supervise() {
 	defer close(c.done)
+	if o := &c.options; o.Lookout != nil && o.Connectors > briskConnectors {
+		var release func()
+		c.watch, release = o.Lookout.use(o.Kafka)
+		defer release()
+	}
 	for c.runSession() {
 		if !c.mayIdle() {
 			wait.Sleep(c.ctx, c.options.RestartDelay)
@@ -151,7 +159,7 @@ func (c *Connector) runSession() bool {
 	case <-c.restart: // the new session satisfies this request
 	default:
 	}
-	if !c.mayJoinGroup() {
+	if !c.standBy() || !c.mayJoinGroup() {
 		return true
 	}
 	s, err := newSession(c)

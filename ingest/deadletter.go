@@ -172,7 +172,7 @@ func (o *owner) sendSystem(c *chunk, table string) {
 		_, err = c.route(o.ctx, router, table, l)
 	}
 	if err == nil && c.noted && c.count == 0 {
-		c.addSlot(l.Ranges[0].Tablets[0]) // any tablet can record the progress
+		c.slotOf(l.Ranges[0].Tablets[0]) // any tablet can record the progress
 	}
 	if err != nil {
 		c.abandoned.Store(true)

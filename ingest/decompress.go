@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,7 +24,7 @@ import (
 // and refetches the batch. The first batch after a poll is never rejected, so every partition makes
 // progress.
 type boundedDecompressor struct {
-	kgo.Decompressor
+	library        func() (kgo.Decompressor, error) // creates it on first use
 	pool           *recordPool
 	bytesMax       int64
 	bytesSincePoll atomic.Int64 // decompressed bytes since the last poll
@@ -39,16 +40,18 @@ var errFetchFull = errors.New("ingest: this poll has reached its decompression l
 // newBoundedDecompressor returns a decompressor that allocates from pool. The library bounds only
 // the decompressors of its own clients, so this creates a client that never connects and takes its
 // decompressor.
-func newBoundedDecompressor(pool *recordPool, limit int64) (*boundedDecompressor, error) {
-	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(batchBytesMax), kgo.WithPools(pool), kgo.DisableClientMetrics(),
-		kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }))
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	d, ok := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
-	assert.That(ok, "ingest: the client has no decompressor")
-	return &boundedDecompressor{Decompressor: d, pool: pool, bytesMax: limit}, nil
+func newBoundedDecompressor(pool *recordPool, limit int64) *boundedDecompressor {
+	return &boundedDecompressor{pool: pool, bytesMax: limit, library: sync.OnceValues(func() (kgo.Decompressor, error) {
+		client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(batchBytesMax), kgo.WithPools(pool), kgo.DisableClientMetrics(),
+			kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }))
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		d, ok := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+		assert.That(ok, "ingest: the client has no decompressor")
+		return d, nil
+	})}
 }
 
 // Decompress implements kgo.Decompressor.
@@ -63,7 +66,10 @@ func (f *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecT
 		out, whole = f.pool.decompressLZ4(src)
 	}
 	if !whole {
-		out, err = f.Decompressor.Decompress(src, codec)
+		var library kgo.Decompressor
+		if library, err = f.library(); err == nil {
+			out, err = library.Decompress(src, codec)
+		}
 	}
 	since := f.bytesSincePoll.Add(int64(len(out)))
 	for most := f.bytesMost.Load(); since > most && !f.bytesMost.CompareAndSwap(most, since); most = f.bytesMost.Load() {

@@ -88,10 +88,7 @@ func (k Kafka) dialer() func(context.Context, string, string) (net.Conn, error) 
 func (s *session) newClient() (*kgo.Client, error) {
 	o := s.options
 	pool := newRecordPool(o.SessionBytes / recordPoolShare)
-	var err error
-	if s.decompressor, err = newBoundedDecompressor(pool, o.SessionBytes/fetchShare); err != nil {
-		return nil, err
-	}
+	s.decompressor = newBoundedDecompressor(pool, o.SessionBytes/fetchShare)
 	opts := append(o.Kafka.clientOptions(),
 		kgo.WithContext(s.ctx),
 		kgo.ConsumerGroup(o.Group),
@@ -128,13 +125,6 @@ func (s *session) newClient() (*kgo.Client, error) {
 		opts = append(opts, kgo.ConsumeTopics(o.Topics...))
 	}
 	return kgo.NewClient(opts...)
-}
-
-func (c *Connector) fetchWait() time.Duration {
-	if c.longFetchWait.Load() {
-		return remoteWait
-	}
-	return fetchWait
 }
 
 // brokerHook reports connection attempts to the connector's status.

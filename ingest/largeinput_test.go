@@ -158,10 +158,7 @@ func TestDecompressionBomb(t *testing.T) {
 // decompressed, that larger ones are rejected without being allocated, and that batches beyond a
 // poll's limit are deferred.
 func TestDecompressionIsBounded(t *testing.T) {
-	f, err := newBoundedDecompressor(newRecordPool(1<<20), 1000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	f := newBoundedDecompressor(newRecordPool(1<<20), 1000)
 	for name, codec := range map[string]kgo.CompressionCodec{"gzip": codecs["gzip"], "snappy": codecs["snappy"], "lz4": codecs["lz4"],
 		"zstd": kgo.ZstdCompression()} {
 		sizes := []int{batchBytesMax, batchBytesMax + 1, 2 * batchBytesMax}

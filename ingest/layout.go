@@ -53,6 +53,14 @@ func (l *Layout) find(v int64) int {
 	return -1
 }
 
+// open returns v's range if it exists and is not closing, or nil.
+func (l *Layout) open(v int64) *RangeTablets {
+	if i := l.find(v); i >= 0 && (v < l.Closing.Low || v >= l.Closing.High) {
+		return &l.Ranges[i]
+	}
+	return nil
+}
+
 // slot lists the rows of a chunk that belong to one tablet.
 type slot struct {
 	tablet uint64
@@ -82,7 +90,7 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 		column = &c.view.Columns[rg.Column]
 	}
 	var at *RangeTablets // the current range
-	var place []int32    // bucket -> slot, or -1
+	var place []int32    // bucket -> slot, or -1 if not looked up yet
 	asked := false       // for all missing ranges at once
 	for i := range n {
 		v := int64(0)
@@ -90,23 +98,26 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 			v = column.Int(i)
 		}
 		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
-			if !asked && column != nil && v >= l.Floor && l.find(v) < 0 {
+			if at = l.open(v); at == nil && column != nil && !asked && v >= l.Floor {
 				asked = true
 				ensureScattered(ctx, r, table, l, column)
 			}
-			if l, at, err = ensure(ctx, r, table, l, v); errors.Is(err, ErrRangeDropped) {
-				out.late = append(out.late, uint32(i))
+			if at == nil {
+				l, at, err = ensure(ctx, r, table, l, v)
+			}
+			if errors.Is(err, ErrRangeDropped) {
+				out.late, err = append(out.late, uint32(i)), nil
 				continue
 			} else if errors.Is(err, ErrRangeRefused) {
-				out.rejected = append(out.rejected, uint32(i))
+				out.rejected, err = append(out.rejected, uint32(i)), nil
 				continue
 			} else if err != nil {
 				return unplaced{}, err
 			}
 			place = slices.Grow(c.slotOfBucket[:0], len(at.Tablets))[:len(at.Tablets)]
 			c.slotOfBucket = place
-			for b, tablet := range at.Tablets {
-				place[b] = c.slotOf(tablet)
+			for b := range place {
+				place[b] = -1
 			}
 		}
 		b := 0
@@ -114,7 +125,7 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 			b = l.Schema.TabletOf(c.hashes[i], len(place))
 		}
 		if place[b] < 0 {
-			place[b] = c.addSlot(at.Tablets[b])
+			place[b] = c.slotOf(at.Tablets[b])
 		}
 		s := &c.slots[place[b]]
 		s.rows = append(s.rows, uint32(i))
@@ -122,15 +133,11 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 	return out, nil
 }
 
+// slotOf returns the slot of a tablet. It appends a missing one, reusing earlier memory.
 func (c *chunk) slotOf(tablet uint64) int32 {
 	if i, ok := c.slotOfTablet[tablet]; ok {
 		return i
 	}
-	return -1
-}
-
-// addSlot appends a slot, reusing earlier memory.
-func (c *chunk) addSlot(tablet uint64) int32 {
 	n := len(c.slots)
 	if n < cap(c.slots) {
 		c.slots = c.slots[:n+1]
@@ -149,8 +156,8 @@ func (c *chunk) addSlot(tablet uint64) int32 {
 // ensure finds or creates the range of v. It returns a layout that has the range or, with
 // ErrRangeDropped, one whose floor is above v.
 func ensure(ctx context.Context, r Router, table string, l *Layout, v int64) (*Layout, *RangeTablets, error) {
-	if i := l.find(v); i >= 0 && (v < l.Closing.Low || v >= l.Closing.High) {
-		return l, &l.Ranges[i], nil
+	if at := l.open(v); at != nil {
+		return l, at, nil
 	}
 	if v < l.Floor {
 		return l, nil, ErrRangeDropped

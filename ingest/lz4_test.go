@@ -169,13 +169,11 @@ func BenchmarkInflate(b *testing.B) {
 		b.Fatal(err)
 	}
 	frame, _ := c.Compress(new(bytes.Buffer), content)
-	inflate, err := newBoundedDecompressor(newRecordPool(1<<26), 1<<62)
-	if err != nil {
-		b.Fatal(err)
-	}
+	inflate := newBoundedDecompressor(newRecordPool(1<<26), 1<<62)
+	library, _ := inflate.library()
 	for name, read := range map[string]func() ([]byte, error){
 		"path=fast":    func() ([]byte, error) { return inflate.Decompress(frame, kgo.CodecLz4) },
-		"path=library": func() ([]byte, error) { return inflate.Decompressor.Decompress(frame, kgo.CodecLz4) },
+		"path=library": func() ([]byte, error) { return library.Decompress(frame, kgo.CodecLz4) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(len(content)))

@@ -99,6 +99,13 @@ type Options struct {
 	// other member of the group counts as unread.
 	Members []string
 	Table   string
+	// Connectors is how many connectors the node runs. Above 20, the defaults of Heartbeat and
+	// CheckpointEvery grow with it, as do the intervals of fetches and surveys (pace.go).
+	Connectors int
+	// Lookout, if set, lets a node with more than 20 connectors stay out of groups that have enough
+	// members (standby.go). Reaches reports whether another node responds to this one; nil means true.
+	Lookout *Lookout
+	Reaches func(node string) bool
 
 	// Settings define how records become rows; the schema comes from the Router. SettingsVersions
 	// returns all their versions. It is called once per chunk, so it must be cheap, and its result
@@ -252,10 +259,10 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.PartitionBytes, o.SessionBytes/2)
 	setDefault(&o.ChunkRows, 4096) // 8,192 and 16,384 were no faster, even with 256 tablets
 	setDefault(&o.ChunkBytes, min(2<<20, o.SessionBytes/16))
-	setDefault(&o.CheckpointEvery, time.Second)
+	setDefault(&o.CheckpointEvery, o.stretched(time.Second, checkpointEveryMax))
 	setDefault(&o.DrainTimeout, 5*time.Second)
 	setDefault(&o.SessionTimeout, 10*time.Second)
-	setDefault(&o.Heartbeat, o.SessionTimeout/20)
+	setDefault(&o.Heartbeat, o.stretched(o.SessionTimeout/20, o.SessionTimeout/3))
 	setDefault(&o.RestartDelay, time.Second)
 	return o
 }

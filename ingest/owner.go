@@ -227,6 +227,7 @@ func (o *owner) finish(c *chunk, decided bool) {
 	o.session.memoryFreed()
 	if resume {
 		o.session.resume(o)
+		o.session.shortenFetchWait()
 	}
 	if rows := c.count - c.late; decided && rows > 0 {
 		age := time.Since(time.UnixMilli(c.oldest)).Seconds()

@@ -84,9 +84,7 @@ func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
 	if err = r.converter.init(&r.options); err != nil {
 		return nil, err
 	}
-	if r.decompressor, err = newBoundedDecompressor(newRecordPool(2*int64(o.FetchBytes)), math.MaxInt64); err != nil {
-		return nil, err
-	}
+	r.decompressor = newBoundedDecompressor(newRecordPool(2*int64(o.FetchBytes)), math.MaxInt64)
 	if r.client, err = kgo.NewClient(r.clientOptions(fetchWait)...); err != nil {
 		return nil, fmt.Errorf("ingest: connector %s: %w", o.Connector.Name, err)
 	}

@@ -127,6 +127,7 @@ type tabletQueue struct {
 	sender *Sender
 	tablet uint64
 	filled chan struct{} // holds a token while the pieces are large enough for an entry
+	due    chan struct{} // holds a token while the pieces must not linger (linger.go)
 	merges int           // rows that the next entry of merges may have, or 0; owned by the run goroutine
 	mu     struct {
 		sync.Mutex
@@ -146,13 +147,16 @@ func (s *Sender) send(tablet uint64, p piece) {
 	}
 	q := s.mu.queues[tablet]
 	if q == nil {
-		q = &tabletQueue{sender: s, tablet: tablet, filled: make(chan struct{}, 1)}
+		q = &tabletQueue{sender: s, tablet: tablet, filled: make(chan struct{}, 1), due: make(chan struct{}, 1)}
 		s.mu.queues[tablet] = q
 	}
 	q.mu.Lock()
 	q.mu.pieces = append(q.mu.pieces, p)
 	if q.mu.queued.add(p); !q.mu.queued.small() {
 		wait.Signal(q.filled)
+	}
+	if !p.lingers || 2*q.mu.queued.rows >= s.options.EntryRows || 2*q.mu.queued.bytes >= s.options.EntryBytes {
+		wait.Signal(q.due)
 	}
 	start := !q.mu.running
 	q.mu.running = true
@@ -166,6 +170,7 @@ func (s *Sender) send(tablet uint64, p piece) {
 // run sends until the queue is empty. Sender.Close waits for it.
 func (q *tabletQueue) run() {
 	for q.more() {
+		q.linger(q.sender.ctx)
 		q.sender.limiter.wait(q.sender.ctx)
 		pieces, began := q.take(), time.Now()
 		small := loadOf(pieces).small()
@@ -206,10 +211,12 @@ func (q *tabletQueue) take() []piece {
 	}
 	out := append([]piece(nil), q.mu.pieces[:n]...)
 	q.mu.pieces, q.mu.queued = slices.Delete(q.mu.pieces, 0, n), load{}
-	if len(q.mu.pieces) > 0 { // they did not fit, so resting would only let the queue grow
-		wait.Signal(q.filled)
-	} else if len(q.filled) > 0 {
-		<-q.filled
+	for _, token := range []chan struct{}{q.filled, q.due} {
+		if len(q.mu.pieces) > 0 { // they did not fit, so waiting would only let the queue grow
+			wait.Signal(token)
+		} else if len(token) > 0 {
+			<-token
+		}
 	}
 	return out
 }

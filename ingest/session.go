@@ -34,6 +34,7 @@ type session struct {
 	// wakes awaitMemory after records are decided or dropped; capacity 1
 	freed     chan struct{}
 	heldBytes atomic.Int64 // undecided bytes of all owners that are not stopped
+	lingering atomic.Int64 // bytes of the chunks that were allowed to linger since the last hurry
 	// when polling blocked on heldBytes, in microseconds since 1970; 0 if it is not blocked
 	fullSince    atomic.Int64
 	fetch        *fetchSize

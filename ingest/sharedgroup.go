@@ -90,8 +90,13 @@ func (c *Connector) mayJoinGroup() bool {
 	return false
 }
 
-func (c *Connector) findOtherClusters() ([]otherMember, error) {
-	group, err := c.describeGroup()
+func (c *Connector) findOtherClusters() (found []otherMember, err error) {
+	var group *kadm.DescribedGroup
+	if c.watch != nil {
+		group, _, err = c.watch.look(c.ctx, c.options.Group)
+	} else {
+		group, err = c.describeGroup()
+	}
 	if err != nil {
 		return nil, err
 	}

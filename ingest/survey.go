@@ -87,6 +87,7 @@ type unreadHistory struct {
 // survey runs surveys until pollCtx is done. close waits for it.
 func (s *session) survey() {
 	v := &surveyor{s, kadm.NewClient(s.client), map[topicPartition]*unreadHistory{}}
+	s.awaitTopics()
 	for {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
 		s.noteExisting(ctx)
@@ -100,7 +101,20 @@ func (s *session) survey() {
 			s.options.Logger.Debug("cannot describe topics and group", "error", found.Failed)
 		}
 		s.connector.survey.Store(found)
-		if !wait.Sleep(s.pollCtx, surveyEvery) {
+		if !wait.Sleep(s.pollCtx, s.options.stretched(surveyEvery, surveyEveryMax)) {
+			return
+		}
+	}
+}
+
+// awaitTopics gives the client of one of many connectors a moment to resolve its pattern. The survey
+// would otherwise list all topics a second time.
+func (s *session) awaitTopics() {
+	if s.connector.watch == nil || s.options.TopicsRegex == "" || s.options.Start.Latest {
+		return
+	}
+	for began := time.Now(); len(s.client.GetConsumeTopics()) == 0 && time.Since(began) < requestTimeout; {
+		if !wait.Sleep(s.pollCtx, fetchWait) {
 			return
 		}
 	}

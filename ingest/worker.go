@@ -31,6 +31,7 @@ type worker struct {
 	mayTruncate   int64  // offset of the last truncation that was checked, plus one
 	truncateBelow uint64 // that truncation empties the tablets with a lower id
 	handed        int64  // all rows below this offset were queued for their tablets
+	lingered      bool   // the pieces of the last chunk were allowed to linger
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
 	unknown offsetSet
 	rewound offsetSet // dead letters of earlier runs; nil: not read yet
@@ -356,10 +357,14 @@ func (w *worker) send(c *chunk) {
 	}
 	c.pending.Add(int32(len(c.slots)))
 	size := c.entryBytes()
+	lingers, hurry := w.lingers(c)
 	c.cut()
 	for i := range c.slots {
 		s := &c.slots[i]
-		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1)})
+		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1), lingers: lingers})
+	}
+	if hurry {
+		w.session.options.Sender.hurry()
 	}
 	c.free()
 }

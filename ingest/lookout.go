@@ -1,0 +1,136 @@
+package ingest
+
+// Lookout describes the consumer groups of many connectors with one client and one request.
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/internal/wait"
+)
+
+// Lookout watches Kafka for the connectors of a node, which must have the same Options.Kafka. The
+// zero value is ready for use. It has a client and a goroutine only while connectors use it.
+type Lookout struct {
+	mu struct {
+		sync.Mutex
+		users int
+		watch *watch // nil without users
+	}
+}
+
+// watch is the client of a Lookout, and its goroutine.
+type watch struct {
+	cancel context.CancelFunc
+	done   chan struct{}
+	wanted chan struct{} // signals that next has a group; capacity 1
+	mu     struct {
+		sync.Mutex
+		next *sighting
+	}
+}
+
+// sighting is one round of requests. Only asked may be used before done is closed.
+type sighting struct {
+	asked  map[string]bool // the groups; guarded by watch.mu
+	done   chan struct{}
+	groups kadm.DescribedGroups
+	topics *kadm.TopicDetails // all topics; the same pointer until they are listed again
+	err    error
+}
+
+// lookGather is how long a round waits for more connectors to join it.
+const lookGather = 100 * time.Millisecond
+
+// use returns the watch. The caller must call release, once.
+func (l *Lookout) use(k Kafka) (w *watch, release func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.users++; l.mu.watch == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		l.mu.watch = &watch{cancel: cancel, done: make(chan struct{}), wanted: make(chan struct{}, 1)}
+		go l.mu.watch.run(ctx, k)
+	}
+	w = l.mu.watch
+	return w, func() {
+		l.mu.Lock()
+		l.mu.users--
+		last := l.mu.users == 0
+		if last {
+			l.mu.watch = nil
+		}
+		l.mu.Unlock()
+		if last {
+			w.cancel()
+			<-w.done
+		}
+	}
+}
+
+// run executes rounds until ctx is done. The last release waits for it.
+func (w *watch) run(ctx context.Context, k Kafka) {
+	defer close(w.done)
+	client, noClient := kgo.NewClient(append(k.clientOptions(), kgo.WithContext(ctx))...)
+	if noClient == nil {
+		defer client.Close()
+	}
+	var topics *kadm.TopicDetails
+	var listed time.Time
+	for {
+		select {
+		case <-w.wanted:
+		case <-ctx.Done():
+			return
+		}
+		wait.Sleep(ctx, lookGather)
+		w.mu.Lock()
+		s := w.mu.next
+		w.mu.next = nil
+		w.mu.Unlock()
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		if s.err = noClient; s.err == nil && time.Since(listed) >= surveyEvery {
+			var all kadm.TopicDetails
+			if all, s.err = kadm.NewClient(client).ListTopics(ctx); s.err == nil {
+				topics, listed = &all, time.Now()
+			}
+		}
+		if s.topics = topics; s.err == nil {
+			s.groups, s.err = kadm.NewClient(client).DescribeGroups(ctx, slices.Collect(maps.Keys(s.asked))...)
+		}
+		cancel()
+		close(s.done)
+	}
+}
+
+// look describes a group as it is after the call began. The topics may be surveyEvery older.
+func (w *watch) look(ctx context.Context, name string) (*kadm.DescribedGroup, *kadm.TopicDetails, error) {
+	w.mu.Lock()
+	if w.mu.next == nil {
+		w.mu.next = &sighting{asked: map[string]bool{}, done: make(chan struct{})}
+		wait.Signal(w.wanted)
+	}
+	s := w.mu.next
+	s.asked[name] = true
+	w.mu.Unlock()
+	select {
+	case <-s.done:
+	case <-ctx.Done():
+		return nil, nil, ctx.Err()
+	}
+	if s.err != nil {
+		return nil, nil, s.err
+	}
+	group := s.groups[name]
+	if errors.Is(group.Err, kerr.GroupIDNotFound) {
+		group.Err = nil
+	}
+	return &group, s.topics, group.Err
+}

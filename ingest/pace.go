@@ -1,0 +1,45 @@
+package ingest
+
+// The intervals of a connector's periodic requests, which grow with the number of connectors.
+//
+// Each connector has a client on each node. At the usual intervals, 200 idle connectors keep a core
+// of the cluster and one of the broker busy.
+
+import "time"
+
+// briskConnectors is the number of connectors up to which the intervals are the usual ones.
+const briskConnectors = 20
+
+// stretched scales an interval, up to a bound, so that all connectors of the node together make
+// no more requests than briskConnectors would.
+func (o *Options) stretched(usual, most time.Duration) time.Duration {
+	return max(usual, min(usual*time.Duration(o.Connectors)/briskConnectors, most))
+}
+
+// The bounds of the stretched intervals. That of heartbeats is a third of the session timeout.
+const (
+	fetchWaitMax       = 4 * time.Second
+	checkpointEveryMax = 5 * time.Second
+	surveyEveryMax     = 20 * time.Second // a third of SilentAfter
+)
+
+// fetchWait returns how long a broker may hold a fetch of a new session.
+func (c *Connector) fetchWait() time.Duration {
+	switch {
+	case c.longFetchWait.Load():
+		return remoteWait
+	case c.shortFetchWait.Load():
+		return fetchWait
+	}
+	return c.options.stretched(fetchWait, fetchWaitMax)
+}
+
+// shortenFetchWait is called when backpressure has ended for a partition. If the session has others,
+// they may be idle, and their fetch would hold this one up each time. The client cannot change its
+// wait, so it is replaced, once.
+func (s *session) shortenFetchWait() {
+	c := s.connector
+	if c.fetchWait() > fetchWait && !c.longFetchWait.Load() && s.assigned() > 1 && !c.shortFetchWait.Swap(true) {
+		c.Restart()
+	}
+}

@@ -1,0 +1,103 @@
+package ingest
+
+// Standby: a node with many connectors joins only the groups in which it can get a partition.
+//
+// A database's tables usually have one partition each. Most members of their groups would read
+// nothing, yet each costs a client, its heartbeats and a rebalance. So the nodes have an order for
+// each connector, and as many join as there are partitions. The others watch the group through the
+// node's Lookout, and join as soon as anything is unusual. A node that has joined stays.
+//
+// Exactly-once delivery does not depend on who is a member.
+
+import (
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+const (
+	standbyLook = 3 * time.Second
+	// standbyPatience is how long a node waits for those before it to start, or for Kafka to respond.
+	standbyPatience = 10 * time.Second
+)
+
+// rank returns this node's position in the connector's order of nodes.
+func (o *Options) rank() int {
+	at, n := slices.Index(o.Members, o.Kafka.ClientID), len(o.Members)
+	if at < 0 {
+		return 0
+	}
+	return (at + int(xxhash.Sum64String(o.Name)%uint64(n))) % n
+}
+
+// standBy blocks while other nodes read all partitions. It reports whether this node should join
+// now. Otherwise the connector was restarted or closed.
+func (c *Connector) standBy() bool {
+	o := &c.options
+	if c.watch == nil || o.rank() == 0 || o.Cluster.ID == "" {
+		return true
+	}
+	var counted *kadm.TopicDetails
+	partitions, covered, last := 0, false, time.Now()
+	for {
+		group, topics, err := c.watch.look(c.ctx, o.Group)
+		if err == nil && topics != counted {
+			counted, partitions = topics, o.countMatching(*topics)
+		}
+		switch members, usual := o.membersIn(group); {
+		case c.ctx.Err() != nil:
+			return false
+		case err == nil && (!usual || o.rank() < partitions):
+			return true
+		case err == nil && members >= max(partitions, 1):
+			covered, last = true, time.Now()
+			c.survey.Store(&Survey{At: last, Partitions: partitions})
+			c.assigned()
+		case err == nil && covered, time.Since(last) >= standbyPatience:
+			return true
+		}
+		every := standbyLook
+		if !covered {
+			every /= 6
+		}
+		select { // all connectors look at the same moment, so they share a request
+		case <-time.After(time.Until(time.Now().Truncate(every).Add(every))):
+		case <-c.restart:
+			return false
+		case <-c.ctx.Done():
+			return false
+		}
+	}
+}
+
+// membersIn counts the members of a group, which may be nil. usual reports whether all are other
+// nodes of this cluster, and within reach. A node that is cut off gives up its partitions only if it
+// finds others in its groups.
+func (o *Options) membersIn(group *kadm.DescribedGroup) (members int, usual bool) {
+	if group == nil {
+		return 0, true
+	}
+	for _, m := range group.Members {
+		if m.InstanceID == nil || *m.InstanceID == o.Instance {
+			return 0, false
+		}
+		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || o.Reaches != nil && !o.Reaches(node) {
+			return 0, false
+		}
+	}
+	return len(group.Members), true
+}
+
+// countMatching counts the partitions of the connector's topics.
+func (o *Options) countMatching(all kadm.TopicDetails) (n int) {
+	pattern, err := regexp.Compile(o.TopicsRegex)
+	for name, t := range all {
+		if slices.Contains(o.Topics, name) || o.TopicsRegex != "" && err == nil && pattern.MatchString(name) {
+			n += len(t.Partitions)
+		}
+	}
+	return n
+}
