@@ -4,6 +4,7 @@ package perf
 // connections.
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,12 +20,13 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"nyala/configs"
 	"nyala/connector"
 	"nyala/connector/api"
 	"nyala/internal/wait"
 	"nyala/store/vfs"
-	"nyala/tools/broker"
 	"nyala/tools/child"
 )
 
@@ -36,7 +38,8 @@ const (
 	pollEvery     = 25 * time.Millisecond
 	pollShare     = 50
 	pollMax       = 250 * time.Millisecond
-	reasonsMax    = 4 // limits the reasons in an error, since hundreds of tablets can share one
+	flushesMax    = 16 // concurrent flush requests, which each need a connection
+	reasonsMax    = 4  // limits the reasons in an error, since hundreds of tablets can share one
 )
 
 // cluster is the set of nodes in a run. They run in this process, or each in its own.
@@ -49,6 +52,7 @@ type cluster struct {
 	tls     bool
 	log     *os.File // for the nodes in this process
 	logger  *slog.Logger
+	started time.Time // when startCluster began to start the nodes
 
 	mu struct {
 		sync.Mutex
@@ -92,7 +96,7 @@ func startCluster(o options, dir, kafka, program string) (c *cluster, err error)
 	if c.log, err = os.Create(filepath.Join(dir, logFile)); err != nil {
 		return nil, fmt.Errorf("perf: %w", err)
 	}
-	c.logger = slog.New(slog.NewTextHandler(c.log, nil))
+	c.logger, c.started = slog.New(slog.NewTextHandler(c.log, nil)), time.Now()
 	if err := c.startAll(); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
@@ -127,11 +131,7 @@ func (c *cluster) text(o options, dir, kafka string) (string, error) {
 		fmt.Fprintf(&list, "    - {id: %s, peer: '%s', http: '%s', data: %s}\n",
 			m.id, ports[2*i], m.http, strconv.Quote(filepath.Join(dir, m.id)))
 	}
-	columns := strings.Replace(broker.ColumnsYAML(broker.EventColumns()), "session, type: uuid", "session, type: "+o.session, 1)
-	text := fmt.Sprintf(configuration, o.replicas, list.String(), o.memory, columns, o.tablets)
-	if o.every != "" {
-		text += fmt.Sprintf("    range: {column: event_time, every: %s}\n", o.every)
-	}
+	text := fmt.Sprintf(configuration, o.replicas, list.String(), o.memory) + cmp.Or(o.sections, o.table())
 	if kafka != "" {
 		text += fmt.Sprintf(connectors, kafka, topic)
 	}
@@ -144,11 +144,6 @@ const configuration = `cluster:
   nodes:
 %s
 node: {memory: %s, durability: fsync}
-tables:
-  - name: events
-    columns:%s
-    primary_key: [tenant, event_time, event_id]
-    hash: {columns: [event_id], buckets: %d}
 `
 
 const connectors = `kafka: {brokers: ['%s']}
@@ -457,7 +452,64 @@ func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int
 
 // flush flushes the rows in memory to files on all nodes.
 func (c *cluster) flush(ctx context.Context) error {
+	if c.program != "" {
+		return c.flushProcesses(ctx)
+	}
 	return c.each(func(m *member) error { return m.node.Checkpoint(ctx) })
+}
+
+// flushProcesses has the leaders flush, and waits until the followers have adopted their files.
+func (c *cluster) flushProcesses(ctx context.Context) error {
+	s, err := c.status(ctx)
+	if err != nil {
+		return err
+	}
+	var flushes errgroup.Group
+	flushes.SetLimit(flushesMax)
+	for _, t := range s.Tablets {
+		flushes.Go(func() error {
+			response, err := c.alive().Do(ctx, http.MethodPost, "/api/v1/tablets/"+t.ID+"/flush", nil, nil)
+			if err != nil {
+				return fmt.Errorf("perf: flushing tablet %s: %w", t.ID, err)
+			}
+			return response.Body.Close()
+		})
+	}
+	if err := flushes.Wait(); err != nil {
+		return err
+	}
+	want := map[string]uint64{} // by tablet; later compactions must not raise it
+	return c.awaitStatus(ctx, healthLimit, "the flush is incomplete", func(_ context.Context, s api.Status) (err error) {
+		for _, t := range s.Tablets {
+			if want[t.ID] == 0 {
+				for _, r := range t.Replicas {
+					want[t.ID] = max(want[t.ID], r.CommittedIndex)
+				}
+			}
+			for _, r := range t.Replicas {
+				if r.CommittedIndex < want[t.ID] {
+					err = fmt.Errorf("tablet %s on %s: got the files of index %d, want %d", t.ID, r.Node, r.CommittedIndex, want[t.ID])
+				}
+			}
+		}
+		return err
+	})
+}
+
+// cpu returns the CPU time of all node processes, or 0 if it is unknown.
+func (c *cluster) cpu() (sum time.Duration) {
+	for _, m := range c.nodes {
+		sum += processCPU(m.process.PID())
+	}
+	return sum
+}
+
+// residentMax returns the highest peak memory of a node process, or 0 if it is unknown.
+func (c *cluster) residentMax() (bytes int64) {
+	for _, m := range c.nodes {
+		bytes = max(bytes, residentMax(m.process.PID()))
+	}
+	return bytes
 }
 
 // count counts the table's rows by reading it.

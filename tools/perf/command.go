@@ -89,14 +89,28 @@ readable, and how long writes stop when a leader is disconnected. All replicas r
 docs/performance.md explains each figure.
 
 --tablets and --stored accept lists. Each combination is measured on a new cluster, and compared
-with the first.`,
+with the first.
+
+With --shape, --brokers, --binary or --runs, each node is a separate process. The shapes are:
+
+  reference  a backlog of the same events as without --shape
+  backfill   a backlog whose times span --days daily ranges, in random order
+  wide       a backlog whose events fill 30 of 300 columns
+  sustained  a long backlog (40M events by default): the rate of the first minute, and the later rate
+  tables     many small tables: the time until they are healthy, idle CPU, and freshness (at 400
+             events a second by default)
+
+A flag that does not apply to the shape is rejected. On a real Kafka, the run creates topics with
+unique names, and deletes them at the end. It uses no other topics.`,
 		Example: `  nyala perf ingest
   nyala perf ingest --replicas 1 --events 5M --json
   nyala perf ingest --for 60s --dir /data/perf
   nyala perf ingest --tablets 4,64,256 --freshness 0 --kills 0
   nyala perf ingest --stored 10M --upserts 2M --memory 4GiB
   nyala perf ingest --freshness 10m --share 0.6 --memory 2GiB --samples long.ndjson
-  nyala perf ingest --cpuprofile cpu.pprof`,
+  nyala perf ingest --cpuprofile cpu.pprof
+  nyala perf ingest --shape backfill --days 1000 --events 200k
+  nyala perf ingest --shape wide --brokers 127.0.0.1:9092 --binary ./old,./new --runs 5`,
 	}
 	o.shared(c, "1GiB")
 	f := c.Flags()
@@ -117,12 +131,19 @@ with the first.`,
 	f.StringVar(&o.profile, "cpuprofile", "", "write the CPU profile of the ingestion to this `file`")
 	f.StringVar(&o.allocs, "allocprofile", "", "write the allocation profile to this `file`")
 	f.StringVar(&o.samples, "samples", "", "write one JSON line per second to this `file`, for perf plot")
+	o.shapeFlags(f)
 	var all []options
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		shapeErr := o.chooseShape(f, tablets)
 		all, err = series(o, tablets, stored)
-		return err
+		return errors.Join(shapeErr, err)
 	}
-	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) { return ingestAll(ctx, all, p) })
+	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) {
+		if o.shape != "" {
+			return ingestShape(ctx, all[0], p)
+		}
+		return ingestAll(ctx, all, p)
+	})
 }
 
 // series returns the options for each combination of tablets and stored rows.

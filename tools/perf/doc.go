@@ -6,10 +6,10 @@
 //
 // The Kafka broker runs in a separate process (`perf broker`), so that its CPU time is not counted.
 // It deletes consumed records, so that a long run fits in memory. For ingest, scan and heal, all
-// nodes run in this process, with TCP on 127.0.0.1, real files and fsync. For recover and age, each
-// node is a separate `nyala run` process. All data is in a temporary directory that is removed at
-// the end, although age can keep its data. Every run ends by counting all rows, and fails if any is
-// missing.
+// nodes run in this process, with TCP on 127.0.0.1, real files and fsync. For recover, age and
+// ingest --shape, each node is a separate `nyala run` process. All data is in a temporary directory
+// that is removed at the end, although age can keep its data. Every run ends by counting all rows,
+// and fails if any is missing.
 //
 // # perf ingest
 //
@@ -37,6 +37,25 @@
 //   - samples: one line per second of the throughput and freshness phases. See the type second.
 //   - merging: with --samples, compares the seconds in which a node compacted files with those in
 //     which none did.
+//
+// # perf ingest --shape
+//
+// The broker is a real Kafka, or is embedded in this process. A backlog is produced once, and each
+// run reads it with a new cluster and consumer group. The clock starts with the node processes,
+// because a real Kafka cannot be paused. The nodes are observed only through HTTP and /proc, so they
+// may be of another release. Without /proc, CPU and memory are omitted.
+//
+//   - first_row_seconds: until a count returns a row.
+//   - committed_seconds, committed_per_second, events_per_second and cpu_us_per_event: as above, for
+//     the node processes. A backfill is not flushed, because a request for each of thousands of
+//     tablets would dominate it. It has no events_per_second, and its CPU time ends with the commit.
+//   - running_per_second: events committed from the first row to the end, which excludes the startup.
+//   - first_per_second, later_per_second: the same during --first, and from then to the end.
+//   - healthy_seconds: from starting the nodes until every table is healthy and has a consumer.
+//   - idle_cores, idle_cores_elsewhere: CPU of the nodes while nothing is produced, and that of the
+//     rest of the machine, which includes a local broker.
+//   - freshness_mean_ms, freshness_p99_ms: from the nodes' histograms. The p99 is the upper bound of
+//     its bucket, a power of two.
 //
 // # perf scan
 //

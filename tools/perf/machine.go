@@ -92,6 +92,14 @@ func processCPU(pid int) time.Duration {
 	return time.Duration(user+system) * tickOfCPU
 }
 
+// machineCPU returns the CPU time of all processes on the machine, or 0 if it is unknown.
+func machineCPU() time.Duration {
+	text, _ := os.ReadFile("/proc/stat")
+	var user, nice, system, idle, ioWait, irq, softIRQ int64
+	_, _ = fmt.Sscanf(string(text), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ)
+	return time.Duration(user+nice+system+irq+softIRQ) * tickOfCPU
+}
+
 // kilobytes finds "name : n kB" in a file of /proc, in bytes.
 func kilobytes(file, name string) int64 {
 	n, _ := strconv.ParseInt(strings.TrimSuffix(field(file, name), " kB"), 10, 64)

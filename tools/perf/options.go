@@ -42,6 +42,15 @@ type options struct {
 	allocs    string
 	samples   string
 
+	// Flags of perf ingest with node processes. It also uses days and idle.
+	shape    string // "" runs the nodes in this process
+	brokers  []string
+	binaries []string
+	runs     int // of each binary
+	tables   int
+	first    time.Duration
+	sections string // the configuration's kafka, tables and connectors, if they are not the default
+
 	// Flags of perf scan.
 	reads time.Duration // how long each kind of read is measured
 
@@ -83,7 +92,11 @@ func (o *options) validate() error {
 	need(o.reads > 0, "--for %s: want more than 0", o.reads)
 	need(o.days > 0 && o.days <= 3600, "--days %d: want 1 to 3600", o.days)
 	need(o.rows > 0 && o.rows <= 100e6, "--rows %d: want 1 to 100M", o.rows)
-	need(o.settle >= 0 && o.idle > 0, "--settle %s and --idle %s: want 0 or more, and more than 0", o.settle, o.idle)
+	if o.command == "ingest" {
+		need(o.idle > 0, "--idle %s: want more than 0", o.idle)
+	} else {
+		need(o.settle >= 0 && o.idle > 0, "--settle %s and --idle %s: want 0 or more, and more than 0", o.settle, o.idle)
+	}
 	need(!o.keep || o.dir != "", "--keep needs --dir")
 	need(o.unflushed == 0 || o.restarts > 0, "--restarts %d: want at least 1", o.restarts)
 	if o.unflushed > 0 && err == nil {

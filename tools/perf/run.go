@@ -47,11 +47,12 @@ func measure(ctx context.Context, o options, p *progress, program string, do fun
 }
 
 // withCluster starts a cluster on the directory's content, calls do, and closes the cluster.
-// Without partitions, there is no broker and the nodes have no connectors.
+// Without partitions, there is no broker and the nodes have no connectors. With options.sections,
+// the caller provides the broker, and do is called at once, so that it can measure the startup.
 func (m *run) withCluster(ctx context.Context, program string, do func(*run, context.Context) error) (err error) {
 	o, kafka := m.options, ""
 	m.progress.begin("starting nodes", 0, "")
-	if o.partitions > 0 {
+	if o.partitions > 0 && o.sections == "" {
 		if m.broker, err = startBroker(o); err != nil {
 			return err
 		}
@@ -73,7 +74,10 @@ func (m *run) withCluster(ctx context.Context, program string, do func(*run, con
 			err = m.cluster.explain(err)
 		}
 	}()
-	if err = m.cluster.awaitHealthy(ctx, o.partitions); err == nil {
+	if o.sections == "" {
+		err = m.cluster.awaitHealthy(ctx, o.partitions)
+	}
+	if err == nil {
 		err = do(m, ctx)
 	}
 	if err != nil {
