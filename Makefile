@@ -178,6 +178,12 @@ tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SC
 bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
 	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
 
+.PHONY: compare
+compare: build ## one topic through Nyala, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1"
+	@mkdir -p $(BIN)
+	$(GO) build -o $(BIN)/compare ./test/compare
+	@$(BIN)/compare $(ARGS)
+
 kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C; PORT=9093
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/kafka ./test/kafka/serve

@@ -1,0 +1,139 @@
+package main
+
+// The flags, the topic, and the order of the runs.
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"nyala/test/kafka"
+	"nyala/tools/broker"
+	"nyala/tools/perf"
+)
+
+const (
+	topic      = "events"
+	partitions = 8
+	sources    = "test/compare/"
+	// runLimit ends a run that is stuck, such as one that lost a row and waits for it.
+	runLimit = 30 * time.Minute
+)
+
+// backlog is the topic that all systems read.
+type backlog struct {
+	broker string
+	events int64
+}
+
+// system is a row of the table.
+type system struct {
+	name     string
+	replicas int
+	settings string
+	limits   string // what it does not promise with these settings
+	drain    func(context.Context, backlog) (version string, d perf.Drained, err error)
+
+	version string
+	runs    []perf.Drained
+}
+
+func main() {
+	binary := flag.String("binary", "./nyala", "the nyala program")
+	events := flag.Int64("events", 4_000_000, "number of events in the topic")
+	runs := flag.Int("runs", 3, "runs of each system, in turn; the table has the medians")
+	flag.Parse()
+	if *events < 1 || *runs < 1 || flag.NArg() > 0 {
+		fmt.Fprintln(os.Stderr, "compare: want only flags, and -events and -runs of at least 1")
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := compare(ctx, *binary, *events, *runs); err != nil {
+		fmt.Fprintln(os.Stderr, "compare:", err)
+		os.Exit(1)
+	}
+}
+
+func compare(ctx context.Context, binary string, events int64, runs int) (err error) {
+	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
+		return fmt.Errorf("got %s/%s, want linux/amd64, for which Kudu's servers are published", runtime.GOOS, runtime.GOARCH)
+	}
+	fmt.Fprintln(os.Stderr, "installing Kudu and ClickHouse, and starting Kafka; the first run downloads them")
+	version, err := exec.CommandContext(ctx, binary, "version").Output()
+	if err != nil {
+		return fmt.Errorf("-binary %s: %w", binary, err)
+	}
+	kudu, kuduErr := installKudu(ctx)
+	clickHouse, clickHouseErr := installClickHouse()
+	if err := errors.Join(kuduErr, clickHouseErr); err != nil {
+		return err
+	}
+	server, err := kafka.Start(ctx, kafka.Options{})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, server.Close()) }()
+	b := backlog{server.Addr(), events}
+	if err := b.produce(ctx); err != nil {
+		return err
+	}
+	short, _, _ := strings.Cut(strings.TrimPrefix(string(version), "nyala "), ",")
+	systems := []*system{nyala(binary, short, 3), kudu, nyala(binary, short, 1), clickHouse}
+	for i := range runs {
+		for _, s := range systems {
+			fmt.Fprintf(os.Stderr, "run %d of %d: %s, replicas: %d\n", i+1, runs, s.name, s.replicas)
+			if err := s.run(ctx, b); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+		}
+	}
+	return report(os.Stdout, b, systems)
+}
+
+func (b backlog) produce(ctx context.Context) error {
+	fmt.Fprintf(os.Stderr, "producing %d events\n", b.events)
+	if err := kafka.CreateTopic(ctx, b.broker, topic, partitions); err != nil {
+		return err
+	}
+	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: []string{b.broker}, Topic: topic, Partitions: partitions, Run: 4000,
+		Seed: 1, Start: time.Now().Add(-time.Hour), Linger: 20 * time.Millisecond})
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	return errors.Join(p.Run(ctx, b.events, 0), ctx.Err())
+}
+
+// run measures the system once, and checks its row count.
+func (s *system) run(ctx context.Context, b backlog) error {
+	ctx, cancel := context.WithTimeout(ctx, runLimit)
+	defer cancel()
+	version, d, err := s.drain(ctx, b)
+	if err != nil {
+		return errors.Join(ctx.Err(), err)
+	}
+	if d.Rows != b.events {
+		return fmt.Errorf("got %d rows, want %d, one for each event", d.Rows, b.events)
+	}
+	s.version, s.runs = version, append(s.runs, d)
+	return nil
+}
+
+func nyala(binary, version string, replicas int) *system {
+	return &system{name: "Nyala", replicas: replicas,
+		settings: "a process for each replica, 4 tablets, node.memory 2GiB, fsync. Its time includes starting the processes",
+		drain: func(ctx context.Context, b backlog) (string, perf.Drained, error) {
+			d, err := perf.Backlog{Brokers: []string{b.broker}, Topic: topic, Events: b.events, Binary: binary, Replicas: replicas,
+				Tablets: 4, Memory: "2GiB"}.Drain(ctx)
+			return version, d, err
+		}}
+}

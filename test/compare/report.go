@@ -1,0 +1,70 @@
+package main
+
+// The table of results.
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"nyala/test/kafka"
+	"nyala/tools/perf"
+)
+
+// report prints the medians. Each peer is compared with the first system that has as many replicas.
+func report(w io.Writer, b backlog, systems []*system) error {
+	t := table.NewWriter()
+	t.Style().Format.Header = text.FormatDefault
+	t.AppendHeader(table.Row{"system", "version", "replicas", "rows", "readable\nevents/s", "in files\nevents/s", "CPU\nus/event",
+		"Nyala's rate,\nreadable", "Nyala's rate,\nin files", "Nyala's\nCPU"})
+	var notes []string
+	for _, s := range systems {
+		m, n := s.medians(), float64(b.events)
+		row := table.Row{s.name, s.version, s.replicas, humanize.Comma(s.runs[0].Rows), humanize.Comma(int64(n / m.readable)),
+			humanize.Comma(int64(n / m.flushed)), fmt.Sprintf("%.2f", m.cpu*1e6/n), "", "", ""}
+		if base := systems[slices.IndexFunc(systems, func(o *system) bool { return o.replicas == s.replicas })]; base != s {
+			ours := base.medians()
+			copy(row[7:], table.Row{times(m.readable / ours.readable), times(m.flushed / ours.flushed), times(ours.cpu / m.cpu)})
+		}
+		t.AppendRow(row)
+		note := strings.TrimRight(fmt.Sprintf("%s: %s. %s", s.name, s.settings, s.limits), ". ") + "."
+		if note = text.WrapSoft(note, 120); !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	load, _ := os.ReadFile("/proc/loadavg") // it is only a note
+	first, _, _ := strings.Cut(string(load), " ")
+	_, err := fmt.Fprintf(w, "%s reference events in %d partitions of Kafka %s, lz4; median of %d\n"+
+		"%d cores, shared by all processes and the broker; load %s at the end. CPU excludes the broker.\n\n%s\n\n%s\n",
+		humanize.Comma(b.events), partitions, kafka.Version, len(systems[0].runs), runtime.NumCPU(), first, t.Render(),
+		strings.Join(notes, "\n\n"))
+	return err
+}
+
+func times(ratio float64) string { return fmt.Sprintf("%.2fx", ratio) }
+
+// seconds are the times of a perf.Drained.
+type seconds struct{ readable, flushed, cpu float64 }
+
+func (s *system) medians() seconds {
+	median := func(of func(perf.Drained) float64) float64 {
+		var all []float64
+		for _, d := range s.runs {
+			all = append(all, of(d))
+		}
+		slices.Sort(all)
+		return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+	}
+	return seconds{
+		readable: median(func(d perf.Drained) float64 { return d.Readable.Seconds() }),
+		flushed:  median(func(d perf.Drained) float64 { return d.Flushed.Seconds() }),
+		cpu:      median(func(d perf.Drained) float64 { return d.CPU.Seconds() }),
+	}
+}
