@@ -447,7 +447,7 @@ func TestReloadReportsWhatItCannotApply(t *testing.T) {
 	})
 }
 
-// A table exists on every node from the moment that apply has returned.
+// A table that exists on one node is not missing on another.
 func TestNewTableOnLaggingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3, 1)
@@ -465,11 +465,10 @@ func TestNewTableOnLaggingNode(t *testing.T) {
 		} {
 			time.Sleep(5 * time.Second)
 			name := fmt.Sprint("new", i)
-			if _, err := c.submit(leader, adding("tables: [{name: "+name+", columns: [{name: id, type: int64}], primary_key: [id]}]")); err != nil {
-				t.Fatal(err)
-			}
-			for _, known := c.nodes[leader].catalog.Snapshot().Table(name); !known; _, known = c.nodes[leader].catalog.Snapshot().Table(name) {
-				time.Sleep(time.Millisecond)
+			_, err := c.submit(leader, adding("tables: [{name: "+name+", columns: [{name: id, type: int64}], primary_key: [id]}]"))
+			c.must(err)
+			for known := false; !known; time.Sleep(time.Millisecond) {
+				_, known = c.nodes[leader].catalog.Snapshot().Table(name)
 			}
 			res, err := c.outsider().Get("http://" + lagging + ":7481" + fmt.Sprintf(path, name))
 			if err != nil {

@@ -79,9 +79,10 @@ func (s *simulation) backUpAmidChange() {
 	go func(n *Node) { done <- s.backups.take(n.ctx, n) }(s.nodes["n1"])
 	func() {
 		defer close(held.hold)
-		if held.await(endLimit) {
-			change()
+		if !held.await(endLimit) {
+			s.t.Errorf("the backup never reached %s", point)
 		}
+		change()
 	}()
 	if err := <-done; err != nil {
 		s.t.Fatalf("the backup failed: %v", err)

@@ -36,7 +36,8 @@
 // A Connector has a supervisor, which runs one session at a time. A session has a poll loop, a
 // checkpointer, a survey, a monitor for lagging partitions, one worker per owner, and short-lived
 // goroutines that look up offsets. Close waits for all of them. A Sender has one goroutine per
-// tablet with pending rows, and its Close waits for them.
+// tablet with pending rows, and its Close waits for them. A Lookout has one goroutine, and the last
+// of its connectors to close waits for it.
 //
 // The lock order is session.mu, owner.mu, tabletQueue.mu. None is held across I/O, a channel
 // operation or a callback. Rebalance callbacks never run while the poll loop is handling a fetch

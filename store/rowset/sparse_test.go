@@ -41,7 +41,8 @@ func TestSparseBatchesGiveTheSameFile(t *testing.T) {
 	dense.Refs = sortRefs(s, dense.Batches)
 	mixed.Refs, mixed.Births = dense.Refs, dense.Births
 	fsys := vfs.NewMem()
-	if got, want := write(t, fsys, "mixed", s, mixed, Options{}), write(t, fsys, "dense", s, dense, Options{}); got.Parquet != want.Parquet {
+	got, want := write(t, fsys, "mixed", s, mixed, Options{}), write(t, fsys, "dense", s, dense, Options{})
+	if got.Parquet != want.Parquet {
 		t.Errorf("got %+v, want %+v", got.Parquet, want.Parquet)
 	}
 }
