@@ -22,11 +22,12 @@ type BulkRouter interface {
 // nothing from that wait, because its rows wake all of its ranges again.
 const scatteredRanges = 16
 
-// ensureScattered creates the missing ranges of a scattered chunk. column is its range column.
-func ensureScattered(ctx context.Context, r Router, table string, l *Layout, column *batch.Column) {
+// ensureScattered creates the missing ranges of a scattered chunk, and reports whether there were
+// many. column is its range column.
+func ensureScattered(ctx context.Context, r Router, table string, l *Layout, column *batch.Column) (many bool) {
 	bulk, ok := r.(BulkRouter)
 	if !ok {
-		return
+		return false
 	}
 	ranges := map[int64]int64{} // a value of each range, by its lower bound
 	for i := range column.Rows {
@@ -34,8 +35,10 @@ func ensureScattered(ctx context.Context, r Router, table string, l *Layout, col
 			ranges[l.Schema.Range.RangeOf(v)] = v
 		}
 	}
-	if len(ranges) >= scatteredRanges {
-		maps.DeleteFunc(ranges, func(_, v int64) bool { return l.find(v) >= 0 })
-		bulk.EnsureRanges(ctx, table, slices.Sorted(maps.Values(ranges)))
+	if len(ranges) < scatteredRanges {
+		return false
 	}
+	maps.DeleteFunc(ranges, func(_, v int64) bool { return l.find(v) >= 0 })
+	bulk.EnsureRanges(ctx, table, slices.Sorted(maps.Values(ranges)))
+	return len(ranges) >= scatteredRanges
 }

@@ -84,7 +84,7 @@ func (b *entryBuilder) add(p *piece, o *origin) (mixed bool) {
 // forget drops the references to the chunks and owners of the last entry.
 func (b *entryBuilder) forget() {
 	clear(b.write.Batches)
-	clear(b.columns)
+	batch.Forget(b.columns)
 	clear(b.owners)
 	clear(b.write.Segments)
 }

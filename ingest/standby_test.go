@@ -119,7 +119,7 @@ func TestManyConnectorsPollLess(t *testing.T) {
 func TestBackpressureShortensFetchWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
-		n := w.connector(func(o *Options) { o.Connectors, o.PartitionBytes = 200, 1 << 10 })
+		n := w.connector(func(o *Options) { o.Connectors, o.PartitionBytes = 200, 1<<10 })
 		w.await("both partitions", func() bool { return len(n.Status().Partitions) == 2 })
 		before := n.fetchWait()
 		w.produce("app", 0, 0, 1000)

@@ -214,10 +214,6 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 			break
 		}
 	}
-	if w.converter.outgrew(bytes) {
-		c.released = make(chan struct{})
-		defer w.awaitChunk(c)
-	}
 	if w.layout.Sparse {
 		c.sealAs(c.rows.SparseView())
 	} else {
@@ -226,6 +222,11 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.counters.emptyColumns.count(c.schema, &c.view)
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
+	// New replicas need the CPU to start and elect their leaders, so no rows are decoded meanwhile.
+	if w.converter.outgrew(bytes) || c.founds {
+		c.released = make(chan struct{})
+		defer w.awaitChunk(c)
+	}
 	if left = c.formers.without(left); w.converter.batches {
 		left = c.settleBatches(left)
 	}

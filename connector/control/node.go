@@ -53,7 +53,11 @@ func every(ctx context.Context, n Node, round func(*catalog.Snapshot)) {
 		view := n.Catalog()
 		round(view)
 		view.Pace(ctx)
-		view.AwaitChange(ctx, interval)
+		if view.Cluster.ID == "" { // no change of the catalog announces the first leader
+			view.AwaitChange(ctx, interval/10)
+		} else {
+			view.AwaitChange(ctx, interval)
+		}
 	}
 }
 

@@ -34,6 +34,7 @@ type Row struct {
 	// columns that do not come from the record's value or, for a delete, its key
 	added []addedColumn
 	times []times // per column: its time format
+	plain []bool  // per column: it is null whenever a record that is no delete lacks it
 
 	// Wants has, by reason, what the format expects if Fault does not say. The format sets it once.
 	Wants map[Reason]string
@@ -93,7 +94,10 @@ func (row *Row) Init(o Options) error {
 			errs = append(errs, fmt.Errorf("decode: column %s is both in fields and in add", name))
 		}
 	}
-	row.Options = o
+	row.Options, row.plain = o, nil
+	for _, c := range o.Schema.Columns {
+		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && o.Op != batch.Merge)
+	}
 	if row.added, err = compileAdded(o); err != nil {
 		errs = append(errs, err)
 	}
@@ -255,6 +259,10 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 	for i := range columns {
 		k := &row.Columns[i]
 		if k.Rows() > row.Above {
+			continue
+		}
+		if row.plain[i] && !deletion { // the schema of a wide table would not fit in the CPU's cache
+			k.AppendNull()
 			continue
 		}
 		switch c := &columns[i]; {

@@ -131,9 +131,10 @@ func (b *Blocks) Batch(i int, columns []Column) Batch {
 		at += (n + 7) &^ 7
 		return part
 	}
-	columns = append(columns[:0], b.columns...)
+	columns = slices.Grow(columns[:0], len(b.columns))[:len(b.columns)]
 	for k := range columns {
-		c, rows := &columns[k], rows
+		c, rows, spare := &columns[k], rows, columns[k].Sparse
+		*c = b.columns[k]
 		if c.Kept != nil {
 			c.Kept = next((rows + 7) / 8)
 		}
@@ -141,7 +142,7 @@ func (b *Blocks) Batch(i int, columns []Column) Batch {
 			c.Valid = next((rows + 7) / 8)
 		}
 		if c.Sparse != nil {
-			c.Sparse = newSparse(c)
+			c.Sparse = newSparse(c, spare)
 			c, rows = &c.Sparse.Values, c.Sparse.Values.Rows
 		}
 		switch c.Type.Layout() {

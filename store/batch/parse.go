@@ -229,7 +229,7 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 		if d[7] != sparseFlag || out.Nulls == 0 || out.Type.Kind == schema.Bool {
 			return fmt.Errorf("flags %d with %d nulls of type %s", d[7], out.Nulls, out.Type)
 		}
-		out.Sparse = newSparse(out)
+		out.Sparse = newSparse(out, nil)
 		if rows -= out.Nulls; rows != out.Sparse.Values.Rows {
 			return fmt.Errorf("%d values in the bitmap, want %d", out.Sparse.Values.Rows, rows)
 		}

@@ -24,9 +24,14 @@ type rankedWord struct {
 	before int // set bits in the earlier words
 }
 
-// newSparse indexes a bitmap of rows bits. The caller fills in the buffers of Values.
-func newSparse(c *Column) *Sparse {
-	s := &Sparse{Values: Column{ID: c.ID, Type: c.Type}, words: make([]rankedWord, (c.Rows+63)/64)}
+// newSparse indexes the bitmap of c, in the memory of s unless that is nil. The caller fills in the
+// buffers of Values.
+func newSparse(c *Column, s *Sparse) *Sparse {
+	if s == nil {
+		s = &Sparse{}
+	}
+	n := (c.Rows + 63) / 64
+	s.Values, s.words = Column{ID: c.ID, Type: c.Type}, slices.Grow(s.words[:0], n)[:n]
 	for i := range s.words {
 		var word [8]byte
 		copy(word[:], c.Valid[8*i:])
@@ -55,6 +60,15 @@ func (s *Sparse) Overhead() int64 {
 		return 0
 	}
 	return int64(sparseBytes + 16*len(s.words))
+}
+
+// Forget drops the references of columns to their buffers. Blocks.Batch can reuse the rest.
+func Forget(columns []Column) {
+	for i := range columns {
+		if columns[i] = (Column{Sparse: columns[i].Sparse}); columns[i].Sparse != nil {
+			columns[i].Sparse.Values = Column{}
+		}
+	}
 }
 
 // Stored returns the column that has c's buffers of values: that of Sparse, or c itself.
@@ -93,7 +107,7 @@ func (b *Builder) SparseView() Batch {
 		}
 		c.valid = growBits(c.valid, c.rows)
 		*o = Column{ID: c.ID, Type: c.Type, Rows: c.rows, Nulls: c.nulls, Valid: c.valid, Kept: c.kept}
-		o.Sparse = newSparse(o)
+		o.Sparse = newSparse(o, nil)
 		o.Sparse.Values.Values, o.Sparse.Values.Offsets = c.values, c.offsets
 	}
 	return out
@@ -187,7 +201,7 @@ func (w *Write) gatherSparse(i int) *Column {
 	for _, cell := range g.cells {
 		out.Valid[cell.place>>3] |= 1 << (cell.place & 7)
 	}
-	out.Sparse = newSparse(out)
+	out.Sparse = newSparse(out, nil)
 	g.order = slices.Grow(g.order[:0], len(g.cells))[:len(g.cells)]
 	for _, cell := range g.cells {
 		g.order[out.Sparse.Index(cell.place)] = cell.from

@@ -60,7 +60,12 @@ type Schema struct {
 
 // Position returns the index of the named column, or -1.
 func (s *Schema) Position(name string) int {
-	return slices.IndexFunc(s.Columns, func(c Column) bool { return c.Name == name })
+	for i := range s.Columns { // slices.IndexFunc would copy each column
+		if s.Columns[i].Name == name {
+			return i
+		}
+	}
+	return -1
 }
 
 // PositionOf returns the index of the column with this id, or -1.
