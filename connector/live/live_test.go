@@ -78,6 +78,8 @@ func (n *node) Clock() int64                                  { return 0 }
 func (n *node) Checkpoints() []catalog.Checkpoint             { return nil }
 func (n *node) Replica(catalog.TabletID) (read.Replica, bool) { return read.Replica{}, false } // they have no Raft group
 
+func (n *node) Barrier(context.Context, int64) (*catalog.Snapshot, error) { return n.view, nil }
+
 func (n *node) Asleep(id catalog.TabletID) (*store.Tablet, error) {
 	return n.tablets.Tablet(store.ID(id)), nil
 }
