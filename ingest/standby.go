@@ -55,6 +55,7 @@ func (c *Connector) standBy() bool {
 		case err == nil && members >= max(partitions, 1):
 			covered, last = true, time.Now()
 			c.survey.Store(&Survey{At: last, Partitions: partitions})
+			c.exclude("") // the group has no other cluster now
 			c.assigned()
 		case err == nil && covered, time.Since(last) >= standbyPatience:
 			return true

@@ -131,3 +131,21 @@ func TestBackpressureShortensFetchWait(t *testing.T) {
 		w.exactlyOnce(map[int32][]int{0: ids(1000)})
 	})
 }
+
+// A node that another cluster had kept out of the group stops reporting that once it stands by.
+func TestStandbyAfterExclusion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, map[string]int32{"app": 1})
+		other := w.connector(memberOf(clusters[1], "n1"))
+		w.await("the partition", func() bool { return other.partition(0) != nil })
+		nodes := w.crowd(nil, 0, 2)
+		w.await("a reason", func() bool { return nodes[1].Excluded() != "" })
+		other.stop()
+		time.Sleep(2 * time.Minute)
+		for i, n := range nodes {
+			if s := n.Status(); s.State != Running || n.Excluded() != "" {
+				t.Errorf("node %d: got %s: %s", i, s.State, s.Reason)
+			}
+		}
+	})
+}
