@@ -127,7 +127,7 @@ func (s *source) reset(c *schema.Column) error {
 	s.kind, s.layout, s.nulls, s.sparse = physicalOf(c.Type), c.Type.Layout(), false, false
 	s.pieces, s.keep = s.pieces[:0], s.keep[:0]
 	for i, b := range s.batches {
-		col := b.Find(int(c.ID)-1, c.ID) // ids count from 1, until a column is dropped
+		col := b.Find(max(int(c.ID)-1, 0), c.ID) // ids count from 1, until a column is dropped
 		if col == nil {
 			filled := constantColumn(c, b.Rows)
 			col = &filled
