@@ -29,7 +29,7 @@ type chunk struct {
 	noted     bool
 	truncates bool        // it is a single record that deletes the rows in scope
 	scope     batch.Scope // set if truncates
-	founds    bool        // routing it created many ranges
+	scattered bool        // routing it created many ranges
 	keeps     bool        // some of its rows keep values of the rows that they replace
 
 	span   offsets.Range // the offsets it decides

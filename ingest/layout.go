@@ -100,7 +100,7 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
 			if at = l.open(v); at == nil && column != nil && !asked && v >= l.Floor {
 				asked = true
-				c.founds = ensureScattered(ctx, r, table, l, column)
+				c.scattered = ensureScattered(ctx, r, table, l, column)
 			}
 			if at == nil {
 				l, at, err = ensure(ctx, r, table, l, v)

@@ -223,7 +223,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
 	// New replicas need the CPU to start and elect their leaders, so no rows are decoded meanwhile.
-	if w.converter.outgrew(bytes) || c.founds {
+	if w.converter.outgrew(bytes) || c.scattered {
 		c.released = make(chan struct{})
 		defer w.awaitChunk(c)
 	}

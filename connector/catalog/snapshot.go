@@ -343,7 +343,7 @@ func (s *Snapshot) AwaitChange(ctx context.Context, limit time.Duration) {
 
 // Pace waits between two rounds of a loop whose work grows with the catalog. Such a loop would
 // otherwise never rest while hundreds of tables or ranges are created one command after another.
-// The wait is over when the first change after a quiet time arrives. A small catalog needs none.
+// Call it before waiting for a change, so that it does not delay one that follows a quiet period.
 func (s *Snapshot) Pace(ctx context.Context) {
 	const perTablet, perConnector = 100 * time.Microsecond, 500 * time.Microsecond
 	const least, most = 20 * time.Millisecond, 250 * time.Millisecond

@@ -34,7 +34,7 @@ type Row struct {
 	// columns that do not come from the record's value or, for a delete, its key
 	added []addedColumn
 	times []times // per column: its time format
-	plain []bool  // per column: it is null whenever a record that is no delete lacks it
+	plain []bool  // per column: it is null if a record lacks it, except in a delete
 
 	// Wants has, by reason, what the format expects if Fault does not say. The format sets it once.
 	Wants map[Reason]string

@@ -48,7 +48,7 @@ func measure(ctx context.Context, o options, p *progress, program string, do fun
 
 // withCluster starts a cluster on the directory's content, calls do, and closes the cluster.
 // Without partitions, there is no broker and the nodes have no connectors. With options.sections,
-// the caller provides the broker, and do is called at once, so that it can measure the startup.
+// the caller provides the broker, and do is called immediately, so that it measures the startup.
 func (m *run) withCluster(ctx context.Context, program string, do func(*run, context.Context) error) (err error) {
 	o, kafka := m.options, ""
 	m.progress.begin("starting nodes", 0, "")
