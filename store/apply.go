@@ -421,7 +421,8 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		return r, err
 	}
 	m.ranges.join(x.ranges)
-	m.batches = append(m.batches, memBatch{&p.Batch, base, ts, p.Sum, p.Header.SchemaVersion})
+	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
+	m.batches = append(m.batches, memBatch{&rows, base, ts, p.Sum, p.Header.SchemaVersion})
 	m.rows += uint32(n)
 	partial := t.beginCompletion(p)
 	m.lookups.Lock()

@@ -32,7 +32,7 @@ type Budget struct {
 	mu       struct {
 		sync.Mutex
 		rows     int64     // MemRowSets, including frozen ones
-		resident int64     // held by DiskRowSets
+		resident int64     // held by DiskRowSets, and the tablets' past positions
 		acquired int64     // granted by Acquire
 		lent     int64     // lent to reads
 		waiters  []*waiter // in order of arrival
@@ -81,7 +81,7 @@ func (b *Budget) Used() int64 {
 // Usage breaks down the bytes in use.
 type Usage struct {
 	Rows     int64 // in MemRowSets
-	Resident int64 // keys, filters and deletion vectors of DiskRowSets
+	Resident int64 // keys, filters and deletion vectors of DiskRowSets; past positions of sources
 	Acquired int64 // rows in flight
 	Lent     int64 // held by reads
 	Waiting  int   // number of blocked requests

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"time"
+	"unsafe"
 
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -16,6 +17,7 @@ import (
 type progress struct {
 	since Timestamp // timestamp of the replica's initial manifest; nothing earlier is known
 	steps map[offsets.Source][]progressStep
+	bytes int64 // memory of steps, which the budget counts as resident
 }
 
 // progressStep summarizes a source's Writes in a span of time.
@@ -25,8 +27,15 @@ type progressStep struct {
 	least       int64 // lower bound of the offsets in these and all later Writes
 }
 
-// progressStepsMax limits the steps per source, to about three days.
-const progressStepsMax = 192
+const (
+	// Limits of the steps per source. The upper one covers about three days.
+	progressStepsMin, progressStepsMax = 4, 192
+	// The sources of a tablet share this many steps, a mebibyte.
+	progressStepsShared = 32 << 10
+
+	progressStepBytes   = int64(unsafe.Sizeof(progressStep{}))
+	progressSourceBytes = 128 // an entry of the map, which is at least half full
+)
 
 // Position describes which records of a source a tablet had at some time.
 type Position struct {
@@ -69,7 +78,13 @@ func (p *progress) note(w *batch.Parsed, ledger *offsets.Ledger, at Timestamp) {
 		if p.steps == nil {
 			p.steps = map[offsets.Source][]progressStep{}
 		}
-		p.steps[g.Source] = append(joinOldSteps(steps, at), progressStep{at, at, before, max(before, least[i])})
+		if steps == nil {
+			p.bytes += progressSourceBytes
+		}
+		limit := min(max(progressStepsShared/max(len(p.steps), 1), progressStepsMin), progressStepsMax)
+		joined := append(joinOldSteps(steps, at, limit), progressStep{at, at, before, max(before, least[i])})
+		p.steps[g.Source] = joined
+		p.bytes += int64(cap(joined)-cap(steps)) * progressStepBytes
 	}
 }
 
@@ -88,12 +103,13 @@ func leastOffsets(w *batch.Parsed) []int64 {
 	return least
 }
 
-// joinOldSteps coalesces neighbouring steps that now fall into the same grain.
-func joinOldSteps(steps []progressStep, now Timestamp) []progressStep {
+// joinOldSteps coalesces neighbouring steps that now fall into the same grain, and the oldest
+// two if there is no room for another step within limit.
+func joinOldSteps(steps []progressStep, now Timestamp, limit int) []progressStep {
 	out := steps[:0]
 	for i, s := range steps {
 		grain := Grain(time.Duration(now-s.last) * time.Microsecond)
-		if i == 1 && len(steps) >= progressStepsMax || i > 0 && sameGrain(out[len(out)-1].first, s.last, grain) {
+		if i == 1 && len(steps) >= limit || i > 0 && sameGrain(out[len(out)-1].first, s.last, grain) {
 			out[len(out)-1].last = s.last
 			continue
 		}
@@ -103,7 +119,7 @@ func joinOldSteps(steps []progressStep, now Timestamp) []progressStep {
 }
 
 // Positions returns each source's position as of at. The bounds are always valid, and are exact at
-// multiples of Grain since the replica was opened.
+// multiples of Grain since the replica was opened, as far back as the source's steps reach.
 func (t *Tablet) Positions(at Timestamp) (out []Position) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -408,7 +408,7 @@ func (t *Tablet) wake() {
 
 // usage returns the memory of s that the budget counts.
 func (s *state) usage() usage {
-	u := usage{s.mem.base + s.mem.bytes.Load(), s.resident}
+	u := usage{s.mem.base + s.mem.bytes.Load(), s.resident + s.progress.bytes}
 	for _, f := range s.frozen {
 		u.rows += f.base + f.bytes.Load()
 	}

@@ -97,6 +97,7 @@ func (c *cursor) parse(p *Parsed) error {
 	if (rows > len(c.b)*8 && columns > 0) || columns > len(c.b)/directoryEntry || segments > len(c.b)/segmentBytes || segments > 1<<16 {
 		return fmt.Errorf("%d rows, %d columns and %d segments do not fit %d bytes", rows, columns, segments, len(c.b))
 	}
+	p.Segments = slices.Grow(p.Segments, segments)
 	for range segments {
 		s, err := c.segment()
 		if err != nil {
