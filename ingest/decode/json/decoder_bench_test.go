@@ -1,6 +1,8 @@
 package json
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"nyala/ingest/decode"
@@ -38,14 +40,14 @@ func eventRecords(n int) [][]byte {
 	return out
 }
 
-func benchmarkEvents(b *testing.B, session schema.Kind) {
-	s := eventSchema(session)
+// benchmarkRecords exceeds what the branch predictor memorizes, which is about a thousand.
+const benchmarkRecords = 16384
+
+func benchmarkEvents(b *testing.B, s *schema.Schema, events [][]byte) {
 	d, err := New(decode.Options{Schema: s, TimestampUnit: decode.Microseconds})
 	if err != nil {
 		b.Fatal(err)
 	}
-	// Too many for the branch predictor to memorize, which it can do for a thousand.
-	events := eventRecords(16384)
 	rows := batch.NewBuilder(s.Columns, 4096)
 	var r decode.Record
 	bytes := 0
@@ -66,7 +68,26 @@ func benchmarkEvents(b *testing.B, session schema.Kind) {
 }
 
 // BenchmarkEvent decodes one reference event into columns, with all text as strings.
-func BenchmarkEvent(b *testing.B) { benchmarkEvents(b, schema.String) }
+func BenchmarkEvent(b *testing.B) { benchmarkEvents(b, eventSchema(schema.String), eventRecords(benchmarkRecords)) }
 
 // BenchmarkEventUUID has the session as a UUID.
-func BenchmarkEventUUID(b *testing.B) { benchmarkEvents(b, schema.UUID) }
+func BenchmarkEventUUID(b *testing.B) { benchmarkEvents(b, eventSchema(schema.UUID), eventRecords(benchmarkRecords)) }
+
+// BenchmarkWide decodes a record that has 30 of 300 fields, in random order.
+func BenchmarkWide(b *testing.B) {
+	s := &schema.Schema{Version: 1, Key: []int{0}, Columns: []schema.Column{{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}}}}
+	for i := range 300 {
+		kind := []schema.Kind{schema.Int64, schema.String}[i%2]
+		s.Columns = append(s.Columns,
+			schema.Column{ID: schema.ColumnID(i + 2), Name: fmt.Sprint("field_", i), Type: schema.Type{Kind: kind}, Nullable: true})
+	}
+	r, events := rand.New(rand.NewPCG(1, 2)), make([][]byte, benchmarkRecords)
+	for i := range events {
+		e := fmt.Appendf(nil, `{"id":%d`, i)
+		for _, f := range r.Perm(300)[:30] {
+			e = fmt.Appendf(e, []string{`,"field_%d":%d`, `,"field_%d":"v%d"`}[f%2], f, r.IntN(1000))
+		}
+		events[i] = append(e, '}')
+	}
+	benchmarkEvents(b, s, events)
+}

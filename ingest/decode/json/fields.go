@@ -3,8 +3,11 @@ package json
 // The tree of the fields that map to columns, and prediction of the next field.
 
 import (
+	"bytes"
 	"encoding/binary"
+	"hash/maphash"
 	"math"
+	"math/bits"
 
 	"nyala/ingest/decode"
 	"nyala/store/schema"
@@ -14,7 +17,8 @@ import (
 //
 // Producers usually write the same keys in the same order. So after each field the next one is
 // predicted, and one comparison with its `"name":` replaces scanning the key and a map lookup. A
-// misprediction costs that comparison and updates the prediction.
+// misprediction, as when fields are optional, is followed by a guess from the key's hash. The map
+// decides only if that fails too.
 type fieldTree struct {
 	fields         []field
 	patterns       []pattern // by field; a separate slice, because most keys need nothing else
@@ -23,6 +27,14 @@ type fieldTree struct {
 	notes          bool // any other field is listed
 	// nextField[f] is the field that last followed f; nextField[len(fields)] was the first one
 	nextField []int32
+	guesses   []int32 // fields by the hash of their pattern; of those that collide, the last
+}
+
+var guessSeed = maphash.MakeSeed()
+
+// guess returns the slot of guesses for the key at the start of s. Any field may be in it.
+func (n *fieldTree) guess(s []byte) *int32 {
+	return &n.guesses[maphash.Bytes(guessSeed, s[:bytes.IndexByte(s, ':')+1])&uint64(len(n.guesses)-1)]
 }
 
 // pattern is a key in its usual form, `"name":`. Up to 16 bytes are compared as two words, which
@@ -106,6 +118,7 @@ func (n *fieldTree) drop(names []string) {
 func (n *fieldTree) finish(columns []schema.Column, rejectsUnknown bool) {
 	n.rejectsUnknown = rejectsUnknown
 	n.nextField = make([]int32, len(n.fields)+1)
+	n.guesses = make([]int32, 8<<bits.Len(uint(len(n.fields))))
 	for i := range n.fields {
 		f := &n.fields[i]
 		text := ""
@@ -119,6 +132,7 @@ func (n *fieldTree) finish(columns []schema.Column, rejectsUnknown bool) {
 		}
 		n.patterns = append(n.patterns, p)
 		n.nextField[i] = int32((i + 1) % len(n.fields))
+		*n.guess([]byte(text)) = int32(i)
 		if f.child != nil {
 			f.child.finish(columns, rejectsUnknown)
 			for j := range f.child.fields {

@@ -19,9 +19,9 @@ const (
 	afterObject               // after the closing brace
 )
 
-// run decodes the object's pairs, starting at the key at i, as long as each has the predicted key
-// and a plain value of its column's type. It never reports an error. It stops before any unusual
-// pair, and leaves that to pair and cell.
+// run decodes the object's pairs, starting at the key at i, as long as each has the predicted or
+// guessed key and a plain value of its column's type. It never reports an error. It stops before any
+// unusual pair, and leaves that to pair and cell.
 //
 // It duplicates their logic for speed: the position and the number of filled columns stay in
 // registers. Without it a record takes a third longer. FuzzJSON and TestRunAgrees compare the two
@@ -34,7 +34,17 @@ func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int,
 	for {
 		f := int(n.nextField[last])
 		p := &n.patterns[f]
-		if p.leaf < 0 || i+8 > len(s) || binary.LittleEndian.Uint64(s[i:])&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) {
+		if i+8 > len(s) {
+			break
+		}
+		if word := binary.LittleEndian.Uint64(s[i:]); word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) {
+			f = int(*n.guess(s[i:]))
+			if p = &n.patterns[f]; word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) || p.size == 0 {
+				break
+			}
+			n.nextField[last] = int32(f)
+		}
+		if p.leaf < 0 {
 			break
 		}
 		k := &columns[p.leaf]
