@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"math"
 	"path"
 	"runtime"
 	"slices"
@@ -304,7 +305,8 @@ func (t *Tablet) close() error {
 	s := t.mu.state
 	t.mu.state.disks, t.mu.state.frozen, t.mu.state.batches = nil, nil, nil
 	t.mu.state.mem = newMemRowSet(s.schema, 0, nil)
-	t.mu.state.directory, t.mu.state.resident, t.mu.state.progress = nil, 0, progress{}
+	t.mu.state.directory, t.mu.state.resident = nil, 0
+	t.mu.state.progress = progress{since: math.MaxInt64} // nothing is known about any time
 	t.mu.state.failed = fmt.Errorf("store: tablet %d is closed", t.spec.ID)
 	t.notifyLocked()
 	t.mu.Unlock()

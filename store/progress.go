@@ -104,7 +104,7 @@ func leastOffsets(w *batch.Parsed) []int64 {
 }
 
 // joinOldSteps coalesces neighbouring steps that now fall into the same grain, and the oldest
-// two if there is no room for another step within limit.
+// two if another step would exceed limit.
 func joinOldSteps(steps []progressStep, now Timestamp, limit int) []progressStep {
 	out := steps[:0]
 	for i, s := range steps {

@@ -61,3 +61,20 @@ func TestBudgetCoversManySources(t *testing.T) {
 		}
 	}
 }
+
+// A reader can still hold a tablet that has been closed. Its bounds must stay valid.
+func TestPositionsOfClosedTablet(t *testing.T) {
+	s := newSingle(t, vfs.NewMem())
+	for i := range int64(3) {
+		s.apply(fromEach(1, i), (i+1)*time.Minute.Microseconds())
+	}
+	s.cancel = func() {} // this tablet has no goroutine to stop
+	s.done = make(chan struct{})
+	close(s.done)
+	if err := s.close(); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.Positions(time.Minute.Microseconds()); len(got) != 1 || got[0].NothingFrom < 1 || got[0].LaterFrom > 1 {
+		t.Errorf("got %+v, want bounds that include offset 1", got)
+	}
+}
