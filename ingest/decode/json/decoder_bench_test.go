@@ -68,10 +68,14 @@ func benchmarkEvents(b *testing.B, s *schema.Schema, events [][]byte) {
 }
 
 // BenchmarkEvent decodes one reference event into columns, with all text as strings.
-func BenchmarkEvent(b *testing.B) { benchmarkEvents(b, eventSchema(schema.String), eventRecords(benchmarkRecords)) }
+func BenchmarkEvent(b *testing.B) {
+	benchmarkEvents(b, eventSchema(schema.String), eventRecords(benchmarkRecords))
+}
 
 // BenchmarkEventUUID has the session as a UUID.
-func BenchmarkEventUUID(b *testing.B) { benchmarkEvents(b, eventSchema(schema.UUID), eventRecords(benchmarkRecords)) }
+func BenchmarkEventUUID(b *testing.B) {
+	benchmarkEvents(b, eventSchema(schema.UUID), eventRecords(benchmarkRecords))
+}
 
 // BenchmarkWide decodes a record that has 30 of 300 fields, in random order.
 func BenchmarkWide(b *testing.B) {
