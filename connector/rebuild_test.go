@@ -392,3 +392,33 @@ func TestRebuildStartsAgainWithoutItsHistory(t *testing.T) {
 		}
 	})
 }
+
+// A revision is validated against the tables that exist. The leader may be about to create or alter
+// one for the previous revision, so the stored definition can differ from its table.
+func TestRebuildToTheStoredDefinition(t *testing.T) {
+	withRevisionOne(t, 1, func(t *testing.T, c *cluster) {
+		c.produce(0, 100)
+		c.await("n1", 100)
+		text := c.editedFile("[tenant, id]", "[id, tenant]").StoredDefinition()
+		_, err := c.nodes["n1"].system.Commit(t.Context(), catalog.Revise{Online: true, Revision: catalog.Revision{Number: 2, Text: text}})
+		c.must(err)
+		c.awaitStatusText(false, "nyala config pull | nyala apply - --rebuild --yes")
+		if p := c.progress("n1"); p.InForce {
+			t.Errorf("got %+v, although the table has another key", p)
+		}
+		req := replacing(text)
+		c.wantRejection(req, "--rebuild")
+		req.Rebuild = true
+		if plan, err := c.submit("n1", req); err != nil || !strings.Contains(fmt.Sprint(plan.Changes), "primary key [id tenant]") {
+			t.Fatalf("got %+v, %v", plan, err)
+		}
+		c.awaitRebuild("n1")
+		c.awaitRevision(3)
+		c.produce(100, 200)
+		c.await("n1", 200)
+		c.awaitHealthy("n1")
+		if plan, err := c.submit("n1", req); err != nil || plan.Rebuild != "" || len(plan.Changes) > 0 {
+			t.Errorf("got %+v, %v, want no second rebuild", plan, err)
+		}
+	})
+}

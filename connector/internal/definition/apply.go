@@ -148,6 +148,10 @@ func (s *Server) plan(in configs.Submission, base *Definition, view *catalog.Sna
 	}
 	text = next.StoredDefinition()
 	plan.Revision, plan.Changes = view.Definition.Newest().Number, configs.Changes(base.text, text)
+	if plan.Rebuild != "" && len(plan.Changes) == 0 {
+		t, _ := view.Table(plan.Rebuild)
+		plan.Changes = []configs.Change{{Kind: "table", Name: t.Name, Action: "change", Details: unreachable(rebuild.Spec, t)}}
+	}
 	for _, c := range plan.Changes {
 		if in.Add && slices.ContainsFunc(c.Details, func(d string) bool { return strings.HasPrefix(d, "-") }) {
 			plan.Warnings = append(plan.Warnings, c.Kind+" "+c.Name+" is replaced completely, and loses the settings marked with -")

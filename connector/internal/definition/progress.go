@@ -19,6 +19,8 @@ func Waits(w catalog.Wanted, view *catalog.Snapshot, nodes control.Nodes) (waits
 		switch t, exists := view.Table(spec.Name); {
 		case !exists:
 			wait("table %s to be created on %d of the nodes", spec.Name, spec.Replicas)
+		case t.Change == nil && len(unreachable(spec, t)) > 0:
+			wait("table %s to be rebuilt (nyala config pull | nyala apply - --rebuild --yes)", spec.Name)
 		case !hasColumns(t, spec):
 			wait("the tablets of %s to get the new columns", spec.Name)
 		case t.Buckets() != spec.Schema.Buckets:

@@ -51,6 +51,15 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 	return c, no
 }
 
+// unreachable lists the differences from a definition that only a rebuild removes. A stored revision
+// can have some: the leader may create or alter a table for the previous one after its validation.
+func unreachable(spec catalog.TableSpec, t *catalog.Table) (list []string) {
+	for _, d := range catalog.Differences(spec.WithDefaults(), t) {
+		list = append(list, "~ "+d.Text)
+	}
+	return list
+}
+
 // mapColumns completes the new table's schema, and finds the source of each column. The version and
 // all ids are above the old table's, so that Iceberg readers see a valid schema evolution.
 func mapColumns(c *catalog.BeginRebuild, t *catalog.Table, next *configs.Config) (no []configs.Rejection) {
@@ -135,6 +144,7 @@ func (s *Server) beginRebuild(ctx context.Context, view *catalog.Snapshot, base 
 		return web.Errorf(http.StatusConflict, catalog.Stale.String(), "the nodes' files are not a revision yet: run the command again")
 	}
 	c.Revision = following(newest, text, api.OriginRebuild, access.Name(ctx))
+	c.Revision.Summary = cmp.Or(c.Revision.Summary, "rebuild table "+c.Spec.Name)
 	return s.propose(ctx, c)
 }
 
