@@ -18,6 +18,7 @@ const (
 	replayEntryRows  = 4096
 	replayEntryBytes = 512 << 10 // but at least one row
 	replayTablets    = 8         // tablets written concurrently
+	scatteredTablets = 64        // the same for rows in hundreds of tablets, whose entries are small and may wait for a wake-up
 )
 
 // TableWriter writes claims of dead letters, rows of system tables, and direct writes.
@@ -68,7 +69,7 @@ func (w *TableWriter) withFreshLayout(ctx context.Context, table string, do func
 func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Context, s *slot) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	tokens := make(chan struct{}, replayTablets)
+	tokens := make(chan struct{}, min(max(len(c.slots)/replayTablets, replayTablets), scatteredTablets))
 	var wg sync.WaitGroup
 	for i := range c.slots {
 		tokens <- struct{}{}
