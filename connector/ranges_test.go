@@ -3,6 +3,7 @@ package connector
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -86,20 +87,67 @@ func TestOutOfBoundsTimesCreateNoRanges(t *testing.T) {
 func TestBackfillWaitsForNoSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterOf(t, 1, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
-		var times []int64
-		for d := range 320 {
-			times = append(times, time.Now().AddDate(0, 0, -d).UnixMilli())
-		}
-		c.produceAt(times...)
+		c.produceBackfill()
 		c.startAll()
 		defer c.stopAll()
-		c.await("n1", len(times))
-		for _, tablet := range c.nodes["n1"].catalog.Snapshot().Tablets {
-			if tablet.Wakes > 0 {
-				t.Fatalf("tablet %d slept before it got its row", tablet.ID)
-			}
+		c.wantRowsWithoutSleep(backfillDays)
+	})
+}
+
+// TestBackfillOutlastsAnElection has the first attempt to create the ranges time out.
+func TestBackfillOutlastsAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 3, 1, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.produceAt(time.Now().UnixMilli() - 1)
+		c.await("n1", 1)
+		reader := c.reader()
+		c.isolate(reader, true)
+		c.produceBackfill()
+		time.Sleep(4 * time.Second)
+		c.isolate(reader, false)
+		c.wantRowsWithoutSleep(1 + backfillDays)
+	})
+}
+
+// TestBackfillLimitsReplicatedTablets has memory for more tablets than one CPU can keep awake.
+func TestBackfillLimitsReplicatedTablets(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, 3, 3, 1, rangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.startAll()
+		defer c.stopAll()
+		c.awaitHealthy("n1")
+		var values []int64
+		for d := range backfillDays {
+			values = append(values, time.Now().AddDate(0, 0, -d).UnixMicro())
+		}
+		c.nodes["n1"].router.EnsureRanges(t.Context(), "events", values)
+		if got := len(c.eventsTable().Partitions); got != 300 {
+			t.Errorf("got %d ranges, want the usual limit of 300", got)
 		}
 	})
+}
+
+const backfillDays = 320
+
+func (c *cluster) produceBackfill() {
+	var times []int64
+	for d := range backfillDays {
+		times = append(times, time.Now().AddDate(0, 0, -d).UnixMilli())
+	}
+	c.produceAt(times...)
+}
+
+func (c *cluster) wantRowsWithoutSleep(rows int) {
+	c.t.Helper()
+	c.await("n1", rows)
+	for _, tablet := range c.nodes["n1"].catalog.Snapshot().Tablets {
+		if tablet.Wakes > 0 {
+			c.t.Fatalf("tablet %d slept before it got its row", tablet.ID)
+		}
+	}
 }
 
 // TestRangeWaits stops two of three nodes, so that no range can be created. The status says what

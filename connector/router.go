@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -128,6 +129,10 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 // rangesAtOnce bounds the concurrent proposals of EnsureRanges, well below a group's queue.
 const rangesAtOnce = 32
 
+// replicatedPerProc bounds the replicated tablets that EnsureRanges leaves awake, per GOMAXPROCS. Their
+// heartbeats cost CPU, and once those are late, elections cost more.
+const replicatedPerProc = 250
+
 // EnsureRanges implements ingest.BulkRouter.
 func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
 	view := r.catalog.Snapshot()
@@ -139,7 +144,11 @@ func (r *router) EnsureRanges(ctx context.Context, table string, values []int64)
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(rangesAtOnce)
-	asks := view.PlanRanges(t, values, r.clocks.Times(), r.backfillTablets)
+	tablets := r.backfillTablets
+	if t.Replicas > 1 {
+		tablets = min(tablets, replicatedPerProc*runtime.GOMAXPROCS(0))
+	}
+	asks := view.PlanRanges(t, values, r.clocks.Times(), tablets)
 	for _, ask := range asks {
 		g.Go(func() error {
 			_, err := r.system.Propose(ctx, ask)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"nyala/store/batch"
 )
@@ -22,12 +23,33 @@ type BulkRouter interface {
 // nothing from that wait, because its rows wake all of its ranges again.
 const scatteredRanges = 16
 
-// ensureScattered creates the missing ranges of a scattered chunk, and reports whether there were
-// many. column is its range column.
-func ensureScattered(ctx context.Context, r Router, table string, l *Layout, column *batch.Column) (many bool) {
+// bulkRetryAfter is the minimum time between two requests for all ranges of a chunk.
+const bulkRetryAfter = time.Second
+
+// scatteredRouter routes one scattered chunk. Whenever a range is missing, it requests all of them:
+// an earlier request may have timed out, or reached the limit on awake tablets.
+type scatteredRouter struct {
+	Router
+	bulk   BulkRouter
+	values []int64 // one of each range that was missing
+	asked  time.Time
+}
+
+// EnsureRange implements Router.
+func (r *scatteredRouter) EnsureRange(ctx context.Context, table string, value int64) error {
+	if time.Since(r.asked) >= bulkRetryAfter {
+		r.asked = time.Now()
+		r.bulk.EnsureRanges(ctx, table, r.values)
+	}
+	return r.Router.EnsureRange(ctx, table, value)
+}
+
+// routerFor returns the router for a chunk that lacks a range, and reports whether it lacks many.
+// column is its range column.
+func routerFor(r Router, l *Layout, column *batch.Column) (_ Router, many bool) {
 	bulk, ok := r.(BulkRouter)
 	if !ok {
-		return false
+		return r, false
 	}
 	ranges := map[int64]int64{} // a value of each range, by its lower bound
 	for i := range column.Rows {
@@ -36,9 +58,8 @@ func ensureScattered(ctx context.Context, r Router, table string, l *Layout, col
 		}
 	}
 	if len(ranges) < scatteredRanges {
-		return false
+		return r, false
 	}
 	maps.DeleteFunc(ranges, func(_, v int64) bool { return l.find(v) >= 0 })
-	bulk.EnsureRanges(ctx, table, slices.Sorted(maps.Values(ranges)))
-	return len(ranges) >= scatteredRanges
+	return &scatteredRouter{Router: r, bulk: bulk, values: slices.Sorted(maps.Values(ranges))}, len(ranges) >= scatteredRanges
 }

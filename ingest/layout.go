@@ -91,16 +91,16 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 	}
 	var at *RangeTablets // the current range
 	var place []int32    // bucket -> slot, or -1 if not looked up yet
-	asked := false       // for all missing ranges at once
+	checked := false     // whether the chunk is scattered
 	for i := range n {
 		v := int64(0)
 		if column != nil {
 			v = column.Int(i)
 		}
 		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
-			if at = l.open(v); at == nil && column != nil && !asked && v >= l.Floor {
-				asked = true
-				c.scattered = ensureScattered(ctx, r, table, l, column)
+			if at = l.open(v); at == nil && column != nil && !checked && v >= l.Floor {
+				checked = true
+				r, c.scattered = routerFor(r, l, column)
 			}
 			if at == nil {
 				l, at, err = ensure(ctx, r, table, l, v)
