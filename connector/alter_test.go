@@ -306,3 +306,23 @@ func TestAlterByFilesWaitsForAllNodes(t *testing.T) {
 		want(2, 2*time.Hour)
 	})
 }
+
+// A tablet that was just woken often gets another leader, and the caller must know that it can retry.
+func TestManualWorkDuringALeaderChange(t *testing.T) {
+	withAltering(t, 3, func(t *testing.T, c *altering) {
+		c.send(0, `{"tenant":1,"id":1,"n":1}`)
+		c.await("n1", 1)
+		time.Sleep(20 * time.Second) // the preferred leaders take over
+		for id := range 8 {
+			c.send(0, fmt.Sprintf(`{"tenant":1,"id":%d,"n":1}`, 2+id))
+		}
+		c.await("n1", 9)
+		tablet, _ := c.nodes["n1"].catalog.Snapshot().Tablet(c.eventsTable().Partitions[0].Tablets[0])
+		c.isolate(tablet.Leader, true)
+		defer c.isolate(tablet.Leader, false)
+		got := c.askSite(tablet.Leader, http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/flush", tablet.ID))
+		if got.Code != http.StatusServiceUnavailable || !strings.Contains(got.Body.String(), "lost its leader") {
+			t.Errorf("got status %d: %s", got.Code, got.Body)
+		}
+	})
+}

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
+	"nyala/raftlog"
 	"nyala/store"
 )
 
@@ -111,9 +112,12 @@ func (s *Routes) workOn(ctx context.Context, view *catalog.Snapshot, t *catalog.
 		do = s.Replicas.Tablets.CompactAll
 	}
 	change, err := do(ctx, id)
-	if errors.Is(err, store.ErrNoRoom) {
+	switch {
+	case errors.Is(err, store.ErrNoRoom):
 		return out, web.Errorf(http.StatusServiceUnavailable, "no_room", "%v", err)
-	} else if err != nil {
+	case errors.Is(err, raftlog.ErrUnavailable), errors.Is(err, raftlog.ErrUnknown):
+		return out, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable", "tablet %d lost its leader: try again: %v", t.ID, err)
+	case err != nil:
 		return out, err
 	}
 	out = workOf(view, t)
