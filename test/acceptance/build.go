@@ -12,10 +12,11 @@ import (
 	"strings"
 )
 
-// The commits of the releases from which upgrades are tested.
+// The commits of the releases. Only NewestRelease has a rolling upgrade to the working tree.
 const (
 	FirstRelease  = "9e26a73"
-	NewestRelease = "bf2ae78"
+	SecondRelease = "bf2ae78"
+	NewestRelease = "0fa6045f"
 )
 
 // Build builds the current nyala in a directory.
@@ -64,7 +65,8 @@ func BuildRelease(commit string, patches ...Patch) (binary string, err error) {
 	if err := extract(commit, source, patches); err != nil {
 		return "", err
 	}
-	if _, err := runIn(source, "go", "build", "-buildvcs=false", "-o", "built", "."); err != nil {
+	// With -trimpath, the build cache has the packages that the release shares with other builds.
+	if _, err := runIn(source, "go", "build", "-buildvcs=false", "-trimpath", "-o", "built", "."); err != nil {
 		return "", err
 	}
 	return binary, os.Rename(filepath.Join(source, "built"), binary) // so that no other test finds half of it

@@ -67,9 +67,9 @@ func begin(t *testing.T, seed uint64, partitions int32, policy string) *trial {
 }
 
 // beginWith is like begin, with a separate seed for the events and a binary that build creates in a
-// directory.
+// directory. It calls prepare before the nodes start.
 func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64,
-	build func(t *testing.T, dir string) string) *trial {
+	build func(t *testing.T, dir string) string, prepare ...func(*trial)) *trial {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	r := &trial{T: t, ctx: ctx, begin: time.Now(), rng: rand.New(rand.NewPCG(seed, 0)), seed: seed, events: events, partitions: partitions,
@@ -86,6 +86,9 @@ func beginWith(t *testing.T, seed uint64, partitions int32, policy string, event
 	r.cluster, err = New(build(t, r.dir), r.dir, r.broker.Addr(), 3)
 	r.must(err)
 	r.must(r.cluster.Replace(policyFail, policy))
+	for _, f := range prepare {
+		f(r)
+	}
 	for _, p := range r.cluster.Nodes {
 		r.must(p.Start())
 	}
