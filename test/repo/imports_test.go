@@ -121,6 +121,9 @@ func (f sourceFile) dir() string {
 
 // room is the first element of the path of a package; "" for main.
 func room(dir string) string {
+	if dir == "internal/launch" {
+		return "tools" // it starts processes with tools/child, and only tools and tests may import it
+	}
 	first, _, _ := strings.Cut(dir, "/")
 	return first
 }
@@ -371,6 +374,8 @@ func TestImportRules(t *testing.T) {
 		{"raftlog/log.go", "nyala/store/batch", false},
 		{"store/vfs/os.go", "nyala/offsets", false},
 		{"raftlog/log.go", "nyala/internal/failpoint", true},
+		{"internal/launch/node.go", "nyala/tools/child", true},
+		{"connector/run.go", "nyala/internal/launch", false},
 		{"internal/failpoint/failpoint.go", "nyala/store", false},
 		{"store/vfs/os.go", "nyala/store/schema", false},
 		{"store/vfs/direct.go", "nyala/offsets/assert", true},

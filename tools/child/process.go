@@ -48,12 +48,16 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 
 // StartLogged starts a command whose output is appended to a file.
 func StartLogged(log, name string, args ...string) (*Process, error) {
+	return StartWithLog(exec.Command(name, args...), log)
+}
+
+// StartWithLog is StartLogged for a prepared command.
+func StartWithLog(cmd *exec.Cmd, log string) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("log: %w", err)
 	}
 	defer out.Close() // the child has its own descriptor
-	cmd := exec.Command(name, args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	return Start(cmd)
 }
