@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"nyala/connector/api"
+	"nyala/internal/launch"
 	"nyala/internal/wait"
 )
 
@@ -42,17 +43,18 @@ func (d *demo) chaos(ctx, producing context.Context) error {
 
 // killAndRestart kills and restarts a node, and waits until the cluster is healthy or producing is
 // done.
-func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
-	leads := d.watch.tablets(func(t api.Tablet) bool { return t.Leader == n.id })
+func (d *demo) killAndRestart(ctx, producing context.Context, n *launch.Node) error {
+	leads := d.watch.tablets(func(t api.Tablet) bool { return t.Leader == n.ID })
 	killed := time.Now()
-	if err := d.cluster.kill(n); err != nil {
+	n.Kill()
+	if err := d.cluster.guard.watch(n.PID(), false); err != nil {
 		return err
 	}
 	d.mu.Lock()
 	d.mu.kills++
 	d.mu.Unlock()
 	d.screen.say("          %s", d.screen.in(red, fmt.Sprintf("%s was killed (SIGKILL); it led %s",
-		n.id, english.Plural(leads, "tablet", ""))))
+		n.ID, english.Plural(leads, "tablet", ""))))
 	wait.Sleep(producing, between(deadMin, deadMax))
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -60,7 +62,7 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *node) error {
 	if err := d.cluster.start(n); err != nil {
 		return err
 	}
-	d.screen.say("          %s is started again after %s", n.id, seconds(time.Since(killed)))
+	d.screen.say("          %s is started again after %s", n.ID, seconds(time.Since(killed)))
 	for {
 		limited, cancel := context.WithTimeout(producing, remindEvery)
 		err := d.watch.awaitHealthy(limited)

@@ -4,16 +4,15 @@ import (
 	"bytes"
 	"maps"
 	"math"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"nyala/configs"
+	"nyala/internal/launch"
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/tools/broker"
@@ -130,9 +129,8 @@ func TestGeneratedConfigurationIsValid(t *testing.T) {
 	}
 	defer b.Close()
 	c := &cluster{kafka: b, dir: `/tmp/it's "here"`}
-	for i := range nodes {
-		c.nodes = append(c.nodes, &node{id: "n" + strconv.Itoa(i), peer: "127.0.0.1:" + strconv.Itoa(7000+i),
-			http: "127.0.0.1:" + strconv.Itoa(8000+i)})
+	if c.nodes, err = launch.NewNodes(0, nodes, c.dir); err != nil {
+		t.Fatal(err)
 	}
 	config, err := configs.Parse("nyala.yaml", []byte(c.text()), nil, nil)
 	if err != nil {
@@ -145,22 +143,6 @@ func TestGeneratedConfigurationIsValid(t *testing.T) {
 		if want := columns[i].Type.String(); column.Name != columns[i].Name || column.Type.String() != want {
 			t.Errorf("column %d: got %s %s, want %s %s", i, column.Name, column.Type, columns[i].Name, want)
 		}
-	}
-}
-
-func TestBusyPortsAreNotTaken(t *testing.T) {
-	busy, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer busy.Close()
-	_, text, _ := net.SplitHostPort(busy.Addr().String())
-	port, _ := strconv.Atoi(text)
-	var r reserved
-	defer r.release()
-	address, err := r.take(port)
-	if err != nil || address == busy.Addr().String() {
-		t.Errorf("took %s: %v", address, err)
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/internal/launch"
 	"nyala/tools/broker"
-	"nyala/tools/child"
 )
 
 const (
@@ -155,7 +155,7 @@ func (d *demo) show(ctx context.Context, end <-chan struct{}, temporary bool) er
 func (d *demo) stop() error {
 	began := time.Now()
 	d.screen.show("stopping the nodes")
-	err := d.cluster.stop(stopLimit)
+	err := d.cluster.stop()
 	d.screen.clear()
 	if err != nil {
 		return d.failed(err, d.cluster.nodes...)
@@ -172,9 +172,9 @@ func (d *demo) banner(temporary bool) {
 		what += "; nodes are killed repeatedly"
 	}
 	s.say("\n%s: %s\n", s.in(bold, "nyala demo"), what)
-	s.say("  console    %s\n", s.in(bold, "http://"+c.nodes[0].http))
+	s.say("  console    %s\n", s.in(bold, "http://"+c.nodes[0].HTTP))
 	for _, n := range c.nodes {
-		s.say("  node %s    http://%s    log %s", n.id, n.http, n.log)
+		s.say("  node %s    http://%s    log %s", n.ID, n.HTTP, n.Log)
 	}
 	s.say("  kafka      %s, topic %s, %d partitions", c.kafka.Addresses()[0], topic, partitions)
 	kept := "kept"
@@ -184,8 +184,8 @@ func (d *demo) banner(temporary bool) {
 	s.say("  data       %s (%s)", c.dir, kept)
 	s.say("\nin another terminal:")
 	server := ""
-	if c.nodes[0].http != "127.0.0.1:7481" {
-		server = " --server " + c.nodes[0].http
+	if c.nodes[0].HTTP != "127.0.0.1:7481" {
+		server = " --server " + c.nodes[0].HTTP
 	}
 	for _, line := range []string{"status%s", "scan events%s --limit 5", "scan events%s --where 'tenant = 7' --count", "offsets%s"} {
 		s.say("  %s", s.in(bold, os.Args[0]+" "+fmt.Sprintf(line, server)))
@@ -221,8 +221,8 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 			}
 			v, _ := d.watch.now()
 			return d.failed(fmt.Errorf("demo: the cluster is not healthy after %s: %s", startLimit, v.reason()), d.cluster.nodes...)
-		case n := <-d.cluster.exits:
-			return d.died(n)
+		case exit := <-d.cluster.exits:
+			return d.died(exit)
 		case <-end:
 			return errors.New("demo: interrupted before the first record")
 		case <-ticker.C:
@@ -236,11 +236,8 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 }
 
 // died returns the error for a node that exited unexpectedly.
-func (d *demo) died(n *node) error {
-	n.mu.Lock()
-	p := n.mu.process
-	n.mu.Unlock()
-	return d.failed(fmt.Errorf("demo: node %s exited unexpectedly: %s", n.id, child.Cause(p.Wait())), n)
+func (d *demo) died(exit *launch.Exit) error {
+	return d.failed(fmt.Errorf("demo: %w", exit), exit.Node)
 }
 
 // lifeMin is how long a node must have run to be restarted after an unexpected exit.
@@ -253,9 +250,9 @@ func (d *demo) restartEnded(ctx context.Context, abort context.CancelCauseFunc) 
 		select {
 		case <-ctx.Done():
 			return
-		case n := <-d.cluster.exits:
-			err := d.died(n)
-			if n.age() < lifeMin {
+		case exit := <-d.cluster.exits:
+			err := d.died(exit)
+			if exit.Age < lifeMin {
 				abort(err)
 				return
 			}
@@ -263,7 +260,7 @@ func (d *demo) restartEnded(ctx context.Context, abort context.CancelCauseFunc) 
 			d.mu.Lock()
 			d.mu.exits++
 			d.mu.Unlock()
-			if err := d.cluster.start(n); err != nil {
+			if err := d.cluster.start(exit.Node); err != nil {
 				abort(err)
 				return
 			}
@@ -275,10 +272,10 @@ func (d *demo) restartEnded(ctx context.Context, abort context.CancelCauseFunc) 
 const tailLines = 12
 
 // failed prints the end of each node's log before it returns an error.
-func (d *demo) failed(err error, show ...*node) error {
+func (d *demo) failed(err error, show ...*launch.Node) error {
 	d.screen.clear()
 	for _, n := range show {
-		d.screen.say("%s\n%s\n", d.screen.in(red, "the end of "+n.log), child.Tail(n.log, tailLines))
+		d.screen.say("%s\n%s\n", d.screen.in(red, "the end of "+n.Log), n.Tail(tailLines))
 	}
 	return err
 }

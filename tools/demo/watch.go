@@ -116,11 +116,11 @@ func (w *watch) awaitHealthy(ctx context.Context) error {
 func (w *watch) status(ctx context.Context) (best api.Status, answered bool) {
 	for _, n := range w.cluster.nodes {
 		var s api.Status
-		c := api.Client{Server: n.http, HTTP: w.http}
+		c := api.Client{Server: n.HTTP, HTTP: w.http}
 		if c.Get(ctx, "/api/v1/status", nil, &s) != nil {
 			continue
 		}
-		if slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.ID == n.id && o.State == api.StateUp }) {
+		if slices.ContainsFunc(s.Nodes, func(o api.Node) bool { return o.ID == n.ID && o.State == api.StateUp }) {
 			return s, true
 		}
 		if !answered {
@@ -149,7 +149,7 @@ func (w *watch) server() string {
 			return n.HTTP
 		}
 	}
-	return w.cluster.nodes[0].http
+	return w.cluster.nodes[0].HTTP
 }
 
 // rows returns the number of readable rows in the table.
@@ -189,7 +189,7 @@ func (w *watch) freshness(ctx context.Context) (p50, p99 float64) {
 	var wg sync.WaitGroup
 	for i, n := range w.cluster.nodes {
 		wg.Go(func() {
-			now, err := w.histogram(ctx, n.http)
+			now, err := w.histogram(ctx, n.HTTP)
 			if err != nil {
 				return // the node is down; its histogram will restart from zero
 			}

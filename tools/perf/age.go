@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/internal/launch"
 	"nyala/internal/wait"
 )
 
@@ -143,7 +144,8 @@ func (a *aging) measureAge(m *run, ctx context.Context) error {
 	if err := m.cluster.startAll(); err != nil {
 		return err
 	}
-	if err := m.cluster.awaitReady(ctx); err != nil {
+	ready := func(ctx context.Context) error { return m.cluster.processes.Ready(ctx, *m.cluster.alive()) }
+	if err := m.cluster.await(ctx, restartLimit, "not all nodes are ready", ready); err != nil {
 		return err
 	}
 	a.report.ReadySeconds = time.Since(began).Seconds()
@@ -221,7 +223,7 @@ func (a *aging) measureIdle(ctx context.Context) error {
 	a.progress.begin("idle nodes", 0, "")
 	cpu := func() (sum time.Duration) {
 		for _, n := range a.cluster.nodes {
-			sum += processCPU(n.process.PID())
+			sum += processCPU(n.PID())
 		}
 		return sum
 	}
@@ -297,10 +299,10 @@ func (a *aging) measureNodes(ctx context.Context) error {
 		awake[n.ID] = n.Replicas
 	}
 	for _, n := range a.cluster.nodes {
-		dir := filepath.Join(a.dir, n.id)
-		out := agedNode{ID: n.id, Awake: awake[n.id], FileBytes: sizeOf(filepath.Join(dir, "tablets")).bytes,
-			WALBytes: sizeOf(filepath.Join(dir, "wal")).bytes, RSS: resident(n.process.PID()), RSSMax: residentMax(n.process.PID())}
-		for tablet, rowsets := range rowSetsOf(dir) {
+		out := agedNode{ID: n.ID, Awake: awake[n.ID], FileBytes: sizeOf(filepath.Join(n.Data, "tablets")).bytes,
+			WALBytes: sizeOf(filepath.Join(n.Data, "wal")).bytes}
+		out.RSS, out.RSSMax = launch.Resident(n.PID())
+		for tablet, rowsets := range rowSetsOf(n.Data) {
 			out.RowSets += rowsets
 			most := &a.report.RowSetsAwake
 			if asleep[tablet] {
@@ -322,18 +324,4 @@ func rowSetsOf(dir string) map[string]int {
 		rowsets[filepath.Base(filepath.Dir(f))]++
 	}
 	return rowsets
-}
-
-// awaitReady waits until GET /ready succeeds on each node.
-func (c *cluster) awaitReady(ctx context.Context) error {
-	return c.await(ctx, restartLimit, "not all nodes are ready", func(ctx context.Context) error {
-		for _, m := range c.nodes {
-			res, err := c.client(m).Do(ctx, http.MethodGet, "/ready", nil, nil)
-			if err != nil {
-				return fmt.Errorf("%s: %w", m.id, err)
-			}
-			res.Body.Close()
-		}
-		return nil
-	})
 }

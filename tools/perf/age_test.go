@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/internal/launch"
 	"nyala/tools/broker"
 )
 
@@ -137,7 +138,8 @@ func TestAgeAwaitsSleep(t *testing.T) {
 	wait := func() error {
 		asked = 0
 		a := &aging{run: &run{options: options{settle: time.Hour}, progress: &progress{}}}
-		a.cluster = &cluster{http: server.Client(), nodes: []*member{{id: "n1", http: strings.TrimPrefix(server.URL, "http://")}}}
+		node := &launch.Node{ID: "n1", HTTP: strings.TrimPrefix(server.URL, "http://")}
+		a.cluster = &cluster{http: server.Client(), nodes: []*member{{Node: node}}}
 		return a.awaitAsleep(ctx, func() time.Time { return now })
 	}
 	if asleep = 3; wait() != nil || asked != 3 {

@@ -10,12 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -25,7 +23,7 @@ import (
 	"nyala/configs"
 	"nyala/connector"
 	"nyala/connector/api"
-	"nyala/internal/wait"
+	"nyala/internal/launch"
 	"nyala/store/vfs"
 	"nyala/tools/child"
 )
@@ -36,23 +34,22 @@ const (
 	// nodeStopLimit is longer than a node's own shutdown timeout.
 	nodeStopLimit = time.Minute
 	pollEvery     = 25 * time.Millisecond
-	pollShare     = 50
-	pollMax       = 250 * time.Millisecond
 	flushesMax    = 16 // concurrent flush requests, which each need a connection
 	reasonsMax    = 4  // limits the reasons in an error, since hundreds of tablets can share one
 )
 
 // cluster is the set of nodes in a run. They run in this process, or each in its own.
 type cluster struct {
-	program string // the nodes' executable; "" runs them in this process
-	dir     string
-	config  *configs.Config
-	nodes   []*member
-	http    *http.Client
-	tls     bool
-	log     *os.File // for the nodes in this process
-	logger  *slog.Logger
-	started time.Time // when startCluster began to start the nodes
+	program   string // the nodes' executable; "" runs them in this process
+	dir       string
+	config    *configs.Config
+	nodes     []*member
+	processes launch.Nodes // the same nodes; never started if they run in this process
+	http      *http.Client
+	tls       bool
+	log       *os.File // for the nodes in this process
+	logger    *slog.Logger
+	started   time.Time // when startCluster began to start the nodes
 
 	mu struct {
 		sync.Mutex
@@ -63,13 +60,12 @@ type cluster struct {
 
 // member is a node. After a kill, it gets a new node or process with the same id and address.
 type member struct {
-	id, http string
-	node     *connector.Node // nil while it is down, or if it is a separate process
-	plug     *plug           // node's network
-	process  *child.Process  // nil while it is down, or if it runs in this process
+	*launch.Node
+	node *connector.Node // nil while it is down, or if it is a separate process
+	plug *plug           // node's network
 }
 
-func (m *member) up() bool { return m.node != nil || m.process != nil }
+func (m *member) up() bool { return m.node != nil || m.Running() }
 
 const (
 	logFile    = "nodes.log"
@@ -119,30 +115,22 @@ func (c *cluster) explain(err error) error {
 	return fmt.Errorf("%w; the nodes' last error: %s", err, last)
 }
 
-func (c *cluster) text(o options, dir, kafka string) (string, error) {
-	ports, err := freePorts(2 * o.replicas)
-	if err != nil {
-		return "", err
+func (c *cluster) text(o options, dir, kafka string) (text string, err error) {
+	if c.processes, err = launch.NewNodes(1, o.replicas, dir); err != nil {
+		return "", fmt.Errorf("perf: %w", err)
 	}
-	var list strings.Builder
-	for i := range o.replicas {
-		m := &member{id: fmt.Sprintf("n%d", i+1), http: ports[2*i+1]}
-		c.nodes = append(c.nodes, m)
-		fmt.Fprintf(&list, "    - {id: %s, peer: '%s', http: '%s', data: %s}\n",
-			m.id, ports[2*i], m.http, strconv.Quote(filepath.Join(dir, m.id)))
+	for _, n := range c.processes {
+		n.Log = filepath.Join(dir, logFile)
+		c.nodes = append(c.nodes, &member{Node: n})
 	}
-	text := fmt.Sprintf(configuration, o.replicas, list.String(), o.memory) + cmp.Or(o.sections, o.table())
+	text = fmt.Sprintf(configuration, c.processes.Section("perf", o.replicas), o.memory) + cmp.Or(o.sections, o.table())
 	if kafka != "" {
 		text += fmt.Sprintf(connectors, kafka, topic)
 	}
 	return text, nil
 }
 
-const configuration = `cluster:
-  name: perf
-  replicas: %d
-  nodes:
-%s
+const configuration = `%s
 node: {memory: %s, durability: fsync}
 `
 
@@ -150,19 +138,6 @@ const connectors = `kafka: {brokers: ['%s']}
 connectors:
   - {name: events, topics: [%s], table: events, format: json, timestamp_unit: us}
 `
-
-// freePorts finds free addresses on 127.0.0.1.
-func freePorts(n int) (addresses []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, fmt.Errorf("perf: %w", err)
-		}
-		defer l.Close() // close them all at the end, so that no port is chosen twice
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses, nil
-}
 
 func (c *cluster) startAll() error {
 	for _, m := range c.nodes {
@@ -175,17 +150,16 @@ func (c *cluster) startAll() error {
 
 func (c *cluster) start(m *member) (err error) {
 	if c.program != "" {
-		m.process, err = child.StartLogged(filepath.Join(c.dir, logFile), c.program, "run", "--config", filepath.Join(c.dir, configFile),
-			"--node", m.id)
+		err = m.Start(c.program, filepath.Join(c.dir, configFile))
 	} else {
 		m.plug = newPlug()
 		m.node, err = connector.Start(connector.Options{
-			Config: c.config, Node: m.id, FS: vfs.OS(), Listen: m.plug.listen, Dial: m.plug.dial, Entropy: rand.Reader,
+			Config: c.config, Node: m.ID, FS: vfs.OS(), Listen: m.plug.listen, Dial: m.plug.dial, Entropy: rand.Reader,
 			Logger: c.logger, Version: "perf", Freshness: c.fresh,
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("perf: node %s: %w", m.id, err)
+		return fmt.Errorf("perf: node %s: %w", m.ID, err)
 	}
 	return nil
 }
@@ -193,13 +167,10 @@ func (c *cluster) start(m *member) (err error) {
 // kill kills a node. A separate process gets SIGKILL. A node in this process loses its network, and
 // the returned function then closes it.
 func (c *cluster) kill(m *member) (cleanUp func(), err error) {
-	if p := m.process; p != nil {
-		if p.Ended() {
-			return nil, c.ended(m)
-		}
-		p.Kill()
-		m.process = nil
-		return func() {}, nil
+	if c.program != "" {
+		err := c.failed()
+		m.Kill()
+		return func() {}, err
 	}
 	m.plug.pull()
 	node := m.node
@@ -211,48 +182,30 @@ func (c *cluster) kill(m *member) (cleanUp func(), err error) {
 	}, nil
 }
 
-// ended returns the error for a process that exited unexpectedly.
-func (c *cluster) ended(m *member) error {
-	return fmt.Errorf("perf: node %s exited unexpectedly: %s", m.id, child.Cause(m.process.Wait()))
-}
-
 // failed returns an error if a node exited unexpectedly.
 func (c *cluster) failed() error {
+	if err := c.processes.Failed(); err != nil {
+		return fmt.Errorf("perf: %w", err)
+	}
 	for _, m := range c.nodes {
-		if m.process != nil && m.process.Ended() {
-			return c.ended(m)
-		}
 		if m.node == nil {
 			continue
 		}
 		select {
 		case <-m.node.Done():
-			return fmt.Errorf("perf: node %s exited unexpectedly", m.id)
+			return fmt.Errorf("perf: node %s exited unexpectedly", m.ID)
 		default:
 		}
 	}
 	return nil
 }
 
-// each calls do for all nodes concurrently.
-func (c *cluster) each(do func(*member) error) error {
-	errs := make([]error, len(c.nodes))
-	var wg sync.WaitGroup
-	for i, m := range c.nodes {
-		wg.Go(func() { errs[i] = do(m) })
-	}
-	wg.Wait()
-	return errors.Join(errs...)
-}
-
 func (c *cluster) close() error {
-	err := c.each(func(m *member) error {
+	err := launch.Each(c.nodes, func(m *member) error {
 		if m.node != nil {
 			return m.node.Close()
 		}
-		if m.process != nil {
-			m.process.Kill() // its data is about to be deleted
-		}
+		m.Kill() // its data is about to be deleted
 		return nil
 	})
 	c.http.CloseIdleConnections()
@@ -262,10 +215,9 @@ func (c *cluster) close() error {
 // stop stops the nodes gracefully, so that none needs to catch up later. They must be separate
 // processes.
 func (c *cluster) stop() error {
-	return c.each(func(m *member) error {
-		err := m.process.Stop(nodeStopLimit)
-		if m.process = nil; err != nil {
-			return fmt.Errorf("perf: node %s did not stop cleanly: %s", m.id, child.Cause(err))
+	return launch.Each(c.nodes, func(m *member) error {
+		if err := m.Stop(nodeStopLimit); err != nil {
+			return fmt.Errorf("perf: node %s did not stop cleanly: %s", m.ID, child.Cause(err))
 		}
 		return nil
 	})
@@ -308,7 +260,7 @@ func (c *cluster) alive() *api.Client {
 }
 
 func (c *cluster) client(m *member) *api.Client {
-	return &api.Client{Server: m.http, HTTP: c.http, TLS: c.tls}
+	return &api.Client{Server: m.HTTP, HTTP: c.http, TLS: c.tls}
 }
 
 func (c *cluster) status(ctx context.Context) (s api.Status, err error) {
@@ -354,36 +306,18 @@ func (c *cluster) awaitStatus(ctx context.Context, limit time.Duration, problem 
 	})
 }
 
-// await polls until check returns nil or a node exits. After limit, it reports the problem with the
-// error of the last check that was not interrupted.
+// await polls until check returns nil or a node exits. After limit, it reports the problem.
 func (c *cluster) await(ctx context.Context, limit time.Duration, problem string, check func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	var last error
-	if err := until(ctx, func() bool {
-		err := check(ctx)
-		if last == nil || ctx.Err() == nil {
-			last = err
-		}
-		return err == nil || c.failed() != nil
-	}); err != nil {
-		return fmt.Errorf("perf: %s after %s (%w): %w", problem, limit, err, last)
-	}
-	return c.failed()
-}
-
-// until polls until done returns true or ctx is done. It polls less often if done is slow, because
-// polling affects the measurement: the status of hundreds of tablets used 6 % of the CPU.
-func until(ctx context.Context, done func() bool) error {
-	for {
-		begin := time.Now()
-		if done() {
+	err := c.processes.Await(ctx, limit, pollEvery, func(ctx context.Context) error {
+		if c.failed() != nil { // Await does not see the nodes in this process
 			return nil
 		}
-		if !wait.Sleep(ctx, max(pollEvery, min(pollShare*time.Since(begin), pollMax))) {
-			return context.Cause(ctx)
-		}
+		return check(ctx)
+	})
+	if failed := c.failed(); failed != nil || err == nil {
+		return failed
 	}
+	return fmt.Errorf("perf: %s %w", problem, err)
 }
 
 // committed returns the number of processed offsets in the topic. It queries each node for its own
@@ -426,7 +360,7 @@ func (c *cluster) raiseDecided(now map[int32]int64) (sum int64) {
 func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int64)) error {
 	var last, failed error
 	stalled, best := time.Now(), int64(-1)
-	err := until(ctx, func() bool {
+	err := launch.Poll(ctx, pollEvery, func() bool {
 		if failed = c.failed(); failed != nil {
 			return true
 		}
@@ -455,7 +389,7 @@ func (c *cluster) flush(ctx context.Context) error {
 	if c.program != "" {
 		return c.flushProcesses(ctx)
 	}
-	return c.each(func(m *member) error { return m.node.Checkpoint(ctx) })
+	return launch.Each(c.nodes, func(m *member) error { return m.node.Checkpoint(ctx) })
 }
 
 // flushProcesses has the leaders flush, and waits until the followers have adopted their files.
@@ -499,7 +433,7 @@ func (c *cluster) flushProcesses(ctx context.Context) error {
 // cpu returns the CPU time of all node processes, or 0 if it is unknown.
 func (c *cluster) cpu() (sum time.Duration) {
 	for _, m := range c.nodes {
-		sum += processCPU(m.process.PID())
+		sum += processCPU(m.PID())
 	}
 	return sum
 }
@@ -507,7 +441,8 @@ func (c *cluster) cpu() (sum time.Duration) {
 // residentMax returns the highest peak memory of a node process, or 0 if it is unknown.
 func (c *cluster) residentMax() (bytes int64) {
 	for _, m := range c.nodes {
-		bytes = max(bytes, residentMax(m.process.PID()))
+		_, peak := launch.Resident(m.PID())
+		bytes = max(bytes, peak)
 	}
 	return bytes
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -163,7 +162,7 @@ func (m *run) empty(ctx context.Context, n *member) (bytes int64, err error) {
 	for _, t := range s.Tables {
 		bytes += t.Bytes
 	}
-	return bytes, cmp.Or(err, os.RemoveAll(filepath.Join(m.dir, n.id)))
+	return bytes, cmp.Or(err, os.RemoveAll(n.Data))
 }
 
 // rejoinLimit is the timeout for a node to receive all its replicas.

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"runtime/pprof"
 	"time"
+
+	"nyala/internal/launch"
 )
 
 // ingestion is one run of perf ingest.
@@ -67,7 +69,7 @@ func ingest(ctx context.Context, o options, p *progress) (r *report, err error) 
 	}
 	i.report.Machine.LoadEnd = loadAverage()
 	i.report.Merging = i.sampler.merging
-	i.report.RSSMax = residentMax(os.Getpid())
+	_, i.report.RSSMax = launch.Resident(os.Getpid())
 	return i.report, nil
 }
 
@@ -166,7 +168,7 @@ func (i *ingestion) throughput(ctx context.Context) error {
 	r.CPUMicrosPerEvent = float64(p.cpu.Microseconds()) / n
 	r.AllocatedBytesPerEvent = float64(p.allocated) / n
 	for _, node := range i.cluster.nodes {
-		r.BytesPerEvent += float64(sizeOf(filepath.Join(i.dir, node.id,
+		r.BytesPerEvent += float64(sizeOf(filepath.Join(i.dir, node.ID,
 			"tablets")).bytes) / float64(i.produced) / float64(i.options.replicas)
 	}
 	if err := i.allocations(); err != nil || !profiled {

@@ -71,11 +71,6 @@ func loadAverage() float64 {
 // memoryAvailable returns the machine's available memory, or 0 if it is unknown.
 func memoryAvailable() int64 { return kilobytes("/proc/meminfo", "MemAvailable") }
 
-// residentMax returns a process's peak resident memory, and resident its current one. Both return 0
-// if it is unknown.
-func residentMax(pid int) int64 { return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmHWM") }
-func resident(pid int) int64    { return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmRSS") }
-
 // tickOfCPU is the unit in which Linux reports the CPU time of processes.
 const tickOfCPU = 10 * time.Millisecond
 

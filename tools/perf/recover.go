@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 )
 
@@ -76,9 +75,9 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 		m.progress.begin("killing all nodes", int64(o.restarts), "restarts")
 		m.progress.at(int64(k))
 		for _, n := range m.cluster.nodes {
-			if files, _ := filepath.Glob(filepath.Join(m.dir, n.id, "tablets", "*", "*.parquet")); len(files) > 0 {
+			if files, _ := filepath.Glob(filepath.Join(n.Data, "tablets", "*", "*.parquet")); len(files) > 0 {
 				return nil, fmt.Errorf("perf: recover: %d rowsets of node %s were flushed before it was killed (a tablet flushes after 2 "+
-					"minutes), so not all rows are in the log: shorten the run with fewer --unflushed or --restarts", len(files), n.id)
+					"minutes), so not all rows are in the log: shorten the run with fewer --unflushed or --restarts", len(files), n.ID)
 			}
 		}
 		took, err := m.restart(ctx)
@@ -91,7 +90,7 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 		}
 	}
 	for _, n := range m.cluster.nodes {
-		r.WALBytes = max(r.WALBytes, sizeOf(filepath.Join(m.dir, n.id, "wal")).bytes)
+		r.WALBytes = max(r.WALBytes, sizeOf(filepath.Join(n.Data, "wal")).bytes)
 	}
 	r.P50, r.P99, r.Max = d.quantile(0.5), d.quantile(0.99), d.quantile(1)
 	if err := m.release(); err != nil { // records after the last checkpoint are reread and deduplicated
@@ -103,16 +102,10 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 
 // restart kills and restarts all nodes, and waits until one returns all rows.
 func (m *run) restart(ctx context.Context) (time.Duration, error) {
-	for _, n := range m.cluster.nodes {
-		if n.process.Ended() {
-			return 0, m.cluster.ended(n)
-		}
-		n.process.Signal(syscall.SIGKILL)
+	if err := m.cluster.failed(); err != nil {
+		return 0, err
 	}
-	for _, n := range m.cluster.nodes {
-		<-n.process.Done()
-		n.process = nil
-	}
+	m.cluster.processes.Kill()
 	began := time.Now()
 	if err := m.cluster.startAll(); err != nil {
 		return 0, err

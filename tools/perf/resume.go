@@ -79,11 +79,11 @@ func (c *cluster) mostLeaders(ctx context.Context) (*member, []string, error) {
 	}
 	best := c.nodes[0]
 	for _, n := range c.nodes {
-		if len(leads[n.id]) > len(leads[best.id]) {
+		if len(leads[n.ID]) > len(leads[best.ID]) {
 			best = n
 		}
 	}
-	return best, leads[best.id], nil
+	return best, leads[best.ID], nil
 }
 
 // killAndMeasure kills a node, measures the failover, and restarts the node.

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"nyala/internal/launch"
 )
 
 // The phases of perf ingest that are sampled.
@@ -120,9 +122,10 @@ func (s *sampler) run(ctx context.Context, phase string, c *cluster, merges *mer
 		x := second{Phase: phase, Second: round(now.at.Sub(begin.at).Seconds(), 2), Events: n - first,
 			EventsPerSecond: round(float64(n-events)/took, 0),
 			FreshP50:        round(d.quantile(0.5), 2), FreshP99: round(d.quantile(0.99), 2), FreshMax: round(d.quantile(1), 2),
-			CPUCores: round((now.cpu-last.cpu).Seconds()/took, 2), RSSBytes: resident(os.Getpid())}
+			CPUCores: round((now.cpu-last.cpu).Seconds()/took, 2)}
+		x.RSSBytes, _ = launch.Resident(os.Getpid())
 		for _, m := range c.nodes {
-			tablets, wal := sizeOf(filepath.Join(c.dir, m.id, "tablets")), sizeOf(filepath.Join(c.dir, m.id, "wal"))
+			tablets, wal := sizeOf(filepath.Join(m.Data, "tablets")), sizeOf(filepath.Join(m.Data, "wal"))
 			x.Files, x.DiskBytes, x.WALBytes = x.Files+tablets.files+wal.files, x.DiskBytes+tablets.bytes, x.WALBytes+wal.bytes
 			x.Merging = x.Merging || tablets.merging
 		}

@@ -129,14 +129,14 @@ func (c *cluster) awaitTables(ctx context.Context, names []string, want int64) (
 	for _, m := range c.nodes {
 		response, err := c.client(m).Do(ctx, http.MethodGet, "/metrics", nil, nil)
 		if err != nil {
-			return nil, fmt.Errorf("perf: metrics of %s: %w", m.id, err)
+			return nil, fmt.Errorf("perf: metrics of %s: %w", m.ID, err)
 		}
 		lines := bufio.NewScanner(response.Body)
 		for lines.Scan() {
 			h.add(lines.Text())
 		}
 		if _ = response.Body.Close(); lines.Err() != nil { // the body was only read
-			return nil, fmt.Errorf("perf: metrics of %s: %w", m.id, lines.Err())
+			return nil, fmt.Errorf("perf: metrics of %s: %w", m.ID, lines.Err())
 		}
 	}
 	if h.upTo[math.Inf(1)] == 0 {
