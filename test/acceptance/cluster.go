@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/test/kafka"
+	"nyala/internal/launch"
 	"nyala/tools/child"
 )
 
@@ -93,69 +93,57 @@ type Cluster struct {
 
 // Process is one node, which may or may not be running.
 type Process struct {
-	ID, Peer, HTTP, Data string
-	Log                  string // its log file, across all restarts
-	cluster              *Cluster
-	enter                []string       // the command prefix that runs a command on its host
-	life                 *child.Process // nil when it was stopped or killed
-	frozen               bool           // by SIGSTOP
-	exits                []string       // the causes of unexpected exits
+	*launch.Node
+	cluster *Cluster
+	frozen  bool     // by SIGSTOP
+	exits   []string // the causes of unexpected exits
 }
 
 // New writes the configuration for n nodes on free ports. It does not start them.
 func New(binary, dir, broker string, n int) (*Cluster, error) {
-	ports, err := kafka.FreePorts(2 * n)
+	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"),
+		http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
+	entries, err := c.create(n)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"),
-		http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
-	var list strings.Builder
-	for i := range n {
-		list.WriteString(c.newProcess(ports[2*i], ports[2*i+1]).line())
+	return c, os.WriteFile(c.Config, fmt.Appendf(nil, Config, min(n, 3), entries, broker), 0o644)
+}
+
+// create appends nodes with the next ids, and returns their lines of the configuration.
+func (c *Cluster) create(count int) (entries string, err error) {
+	nodes, err := launch.NewNodes(c.made+1, count, c.Dir)
+	for _, n := range nodes {
+		n.Data = filepath.Join(c.Dir, "data", n.ID)
+		c.Nodes, c.made = append(c.Nodes, &Process{Node: n, cluster: c}), c.made+1
+		entries += n.Entry()
 	}
-	text := fmt.Sprintf(Config, min(n, 3), list.String(), broker)
-	return c, os.WriteFile(c.Config, []byte(text), 0o644)
-}
-
-func (c *Cluster) newProcess(peerPort, httpPort int) *Process {
-	c.made++
-	p := &Process{ID: fmt.Sprintf("n%d", c.made), Peer: fmt.Sprintf("127.0.0.1:%d", peerPort), HTTP: fmt.Sprintf("127.0.0.1:%d", httpPort),
-		cluster: c}
-	p.Data, p.Log = filepath.Join(c.Dir, "data", p.ID), filepath.Join(c.Dir, p.ID+".log")
-	c.Nodes = append(c.Nodes, p)
-	return p
-}
-
-// line returns the node's line in the configuration.
-func (p *Process) line() string {
-	return fmt.Sprintf("    - {id: %s, peer: '%s', http: '%s', data: '%s'}\n", p.ID, p.Peer, p.HTTP, p.Data)
+	return entries, err
 }
 
 // Add adds a node with the next id to the configuration. It does not start the node.
 func (c *Cluster) Add() (*Process, error) {
-	ports, err := kafka.FreePorts(2)
+	last := c.Nodes[len(c.Nodes)-1].Entry()
+	entry, err := c.create(1)
 	if err != nil {
 		return nil, err
 	}
-	last := c.Nodes[len(c.Nodes)-1].line()
-	p := c.newProcess(ports[0], ports[1])
-	return p, c.Replace(last, last+p.line())
+	return c.Nodes[len(c.Nodes)-1], c.Replace(last, last+entry)
 }
 
 // MoveTo moves a node that has not run yet to another host. enter is the command prefix that runs a
 // command there.
 func (p *Process) MoveTo(host string, enter ...string) error {
-	was := p.line()
-	p.Peer, p.HTTP, p.enter = strings.Replace(p.Peer, "127.0.0.1", host, 1), strings.Replace(p.HTTP, "127.0.0.1", host, 1), enter
-	return p.cluster.Replace(was, p.line())
+	was := p.Entry()
+	p.Peer, p.HTTP, p.Prefix = strings.Replace(p.Peer, "127.0.0.1", host, 1), strings.Replace(p.HTTP, "127.0.0.1", host, 1), enter
+	return p.cluster.Replace(was, p.Entry())
 }
 
 // TakeOut kills a node and removes it from the configuration.
 func (c *Cluster) TakeOut(p *Process) error {
 	p.Kill()
 	c.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(other *Process) bool { return other == p })
-	return c.Replace(p.line(), "")
+	return c.Replace(p.Entry(), "")
 }
 
 // Replace replaces all occurrences of a text in the configuration. Nodes see the change at their
@@ -173,33 +161,23 @@ func (c *Cluster) Replace(old, new string) error {
 
 // Start runs the node; its output is appended to its log.
 func (p *Process) Start() error {
-	command := append(slices.Clone(p.enter), p.cluster.Binary, "run", "--config", p.cluster.Config, "--node", p.ID)
-	life, err := child.StartLogged(p.Log, command[0], command[1:]...)
-	if err != nil {
+	p.frozen = false
+	if err := p.Node.Start(p.cluster.Binary, p.cluster.Config); err != nil {
 		return fmt.Errorf("acceptance: %s: %w", p.ID, err)
 	}
-	p.life = life
 	return nil
 }
 
 // Kill kills the node with SIGKILL.
 func (p *Process) Kill() {
-	p.reap()
-	if p.life != nil {
-		p.life.Kill()
-		p.life, p.frozen = nil, false
-	}
+	p.Died()
+	p.Node.Kill()
 }
 
 // Stop stops the node with SIGTERM, and returns its exit error.
 func (p *Process) Stop() error {
-	p.reap()
-	if p.life == nil {
-		return nil
-	}
-	err := p.life.Stop(stopLimit)
-	p.life = nil
-	if err != nil {
+	p.Died()
+	if err := p.Node.Stop(stopLimit); err != nil {
 		return fmt.Errorf("acceptance: %s: after SIGTERM: %s", p.ID, child.Cause(err))
 	}
 	return nil
@@ -207,39 +185,29 @@ func (p *Process) Stop() error {
 
 // Freeze pauses the node's process with SIGSTOP, to simulate a hung machine.
 func (p *Process) Freeze() {
-	p.life.Signal(syscall.SIGSTOP)
+	p.Signal(syscall.SIGSTOP)
 	p.frozen = true
 }
 
 // Thaw resumes the process with SIGCONT.
 func (p *Process) Thaw() {
-	p.life.Signal(syscall.SIGCONT)
+	p.Signal(syscall.SIGCONT)
 	p.frozen = false
 }
 
-// Running reports whether the process is alive, even if frozen.
-func (p *Process) Running() bool { return p.life != nil && !p.life.Ended() }
-
-// reap reports whether the node's process exited unexpectedly, and records the cause.
-func (p *Process) reap() bool {
-	if p.life == nil || !p.life.Ended() {
-		return false
-	}
-	p.exits = append(p.exits, child.Cause(p.life.Wait()))
-	p.life, p.frozen = nil, false
-	return true
-}
-
-// Died reports an unexpected exit of the node's process, once.
+// Died reports an unexpected exit of the node's process, once, and records the cause.
 func (p *Process) Died() (cause string, died bool) {
-	if !p.reap() {
+	exit := p.Exited()
+	if exit == nil {
 		return "", false
 	}
-	return p.exits[len(p.exits)-1], true
+	p.Node.Kill() // clears the exit
+	p.exits = append(p.exits, exit.Cause)
+	return exit.Cause, true
 }
 
 // Tail returns the end of the node's log.
-func (p *Process) Tail() string { return child.Tail(p.Log, tailLines) }
+func (p *Process) Tail() string { return p.Node.Tail(tailLines) }
 
 // Close kills every process.
 func (c *Cluster) Close() {
@@ -306,17 +274,15 @@ func (c *Cluster) Offsets(ctx context.Context, node int) (out []api.Offset, err 
 
 // Await polls the status on a running node until wanted accepts it.
 func (c *Cluster) Await(ctx context.Context, what string, wanted func(api.Status) bool) (s api.Status, err error) {
-	for {
-		node := c.Any()
-		if s, err = c.Status(ctx, node); err == nil && wanted(s) {
-			return s, nil
-		}
-		select {
-		case <-ctx.Done():
-			return s, fmt.Errorf("acceptance: not %s: %v: %w: %v\n%s", what, s.Reasons, ctx.Err(), err, c.Nodes[node].Tail())
-		case <-time.After(pollInterval):
-		}
+	var node int
+	if launch.Poll(ctx, pollInterval, func() bool {
+		node = c.Any()
+		s, err = c.Status(ctx, node)
+		return err == nil && wanted(s)
+	}) != nil {
+		return s, fmt.Errorf("acceptance: not %s: %v: %w: %v\n%s", what, s.Reasons, ctx.Err(), err, c.Nodes[node].Tail())
 	}
+	return s, nil
 }
 
 // AwaitHealthy waits until a node reports the cluster as healthy.

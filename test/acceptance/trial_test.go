@@ -233,8 +233,8 @@ func (r *trial) produce(share int, stop chan struct{}) error {
 // paused for too long during a write.
 func (r *trial) revive() {
 	for _, p := range r.cluster.Nodes {
-		if p.reap() {
-			r.say("%s exited unexpectedly: %s\n%s", p.ID, p.exits[len(p.exits)-1], p.Tail())
+		if cause, died := p.Died(); died {
+			r.say("%s exited unexpectedly: %s\n%s", p.ID, cause, p.Tail())
 			r.must(p.Start())
 		}
 	}

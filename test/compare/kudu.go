@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"nyala/internal/launch"
 	"nyala/internal/wait"
 	"nyala/test/kafka"
 	"nyala/tools/child"
@@ -112,7 +113,7 @@ func (k *kudu) start(s kuduServer, program string, args ...string) (*child.Proce
 }
 
 func (k *kudu) drain(ctx context.Context, b backlog) (version string, d perf.Drained, err error) {
-	ports, err := kafka.FreePorts(2 * (1 + kuduReplicas))
+	ports, err := launch.FreePorts(2 * (1 + kuduReplicas))
 	if err != nil {
 		return "", d, err
 	}

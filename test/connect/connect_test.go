@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/launch"
 	"nyala/test/acceptance"
 	"nyala/test/foreign"
 	"nyala/test/kafka"
@@ -233,7 +234,7 @@ func startKafka(t *testing.T) string {
 }
 
 func startWorker(t *testing.T, broker string) server {
-	ports, err := kafka.FreePorts(1)
+	ports, err := launch.FreePorts(1)
 	check(t, err)
 	dir, url := t.TempDir(), fmt.Sprint("http://127.0.0.1:", ports[0])
 	settings, log := filepath.Join(dir, "worker.properties"), filepath.Join(dir, "log")

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"nyala/test/kafka"
+	"nyala/internal/launch"
 	"nyala/tools/child"
 )
 
@@ -61,7 +61,7 @@ func (s *server) await(t *testing.T, ask func() error) {
 
 func freePort(t *testing.T) int {
 	t.Helper()
-	ports, err := kafka.FreePorts(1)
+	ports, err := launch.FreePorts(1)
 	check(t, err)
 	return ports[0]
 }

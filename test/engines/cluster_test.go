@@ -4,6 +4,7 @@ package engines
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,9 +22,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/command"
 	"nyala/connector/iceberg"
-	"nyala/test/kafka"
+	"nyala/internal/launch"
 	"nyala/tools/broker"
-	"nyala/tools/child"
 )
 
 // runVariable, if set, runs this binary as nyala with the given arguments.
@@ -53,7 +53,7 @@ type cluster struct {
 	broker    *broker.Broker
 	producer  *kgo.Client
 	servers   [3]string
-	nodes     [3]*child.Process
+	nodes     launch.Nodes
 	balancer  string // the address of a round-robin proxy for the nodes
 	turn      atomic.Uint32
 	env       map[string]string // of commands
@@ -71,7 +71,7 @@ func startCluster(t testing.TB, tables string, topics ...string) *cluster {
 }
 
 func newCluster(t testing.TB, topics ...string) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), head: "cluster:\n  name: engines\n  replicas: 3\n  nodes:\n"}
+	c := &cluster{t: t, dir: t.TempDir()}
 	c.env, c.transport = map[string]string{}, &http.Transport{}
 	var err error
 	c.broker, err = broker.Start(broker.Options{Topics: topics, Partitions: partitions})
@@ -80,13 +80,12 @@ func newCluster(t testing.TB, topics ...string) *cluster {
 	c.producer, err = kgo.NewClient(kgo.SeedBrokers(c.broker.Addresses()...), kgo.DisableClientMetrics())
 	check(t, err)
 	t.Cleanup(c.producer.Close)
-	ports, err := kafka.FreePorts(6)
+	c.nodes, err = launch.NewNodes(0, len(c.servers), c.dir)
 	check(t, err)
-	for i := range c.servers {
-		c.servers[i] = fmt.Sprintf("127.0.0.1:%d", ports[3+i])
-		c.head += fmt.Sprintf("    - {id: n%d, peer: '127.0.0.1:%d', http: '%s', data: '%s/n%[1]d'}\n", i, ports[i], c.servers[i], c.dir)
+	for i, n := range c.nodes {
+		c.servers[i] = n.HTTP
 	}
-	c.head += fmt.Sprintf("node: {memory: 2GiB}\nkafka: {brokers: ['%s']}\n", c.broker.Addresses()[0])
+	c.head = c.nodes.Section("engines", 3) + fmt.Sprintf("node: {memory: 2GiB}\nkafka: {brokers: ['%s']}\n", c.broker.Addresses()[0])
 	return c
 }
 
@@ -94,11 +93,11 @@ func (c *cluster) startNodes(tables string) {
 	t := c.t
 	c.configure(tables)
 	t.Setenv(runVariable, "1")
-	for i := range c.nodes {
+	for i, n := range c.nodes {
 		c.start(i)
 		t.Cleanup(func() {
-			if c.nodes[i].Kill(); t.Failed() {
-				t.Logf("n%d:\n%s", i, child.Tail(c.log(i), 8))
+			if n.Kill(); t.Failed() {
+				t.Logf("%s:\n%s", n.ID, n.Tail(8))
 			}
 		})
 	}
@@ -111,13 +110,10 @@ func (c *cluster) configure(tables string) {
 	check(c.t, os.WriteFile(filepath.Join(c.dir, "nyala.yaml"), []byte(c.head+tables), 0o600))
 }
 
-func (c *cluster) log(i int) string { return filepath.Join(c.dir, fmt.Sprintf("n%d.log", i)) }
-
 func (c *cluster) start(i int) {
 	self, err := os.Executable()
 	check(c.t, err)
-	c.nodes[i], err = child.StartLogged(c.log(i), self, "run", "--config", filepath.Join(c.dir, "nyala.yaml"), "--node", fmt.Sprint("n", i))
-	check(c.t, err)
+	check(c.t, c.nodes[i].Start(self, filepath.Join(c.dir, "nyala.yaml")))
 }
 
 // balance forwards a request, and tries another node if one is down or starting.
@@ -161,18 +157,8 @@ func (c *cluster) await(limit time.Duration, try func() error) {
 
 func (c *cluster) awaitReady() {
 	c.t.Helper()
-	for i, server := range c.servers {
-		c.await(3*time.Minute, func() error {
-			if c.nodes[i].Ended() {
-				c.t.Fatalf("n%d has ended", i)
-			}
-			res, err := (&api.Client{Server: server, HTTP: http.DefaultClient}).Do(c.t.Context(), http.MethodGet, "/ready", nil, nil)
-			if err == nil {
-				res.Body.Close()
-			}
-			return err
-		})
-	}
+	ready := func(ctx context.Context) error { return c.nodes.Ready(ctx, api.Client{HTTP: http.DefaultClient}) }
+	check(c.t, c.nodes.Await(c.t.Context(), 3*time.Minute, 100*time.Millisecond, ready))
 }
 
 // nyala runs a command against the cluster.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"nyala/internal/launch"
 	"nyala/test/foreign"
-	"nyala/test/kafka"
 	"nyala/tools/child"
 )
 
@@ -29,7 +29,7 @@ func startTrino(t *testing.T, options ...string) {
 	dir := fetchArtifacts(t, "io.trino:trino-server-core:"+trinoVersion+":tar.gz", "io.trino:trino-iceberg:"+trinoVersion+":zip")
 	runIn(t, dir, "tar", "-xf", "trino-server-core-"+trinoVersion+".tar.gz", "--strip-components", "1")
 	runIn(t, dir, "python3", "-m", "zipfile", "-e", "trino-iceberg-"+trinoVersion+".zip", "iceberg")
-	ports, err := kafka.FreePorts(1)
+	ports, err := launch.FreePorts(1)
 	check(t, err)
 	log := filepath.Join(dir, "log")
 	args := []string{"-Xmx2g", "-XX:+UseG1GC", "-XX:TieredStopAtLevel=1", "-Djdk.attach.allowAttachSelf=true",

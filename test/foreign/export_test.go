@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/command"
-	"nyala/test/kafka"
+	"nyala/internal/launch"
 	"nyala/tools/broker"
 	"nyala/tools/child"
 )
@@ -89,17 +89,15 @@ func node(t *testing.T, dir string, brokers []string) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ports, err := kafka.FreePorts(2)
+	nodes, err := launch.NewNodes(1, 1, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, text, _ := strings.Cut(string(readme), "```yaml\n")
 	text, _, _ = strings.Cut(text, "```")
-	server := fmt.Sprintf("127.0.0.1:%d", ports[1])
 	for _, change := range [][2]string{
 		{`(?m)^ +- \{id: n[23],.*\n`, ""},
-		{`(?m)^( +- )\{id: n1,.*$`, fmt.Sprintf("$1{id: n1, peer: '127.0.0.1:%d', http: '%s', data: '%s'}",
-			ports[0], server, filepath.Join(dir, "data"))},
+		{`(?m)^( +- )\{id: n1,.*$`, strings.Replace(nodes[0].Entry(), "    - ", "${1}", 1)},
 		{`(?m)^( +- )\{name: url,.*$`, "${0}\n${1}{name: session, type: uuid}\n${1}{name: value, type: float64, nullable: true}"},
 		{`replicas: 3`, "replicas: 1"},
 		{`brokers: \[.*\]`, "brokers: ['" + strings.Join(brokers, "', '") + "']"},
@@ -123,11 +121,10 @@ func node(t *testing.T, dir string, brokers []string) map[string]string {
 		t.Fatal(err)
 	}
 	t.Setenv(runVariable, "1")
-	p, err := child.StartLogged(filepath.Join(dir, "n1.log"), self, "run", "--config", file, "--node", "n1")
-	if err != nil {
+	if err := nodes[0].Start(self, file); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(p.Kill)
+	t.Cleanup(nodes.Kill)
 	return map[string]string{"NYALA_CONFIG": file, "NYALA_TOKEN": regexp.MustCompile(`nyala_\w{64}`).FindString(words.String())}
 }
 

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/internal/launch"
 	"nyala/tools/child"
 )
 
@@ -83,7 +84,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 
 // begin chooses ports, formats the directory if necessary, and starts the broker.
 func (b *Broker) begin(ctx context.Context) error {
-	ports, err := FreePorts(2)
+	ports, err := launch.FreePorts(2)
 	if err != nil {
 		return err
 	}

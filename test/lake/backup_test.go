@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
+	"nyala/internal/launch"
 	"nyala/test/acceptance"
 	"nyala/test/kafka"
 )
@@ -99,7 +100,7 @@ func blob(id int) []byte {
 
 // TestBackupAndRestore kills a node during a backup and during a restore, and loses all disks between.
 func TestBackupAndRestore(t *testing.T) {
-	address := fmt.Sprint("127.0.0.1:", must(kafka.FreePorts(1))[0])
+	address := fmt.Sprint("127.0.0.1:", must(launch.FreePorts(1))[0])
 	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": accessKey, "AWS_SECRET_ACCESS_KEY": secretKey,
 		"AWS_REGION": "us-east-1", "AWS_ENDPOINT_URL_S3": "http://" + address, "AWS_EC2_METADATA_DISABLED": "true",
 		"MINIO_KMS_SECRET_KEY": "backups:" + strings.Repeat("A", 43) + "="} {

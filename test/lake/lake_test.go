@@ -25,8 +25,8 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/command"
+	"nyala/internal/launch"
 	"nyala/test/foreign"
-	"nyala/test/kafka"
 	"nyala/tools/broker"
 	"nyala/tools/child"
 )
@@ -199,7 +199,7 @@ func (w *world) exportManually(args ...string) (to string) {
 
 func TestExportsThroughErrorsOfS3(t *testing.T) {
 	python := must(foreign.Python("../engines/requirements.txt"))
-	ports := must(kafka.FreePorts(3))
+	ports := must(launch.FreePorts(3))
 	address := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	w := &world{t: t, Dir: t.TempDir(), Node: address(0), S3: address(1), Snapshots: map[int64]map[int]row{}, rows: map[int]row{}}
 	proxy := newProxy(w.S3)

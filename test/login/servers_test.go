@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/launch"
 	"nyala/test/kafka"
 	"nyala/tools/child"
 )
@@ -29,7 +30,7 @@ type servers struct {
 }
 
 func startServers(s site) *servers {
-	ports := must(kafka.FreePorts(4))
+	ports := must(launch.FreePorts(4))
 	address := func(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 	v := &servers{site: s, sasl: address(ports[0]), mutual: address(ports[1]), issuer: "http://" + address(ports[2])}
 	check(os.CopyFS(s.dir, os.DirFS("oidc")))

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/internal/launch"
 	"nyala/test/acceptance"
-	"nyala/test/kafka"
 	"nyala/tools/child"
 )
 
@@ -51,7 +51,7 @@ var notInDemo = regexp.MustCompile(`nyala_(backup|export|certificate|cluster_par
 func TestPrometheusScrapesTheDemo(t *testing.T) {
 	dir := t.TempDir()
 	nyala := must(acceptance.Build(dir))
-	ports, deadline := must(kafka.FreePorts(3)), time.Now().Add(150*time.Second)
+	ports, deadline := must(launch.FreePorts(3)), time.Now().Add(150*time.Second)
 	await := func(what string, done func() bool) {
 		t.Helper()
 		for !done() {

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"strconv"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/tools/broker"
+	"nyala/tools/child"
 )
 
 const topic = "events"
@@ -147,17 +149,16 @@ func value(random *rand.Rand, tenant, id int64, size int) []byte {
 // brokerProcess is the test's handle on the broker process.
 type brokerProcess struct {
 	address string
-	cmd     *exec.Cmd
+	process *child.Process
 	in      io.WriteCloser
 	out     *json.Decoder
 }
 
-func startBroker(partitions int) (*brokerProcess, error) {
-	cmd, err := again("broker")
-	if err != nil {
-		return nil, err
-	}
-	b := &brokerProcess{cmd: cmd}
+// startBroker runs the test binary, self, as the broker.
+func startBroker(self string, partitions int) (b *brokerProcess, err error) {
+	cmd := exec.Command(self)
+	cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"=broker"), os.Stderr
+	b = &brokerProcess{}
 	if b.in, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -166,7 +167,7 @@ func startBroker(partitions int) (*brokerProcess, error) {
 		return nil, err
 	}
 	b.out = json.NewDecoder(out)
-	if err := cmd.Start(); err != nil {
+	if b.process, err = child.Start(cmd); err != nil {
 		return nil, err
 	}
 	a, err := b.ask(order{Partitions: partitions})
@@ -189,5 +190,5 @@ func (b *brokerProcess) ask(o order) (a report, err error) {
 
 func (b *brokerProcess) close() {
 	_ = b.in.Close()
-	_ = b.cmd.Wait()
+	_ = b.process.Wait()
 }

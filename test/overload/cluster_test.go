@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,14 +17,10 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/internal/launch"
 )
 
-const configuration = `
-cluster:
-  name: overload
-  replicas: %d
-  nodes:
-%s
+const configuration = `%s
 node: {memory: %s}
 kafka: {brokers: ['%s']}
 tables:
@@ -45,7 +40,7 @@ type world struct {
 	t      *testing.T
 	dir    string
 	broker *brokerProcess
-	nodes  []*nodeProcess
+	nodes  launch.Nodes
 }
 
 type setting struct {
@@ -60,85 +55,66 @@ func newWorld(t *testing.T, s setting) *world {
 		w.dir = keep
 	}
 	t.Cleanup(w.close)
-	var err error
-	if w.broker, err = startBroker(s.partitions); err != nil {
+	self, err := os.Executable()
+	if err != nil {
 		t.Fatal(err)
 	}
-	var list strings.Builder
-	var web []string
-	for i := range s.nodes {
-		a, b := freePort(t), freePort(t)
-		web = append(web, b)
-		fmt.Fprintf(&list, "    - {id: n%d, peer: '%s', http: '%s', data: '%s'}\n",
-			i+1, a, b, filepath.Join(w.dir, "data", fmt.Sprintf("n%d", i+1)))
-	}
-	text := fmt.Sprintf(configuration, s.nodes, list.String(), s.memory, w.broker.address, s.buckets)
-	if err := os.WriteFile(filepath.Join(w.dir, "nyala.yaml"), []byte(text), 0o644); err != nil {
+	if w.broker, err = startBroker(self, s.partitions); err != nil {
 		t.Fatal(err)
 	}
-	for i := range s.nodes {
-		var args []string
-		if i == s.nodes-1 {
-			args = s.args
-		}
-		n, err := startNode(w.dir, fmt.Sprintf("n%d", i+1), web[i], args...)
-		if err != nil {
+	if w.nodes, err = launch.NewNodes(1, s.nodes, w.dir); err != nil {
+		t.Fatal(err)
+	}
+	config := filepath.Join(w.dir, "nyala.yaml")
+	text := fmt.Sprintf(configuration, w.nodes.Section("overload", s.nodes), s.memory, w.broker.address, s.buckets)
+	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	w.nodes[s.nodes-1].Args = s.args
+	for _, n := range w.nodes {
+		n.Args, n.Env = append(n.Args, "-heap", filepath.Join(w.dir, n.ID)), []string{roleVariable + "=node"}
+		if err := n.Start(self, config); err != nil {
 			t.Fatal(err)
 		}
-		w.nodes = append(w.nodes, n)
 	}
 	return w
 }
 
-func freePort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func (w *world) close() {
-	for _, n := range w.nodes {
-		n.kill()
-	}
+	w.nodes.Kill()
 	if w.broker != nil {
 		w.broker.close()
 	}
 }
 
 func (w *world) client(node int) *api.Client {
-	return &api.Client{Server: w.nodes[node].http, HTTP: &http.Client{Timeout: 5 * time.Minute}}
+	return &api.Client{Server: w.nodes[node].HTTP, HTTP: &http.Client{Timeout: 5 * time.Minute}}
 }
 
 // await polls the status every half second until ok accepts it. A node that has exited fails the
 // test.
 func (w *world) await(what string, limit time.Duration, ok func(s *api.Status) bool) {
 	w.t.Helper()
-	end := time.Now().Add(limit)
-	for tick := 0; ; tick++ {
-		for _, n := range w.nodes {
-			select {
-			case <-n.done:
-				w.t.Fatalf("node %s ended while the test waited for %s: %v\n%s", n.id, what, n.err, w.tail(n))
-			default:
-			}
-		}
+	tick := 0
+	err := w.nodes.Await(w.t.Context(), limit, 500*time.Millisecond, func(ctx context.Context) error {
 		var s api.Status
-		ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
 		err := w.client(0).Get(ctx, "/api/v1/status", nil, &s)
-		cancel()
 		if err == nil && ok(&s) {
-			return
+			return nil
 		}
-		if tick%10 == 0 {
-			w.t.Logf("%s: %s", what, w.figures(&s, err))
+		figures := w.figures(&s, err)
+		if tick++; tick%10 == 1 {
+			w.t.Logf("%s: %s", what, figures)
 		}
-		if time.Now().After(end) {
-			w.t.Fatalf("%s: not within %s: %s\n%s", what, limit, w.figures(&s, err), w.tail(w.nodes[0]))
+		return errors.New(figures)
+	})
+	if err != nil {
+		for _, n := range w.nodes {
+			w.t.Logf("%s:\n%s", n.ID, n.Tail(20))
 		}
-		time.Sleep(500 * time.Millisecond)
+		w.t.Fatalf("%s: %v", what, err)
 	}
 }
 
@@ -151,20 +127,13 @@ func (w *world) figures(s *api.Status, err error) string {
 		fmt.Fprintf(&b, "%s %s %d partitions lag %d; ", c.State, c.Reason, len(c.Partitions), c.LagRecords)
 	}
 	for i, n := range w.nodes {
-		rss, _ := memoryOf(n.cmd.Process.Pid, "VmRSS")
-		peak, _ := memoryOf(n.cmd.Process.Pid, "VmHWM")
-		fmt.Fprintf(&b, "%s %d MiB, peak %d", n.id, rss>>20, peak>>20)
+		rss, peak := launch.Resident(n.PID())
+		fmt.Fprintf(&b, "%s %d MiB, peak %d", n.ID, rss>>20, peak>>20)
 		if i < len(s.Nodes) {
 			fmt.Fprintf(&b, ", used %d of %d; ", s.Nodes[i].MemoryUsed>>20, s.Nodes[i].MemoryLimit>>20)
 		}
 	}
 	return b.String()
-}
-
-func (w *world) tail(n *nodeProcess) string {
-	text, _ := os.ReadFile(filepath.Join(w.dir, n.id+".log"))
-	lines := strings.Split(string(text), "\n")
-	return strings.Join(lines[max(0, len(lines)-20):], "\n")
 }
 
 func lag(s *api.Status) (n int64) {
@@ -228,13 +197,13 @@ func failure(res *http.Response) error {
 func (w *world) checkMemory(limit int64) {
 	w.t.Helper()
 	for _, n := range w.nodes {
-		peak, err := memoryOf(n.cmd.Process.Pid, "VmHWM")
-		if err != nil {
-			w.t.Fatal(err)
+		_, peak := launch.Resident(n.PID())
+		if peak == 0 {
+			w.t.Fatalf("%s: its peak memory is unknown", n.ID)
 		}
-		w.t.Logf("%s: at most %d MiB resident, want %d MiB or less", n.id, peak>>20, (limit+limit/10)>>20)
+		w.t.Logf("%s: at most %d MiB resident, want %d MiB or less", n.ID, peak>>20, (limit+limit/10)>>20)
 		if peak > limit+limit/10 {
-			w.t.Errorf("%s: %d bytes were resident, want %d or less", n.id, peak, limit+limit/10)
+			w.t.Errorf("%s: %d bytes were resident, want %d or less", n.ID, peak, limit+limit/10)
 		}
 	}
 }

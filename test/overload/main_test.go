@@ -5,7 +5,6 @@ package overload
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"testing"
 )
 
@@ -20,7 +19,7 @@ func TestMain(m *testing.M) {
 	case "broker":
 		err = serveBroker(os.Stdin, os.Stdout)
 	case "node":
-		err = serveNode(os.Args[1:])
+		err = serveNode(os.Args[2:]) // after "run"
 	default:
 		err = fmt.Errorf("role %q is unknown", role)
 	}
@@ -28,17 +27,4 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "overload:", err)
 		os.Exit(1)
 	}
-}
-
-// again returns a command that runs this binary in a role. It exits with this process.
-func again(role string, args ...string) (*exec.Cmd, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	c := exec.Command(self, args...)
-	c.Env = append(os.Environ(), roleVariable+"="+role)
-	c.Stderr = os.Stderr
-	c.SysProcAttr = endsWithUs()
-	return c, nil
 }

@@ -10,9 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
@@ -95,41 +93,4 @@ func writeHeap(name string) error {
 		GCCPU                                                                                                     float64
 	}{m.HeapAlloc, m.HeapSys, m.HeapIdle, m.HeapReleased, m.HeapInuse, m.StackInuse, m.MSpanSys, m.GCSys, m.OtherSys, m.Sys, m.NextGC,
 		m.NumGC, m.GCCPUFraction}), 0o644)
-}
-
-// nodeProcess is a running node.
-type nodeProcess struct {
-	id, http string
-	cmd      *exec.Cmd
-	done     chan struct{} // closed when it has exited
-	err      error         // valid once done is closed
-}
-
-func startNode(dir, id, http string, args ...string) (*nodeProcess, error) {
-	log, err := os.Create(filepath.Join(dir, id+".log"))
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	cmd, err := again("node", append([]string{"-config", filepath.Join(dir, "nyala.yaml"), "-node", id, "-heap", filepath.Join(dir, id)},
-		args...)...)
-	if err != nil {
-		return nil, err
-	}
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	p := &nodeProcess{id: id, http: http, cmd: cmd, done: make(chan struct{})}
-	go func() {
-		p.err = cmd.Wait()
-		close(p.done)
-	}()
-	return p, nil
-}
-
-// kill kills the process immediately.
-func (p *nodeProcess) kill() {
-	_ = p.cmd.Process.Kill()
-	<-p.done
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/command"
-	"nyala/test/kafka"
+	"nyala/internal/launch"
 	"nyala/tools/child"
 )
 
@@ -64,7 +64,7 @@ func TestTutorialCommandsPrintWhatThePageShows(t *testing.T) {
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, err)
 	defer broker.Close()
-	ports, err := kafka.FreePorts(2)
+	ports, err := launch.FreePorts(2)
 	check(t, err)
 	peer, http := fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
 	local := strings.NewReplacer("127.0.0.1:9092", broker.ListenAddrs()[0], "127.0.0.1:7401", peer, "127.0.0.1:7481", http)
