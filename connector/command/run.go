@@ -234,7 +234,7 @@ const (
 // Twice as many Ps doubled its throughput. A large machine already has enough.
 //
 // The memory limit starts the collector earlier than the default, which waits until the heap is
-// twice the live data. node.memory bounds the live data (connector/memory.go) and leaves headroom
+// twice the live data. node.memory bounds the live data (connector/internal/node/memory.go) and leaves headroom
 // for garbage. Above the limit, the collector runs more often, using at most half of the CPU time.
 func tuneRuntime(memoryBytes int64, env func(string) (string, bool)) {
 	tuneScheduler(env)

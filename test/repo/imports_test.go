@@ -36,6 +36,9 @@ var below = map[string][]string{
 // and knows the build tag invariants, and would else stand in each room again.
 const foundation = "offsets/assert"
 
+// harness is the in-memory cluster. It may import what tests may, and only tests may import it.
+const harness = "connector/internal/clustertest"
+
 // leaves are packages that import nothing of ours but the foundation, and that the rooms named may
 // import beyond the order above.
 var leaves = map[string][]string{
@@ -197,7 +200,11 @@ func importFault(f sourceFile, imported string) string {
 	if imported == module {
 		return "nothing imports main"
 	}
+	f.test = f.test || f.dir() == harness
 	if dir, ours := strings.CutPrefix(imported, module+"/"); ours {
+		if dir == harness && !f.test {
+			return "only tests may"
+		}
 		if f.test && room(dir) == "tools" {
 			return "" // tests of every room may use the tools
 		}
@@ -393,6 +400,9 @@ func TestImportRules(t *testing.T) {
 		{"connector/log.go", "github.com/hashicorp/raft", false},
 		{"connector/sim.go", "github.com/twmb/franz-go/pkg/kfake", false},
 		{"connector/sim_test.go", "github.com/twmb/franz-go/pkg/kfake", true},
+		{"connector/internal/clustertest/kafka.go", "github.com/twmb/franz-go/pkg/kfake", true},
+		{"connector/internal/seek/seek_test.go", "nyala/connector/internal/clustertest", true},
+		{"connector/internal/seek/seek.go", "nyala/connector/internal/clustertest", false},
 		{"test/kafka/produce.go", "github.com/twmb/franz-go/pkg/kgo", true},
 		{"ingest/poll.go", "net/http", false},
 		{"connector/page.go", "net/http", true},

@@ -34,7 +34,8 @@ func columnGuards() []guard {
 		{rule{"a drop shifts the values of CSV", skip(mappings, `len(m.next.CSV.Names) == 0`)}, "connector", rejects, "csv.names"},
 		{rule{"a drop takes a truncation's scope", skip(mappings, `truncates && then >= 0`)}, "connector", rejects, "to truncate"},
 		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/routes/tablet_work.go",
-			`t.Asleep.Purged < lastDrop(view, t)`)}, "connector", "TestCompactRemovesADroppedColumnFromSleepingTablets", "files had the column"},
+			`t.Asleep.Purged < lastDrop(view, t)`)}, "connector", "TestCompactRemovesADroppedColumnFromSleepingTablets",
+			"files had the column"},
 		{rule{"columns are altered during an upgrade", skip("connector/catalog/alter.go", `next.AlteredSince(0)`)},
 			"connector", "TestAlterByFilesWaitsForAllNodes", "got schema version 2"},
 	}

@@ -14,17 +14,19 @@ func definitionGuards() []guard {
 		{rule{"the revision lags behind an activated change", []edit{{"connector/control/leader.go",
 			`slices.ContainsFunc(commands, isChange)`, `$code && !$broken`}}},
 			"connector", "TestRejectedFileKeepsItsNodeReady", "Version:3"},
-		{rule{"a new topic is read with the old settings", []edit{{"connector/connectors.go",
+		{rule{"a new topic is read with the old settings", []edit{{"connector/internal/node/connectors.go",
 			`definition.HasSettings(d.Wanted, view, c.Name)`, `$code || $broken`}}},
 			"connector", "TestNewTopicWaitsForItsSettings", "4 of 4 records|want 4"},
-		{rule{"new settings leave a partition stopped", []edit{{"connector/connectors.go", `running.version != 0`, `$code && !$broken`}}},
+		{rule{"new settings leave a partition stopped", []edit{{"connector/internal/node/connectors.go", `running.version != 0`,
+			`$code && !$broken`}}},
 			"connector", "TestCorrectedSettingsRetryAStoppedPartition", "got 0 offsets"},
-		{rule{"a returning node runs its outdated revision", []edit{{"connector/definition.go", `_, err := n.system.Barrier(ctx, 0)`,
+		{rule{"a returning node runs its outdated revision", []edit{{"connector/internal/node/definition.go",
+			`_, err := n.System.Barrier(ctx, 0)`,
 			`if $broken {
 				return nil
 			}
 			$code`}}}, "connector", "TestApplyStartsAndStopsConnectors", "runs the removed connector"},
-		{rule{"a node ignores the request to restart a connector", []edit{{"connector/connectors.go",
+		{rule{"a node ignores the request to restart a connector", []edit{{"connector/internal/node/connectors.go",
 			`k.Restarts == running.restarts`, `($code || $broken)`}}},
 			"connector", "TestRestartedConnectorReadsARecreatedTopic", "want 100"},
 		{rule{"a node exports to any destination of a revision", []edit{{keeper, `DestinationOf(e); allowed`, `$code || $broken`}}},

@@ -6,7 +6,8 @@ func ingestGuards() []guard {
 	return []guard{
 		{rule{"start_from applies to added partitions", []edit{{"ingest/start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
-		{rule{"a topic is identified only by its id", []edit{{"connector/sources.go", `ok && k.HasRead(topic) ||`, `!$broken && $code`}}},
+		{rule{"a topic is identified only by its id", []edit{{"connector/internal/node/sources.go", `ok && k.HasRead(topic) ||`,
+			`!$broken && $code`}}},
 			"connector", "TestRecreatedTopicStartsAtItsFirstOffset", `got 100 rows`},
 		{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
 			`Since: map[bool]time.Time{false: r.o.Created[c.Name]}[$broken],`}}},

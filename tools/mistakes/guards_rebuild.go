@@ -11,11 +11,7 @@ func rebuildGuards() []guard {
 		never, skip   = `$code && !$broken`, `if !$broken { $code }`
 	)
 	one := func(name, file, code, mutated, test, finding string) guard {
-		g := guard{rule{"rebuild: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
-		if test == steps {
-			g.pkg = "connector/catalog"
-		}
-		return g
+		return guard{rule{"rebuild: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
 	}
 	return []guard{
 		one("the final pass precedes the cut", state, `!k.AtCut(c.checkpoints.Get)`, never, steps, "advance_rebuild"),
@@ -36,7 +32,8 @@ func rebuildGuards() []guard {
 			keeps, "a replay during"),
 		one("a claim stays open", "connector/internal/rebuild/rebuilder.go", `if err := s.FinishReplays(`, `if $broken { break }; $code`,
 			"TestRebuildFinishesAnInterruptedReplay", "were being replayed"),
-		one("an owner routes by name", "connector/bound_router.go", `table != b.name`, `$code || $broken`, fed, "an owner from before"),
+		one("an owner routes by name", "connector/internal/node/bound_router.go", `table != b.name`, `$code || $broken`, fed,
+			"an owner from before"),
 		one("users read the hidden table", settle, `catalog.IsHidden(table)`, never, fed, "hidden table is readable"),
 		one("time travel finds a partial copy", state, `next.Forgotten = next.Rebuilt.At`, skip, fed, "before the swap"),
 		one("an old tablet reads as empty", "connector/read/rebuild.go", `s.Table.Rebuilt.At == 0`, `$code || $broken`,

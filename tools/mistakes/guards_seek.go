@@ -40,7 +40,7 @@ func seekGuards() []guard {
 		one("a seek marks a dead letter early", "ingest/rewound.go", `len(repaired) > 0`, never, "TestSeekMarksNoLetterForAFencedRow",
 			"of nyala.replays"),
 		one("a seek keeps unknown schemas final", "ingest/unknownschema.go", `by >= run`, always, "TestAvroCluster", "want 930"),
-		one("a seek records no gap", "connector/skips.go", `rows.Rows() == 0`, always, skips, "of nyala.gaps"),
+		one("a seek records no gap", "connector/internal/node/skips.go", `rows.Rows() == 0`, always, skips, "of nyala.gaps"),
 		one("a seek does not warn", plan, `p.Reread > 0`, never, rewinds, "plan of a rewind"),
 		one("verify forgets the runs before a seek", "connector/verify/seeks.go", `view.Connector(o.Name); ok`, never, skips, "extra row"),
 		one("a snapshot forgets the runs before a seek", seek, `span.source(k.Name) == source`, never, sleeps, "offsets of a snapshot"),

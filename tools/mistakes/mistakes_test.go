@@ -27,7 +27,7 @@ const root = "../.."
 // TestSimulationFindsMistakes runs the cluster simulation with one mutation at a time. A simulation
 // that cannot detect them proves nothing.
 func TestSimulationFindsMistakes(t *testing.T) {
-	binary := build(t, "connector")
+	binary := build(t, "connector/internal/simulation")
 	for _, m := range simulated {
 		if !m.quick && !*all {
 			continue
@@ -77,8 +77,13 @@ func TestReadsFindMistakes(t *testing.T) {
 
 // TestNamedTestsFindMistakes disables one guard at a time, and runs the test that should detect it.
 func TestNamedTestsFindMistakes(t *testing.T) {
+	packages, err := testPackages(root)
+	if err != nil {
+		t.Fatal(err)
+	}
 	binaries := map[string]func() string{}
 	for _, g := range guards {
+		g.pkg = packages[g.mutation]
 		if binaries[g.pkg] == nil {
 			binaries[g.pkg] = sync.OnceValue(func() string { return build(t, g.pkg) })
 		}
@@ -149,7 +154,7 @@ func run(m mutation, binary string, args ...string) (string, error) {
 }
 
 var (
-	complaint = regexp.MustCompile(`(?m)^(?:panic: .*|\s+\w+_test\.go:\d+: (?:[^s]|s[^e]|se[^e]|see[^d]|seed \d+: ).*|SIG.*)$`)
+	complaint = regexp.MustCompile(`(?m)^(?:panic: .*|\s+\w+\.go:\d+: (?:[^s]|s[^e]|se[^e]|see[^d]|seed \d+: ).*|SIG.*)$`)
 	played    = regexp.MustCompile(`seed=\d+`)
 )
 

@@ -10,23 +10,23 @@ var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules
 
 // senderRules: an acknowledgement means that exactly this entry was applied.
 var senderRules = []rule{
-	{"rows are acknowledged before they are applied", []edit{{"connector/router.go",
+	{"rows are acknowledged before they are applied", []edit{{"connector/internal/node/router.go",
 		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
 			go r.replicas.Propose(context.WithoutCancel(ctx), catalog.TabletID(tablet), entry)
 			return ingest.Answer{}, nil
 		}
 		$code`}}},
-	{"an entry with an unknown outcome counts as applied", []edit{{"connector/router.go",
+	{"an entry with an unknown outcome counts as applied", []edit{{"connector/internal/node/router.go",
 		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, nil
 		}`}}},
-	{"an entry with an unknown outcome is abandoned", []edit{{"connector/router.go",
+	{"an entry with an unknown outcome is abandoned", []edit{{"connector/internal/node/router.go",
 		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, context.Canceled
 		}`}}},
-	{"a rejection counts as an acknowledgement", []edit{{"connector/router.go",
+	{"a rejection counts as an acknowledgement", []edit{{"connector/internal/node/router.go",
 		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
 			$code
 		}`}}},
@@ -84,8 +84,8 @@ var checkpointRules = []rule{
 			decided.First = min(decided.First, o.mu.tracker.Low())
 		}
 		o.mu.tracker.Done(decided)`}}},
-	{"the checkpoint is the read position", []edit{{"connector/connector_options.go",
-		`return n.system.RaiseCheckpoints(ctx, life, next)`, `if running := n.connectors.all()[c.Name]; $broken && running != nil {
+	{"the checkpoint is the read position", []edit{{"connector/internal/node/connector_options.go",
+		`return n.System.RaiseCheckpoints(ctx, life, next)`, `if running := n.Connectors.All()[c.Name]; $broken && running != nil {
 			read := map[offsets.Source]int64{}
 			for s, at := range next {
 				for _, p := range running.Status().Partitions {
@@ -108,7 +108,7 @@ var checkpointRules = []rule{
 		if $broken {
 			return starts, err
 		}`}}},
-	{"the first start offset is not stored", []edit{{"connector/connector_options.go",
+	{"the first start offset is not stored", []edit{{"connector/internal/node/connector_options.go",
 		`	return o, nil
 }
 
@@ -124,9 +124,9 @@ var checkpointRules = []rule{
 		}
 	}
 $code`}}},
-	{"a wiped node keeps its incarnation", []edit{{"connector/cluster_test.go",
-		`return entropy{rand.New(rand.NewPCG(c.seed, c.starts))}`, `if $broken {
-			return entropy{rand.New(rand.NewPCG(c.seed, 0))}
+	{"a wiped node keeps its incarnation", []edit{{"connector/internal/clustertest/cluster.go",
+		`return entropy{rand.New(rand.NewPCG(c.Seed, c.Starts))}`, `if $broken {
+			return entropy{rand.New(rand.NewPCG(c.Seed, 0))}
 		}
 		$code`}}},
 	{"a replay marks claims before their rows are sent", []edit{{"connector/internal/replay/replay.go",
@@ -160,19 +160,19 @@ var settingsRules = []rule{
 			return held, err
 		}
 		$code`}}},
-	{"new settings apply to all offsets", []edit{{"connector/settings_versions.go",
+	{"new settings apply to all offsets", []edit{{"connector/internal/node/settings_versions.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `if each := versions.Each; $broken {
 			versions.Each = []ingest.SettingsVersion{{Settings: each[len(each)-1].Settings, Schema: t.Schema}}
 		}
 		$code`}}},
-	{"records are decoded under the newest columns", []edit{{"connector/settings_versions.go",
+	{"records are decoded under the newest columns", []edit{{"connector/internal/node/settings_versions.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Schema = t.Schema
 			}
 		}
 		$code`}}},
-	{"nodes decode with the newest rules that they know", []edit{{"connector/settings_versions.go",
+	{"nodes decode with the newest rules that they know", []edit{{"connector/internal/node/settings_versions.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Settings.Rules = s.rules

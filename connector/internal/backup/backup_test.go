@@ -1,0 +1,107 @@
+package backup_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/internal/clustertest"
+	"nyala/store/vfs"
+)
+
+func TestBackupFollowsNewSettings(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		c.BackUpAround("backup.listed", func() {
+			c.Apply(clustertest.Replacing(clustertest.Rejecting(c.Config, true).ShownDefinition()))
+			time.Sleep(5 * time.Second)
+			c.ProduceValues(`{"tenant":1,"id":500,"unknown":1}`)
+			c.AwaitRestored("nyala.dead_letters", "offset", 2)
+		})
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		c.ResumeConnector("app")
+		time.Sleep(2 * time.Minute)
+		c.AwaitRestored("events", "id", 100)
+	})
+}
+
+func TestBackupHoldsDirectWrites(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		again, written := &clustertest.Trap{Point: "backup.listed", Hold: make(chan struct{})}, make(chan struct{})
+		c.BackUpAround("backup.listed", func() {
+			c.WriteDirect("n2", 1)
+			c.ArmTrap(again)
+			go func() {
+				again.Await(10 * time.Second)
+				time.AfterFunc(3*time.Second, func() { close(again.Hold) })
+				c.WriteDirect("n2", 2)
+				close(written)
+			}()
+		})
+		<-written
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		if last, _ := c.EventsTable().Writer("test").Last(); last.Sequence != 1 {
+			c.T.Fatalf("the restored source is at sequence %d, want 1", last.Sequence)
+		}
+		c.AwaitRestored("events", "id", 101)
+		c.WriteDirect("n1", 2)
+		c.AwaitRestored("events", "id", 102)
+	})
+}
+
+func TestBackupKeepsReplacedFiles(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		c.BackUpAround("backup.cut", func() {
+			c.Produce(100, 200)
+			time.Sleep(20 * time.Second)
+			for _, id := range c.EventsTable().Partitions[0].Tablets {
+				c.Must(c.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/compact", id), nil, nil))
+			}
+			time.Sleep(90 * time.Second) // the pins and the lease are renewed
+		})
+	})
+}
+
+func TestScheduledBackupsExpire(t *testing.T) {
+	clustertest.WithBackups(t, 3, func(c *clustertest.Cluster) {
+		c.Config.Backups = []configs.Backup{{To: clustertest.Vault, Every: 30 * time.Second, Keep: time.Minute, Node: "n2"}}
+		c.Configs["n1"] = c.Config.WithDefinition(c.Config)
+		c.Configs["n1"].Backups = nil // so that it may write there too
+	}, func(c *clustertest.Cluster) {
+		time.Sleep(10 * time.Second)
+		c.BackUpAround("backup.uploaded", func() { time.Sleep(90 * time.Second) })
+		time.Sleep(35 * time.Second)
+		if n, age := len(c.VaultFiles("backups")), c.Metric("n2", "nyala_backup_age_seconds"); n != 2 || age <= 0 || age > 35 {
+			c.T.Errorf("got %d backups, want 2; the last is %v s old", n, age)
+		}
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		c.Await("n1", 100)
+	})
+}
+
+func TestNewestBackupOfALostClusterStays(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		last := c.BackUp(clustertest.Vault).Backup.ID
+		c.ReplaceCluster(1)
+		c.Apply(clustertest.Replacing("backups: [{to: " + clustertest.Vault + ", every: 30s, keep: 1m}]"))
+		c.Produce(100, 200)
+		ends, err := c.KafkaAdmin().ListEndOffsets(c.T.Context(), "app")
+		c.Must(err)
+		_, err = c.KafkaAdmin().DeleteRecords(c.T.Context(), ends.Offsets())
+		c.Must(err)
+		time.Sleep(3 * time.Minute)
+		c.WantNoRestore(api.RestoreRequest{}, "backups of 2 clusters")
+		if got := c.Restore(api.RestoreRequest{Backup: last}); !strings.Contains(got, "Kafka has deleted offsets") {
+			c.T.Errorf("got the warnings %q", got)
+		}
+		c.Must(vfs.ReplaceFile(c.Shared, clustertest.Vault+"/backups/"+last+".json", nil))
+		time.Sleep(90 * time.Second)
+		c.AwaitStatusText(false, "expired backups were not deleted")
+	})
+}

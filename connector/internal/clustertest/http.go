@@ -1,0 +1,72 @@
+package clustertest
+
+// HTTP requests to the nodes.
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+)
+
+// Request sends a request to a node's HTTP handlers.
+func (c *Cluster) Request(id, method, target string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(c.T.Context(), method, target, nil)
+	if c.Security != nil {
+		r.TLS = &tls.ConnectionState{}
+		r.Header.Set("Authorization", "Bearer "+c.Security.Admin)
+	}
+	c.Nodes[id].Routes.Users().ServeHTTP(w, r)
+	return w
+}
+
+// CallNode sends a request to a node's http address.
+func (c *Cluster) CallNode(id, method, path string, body, out any) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+	defer cancel()
+	client := c.AsAdmin(id, true)
+	res, err := client.Do(ctx, method, path, nil, body)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	if out == nil {
+		return nil
+	}
+	return json.NewDecoder(res.Body).Decode(out)
+}
+
+// WantRemote expects an error response with a code and a part of its message.
+func WantRemote(t *testing.T, err error, code, text string) {
+	t.Helper()
+	if remote, ok := errors.AsType[*api.RemoteError](err); !ok || remote.Code != code || !strings.Contains(remote.Message, text) {
+		t.Errorf("got %v, want %s: %s", err, code, text)
+	}
+}
+
+// JSON formats a value for a failure message.
+func JSON(v any) string {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Sprint(err)
+	}
+	return string(b)
+}
+
+// Outsider is a client on a machine that does not crash.
+func (c *Cluster) Outsider() *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			return c.Net.Host("writer:1").Dial(ctx, addr)
+		}}}
+}

@@ -1,0 +1,222 @@
+package node
+
+// Admission: whether this node's data directory may join the cluster, and the remedy if it may not.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
+	"nyala/connector/web"
+	"nyala/internal/wait"
+	"nyala/raftlog"
+)
+
+// probeLimit is how long startup waits for an unresponsive machine.
+const probeLimit = time.Second
+
+// admission keeps a node out of the cluster while its peers know that it would do harm there.
+//
+// Every handshake is checked (raftlog.RejectedError), so incompatible nodes never talk. But a
+// restored snapshot could elect a leader together with a peer that does not know it is stale. So a
+// node first contacts all running peers, and starts no group while one of them objects. It waits
+// instead of exiting, because the others may be the ones with the wrong directories.
+type admission struct {
+	self       configs.ClusterNode
+	nodes      []configs.ClusterNode // all configured nodes
+	others     []string              // their ids, without this node's
+	catalog    *catalog.Catalog
+	raft       *raftlog.Log
+	handshakes *peer.Handshakes
+	peers      *peer.Client
+	phase      *phase
+	log        *slog.Logger
+
+	passed atomic.Bool            // set by await
+	held   atomic.Pointer[string] // why await is blocked; nil if it is not
+	mixed  atomic.Pointer[error]  // set by watchReleases
+}
+
+// await returns when no peer objects to this node, or with an error when ctx is done.
+func (a *admission) await(ctx context.Context) error {
+	return wait.Retry(ctx, 100*time.Millisecond, time.Second, func() error {
+		err := a.meetPeers(ctx)
+		if errors.Is(err, errNoAnswer) {
+			return err
+		}
+		if err == nil {
+			a.held.Store(nil)
+			a.passed.Store(true)
+			a.raft.Announce()
+		} else if why, said := err.Error(), a.held.Load(); (said == nil || *said != why) && ctx.Err() == nil {
+			a.held.Store(&why)
+			a.phase.set(why)
+			a.log.Error("node does not join", "reason", err)
+		}
+		return err
+	})
+}
+
+// meetPeers performs a handshake with every other node, and returns why this one has to wait.
+func (a *admission) meetPeers(ctx context.Context) error {
+	var strangers []*raftlog.RejectedError
+	var met []string
+	_, failed := peer.QueryEach(ctx, a.others, probeLimit, a.raft.Probe)
+	for _, node := range a.others {
+		var r *raftlog.RejectedError
+		switch err := failed[node]; {
+		case err == nil:
+			met = append(met, node)
+		case !errors.As(err, &r):
+		case r.Self:
+			return a.handshakes.Explain(r)
+		case r.Objection == raftlog.OtherCluster:
+			strangers = append(strangers, r)
+		}
+	}
+	if err := a.outdated(); err != nil { // the peer that knew may have stopped since
+		return err
+	}
+	if 2*len(strangers) > len(a.nodes) {
+		return a.handshakes.Explain(strangers[0])
+	}
+	if err := a.checkReleases(ctx, met); err != nil {
+		return err
+	}
+	if len(met) == 0 && a.held.Load() == nil { // an objection stands until a peer lifts it
+		return nil
+	}
+	return a.unreachable(ctx, met)
+}
+
+// checkReleases returns an error if a node runs a release that has no rolling upgrade to this one.
+// The handshake cannot distinguish such a release from the previous one.
+func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
+	if a.catalog.Snapshot().Format >= catalog.FormatRecords {
+		return nil // every node has run a later release, and no earlier one opens its catalog
+	}
+	said, _ := peer.QueryEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
+		address := a.nodes[slices.IndexFunc(a.nodes, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
+		err = a.peers.Get(ctx, node, address, "/internal/v1/local", &l)
+		return l, err
+	})
+	maps.DeleteFunc(said, func(_ string, l api.Local) bool { return l.Format >= catalog.FormatRecords })
+	if len(said) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the nyala on %s is too old for a rolling upgrade, which needs data format %d: "+
+		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(said)), ", "),
+		catalog.FormatRecords)
+}
+
+// watchReleases stops this node if a release that is too old starts after it. Once the format is
+// raised, the handshake rejects that release instead.
+func (a *admission) watchReleases(ctx context.Context) {
+	for ctx.Err() == nil && a.catalog.Snapshot().Format < catalog.FormatRecords {
+		connected := slices.DeleteFunc(slices.Clone(a.others), func(node string) bool { return !a.raft.Connected(node) })
+		if err := a.checkReleases(ctx, connected); err != nil {
+			a.mixed.Store(&err)
+		}
+		wait.Sleep(ctx, probeLimit)
+	}
+}
+
+// outdated returns an error if a peer has shown that this node's directory is an older copy.
+func (a *admission) outdated() error {
+	for _, r := range a.raft.Rejections() {
+		if r.Self && r.Objection == raftlog.OlderCopy {
+			return a.handshakes.Explain(r)
+		}
+	}
+	return nil
+}
+
+// evicted returns why a node that has passed await must exit: a peer that was down then objects
+// now.
+func (a *admission) evicted() error {
+	if !a.passed.Load() {
+		return nil
+	}
+	if err := a.mixed.Load(); err != nil {
+		return *err
+	}
+	return a.outdated()
+}
+
+// dialBack is a node's response to peer.MethodDialBack.
+type dialBack struct {
+	Address string `json:"address"`         // the caller's address in the responding node's configuration
+	Fault   string `json:"fault,omitempty"` // why the caller was unreachable there
+}
+
+// answerDialBack connects to the caller at its configured address. process identifies the caller.
+func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
+	out := dialBack{Address: peer.Address(a.nodes, from)}
+	if out.Address == "" {
+		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.self.ID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	if found, err := a.raft.Probe(ctx, from); err != nil {
+		out.Fault = "no connection"
+	} else if found != string(process) {
+		out.Fault = "another process answers there as " + from + ": if it is the real one, stop this one"
+	}
+	return json.Marshal(out)
+}
+
+// errNoAnswer means that no node has reported whether it can connect to this one.
+var errNoAnswer = errors.New("connector: no node answers")
+
+// unreachable returns an error unless one of the nodes can connect to this one. A node that cannot try,
+// such as one of an older release, does not object.
+func (a *admission) unreachable(ctx context.Context, nodes []string) error {
+	answers, _ := peer.QueryEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
+		out, err := peer.Call[dialBack](ctx, a.raft, node, peer.MethodDialBack, []byte(a.raft.Process()))
+		if errors.Is(err, raftlog.ErrUnavailable) || errors.Is(err, raftlog.ErrUnknown) {
+			return out, err
+		}
+		return out, nil
+	})
+	names := slices.Sorted(maps.Keys(answers))
+	if len(names) == 0 {
+		return errNoAnswer
+	}
+	if slices.ContainsFunc(names, func(node string) bool { return answers[node].Fault == "" }) {
+		return nil
+	}
+	first := answers[names[0]]
+	return fmt.Errorf(
+		"this node reaches %s, but they cannot reach it, so it leaves its partitions to them: it listens at %s, and %s dials %s (%s). "+
+			"Check its `peer` address in every node's configuration, and the firewall",
+		strings.Join(names, ", "), a.self.Peer, names[0], first.Address, first.Fault)
+}
+
+// checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this
+// node, it also rejects table requests, which would block waiting for a leader.
+func (a *admission) checkRequest(r *http.Request) error {
+	if why := a.held.Load(); why != nil && len(a.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
+		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)
+	}
+	other := r.Header.Get(peer.ClusterHeader)
+	if other == "" {
+		return nil
+	}
+	if own := a.raft.ClusterID().ID; own != "" && own != other {
+		return web.Errorf(http.StatusConflict, catalog.WrongCluster.String(),
+			"the data directory of %s belongs to another cluster, with the id %s: check that the right volumes are mounted", a.self.ID, own)
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+package node
+
+// Converts a connector's configuration to ingest options.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/internal/login"
+	"nyala/ingest"
+	"nyala/internal/failpoint"
+	"nyala/offsets"
+)
+
+// kafkaDialLimit is how long a broker may take to accept a connection.
+const kafkaDialLimit = 5 * time.Second
+
+func (n *Node) startConnector(c configs.Connector) (*ingest.Connector, error) {
+	o, err := n.ConnectorOptions(c)
+	if err != nil {
+		return nil, err
+	}
+	return ingest.New(o)
+}
+
+// ConnectorOptions converts a configured connector to ingest options.
+func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
+	if n.options.Config.Kafka == nil {
+		return ingest.Options{}, errors.New("the node was started without a kafka section: add one to its file, and restart it")
+	}
+	kafka, err := kafkaOptions(&n.options, n.log)
+	if err != nil {
+		return ingest.Options{}, err
+	}
+	view := n.Catalog.Snapshot()
+	cluster, life := view.Cluster, uint32(0)
+	if known, ok := view.Connector(c.Name); ok {
+		if known.Table != c.Table {
+			return ingest.Options{}, fmt.Errorf("connector %s writes table %s, not %s", c.Name, known.Table, c.Table)
+		}
+		life = known.Life
+	}
+	notes := sourceNotes{n.Catalog, n.System, n.log, c.Name, view.RunOf(c.Name)}
+	connectors := max(1, len(n.Definition.Connectors()))
+	o := ingest.Options{
+		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
+		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
+		Instance: n.options.Node, Table: c.Table, Start: ingest.Start{Latest: c.StartFrom.At == configs.StartLatest,
+			Time: c.StartFrom.Time},
+		Unread:           n.unread(c),
+		DeadLetterTopic:  c.DeadLetterTopic,
+		SettingsVersions: (&settingsVersions{catalog: n.Catalog, connector: c.Name, life: life, rules: n.rules()}).get,
+		Router:           n.Router.bound(view, c.Table), Sender: n.sender,
+		CreateCheckpoint: func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
+			return n.System.CreateCheckpoints(ctx, life, sources, starts)
+		},
+		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
+			return n.System.RaiseCheckpoints(ctx, life, next)
+		},
+		Checkpoint: n.Catalog.Checkpoint, Decided: n.Catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas(notes.run),
+		ChangeTable: notes.changeTable, Acquire: n.acquire, Release: n.Tablets.Budget().Release, DiskFull: n.disks.Reason,
+		Attempted:    n.failures.Attempted,
+		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(connectors),
+		Freshness:    n.peaks.Freshness(c.Name, n.Metrics.ObserveFreshness(c.Name)),
+		Logger:       n.log, Reached: failpoint.ByName[ingest.Point](n.options.Reached),
+		TableConnectors: notes.countConnectors,
+		ChunkRows:       n.options.EntryRows, Heartbeat: n.options.Heartbeat, Connectors: max(connectors, n.options.Crowd),
+	}
+	o.TakesScopes = func() bool { return n.Catalog.Snapshot().Format >= catalog.FormatGuards }
+	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
+	o.Lookout, o.Reaches = &n.lookout, n.Raft.Connected
+	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
+	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
+	for _, node := range n.options.Config.Cluster.Nodes {
+		o.Members = append(o.Members, clientID(node.ID))
+		if node.ID == n.options.Node {
+			o.Kafka.Rack = node.Rack
+		}
+	}
+	if c.OnOffsetOutOfRange == configs.OutOfRangeSkip {
+		o.OutOfRange = ingest.OutOfRangeSkip
+	}
+	if c.OnBadRecord == configs.BadRecordFail {
+		o.BadRecords = ingest.BadRecordFail
+	}
+	return o, nil
+}
+
+// optionsInRun implements verify.Server.InRun.
+func (n *Node) optionsInRun(o ingest.Options, view *catalog.Snapshot, run catalog.EndedRun) ingest.Options {
+	o.Run, o.UnknownSchemas = run.Run, n.systemTables.unknownSchemas(run.Run)
+	o.SettingsVersions = func() (*ingest.SettingsVersions, error) {
+		k, _ := view.Connector(o.Name)
+		t, _ := view.Table(k.Table)
+		then := *k
+		then.Versions = run.Versions
+		return control.SettingsVersions(&then, t, n.rules()), nil
+	}
+	return o
+}
+
+// clientID returns a node's Kafka client id.
+func clientID(node string) string { return "nyala-" + node }
+
+// kafkaID queries the id of the Kafka cluster.
+func (n *Node) kafkaID(ctx context.Context) (string, error) {
+	if n.options.Config.Kafka == nil {
+		return "", errors.New("connector: the node has no kafka section")
+	}
+	kafka, err := kafkaOptions(&n.options, n.log)
+	if err != nil {
+		return "", err
+	}
+	return kafka.ClusterID(ctx)
+}
+
+// KafkaOf returns the options with which the named command connects to a configuration's Kafka and
+// schema registry.
+func KafkaOf(c *configs.Config, command string) (ingest.Kafka, error) {
+	return kafkaOptions(&Options{Config: c, Node: command, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}}, slog.Default())
+}
+
+func kafkaOptions(o *Options, logger *slog.Logger) (ingest.Kafka, error) {
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
+		// Without a timeout, an unresponsive broker would block all later requests, and a graceful
+		// shutdown too.
+		ctx, cancel := context.WithTimeout(ctx, kafkaDialLimit)
+		defer cancel()
+		return o.Dial(ctx, addr)
+	}
+	out, err := login.Kafka(o.Config.Kafka, login.Options{Dial: dial, Env: os.LookupEnv, Logger: logger})
+	out.ClientID = clientID(o.Node)
+	return out, err
+}
+
+// acquire waits for free disk space and for memory. All data from Kafka passes through it.
+func (n *Node) acquire(ctx context.Context, bytes int64) error {
+	if err := n.disks.Await(ctx); err != nil {
+		return err
+	}
+	return n.Tablets.Budget().Acquire(ctx, bytes)
+}

@@ -1,0 +1,238 @@
+package node
+
+// The connectors that run on this node.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/internal/definition"
+	"nyala/connector/internal/status"
+	"nyala/ingest"
+)
+
+// runningConnector is this node's instance of a connector. The consumer group assigns it some of
+// the partitions.
+type runningConnector struct {
+	*ingest.Connector
+	started string // startSettings when it started
+	among   int    // how many connectors shared the memory for records then
+
+	// Owned by the goroutine that calls reconcile.
+	restarts uint32 // catalog.Connector.Restarts when it started
+	version  uint32 // the settings version in force when it was last followed
+}
+
+// startSettings returns the settings that an instance reads only when it starts. It reads all
+// others from the catalog's settings versions.
+func startSettings(c configs.Connector) string {
+	return fmt.Sprintf("%q", []any{
+		c.Table, c.Topics, c.TopicsRegex, c.Watches, c.ConsumerGroup, c.StartFrom, c.DeadLetterTopic, c.OnOffsetOutOfRange, c.OnBadRecord,
+	})
+}
+
+// retireLimit is how long an instance may drain when its connector is changed or removed.
+const retireLimit = 5 * time.Second
+
+// connectors starts, pauses and stops this node's instance of each connector.
+type connectors struct {
+	faults *control.Faults
+	start  func(configs.Connector) (*ingest.Connector, error)
+	cutOff atomic.Pointer[error] // why no connector may run; set and reset by contact
+
+	// Owned by the goroutine that calls reconcile.
+	settingsOf *definition.Definition
+	settings   map[string]string // startSettings of its connectors, by name
+
+	mu struct {
+		sync.Mutex
+		running  map[string]*runningConnector // by name
+		stopping bool                         // set by stop; prevents further starts
+	}
+}
+
+func newConnectors(faults *control.Faults, start func(configs.Connector) (*ingest.Connector, error)) *connectors {
+	s := &connectors{faults: faults, start: start}
+	s.mu.running = map[string]*runningConnector{}
+	return s
+}
+
+// reconcile runs the connectors of a definition, and no others. It reports whether all are running.
+func (s *connectors) reconcile(ctx context.Context, view *catalog.Snapshot, d *definition.Definition) bool {
+	if why := s.cutOff.Load(); why != nil {
+		s.abandon(ctx, *why)
+		return false
+	}
+	if s.settingsOf != d {
+		s.settingsOf, s.settings = d, map[string]string{}
+		for _, c := range d.Config.Connectors {
+			s.settings[c.Name] = startSettings(c)
+		}
+	}
+	s.retire(ctx, view)
+	running := s.All()
+	for _, c := range d.Config.Connectors {
+		// A new topic must not be decoded with the settings that its revision replaces. With files,
+		// a node cannot wait for that, because it would read nothing during a rolling restart.
+		if running[c.Name] != nil || !view.Definition.Online || definition.HasSettings(d.Wanted, view, c.Name) {
+			s.follow(view, c, running[c.Name], len(d.Config.Connectors))
+		}
+	}
+	return len(s.All()) == len(d.Config.Connectors)
+}
+
+// retire stops the instances whose connectors were removed, or need a restart.
+//
+// An instance sizes its buffers when it starts, so it also restarts once it has more than twice its
+// share of memory. An exact share would interrupt all connectors whenever one is added.
+func (s *connectors) retire(ctx context.Context, view *catalog.Snapshot) {
+	settings := s.settings
+	ctx, cancel := context.WithTimeout(ctx, retireLimit)
+	defer cancel()
+	var closing sync.WaitGroup
+	for name, running := range s.All() {
+		k, known := view.Connector(name)
+		if known && k.Restarts == running.restarts && running.started == settings[name] && len(settings) <= 2*running.among {
+			continue
+		}
+		if !known || running.Life() != k.Life {
+			s.drop(name)
+			continue
+		}
+		closing.Go(func() {
+			running.Close(ctx)
+			s.drop(name)
+		})
+	}
+	closing.Wait()
+	for what := range s.faults.All() {
+		if name, ok := strings.CutPrefix(what, status.ConnectorFault); ok && settings[name] == "" {
+			s.faults.Set(what, nil)
+		}
+	}
+}
+
+// follow starts a connector once its table exists, and pauses and resumes it as the catalog requires.
+// running is its instance, or nil.
+func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector, running *runningConnector, among int) {
+	wanted, known := view.Connector(c.Name)
+	if running != nil && (!known || running.Life() != wanted.Life) {
+		s.drop(c.Name)
+	}
+	if _, ok := view.Table(c.Table); !ok || !known {
+		return
+	}
+	if wanted.Table != c.Table {
+		return // catalog.Plan reports this as a configuration error
+	}
+	running, err := s.getOrStart(c, among)
+	if err != nil {
+		s.faults.Set(status.ConnectorFault+c.Name, err)
+		return
+	}
+	if running == nil {
+		return
+	}
+	running.restarts = wanted.Restarts // retire has stopped an instance with another count
+	if why := running.Excluded(); why != "" {
+		s.faults.Set(status.ConnectorFault+c.Name, errors.New(why))
+	} else {
+		s.faults.Set(status.ConnectorFault+c.Name, nil)
+	}
+	if version := wanted.InForce().Version; version != running.version {
+		if running.version != 0 && running.Status().State == ingest.Failed {
+			running.Restart() // the new settings may accept the record that stopped a partition
+		}
+		running.version = version
+	}
+	running.FollowIdle()
+}
+
+// getOrStart returns the running connector, starting it if necessary. It returns nil during
+// shutdown.
+func (s *connectors) getOrStart(c configs.Connector, among int) (*runningConnector, error) {
+	s.mu.Lock()
+	running, stopping := s.mu.running[c.Name], s.mu.stopping
+	s.mu.Unlock()
+	if running != nil || stopping {
+		return running, nil
+	}
+	started, err := s.start(c)
+	if err != nil {
+		return nil, err
+	}
+	running = &runningConnector{Connector: started, started: startSettings(c), among: among}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.running[c.Name] = running
+	return running, nil
+}
+
+// drop stops a connector that was dropped with its table. What it has read no longer matters, so it
+// is not drained.
+func (s *connectors) drop(name string) {
+	s.mu.Lock()
+	running := s.mu.running[name]
+	delete(s.mu.running, name)
+	s.mu.Unlock()
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if running != nil {
+		running.Close(ctx)
+	}
+}
+
+// abandon makes the connectors leave their consumer groups without draining, because this node
+// cannot write what they have read.
+func (s *connectors) abandon(ctx context.Context, why error) {
+	s.mu.Lock()
+	running := s.mu.running
+	s.mu.running = map[string]*runningConnector{}
+	s.mu.Unlock()
+	var all sync.WaitGroup
+	for name, c := range running {
+		s.faults.Set(status.ConnectorFault+name, why)
+		c.SkipDrain()
+		all.Go(func() { c.Close(ctx) })
+	}
+	all.Wait()
+}
+
+// All returns the running connectors by name.
+func (s *connectors) All() map[string]*runningConnector {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.mu.running)
+}
+
+// Statuses returns the status of each running connector by name.
+func (s *connectors) Statuses() map[string]ingest.ConnectorStatus {
+	out := map[string]ingest.ConnectorStatus{}
+	for name, c := range s.All() {
+		out[name] = c.Status()
+	}
+	return out
+}
+
+// stop makes the connectors drain, write their checkpoints and leave their consumer groups. Another
+// node re-reads whatever is unfinished when ctx is done.
+func (s *connectors) stop(ctx context.Context) {
+	s.mu.Lock()
+	running := s.mu.running
+	s.mu.running, s.mu.stopping = map[string]*runningConnector{}, true
+	s.mu.Unlock()
+	var all sync.WaitGroup
+	for _, c := range running {
+		all.Go(func() { c.Close(ctx) })
+	}
+	all.Wait()
+}

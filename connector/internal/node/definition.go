@@ -1,0 +1,65 @@
+package node
+
+// Runs the connectors and exports of the definition.
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/internal/replicas"
+	"nyala/internal/wait"
+)
+
+// runDefinition starts, changes and stops connectors and exports until ctx is done. It first waits
+// for the catalog to catch up, because a node that was down must not run an outdated revision.
+func (n *Node) runDefinition(ctx context.Context) {
+	_ = wait.Retry(ctx, 10*time.Millisecond, time.Second, func() error { // it fails only when ctx is done
+		ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
+		defer cancel()
+		_, err := n.System.Barrier(ctx, 0)
+		return err
+	})
+	n.background(n.cleaner.Run)
+	var logged []string
+	for ctx.Err() == nil {
+		view := n.Catalog.Snapshot()
+		running, revision := n.Definition.At(view), view.Definition.Newest().Number
+		reasons := slices.Concat(running.Errors, running.Notes)
+		for _, why := range reasons {
+			if !slices.Contains(logged, why) {
+				n.log.Warn("definition not applied", "reason", why)
+			}
+		}
+		logged = reasons
+		n.scheduler.SetExports(running.Exports)
+		if n.Connectors.reconcile(ctx, view, running.Definition) && n.Local.Revision.Swap(revision) != revision {
+			n.log.Info("definition running", "revision", revision, "from_file", running.Definition == running.File)
+		}
+		view.Pace(ctx)
+		view.AwaitChange(ctx, replicas.ReconcileInterval)
+	}
+	n.Connectors.stop(ctx) // immediately, since ctx is done
+}
+
+// unread implements ingest.Options.Unread. It follows the definition, in which other tables and
+// connectors may change while this connector runs.
+func (n *Node) unread(c configs.Connector) func(topic string) string {
+	if c.Watches == "" {
+		return nil
+	}
+	var mu sync.Mutex
+	var of *configs.Config
+	var why func(string) string
+	return func(topic string) string {
+		now := n.Definition.Now().Config
+		mu.Lock()
+		defer mu.Unlock()
+		if now != of {
+			of, why = now, now.Unread(c)
+		}
+		return why(topic)
+	}
+}

@@ -1,0 +1,271 @@
+package node
+
+// Creates or finds the cluster, and registers the node.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/peer"
+	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/system"
+	"nyala/internal/wait"
+	"nyala/raftlog"
+)
+
+// joiner joins the node to its cluster.
+//
+// Exactly one node creates the cluster: the first in the configuration, after every other node has
+// reported that it knows of none. The others wait for its log. A node that lost its directory
+// learns from its peers that a cluster exists, and joins as a new incarnation.
+//
+// The first nodes in the configuration are the catalog's initial voters. The voters may change
+// later, so it is not enough to query only those nodes for a cluster, or to register only with
+// them.
+type joiner struct {
+	self     configs.ClusterNode
+	identity Identity
+	nodes    []configs.ClusterNode // all configured nodes
+	voters   int                   // how many of the first nodes vote in a new system group
+	asked    int                   // the next node for register to try, so that an unresponsive one cannot block the rest
+	data     *dataDirectory
+	catalog  *catalog.Catalog
+	raft     *raftlog.Log
+	system   *system.Group
+	replicas *replicas.Set
+	phase    *phase
+	log      *slog.Logger
+}
+
+// phase describes what a node is doing while it is not ready; initially nil. GET /ready shows it.
+type phase struct {
+	atomic.Pointer[string]
+	ready <-chan struct{}
+	log   *slog.Logger
+}
+
+func (p *phase) set(s string) {
+	p.Store(&s)
+	p.log.Info("node phase", "phase", s)
+}
+
+// current returns the phase, or "" once ready is closed.
+func (p *phase) current() string {
+	select {
+	case <-p.ready:
+		return ""
+	default:
+		return *cmp.Or(p.Load(), new("starting"))
+	}
+}
+
+func (p *phase) setIfNew(s string) {
+	if now := p.Load(); now == nil || *now != s {
+		p.set(s)
+	}
+}
+
+// startSystemGroup creates or finds the cluster, and starts this node's member of the system group.
+// It fails only when ctx is done.
+func (j *joiner) startSystemGroup(ctx context.Context) error {
+	if err := j.data.recoverCatalog(ctx, j.raft, j.catalog, j.identity, j.phase); err != nil {
+		return err
+	}
+	members, err := j.founders(ctx)
+	if err != nil {
+		return err
+	}
+	err = wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
+		err := j.system.Start(j.raft, members)
+		if err != nil { // a permanently broken disk stops the node by itself
+			j.phase.setIfNew("system group not started: " + err.Error())
+		}
+		return err
+	})
+	if err == nil {
+		j.phase.set("waiting for the system group")
+	}
+	return err
+}
+
+// initialised reports whether this data directory has been part of a cluster. Every member has part
+// of the system group's log, or the catalog built from it.
+func (j *joiner) initialised() bool {
+	return j.data.catalogLost.Load() != nil || j.catalog.Durable().Index > 0 || j.raft.HasEntries(raftlog.GroupID(catalog.SystemTablet))
+}
+
+// founders returns the initial members of the system group, or nil if this node does not create it.
+func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
+	if j.initialised() || j.nodes[0].ID != j.self.ID {
+		return nil, nil
+	}
+	var members []raftlog.Member
+	err := wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
+		members = nil
+		var found []raftlog.Member
+		var silent error
+		for i, node := range j.nodes {
+			h, err := j.ask(ctx, node.ID)
+			switch {
+			case err != nil && silent == nil:
+				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s to create the cluster: start it, or check its `peer` address",
+					node.ID, node.Peer))
+				silent = err
+			case err != nil:
+			case h.Initialised:
+				return nil
+			case i < j.voters:
+				found = append(found, raftlog.Member{Node: node.ID, Incarnation: h.Identity.Incarnation, Voter: true})
+			}
+		}
+		if silent == nil {
+			members = found
+		}
+		return silent
+	})
+	return members, err
+}
+
+// hello handles peer.MethodHello.
+func (j *joiner) hello() hello {
+	cluster := j.raft.ClusterID()
+	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID,
+		Created: cluster.Created}
+	if g := j.system.Member(); g != nil {
+		h.Leader, _ = g.Leader()
+	}
+	return h
+}
+
+func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
+	if node == j.self.ID {
+		return j.hello(), nil
+	}
+	return peer.Call[hello](ctx, j.raft, node, peer.MethodHello, []byte(j.identity.Incarnation))
+}
+
+// askOthers returns the other nodes' responses to peer.MethodHello.
+func (j *joiner) askOthers(ctx context.Context, limit time.Duration) map[string]hello {
+	answers, _ := peer.QueryEach(ctx, j.data.others, limit, j.ask)
+	return answers
+}
+
+// chooseCluster binds an empty data directory to the only cluster that has a leader. A cluster of
+// an older release does not report its id, and is joined without one.
+func (j *joiner) chooseCluster(ctx context.Context) error {
+	if j.initialised() || j.raft.ClusterID().ID != "" {
+		return nil
+	}
+	answers, older := j.askOthers(ctx, probeLimit), false
+	var chosen raftlog.ClusterID
+	var by string
+	for _, node := range slices.Sorted(maps.Keys(answers)) {
+		h := answers[node]
+		cluster := raftlog.ClusterID{ID: h.Cluster, Created: h.Created}
+		switch {
+		case h.Initialised && h.Format == 0:
+			older = true
+		case h.Leader == "" || h.Cluster == "":
+		case by == "":
+			chosen, by = cluster, node
+		case cluster != chosen:
+			return fmt.Errorf("%s%w", notAdmitted, peer.OtherCluster(by, chosen, node, cluster))
+		}
+	}
+	if by != "" {
+		return j.raft.Bind(chosen)
+	}
+	if !older {
+		return errors.New("connector: no node knows a leader")
+	}
+	return nil
+}
+
+// register registers this node, and waits until the local catalog has applied the registration.
+func (j *joiner) register(ctx context.Context) error {
+	return wait.Retry(ctx, 20*time.Millisecond, 200*time.Millisecond, func() error {
+		err := j.chooseCluster(ctx)
+		if err == nil {
+			err = j.registerWith(ctx, catalog.RegisterNode{
+				Name: j.self.ID, Incarnation: j.identity.Incarnation, Cluster: j.raft.ClusterID().ID,
+				Peer: j.self.Peer, HTTP: j.self.HTTP, Rack: j.self.Rack,
+			})
+		}
+		if err != nil {
+			if replaced(err) {
+				j.phase.setIfNew("the cluster rejects this data directory, because a newer one replaced it or the node was removed: to " +
+					"rejoin, start with an empty directory")
+				j.replicas.StopAll()
+			} else if why := whyNotAdmitted(err); why != "" {
+				j.phase.setIfNew(why)
+			} else {
+				j.phase.setIfNew("waiting for the system group's leader")
+			}
+			j.log.Debug("not registered yet", "error", err)
+			var rejected *catalog.RefusedError
+			if errors.As(err, &rejected) && rejected.Code != catalog.NotReady {
+				j.log.Error("node rejected", "error", err)
+			}
+			return err
+		}
+		if node, ok := j.catalog.Snapshot().Node(j.self.ID); !ok || node.Incarnation != j.identity.Incarnation {
+			return fmt.Errorf("connector: this node's catalog is behind")
+		}
+		j.raft.DisconnectStrangers()
+		return nil
+	})
+}
+
+// replaced reports whether a node was rejected because a newer incarnation of it has registered. An
+// error from another node is only text.
+func replaced(err error) bool { return strings.Contains(err.Error(), catalog.NodeReplaced.String()) }
+
+// registerWith proposes the registration locally if this node follows the system group. Otherwise
+// it sends it to the other nodes, which all do.
+func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error {
+	ctx, cancel := context.WithTimeout(ctx, j.system.Timeout())
+	defer cancel()
+	if _, known := j.system.Member().Leader(); known {
+		_, err := j.system.Propose(ctx, c)
+		return err
+	}
+	body, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	errs := []error{errors.New("connector: no node accepted the registration")}
+	for range j.nodes {
+		node := j.nodes[j.asked%len(j.nodes)]
+		if j.asked++; node.ID == j.self.ID {
+			continue
+		}
+		if _, err = j.raft.Call(ctx, node.ID, peer.MethodRegister, body); err == nil {
+			return nil
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// systemNodesMax is the number of voters in the system group; the other nodes only follow it.
+const systemNodesMax = 3
+
+// systemVoters returns the number of voters in a new cluster's system group, which is odd.
+func systemVoters(c *configs.Config) int {
+	n := min(systemNodesMax, len(c.Cluster.Nodes))
+	if n == 2 {
+		n = 1
+	}
+	return n
+}

@@ -1,0 +1,149 @@
+package node_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/api"
+	"nyala/connector/iceberg"
+	"nyala/connector/internal/clustertest"
+)
+
+// askLive fetches an object by its URI, or a catalog resource by its path.
+func askLive(c *clustertest.Cluster, id, path string) ([]byte, error) {
+	client := api.Client{Server: id + ":7481", HTTP: c.Nodes[id].Peers.Users}
+	res, err := client.Do(c.T.Context(), http.MethodGet, strings.TrimPrefix(path, "s3:/"), nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	return io.ReadAll(res.Body)
+}
+
+// loadLive returns a table's current snapshot, which must have the given number of rows.
+func loadLive(c *clustertest.Cluster, id, table string, want int) iceberg.Snapshot {
+	c.T.Helper()
+	var answer struct{ Metadata iceberg.Table }
+	text, err := askLive(c, id, "/iceberg/v1/namespaces/main/tables/"+table)
+	if err != nil || json.Unmarshal(text, &answer) != nil {
+		c.T.Fatalf("node %s, table %s: %s %v", id, table, text, err)
+	}
+	s := answer.Metadata.Snapshots[len(answer.Metadata.Snapshots)-1]
+	rows, _ := strconv.Atoi(s.Summary["total-records"])
+	if dead, _ := strconv.Atoi(s.Summary["total-position-deletes"]); rows-dead != want {
+		c.T.Fatalf("node %s, table %s: got %v, want %d rows", id, table, s.Summary, want)
+	}
+	return s
+}
+
+var objectURI = regexp.MustCompile(`s3://[-/\w]+\.(avro|parquet)`)
+
+// liveFiles reads the Parquet files below a manifest list.
+func liveFiles(c *clustertest.Cluster, id, uri string, files map[string][]byte) map[string][]byte {
+	c.T.Helper()
+	body, err := askLive(c, id, uri)
+	if err != nil {
+		c.T.Fatalf("node %s, %s: %v", id, uri, err)
+	}
+	if strings.HasSuffix(uri, ".parquet") {
+		files[uri] = body
+		return files
+	}
+	for _, below := range objectURI.FindAll(body, -1) {
+		liveFiles(c, id, string(below), files)
+	}
+	return files
+}
+
+func wantLiveFiles(c *clustertest.Cluster, files map[string][]byte) {
+	c.T.Helper()
+	for id := range c.Nodes {
+		for uri, want := range files {
+			if got, err := askLive(c, id, uri); !bytes.Equal(got, want) {
+				c.T.Fatalf("node %s, %s: got %d bytes that are not the %d of before: %v", id, uri, len(got), len(want), err)
+			}
+		}
+	}
+}
+
+// TestLiveFilesOutliveTheirNode loads a table on a node that then dies. The rows are flushed and
+// compacted, and their tablets go to sleep. All nodes still serve the same files, including the one
+// without a replica.
+func TestLiveFilesOutliveTheirNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewOf(t, 4, 3, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.SleepAfter = 30 * time.Second
+		c.StartAll()
+		defer c.StopAll()
+		var times []int64
+		for i := range 90 {
+			times = append(times, time.Now().AddDate(0, 0, -3-i%3).UnixMilli())
+		}
+		c.ProduceAt(times[:60]...)
+		c.AwaitDecided("n1", 60)
+		time.Sleep(12 * time.Second) // they are flushed
+		c.ProduceAt(times[:30]...)
+		time.Sleep(time.Second)
+		c.ProduceAt(times[:10]...)
+		before := loadLive(c, "n1", "events@app:0:100", 60)
+		files := liveFiles(c, "n1", before.List, map[string][]byte{})
+		if len(files) != 3*4 {
+			t.Fatalf("got %d files, want of each tablet a DiskRowSet and a run, and deletes for both", len(files))
+		}
+		time.Sleep(time.Second)
+		c.Kill("n1", 0)
+		c.Start("n1")
+		for asleep, i := 0, 0; asleep < 3; asleep, _ = c.Asleep("n2") {
+			if time.Sleep(time.Second); i > 300 {
+				t.Fatal("the tablets do not fall asleep")
+			}
+			i++
+		}
+		time.Sleep(5 * time.Second)
+		wantLiveFiles(c, files)
+		merged := liveFiles(c, "n3", loadLive(c, "n4", "events", 60).List, map[string][]byte{})
+		if len(merged) != 3*2 {
+			t.Fatalf("got %d files, want of each tablet a DiskRowSet and its deletes", len(merged))
+		}
+		wantLiveFiles(c, merged)
+		c.ProduceAt(times...) // wakes them
+		if got := loadLive(c, "n4", "events@app:0:190", 90).Summary[iceberg.OffsetsKey]; !strings.Contains(got,
+			`"complete_below":190,"nothing_from":190`) {
+			t.Errorf("got the offsets %s", got)
+		}
+		loadLive(c, "n4", fmt.Sprint("events@", before.ID), 60)
+	})
+}
+
+// TestLiveRangesThatWereDropped finds a range in the snapshots up to its drop, and in none after it.
+func TestLiveRangesThatWereDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewOf(t, 1, 1, 1, clustertest.RetainConfig("every: 20s, ahead: 1, retain: 40s"), kfake.NumBrokers(1),
+			kfake.Ports(9092),
+			kfake.SeedTopics(1, "app"))
+		c.SleepAfter = 5 * time.Second
+		c.StartAll()
+		defer c.StopAll()
+		c.ProduceAt(time.Now().UnixMilli(), time.Now().UnixMilli())
+		c.AwaitDecided("n1", 2)
+		before := loadLive(c, "n1", "events", 2)
+		time.Sleep(2 * time.Minute)
+		c.Await("n1", 0)
+		time.Sleep(2 * time.Second)
+		loadLive(c, "n1", "events", 0)
+		if files := liveFiles(c, "n1", loadLive(c, "n1", fmt.Sprint("events@", before.ID), 2).List, map[string][]byte{}); len(files) != 1 {
+			t.Errorf("got %d files of the dropped range, want 1", len(files))
+		}
+	})
+}

@@ -1,0 +1,101 @@
+package node_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/clustertest"
+)
+
+// awaitMetrics waits until one scrape of a node has all of the lines.
+func awaitMetrics(c *clustertest.Cluster, node string, lines ...string) string {
+	c.T.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
+		w := httptest.NewRecorder()
+		c.Nodes[node].Routes.Users().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+		text := w.Body.String()
+		i := slices.IndexFunc(lines, func(line string) bool { return !strings.Contains(text, "\nnyala_"+line+"\n") })
+		if i < 0 && w.Code == http.StatusOK {
+			return text
+		}
+		if w.Code != http.StatusOK || time.Now().After(deadline) {
+			c.T.Fatalf("node %s: want nyala_%s, got %d:\n%s", node, lines[max(i, 0)], w.Code, text)
+		}
+	}
+}
+
+func TestClusterMetricsFollowTheStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, 3, 1)
+		c.Config.Connectors[0].OnBadRecord = "fail"
+		c.StartAll()
+		defer c.StopAll()
+		c.Produce(0, 100)
+		c.Await("n1", 100)
+		for id := range c.Nodes {
+			text := awaitMetrics(c, id, "cluster_healthy 1", `cluster_table_rows{table="events"} 100`, `cluster_node_up{node="n3"} 1`,
+				`cluster_tablets_without_leader{table="events"} 0`, `cluster_connector_state{connector="app",state="running"} 1`,
+				`cluster_partitions{connector="app",state="running"} 4`, `build_info{node="`+id+`",version=""} 1`)
+			if strings.Contains(text, "partition_stopped") || strings.Contains(text, `table_bytes{table="events"} 0`) {
+				t.Errorf("node %s reports a stopped partition, or an empty table:\n%s", id, text)
+			}
+		}
+
+		c.ProduceValues("not JSON")
+		awaitMetrics(c, "n2", "cluster_healthy 0", `cluster_partition_stopped{connector="app",partition="0",state="failed",topic="app"} 1`,
+			`cluster_connector_state{connector="app",state="failed"} 1`, `cluster_connector_state{connector="app",state="running"} 0`,
+			`cluster_partitions{connector="app",state="running"} 3`)
+
+		c.Kill("n2", 1)
+		c.Kill("n3", 1)
+		awaitMetrics(c, "n1", "cluster_healthy 0", `cluster_node_up{node="n1"} 0`, `cluster_node_up{node="n3"} 0`,
+			`cluster_tablets_without_leader{table="nyala.gaps"} 1`, `cluster_table_rows{table="events"} 100`)
+	})
+}
+
+// A node whose IP address was taken over by another is down, although its http address responds.
+func TestAnotherNodeAtAnAddressIsNotThatNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, 3, 1)
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		c.Kill("n3", 1)
+		l := c.Net.Host("n3:7481").Listen()
+		server := &http.Server{Handler: c.Nodes["n2"].Routes.Users()}
+		go server.Serve(l)
+		defer server.Close()
+		s := c.Nodes["n1"].Cluster.Status(t.Context())
+		if n := s.Nodes[2]; s.Healthy || n.ID != "n3" || n.State != api.StateDown || !strings.Contains(n.Reason, "node n2 answers") {
+			t.Errorf("got healthy %t and %+v, want n3 down", s.Healthy, n)
+		}
+	})
+}
+
+func TestDebugRoutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := securedCluster(t, 1)
+		const secret = "0123456789abcdef"
+		connect(c, `PATCH /connectors/app/config {"hash_columns": "text", "hash_secret": "`+secret+`"}`).want(200, "***")
+		c.AwaitRevision(2)
+		get := func(path string) response { return request(c, c.Security.Admin, "GET /debug/"+path) }
+		text := get("config").want(200, "hash_secret").want(200, "tokens_file").text
+		if strings.Contains(text, secret) {
+			t.Errorf("the configuration shows the secret:\n%s", text)
+		}
+		get("pprof/").want(200, `"heap"`)
+		get("pprof/goroutine?debug=2").want(200, "(*Node).saveCatalog")
+		get("pprof/heap?gc=1").want(200, "\x1f\x8b")
+		get("pprof/cmdline").want(404, "no profile")
+		get("pprof/mutex").want(404, "no profile")
+		get("pprof/heap?seconds=5").want(400, "no parameter")
+		get("pprof/goroutine?debug=3").want(400, "from 0 to 2")
+		get("pprof/profile?seconds=301").want(400, "from 1 to 300")
+	})
+}

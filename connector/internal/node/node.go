@@ -1,0 +1,503 @@
+package node
+
+// Node: its components, and the order in which they are created and started.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/disks"
+	"nyala/connector/export"
+	"nyala/connector/export/lake"
+	exportplace "nyala/connector/export/place"
+	"nyala/connector/internal/access"
+	"nyala/connector/internal/backup"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/clustertime"
+	"nyala/connector/internal/connect"
+	"nyala/connector/internal/definition"
+	"nyala/connector/internal/diskspace"
+	"nyala/connector/internal/erase"
+	"nyala/connector/internal/history"
+	"nyala/connector/internal/peer"
+	"nyala/connector/internal/recovery"
+	"nyala/connector/internal/replay"
+	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/restore"
+	"nyala/connector/internal/routes"
+	"nyala/connector/internal/seek"
+	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
+	"nyala/connector/live"
+	"nyala/connector/read"
+	"nyala/connector/verify"
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/internal/failpoint"
+	"nyala/internal/wait"
+	"nyala/raftlog"
+	"nyala/store"
+	"nyala/store/vfs"
+)
+
+// Options configure a node. The fields of the first group are those of connector.Options, which
+// documents them.
+type Options struct {
+	Config    *configs.Config
+	Node      string
+	FS        vfs.FS
+	Listen    func(addr string) (net.Listener, error)
+	Dial      func(ctx context.Context, addr string) (net.Conn, error)
+	Entropy   io.Reader
+	Now       func() time.Time
+	Logger    *slog.Logger
+	Version   string
+	Timings   raftlog.Timings
+	Flush     FlushOptions
+	Segment   int64
+	Freshness func(seconds float64, rows int)
+	Machine   fs.FS
+	ExportFS  vfs.FS
+
+	// Only tests set the fields below.
+
+	versionsKept int                // settings versions to keep per connector; 0 means the default
+	Rules        decode.Rules       // the newest version of the decoder's rules that the node knows; 0 means the newest
+	Format       int                // the newest format that the node knows (catalog/format.go); 0 means the newest
+	Reached      func(point string) // called at each failpoint that a package's Points lists
+	SleepAfter   time.Duration      // idle time before a tablet whose range has passed sleeps; 0 means the default
+	Crowd        int                // connectors behave as if the node had at least this many
+	Heartbeat    time.Duration      // consumer group heartbeat interval; 0 means the default
+	OpenFiles    int                // limit of open tablet files; 0 derives it from the process's limit
+	EntryRows    int                // rows per chunk and per entry; 0 means the defaults
+	Replays      replay.Breaks      // shrinks and interrupts the steps of replays
+}
+
+// logWriteTimeout limits a log write and its fsync. If the disk hangs for longer, the node exits
+// and others take over. A much lower value would stop nodes on machines that are merely busy.
+const logWriteTimeout = 8 * time.Second
+
+// openFilesMax is the maximum number of open tablet files. Reopening one takes microseconds.
+const openFilesMax = 16 << 10
+
+// FlushOptions is connector.FlushOptions.
+type FlushOptions struct {
+	Bytes int64
+	Age   time.Duration
+	Keys  int64
+}
+
+// Node is a running node. Start opens the data on disk and returns. Joining the cluster, opening
+// tablets and reading from Kafka continue in goroutines that Close waits for.
+//
+// Each component receives its dependencies when it is created, in open or assemble. If two
+// components call each other, the earlier one receives a method of the Node. The exported
+// components are for cluster tests; package connector exposes none of them.
+type Node struct {
+	options  Options
+	self     configs.ClusterNode
+	log      *slog.Logger
+	clock    *clustertime.Clock
+	phase    *phase
+	Faults   *control.Faults
+	failures *status.Failures // failing background work
+	Metrics  *status.Metrics
+	data     *dataDirectory
+	peaks    history.Peaks
+
+	// Definition has the tables, connectors and exports. Those of options.Config may be outdated.
+	Definition *definition.Keeper
+
+	// Created by open.
+	guard    *access.Guard // nil without an access section
+	Identity Identity
+	lock     io.Closer
+	server   *routes.Server // HTTP server for users and other nodes
+	Catalog  *catalog.Catalog
+	System   *system.Group
+	Raft     *raftlog.Log
+	disks    *diskspace.Monitor
+	Replicas *replicas.Set
+	Tablets  *store.Manager
+
+	// Created by assemble.
+	Peers        *peer.Client // HTTP client for other nodes
+	Clocks       *clocks.Keeper
+	Cluster      *status.Cluster
+	Router       *router
+	sender       *ingest.Sender
+	lookout      ingest.Lookout
+	longReads    *longReads
+	Reader       *read.Reader
+	systemTables *systemTables
+	Connectors   *connectors
+	scheduler    *lake.Scheduler // runs scheduled exports
+	Replayer     *replay.Replayer
+	Eraser       *erase.Server
+	cleaner      *erase.Cleaner
+	recoverer    *recovery.Recoverer
+	Backups      *backup.Service
+	restorer     *restore.Service
+	leader       *control.Leader
+	groups       *control.Groups   // manages the groups that this node leads
+	sleepers     *control.Sleepers // puts their idle tablets to sleep
+	Healer       *control.Healer   // moves replicas off lost or drained nodes, and onto new ones
+	admission    *admission
+	joiner       *joiner
+	contact      *contact
+	Local        *status.Local
+	history      *history.Recorder
+	Routes       *routes.Routes
+
+	Context context.Context
+	cancel  context.CancelCauseFunc
+	work    sync.WaitGroup
+	opened  chan struct{} // closed when all components above exist
+	ready   chan struct{} // closed when the node is registered
+	ended   chan struct{} // closed on a fatal error
+	cause   error         // that error; written before ended is closed
+}
+
+// Start opens a node and starts joining its cluster in the background.
+func Start(o Options) (*Node, error) {
+	self, err := nodeConfig(o.Config, o.Node)
+	if err != nil {
+		return nil, err
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	clock := clustertime.New(o.Now)
+	o.Now = clock.Timestamp // timestamps never come from the machine's clock
+	log, ready := o.Logger.With("node", o.Node), make(chan struct{})
+	n := &Node{
+		options: o, self: self, log: log, clock: clock, phase: &phase{ready: ready, log: log}, Faults: control.NewFaults(log),
+		failures: &status.Failures{}, Metrics: status.NewMetrics(o.Freshness), data: newDataDirectory(&o, self, log),
+		opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
+	}
+	view := func() *catalog.Snapshot { return n.Catalog.Snapshot() }
+	if n.Definition, err = definition.NewKeeper(o.Node, o.Config, n.rules(), view); err != nil {
+		return nil, err
+	}
+	n.Context, n.cancel = context.WithCancelCause(context.Background())
+	if err := n.open(); err != nil {
+		n.cancel(err)
+		n.work.Wait() // until the HTTP server has released its address
+		return nil, errors.Join(err, n.closeParts())
+	}
+	n.assemble()
+	close(n.opened)
+	n.server.Serve(n.Routes)
+	n.background(n.Clocks.Run)
+	n.background(n.guard.Run)
+	n.phase.set("joining the cluster")
+	n.background(n.watch)
+	n.background(n.disks.Watch)
+	n.background(n.Replicas.Disks.Watch)
+	n.background(n.join)
+	n.background(n.saveCatalog)
+	return n, nil
+}
+
+// open locks the data directory, binds both addresses and opens the data on disk, in the order that
+// detects operator errors soonest.
+func (n *Node) open() (err error) {
+	o := n.options
+	if n.guard, err = access.New(o.Config, n.self, o.Dial, n.log); err != nil {
+		return err
+	}
+	if n.Identity, n.lock, err = openIdentity(o.FS, n.self.Data, o.Config.Cluster.Name, o.Node, o.Entropy); err != nil {
+		return n.data.withRemedy(err)
+	}
+	if err := verify.Clean(o.FS, path.Join(n.self.Data, verifyDir)); err != nil {
+		return err
+	}
+	owner := fmt.Sprintf("%s %s#%s", n.Identity.Cluster, n.Identity.Node, n.Identity.Incarnation)
+	homes, err := disks.Open(disks.Options{FS: o.FS, Data: n.self.Data, Dirs: o.Config.Cluster.Disks[o.Node], Owner: owner, Logger: n.log})
+	if err != nil {
+		return err
+	}
+	peers, err := o.Listen(n.self.Peer)
+	if err != nil {
+		return fmt.Errorf("connector: peer address %s of node %s: %w", n.self.Peer, o.Node, err)
+	}
+	web, err := o.Listen(n.self.HTTP)
+	if err != nil {
+		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.self.HTTP, o.Node, err), peers.Close())
+	}
+	n.server = routes.Listen(n.Context, &n.work, web, routes.UserConnections(o.Config.Node.MemoryBytes), n.guard, n.log)
+	used, err := n.data.used(homes)
+	if err == nil {
+		n.Catalog, err = n.data.openCatalog(failpoint.ByName[catalog.Point](o.Reached))
+	}
+	if err != nil {
+		return errors.Join(err, peers.Close())
+	}
+	n.System = system.New(system.Options{
+		Self: n.Member(), Catalog: n.Catalog, Now: o.Now, SlowestWrite: func() time.Duration { return n.Raft.SlowestWrite() },
+	})
+	parts := divideMemory(o.Config.Node.MemoryBytes)
+	n.Raft, err = raftlog.Open(raftlog.Options{
+		Node: o.Node, Incarnation: n.Identity.Incarnation, Cluster: o.Config.Cluster.Name,
+		ClusterID: n.System.ClusterID, Knows: n.System.Knows, RejectOlder: n.System.RejectsOlder,
+		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
+		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(o.Dial), Authorize: n.guard.AuthorizePeer,
+		Address:   func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) },
+		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
+		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,
+		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,
+		OnSync: n.peaks.Sync(n.Metrics.ObserveSync), Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.Reached),
+	})
+	if err != nil {
+		return errors.Join(n.data.withRemedy(err), peers.Close())
+	}
+	whole, err := n.data.checkLogAge(n.Raft, n.Catalog, homes)
+	if err != nil {
+		return err
+	}
+	n.disks = diskspace.New(diskspace.Options{
+		FS: o.FS, Data: n.self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.Raft.Stats,
+		Logger: n.log,
+	})
+	n.Replicas, err = replicas.Open(replicas.Options{
+		System: n.System, Log: n.Raft, Disks: homes, Whole: whole, Faults: n.Faults, Logger: n.log, Go: n.background,
+		LogDamaged: n.data.loseLog, DiskFull: n.disks.Reason, Reached: failpoint.ByName[replicas.Point](o.Reached),
+		Store: store.ManagerOptions{
+			FS: vfs.NewPool(o.FS, cmp.Or(o.OpenFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir),
+			MemoryBytes: parts.rows, RefillRate: o.Config.Cluster.RepairRate, KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes,
+			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.Metrics.ObserveCompaction, Logger: n.log,
+			Reached: failpoint.ByName[store.Point](o.Reached),
+		},
+	})
+	if err != nil {
+		return err
+	}
+	n.Tablets = n.Replicas.Tablets
+	return nil
+}
+
+// assemble creates the components that need no I/O to start, each after its dependencies.
+func (n *Node) assemble() {
+	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+
+	// The other nodes.
+	handshakes := &peer.Handshakes{Self: n.self, Log: n.Raft, Catalog: n.Catalog}
+	n.Peers = peer.NewClient(nodes, o.Dial, n.Raft.DialHTTP, handshakes)
+	n.Peers.PeerPortOnly = n.guard != nil
+	n.Clocks = clocks.New(n.clock, clocks.Options{
+		Nodes: nodes, System: n.System, Log: n.Raft, Peers: n.Peers, Replicas: n.Replicas, Logger: n.log,
+	})
+	n.Cluster = status.NewCluster(status.ClusterOptions{
+		Node: o.Node, Version: o.Version, Config: config, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
+		Own: func(describe func(*store.Tablet) store.Status) api.Local { return n.Local.Report(describe) },
+	})
+
+	// Reads and exports.
+	n.longReads = &longReads{system: n.System, log: n.log, times: map[int64]int{}}
+	n.Reader = read.New(read.Options{
+		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.log,
+		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
+		QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
+		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
+	})
+	snapshots := &export.Server{Reader: n.Reader}
+	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
+		Node: o.Node, Source: snapshots, Mine: n.writesExport, Awaited: n.awaitsArchive, Archived: n.noteArchive,
+		Places: exportplace.Options{FS: cmp.Or(o.ExportFS, o.FS), Env: os.LookupEnv}, Now: o.Now, Logger: n.log,
+	})
+	engines := live.New(n.Reader, n.Tablets)
+	engines.Clock = n.clock
+
+	// Writes.
+	n.Router = &router{
+		catalog: n.Catalog, system: n.System, raft: n.Raft, replicas: n.Replicas, clocks: n.Clocks, failures: n.failures,
+		metrics: n.Metrics, backfillTablets: divideMemory(o.Config.Node.MemoryBytes).tablets,
+	}
+	n.sender = ingest.NewSender(ingest.SenderOptions{
+		Write: n.Router.writeRowsTracked, EntryRows: o.EntryRows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.Reached),
+	})
+	n.systemTables = &systemTables{system: n.System, reader: n.Reader, router: n.Router, failures: n.failures, log: n.log}
+	n.Connectors = newConnectors(n.Faults, n.startConnector)
+	n.Replayer = replay.New(replay.Options{
+		Node: o.Node, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, System: n.System, Reader: n.Reader,
+		Router: n.Router.sameTables, WriteRows: n.Router.WriteRows, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
+		Faults: n.Faults, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays,
+	})
+	n.Eraser, n.cleaner = n.newEraser(), &erase.Cleaner{Set: n.Replicas, Failures: n.failures}
+
+	// Decisions about the cluster.
+	node, reached := controlNode{n.Replicas, n.Cluster, n.Reader}, failpoint.ByName[control.Point](o.Reached)
+	n.leader = &control.Leader{
+		Node: node, Cluster: config.Cluster.Name, Wanted: n.Definition.Wanted, PlanRevision: n.Definition.PlanRevision, Faults: n.Faults,
+		Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Entropy: o.Entropy, VersionsKept: o.versionsKept, Reached: reached,
+		RecordSkips: n.systemTables.recordSkips,
+	}
+	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log}
+	n.sleepers = &control.Sleepers{Node: node, Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Quiet: o.SleepAfter, Reached: reached}
+	n.Healer = &control.Healer{
+		Node: node, Name: o.Node, RepairAfter: config.Cluster.RepairAfter, DiskPercent: config.Node.DiskPercent, Logger: n.log,
+	}
+	n.recoverer = recovery.New(recovery.Options{
+		Config: config, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
+		Connectors: n.Definition.Connectors,
+	})
+
+	n.Backups, n.restorer = n.newBackups()
+
+	// Membership.
+	n.admission = &admission{
+		self: n.self, nodes: nodes, others: n.data.others, catalog: n.Catalog, raft: n.Raft, handshakes: handshakes, peers: n.Peers,
+		phase: n.phase, log: n.log,
+	}
+	n.joiner = &joiner{
+		self: n.self, identity: n.Identity, nodes: nodes, voters: systemVoters(config), data: n.data, catalog: n.Catalog,
+		raft: n.Raft, system: n.System, replicas: n.Replicas, phase: n.phase, log: n.log,
+	}
+	n.contact = &contact{
+		system: n.System, raft: n.Raft, admission: n.admission, joiner: n.joiner, connectors: n.Connectors, groups: n.groups,
+		healer: n.Healer,
+	}
+
+	// Status and HTTP.
+	n.Local = status.NewLocal(status.LocalOptions{
+		Outdated: &n.Metrics.Outdated,
+		Self:     n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
+		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
+		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
+		Faults: n.Faults, Failures: n.failures, Guard: n.guard, Backups: n.Backups.Status, Restore: n.restorer.Status,
+		Purging: n.cleaner.Purging,
+	})
+	n.history = history.New(history.Options{
+		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
+		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks,
+	})
+	verifier := &verify.Server{
+		Reader: n.Reader, Begun: n.Catalog.Begun, Connectors: n.Definition.Connectors, Options: n.ConnectorOptions,
+		FS: o.FS, Dir: path.Join(n.self.Data, verifyDir), InRun: n.optionsInRun,
+	}
+	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
+	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log}
+	n.Routes = routes.New(routes.Options{
+		Seeker:  seeker,
+		Connect: &connect.Server{Definition: changes, Cluster: n.Cluster, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
+		Config:  config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.System, Replicas: n.Replicas,
+		Peers: n.Peers, Clocks: n.Clocks, Local: n.Local, Cluster: n.Cluster, Metrics: n.Metrics.Handler(n.Local, n.Cluster),
+		Reader: n.Reader, Writer: n.newWriteServer(), Engines: engines, Snapshots: snapshots, Scheduler: n.scheduler, Verifier: verifier,
+		Replayer: n.Replayer, Recoverer: n.recoverer, Backups: n.Backups, Restorer: n.restorer,
+		Eraser: n.Eraser, Cleaner: n.cleaner, Guard: n.guard, Logger: n.log,
+		Definition: changes, History: n.history,
+	})
+}
+
+// join joins the cluster, and starts each remaining component as soon as it can run. It returns
+// early only when ctx is done.
+func (n *Node) join(ctx context.Context) {
+	n.Raft.BeginRun()
+	if n.admission.await(ctx) != nil {
+		return
+	}
+	n.background(n.admission.watchReleases)
+	if n.joiner.startSystemGroup(ctx) != nil {
+		return
+	}
+	n.background(func(ctx context.Context) {
+		n.Clocks.AwaitAgreed(ctx)
+		n.leader.Run(ctx)
+	})
+	n.background(n.Healer.Run)
+	n.Replicas.StartSaved(ctx)
+	if n.joiner.register(ctx) != nil {
+		return
+	}
+	n.Clocks.AwaitAgreedBriefly(ctx)
+	close(n.ready)
+	n.background(n.Replicas.Run)
+	n.background(n.groups.Run)
+	n.background(n.sleepers.Run)
+	n.background(n.runDefinition)
+	n.background(n.contact.run)
+	n.background(n.scheduler.Run)
+	n.background(n.Backups.Run)
+	n.background(n.restorer.Run)
+	n.background(n.systemTables.clearDropped)
+	n.background(n.Replayer.Restore)
+	n.background(n.Eraser.Expire)
+	n.background(n.newRebuilder().Run)
+	n.background(n.longReads.holdHistory)
+	n.background(n.history.Run)
+}
+
+// background runs f in a goroutine that Close waits for.
+func (n *Node) background(f func(ctx context.Context)) { n.work.Go(func() { f(n.Context) }) }
+
+func (n *Node) Member() catalog.Member {
+	return catalog.Member{Node: n.options.Node, Incarnation: n.Identity.Incarnation}
+}
+
+// saveCatalog saves the catalog periodically. Errors are logged and retried indefinitely: a disk
+// that fails here also fails the log, which stops the node.
+func (n *Node) saveCatalog(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := n.Catalog.Run(ctx, func() {
+			n.failures.Attempted(status.WorkSaveCatalog, "", nil)
+			if g := n.System.Member(); g != nil {
+				g.Cut()
+			}
+		})
+		if err != nil && ctx.Err() == nil {
+			n.failures.Attempted(status.WorkSaveCatalog, "", err)
+			n.log.Error("catalog not saved", "error", err)
+			wait.Sleep(ctx, time.Second)
+		}
+	}
+}
+
+// Ready reports whether the node is ready to serve, as GET /ready does.
+func (n *Node) Ready() bool { return n.Local.NotReady() == "" }
+
+// Checkpoint flushes all rows that this node's replicas have applied, and returns when they are
+// durable locally. The flush is replicated through the logs, so the other replicas flush too.
+func (n *Node) Checkpoint(ctx context.Context) error { return n.Replicas.Checkpoint(ctx) }
+
+func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
+	i := slices.IndexFunc(c.Cluster.Nodes, func(n configs.ClusterNode) bool { return n.ID == name })
+	if i < 0 {
+		var names []string
+		for _, n := range c.Cluster.Nodes {
+			names = append(names, n.ID)
+		}
+		return configs.ClusterNode{},
+			fmt.Errorf("connector: node %q is not in the configuration, want one of %v: check --node, or NYALA_NODE", name, names)
+	}
+	return c.Cluster.Nodes[i], nil
+}
+
+// rules returns the newest version of the decoder's rules that this node knows.
+func (n *Node) rules() decode.Rules { return cmp.Or(n.options.Rules, decode.NewestRules) }
+
+// writesExport reports whether this node is responsible for an export. Two nodes may briefly both
+// think so, which package lake tolerates.
+func (n *Node) writesExport(e configs.Export) bool {
+	if _, made := n.Catalog.Snapshot().Table(e.Table); !made {
+		return false
+	}
+	if e.Node != "" {
+		return e.Node == n.options.Node
+	}
+	return n.System.Leads()
+}

@@ -1,0 +1,73 @@
+package node
+
+// Holds back records at a table's floor until their range is dropped, or until a floor raised by a
+// wrong clock is repaired.
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/ingest"
+)
+
+// gated returns a table's layout with the bounds below which records must go through EnsureRange.
+func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layout) *ingest.Layout {
+	if t.Schema.Range == nil {
+		return l
+	}
+	at, gated := r.clocks.Times(), *l
+	switch {
+	case t.FloorAhead(at):
+		gated.Floor = t.FloorAt(t.RetentionTime(at))
+	case r.closing(view, t, at):
+		gated.Closing.Low, gated.Closing.High = t.Floor, t.Due(at)
+	default:
+		return l
+	}
+	return &gated
+}
+
+// closing reports whether records wait for a table's due ranges to be dropped. They do not wait if
+// a replica is unreachable, because a tablet sleeps only when all its replicas respond.
+func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Times) bool {
+	if !t.Closing(at) || view.Rebuilding(t.Name) {
+		return false
+	}
+	for _, id := range t.Partitions[0].Tablets {
+		tablet, ok := view.Tablet(id)
+		if !ok || tablet.Asleep != nil {
+			continue
+		}
+		for _, replica := range tablet.Replicas {
+			if replica.Node != r.system.Self.Node && !r.raft.Connected(replica.Node) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// awaitGate waits while a value's range is being closed, and returns the catalog afterwards. An
+// error means that the record must wait for an operator or for the catalog's leader.
+func (r *router) awaitGate(ctx context.Context, table string, value int64) (*catalog.Snapshot, *catalog.Table, error) {
+	for {
+		view, at := r.catalog.Snapshot(), r.clocks.Times()
+		t, ok := view.Table(table)
+		switch {
+		case !ok:
+			return nil, nil, fmt.Errorf("connector: table %s is not in the catalog yet", table)
+		case value < t.Floor && t.FloorAhead(at):
+			return nil, nil, fmt.Errorf("its rows are kept from %s on, which is in the future: see nyala status", t.KeptFrom())
+		case value < t.Floor || value >= t.Due(at) || !r.closing(view, t, at):
+			return view, t, nil
+		}
+		select {
+		case <-view.Superseded():
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return nil, nil, context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package node
+
+// Validates another node's registration before proposing it to the catalog.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"nyala/connector/catalog"
+)
+
+// notAdmitted is the prefix of the reason for a rejected registration. RPC errors are only text, so
+// nodes match on it.
+const notAdmitted = "the cluster does not admit this data directory: "
+
+// whyNotAdmitted extracts the rejection reason from a registration's errors, or returns "".
+func whyNotAdmitted(err error) string {
+	_, why, found := strings.Cut(err.Error(), notAdmitted)
+	if !found {
+		return ""
+	}
+	why, _, _ = strings.Cut(why, "\n")
+	return notAdmitted + why
+}
+
+// admit handles peer.MethodRegister.
+func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
+	var command catalog.RegisterNode
+	if err := json.Unmarshal(body, &command); err != nil {
+		return fmt.Errorf("connector: registration of %s: %w", from, err)
+	}
+	view := j.catalog.Snapshot()
+	if view.Cluster.ID == "" {
+		return fmt.Errorf("connector: node %s has no catalog yet", j.self.ID)
+	}
+	if !j.system.Knows(command.Name, command.Incarnation) {
+		if err := j.checkNewcomer(ctx, view, command); err != nil {
+			return err
+		}
+		command.KeepQuorum = view.Format >= catalog.FormatGuards
+	}
+	_, err := j.system.Propose(ctx, command)
+	if rejected := (*catalog.RefusedError)(nil); errors.As(err, &rejected) && (rejected.Code == catalog.Conflict ||
+		rejected.Code == catalog.WrongCluster) {
+		return errors.New(notAdmitted + rejected.Reason)
+	}
+	return err
+}
+
+// checkNewcomer checks a data directory that the cluster has not seen. A registration permanently
+// evicts the node's previous directory, so that one must be unresponsive, and the new one must
+// respond at the node's address.
+func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
+	name := command.Name
+	old, replaces := view.Node(name)
+	if !replaces && command.Cluster != "" {
+		return nil
+	}
+	if replaces && !view.IsGone(old.Member()) && j.raft.Hears(name, old.Incarnation) {
+		return fmt.Errorf("%sanother process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id",
+			notAdmitted, name)
+	}
+	h, err := j.ask(ctx, name)
+	switch {
+	case err != nil:
+		return fmt.Errorf("connector: node %s cannot reach %s, which is trying to join: %w", j.self.ID, name, err)
+	case h.Identity.Incarnation != command.Incarnation:
+		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
+	case h.Initialised && command.Cluster == "" && !j.system.Knows(name, command.Incarnation): // an older release sends no id
+		return fmt.Errorf("%sit belongs to another cluster of the same name: check that the right volumes are mounted", notAdmitted)
+	}
+	return nil
+}

@@ -1,0 +1,235 @@
+package node
+
+// Routes rows to tablets using the catalog, and proposes entries.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"runtime"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
+	"nyala/ingest"
+	"nyala/raftlog"
+	"nyala/store"
+)
+
+// router routes rows for ingest, using this node's catalog. It caches the layouts per catalog
+// snapshot, since ingest requests one for every chunk.
+type router struct {
+	catalog  *catalog.Catalog
+	system   *system.Group
+	raft     *raftlog.Log
+	replicas *replicas.Set
+	clocks   *clocks.Keeper
+	failures *status.Failures
+	metrics  *status.Metrics
+
+	backfillTablets int // how many tablets of a table a backfill may keep awake
+
+	cache atomic.Pointer[layouts]
+}
+
+type layouts struct {
+	view   *catalog.Snapshot
+	tables map[string]tableLayout
+}
+
+type tableLayout struct {
+	table  *catalog.Table
+	layout *ingest.Layout
+}
+
+// Layout implements ingest.Router.
+func (r *router) Layout(table string) (*ingest.Layout, error) {
+	return r.layoutIn(r.catalog.Snapshot(), table)
+}
+
+func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout, error) {
+	c := r.cache.Load()
+	if c == nil || c.view != view {
+		c = &layouts{view, map[string]tableLayout{}}
+		for _, t := range view.Tables {
+			c.tables[t.Name] = tableLayout{t, layoutOf(t)}
+			c.tables[t.Name].layout.Sparse = view.Format >= catalog.FormatGuards
+		}
+		r.cache.Store(c)
+	}
+	l, ok := c.tables[table]
+	if !ok {
+		return nil, fmt.Errorf("connector: table %s is not in the catalog yet", table)
+	}
+	return r.gated(view, l.table, l.layout), nil
+}
+
+func layoutOf(t *catalog.Table) *ingest.Layout {
+	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor}
+	for _, p := range t.Partitions {
+		r := ingest.RangeTablets{Low: p.Low, High: p.High}
+		if t.Schema.Range == nil {
+			r.Low, r.High = math.MinInt64, math.MaxInt64
+		}
+		for _, id := range p.Tablets {
+			r.Tablets = append(r.Tablets, uint64(id))
+		}
+		l.Ranges = append(l.Ranges, r)
+	}
+	return l
+}
+
+// EnsureRange implements ingest.Router.
+func (r *router) EnsureRange(ctx context.Context, table string, value int64) error {
+	view, t, err := r.awaitGate(ctx, table, value)
+	if err != nil {
+		return err
+	}
+	if _, exists := t.Partition(value); exists {
+		return nil
+	}
+	if value < t.Floor {
+		return fmt.Errorf("connector: table %s: %w", table, ingest.ErrRangeDropped)
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
+	defer cancel()
+	ask, rejected, err := view.PlanRange(t, value, catalog.Micros(r.clocks.Now().UnixMicro()))
+	if err != nil {
+		return err
+	}
+	if rejected {
+		return fmt.Errorf("connector: table %s has reached its limit of %d ranges that predate its creation: %w",
+			table, t.RangesMax, ingest.ErrRangeRefused)
+	}
+	_, err = r.system.Commit(ctx, ask)
+	var no *catalog.RefusedError
+	switch {
+	case err == nil:
+		return nil
+	case !errors.As(err, &no):
+		return fmt.Errorf("the catalog cannot be changed without a quorum of the nodes that vote on it: start those that are down: %w", err)
+	case no.Code == catalog.BelowFloor:
+		return fmt.Errorf("connector: table %s: %w", table, ingest.ErrRangeDropped)
+	case no.Code.Final():
+		return fmt.Errorf("connector: table %s: %s: %w", table, no.Reason, ingest.ErrRangeRefused)
+	case no.Code == catalog.TooFewNodes:
+		return fmt.Errorf("start the nodes that are down, or add some: %w", err)
+	case no.Code == catalog.RangesFull:
+		return fmt.Errorf("set a shorter `future` in the table's range, so that times this far ahead become dead letters: %w", err)
+	}
+	return err
+}
+
+// rangesAtOnce bounds the concurrent proposals of EnsureRanges, well below a group's queue.
+const rangesAtOnce = 32
+
+// replicatedPerProc bounds the replicated tablets that EnsureRanges leaves awake, per GOMAXPROCS. Their
+// heartbeats cost CPU, and once those are late, elections cost more.
+const replicatedPerProc = 250
+
+// EnsureRanges implements ingest.BulkRouter.
+func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
+	view := r.catalog.Snapshot()
+	t, ok := view.Table(table)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
+	defer cancel()
+	var g errgroup.Group
+	g.SetLimit(rangesAtOnce)
+	tablets := r.backfillTablets
+	if t.Replicas > 1 {
+		tablets = min(tablets, replicatedPerProc*runtime.GOMAXPROCS(0))
+	}
+	asks := view.PlanRanges(t, values, r.clocks.Times(), tablets)
+	for _, ask := range asks {
+		g.Go(func() error {
+			_, err := r.system.Propose(ctx, ask)
+			return err
+		})
+	}
+	if g.Wait() == nil && len(asks) > 0 {
+		_, _ = r.system.Barrier(ctx, 0) // so that the next layout has them
+	}
+}
+
+// WriteRows proposes an entry for ingest, and parses the result. It wakes a sleeping tablet; ingest
+// resends the entry until it is accepted.
+func (r *router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
+		if err := r.replicas.Wake(ctx, t, t.Wakes); err != nil {
+			return ingest.Answer{}, err
+		}
+	}
+	out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)
+	if err != nil {
+		if _, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); !ok {
+			err = fmt.Errorf("%w: %w", err, ingest.ErrTabletGone)
+		}
+		return ingest.Answer{}, err
+	}
+	result, err := store.ParseResult(out)
+	if err != nil {
+		return ingest.Answer{}, err
+	}
+	a := ingest.Answer{Timestamp: result.Timestamp, Rows: int(result.Rows), Seen: int(result.Dropped)}
+	switch result.Outcome {
+	case store.Applied:
+		a.MergedBytes = result.Next
+		r.metrics.Duplicates.Add(float64(result.Dropped))
+		if result.Outdated > 0 {
+			r.metrics.Outdated.Add(r.catalog.Snapshot(), catalog.TabletID(tablet), int64(result.Outdated))
+		}
+	case store.Hole:
+		a.Status, a.Segment = ingest.Refused, int(result.Segment)
+	case store.Stale:
+		a.Status, a.Segment = ingest.Stale, int(result.Segment)
+	case store.Closed: // it was about to sleep
+		if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok {
+			err = r.replicas.Wake(ctx, t, uint32(result.Next))
+		}
+		return a, errors.Join(result.Err(), err)
+	default:
+		return a, result.Err()
+	}
+	return a, nil
+}
+
+// sameTables returns a Router for rows built for the current tables. A table that is dropped and
+// recreated does not receive them.
+func (r *router) sameTables() ingest.Router {
+	return &sameTables{r, r.catalog.Snapshot()}
+}
+
+type sameTables struct {
+	*router
+	then *catalog.Snapshot
+}
+
+// Layout implements ingest.Router.
+func (s *sameTables) Layout(table string) (*ingest.Layout, error) {
+	l, err := s.router.Layout(table)
+	now, _ := s.catalog.Snapshot().Table(table) // at least as new as the layout
+	if then, ok := s.then.Table(table); err == nil && (!ok || now == nil || now.ID != then.ID) {
+		return nil, fmt.Errorf("connector: table %s was dropped in the meantime", table)
+	}
+	return l, err
+}
+
+// writeRowsTracked is writeRows for the sender, which retries indefinitely.
+func (r *router) writeRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	answer, err := r.WriteRows(ctx, tablet, entry)
+	failure := err
+	if errors.Is(err, ingest.ErrTabletGone) {
+		failure = nil
+	}
+	r.failures.TabletAttempted(status.WorkWriteRows, store.ID(tablet), failure)
+	return answer, err
+}

@@ -1,0 +1,29 @@
+package node
+
+// Records the offsets that seeks have skipped.
+
+import (
+	"context"
+
+	"nyala/connector/catalog"
+	"nyala/ingest"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// recordSkips implements control.Leader.RecordSkips.
+func (t *systemTables) recordSkips(ctx context.Context, k *catalog.Connector) error {
+	rows := ingest.SystemRows(schema.Gaps())
+	for _, run := range k.Ended {
+		for _, s := range run.Skipped {
+			ingest.AppendGap(rows, s.Source(k.Name), s.Name, offsets.Range{First: s.First, Next: s.Next},
+				catalog.SkipReason, int64(run.Ended))
+		}
+	}
+	if rows.Rows() == 0 {
+		return nil
+	}
+	writer := ingest.TableWriter{Router: t.router, Write: t.router.WriteRows}
+	return writer.WriteRows(ctx, schema.GapsTable, rows, batch.Insert)
+}

@@ -1,0 +1,62 @@
+package rebuild_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/connector/internal/clustertest"
+)
+
+// The tablets have one replica each, so the rebuild reads some of them from other nodes.
+func TestRebuildKeepsVersionedDeletes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewVersionsCluster(t, 3, 1)
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		send := func(version int, deletes bool, ids ...int) {
+			for _, id := range ids {
+				c.Send(0, clustertest.VersionedWrite{ID: id, Version: version, Deletes: deletes}.String())
+			}
+		}
+		send(5, true, 1, 21, 41, 2)
+		send(5, false, 2, 3)
+		c.AwaitDecided("n1", 6)
+		time.Sleep(2 * c.Flush.Age)
+		c.WantRejection(clustertest.Adding(c.EditedTable("version_column: v", "")), "version column none (it has v)")
+		_, release := c.HoldRebuild("rebuild.write", anyPass, func() { c.BeginRebuild("every: 20", "every: 30") })
+		send(5, true, 4)
+		send(0, true, 3) // without a version
+		send(2, false, 3)
+		c.AwaitDecided("n1", 9)
+		release()
+		c.AwaitRebuild("n1")
+		send(4, false, 1, 21, 41, 2, 4)
+		c.AwaitDecided("n1", 14)
+		c.WantEvents("n1", []string{"2|5", "3|2"}, "id", "v")
+		if v, err := c.Verify("n1", "events"); err != nil || !v.Result.Exact {
+			t.Errorf("verify: %+v, %v", v, err)
+		}
+	})
+}
+
+func TestRebuildAddsAVersionColumn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewVersionsCluster(t, 1, 1, "version_column: v", "", "int32", "int32, nullable: true")
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		c.Send(0, `{"id":1,"v":5}`, `{"id":2}`)
+		c.AwaitDecided("n1", 2)
+		c.BeginRebuild("history:", "version_column: v\n    history:")
+		c.AwaitRebuild("n1")
+		time.Sleep(2 * c.Flush.Age)
+		c.Send(0, `{"id":1,"v":4}`, `{"id":2,"v":-4}`)
+		c.AwaitDecided("n1", 4)
+		c.WantEvents("n1", []string{"1|5", "2|-4"}, "id", "v")
+		if v, err := c.Verify("n1", "events"); err != nil || !v.Result.Exact {
+			t.Errorf("verify: %+v, %v", v, err)
+		}
+	})
+}

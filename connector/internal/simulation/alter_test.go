@@ -1,0 +1,74 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+)
+
+// In the seeds with online applies, every change of settings also alters columns. It drops a spare
+// one before the key, which moves all others while rows of the old version are in flight. It gives
+// the column level another default, so each row shows which version has decided it. The first
+// changes also rename and widen that column, and make it nullable. They widen the remaining spare
+// columns from decimals of 8 bytes to 16.
+
+const spareColumns = 3
+
+func (s *simulation) prepareAlters() {
+	for i, t := range s.Config.Tables {
+		if s.online && t.Name != ordersTable {
+			columns := []configs.Column{{Name: "level0", Type: configs.Type{Kind: "int8"}, Default: int64(0)}}
+			for k := range spareColumns {
+				columns = append(columns, configs.Column{Name: fmt.Sprint("spare", k), Type: configs.Type{Kind: "decimal", Precision: 18},
+					Default: int64(k)})
+			}
+			s.Config.Tables[i].Columns = append(columns, t.Columns...)
+		}
+	}
+}
+
+// alterNewest adds the alterations to the newest definition.
+func (s *simulation) alterNewest() {
+	s.alters++
+	n := min(s.alters, spareColumns)
+	for i, t := range s.newest.Tables {
+		if t.Name == ordersTable {
+			continue
+		}
+		for _, c := range t.Columns[1 : 1+n] {
+			t.DroppedColumns = append(t.DroppedColumns, c.Name)
+		}
+		level := configs.Column{Name: "level", RenamedFrom: "level0", Type: configs.Type{Kind: fmt.Sprint("int", 8<<n)}, Nullable: n > 1,
+			Default: int64(s.alters)}
+		t.Columns, t.History = append([]configs.Column{level}, t.Columns[1+n:]...), t.History+time.Duration(n)*time.Second
+		for k := range spareColumns - n {
+			t.Columns[1+k].Type.Precision = 38
+		}
+		s.newest.Tables[i] = t
+	}
+	for i, k := range s.newest.Connectors {
+		if k.Table != ordersTable {
+			s.newest.Connectors[i].Fields = append(slices.Clip(k.Fields), configs.Field{Column: "level", Path: "level0"})
+		}
+	}
+}
+
+// levelColumn returns the current name of the column level, if the table has it.
+func levelColumn(t *catalog.Table) []string {
+	if name := t.Schema.Columns[0].Name; strings.HasPrefix(name, "level") {
+		return []string{name}
+	}
+	return nil
+}
+
+// levelAs describes what is wrong with a row's level, given the version that has decided it.
+func levelAs(got int64, t *catalog.Table, d catalog.SettingsVersion) string {
+	if want := t.SchemaAt(d.Schema).Columns[0].Default.Int; got != want {
+		return fmt.Sprintf("column level is %d, want %d", got, want)
+	}
+	return ""
+}

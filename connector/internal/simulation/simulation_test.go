@@ -1,0 +1,473 @@
+package simulation
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/node"
+	"nyala/offsets"
+)
+
+var (
+	simSeed  = flag.Uint64("sim.seed", 0, "run the simulation of this seed only, or from it on")
+	simSeeds = flag.Int("sim.seeds", 0, "how many seeds to simulate; 0 means 6, or 4 with -short, or 1 with -sim.seed")
+	simDump  = flag.String("sim.dump", "", "write all goroutines to this file when a seed fails: for what is stuck")
+)
+
+// TestSimulation runs complete clusters under faults during ingestion, one per seed: see the table
+// of faults, the streams, and the oracles. A failing seed prints its number and trace, and can be
+// rerun with -sim.seed.
+func TestSimulation(t *testing.T) {
+	count := 6
+	if testing.Short() {
+		count = 4
+	}
+	runSeeds(t, count, mustHappen(), simulate)
+}
+
+// runSeeds plays the first seeds, or those that the flags name. A run of many must have all events.
+func runSeeds(t *testing.T, count int, events []string, simulate func(*testing.T, uint64)) {
+	first := uint64(1)
+	if *simSeed != 0 {
+		first, count = *simSeed, 1
+	}
+	if *simSeeds != 0 {
+		count = *simSeeds
+	}
+	if (count > seedsInside || *simKnown) && !*simInside {
+		spread(t, first, count, events)
+		return
+	}
+	for seed := first; seed < first+uint64(count); seed++ {
+		passed := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { simulate(t, seed) })
+		})
+		if *simInside {
+			fmt.Printf(verdict, seed, passed)
+		}
+	}
+}
+
+// simulation is a cluster, what was produced to it, and what was seen of it.
+type simulation struct {
+	*clustertest.Cluster
+	eyes       *witness
+	moments    *moments // nil if historical reads are not checked
+	began      time.Time
+	streams    []*stream
+	client     *kgo.Client // nil until it is created
+	transactor *kgo.Client
+	marks      map[offsets.Source]int64                      // the last checkpoints seen
+	ledgers    map[catalog.TabletID]map[offsets.Source]int64 // the last ledgers seen
+	snapshots  []snapshot
+	faults     []fault // that this seed may have
+	wiped      bool
+	newest     *configs.Config      // the operator's latest configuration; nil means the first
+	online     bool                 // it is applied online, and the files stay as they are
+	rejects    bool                 // it turns odd records into dead letters
+	wide       int                  // the number of columns that it appends to every table
+	alters     int                  // how often columns were altered
+	replaying  *replays             // nil if dead letters are not replayed
+	batches    *batches             // nil if the seed does not have this table
+	orders     *orders              // nil if the seed does not have this table
+	seeks      *seeks               // likewise
+	backups    *backups             // nil if the seed takes none
+	erasures   *erasures            // likewise
+	versioned  *versioned           // likewise
+	healing    bool                 // nodes join and leave
+	misclocked string               // the node whose clock is far off, or ""
+	dealt      []string             // the faults, each with its node
+	rejections []*kfake.FaultHandle // the errors injected into Kafka
+	trace      []string
+}
+
+const simSteps = 12
+
+// simBrokers is the number of Kafka brokers, and simPort the port of the first.
+const simBrokers, simPort = 3, 9092
+
+func newSimulation(t *testing.T, seed uint64) *simulation {
+	nodes, replicas := simSize(rand.New(rand.NewPCG(seed, 3)))
+	return newSimulationOf(t, seed, nodes, replicas)
+}
+
+func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation {
+	streams := newStreams(rand.New(rand.NewPCG(seed, 2)))
+	for _, st := range streams {
+		st.retained = st.ranged && seed%2 == 0
+	}
+	if minutes, short := hasMinutes(seed); minutes {
+		streams = append(streams, minuteStream(short))
+	}
+	kafka := []kfake.Opt{kfake.NumBrokers(simBrokers), kfake.Ports(simPort, simPort+1, simPort+2)}
+	for _, t := range topicsOf(streams) {
+		if !t.compacted {
+			kafka = append(kafka, kfake.SeedTopics(t.begun, t.name))
+		}
+	}
+	s := &simulation{
+		Cluster: clustertest.NewOf(t, nodes, replicas, seed, streamsConfig(streams), kafka...),
+		began:   time.Now(), streams: streams, marks: map[offsets.Source]int64{}, ledgers: map[catalog.TabletID]map[offsets.Source]int64{},
+	}
+	s.eyes = newWitness()
+	s.Observers, s.ErrorLog = []clustertest.Observer{s.eyes}, s.eyes
+	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
+		10 * time.Second}[s.Rand.IntN(3)]}
+	if slices.ContainsFunc(streams, func(st *stream) bool { return st.short }) && s.Rand.IntN(2) == 0 {
+		// rows are deleted, and their history expires, before they are flushed
+		s.Flush = node.FlushOptions{Bytes: 1 << 20, Age: 100 * time.Second}
+	}
+	if seed%2 == 0 { // files are closed and opened again all the time
+		s.OpenFiles = 2
+	}
+	if seed%5 == 4 { // nodes stand by for the connectors with few partitions, and all poll less often
+		s.Crowd = 40
+	}
+	if seed%3 == 0 { // keys of rows on disk are read on demand
+		s.Flush.Keys = 1
+	}
+	// Idle groups account for most of a seed's cost.
+	s.Timings.Heartbeat, s.Timings.Commit = time.Duration(1+seed%2)*time.Second, time.Second
+	s.Heartbeat = 2 * time.Second
+	s.Segment = []int64{0, 256 << 10}[s.Rand.IntN(2)]
+	// Ranges sleep, and are woken by the next records.
+	s.SleepAfter = []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[seed/2%3]
+	if s.Rand.IntN(2) == 0 { // lagging followers are sent files, not the log
+		s.Timings.Retain, s.Timings.PinGrace = time.Second, time.Second
+	}
+	for _, f := range faults { // each seed has about half of them, so that some interact undisturbed by the others
+		if s.Rand.IntN(2) == 0 {
+			s.faults = append(s.faults, f)
+		}
+	}
+	if s.Rand.IntN(2) == 0 {
+		s.skewClocks()
+	}
+	if s.Rand.IntN(4) == 0 { // many small entries, each a moment to look back at
+		s.EntryRows = 16
+		s.moments = &moments{nodes: map[string]*node.Node{}}
+		s.Observers = append(s.Observers, s.moments)
+	}
+	s.Net.SetLatency(0, 2*time.Millisecond)
+	s.makeTopics()
+	return s
+}
+
+// simSize returns a seed's number of nodes, and of replicas per tablet. Each additional node is
+// expensive.
+func simSize(rng *rand.Rand) (nodes, replicas int) {
+	switch n := rng.IntN(20); {
+	case n < 2:
+		return 5, 3
+	case n < 3:
+		return 5, 5
+	}
+	return 3, 3
+}
+
+func simulate(t *testing.T, seed uint64) { newSimulation(t, seed).play() }
+
+// phase reseeds the random numbers for a part of a step. How many the earlier parts drew depends on
+// goroutine scheduling, and must not decide the next faults.
+func (s *simulation) phase(step, part int) {
+	s.Rand = rand.New(rand.NewPCG(s.Seed, uint64(100+10*step+part)))
+}
+
+// TestSeedFixesTheFaults plays a seed twice, on disks that keep other bytes after a crash.
+func TestSeedFixesTheFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestSimulation has the same code under the race detector")
+	}
+	var dealt [2][]string
+	for i := range dealt {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSimulation(t, 2)
+			s.Starts = uint64(1000 * i)
+			s.Rand = rand.New(rand.NewPCG(uint64(i), 0))
+			s.play()
+			dealt[i] = s.dealt
+		})
+	}
+	if len(dealt[0]) == 0 || !slices.Equal(dealt[0], dealt[1]) {
+		t.Errorf("got the faults %q, and then %q", dealt[0], dealt[1])
+	}
+}
+
+func (s *simulation) play() {
+	defer s.end()
+	defer s.watchNodes()()
+	s.prepareReplays()
+	s.prepareUpgrade()
+	s.prepareApplies()
+	s.prepareSeeks()
+	s.prepareBatches()
+	s.prepareErasures()
+	s.prepareVersioned()
+	s.prepareAlters()
+	s.prepareOrders()
+	s.prepareAccess()
+	s.prepareBackups()
+	if s.Rand.IntN(6) == 0 {
+		s.crashAtPoint("") // in the first start
+	}
+	if s.Rand.IntN(2) == 0 {
+		s.produceSome() // records that start_from: latest leaves out
+	}
+	s.StartAll()
+	for step := range simSteps {
+		s.phase(step, 0)
+		s.produceSome()
+		s.produceBatches()
+		s.produceVersioned(step)
+		s.backUpSome(step)
+		s.phase(step, 1)
+		s.disturb()
+		s.phase(step, 2)
+		s.cutAtRange(step)
+		s.phase(step, 3)
+		if (s.replaying != nil || s.online) && step == simSteps/2 {
+			s.changeSettings("")
+		}
+		if s.old() && step == simSteps/3 {
+			s.upgrade("")
+		}
+		s.phase(step, 4)
+		s.replaySome()
+		s.useOrders()
+		s.reshapeOrders(step)
+		s.useSeeks()
+		s.useErasures()
+		s.phase(step, 5)
+		s.checkStep(step)
+	}
+	s.phase(simSteps, 0)
+	s.endFaults()
+	s.backUpAmidChange()
+	s.checkEnd()
+}
+
+// checkStep lets a moment pass, and checks what can be checked during faults.
+func (s *simulation) checkStep(step int) {
+	s.pause(3 * time.Second)
+	s.tendStopped()
+	s.checkSeen()
+	s.checkMarks()
+	s.takeSnapshot()
+	if step%4 == 3 {
+		s.verifySome(step/4 + int(s.Seed))
+	}
+	s.takeLedger()
+	s.checkSums()
+}
+
+// endFaults restarts all stopped nodes, with the newest file.
+func (s *simulation) endFaults() {
+	// Unlike Kafka, kfake restarts the rebalance timer at each join. Members that time out and rejoin in
+	// turn can then postpone a rebalance indefinitely, unless the timer is shorter than their intervals.
+	s.Broker.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		s.Broker.KeepControl()
+		r.(*kmsg.JoinGroupRequest).RebalanceTimeoutMillis = 5000
+		return nil, nil, false
+	})
+	s.healAll()
+	time.Sleep(2 * time.Second)
+	s.healAll() // a node checks every second for fatal errors, and no supervisor restarts it from here on
+	s.finishSettings()
+}
+
+// checkEnd runs all oracles, and stops the cluster.
+func (s *simulation) checkEnd() {
+	s.produceSome()
+	s.awaitTruth()
+	s.checkSeeks()
+	s.checkErasures()
+	s.checkVersioned()
+	s.replayAll()
+	s.awaitSleep()
+	s.compareReplicas()
+	s.checkSeen()
+	s.checkOnce()
+	s.repeatSnapshots()
+	s.verifyAll("n1")
+	s.checkBatches()
+	if s.moments != nil {
+		s.lookBack()
+	}
+	s.checkOrders()
+	s.checkSeen()
+	s.checkMarks()
+	s.checkRestores()
+	s.renewClients()
+	s.StopAll()
+}
+
+// end cleans up after a failure, which the end of the bubble would otherwise hide.
+func (s *simulation) end() {
+	s.note("end")
+	s.tellEvents()
+	if s.T.Failed() && !s.talks() {
+		s.T.Logf("seed %d:\n%s", s.Seed, strings.Join(s.trace, "\n"))
+	}
+	if !s.T.Failed() {
+		return
+	}
+	if *simDump != "" {
+		stacks := make([]byte, 16<<20)
+		if err := os.WriteFile(*simDump, stacks[:runtime.Stack(stacks, true)], 0o644); err != nil {
+			s.T.Log(err)
+		}
+	}
+	s.renewClients()
+	s.Net.SetLoss(0)
+	for _, id := range s.IDs() {
+		s.Resume(id)
+		s.Wires[id].Stall(false)
+		if s.Nodes[id] != nil {
+			s.Kill(id, 0)
+		}
+	}
+	s.Broker.Close()
+}
+
+func (s *simulation) note(format string, args ...any) {
+	line := fmt.Sprintf("%8.3fs ", time.Since(s.began).Seconds()) + fmt.Sprintf(format, args...)
+	s.trace = append(s.trace, line)
+	if s.talks() {
+		fmt.Println(line)
+	}
+}
+
+// talks reports whether the seed's trace is printed live.
+func (s *simulation) talks() bool { return testing.Verbose() && !*simInside }
+
+// pause lets up to limit of the bubble's time pass.
+func (s *simulation) pause(limit time.Duration) {
+	time.Sleep(time.Duration(s.Rand.Int64N(int64(limit))))
+}
+
+func (s *simulation) anyNode() string {
+	ids := s.IDs()
+	return ids[s.Rand.IntN(len(ids))]
+}
+
+// disturb injects one fault, or heals all.
+func (s *simulation) disturb() {
+	total := healWeight
+	for _, f := range s.faults {
+		total += f.weight
+	}
+	n := s.Rand.IntN(total)
+	for _, f := range s.faults {
+		if n -= f.weight; n < 0 {
+			s.Happened(f.name)
+			id := s.anyNode()
+			s.dealt = append(s.dealt, f.name+" "+id)
+			f.do(s, id)
+			break
+		}
+	}
+	if n >= 0 {
+		s.healAll()
+	}
+	if s.Rand.IntN(2) == 0 {
+		s.restartSome()
+	}
+}
+
+func (s *simulation) restartSome() {
+	for _, id := range s.IDs() {
+		if s.Nodes[id] == nil && s.Rand.IntN(3) > 0 {
+			s.boot(id)
+		}
+	}
+}
+
+// boot starts a node. The start may fail only on a failing disk.
+func (s *simulation) boot(id string) {
+	s.note("start %s", id)
+	if !s.online {
+		s.Configs[id] = s.newest
+	}
+	err := s.TryStart(id)
+	if err == nil {
+		return
+	}
+	if len(s.Disks[id].Rules) == 0 {
+		s.T.Fatalf("start %s: %v", id, err)
+	}
+	s.note("%s does not start: %v", id, err)
+	s.Disks[id] = clustertest.NewDisk(s.Disks[id].Crash(s.Rand, 0.5))
+}
+
+// tendStopped acts as a process supervisor: it stops the nodes that report a fatal error. Some of
+// them also lose power.
+func (s *simulation) tendStopped() {
+	for _, id := range s.IDs() {
+		n := s.Nodes[id]
+		if n == nil {
+			continue
+		}
+		select {
+		case <-n.Done():
+		default:
+			if !s.Trapped(id) {
+				continue
+			}
+		}
+		s.note("%s stopped by itself", id)
+		s.Kill(id, []float64{0, 0.5, 1}[s.Rand.IntN(3)])
+	}
+}
+
+// healAll ends all faults. Nodes whose disks failed are started again if they stopped.
+func (s *simulation) healAll() {
+	s.note("heal")
+	s.Disarm()
+	s.healNetwork()
+	s.correctClock()
+	for _, id := range s.IDs() {
+		s.Resume(id)
+		s.Wires[id].Set(false)
+		s.Wires[id].Stall(false)
+		s.Disks[id].Heal()
+	}
+	s.healKafka()
+	s.tendStopped()
+	for _, id := range s.IDs() {
+		if s.Nodes[id] == nil {
+			s.boot(id)
+		}
+	}
+}
+
+// stopGracefully drains a node, as SIGTERM does.
+func (s *simulation) stopGracefully(id string) {
+	n := s.Nodes[id]
+	if n == nil || s.Disks[id].Hang != nil {
+		return
+	}
+	s.note("stop %s", id)
+	if err := n.Stop(context.Background()); err != nil {
+		s.note("stop of %s: %v", id, err)
+	}
+	delete(s.Nodes, id)
+	s.Disks[id].Heal()
+	s.Net.Host(id + ":7401").Crash()
+	s.Net.Host(id + ":7481").Crash()
+}

@@ -1,0 +1,100 @@
+package simulation
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/ingest/decode"
+)
+
+// Half of the seeds start with nodes of an older release, which are upgraded one at a time, some
+// with rollbacks in between. Some odd records are written in a form that only one of the two
+// releases accepts.
+
+// The forms of an odd record.
+const (
+	anyForm   = iota // accepted by all rules
+	newForm          // its time has a zone that the first rules do not know
+	oldForm          // its time is a number that looks like a date, which the newest rules reject
+	formCount = 3
+)
+
+const oldFormNumber = 20000101
+
+// formOf returns a record's form. Only odd records vary.
+func (t *topic) formOf(key int64) int64 {
+	if !t.isOdd(key) {
+		return anyForm
+	}
+	return key / 2 % formCount // odd and even keys differ in their fields
+}
+
+// written formats the time of a key's record, given in milliseconds.
+func (t *topic) written(key, at int64) string {
+	switch t.formOf(key) {
+	case newForm:
+		return time.UnixMilli(at).UTC().Format(`"2006-01-02 15:04:05.000 UTC"`)
+	case oldForm:
+		return strconv.Itoa(oldFormNumber)
+	}
+	return strconv.FormatInt(at, 10)
+}
+
+// rulesTake reports whether a settings version's rules accept the form of an odd record.
+func rulesTake(d catalog.SettingsVersion, key int64) bool {
+	switch key / 2 % formCount {
+	case newForm:
+		return control.RulesOf(d.Settings) >= 2
+	case oldForm:
+		return control.RulesOf(d.Settings) < 2
+	}
+	return true
+}
+
+// prepareUpgrade starts all nodes with an older release in half of the seeds. That release has no
+// range bounds, so wild times would become rows.
+func (s *simulation) prepareUpgrade() {
+	if rand.New(rand.NewPCG(s.Seed, 5)).IntN(2) == 0 {
+		return
+	}
+	s.note("all nodes run an older release")
+	for _, id := range s.IDs() {
+		s.Rules[id] = decode.FirstRules
+	}
+	for _, st := range s.streams {
+		st.tame = true
+	}
+}
+
+// old reports whether the nodes started with an older release.
+func (s *simulation) old() bool { return s.streams[0].tame }
+
+// upgrade restarts nodes one at a time, most with this binary, and some with the older release
+// again.
+func (s *simulation) upgrade(string) {
+	ids := s.IDs()
+	s.Rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	for _, id := range ids {
+		if !s.old() || s.Rand.IntN(8) == 0 {
+			continue
+		}
+		s.Rules[id] = 0
+		if s.Rand.IntN(6) == 0 {
+			s.Rules[id] = decode.FirstRules
+		}
+		s.note("upgrade %s: it knows rules %d", id, s.Rules[id])
+		s.produceSome()
+		s.renew(id, s.Rand.IntN(3) > 0)
+		for range s.Rand.IntN(5) { // it reads again after some seconds
+			s.pause(4 * time.Second)
+			s.produceSome()
+		}
+	}
+	for range 6 {
+		s.produceSome()
+		s.pause(600 * time.Millisecond)
+	}
+}

@@ -1,0 +1,50 @@
+package simulation
+
+import (
+	"context"
+
+	"nyala/connector/internal/clustertest"
+)
+
+// verifySome verifies a table during faults, if possible, and must never find a difference.
+func (s *simulation) verifySome(step int) {
+	st, id := s.streams[step%len(s.streams)], s.IDs()[step%len(s.IDs())]
+	if s.Nodes[id] == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*lookLimit)
+	defer cancel()
+	v, err := s.VerifyWithin(ctx, id, st.table)
+	if err != nil {
+		s.note("verify %s on %s: %v", st.name, id, err)
+		return
+	}
+	s.note("verify %s on %s: %s", st.name, id, clustertest.JSON(v.Result))
+	if !v.Result.Exact {
+		s.T.Fatalf("verify %s on %s: %s, differences %s", st.name, id, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
+	}
+}
+
+// verifyAll expects every table to be exact. Only records that Kafka has deleted, or that were
+// replayed under earlier settings, may be uncheckable.
+func (s *simulation) verifyAll(id string) {
+	s.T.Helper()
+	for _, st := range s.streams {
+		v, err := s.Cluster.Verify(id, st.table)
+		for range 3 { // a message loss may still be pending
+			if err != nil {
+				v, err = s.Cluster.Verify(id, st.table)
+			}
+		}
+		if err != nil {
+			s.T.Fatalf("verify %s: %v", st.name, err)
+		}
+		gone := int64(0)
+		for _, source := range v.Result.Sources {
+			gone += source.Gone + source.Gaps + source.Compacted
+		}
+		if r := v.Result; !r.Exact || r.Open > 0 || r.NotCheckable > s.replaying.replayedRows() && gone == 0 {
+			s.T.Fatalf("verify %s: %s, differences %s", st.name, clustertest.JSON(r), clustertest.JSON(v.Differences))
+		}
+	}
+}

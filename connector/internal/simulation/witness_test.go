@@ -1,0 +1,239 @@
+package simulation
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/node"
+	"nyala/connector/internal/replicas"
+	"nyala/offsets"
+	"nyala/store"
+	"nyala/store/vfs"
+)
+
+// witness sees what no reader would: each node's disk and catalog at any moment, and its logged
+// errors. A violation there is often harmless for hours, so the rows alone would reveal it too late
+// or never.
+//
+//   - A manifest is the state at its durable index and no later, except for the rowsets that a
+//     compaction replaced. So all manifests of a tablet with the same durable index and last
+//     compaction are equal, whoever writes them and when. Its members are no newer, and the next
+//     manifest is further. It may lack compactions after its durable index if it came from another
+//     replica that was idle before them; the log then replays them.
+//   - The log is never truncated past the manifest.
+//   - No node ever sees a checkpoint decrease, except in a recovery or a seek.
+//   - No range is dropped before a quorum of the clocks allows it.
+//   - No disk here loses synced data, so no node may find its own log or files damaged, and all
+//     produce identical files for a flush.
+type witness struct {
+	mu struct {
+		sync.Mutex
+		nodes     map[string]*node.Node
+		manifests map[manifestKey]seenManifest
+		newest    map[*node.Node]map[store.ID]extent
+		marks     map[*node.Node]map[offsets.Source]int64
+		agreed    time.Time // the latest time that a quorum of the clocks has shown
+		broken    string    // the first violated rule
+	}
+}
+
+type manifestKey struct {
+	tablet store.ID
+	extent
+}
+
+// extent is how far a manifest reaches.
+type extent struct{ durable, committed uint64 }
+
+type seenManifest struct {
+	node string
+	body []byte
+}
+
+func newWitness() *witness {
+	w := &witness{}
+	w.mu.nodes, w.mu.manifests = map[string]*node.Node{}, map[manifestKey]seenManifest{}
+	w.mu.newest, w.mu.marks = map[*node.Node]map[store.ID]extent{}, map[*node.Node]map[offsets.Source]int64{}
+	return w
+}
+
+// verdict returns the first violated rule, or "".
+func (w *witness) verdict() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.mu.broken
+}
+
+func (w *witness) accuseLocked(format string, args ...any) {
+	if w.mu.broken == "" {
+		w.mu.broken = fmt.Sprintf(format, args...)
+	}
+}
+
+func (w *witness) Started(id string, n *node.Node) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.mu.newest, w.mu.nodes[id])
+	delete(w.mu.marks, w.mu.nodes[id])
+	w.mu.nodes[id] = n
+}
+
+// complaints are what nodes log when a disk lost synced data, or when replicas produced different
+// files from the same entries.
+var complaints = []string{"replica differs from the leader", "replica is damaged", "file is damaged", "the catalog is damaged",
+	"tablet failed"}
+
+// excuses are the errors of injected disk faults.
+var excuses = []string{clustertest.ErrDisk.Error(), vfs.ErrCrashed.Error(), syscall.ENOSPC.Error()}
+
+// Write implements io.Writer for a logger of errors: each call is a line.
+func (w *witness) Write(line []byte) (int, error) {
+	says := func(words string) bool { return strings.Contains(string(line), words) }
+	if slices.ContainsFunc(complaints, says) && !slices.ContainsFunc(excuses, says) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.accuseLocked("a node complains: %s", strings.TrimSpace(string(line)))
+	}
+	return len(line), nil
+}
+
+func (w *witness) Reached(id, point string) {
+	gone := point == replicas.FilesDeleted.String()
+	if point != "store.swapped" && point != "store.restored" && !gone {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n := w.mu.nodes[id]
+	if n == nil {
+		return
+	}
+	if gone { // the node may get a new replica of the tablet, which starts empty
+		open := n.Tablets.Tablets()
+		maps.DeleteFunc(w.mu.newest[n], func(id store.ID, _ extent) bool {
+			return !slices.ContainsFunc(open, func(t *store.Tablet) bool { return t.Spec().ID == id })
+		})
+		return
+	}
+	for _, t := range n.Tablets.Tablets() {
+		w.manifestLocked(id, n, t)
+	}
+}
+
+func (w *witness) manifestLocked(id string, n *node.Node, t *store.Tablet) {
+	d, body, err := t.Manifest()
+	last := w.mu.newest[n][t.Spec().ID]
+	if err != nil || bytes.Equal(body, w.mu.manifests[manifestKey{t.Spec().ID, last}].body) {
+		return
+	}
+	has := extentOf(body)
+	if has == last {
+		return
+	}
+	if w.mu.newest[n] == nil {
+		w.mu.newest[n] = map[store.ID]extent{}
+	}
+	w.mu.newest[n][t.Spec().ID] = has
+	undone := last.durable < has.durable && has.durable < last.committed
+	switch {
+	case d.Index > has.durable:
+		w.accuseLocked("tablet %d on %s lets its log go up to %d, and its manifest is durable to %d", t.Spec().ID, id, d.Index, has.durable)
+	case has.durable < last.durable || has.committed < last.committed && !undone:
+		w.accuseLocked("a manifest of tablet %d on %s is %+v, one before was %+v", t.Spec().ID, id, has, last)
+	case d.MembersIndex > d.Index:
+		w.accuseLocked("a manifest of tablet %d on %s is durable to %d and has the members of %d", t.Spec().ID, id, d.Index, d.MembersIndex)
+	}
+	key, now := manifestKey{t.Spec().ID, has}, seenManifest{id, body}
+	was, ok := w.mu.manifests[key]
+	if !ok {
+		w.mu.manifests[key] = now
+	} else if !bytes.Equal(was.body, now.body) {
+		w.accuseLocked("manifests of tablet %d durable to %d differ: %s", key.tablet, key.durable, difference(was, now))
+	}
+}
+
+// extentOf returns the extent that a manifest declares.
+func extentOf(body []byte) (e extent) {
+	_, line, _ := strings.Cut(store.DumpManifest(body), "\ndurable ")
+	var term uint64
+	var timestamp, horizon int64
+	fmt.Sscanf(line, "%d term %d timestamp %d horizon %d committed %d", &e.durable, &term, &timestamp, &horizon, &e.committed)
+	return e
+}
+
+// difference is the first line in which two manifests differ.
+func difference(a, b seenManifest) string {
+	x, y := strings.Split(store.DumpManifest(a.body), "\n"), strings.Split(store.DumpManifest(b.body), "\n")
+	for i := range min(len(x), len(y)) {
+		if x[i] != y[i] {
+			return fmt.Sprintf("%s has %q, %s has %q", a.node, x[i], b.node, y[i])
+		}
+	}
+	return fmt.Sprintf("%s and %s have the same rowsets with different delete times", a.node, b.node)
+}
+
+// watchEvery is how often checkpoints are sampled. Owners raise them once a second.
+const watchEvery = 100 * time.Millisecond
+
+// watch samples the checkpoints and floors of all nodes until stop is closed.
+func (s *simulation) watch(stop <-chan struct{}) {
+	w := s.eyes
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-stop:
+			return
+		case <-tick.C:
+		}
+		s.checkFloors()
+		w.mu.Lock()
+		for id, n := range w.mu.nodes {
+			if n != nil {
+				w.checkpointsLocked(id, n)
+			}
+		}
+		w.mu.Unlock()
+	}
+}
+
+func (w *witness) checkpointsLocked(id string, n *node.Node) {
+	if w.mu.marks[n] == nil {
+		w.mu.marks[n] = map[offsets.Source]int64{}
+	}
+	before := n.Catalog.Snapshot()
+	checkpoints := n.Catalog.Checkpoints()
+	view := n.Catalog.Snapshot()
+	for _, c := range checkpoints {
+		run := view.RunOf(c.Source.Connector)
+		if run != before.RunOf(c.Source.Connector) {
+			continue
+		}
+		if was := w.mu.marks[n][c.Source.InRun(run)]; view.Decided(c.Source, c.Next) < was {
+			w.accuseLocked("on %s the checkpoint of %s went back from %d to %d", id, c.Source, was, c.Next)
+		}
+		w.mu.marks[n][c.Source.InRun(run)] = c.Next
+	}
+}
+
+// watchNodes starts watching, and returns a function that stops it.
+func (s *simulation) watchNodes() (end func()) {
+	stop := make(chan struct{})
+	go s.watch(stop)
+	return func() { close(stop) }
+}
+
+// checkSeen fails the run if the witness saw a violation.
+func (s *simulation) checkSeen() {
+	s.T.Helper()
+	if broken := s.eyes.verdict(); broken != "" {
+		s.T.Fatal(broken)
+	}
+}
