@@ -28,6 +28,12 @@ func TestEnginesReadLiveTables(t *testing.T) {
 	r.checkSQLCommand()
 }
 
+// TestDuckDBReadsLiveTables is the part of TestEnginesReadLiveTables that the gate runs. It installs
+// no other engine.
+func TestDuckDBReadsLiveTables(t *testing.T) {
+	runTrial(t, "requirements-duckdb.txt", "duckdb")
+}
+
 func TestSparkReadsLiveTables(t *testing.T) {
 	fetchSpark(t)
 	runTrial(t, "requirements-spark.txt", "spark")
@@ -44,10 +50,12 @@ type trial struct {
 	*cluster
 	model   *model
 	engines []*engine
+	delays  *rand.Rand // draws the time between the start of the queries and an event
 }
 
 func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 	r := &trial{cluster: startCluster(t, fmt.Sprintf(eventsConfig, ""), "events"), model: &model{rng: rand.New(rand.NewPCG(1, 2))}}
+	r.delays = rand.New(rand.NewPCG(3, 4))
 	for _, name := range engines {
 		r.engines = append(r.engines, startEngine(t, requirements, name, r.balancer))
 	}
@@ -125,7 +133,7 @@ func (r *trial) during(what string, deadly bool, event func()) {
 	}
 	defer wg.Wait()
 	defer close(over)
-	time.Sleep(rand.N(300 * time.Millisecond)) // to hit a different step of the queries each time
+	time.Sleep(time.Duration(r.delays.IntN(300)) * time.Millisecond) // to hit a different step of the queries each time
 	event()
 }
 
