@@ -1,3 +1,5 @@
+//go:build mistakes
+
 package mistakes
 
 import (
