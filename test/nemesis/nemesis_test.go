@@ -20,7 +20,8 @@ import (
 var (
 	length = flag.Duration("nemesis.for", 0, "how long faults are dealt; 0 means each once")
 	seed   = flag.Uint64("nemesis.seed", 0, "draws the faults, their order and their nodes; 0 means any")
-	only   = flag.String("nemesis.faults", "", "the faults to deal, separated by commas; all by default, a few with -short")
+	only   = flag.String("nemesis.faults", "", "the faults to deal, separated by commas; all by default, a few with -nemesis.short")
+	short  = flag.Bool("nemesis.short", false, "deal only a few faults")
 )
 
 const (
@@ -73,7 +74,7 @@ func TestNemesis(t *testing.T) {
 
 func chosenFaults(t *testing.T) []string {
 	all := slices.Sorted(maps.Keys(faults))
-	if *only == "" && !testing.Short() {
+	if *only == "" && !*short {
 		return all
 	}
 	names := strings.Split(cmp.Or(*only, shortFaults), ",")
