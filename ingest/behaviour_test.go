@@ -197,9 +197,7 @@ func TestBrokenDeadLetterTopicLosesNothing(t *testing.T) {
 		fault.Remove()
 		w.checkpointed(map[int32]int64{0: 3})
 		noise := make([]byte, 500_000) // does not compress
-		for i := range noise {
-			noise[i] = byte(rand.Uint32())
-		}
+		rand.NewChaCha8([32]byte{1}).Read(noise)
 		w.produceRecords(&kgo.Record{Topic: "app", Key: []byte("k"), Value: noise}, &kgo.Record{Topic: "app", Value: event(0, 4)})
 		w.checkpointed(map[int32]int64{0: 5})
 		w.exactlyOnce(map[int32][]int{0: {0, -1, 2, -1, 4}})

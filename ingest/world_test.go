@@ -45,9 +45,10 @@ type world struct {
 		stuck       bool // the system group does not respond
 		write       func(tablet uint64, n int) writeFault
 		writes      int
-		floor       int64 // ranges below are rejected
-		noRange     error // no range can be created
-		held        int64 // bytes acquired
+		delays      *rand.Rand // draws the time that each write takes
+		floor       int64      // ranges below are rejected
+		noRange     error      // no range can be created
+		held        int64      // bytes acquired
 		heldMost    int64
 		problems    []string
 		low         map[offsets.Source]int64 // greatest checkpoint seen
@@ -97,6 +98,7 @@ func newWorld(t *testing.T, topics map[string]int32, opts ...kfake.Opt) *world {
 		w.logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	w.mu.layouts, w.mu.tablets, w.mu.low = map[string]*Layout{}, map[uint64]*tablet{}, map[offsets.Source]int64{}
+	w.mu.delays = rand.New(rand.NewPCG(1, 2))
 	w.addTable("events", eventTable(), -everything, everything)
 	w.addTable(schema.DeadLettersTable, schema.DeadLetters(), -everything, everything)
 	w.addTable(schema.GapsTable, schema.Gaps(), -everything, everything)
@@ -179,7 +181,10 @@ func (w *world) problem(format string, args ...any) {
 
 // write is the Sender's Write.
 func (w *world) write(ctx context.Context, id uint64, entry []byte) (Answer, error) {
-	if !wait.Sleep(ctx, time.Duration(1+rand.IntN(5))*time.Millisecond) {
+	w.mu.Lock()
+	delay := time.Duration(1+w.mu.delays.IntN(5)) * time.Millisecond
+	w.mu.Unlock()
+	if !wait.Sleep(ctx, delay) {
 		return Answer{}, ctx.Err()
 	}
 	w.mu.Lock()

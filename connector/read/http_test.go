@@ -35,7 +35,7 @@ func (f *failing) Next() (*batch.Batch, error) {
 	b.Columns[0].Values = slices.Clone(b.Columns[0].Values)
 	ids := b.Columns[0].Int64s()
 	// otherwise Parquet would compress too well to send any bytes
-	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	rand.New(rand.NewPCG(1, uint64(f.batches))).Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return &b, nil
 }
 

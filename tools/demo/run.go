@@ -283,7 +283,7 @@ func (d *demo) failed(err error, show ...*launch.Node) error {
 // produce runs the producer, and kills nodes in chaos mode, until Ctrl-C or --for stops it.
 func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 	p, err := broker.NewProducer(broker.ProducerOptions{
-		Brokers: d.cluster.kafka.Addresses(), Topic: topic, Partitions: partitions, Seed: uint64(time.Now().UnixNano()), Acked: d.tally.add,
+		Brokers: d.cluster.kafka.Addresses(), Topic: topic, Partitions: partitions, Seed: 1, Acked: d.tally.add,
 	})
 	if err != nil {
 		return err

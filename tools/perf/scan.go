@@ -149,9 +149,10 @@ func (s *scanning) points(ctx context.Context, keys []eventKey) (err error) {
 	s.progress.begin("rows by primary key", 0, "")
 	var d distribution
 	client := s.cluster.alive()
+	random := rand.New(rand.NewPCG(1, 2))
 	begin := used()
 	for time.Since(begin.at) < s.options.reads || len(d.values) == 0 {
-		k := keys[rand.IntN(len(keys))]
+		k := keys[random.IntN(len(keys))]
 		one := time.Now()
 		var rows int64
 		where := []string{fmt.Sprintf("tenant = %d", k.tenant), "event_time = " + strconv.FormatInt(k.time, 10),
