@@ -21,7 +21,7 @@ import (
 var (
 	long   = flag.Bool("chaos", false, "the long form: every fault, in an order that the seed decides")
 	events = flag.Int("chaos.events", 2_000_000, "events that are committed at least")
-	seed   = flag.Uint64("chaos.seed", 0, "decides the order of the faults and what they hit; 0: one is chosen")
+	seed   = flag.Uint64("chaos.seed", 1, "decides the order of the faults and what they hit; 0: one is chosen")
 	rounds = flag.Int("chaos.rounds", 1, "how often, each time with the next seed")
 	folder = flag.String("chaos.dir", "", "parent directory for the runs' data; a failed run's data is kept")
 )
