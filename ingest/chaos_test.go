@@ -26,6 +26,9 @@ import (
 // seeds.
 func TestChaos(t *testing.T) {
 	seeds := 10
+	if testing.Short() {
+		seeds = 3
+	}
 	if n, err := strconv.Atoi(os.Getenv("NYALA_SEEDS")); err == nil {
 		seeds = n
 	}

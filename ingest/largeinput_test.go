@@ -56,6 +56,9 @@ func largeEvent(id, size int) []byte {
 // TestLargeRecords sends records of 20 MiB, which become rows; garbage of 20 MiB, which a dead
 // letter keeps; and records and rows over the limit, whose dead letters have only the reason.
 func TestLargeRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("copies records of 20 MiB and more for several seconds")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		w := largeTopics(t, 1)
 		key := bytes.Repeat([]byte("k"), 20<<20)

@@ -31,7 +31,7 @@ type chaos struct {
 func TestChaos(t *testing.T) {
 	first, count := 0, *chaosSeeds
 	if testing.Short() {
-		count = min(count, 5)
+		count = min(count, 3)
 	}
 	if *chaosSeed >= 0 {
 		first, count = int(*chaosSeed), 1

@@ -55,6 +55,9 @@ func wantFiles(t *testing.T, files, parts map[string]string) {
 
 // Of three nodes, n1 is down and n3 accepts connections but never responds.
 func TestBundleWithoutAQuorum(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits 10 s of real time for a node that hangs")
+	}
 	const secret = "the-password-of-kafka"
 	a := freeAddresses(t, 7)
 	hung, err := net.Listen("tcp", a[5])

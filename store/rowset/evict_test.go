@@ -114,7 +114,11 @@ func TestEvictedDamaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	bad, found, asked := slices.Clone(data), 0, 0
-	for i := 0; i < len(data); i += 5 {
+	stride := 5
+	if testing.Short() {
+		stride = 25
+	}
+	for i := 0; i < len(data); i += stride {
 		put(t, fsys, "1"+KeysSuffix, data)
 		r := open(t, fsys, "1")
 		r.Evict(true)
@@ -155,7 +159,7 @@ func TestEvictedDamaged(t *testing.T) {
 		bad[i] = data[i]
 		r.Close()
 	}
-	if found < len(data)/10 || asked < found {
+	if found < len(data)/stride/2 || asked < found {
 		t.Errorf("of %d bytes %d were found damaged, another copy was read %d times", len(data), found, asked)
 	}
 }

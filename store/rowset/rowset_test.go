@@ -138,7 +138,11 @@ func TestEvents(t *testing.T) {
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
 func TestEveryType(t *testing.T) {
-	for _, n := range []int{1, 9, 300, 20_000} {
+	counts := []int{1, 9, 300, 20_000}
+	if testing.Short() {
+		counts = counts[:3]
+	}
+	for _, n := range counts {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			fsys := vfs.NewMem()
 			s := everyType()

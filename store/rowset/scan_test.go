@@ -237,8 +237,12 @@ func TestAddedColumn(t *testing.T) {
 func TestStream(t *testing.T) {
 	s := everyType()
 	rows := modelRows(t, seeded(8), s, 9000)
-	for _, o := range []Options{{}, {GroupRows: 2500, SHA256: true},
-		{GroupBytes: 400_000, Level: Default, Footer: []Pair{{"nyala.cluster", "c"}}}} {
+	options := []Options{{}, {GroupRows: 2500, SHA256: true},
+		{GroupBytes: 400_000, Level: Default, Footer: []Pair{{"nyala.cluster", "c"}}}}
+	if testing.Short() {
+		options = options[1:2]
+	}
+	for _, o := range options {
 		fsys := vfs.NewMem()
 		var want FileInfo
 		for _, size := range []int{100, 9000, 3331} {

@@ -21,6 +21,9 @@ func TestMain(m *testing.M) {
 
 // TestDemo runs a short but complete demo with real processes.
 func TestDemo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and runs in real time")
+	}
 	dir := filepath.Join(t.TempDir(), "demo")
 	var out, words bytes.Buffer
 	status := command.Main([]string{"demo", "--for", "2s", "--rate", "5000", "--dir", dir}, strings.NewReader(""), &out, &words,

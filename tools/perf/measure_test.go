@@ -81,6 +81,9 @@ func ordered(t *testing.T, r map[string]any, path string) {
 
 // TestIngest runs a short benchmark and checks the report.
 func TestIngest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	for _, replicas := range []int{1, 3} {
 		t.Run(fmt.Sprintf("replicas=%d", replicas), func(t *testing.T) {
 			samples := filepath.Join(t.TempDir(), "samples")
@@ -106,6 +109,9 @@ func TestIngest(t *testing.T) {
 
 // TestIngestSeries runs a timed benchmark for two table sizes.
 func TestIngestSeries(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	r := perf(t, "ingest", "--tls", "--events", "5k", "--replicas", "1", "--tablets", "1,2", "--for", "200ms",
 		"--freshness", "0", "--kills", "0")
 	all, _ := r["series"].([]any)
@@ -120,6 +126,9 @@ func TestIngestSeries(t *testing.T) {
 }
 
 func TestScan(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	r := perf(t, "scan", "--events", "20k", "--replicas", "1", "--tablets", "2", "--for", "50ms")
 	equal(t, r, map[string]float64{"rows": 20_000, "reads.count.rows": 20_000, "reads.columns.rows": 20_000,
 		"reads.count_where.rows": at(t, r, "reads.columns_where.rows").(float64)})
@@ -131,6 +140,9 @@ func TestScan(t *testing.T) {
 
 // TestRecover kills real processes.
 func TestRecover(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	r := perf(t, "recover", "--tablets", "4", "--kills", "1", "--rate", "2k", "--unflushed", "20k", "--restarts", "1")
 	ordered(t, r, "resume_ms")
 	ordered(t, r, "restart_ms")
@@ -140,11 +152,17 @@ func TestRecover(t *testing.T) {
 }
 
 func TestScanUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	r := perf(t, "scan", "--events", "20k", "--replicas", "1", "--for", "1s", "--rate", "1k")
 	above0(t, r, "events_per_second", "points.reads")
 }
 
 func TestHeal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	r := perf(t, "heal", "--stored", "20k", "--rate", "1k", "--for", "500ms")
 	for _, period := range []string{"undisturbed", "rolling_restart", "refill"} {
 		ordered(t, r, period+".freshness_ms")

@@ -43,6 +43,9 @@ func kafkaWithOrders(t *testing.T) []string {
 
 // TestShapes runs node processes, and checks the figures and that the topics are deleted.
 func TestShapes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts node processes, and measures them in real time")
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
