@@ -4,6 +4,15 @@
 export CGO_ENABLED = 0
 
 GO       ?= go
+export GO
+# With -trimpath, a clone in another folder reuses the compiled packages and the linters' results.
+# It is exported, so that the builds that tests start reuse them too.
+override GOFLAGS := $(or $(GOFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null))
+override GOFLAGS := $(strip $(GOFLAGS) $(if $(filter -trimpath%,$(GOFLAGS)),,-trimpath))
+export GOFLAGS
+# Property tests draw the same cases in each run; 0 means new ones.
+export RAPID_SEED ?= 1
+
 ARGS     ?=
 SEEDS    ?= 1000
 FROM     ?= 1
@@ -14,7 +23,8 @@ ROUNDS   ?= 1
 FOR      ?= 10m
 RATE     ?= 1000
 # The slowest packages come first, so that the others run beside them.
-PACKAGES ?= ./connector ./tools/perf ./...
+PACKAGES ?= ./connector/internal/node ./...
+SIMULATION = ./connector/internal/simulation
 # Of make test-debezium.
 CHANGES  ?= 100000
 # Of make bench: which, how long and how often. Those skipped measure disk and network rather than code.
@@ -40,12 +50,12 @@ ARCHS    ?= amd64 arm64
 
 .PHONY: help build install package test-package demo test test-benchmarks release-check test-kafka test-debezium test-overload chaos
 .PHONY: nemesis test-nemesis test-foreign kafka soak soak-healing failpoints test-mistakes mistakes race race-cluster bench bench-store lint
-.PHONY: lint-python api cross clean
+.PHONY: lint-python api cross clean gate compile test-long test-seeds test-full test-race test-real test-changed soak-regressions
+.PHONY: race-seed race-long
 
 help: ## these lines
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# Without -trimpath, so that builds and tests share the compiled libraries. Packages are built with it.
 build: ## ./nyala for this machine
 	@[ -x nyala ] || echo 'building nyala; the first build takes a few minutes, because it downloads and compiles the libraries'
 	$(GO) build -o nyala .
@@ -76,7 +86,7 @@ IMAGE  ?= localhost/nyala:dev
 ENGINE ?= docker
 ARCH   ?= $(shell $(GO) env GOARCH)
 image: ## the container image; IMAGE=localhost/nyala:dev ENGINE=docker (or podman, buildah) ARCH=arm64
-	GOOS=linux GOARCH=$(ARCH) $(GO) build -ldflags '-s -w -X nyala/connector/command.version=$(VERSION)' -trimpath -o $(BIN)/nyala-image .
+	GOOS=linux GOARCH=$(ARCH) $(GO) build -ldflags '-s -w -X nyala/connector/command.version=$(VERSION)' -o $(BIN)/nyala-image .
 	packaging/container/context $(BIN)/nyala-image $(BIN)/image
 	$(ENGINE) build --platform linux/$(ARCH) --file $(BIN)/image/Containerfile --tag $(IMAGE) $(BIN)/image
 
@@ -89,19 +99,45 @@ test-monitoring: ## the alert rules and the dashboard; needs prometheus and prom
 demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS="--for 60s --chaos"
 	./nyala demo $(ARGS)
 
-# GOGC: the tests trade memory for less CPU time in the garbage collector.
-test: ## the tests that need only Go
-	GOGC=300 $(GOTEST) -tags invariants -timeout 30m $(PACKAGES)
+gate: ## what each commit must pass: .ci/run
+	.ci/run
+
+# go list compiles the tests without linking them.
+compile: ## downloads the libraries, and compiles the packages and their tests
+	$(GO) list -export -test -tags invariants ./... >/dev/null
+
+# GOGC: the tests trade memory for less CPU time in the garbage collector. -cpu 1: a cluster in virtual
+# time is mostly sequential, and a second thread mostly spins. The packages still run in parallel.
+test: ## the short tests, which need only Go; PACKAGES=./store/... RAPID_SEED=0
+	GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m $(PACKAGES) $(ARGS)
+
+test-long: ## in full, the tests that make test skips or shortens
+	GOGC=300 .ci/go-test long invariants '$(PACKAGES)' -vet=off -cpu 1 -count 1 -timeout 10m $(ARGS)
+
+test-seeds: ## the simulation with fixed seeds that cover every feature
+	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 9m -run '^Test(Healing)?Simulation$$' $(SIMULATION) $(ARGS)
+
+test-full: ## the tests of the three targets above in one run, each on all cores
+	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 30m $(PACKAGES) $(ARGS)
+
+test-real: ## kills and the last upgrade with Apache Kafka, and DuckDB on a live table; needs a JDK, mvn and python3 with venv
+	.ci/go-test 'TestExactlyOnceWithRealKafka|TestUpgradeFromLastRelease' invariants,kafka ./test/acceptance \
+		-vet=off -count 1 -timeout 15m $(ARGS)
+	.ci/go-test TestDuckDBReadsLiveTables invariants,foreign ./test/engines -vet=off -count 1 -timeout 8m $(ARGS)
+
+test-changed: ## the suites that the changes touch; BASE=main DRY_RUN=1 SUITES="test-login test-console"
+	@.ci/suites changed $(if $(DRY_RUN),--dry-run) $(if $(BASE),--base '$(BASE)') $(SUITES)
 
 test-benchmarks: ## runs each benchmark once, so that none fails unnoticed
 	@mkdir -p $(BIN)
 	$(GOTEST) -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x ./... >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
 
-release-check: ## every check, with Spark, Trino and all mutations; installs what it needs, like .ci/run
-	.ci/run release
+release-check: ## every check, or one part of under 30 minutes; PART=3 FROM=17; DRY_RUN=1 lists the parts
+	@.ci/suites release $(if $(DRY_RUN),--dry-run) $(if $(filter-out file,$(origin FROM)),--from $(FROM)) $(PART)
 
-test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn
-	$(GOTEST) -tags invariants,kafka -timeout 40m -count 1 ./test/acceptance ./test/kafka $(ARGS)
+test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn; SEED=17
+	$(GOTEST) -tags invariants,kafka -timeout 10m -count 1 ./test/kafka $(ARGS)
+	$(GOTEST) -tags invariants,kafka -timeout 40m -count 1 ./test/acceptance $(addprefix -chaos.seed=,$(filter-out 0,$(SEED))) $(ARGS)
 
 .PHONY: test-login
 test-login: ## logins to Apache Kafka with OAuth, Kerberos and TLS; needs a JDK, mvn, npm, openssl, krb5-kdc and krb5-admin-server
@@ -123,7 +159,7 @@ nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
 test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
-	$(GOTEST) -tags nemesis -timeout 20m -count 1 -short -parallel 3 ./test/nemesis -nemesis.seed 1
+	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/nemesis -nemesis.short -nemesis.seed 1
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
 	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
@@ -189,32 +225,51 @@ kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C
 	$(GO) build -o $(BIN)/kafka ./test/kafka/serve
 	@$(BIN)/kafka -topic app-events -port $(PORT)
 
+# The test binary runs directly, so that it prints its progress.
+SOAK = $(GOTEST) -c -tags invariants -o $(BIN)/simulation.test $(SIMULATION) && cd $(SIMULATION) && $(BIN)/simulation.test -test.timeout 0
 soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a failed seed again
-	$(GOTEST) -c -tags invariants -o $(BIN)/connector.test ./connector
-	cd connector && $(BIN)/connector.test -test.run '^TestSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
+	$(SOAK) -test.run '^TestSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
 soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
-	$(GOTEST) -c -tags invariants -o $(BIN)/connector.test ./connector
-	cd connector && $(BIN)/connector.test -test.run '^TestHealingSimulation$$' -test.timeout 0 -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
+	$(SOAK) -test.run '^TestHealingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
+
+soak-regressions: ## both simulations, with the seeds that have ever failed
+	$(SOAK) -test.run '^Test(Healing)?Simulation$$' -sim.regressions $(ARGS)
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
-	$(GOTEST) -tags invariants -timeout 20m -count 1 -run '^TestFailpoints$$' ./connector -failpoints.all
+	.ci/go-test TestFailpoints invariants ./connector/... -vet=off -timeout 20m -count 1 -failpoints.all
 
 test-mistakes: ## the mutations that are detected quickly
 	$(GOTEST) -tags mistakes -timeout 30m -count 1 ./tools/mistakes
 
-mistakes: ## mutation testing: breaks each safety rule, and expects a test to fail
-	$(GOTEST) -tags mistakes ./tools/mistakes -count 1 -timeout 0 -v -all
+mistakes: ## mutation testing: breaks each safety rule, and expects a test to fail; SHARD=2/6
+	$(GOTEST) -tags mistakes ./tools/mistakes -count 1 -timeout 0 -v -all $(if $(SHARD),-shard $(SHARD))
 
 # -cpu 1: a timer of a synctest bubble that is due when someone looks at its channel runs there, in a race context that
 # all of the bubble shares; two at once, and Go 1.26's race detector crashes. It finds races by order, not by chance.
-RACETEST = CGO_ENABLED=1 GOGC=300 $(GOTEST) -race -short -cpu 1 -tags invariants -timeout 45m
-race: ## short tests under the race detector; needs a C compiler
-	$(RACETEST) $(RACED)
+RACEENV   = CGO_ENABLED=1 GOGC=300
+RACEFLAGS = -vet=off -race -cpu 1 -count 1 -timeout 45m
+race: ## short tests under the race detector; needs a C compiler; RACED=./store/...
+	$(RACEENV) $(GO) test -tags invariants $(RACEFLAGS) -short $(RACED)
+
+race-long: ## the tests of make test-long under the race detector; RACED=./ingest
+	$(RACEENV) .ci/go-test long invariants '$(RACED)' $(RACEFLAGS) $(ARGS)
 
 CLUSTER ?= TestSimulation
-race-cluster: ## the same for some tests of ./connector; CLUSTER='TestReplay|TestPage'
-	$(RACETEST) -run '^($(CLUSTER))$$' ./connector $(ARGS)
+race-cluster: ## some cluster tests under the race detector; CLUSTER='TestReplay|TestPage'
+	$(RACEENV) .ci/go-test '$(CLUSTER)' invariants ./connector/... $(RACEFLAGS) -short \
+		$(if $(filter TestSimulation,$(CLUSTER)),-sim.seed 1) $(ARGS)
+
+race-seed:
+	$(MAKE) race-cluster CLUSTER=TestSimulation
+
+# One test for each area whose goroutines share state with the rest of a node.
+GATE_CLUSTER = TestClusterOfThree|TestRemoteReadsAndWrites|TestTransformsChange|TestDropUnderLoad|TestReplaceNode|TestOldRangesSleep|$\
+	TestLiveFilesOutliveTheirNode|TestApplyStartsAndStopsConnectors|TestRebuildWhileFed|TestRestoreContinuesAtTheCheckpoints
+# The build comes first, so that the parallel jobs do not each compile the same packages.
+test-race: ## the gate's tests under the race detector; needs a C compiler
+	$(RACEENV) $(GO) build -race -tags invariants ./connector/internal/clustertest
+	$(MAKE) -j 2 race-seed race-cluster race CLUSTER='$(GATE_CLUSTER)' RACED='./ingest ./raftlog ./raftlog/wal ./store'
 
 bench: ## benchmarks, compared with docs/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
 	@mkdir -p $(BIN)
@@ -234,7 +289,7 @@ lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/style.m
 	GOBIN=$(BIN) $(GO) install -C tools/lint honnef.co/go/tools/cmd/staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
-	$(GOTEST) -tags invariants -run Style ./test/repo
+	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 
 lint-python: ## ruff on the scripts of the tests; needs python3 with venv
 	@[ -x $(BIN)/ruff/bin/pip ] || python3 -m venv $(BIN)/ruff
@@ -248,7 +303,7 @@ api: ## compares the Go API with the releases; needs the repository's full histo
 cross: ## builds and vets for every platform, into bin
 	@for platform in $(PLATFORMS); do \
 		export GOOS=$${platform%/*} GOARCH=$${platform#*/}; echo "cross: $$platform"; \
-		$(GO) build -trimpath -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -trimpath -tags $(TAGS) ./... || exit 1; \
+		$(GO) build -o $(BIN)/nyala-$$GOOS-$$GOARCH . && $(GO) vet -tags $(TAGS) ./... || exit 1; \
 	done
 
 clean: ## removes what was built here

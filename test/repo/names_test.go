@@ -17,7 +17,7 @@ var foreign = regexp.MustCompile(`(?m)(^|[^\w.-])/wor[k]\b(/|\W|$)|\.\./share[d]
 
 func TestNoFileNamesForeignPlaces(t *testing.T) {
 	text := []string{".go", ".md", ".mod", ".yaml", ".yml", ".json", ".sh", ".py", ".xml", ".toml", ".txt", ".properties", ".golden"}
-	plain := []string{"Makefile", ".ci/run", ".gitignore", "LICENSE"}
+	plain := []string{"Makefile", ".ci/run", ".ci/go-test", ".ci/suites", ".gitignore", "LICENSE"}
 	walk(t, true, func(name string) {
 		if !slices.Contains(text, path.Ext(name)) && !slices.Contains(plain, name) {
 			return
