@@ -28,7 +28,7 @@ const root = "../.."
 // that cannot detect them proves nothing.
 func TestSimulationFindsMistakes(t *testing.T) {
 	binary := build(t, "connector/internal/simulation")
-	for _, m := range simulated {
+	for _, m := range thisShard.simulated() {
 		if !m.quick && !*all {
 			continue
 		}
@@ -55,6 +55,7 @@ func TestSimulationFindsMistakes(t *testing.T) {
 
 // TestModelFindsMistakes does the same for the tablet engine's model test.
 func TestModelFindsMistakes(t *testing.T) {
+	onlyInFirstShard(t)
 	binary := build(t, "store")
 	for _, m := range modelled {
 		t.Run(m.name(), func(t *testing.T) {
@@ -66,6 +67,7 @@ func TestModelFindsMistakes(t *testing.T) {
 
 // TestReadsFindMistakes does the same for the tests of how reads settle their timestamp.
 func TestReadsFindMistakes(t *testing.T) {
+	onlyInFirstShard(t)
 	binary := build(t, "connector/read")
 	for _, m := range settled {
 		t.Run(m.name(), func(t *testing.T) {
@@ -77,6 +79,7 @@ func TestReadsFindMistakes(t *testing.T) {
 
 // TestNamedTestsFindMistakes disables one guard at a time, and runs the test that should detect it.
 func TestNamedTestsFindMistakes(t *testing.T) {
+	onlyInFirstShard(t)
 	packages, err := testPackages(root)
 	if err != nil {
 		t.Fatal(err)
