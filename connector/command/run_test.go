@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,18 +16,18 @@ import (
 	"testing"
 
 	"nyala/connector"
+	"nyala/internal/launch"
 )
 
 // freeAddresses returns addresses with unused ports.
 func freeAddresses(t *testing.T, n int) (out []string) {
 	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		out = append(out, l.Addr().String())
+	ports, err := launch.FreePorts(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, port := range ports {
+		out = append(out, fmt.Sprint("127.0.0.1:", port))
 	}
 	return out
 }
