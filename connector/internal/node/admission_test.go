@@ -79,6 +79,9 @@ func storedState(c *clustertest.Cluster, id string) files {
 // TestVolumesReturnAfterEmptyStart: all nodes start without their volumes and create a second
 // cluster, which reads new records. The volumes return one by one.
 func TestVolumesReturnAfterEmptyStart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs two clusters for each order; make test-long runs it")
+	}
 	t.Parallel()
 	for _, order := range []string{"1", "123", "231", "312", "45213"} {
 		t.Run(order, func(t *testing.T) {

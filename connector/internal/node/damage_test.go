@@ -321,17 +321,16 @@ func unequal(t api.Tablet) bool {
 // Either the start fails with the file, the position and a remedy that works, or the node returns
 // and repairs the damage from other nodes. No read on any node is ever wrong.
 func TestDamage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts a node for each kind of damage; make test-long runs it")
+	}
 	t.Parallel()
 	for _, kind := range fileKinds {
 		t.Run(kind.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := newDamageRun(t, 1)
 				defer d.end()
-				step := 1
-				if testing.Short() {
-					step = 5
-				}
-				for i := 0; i < kind.rounds*len(harms); i += step {
+				for i := range kind.rounds * len(harms) {
 					d.one([]string{"n1", "n2", "n3"}[i%3], kind.match, harms[i%len(harms)])
 				}
 				t.Log(d.found)

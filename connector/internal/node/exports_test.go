@@ -26,11 +26,11 @@ var exportEvery = flag.Duration("export-every", 30*time.Second, "an hour of Test
 // lose power, or hang and are cut off, in the middle of an export. The history is long enough to
 // compare such an export with the table. With -export-every 1h it is shorter than the interval.
 func TestADayOfExports(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a day; make test-long runs it")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		hour, hours := *exportEvery, 24
-		if testing.Short() {
-			hours = 6
-		}
 		seconds := int(hour.Seconds())
 		config := clustertest.RetainConfig(fmt.Sprintf("every: %ds, ahead: 0, retain: %ds", 4*seconds, 10*seconds))
 		config = strings.Replace(config, "connectors:", "    hash: {columns: [id], buckets: 1}\n    history: 3m\nconnectors:", 1) +

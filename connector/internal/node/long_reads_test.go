@@ -17,6 +17,9 @@ import (
 // TestLongRead: an export runs for hours while its table is written. Each tablet that it reaches
 // still has the rows of its timestamp. They expire a while after it ends.
 func TestLongRead(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates hours; make test-long runs it")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.StartAll()

@@ -23,7 +23,7 @@ import (
 // rows eventually arrive exactly once.
 func TestOverload(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes two minutes with the race detector; test/overload has the same load on real processes")
+		t.Skip("ingests a backlog that exceeds memory; make test-long runs it")
 	}
 	t.Parallel()
 	for nodes := 1; nodes <= 3; nodes += 2 {

@@ -32,6 +32,9 @@ func lag(c *clustertest.Cluster, node string, from []string, first, next int) {
 // tablets. The third replica lacks acknowledged rows. They are re-read from Kafka, exactly once.
 // That node also loses power while it takes over.
 func TestRecoverTablets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loses a quorum at several moments; make test-long runs it")
+	}
 	for _, after := range []time.Duration{0, 100 * time.Millisecond, time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { recoverTablets(t, after) })
@@ -112,6 +115,9 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 // third had been cut off from them for a while. It loses power while it takes over, and the
 // recovery is retried. Then the machines return with empty disks.
 func TestRecoverCatalog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loses a quorum at several moments; make test-long runs it")
+	}
 	for _, after := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 700 * time.Millisecond, time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { recoverCatalog(t, after) })

@@ -117,12 +117,11 @@ func TestSlowDisk(t *testing.T) {
 // are readable again soon after. The former leaders have longer logs and count as slow, but the
 // others could not win an election.
 func TestAllDisksStall(t *testing.T) {
-	t.Parallel()
-	seeds := uint64(6)
 	if testing.Short() {
-		seeds = 1
+		t.Skip("plays six seeds of each stall; make test-long runs it")
 	}
-	for seed := range seeds {
+	t.Parallel()
+	for seed := range uint64(6) {
 		for _, still := range []map[string]time.Duration{
 			{"n1": 2100 * time.Millisecond, "n2": 2100 * time.Millisecond, "n3": 2100 * time.Millisecond},
 			{"n1": 2500 * time.Millisecond, "n2": 2500 * time.Millisecond, "n3": 2500 * time.Millisecond},

@@ -75,10 +75,10 @@ var (
 // while nodes lose power. In between, replayed rows are overwritten, so a dead letter that was
 // applied twice would bring the old value back.
 func TestReplayInterrupted(t *testing.T) {
-	t.Parallel()
 	if testing.Short() {
-		*replaySeeds = min(*replaySeeds, 2)
+		t.Skip("plays ten seeds; make test-long runs it")
 	}
+	t.Parallel()
 	var mu sync.Mutex
 	all := map[string]int{}
 	for seed := *replaySeed; seed < *replaySeed+*replaySeeds; seed++ {

@@ -51,15 +51,15 @@ var allFailpoints = flag.Bool("failpoints.all", false, "cut the power three time
 // data, and checks the cluster against the model: each record must be there once. A failpoint that
 // is never reached fails the test.
 func TestFailpoints(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a cluster for each failpoint; make test-long runs it")
+	}
 	t.Parallel()
 	names := failpoints()
 	for point := range crossings {
 		if !slices.Contains(names, point) {
 			t.Errorf("no package has a failpoint %s", point)
 		}
-	}
-	if testing.Short() {
-		names = names[:2]
 	}
 	for i, point := range names {
 		survives := []float64{0, 0.5, 1}
