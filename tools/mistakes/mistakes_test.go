@@ -143,7 +143,7 @@ func run(m mutation, binary string, args ...string) (string, error) {
 	}
 	cmd := exec.Command(binary, append(args, "-test.v", "-test.failfast", "-test.timeout=15m")...)
 	cmd.Dir = filepath.Join(root, strings.ReplaceAll(strings.TrimSuffix(filepath.Base(binary), ".test"), "_", "/"))
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=300", on)
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=300", on, "TMPDIR="+filepath.Dir(binary)) // the traces are deleted with it
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		return "", fmt.Errorf("not found; the test passed:\n%s", out[max(0, len(out)-2000):])

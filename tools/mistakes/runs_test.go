@@ -131,7 +131,9 @@ var simulated = []mutation{
 	{rules: []string{"the claims of an interrupted replay are never finished"}, seeds: 20, finding: letterWrong, quick: true},
 	{rules: []string{"a resent truncation empties newer tablets"}, seeds: 100, finding: `orders: the row .* is missing`},
 	{rules: []string{"a lane moves up to the start of a chunk, not to its first record"}, seeds: 40, finding: notCaughtUp},
-	{rules: []string{"nodes decode with the newest rules that they know"}, seeds: 80, finding: wrongSettings},
+	{rules: []string{"nodes decode with the newest rules that they know"}, finding: wrongSettings, // the seeds with an older release
+		among: []int{6, 13, 18, 23, 30, 35, 46, 49, 51, 60, 61, 66, 67, 78, 90, 91, 105, 138, 147, 153, 167, 168, 169, 172, 182, 190, 195,
+			200, 209, 218, 219, 235, 262, 264, 274, 276, 281, 289, 291, 295}},
 	{rules: []string{"backup: checkpoints are read last"}, among: []int{6, 30, 38}, finding: rowsLost},
 	{rules: []string{"backup: settings change during the cut"}, among: []int{12, 28, 44, 60, 76, 92}, finding: wrongSettings},
 	{rules: []string{"backup: ledgers are ahead of sequence numbers"}, among: []int{22, 54, 86, 118, 150, 182},

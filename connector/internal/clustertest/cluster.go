@@ -51,8 +51,8 @@ type Cluster struct {
 	Crowd        int // Options.crowd
 	OpenFiles    int // limit of open tablet files; 0 means the default
 	Observers    []Observer
-	ErrorLog     io.Writer // receives the errors that nodes log
-	Security     *Security // nil: no node has an access section
+	Log          slog.Handler // of all nodes; the default discards
+	Security     *Security    // nil: no node has an access section
 
 	Flush      node.FlushOptions
 	SleepAfter time.Duration // idle time before a tablet sleeps; 0 means the default
@@ -83,7 +83,7 @@ func New(t *testing.T, nodes, replicas int, seed uint64) *Cluster {
 // brokers.
 func NewOf(t *testing.T, nodes, replicas int, seed uint64, config string, kafka ...kfake.Opt) *Cluster {
 	c := &Cluster{
-		T: t, Seed: seed, Rand: rand.New(rand.NewPCG(seed, 1)), Net: simnet.New(seed), ErrorLog: io.Discard,
+		T: t, Seed: seed, Rand: rand.New(rand.NewPCG(seed, 1)), Net: simnet.New(seed), Log: slog.DiscardHandler,
 		Nodes: map[string]*node.Node{}, Configs: map[string]*configs.Config{}, Rules: map[string]decode.Rules{},
 		Disks: map[string]*Disk{}, Wires: map[string]*Wire{}, Clocks: map[string]*clock{},
 		Flush: node.FlushOptions{Bytes: 64 << 10, Age: 10 * time.Second},
@@ -269,10 +269,10 @@ func (c *Cluster) Entropy() io.Reader {
 	return entropy{rand.New(rand.NewPCG(c.Seed, c.Starts))}
 }
 
-// Logger returns a node's logger: errors only, or verbose for debugging.
+// Logger returns a node's logger: Log, or a verbose one for debugging.
 func (c *Cluster) Logger() *slog.Logger {
 	if os.Getenv("NYALA_TEST_LOG") == "" {
-		return slog.New(slog.NewTextHandler(c.ErrorLog, &slog.HandlerOptions{Level: slog.LevelError}))
+		return slog.New(c.Log)
 	}
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }

@@ -4,58 +4,56 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// Counts the events of each seed. Otherwise a fault that no longer occurs in any seed would go
-// unnoticed.
+// Counts the events of each seed. Otherwise a feature or a fault that no longer occurs in any seed
+// would go unnoticed.
 
-const eventsPrefix = "events: "
+var eventsLine = regexp.MustCompile(`(?m)^events: (.+)$`)
+
+// noteFeatures records the features that the seed has selected, and that have no event of their own.
+func (s *simulation) noteFeatures() {
+	minutes, _ := hasMinutes(s.Seed)
+	for feature, has := range map[string]bool{
+		"older release": s.old(), "access": s.Security != nil, "replays": s.replaying != nil, "batches": s.batches != nil,
+		"one-minute ranges": minutes, "standby nodes": s.Crowd > 0, "historical reads": s.moments != nil, "five nodes": len(s.IDs()) == 5,
+	} {
+		if has {
+			s.Happened(feature)
+		}
+	}
+}
 
 // tellEvents prints what happened in a seed, for the runner.
 func (s *simulation) tellEvents() {
 	if *simInside {
-		fmt.Println(eventsPrefix + strings.Join(s.Events(), ", "))
+		fmt.Println("events:", strings.Join(s.Events(), ", "))
 	}
 }
 
-func (r *runner) count(events []string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, e := range events {
-		r.mu.events[e]++
+// eventsIn returns the events that a seed's output lists.
+func eventsIn(output string) []string {
+	if m := eventsLine.FindStringSubmatch(output); m != nil {
+		return strings.Split(m[1], ", ")
 	}
+	return nil
 }
 
-// seedsForAll is the number of seeds from which a run must have everything that mustHappen lists.
-const seedsForAll = 250
-
-// mustHappen lists the faults, and the steps of compactions and ranges, that some seeds must reach.
-func mustHappen() (events []string) {
-	for _, f := range faults {
-		events = append(events, f.name)
-	}
-	events = append(events, "direct write", "evolve", "live read", "write after a truncation", "recovered", "space reclaimed",
-		"online apply", "rebuild", "versions", "merges")
-	events = append(events, seekEvents...)
-	events = append(events, "backup.uploaded", "restore.copied")
-	events = append(events, eraseEvents...)
-	return append(events, rangePoints...)
-}
-
-// checkEvents prints how many seeds had each event, and requires all events in a run of many seeds.
-func (r *runner) checkEvents(seeds int, wanted []string) {
+// checkEvents prints how many seeds had each event, and requires the wanted ones.
+func (r *runner) checkEvents(wanted []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var had []string
 	for _, e := range slices.Sorted(maps.Keys(r.mu.events)) {
 		had = append(had, fmt.Sprintf("%s %d", e, r.mu.events[e]))
 	}
-	fmt.Fprintf(os.Stderr, "simulation: in so many seeds: %s\n", strings.Join(had, ", "))
+	fmt.Fprintf(os.Stderr, "simulation: seeds by event: %s\n", strings.Join(had, ", "))
 	for _, e := range wanted {
-		if r.mu.events[e] == 0 && seeds >= seedsForAll && r.mu.failed == 0 {
-			r.t.Errorf("%q happened in none of %d seeds", e, seeds)
+		if r.mu.events[e] == 0 && r.mu.failed == 0 {
+			r.t.Errorf("%q happened in none of %d seeds; see seeds_test.go", e, r.mu.done)
 		}
 	}
 }

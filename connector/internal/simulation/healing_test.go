@@ -22,10 +22,10 @@ import (
 // TestHealingSimulation is TestSimulation with five or seven nodes that join and leave, so that
 // faults hit moving replicas. It takes the same flags.
 func TestHealingSimulation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a seed of many nodes takes too long under the race detector")
+	if testing.Short() && !seedsGiven() {
+		t.Skip("a seed takes seconds; make test-seeds plays them")
 	}
-	runSeeds(t, 2, []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed"}, simulateHealing)
+	runSeeds(t, healingSeeds, simulateHealing)
 }
 
 const (
@@ -265,7 +265,7 @@ var idleFor = flag.Duration("idle.for", 6*time.Minute, "how long TestIdleCluster
 // TestIdleCluster: in an idle cluster of three, no replica moves and no election happens.
 func TestIdleCluster(t *testing.T) {
 	if testing.Short() {
-		t.Skip("minutes of heartbeats take too long under the race detector")
+		t.Skip("simulates minutes of heartbeats; make test-long runs it")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)

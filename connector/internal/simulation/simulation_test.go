@@ -2,13 +2,10 @@ package simulation
 
 import (
 	"context"
-	"flag"
-	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
-	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,44 +21,13 @@ import (
 	"nyala/offsets"
 )
 
-var (
-	simSeed  = flag.Uint64("sim.seed", 0, "run the simulation of this seed only, or from it on")
-	simSeeds = flag.Int("sim.seeds", 0, "how many seeds to simulate; 0 means 6, or 4 with -short, or 1 with -sim.seed")
-	simDump  = flag.String("sim.dump", "", "write all goroutines to this file when a seed fails: for what is stuck")
-)
-
 // TestSimulation runs complete clusters under faults during ingestion, one per seed: see the table
-// of faults, the streams, and the oracles. A failing seed prints its number and trace, and can be
-// rerun with -sim.seed.
+// of faults, the streams, and the oracles. Without flags it plays the gate's seeds.
 func TestSimulation(t *testing.T) {
-	count := 6
-	if testing.Short() {
-		count = 4
+	if testing.Short() && !seedsGiven() {
+		t.Skip("a seed takes seconds; make test-seeds plays them")
 	}
-	runSeeds(t, count, mustHappen(), simulate)
-}
-
-// runSeeds plays the first seeds, or those that the flags name. A run of many must have all events.
-func runSeeds(t *testing.T, count int, events []string, simulate func(*testing.T, uint64)) {
-	first := uint64(1)
-	if *simSeed != 0 {
-		first, count = *simSeed, 1
-	}
-	if *simSeeds != 0 {
-		count = *simSeeds
-	}
-	if (count > seedsInside || *simKnown) && !*simInside {
-		spread(t, first, count, events)
-		return
-	}
-	for seed := first; seed < first+uint64(count); seed++ {
-		passed := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { simulate(t, seed) })
-		})
-		if *simInside {
-			fmt.Printf(verdict, seed, passed)
-		}
-	}
+	runSeeds(t, ingestionSeeds(), simulate)
 }
 
 // simulation is a cluster, what was produced to it, and what was seen of it.
@@ -94,7 +60,8 @@ type simulation struct {
 	misclocked string               // the node whose clock is far off, or ""
 	dealt      []string             // the faults, each with its node
 	rejections []*kfake.FaultHandle // the errors injected into Kafka
-	trace      []string
+	steps      []string             // what note recorded
+	trace      *os.File             // the steps and the logs of the nodes
 }
 
 const simSteps = 12
@@ -125,8 +92,10 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		Cluster: clustertest.NewOf(t, nodes, replicas, seed, streamsConfig(streams), kafka...),
 		began:   time.Now(), streams: streams, marks: map[offsets.Source]int64{}, ledgers: map[catalog.TabletID]map[offsets.Source]int64{},
 	}
-	s.eyes = newWitness()
-	s.Observers, s.ErrorLog = []clustertest.Observer{s.eyes}, s.eyes
+	s.eyes, s.trace = newWitness(), newTrace(t, seed)
+	s.Observers = []clustertest.Observer{s.eyes}
+	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.eyes, &slog.HandlerOptions{Level: slog.LevelError}),
+		slog.NewTextHandler(s.trace, nil))
 	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
 		10 * time.Second}[s.Rand.IntN(3)]}
 	if slices.ContainsFunc(streams, func(st *stream) bool { return st.short }) && s.Rand.IntN(2) == 0 {
@@ -189,10 +158,11 @@ func (s *simulation) phase(step, part int) {
 	s.Rand = rand.New(rand.NewPCG(s.Seed, uint64(100+10*step+part)))
 }
 
-// TestSeedFixesTheFaults plays a seed twice, on disks that keep other bytes after a crash.
+// TestSeedFixesTheFaults plays a seed twice, on disks that keep other bytes after a crash. The list
+// of faults must be the same. The history is not.
 func TestSeedFixesTheFaults(t *testing.T) {
 	if testing.Short() {
-		t.Skip("TestSimulation has the same code under the race detector")
+		t.Skip("plays a seed twice; make test-long runs it")
 	}
 	var dealt [2][]string
 	for i := range dealt {
@@ -223,6 +193,7 @@ func (s *simulation) play() {
 	s.prepareOrders()
 	s.prepareAccess()
 	s.prepareBackups()
+	s.noteFeatures()
 	if s.Rand.IntN(6) == 0 {
 		s.crashAtPoint("") // in the first start
 	}
@@ -321,18 +292,10 @@ func (s *simulation) checkEnd() {
 func (s *simulation) end() {
 	s.note("end")
 	s.tellEvents()
-	if s.T.Failed() && !s.talks() {
-		s.T.Logf("seed %d:\n%s", s.Seed, strings.Join(s.trace, "\n"))
-	}
 	if !s.T.Failed() {
 		return
 	}
-	if *simDump != "" {
-		stacks := make([]byte, 16<<20)
-		if err := os.WriteFile(*simDump, stacks[:runtime.Stack(stacks, true)], 0o644); err != nil {
-			s.T.Log(err)
-		}
-	}
+	s.traceFailure()
 	s.renewClients()
 	s.Net.SetLoss(0)
 	for _, id := range s.IDs() {
@@ -344,17 +307,6 @@ func (s *simulation) end() {
 	}
 	s.Broker.Close()
 }
-
-func (s *simulation) note(format string, args ...any) {
-	line := fmt.Sprintf("%8.3fs ", time.Since(s.began).Seconds()) + fmt.Sprintf(format, args...)
-	s.trace = append(s.trace, line)
-	if s.talks() {
-		fmt.Println(line)
-	}
-}
-
-// talks reports whether the seed's trace is printed live.
-func (s *simulation) talks() bool { return testing.Verbose() && !*simInside }
 
 // pause lets up to limit of the bubble's time pass.
 func (s *simulation) pause(limit time.Duration) {

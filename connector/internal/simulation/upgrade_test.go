@@ -10,7 +10,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-// Half of the seeds start with nodes of an older release, which are upgraded one at a time, some
+// One seed in eight starts with nodes of an older release, which are upgraded one at a time, some
 // with rollbacks in between. Some odd records are written in a form that only one of the two
 // releases accepts.
 
@@ -54,10 +54,10 @@ func rulesTake(d catalog.SettingsVersion, key int64) bool {
 	return true
 }
 
-// prepareUpgrade starts all nodes with an older release in half of the seeds. That release has no
-// range bounds, so wild times would become rows.
+// prepareUpgrade starts all nodes with an older release in one seed of eight. That release has
+// no range bounds, so wild times would become rows.
 func (s *simulation) prepareUpgrade() {
-	if rand.New(rand.NewPCG(s.Seed, 5)).IntN(2) == 0 {
+	if rand.New(rand.NewPCG(s.Seed, 5)).IntN(8) != 1 {
 		return
 	}
 	s.note("all nodes run an older release")
