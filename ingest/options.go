@@ -158,8 +158,8 @@ type Options struct {
 	// truncation at offset empties those tablets. Every call returns the same id. nil means all
 	// tablets.
 	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
-	// TakesScopes reports whether every replica can apply the truncation of one source table. nil
-	// means true.
+	// Deprecated: every supported replica applies the truncation of one source table, so
+	// TakesScopes is never called.
 	TakesScopes func() bool
 	// Idle reports whether the connector has nothing to read until it is resumed. It is called
 	// before each session, so call FollowIdle when it changes. nil means false.

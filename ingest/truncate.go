@@ -60,10 +60,6 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	o, offset := w.session.options, r.Offset
-	if !scope.All() && o.TakesScopes != nil && !o.TakesScopes() {
-		return fmt.Errorf("offset %d truncates one source table of %s, which waits until every node is up and upgraded",
-			offset, o.Table)
-	}
 	connectors, err := o.TableConnectors(ctx)
 	if err != nil || w.versions.Each[len(w.versions.Each)-1].Settings.Truncations != TruncateAlone || offset < o.Decided(w.source) {
 		return err

@@ -2,11 +2,9 @@ package ingest
 
 import (
 	"context"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -14,11 +12,9 @@ import (
 	"nyala/store/batch"
 )
 
-// A replica of an older release would reject the entry that the others apply.
-func TestScopedTruncationWaitsUntilAllReplicasTakeIt(t *testing.T) {
+func TestScopedTruncationReachesEveryTablet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
-		var upgraded atomic.Bool
 		var scoped atomic.Int32
 		sender := NewSender(SenderOptions{Write: func(_ context.Context, _ uint64, entry []byte) (Answer, error) {
 			if p, err := batch.ParseWrite(entry); err == nil && !p.Scope.All() {
@@ -27,16 +23,11 @@ func TestScopedTruncationWaitsUntilAllReplicasTakeIt(t *testing.T) {
 			return Answer{Status: Applied}, nil
 		}})
 		t.Cleanup(sender.Close)
-		n := w.connector(func(o *Options) {
+		w.connector(func(o *Options) {
 			o.Settings.Options = decode.Options{Format: "debezium-json", Changes: true, Fields: map[string]string{"text": "source.table"}}
-			o.TakesScopes, o.Sender = upgraded.Load, sender
+			o.Sender = sender
 		})
 		w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"op":"t","source":{"table":"a"}}`)})
-		time.Sleep(time.Minute)
-		if p := n.partition(0); scoped.Load() != 0 || !strings.Contains(p.Reason, "until every node is up and upgraded") {
-			t.Errorf("got %+v, want a wait for the upgrade", p)
-		}
-		upgraded.Store(true)
 		w.checkpointed(map[int32]int64{0: 1})
 		if got := scoped.Load(); got != 4 {
 			t.Errorf("got %d scoped truncations, want one for each of the 4 tablets", got)

@@ -30,8 +30,10 @@ const (
 	OtherCluster Objection = iota + 1 // the data directory belongs to another cluster of the same name
 	OlderCopy                         // it has lost writes that the other node saw it make
 	Duplicate                         // another process is connected with a copy of the same directory
-	OlderRelease                      // the node presents no credentials, and the cluster requires them
-	Unverified                        // it presents no credentials, and has not joined this cluster
+	OlderRelease                      // the node presents no credentials, as releases up to data format 5 do
+
+	// Deprecated: a node without credentials is always rejected as OlderRelease.
+	Unverified
 )
 
 // RejectedError is a handshake that failed because of the data directory or release of one side.
@@ -48,7 +50,6 @@ func (e *RejectedError) Error() string {
 		OlderCopy:    "is an older copy of itself",
 		Duplicate:    "is in use by two processes",
 		OlderRelease: "is run by an older nyala",
-		Unverified:   "is run by an older nyala, and has not joined this cluster",
 	}[e.Objection]
 	if e.Self {
 		return fmt.Sprintf("raftlog: %s rejects this node: its data directory %s", e.Peer.Node, what)
@@ -123,7 +124,7 @@ func (c *credentials) objectsTo(other *credentials) Objection {
 // admitted is the other side of a connection that passed the handshake.
 type admitted struct {
 	Member
-	shown *credentials // nil if it runs an older release
+	shown *credentials // nil only if it is rejected as OlderRelease
 }
 
 // credentialsFor returns the credentials that this node presents to a peer.
@@ -131,7 +132,7 @@ func (l *Log) credentialsFor(peer Member) *credentials {
 	c := &credentials{cluster: l.ClusterID(), used: l.o.Used || l.HasEntries(l.o.Watched), history: l.runs.history, position: l.position(),
 		knows: l.knows(peer), seen: l.runs.lastSeen(peer.id())}
 	for _, open := range l.connections() {
-		if open.Member == peer && open.shown != nil && open.shown.token() == c.seen.token { // an unannounced run blocks no other
+		if open.Member == peer && open.shown.token() == c.seen.token { // an unannounced run blocks no other
 			c.connected = c.seen.token
 		}
 	}
@@ -139,15 +140,11 @@ func (l *Log) credentialsFor(peer Member) *credentials {
 }
 
 // checkCredentials compares the credentials of both sides. It returns nil if they may connect.
-func (l *Log) checkCredentials(own *credentials, peer admitted, p purpose) *RejectedError {
+func (l *Log) checkCredentials(own *credentials, peer admitted) *RejectedError {
 	other := peer.shown
 	switch {
-	case other == nil && l.o.RejectOlder != nil && l.o.RejectOlder():
-		return &RejectedError{Objection: OlderRelease, Peer: peer.Member}
-	case other == nil && p != purposeMessages && !l.verified(peer): // it needs messages to join
-		return &RejectedError{Objection: Unverified, Peer: peer.Member}
 	case other == nil:
-		return nil
+		return &RejectedError{Objection: OlderRelease, Peer: peer.Member}
 	case own.excludes(other) || other.excludes(own):
 		return &RejectedError{Objection: OtherCluster, Peer: peer.Member, Cluster: other.cluster}
 	}
@@ -162,8 +159,8 @@ func (l *Log) checkCredentials(own *credentials, peer admitted, p purpose) *Reje
 }
 
 // admit completes a handshake on either side, and records the outcome.
-func (l *Log) admit(own *credentials, peer admitted, p purpose) error {
-	rejected := l.checkCredentials(own, peer, p)
+func (l *Log) admit(own *credentials, peer admitted) error {
+	rejected := l.checkCredentials(own, peer)
 	l.mu.Lock()
 	before := l.mu.rejected[peer.Node]
 	if rejected == nil {
@@ -173,21 +170,13 @@ func (l *Log) admit(own *credentials, peer admitted, p purpose) error {
 	}
 	l.mu.Unlock()
 	if rejected == nil {
-		if peer.shown != nil {
-			l.runs.note(peer.id(), peer.shown.position)
-		}
+		l.runs.note(peer.id(), peer.shown.position)
 		return nil
 	}
 	if before == nil || *before != *rejected {
 		l.logger.Warn("handshake rejected", "peer", peer.Node, "incarnation", peer.Incarnation, "err", rejected)
 	}
 	return rejected
-}
-
-// verified reports whether a peer is known not to belong to another cluster. An older release
-// presents no cluster id, so it must be a member.
-func (l *Log) verified(peer admitted) bool {
-	return peer.shown != nil || l.ClusterID().ID == "" || l.knows(peer.Member)
 }
 
 func (l *Log) knows(m Member) bool { return l.o.Knows != nil && l.o.Knows(m.Node, m.Incarnation) }
@@ -237,17 +226,14 @@ func (l *Log) Rejections() []*RejectedError {
 	return slices.SortedFunc(maps.Values(l.mu.rejected), func(a, b *RejectedError) int { return strings.Compare(a.Peer.Node, b.Peer.Node) })
 }
 
-// Probe performs a handshake with a node over a new connection, and returns that node's Process, or
-// "" for an older release. A rejection is a *RejectedError.
+// Probe performs a handshake with a node over a new connection, and returns that node's Process. A
+// rejection is a *RejectedError.
 func (l *Log) Probe(ctx context.Context, node string) (process string, err error) {
 	conn, peer, err := l.dial(ctx, node, purposeMessages)
 	if err != nil {
 		return "", err
 	}
 	conn.Close()
-	if peer.shown == nil {
-		return "", nil
-	}
 	return strconv.FormatUint(peer.shown.token(), 16), nil
 }
 
@@ -283,7 +269,7 @@ func (l *Log) Bind(c ClusterID) error {
 func (l *Log) DisconnectStrangers() {
 	own := l.ClusterID()
 	for conn, peer := range l.connections() {
-		if peer.shown != nil && peer.shown.cluster.ID != own.ID && !l.knows(peer.Member) {
+		if peer.shown.cluster.ID != own.ID && !l.knows(peer.Member) {
 			conn.Close()
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"testing"
 	"time"
 
@@ -34,21 +33,20 @@ func TestHistoryLacksPosition(t *testing.T) {
 func TestDivergedCopiesDoNotStopEachOther(t *testing.T) {
 	own := &credentials{history: history{{2, 21, 9}}, seen: position{2, 23, 1}}
 	other := &credentials{history: history{{2, 22, 9}}, seen: position{2, 24, 1}}
-	if r := new(Log).checkCredentials(own, admitted{shown: other}, purposeMessages); r == nil || r.Objection != OlderCopy || r.Self {
+	if r := new(Log).checkCredentials(own, admitted{shown: other}); r == nil || r.Objection != OlderCopy || r.Self {
 		t.Errorf("got %v, want an objection to the peer", r)
 	}
 }
 
 // openMember opens a log of the cluster "a", which knows the incarnation "1" of each node.
-func openMember(t *testing.T, network *simnet.Network, node string, rejectOlder bool) *Log {
+func openMember(t *testing.T, network *simnet.Network, node string) *Log {
 	files, host := vfs.NewMem(), network.Host(node)
 	l, err := Open(Options{
 		Node: node, Incarnation: "1", Cluster: "test", FS: files, Dir: "wal", SegmentBytes: 64 << 10,
 		Listener: host.Listen(), Dial: host.Dial, Address: func(node string) string { return node },
-		ClusterID:   func() ClusterID { return ClusterID{ID: "a"} },
-		Knows:       func(_, incarnation string) bool { return incarnation == "1" },
-		RejectOlder: func() bool { return rejectOlder },
-		HTTP:        func(c net.Conn) { io.CopyN(c, c, 5); c.Close() },
+		ClusterID: func() ClusterID { return ClusterID{ID: "a"} },
+		Knows:     func(_, incarnation string) bool { return incarnation == "1" },
+		HTTP:      func(c net.Conn) { io.CopyN(c, c, 5); c.Close() },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -59,37 +57,32 @@ func openMember(t *testing.T, network *simnet.Network, node string, rejectOlder 
 
 // TestOlderReleaseDials: it sends no credentials, and its request directly follows the first block.
 func TestOlderReleaseDials(t *testing.T) {
-	for _, c := range []struct {
-		incarnation string
-		rejectOlder bool
-		want        Objection
-	}{{"1", false, 0}, {"2", false, Unverified}, {"1", true, OlderRelease}} {
-		sim(t, func(t *testing.T) {
-			network := simnet.New(1)
-			l := openMember(t, network, "n1", c.rejectOlder)
-			conn, err := network.Host("n2").Dial(t.Context(), "n1")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer conn.Close()
-			if _, err := greet(conn, hello{purposeHTTP, "test", "n2", c.incarnation, "n1"}); err != nil {
-				t.Fatal(err)
-			}
-			conn.Write([]byte("GET /"))
-			echo, _ := io.ReadAll(conn)
-			rejected := slices.ContainsFunc(l.Rejections(), func(r *RejectedError) bool { return r.Objection == c.want })
-			if served := string(echo) == "GET /"; served != (c.want == 0) || served == rejected {
-				t.Errorf("%+v: got %q and the rejections %v", c, echo, l.Rejections())
-			}
-		})
-	}
+	sim(t, func(t *testing.T) {
+		network := simnet.New(1)
+		l := openMember(t, network, "n1")
+		conn, err := network.Host("n2").Dial(t.Context(), "n1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		if _, err := greet(conn, hello{purposeHTTP, "test", "n2", "1", "n1"}); err != nil {
+			t.Fatal(err)
+		}
+		conn.Write([]byte("GET /"))
+		if echo, _ := io.ReadAll(conn); len(echo) > 0 {
+			t.Errorf("an older release was served %q", echo)
+		}
+		if got := l.Rejections(); len(got) != 1 || got[0].Objection != OlderRelease {
+			t.Errorf("got the rejections %v", got)
+		}
+	})
 }
 
 // TestOlderReleaseListens: it would parse a second block as a frame.
 func TestOlderReleaseListens(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		network := simnet.New(1)
-		l, listener := openMember(t, network, "n1", false), network.Host("n2").Listen()
+		l, listener := openMember(t, network, "n1"), network.Host("n2").Listen()
 		defer listener.Close()
 		rest := make(chan []byte, 1)
 		go func() {
@@ -104,8 +97,9 @@ func TestOlderReleaseListens(t *testing.T) {
 			b, _ := io.ReadAll(conn)
 			rest <- b
 		}()
-		if _, err := l.Probe(t.Context(), "n2"); err != nil {
-			t.Fatal(err)
+		_, err := l.Probe(t.Context(), "n2")
+		if r, ok := errors.AsType[*RejectedError](err); !ok || r.Objection != OlderRelease {
+			t.Errorf("got %v, want a rejection of the older release", err)
 		}
 		if b := <-rest; len(b) > 0 {
 			t.Errorf("an older release was sent %q", b)
@@ -117,7 +111,7 @@ func TestOlderReleaseListens(t *testing.T) {
 func TestBindDisconnectsOtherCluster(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		network := simnet.New(1)
-		member, host := openMember(t, network, "n1", false), network.Host("n2")
+		member, host := openMember(t, network, "n1"), network.Host("n2")
 		empty, err := Open(Options{Node: "n2", Incarnation: "2", Cluster: "test", FS: vfs.NewMem(), Dir: "wal", SegmentBytes: 64 << 10,
 			Listener: host.Listen(), Dial: host.Dial, Address: func(node string) string { return node }})
 		if err != nil {
@@ -144,7 +138,7 @@ func TestBindDisconnectsOtherCluster(t *testing.T) {
 func TestIdlePeersStopSavingPositions(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		network := simnet.New(1)
-		a, b := openMember(t, network, "n1", false), openMember(t, network, "n2", false)
+		a, b := openMember(t, network, "n1"), openMember(t, network, "n2")
 		for l, other := range map[*Log]string{a: "n2", b: "n1"} {
 			l.BeginRun()
 			l.Announce()

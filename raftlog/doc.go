@@ -76,7 +76,7 @@
 // or whose name is not the expected one, rejects the connection with a reason. A welcome carries
 // the listener's credentials in place of the reason, and the dialler then sends its own in a second
 // block. Each side checks the other's credentials, and closes the connection if it rejects them
-// (admission.go). Releases up to data format 5 send no credentials, and ignore those in a welcome.
+// (admission.go). Releases up to data format 5 send no credentials, and are rejected for that.
 //
 // Integers are little-endian. A string is a 4-byte length followed by its bytes.
 //

@@ -26,7 +26,7 @@ type purpose uint8
 const (
 	purposeMessages purpose = 1
 	purposeFile     purpose = 2
-	purposeHTTP     purpose = 3 // rejected by binaries of data format 1
+	purposeHTTP     purpose = 3
 )
 
 // hello is the dialler's first block.
@@ -122,54 +122,44 @@ func (l *Log) introduce(conn net.Conn, node string, p purpose) (admitted, error)
 			return peer, err
 		}
 	}
-	if err := l.admit(own, peer, p); err != nil {
+	if err := l.admit(own, peer); err != nil {
 		return peer, err
 	}
 	return peer, conn.SetDeadline(time.Time{})
 }
 
-// welcome performs the listener's side of a handshake. It returns the connection to use afterwards.
-func (l *Log) welcome(conn net.Conn) (net.Conn, hello, admitted, error) {
+// welcome performs the listener's side of a handshake.
+func (l *Log) welcome(conn net.Conn) (hello, admitted, error) {
 	h, own, err := l.answerHello(conn)
 	peer := admitted{Member: Member{Node: h.node, Incarnation: h.incarnation}}
 	if err == nil {
-		conn, peer.shown, err = readCredentials(conn)
+		peer.shown, err = readCredentials(conn)
 	}
 	if err == nil {
-		err = l.admit(own, peer, h.purpose)
+		err = l.admit(own, peer)
 	}
 	if err == nil {
 		err = conn.SetDeadline(time.Time{})
 	}
-	return conn, h, peer, err
+	return h, peer, err
 }
 
-// readCredentials reads the dialler's second block. An older release sends a frame or an HTTP
-// request instead. Neither starts with the magic, and in that case the bytes are pushed back.
-func readCredentials(conn net.Conn) (net.Conn, *credentials, error) {
+// readCredentials reads the dialler's second block. It returns nil for an older release, which
+// sends a frame or an HTTP request instead. Neither starts with the magic.
+func readCredentials(conn net.Conn) (*credentials, error) {
 	var first [4]byte
 	if _, err := io.ReadFull(conn, first[:]); err != nil {
-		return conn, nil, fmt.Errorf("raftlog: handshake: %w", err)
+		return nil, fmt.Errorf("raftlog: handshake: %w", err)
 	}
-	all := io.MultiReader(bytes.NewReader(first[:]), conn)
 	if binary.LittleEndian.Uint32(first[:]) != helloMagic {
-		return &rewoundConn{conn, all}, nil, nil
+		return nil, nil
 	}
-	d, err := readBlock(all)
+	d, err := readBlock(io.MultiReader(bytes.NewReader(first[:]), conn))
 	if err != nil {
-		return conn, nil, err
+		return nil, err
 	}
-	shown, err := decodeCredentials(d.b)
-	return conn, shown, err
+	return decodeCredentials(d.b)
 }
-
-// rewoundConn is a connection whose first bytes are read again.
-type rewoundConn struct {
-	net.Conn
-	all io.Reader
-}
-
-func (c *rewoundConn) Read(b []byte) (int, error) { return c.all.Read(b) }
 
 // answerHello responds to the dialler's first block. A rejection carries a reason, and a welcome
 // carries this node's credentials in the same field, which older releases ignore.

@@ -57,7 +57,8 @@ type Options struct {
 	// decides on peers that present no cluster id. nil means that none is.
 	Knows func(node, incarnation string) bool
 
-	// RejectOlder reports whether to reject releases that present no credentials. nil means no.
+	// Deprecated: releases that present no credentials are always rejected, so RejectOlder is never
+	// called.
 	RejectOlder func() bool
 
 	// VotesFrom returns, for a joining local replica, the index of a committed membership in which

@@ -144,7 +144,7 @@ func (l *Log) position() position {
 	return p
 }
 
-// pingMessage carries this node's position. Older releases echo it unread.
+// pingMessage carries this node's position.
 func (l *Log) pingMessage() *message {
 	var e encoder
 	e.position(l.position())

@@ -68,17 +68,17 @@ func (l *Log) accept() {
 }
 
 // serve owns one connection that another node opened.
-func (l *Log) serve(accepted net.Conn) {
+func (l *Log) serve(conn net.Conn) {
 	given := false // passed to Options.HTTP, which closes it
 	defer func() {
 		if !given {
-			accepted.Close()
+			conn.Close()
 		}
 	}()
-	stop := context.AfterFunc(l.ctx, func() { accepted.Close() })
+	stop := context.AfterFunc(l.ctx, func() { conn.Close() })
 	defer stop()
-	limitWriteBuffer(accepted)
-	conn, h, peer, err := l.welcome(accepted)
+	limitWriteBuffer(conn)
+	h, peer, err := l.welcome(conn)
 	if err != nil {
 		if rejected := (*RejectedError)(nil); !errors.As(err, &rejected) { // admit logs those, once
 			l.logger.Warn("peer rejected", "remote", conn.RemoteAddr(), "err", err)
@@ -244,7 +244,7 @@ func (c *inbound) propose(m *message) error {
 		return fmt.Errorf("raftlog: proposal from %s: %d parts, want 1", c.from.node, len(m.parts))
 	}
 	g := c.group(id)
-	if g == nil || !c.log.verified(c.peer) {
+	if g == nil {
 		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("no group %d on node %s", id, c.log.o.Node)))
 		return nil
 	}
@@ -308,7 +308,7 @@ func (c *inbound) call(m *message) error {
 	return nil
 }
 
-// DialHTTP opens a connection to a node's Options.HTTP. Binaries of data format 1 reject it.
+// DialHTTP opens a connection to a node's Options.HTTP.
 func (l *Log) DialHTTP(ctx context.Context, node string) (net.Conn, error) {
 	conn, _, err := l.dial(ctx, node, purposeHTTP)
 	return conn, err

@@ -3,7 +3,6 @@ package catalog
 // How a definition changes a table's existing columns.
 
 import (
-	"errors"
 	"slices"
 
 	"nyala/store/schema"
@@ -23,10 +22,6 @@ func (s TableSpec) Former() FormerColumns {
 	}
 	return *s.FormerColumns
 }
-
-var errAlterNotReady = errors.New("this change waits until every node has been upgraded to data format 6")
-
-var errVersionsNotReady = errors.New("version_column needs data format 6: finish the upgrade of all nodes")
 
 // Altered returns the table as it is once its existing columns follow a definition as far as they
 // can. It returns t itself if none changes.
@@ -73,15 +68,4 @@ func (t *Table) Following(spec TableSpec) *schema.Schema {
 		return next
 	}
 	return t.Newest()
-}
-
-// checkFormat returns an error if a node may not be able to read a schema.
-func (s *Snapshot) checkFormat(next *schema.Schema) error {
-	if s.Format < FormatGuards && next.VersionColumn() >= 0 {
-		return errVersionsNotReady
-	}
-	if s.Format < FormatGuards && (next.AlteredSince(0) || next.HasDecimal128()) {
-		return errAlterNotReady
-	}
-	return nil
 }

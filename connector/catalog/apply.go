@@ -4,7 +4,6 @@ package catalog
 
 import (
 	"fmt"
-	"slices"
 
 	"nyala/offsets"
 )
@@ -46,8 +45,8 @@ func (c *change) run(index uint64, data []byte) Result {
 	if _, first := command.(InitCluster); !first && c.view().Cluster.ID == "" {
 		return reject(NotReady, "the cluster is not initialised yet")
 	}
-	if c.view().Format < FormatMembers && slices.Contains(membersKinds, command.Kind()) {
-		return reject(NotReady, "replicas and nodes cannot be changed in this way until every node has been upgraded to data format 4")
+	if format := formatOfKind[command.Kind()]; c.view().Format < format {
+		return needsFormat(command.Kind().String(), format)
 	}
 	if why := c.view().blockedByRebuild(command); why != "" {
 		return reject(Conflict, "%s", why)

@@ -18,14 +18,8 @@ func (cmd CreateTable) apply(c *change) Result {
 	if err := cmd.Spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
-	if cmd.Spec.Schema.HasDecimal128() && c.view().Format < FormatGuards {
-		return reject(NotReady, "table %s: decimals above 18 digits need data format 6: finish the upgrade of all nodes", cmd.Spec.Name)
-	}
-	if len(cmd.Spec.Schema.Rules) > 0 && c.view().Format < FormatGuards {
-		return reject(NotReady, "table %s: a list of hash rules needs data format 6: finish the upgrade of all nodes", cmd.Spec.Name)
-	}
-	if cmd.Spec.Schema.VersionColumn() >= 0 && c.view().Format < FormatGuards {
-		return reject(NotReady, "table %s: %v", cmd.Spec.Name, errVersionsNotReady)
+	if s := cmd.Spec.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
+		return needsFormat("the schema of table "+cmd.Spec.Name, FormatGuards)
 	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))

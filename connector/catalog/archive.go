@@ -25,8 +25,6 @@ func (NoteArchive) Kind() Kind { return KindNoteArchive }
 func (cmd NoteArchive) apply(c *change) Result {
 	t, ok := c.view().TableByID(cmd.Table)
 	switch {
-	case c.view().Format < FormatGuards:
-		return reject(NotReady, "keep_dropped drops no range until every node has been upgraded to data format 6")
 	case !ok:
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	case cmd.At <= t.archivedIn(cmd.Location):
@@ -63,7 +61,7 @@ func (s *Snapshot) isArchived(t *Table, p Partition, locations ...string) bool {
 // AwaitsArchive reports whether a table's oldest range waits for an export so that it can be dropped.
 func (s *Snapshot) AwaitsArchive(table, location string, at Times) bool {
 	t, ok := s.Table(table)
-	if !ok || t.Retain == 0 || len(t.Partitions) == 0 || s.Format < FormatGuards {
+	if !ok || t.Retain == 0 || len(t.Partitions) == 0 {
 		return false
 	}
 	p := t.Partitions[0]

@@ -89,9 +89,6 @@ type HoldWrites struct {
 func (HoldWrites) Kind() Kind { return KindHoldWrites }
 
 func (cmd HoldWrites) apply(c *change) Result {
-	if c.view().Format < FormatGuards {
-		return reject(NotReady, "backups need data format 6")
-	}
 	c.edit().WritesHeld = c.now + Micros(cmd.For.Microseconds())
 	return c.done()
 }

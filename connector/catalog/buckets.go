@@ -17,8 +17,6 @@ type SetBuckets struct {
 	Buckets int     `json:"buckets"`
 }
 
-const bucketsNotReady = "its buckets cannot change until every node has been upgraded to data format 6"
-
 // Kind implements Command.
 func (SetBuckets) Kind() Kind { return KindSetBuckets }
 
@@ -27,8 +25,6 @@ func (cmd SetBuckets) apply(c *change) Result {
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
-	case c.view().Format < FormatGuards:
-		return reject(NotReady, "table %s: %s", t.Name, bucketsNotReady)
 	case t.Schema.Range == nil || cmd.Buckets < 1 || cmd.Buckets > bucketsMax/t.Schema.Splits():
 		return reject(Malformed, "table %s: got %d buckets, want 1 to %d in total, and a range", t.Name, cmd.Buckets, bucketsMax)
 	case cmd.Buckets == t.Buckets():

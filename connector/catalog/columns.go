@@ -108,8 +108,8 @@ func (cmd ChangeTable) apply(c *change) Result {
 	case cmd.Schema.Version != t.Schema.Version+1:
 		return reject(Stale, "table %s: got schema version %d, want %d", t.Name, cmd.Schema.Version, t.Schema.Version+1)
 	}
-	if err := c.view().checkFormat(cmd.Schema); err != nil {
-		return reject(NotReady, "table %s: %v", t.Name, err)
+	if s := cmd.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
+		return needsFormat("the schema of table "+t.Name, FormatGuards)
 	}
 	spec := t.TableSpec
 	spec.Schema = cmd.Schema

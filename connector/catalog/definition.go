@@ -70,8 +70,6 @@ func (cmd Revise) apply(c *change) Result {
 	newest := d.Newest()
 	next.Time = newest.Time
 	switch {
-	case c.view().Format < FormatGuards:
-		return reject(NotReady, "the definition cannot be stored until every node has been upgraded to data format 6")
 	case next.Text == "":
 		return reject(Malformed, "revision %d has no text", next.Number)
 	case next == newest:

@@ -6,13 +6,13 @@ import (
 )
 
 func TestReviseIsACompareAndSwap(t *testing.T) {
-	c := &change{base: &Snapshot{Format: FormatRecords}}
+	c := &change{base: &Snapshot{Format: FormatGuards}}
 	first := Revise{Revision: Revision{Number: 1, Text: "a"}, Online: true}
 	for _, step := range []struct {
 		command Command
 		want    Code
 	}{
-		{first, NotReady}, {MatchFiles{0, "f"}, Stale}, {RaiseFormat{FormatGuards}, Done}, {first, Done}, {first, Unchanged},
+		{MatchFiles{0, "f"}, Stale}, {first, Done}, {first, Unchanged},
 		{Revise{Revision: Revision{Number: 1, Text: "b"}}, Stale}, {Revise{Revision: Revision{Number: 3, Text: "b"}}, Stale},
 		{Revise{Revision: Revision{Number: 2, Text: "b"}, Drop: "none"}, TableNotFound}, {MatchFiles{2, "f"}, Stale},
 		{MatchFiles{1, "f"}, Done}, {Revise{Revision: Revision{Number: 2, Text: "b"}, Files: "g"}, Done},

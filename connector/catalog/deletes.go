@@ -47,8 +47,6 @@ func (cmd NoteDeletes) apply(c *change) Result {
 // deletable returns a table whose rows may be deleted now, or nil and the rejection.
 func (c *change) deletable(id TableID) (*Table, Result) {
 	switch t, ok := c.view().TableByID(id); {
-	case c.view().Format < FormatGuards:
-		return nil, reject(NotReady, "rows cannot be deleted by condition until every node has been upgraded to data format 6")
 	case !ok:
 		return nil, reject(TableNotFound, "there is no table with id %d", id)
 	case c.view().Rebuilding(t.Name):

@@ -42,8 +42,6 @@ func (cmd DropTable) apply(c *change) Result {
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case strings.HasPrefix(t.Name, systemPrefix):
 		return reject(TableInUse, "table %s is a system table", t.Name)
-	case c.view().Format < FormatSleep:
-		return reject(NotReady, "tables cannot be dropped until every node has been upgraded to data format 3")
 	}
 	s := c.edit()
 	for _, p := range t.Partitions {

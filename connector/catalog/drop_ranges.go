@@ -107,7 +107,7 @@ func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 // planDrops drops the expired ranges up to the first that is awake or not archived, and removes
 // dropped ranges whose history has passed.
 func (s *Snapshot) planDrops(t *Table, at Times, archives ...string) []Command {
-	if t.Schema.Range == nil || s.Rebuilding(t.Name) || len(archives) > 0 && s.Format < FormatGuards {
+	if t.Schema.Range == nil || s.Rebuilding(t.Name) {
 		return nil
 	}
 	if t.FloorAhead(at) {

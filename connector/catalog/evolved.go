@@ -18,9 +18,6 @@ func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.
 	if !ok || k.floor().Version != version {
 		return nil, nil
 	}
-	if err := s.checkFormat(next); err != nil {
-		return nil, err
-	}
 	t, _ := s.Table(k.Table)
 	c, ok := planColumns(Wanted{}, s, t, next)
 	if !ok {

@@ -2,14 +2,17 @@ package catalog
 
 // Data formats: what every node of the cluster can read.
 
+import "context"
+
 // A format defines what nodes send each other and write to their logs: the kinds of log entries,
 // commands and manifests. Snapshot.Format is the newest one that every node supports. During a
 // rolling upgrade it stays at the older release's format, and nodes write nothing newer. An older
 // release rejects a catalog with a newer format.
 //
-// A new catalog, and that of release 9e26a73, has FirstFormat. No rolling upgrade starts below
-// FormatRecords, so the leader raises the format before it plans anything, and planners need not
-// check it. Apply still does: an old log must lead to the same state.
+// A new catalog has FirstFormat, and that of an older release may have any format below
+// RollingFormat. The leader raises it to RollingFormat before it plans anything, and a node is not
+// ready until then. So only Apply checks the formats up to that one: an old log must lead to the
+// same state. A later format must also be checked by whatever proposes or writes something of it.
 const (
 	FirstFormat  = 1
 	FormatMerges = 2 // tablets compact their files, and write manifests without a flush
@@ -24,7 +27,24 @@ const (
 	// stored definition, and sparse columns in entries.
 	FormatGuards = 6
 	NewestFormat = FormatGuards
+
+	// RollingFormat is the oldest format from which a rolling upgrade starts. The handshake rejects
+	// the releases below it, because they present no credentials. It cannot tell later formats
+	// apart, so it must learn that before this constant is raised.
+	RollingFormat = FormatGuards
 )
+
+// AwaitFormat waits until the catalog has at least a format, or until ctx is done.
+func (c *Catalog) AwaitFormat(ctx context.Context, format int) error {
+	for view := c.Snapshot(); view.Format < format; view = c.Snapshot() {
+		select {
+		case <-view.Superseded():
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
 
 func (cmd RaiseFormat) apply(c *change) Result {
 	switch old := c.view().Format; {
@@ -37,8 +57,24 @@ func (cmd RaiseFormat) apply(c *change) Result {
 	return c.done()
 }
 
-// membersKinds are the commands of FormatMembers. They are rejected until all nodes know that
-// format, because nodes of an older release skip them.
-var membersKinds = []Kind{
-	KindAddReplica, KindRemoveReplica, KindSetReplicas, KindSetLeader, KindRemoveNode, KindReplaceNode, KindHoldHistory, KindRecover,
+// formatOfKind has the format that a kind of command needs. Apply rejects the command in an older
+// catalog, because nodes of an older release skip it. A kind that is missing needs none, or has no
+// effect without an earlier command that is listed.
+var formatOfKind = map[Kind]int{
+	KindDropTable: FormatSleep,
+
+	KindAddReplica: FormatMembers, KindRemoveReplica: FormatMembers, KindSetReplicas: FormatMembers, KindSetLeader: FormatMembers,
+	KindRemoveNode: FormatMembers, KindReplaceNode: FormatMembers, KindHoldHistory: FormatMembers, KindRecover: FormatMembers,
+
+	KindBeginWrite: FormatRecords,
+
+	KindNoteTopic: FormatGuards, KindBeginTruncation: FormatGuards, KindSetRetentionClock: FormatGuards, KindLowerFloor: FormatGuards,
+	KindRevise: FormatGuards, KindSetDesired: FormatGuards, KindSeek: FormatGuards, KindSetBuckets: FormatGuards,
+	KindRestartConnector: FormatGuards, KindBeginRebuild: FormatGuards, KindSetHistory: FormatGuards, KindRecordPurge: FormatGuards,
+	KindNoteDeletes: FormatGuards, KindNoteArchive: FormatGuards, KindHoldWrites: FormatGuards, KindBeginRestore: FormatGuards,
+}
+
+// needsFormat rejects what the catalog's format does not have.
+func needsFormat(what string, format int) Result {
+	return reject(NotReady, "%s needs data format %d: finish the upgrade of all nodes", what, format)
 }

@@ -21,8 +21,6 @@ func (SetHistory) Kind() Kind { return KindSetHistory }
 func (cmd SetHistory) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
-	case c.view().Format < FormatGuards:
-		return reject(NotReady, "table %s: %v", cmd.Table, errAlterNotReady)
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case cmd.History < 0:

@@ -70,10 +70,6 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			errs = append(errs, fmt.Errorf("catalog: table %s is renamed only by nyala apply", spec.RenamedFrom))
 			continue
 		}
-		if err := s.checkFormat(spec.Schema); !exists && err != nil {
-			errs = append(errs, fmt.Errorf("catalog: table %s: %w", spec.Name, err))
-			continue
-		}
 		if !exists { // its ranges and connectors follow in the next plan, as there may be too few nodes yet
 			commands = append(commands, CreateTable{spec})
 			continue
@@ -85,26 +81,18 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			errs = append(errs, err)
 		case next != nil:
 			differ[spec.Name] = true
-			if err := s.checkFormat(next); err != nil {
-				errs = append(errs, fmt.Errorf("catalog: table %s: columns: %w", t.Name, err))
-			} else if c, ok := planColumns(w, s, t, next); ok {
+			if c, ok := planColumns(w, s, t, next); ok {
 				commands = append(commands, c)
 			}
 		}
-		if same := t.HasHistory(spec.History); !same && s.Format < FormatGuards {
-			errs = append(errs, fmt.Errorf("catalog: table %s: history: %w", t.Name, errAlterNotReady))
-		} else if !same {
+		if !t.HasHistory(spec.History) {
 			commands = append(commands, SetHistory{t.Name, spec.History})
 		}
 		if spec.Replicas != t.Replicas {
 			commands = append(commands, SetReplicas{t.Name, spec.Replicas})
 		}
-		if t.Schema.Range != nil && spec.Schema.Range != nil && spec.Schema.Buckets != t.Buckets() {
-			if s.Format < FormatGuards {
-				errs = append(errs, fmt.Errorf("catalog: table %s: %s", t.Name, bucketsNotReady))
-			} else if !differ[spec.Name] {
-				commands = append(commands, SetBuckets{t.ID, spec.Schema.Buckets})
-			}
+		if t.Schema.Range != nil && spec.Schema.Range != nil && spec.Schema.Buckets != t.Buckets() && !differ[spec.Name] {
+			commands = append(commands, SetBuckets{t.ID, spec.Schema.Buckets})
 		}
 		if spec.Retain != t.Retain {
 			commands = append(commands, SetRetain{t.Name, spec.Retain})

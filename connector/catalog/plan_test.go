@@ -121,17 +121,14 @@ func TestPlanNamesDifferences(t *testing.T) {
 	r.reconcile(Wanted{Tables: []TableSpec{events("events", 2, 1)}}, now)
 	var text strings.Builder
 	for _, change := range []func(*TableSpec, *schema.Schema){
-		func(s *TableSpec, _ *schema.Schema) { s.History = 0 },
 		func(s *TableSpec, _ *schema.Schema) { s.Ahead = 1 },
 		func(s *TableSpec, _ *schema.Schema) { s.RangesMax = 9 },
-		func(_ *TableSpec, s *schema.Schema) { s.Buckets = 3 },
 		func(_ *TableSpec, s *schema.Schema) { s.Hash = []int{0, 2} },
 		func(_ *TableSpec, s *schema.Schema) { s.Key = []int{1, 0, 2} },
 		func(_ *TableSpec, s *schema.Schema) { s.Range.Every *= 7 },
 		func(t *TableSpec, s *schema.Schema) { s.Range, t.Ahead, t.RangesMax = nil, 0, 0 },
 		func(_ *TableSpec, s *schema.Schema) { s.Columns[3].Name = "uri" },
 		func(_ *TableSpec, s *schema.Schema) { s.Columns[3].Nullable = false },
-		func(_ *TableSpec, s *schema.Schema) { s.Columns[4].Default = &schema.Value{Float: 1.5} },
 		func(_ *TableSpec, s *schema.Schema) { s.Columns[4].Type.Kind = schema.Float32 },
 		func(_ *TableSpec, s *schema.Schema) { s.Columns[3], s.Columns[4] = s.Columns[4], s.Columns[3] },
 		func(_ *TableSpec, s *schema.Schema) { s.Columns = s.Columns[:4] },

@@ -127,8 +127,6 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	old, ok := s.Table(cmd.Spec.Name)
 	_, taken := s.Table(cmd.RetiredName())
 	switch {
-	case s.Format < FormatGuards:
-		return reject(NotReady, "a table cannot be rebuilt until every node has been upgraded to data format 6")
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case s.Rebuild != nil:

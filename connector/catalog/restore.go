@@ -119,8 +119,6 @@ func (cmd *BeginRestore) Conflict(s *Snapshot) error {
 func (cmd BeginRestore) apply(c *change) Result {
 	s := c.view()
 	switch err := cmd.Conflict(s); {
-	case s.Format < FormatGuards:
-		return reject(NotReady, "a backup cannot be restored until every node has been upgraded to data format 6")
 	case s.Restore != nil && s.Restore.ID == cmd.ID && s.Restore.Revise.Revision == cmd.Revise.Revision:
 		return c.unchanged()
 	case err != nil:

@@ -100,8 +100,6 @@ func (SetRetentionClock) Kind() Kind { return KindSetRetentionClock }
 
 func (cmd SetRetentionClock) apply(c *change) Result {
 	switch s := c.view(); {
-	case s.Format < FormatGuards:
-		return reject(NotReady, "the retention clock does not start until every node has been upgraded to data format 6")
 	case s.RetentionClock != cmd.From && !cmd.Confirmed:
 		return c.unchanged()
 	}
@@ -115,9 +113,6 @@ func (s *Snapshot) PlanClocks(at Times) []Command { return s.PlanClocksFor(Wante
 
 // PlanClocksFor is PlanClocks, but also runs the retention clock while dead letters expire.
 func (s *Snapshot) PlanClocksFor(w Wanted, at Times) (commands []Command) {
-	if s.Format < FormatGuards {
-		return nil
-	}
 	to, every := Micros(0), retentionSaved
 	if w.LettersExpire {
 		to = at.Retention
@@ -154,8 +149,6 @@ func (LowerFloor) Kind() Kind { return KindLowerFloor }
 func (cmd LowerFloor) apply(c *change) Result {
 	t, ok := c.view().Table(cmd.Table)
 	switch {
-	case c.view().Format < FormatGuards:
-		return reject(NotReady, "a floor cannot be lowered until every node has been upgraded to data format 6")
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	case t.Schema.Range == nil || cmd.Floor != math.MinInt64 && t.Schema.Range.RangeOf(cmd.Floor) != cmd.Floor:

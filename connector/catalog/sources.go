@@ -78,11 +78,8 @@ func (cmd BeginTruncation) apply(c *change) Result {
 	return r
 }
 
-// connectorToNote finds the connector for a command of FormatGuards, or returns a rejection.
+// connectorToNote finds the connector that a command names, or returns a rejection.
 func (c *change) connectorToNote(name string) (*Connector, Result) {
-	if c.view().Format < FormatGuards {
-		return nil, reject(NotReady, "connector %s: not every node has been upgraded to data format 6 yet", name)
-	}
 	k, ok := c.view().Connector(name)
 	if !ok {
 		return nil, reject(ConnectorNotFound, "there is no connector %s", name)

@@ -28,12 +28,3 @@ func TestTruncationKeepsItsTablets(t *testing.T) {
 		}
 	}
 }
-
-func TestSourceNotesWaitForTheFormat(t *testing.T) {
-	c := &change{base: &Snapshot{Format: FormatRecords, Connectors: []*Connector{{Name: "app"}}}}
-	for _, cmd := range []Command{NoteTopic{Connector: "app", Topic: "app"}, BeginTruncation{Connector: "app"}, RestartConnector{"app"}} {
-		if r := cmd.apply(c); r.Code != NotReady {
-			t.Errorf("%s: got %+v", cmd.Kind(), r)
-		}
-	}
-}

@@ -85,8 +85,6 @@ func (FinishWrite) Kind() Kind { return KindFinishWrite }
 func (cmd BeginWrite) apply(c *change) Result {
 	t, ok := c.view().TableByID(cmd.Table)
 	switch {
-	case c.view().Format < FormatRecords:
-		return reject(NotReady, "rows cannot be written directly until every node has been upgraded to data format 5")
 	case !ok:
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	case c.now < c.view().WritesHeld:

@@ -20,7 +20,7 @@ const clocksApart = 10 * time.Second
 // clocks returns the nodes with the earliest and the latest clock, or "" if fewer than two report
 // one.
 func (n Nodes) clocks() (earliest, latest string) {
-	told := slices.DeleteFunc(n.up(), func(name string) bool { return n.Said[name].Clock == 0 }) // an older release reports none
+	told := slices.DeleteFunc(n.up(), func(name string) bool { return n.Said[name].Clock == 0 }) // see withoutLateClocks
 	if len(told) < 2 {
 		return "", ""
 	}

@@ -10,7 +10,7 @@ import (
 func TestClocks(t *testing.T) {
 	const minute, hour = 60_000_000, 3_600_000_000
 	for name, c := range map[string]struct {
-		clocks []int64 // 0 for an older release, -1 for a node that is down
+		clocks []int64 // 0 for one that is ignored, -1 for a node that is down
 		at     catalog.Micros
 		ok     bool
 		says   string
@@ -22,8 +22,8 @@ func TestClocks(t *testing.T) {
 			"the clock of n1 is 2h0m0s ahead of that of n2: synchronize them with NTP"},
 		"one is behind": {[]int64{7 * hour, 7 * hour, 7*hour - minute}, 7*hour - minute, true,
 			"the clock of n1 is 1m0s ahead of that of n3: synchronize them with NTP"},
-		"two are down":                    {[]int64{7 * hour, -1, -1}, 0, false, ""},
-		"the others are of older release": {[]int64{7 * hour, 0, 0}, 8 * hour, true, ""},
+		"two are down":           {[]int64{7 * hour, -1, -1}, 0, false, ""},
+		"the others are ignored": {[]int64{7 * hour, 0, 0}, 8 * hour, true, ""},
 	} {
 		n := Nodes{Said: map[string]api.Local{}}
 		for i, clock := range c.clocks {

@@ -64,7 +64,7 @@ func (h *Healer) Run(ctx context.Context) {
 
 func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	system := h.Node.Group(catalog.SystemTablet)
-	if view.Format < catalog.FormatRecords || !system.IsLeader() { // the leader raises the format first
+	if view.Format < catalog.RollingFormat || !system.IsLeader() { // the leader raises the format first
 		h.silent, h.last, h.load = nil, time.Time{}, loadMeter{asked: time.Now()}
 		h.memory.setCounted(false)
 		h.status.Store(nil)

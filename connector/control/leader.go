@@ -98,11 +98,11 @@ func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 
 // followConfiguration proposes the commands that reconcile the catalog with the configuration.
 func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot) {
-	l.Faults.Clear(commandFault)             // a command that is no longer planned no longer counts as failing
-	if view.Format < catalog.FormatRecords { // a new cluster, or the data of an old release: plans assume this format
-		if known := l.Node.Nodes(ctx).format(view.Format); known > view.Format {
-			l.propose(ctx, catalog.RaiseFormat{Format: known})
-		}
+	l.Faults.Clear(commandFault) // a command that is no longer planned no longer counts as failing
+	if view.Format < catalog.RollingFormat {
+		// A new cluster, or the data of an older release. A node that is down does not delay this,
+		// because the handshake rejects it if it comes back without this format.
+		l.propose(ctx, catalog.RaiseFormat{Format: catalog.RollingFormat})
 		return
 	}
 	wanted, query := l.Wanted(view), sync.OnceValue(func() Nodes { return l.Node.Nodes(ctx) })
@@ -126,12 +126,10 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		}
 		agreed, faults := nodes.agreed(commands)
 		commands, errs = agreed, append(errs, faults...)
-		if known := nodes.format(view.Format); known > view.Format {
+		if known := nodes.format(view.Format, catalog.NewestFormat); known > view.Format {
 			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // the new format may allow further commands
 		}
 	}
-	commands, waiting := withKnownSettings(commands, view.Format)
-	errs = append(errs, waiting...)
 	if c := l.PlanRevision(view, query, slices.ContainsFunc(commands, isChange)); c != nil {
 		commands = []catalog.Command{c} // the others are planned again from the new revision
 	}

@@ -124,20 +124,14 @@ func (n Nodes) rules() (all, any decode.Rules) {
 	return max(all, decode.FirstRules), max(any, decode.FirstRules)
 }
 
-// format returns the newest format that all nodes support, to which the catalog may be raised. A
-// node that is down may run the previous release, so a rolling upgrade waits for it. There is no
-// rolling upgrade below FormatRecords: if all nodes that are up run this binary, the format is
-// raised immediately, and the handshake then rejects any older release.
-func (n Nodes) format(current int) int {
-	up, known := n.up(), catalog.NewestFormat
-	for _, name := range up {
-		known = min(known, n.Said[name].Format)
+// format returns the format to which the catalog may be raised: the newest that this binary and all
+// nodes support. A node that is down may run the previous release, so a rolling upgrade waits for
+// it.
+func (n Nodes) format(current, newest int) int {
+	for _, name := range n.Names {
+		newest = min(newest, n.Said[name].Format) // 0 if it is down
 	}
-	rolling := current >= catalog.FormatRecords || known < catalog.NewestFormat
-	if known < catalog.FormatRecords || rolling && len(up) < len(n.Names) {
-		return current
-	}
-	return known
+	return max(current, newest)
 }
 
 // rulesOfNode returns the newest decoding rules that a node supports. Binaries of data format 1 do

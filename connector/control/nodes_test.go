@@ -1,6 +1,7 @@
 package control
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -100,39 +101,31 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 	}
 }
 
+// The newest format is hypothetical, so that the test also runs while no release has a newer one.
 func TestFormatOfAll(t *testing.T) {
-	const first, previous, newest = catalog.FirstFormat, catalog.FormatRecords, catalog.NewestFormat
+	const previous, newest = catalog.RollingFormat, catalog.RollingFormat + 1
 	fresh, older, down := said{format: newest}, said{format: previous}, said{state: api.StateDown}
-	const guards, all = "the guards against wrong clocks and connectors of edition 2 are unavailable",
-		"all changes of tables, connectors and replicas wait"
+	waiting := fmt.Sprintf("the features of data format %d are unavailable until n3 has run the upgraded nyala", newest)
 	for name, c := range map[string]struct {
 		nodes         Nodes
 		current, want int
-		waiting       string // for n3
+		status        string
 	}{
-		"all nodes are new":                     {nodesOf(fresh, fresh, fresh), previous, newest, ""},
-		"one is newer":                          {nodesOf(said{format: newest + 1}), first, newest, ""},
-		"rolling upgrade":                       {nodesOf(fresh, fresh, older), previous, previous, guards},
-		"rolling upgrade, one is down":          {nodesOf(fresh, fresh, down), previous, previous, guards},
-		"after the upgrade, one is down":        {nodesOf(fresh, fresh, down), newest, newest, ""},
-		"new cluster of two releases":           {nodesOf(fresh, fresh, older), first, previous, all},
-		"first format, one is down":             {nodesOf(fresh, fresh, down), first, newest, all},
-		"first format, one of format 1 is up":   {nodesOf(fresh, fresh, said{}), first, first, all},
-		"first format, one knows only format 4": {nodesOf(fresh, fresh, said{format: catalog.FormatMembers}), first, first, all},
+		"all nodes are new":              {nodesOf(fresh, fresh, fresh), previous, newest, ""},
+		"one is newer":                   {nodesOf(said{format: newest + 1}), previous, newest, ""},
+		"rolling upgrade":                {nodesOf(fresh, fresh, older), previous, previous, waiting},
+		"rolling upgrade, one is down":   {nodesOf(fresh, fresh, down), previous, previous, waiting},
+		"after the upgrade, one is down": {nodesOf(fresh, fresh, down), newest, newest, ""},
 	} {
-		if got := c.nodes.format(c.current); got != c.want {
+		if got := c.nodes.format(c.current, newest); got != c.want {
 			t.Errorf("%s: got format %d, want %d", name, got, c.want)
 		}
-		got, want := c.nodes.FormatWait(&catalog.Snapshot{Format: c.current}), ""
-		if c.waiting != "" {
-			want = c.waiting + " until n3 has run the upgraded nyala"
-		}
-		if got != want {
-			t.Errorf("%s: the status says %q, want %q", name, got, want)
+		if got := c.nodes.formatWait(c.current, newest); got != c.status {
+			t.Errorf("%s: the status says %q, want %q", name, got, c.status)
 		}
 	}
-	if got := nodesOf(fresh, older, down).format(first); got != first {
-		t.Errorf("got format %d, at which the handshake would admit any release on the node that is down", got)
+	if got := nodesOf(fresh, fresh, down).formatWait(previous-1, newest); got != "" {
+		t.Errorf("the status says %q, but the raise to format %d waits for no node", got, previous)
 	}
 }
 

@@ -63,18 +63,19 @@ func (n Nodes) ColumnsWait(wanted []catalog.TableSpec, t *catalog.Table) string 
 	})
 }
 
-// FormatWait says which features are not available yet, and which nodes must first be up with a
-// newer binary. It returns "" if the catalog has the newest format, or is about to.
+// FormatWait names the nodes that must be up with a newer binary before the catalog's format is
+// raised. It returns "" if the catalog has the newest format, or is about to be raised.
 func (n Nodes) FormatWait(view *catalog.Snapshot) string {
-	missing := slices.DeleteFunc(slices.Clone(n.Names), func(name string) bool { return n.Said[name].Format >= catalog.NewestFormat })
-	if view.Format >= catalog.NewestFormat || len(missing) == 0 {
+	return n.formatWait(view.Format, catalog.NewestFormat)
+}
+
+func (n Nodes) formatWait(current, newest int) string {
+	missing := slices.DeleteFunc(slices.Clone(n.Names), func(name string) bool { return n.Said[name].Format >= newest })
+	if current < catalog.RollingFormat || current >= newest || len(missing) == 0 {
 		return ""
 	}
-	what := "the guards against wrong clocks and connectors of edition 2 are unavailable"
-	if view.Format < catalog.FormatRecords {
-		what = "all changes of tables, connectors and replicas wait"
-	}
-	return fmt.Sprintf("%s until %s has run the upgraded nyala", what, strings.Join(missing, ", "))
+	return fmt.Sprintf("the features of data format %d are unavailable until %s has run the upgraded nyala",
+		newest, strings.Join(missing, ", "))
 }
 
 // FilesBehind names the nodes whose configuration predates the table's newest columns, or returns

@@ -5,11 +5,10 @@ import (
 	"testing"
 
 	"nyala/configs"
-	"nyala/connector/catalog"
 	"nyala/ingest/decode"
 )
 
-func TestEditionTwoWaitsForAllNodes(t *testing.T) {
+func TestEditionTwoNeedsTheThirdRules(t *testing.T) {
 	for edition := range 3 {
 		s := settingsOf(configs.Connector{Format: configs.FormatJSON, Edition: edition})
 		text, err := s.text(decode.NewestRules)
@@ -22,12 +21,6 @@ func TestEditionTwoWaitsForAllNodes(t *testing.T) {
 		}
 		if got, err := parseSettings(text, decode.NewestRules); err != nil || got.Edition2() != second {
 			t.Errorf("%s: got edition %d, %v", text, got.Edition, err)
-		}
-		for _, format := range []int{catalog.FormatRecords, catalog.FormatGuards} {
-			known, _ := withKnownSettings([]catalog.Command{catalog.ChangeSettings{Connector: "app", Settings: text}}, format)
-			if waits := len(known) == 0; waits != (second && format < catalog.FormatGuards) {
-				t.Errorf("edition %d in a catalog of format %d waits: %v", edition, format, waits)
-			}
 		}
 	}
 }

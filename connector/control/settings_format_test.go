@@ -4,11 +4,10 @@ import (
 	"testing"
 
 	"nyala/configs"
-	"nyala/connector/catalog"
 	"nyala/ingest/decode"
 )
 
-func TestFormatsWaitForAllNodes(t *testing.T) {
+func TestSettingsKeepTheGivenSchemas(t *testing.T) {
 	for _, k := range []configs.Connector{
 		{Format: configs.FormatJSON},
 		{Format: configs.FormatAvro},
@@ -24,20 +23,6 @@ func TestFormatsWaitForAllNodes(t *testing.T) {
 		if s, err := parseSettings(text, decode.NewestRules); err != nil ||
 			s.Given != (decode.Given{Value: k.Schema.Text, Key: k.KeySchema.Text}) {
 			t.Errorf("%s: got %+v, %v", text, s.Given, err)
-		}
-		for _, format := range []int{catalog.FormatRecords, catalog.FormatGuards} {
-			change := catalog.ChangeSettings{Settings: text}
-			known, errs := withKnownSettings([]catalog.Command{
-				catalog.SetConnector{Settings: text}, change, catalog.ChangeTable{Connectors: []catalog.ChangeSettings{change}},
-				catalog.RaiseFormat{},
-			}, format)
-			waiting := 0
-			if (k.KeyFormat != "" || k.Format == configs.FormatProtobuf) && format < catalog.FormatGuards {
-				waiting = 3
-			}
-			if len(known) != 4-waiting || len(errs) != waiting {
-				t.Errorf("%s at format %d: got %v and %v, want %d to wait", text, format, known, errs, waiting)
-			}
 		}
 	}
 }

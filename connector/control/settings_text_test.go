@@ -148,16 +148,19 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 	})
 }
 
-// releasedSettings is what release bf2ae78 can read of the versioned text. Never extend it.
+// releasedSettings is what release 0fa6045f can read of the versioned text. Only a release extends
+// it.
 type releasedSettings struct {
-	Format, Write, Late, Where, Schema, Message       string
+	Format, Write, Late, Where, Schema, Message, Rows string
 	Fields, Add, Constants, Past, Future, CloudEvents any
+	Edition, Decimals                                 any
 
 	Rules int
 	Times map[string]struct{ Unit, Zone string }
 	CSV   struct {
 		Separator, Header, Names any
 		NullText                 any `json:"null_text"`
+		NoQuotes                 any `json:"no_quotes"`
 	}
 	TimestampUnit  any `json:"timestamp_unit"`
 	OnUnknownField any `json:"on_unknown_field"`
@@ -168,23 +171,25 @@ type releasedSettings struct {
 	HashSecret     any `json:"hash_secret"`
 	OnTruncate     any `json:"on_truncate"`
 	KeySchema      any `json:"key_schema"`
+	KeyFormat      any `json:"key_format"`
+	DroppedColumns any `json:"dropped_columns"`
 }
 
-// A node of bf2ae78 rejects a key that it does not know, and takes an unknown write for upsert.
-func TestSettingsThatTheLastReleaseCannotReadWaitForAllNodes(t *testing.T) {
+// A node of 0fa6045f rejects a key that it does not know, and takes an unknown write for upsert.
+func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 	var all struct{ Connector configs.Connector }
 	check := func(what string) {
 		s := settingsOf(all.Connector)
-		text, err := s.text(decode.SecondRules)
+		text, err := s.text(decode.ThirdRules)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var old releasedSettings
 		d := json.NewDecoder(strings.NewReader(text))
 		d.DisallowUnknownFields()
-		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes"}, old.Write)
-		if waits := s.needsGuards(); waits == known {
-			t.Errorf("%s: bf2ae78 can read it: %v; it waits for all nodes: %v. See needsGuards", what, known, waits)
+		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes", "merge"}, old.Write)
+		if newer := s.oldestRules() > decode.ThirdRules; newer == known {
+			t.Errorf("%s: 0fa6045f can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
 		}
 	}
 	_, err := configs.Parse("n.yaml", []byte(goldenFile+"write: '?'"), nil, nil)

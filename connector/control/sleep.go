@@ -53,11 +53,7 @@ type Sleepers struct {
 
 // Run loops until ctx is done.
 func (s *Sleepers) Run(ctx context.Context) {
-	every(ctx, s.Node, func(view *catalog.Snapshot) {
-		if view.Format >= catalog.FormatSleep {
-			s.round(ctx, view)
-		}
-	})
+	every(ctx, s.Node, func(view *catalog.Snapshot) { s.round(ctx, view) })
 }
 
 // led is a tablet that this node leads.

@@ -78,8 +78,8 @@ func (r *Reader) aggregate(ctx context.Context, tablets []catalog.TabletID, scan
 	return nil, err
 }
 
-// aggregateTablet adds one tablet to the state. Another node sends partial groups, unless its release
-// does not know aggregates: it then sends rows, which are handled like those of a local replica.
+// aggregateTablet adds one tablet to the state. Another node sends partial groups, unless it has
+// another aggregate.Version: it then sends rows, which are handled like those of a local replica.
 func (r *Reader) aggregateTablet(ctx context.Context, id catalog.TabletID, scan tabletScan, state *sharedGroups) error {
 	in, err := r.openTablet(ctx, id, scan)
 	if err != nil {

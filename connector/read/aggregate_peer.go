@@ -2,8 +2,8 @@ package read
 
 // Aggregates a tablet on another node.
 //
-// The request is that for the tablet's rows, with further parameters. A node that ignores them
-// returns the rows. Only a node that returns partial groups sets aggregatedHeader.
+// The request is that for the tablet's rows, with further parameters. A node with another
+// aggregate.Version ignores them, and returns the rows. Only partial groups have aggregatedHeader.
 
 import (
 	"fmt"

@@ -115,15 +115,6 @@ func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *ca
 	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
 	defer cancel()
 	view, err := s.Barrier(ctx, s.Now().UnixMicro())
-	for err == nil && view.Format < catalog.FormatRecords { // a new cluster raises its format shortly
-		select {
-		case <-view.Superseded():
-			view, err = s.Barrier(ctx, s.Now().UnixMicro())
-		case <-ctx.Done():
-			err = web.Errorf(http.StatusServiceUnavailable, "not_ready",
-				"rows cannot be written directly until every node has been upgraded to data format 5")
-		}
-	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -167,8 +167,8 @@ func (r *trial) allowBackups(c *Cluster) {
 	r.must(c.Replace("\nnode:\n", fmt.Sprintf("\nnode:\n  destinations: ['%s']\n", r.vault())))
 }
 
-// restore replaces the stopped cluster with a new one of one node, and restores the backup there. It
-// must have exactly the saved rows, and then read the rest of the topic.
+// restore replaces the stopped cluster with a new one of one node, and restores the backup there.
+// It must have exactly the saved rows, and then read the rest of the topic.
 func (r *trial) restore(saved []string) {
 	r.cluster = r.oneNode(r.cluster.Binary)
 	r.allowBackups(r.cluster)
@@ -190,7 +190,7 @@ func (r *trial) restore(saved []string) {
 // Every mix with the new binary is rejected, and loses nothing. All nodes stop, one by SIGKILL, and
 // start with the new binary. Then it upgrades a single node.
 func TestUpgradeFromOlderReleases(t *testing.T) {
-	for _, commit := range []string{FirstRelease} {
+	for _, commit := range []string{FirstRelease, SecondRelease} {
 		t.Run(commit, func(t *testing.T) {
 			r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(commit))
 			old, today, upgraded := r.cluster.Binary, build(t, r.dir), r.upgradedFromRunning()
@@ -213,7 +213,7 @@ func TestUpgradeFromOlderReleases(t *testing.T) {
 	}
 }
 
-const wayOut = " is too old for a rolling upgrade, which needs data format 5: stop all nodes, then start them all with the new binary"
+const wayOut = " is too old for a rolling upgrade, which needs data format 6: stop all nodes, then start them all with the new binary"
 
 // startWith starts a node with a binary. Commands keep theirs.
 func (r *trial) startWith(p *Process, binary string) {
@@ -230,7 +230,8 @@ func (r *trial) awaitReason(words string) {
 	})
 }
 
-// newAmongOld attempts a rolling upgrade, and undoes it. The old nodes pass on what the new one says.
+// newAmongOld attempts a rolling upgrade, and undoes it. The old nodes pass on what the new one
+// says.
 func (r *trial) newAmongOld(old, today string) {
 	p := r.cluster.Nodes[2]
 	r.must(p.Stop())
@@ -277,9 +278,9 @@ func (r *trial) oldAmongNew(old, today string) {
 	r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 }
 
-// upgradedFromRunning returns a function that reports whether an upgrade from the running release is
-// complete: the status does not mention it, and the connectors have a second settings version if and
-// only if that release has older decoder rules.
+// upgradedFromRunning returns a function that reports whether an upgrade from the running release
+// is complete: the status does not mention it, and the connectors have a second settings version if
+// and only if that release has older decoder rules.
 func (r *trial) upgradedFromRunning() func(api.Status) bool {
 	var old api.Local
 	client := api.Client{Server: r.cluster.Nodes[0].HTTP, HTTP: http.DefaultClient}

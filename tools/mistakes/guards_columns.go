@@ -36,7 +36,7 @@ func columnGuards() []guard {
 		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/routes/tablet_work.go",
 			`t.Asleep.Purged < lastDrop(view, t)`)}, "connector", "TestCompactRemovesADroppedColumnFromSleepingTablets",
 			"files had the column"},
-		{rule{"columns are altered during an upgrade", skip("connector/catalog/alter.go", `next.AlteredSince(0)`)},
-			"connector", "TestAlterByFilesWaitsForAllNodes", "got schema version 2"},
+		{rule{"columns are altered in an older format", skip("connector/catalog/columns.go", `s.AlteredSince(0)`)},
+			"connector/catalog", "TestCommandsNeedTheirFormat", `change_table .*want not_ready`},
 	}
 }

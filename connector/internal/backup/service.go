@@ -100,9 +100,8 @@ func (o *Options) Latest(ctx context.Context) (*catalog.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if view.Format < catalog.FormatGuards || len(view.Tables) < len(catalog.SystemTables(1)) {
-		return nil, web.Errorf(http.StatusConflict, "not_ready",
-			"backups and restores need data format 6: wait until a new cluster is healthy, or finish the upgrade of all nodes")
+	if len(view.Tables) < len(catalog.SystemTables(1)) {
+		return nil, web.Errorf(http.StatusConflict, "not_ready", "the system tables do not exist yet: wait until the cluster is healthy")
 	}
 	return view, nil
 }

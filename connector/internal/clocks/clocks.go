@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertime"
 	"nyala/connector/internal/peer"
@@ -39,7 +38,6 @@ type Options struct {
 	Nodes    []configs.ClusterNode
 	System   *system.Group
 	Log      *raftlog.Log
-	Peers    *peer.Client
 	Replicas *replicas.Set
 	Logger   *slog.Logger
 }
@@ -110,7 +108,7 @@ func (c *Keeper) resume(ctx context.Context) {
 func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
 	for retry := wait.Doubling(clocksRetry, Interval); ctx.Err() == nil; {
 		began := time.Now()
-		r, err := c.ask(ctx, node)
+		r, err := peer.Call[clockReading](ctx, c.Log, node.ID, peer.MethodClock, nil)
 		if err == nil {
 			c.Vote(node.ID, r.Clock, time.Since(began))
 		}
@@ -125,18 +123,6 @@ func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
 			wait.Sleep(ctx, Interval)
 		}
 	}
-}
-
-func (c *Keeper) ask(ctx context.Context, node configs.ClusterNode) (r clockReading, err error) {
-	r, err = peer.Call[clockReading](ctx, c.Log, node.ID, peer.MethodClock, nil)
-	if err == nil || c.catalog.Snapshot().Format >= catalog.FormatGuards || !c.Log.Connected(node.ID) {
-		return r, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, peer.CallLimit)
-	defer cancel()
-	var older api.Local // an older release has its clock in its status
-	err = c.Peers.Get(ctx, node.ID, node.HTTP, "/internal/v1/local", &older)
-	return clockReading{Clock: older.Clock}, err
 }
 
 // Answer handles peer.MethodClock.

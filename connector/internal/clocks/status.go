@@ -48,11 +48,6 @@ func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 		retains = retains || t.Retain > 0
 		switch lag := span(at.Now - t.RetentionTime(at)); {
 		case t.FloorAhead(at):
-			remedy := remedy
-			if view.Format < catalog.FormatGuards {
-				remedy = "if the clocks are wrong, correct them; if they are right, this is repaired once every node is upgraded to data " +
-					"format 6"
-			}
 			s.Healthy = false
 			s.Reasons = append(s.Reasons,
 				fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
@@ -131,10 +126,6 @@ func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
 			now.Format(time.RFC3339), checked.UTC().Format(time.RFC3339))
 	}
 	out := c.describe(at)
-	if c.catalog.Snapshot().Format < catalog.FormatGuards {
-		return web.Errorf(http.StatusConflict, "not_ready",
-			"the time cannot be confirmed until every node has been upgraded to data format 6")
-	}
 	done, err := c.System.ProposeAt(r.Context(), int64(at.Now), catalog.SetRetentionClock{To: at.Now, Confirmed: true})
 	if err == nil {
 		_, err = c.catalog.Await(r.Context(), done.Generation)

@@ -36,7 +36,6 @@ type Cluster struct {
 	Config       *configs.Config
 	Configs      map[string]*configs.Config // per-node configuration overrides
 	Rules        map[string]decode.Rules    // the newest rules of nodes that run an older nyala
-	OldFormat    int                        // the data format of such a node; 0: that of the previous release
 	Net          *simnet.Network
 	KafkaNetwork kfake.VirtualNetwork
 	Broker       *kfake.Cluster
@@ -119,12 +118,13 @@ func (c *Cluster) Start(id string) {
 	}
 }
 
-// formatOf returns the newest data format that a node knows, 0 for that of this release.
+// formatOf returns the newest data format that a node knows, 0 for that of this release. A node
+// with older rules stands for the previous release.
 func (c *Cluster) formatOf(id string) int {
 	if c.Rules[id] == 0 {
 		return 0
 	}
-	return cmp.Or(c.OldFormat, catalog.FormatRecords)
+	return catalog.RollingFormat
 }
 
 // TryStart is Start for a node that may fail to start.

@@ -15,7 +15,6 @@ import (
 	"nyala/connector/internal/replay"
 	"nyala/connector/internal/routes"
 	"nyala/connector/read/query"
-	"nyala/ingest/decode"
 	"nyala/store/rowset"
 )
 
@@ -277,11 +276,10 @@ func TestHistoryChangesInRunningTablets(t *testing.T) {
 	}, "#table", "history: 1m")
 }
 
-// Files change columns and history once the upgrade is complete and all of them agree.
+// Files change columns and history once all of them agree.
 func TestAlterByFilesWaitsForAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)
-		c.Rules["n3"] = decode.NewestRules // it has the previous data format
 		c.StartAll()
 		defer c.StopAll()
 		c.Produce(0, 10)
@@ -293,13 +291,7 @@ func TestAlterByFilesWaitsForAllNodes(t *testing.T) {
 			}
 		}
 		file := c.EditedFile("nullable: true", "nullable: true, default: none", "history: 1h", "history: 2h")
-		c.Reload(file, "n1", "n2", "n3")
-		want(1, time.Hour)
-		c.AwaitStatusText(false, "upgraded to data format 6")
-		c.Kill("n3", 1)
-		c.Rules["n3"] = 0
-		c.Start("n3") // with its first file
-		c.AwaitFormat("n1")
+		c.Reload(file, "n1", "n2")
 		time.Sleep(3 * time.Second)
 		want(1, time.Hour)
 		c.Reload(file, "n3")

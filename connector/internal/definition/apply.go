@@ -81,7 +81,7 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 	return plan, nil
 }
 
-// checkTarget rejects a request for another cluster or revision, and one that is too early.
+// checkTarget rejects a request for another cluster or revision.
 func checkTarget(req api.ApplyRequest, view *catalog.Snapshot) error {
 	switch newest := view.Definition.Newest().Number; {
 	case req.Cluster != "" && req.Cluster != view.Cluster.Name:
@@ -91,9 +91,6 @@ func checkTarget(req api.ApplyRequest, view *catalog.Snapshot) error {
 	case req.IfRevision != nil && *req.IfRevision != newest:
 		return web.Errorf(http.StatusConflict, catalog.Stale.String(),
 			"the definition has changed in the meantime, to revision %d: run the command again", newest)
-	case view.Format < catalog.FormatGuards:
-		return web.Errorf(http.StatusConflict, catalog.NotReady.String(),
-			"online changes need data format 6: finish the upgrade of all nodes, or edit their files and restart them")
 	}
 	return nil
 }

@@ -4,11 +4,9 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/read/query"
-	"nyala/ingest/decode"
 )
 
 func (c *altering) wantCounts(counts map[string]int) {
@@ -58,28 +56,4 @@ func TestDecimalsOf38Digits(t *testing.T) {
 		c.AwaitRevision(3)
 		check()
 	}, "dead_letter", "evolve", "id, type: int64", "id, type: 'decimal(20,0)'")
-}
-
-func TestDecimalsOf38DigitsWaitForAllNodes(t *testing.T) {
-	const column = "{name: wide, type: 'decimal(19,0)', default: 1}"
-	for _, edit := range [][]string{
-		{"tables:", "tables:\n  - {name: other, primary_key: [wide], columns: [" + column + "]}"},
-		{"    primary_key:", "      - " + column + "\n    primary_key:"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c := clustertest.New(t, 3, 3, 1)
-			c.Rules["n3"] = decode.NewestRules // it has the previous data format
-			c.StartAll()
-			defer c.StopAll()
-			c.Produce(0, 1)
-			c.Await("n1", 1)
-			c.Reload(c.EditedFile(edit...), "n1", "n2", "n3")
-			c.AwaitStatusText(false, "data format 6")
-			for _, table := range c.Nodes["n1"].Catalog.Snapshot().Tables {
-				if table.Newest().HasDecimal128() {
-					t.Errorf("table %s has a column that n3 cannot read", table.Name)
-				}
-			}
-		})
-	}
 }

@@ -18,7 +18,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 	"nyala/store/vfs"
 )
 
@@ -272,29 +271,6 @@ func TestRejectedApplyNamesTheLineAndChangesNothing(t *testing.T) {
 		if plan, err := c.Submit("n1", req); err != nil || plan.Applied || len(plan.Changes) != 2 {
 			t.Errorf("got %+v, %v", plan, err)
 		}
-		c.AwaitRevision(1)
-	})
-}
-
-func TestDefinitionWaitsForTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 3, 3, 1)
-		c.Rules["n3"] = decode.SecondRules
-		c.StartAll()
-		defer c.StopAll()
-		if s := c.AwaitHealthy("n1"); s.Revision != 0 {
-			t.Errorf("got revision %d", s.Revision)
-		}
-		_, err := c.Submit("n1", clustertest.Adding(clustertest.SecondTable))
-		clustertest.WantRemote(t, err, "not_ready", "finish the upgrade")
-		clustertest.WantRemote(t, c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events", nil, nil), "table_in_file",
-			"file of n1, n2, n3")
-		c.Kill("n3", 1)
-		c.Reload(c.Config.WithoutTable("events"), "n1", "n2")
-		clustertest.WantRemote(t, c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events", nil, nil), "node_down", "n3 is down")
-		c.Reload(c.Config, "n1", "n2")
-		c.Rules["n3"] = 0
-		c.Start("n3")
 		c.AwaitRevision(1)
 	})
 }

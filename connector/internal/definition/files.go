@@ -22,7 +22,7 @@ func (k *Keeper) PlanRevision(view *catalog.Snapshot, nodes func() control.Nodes
 	file := r.File
 	agreed := func() bool { return nodes().AllHave(func(l api.Local) bool { return l.File == file.Digest }) }
 	switch {
-	case view.Format < catalog.FormatGuards || file.Digest == "" || r.rejected || view.Rebuild != nil || view.Restore != nil:
+	case file.Digest == "" || r.rejected || view.Rebuild != nil || view.Restore != nil:
 	case file.text == newest.Text:
 		if d.Ahead && agreed() {
 			return catalog.MatchFiles{Revision: newest.Number, Files: file.Digest}

@@ -312,18 +312,6 @@ func TestDeleteRejectsUnsafeRequests(t *testing.T) {
 	})
 }
 
-func TestDeleteWaitsForTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 3, 3, 1)
-		c.Rules["n3"] = 1
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitTables("n1")
-		_, err := tryDelete(c, "events", purging("id = 1"))
-		clustertest.WantRemote(t, err, "not_ready", "data format 6")
-	})
-}
-
 func TestPurgeAndDeleteOfReplayedDeadLetters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPeople(t, 1, "    add:", "    rows: .\n    on_unknown_field: dead_letter\n    add:")

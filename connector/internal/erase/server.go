@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -120,7 +121,7 @@ func (s *Server) expire(ctx context.Context, retain time.Duration) error {
 		return fmt.Errorf("dead_letters.retain is not %s on all nodes", retain)
 	}
 	if s.System.Catalog.Snapshot().RetentionClock == 0 {
-		return fmt.Errorf("the retention clock is not running; it needs data format %d", catalog.FormatGuards)
+		return errors.New("the retention clock has not started yet")
 	}
 	at := s.Times()
 	before := time.UnixMicro(int64(min(at.Now, at.Retention))).Add(-retain)

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/peer"
 	"nyala/connector/web"
@@ -40,7 +39,6 @@ type admission struct {
 	catalog    *catalog.Catalog
 	raft       *raftlog.Log
 	handshakes *peer.Handshakes
-	peers      *peer.Client
 	phase      *phase
 	log        *slog.Logger
 
@@ -92,7 +90,7 @@ func (a *admission) meetPeers(ctx context.Context) error {
 	if 2*len(strangers) > len(a.nodes) {
 		return a.handshakes.Explain(strangers[0])
 	}
-	if err := a.checkReleases(ctx, met); err != nil {
+	if err := a.checkReleases(failed); err != nil {
 		return err
 	}
 	if len(met) == 0 && a.held.Load() == nil { // an objection stands until a peer lifts it
@@ -101,32 +99,39 @@ func (a *admission) meetPeers(ctx context.Context) error {
 	return a.unreachable(ctx, met)
 }
 
-// checkReleases returns an error if a node runs a release that has no rolling upgrade to this one.
-// The handshake cannot distinguish such a release from the previous one.
-func (a *admission) checkReleases(ctx context.Context, nodes []string) error {
-	if a.catalog.Snapshot().Format >= catalog.FormatRecords {
-		return nil // every node has run a later release, and no earlier one opens its catalog
+// checkReleases returns an error if a handshake failed because the peer's release has no rolling
+// upgrade to this one. New nodes must not form a quorum then: it would raise the format, which
+// rules out a rollback. Once the format is raised, it is the old node that stays out.
+func (a *admission) checkReleases(handshakes map[string]error) error {
+	var old []string
+	for _, node := range a.others {
+		if isOlderRelease(handshakes[node]) {
+			old = append(old, node)
+		}
 	}
-	said, _ := peer.QueryEach(ctx, nodes, probeLimit, func(ctx context.Context, node string) (l api.Local, err error) {
-		address := a.nodes[slices.IndexFunc(a.nodes, func(c configs.ClusterNode) bool { return c.ID == node })].HTTP
-		err = a.peers.Get(ctx, node, address, "/internal/v1/local", &l)
-		return l, err
-	})
-	maps.DeleteFunc(said, func(_ string, l api.Local) bool { return l.Format >= catalog.FormatRecords })
-	if len(said) == 0 {
+	if len(old) == 0 || a.catalog.Snapshot().Format >= catalog.RollingFormat {
 		return nil
 	}
-	return fmt.Errorf("the nyala on %s is too old for a rolling upgrade, which needs data format %d: "+
-		"stop all nodes, then start them all with the new binary", strings.Join(slices.Sorted(maps.Keys(said)), ", "),
-		catalog.FormatRecords)
+	return peer.TooOld(old...)
 }
 
-// watchReleases stops this node if a release that is too old starts after it. Once the format is
-// raised, the handshake rejects that release instead.
+func isOlderRelease(err error) bool {
+	r, ok := errors.AsType[*raftlog.RejectedError](err)
+	return ok && r.Objection == raftlog.OlderRelease
+}
+
+// watchReleases stops this node if a release that is too old starts after it. It repeats a rejected
+// handshake, because the old process may have stopped since.
 func (a *admission) watchReleases(ctx context.Context) {
-	for ctx.Err() == nil && a.catalog.Snapshot().Format < catalog.FormatRecords {
-		connected := slices.DeleteFunc(slices.Clone(a.others), func(node string) bool { return !a.raft.Connected(node) })
-		if err := a.checkReleases(ctx, connected); err != nil {
+	for ctx.Err() == nil && a.catalog.Snapshot().Format < catalog.RollingFormat {
+		var suspects []string
+		for _, r := range a.raft.Rejections() {
+			if isOlderRelease(r) {
+				suspects = append(suspects, r.Peer.Node)
+			}
+		}
+		_, failed := peer.QueryEach(ctx, suspects, probeLimit, a.raft.Probe)
+		if err := a.checkReleases(failed); err != nil {
 			a.mixed.Store(&err)
 		}
 		wait.Sleep(ctx, probeLimit)
@@ -180,8 +185,8 @@ func (a *admission) answerDialBack(ctx context.Context, from string, process []b
 // errNoAnswer means that no node has reported whether it can connect to this one.
 var errNoAnswer = errors.New("connector: no node answers")
 
-// unreachable returns an error unless one of the nodes can connect to this one. A node that cannot try,
-// such as one of an older release, does not object.
+// unreachable returns an error unless one of the nodes can connect to this one. A node that cannot
+// try does not object.
 func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 	answers, _ := peer.QueryEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
 		out, err := peer.Call[dialBack](ctx, a.raft, node, peer.MethodDialBack, []byte(a.raft.Process()))

@@ -35,8 +35,8 @@ func getRows(c *clustertest.Cluster, id, query string) (int, string) {
 	return res.StatusCode, string(body)
 }
 
-// peerSpy counts the tablets that other nodes have aggregated. With old, they ignore the parameters
-// that release bf2ae78 does not know.
+// peerSpy counts the tablets that other nodes have aggregated. With old, the request has
+// an aggregate.Version that they do not know.
 type peerSpy struct {
 	read.Node
 	old        bool
@@ -44,10 +44,8 @@ type peerSpy struct {
 }
 
 func (p *peerSpy) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	for _, name := range []string{"partial", "group_by", "aggregate", "condition", "now"} {
-		if p.old {
-			query.Del(name)
-		}
+	if p.old && query.Has("partial") {
+		query.Set("partial", "other")
 	}
 	res, err := p.Node.Ask(ctx, node, path, query)
 	if err == nil && res.Header.Get("Nyala-Aggregated") != "" {

@@ -74,7 +74,6 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		TableConnectors: notes.countConnectors,
 		ChunkRows:       n.options.EntryRows, Heartbeat: n.options.Heartbeat, Connectors: max(connectors, n.options.Crowd),
 	}
-	o.TakesScopes = func() bool { return n.Catalog.Snapshot().Format >= catalog.FormatGuards }
 	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
 	o.Lookout, o.Reaches = &n.lookout, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads

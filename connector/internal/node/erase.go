@@ -29,7 +29,7 @@ func (n *Node) awaitsArchive(e configs.Export) bool {
 func (n *Node) noteArchive(ctx context.Context, e configs.Export, s *export.Snapshot) error {
 	view := n.Catalog.Snapshot()
 	t, ok := view.Table(e.Table)
-	if !ok || s.TableID != fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID) || view.Format < catalog.FormatGuards {
+	if !ok || s.TableID != fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID) {
 		return nil // no range is dropped until a later export is noted
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())

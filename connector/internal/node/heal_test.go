@@ -70,9 +70,6 @@ func TestClusterHeals(t *testing.T) {
 		c.Produce(0, 500)
 		c.Await("n1", 500)
 		c.AwaitHealthy("n1")
-		for c.Nodes["n1"].Catalog.Snapshot().Format != catalog.NewestFormat {
-			time.Sleep(time.Second)
-		}
 
 		gone := c.Nodes["n2"].Member()
 		c.Kill("n2", 1)

@@ -161,21 +161,18 @@ func (j *joiner) askOthers(ctx context.Context, limit time.Duration) map[string]
 	return answers
 }
 
-// chooseCluster binds an empty data directory to the only cluster that has a leader. A cluster of
-// an older release does not report its id, and is joined without one.
+// chooseCluster binds an empty data directory to the only cluster that has a leader.
 func (j *joiner) chooseCluster(ctx context.Context) error {
 	if j.initialised() || j.raft.ClusterID().ID != "" {
 		return nil
 	}
-	answers, older := j.askOthers(ctx, probeLimit), false
+	answers := j.askOthers(ctx, probeLimit)
 	var chosen raftlog.ClusterID
 	var by string
 	for _, node := range slices.Sorted(maps.Keys(answers)) {
 		h := answers[node]
 		cluster := raftlog.ClusterID{ID: h.Cluster, Created: h.Created}
 		switch {
-		case h.Initialised && h.Format == 0:
-			older = true
 		case h.Leader == "" || h.Cluster == "":
 		case by == "":
 			chosen, by = cluster, node
@@ -183,13 +180,10 @@ func (j *joiner) chooseCluster(ctx context.Context) error {
 			return fmt.Errorf("%s%w", notAdmitted, peer.OtherCluster(by, chosen, node, cluster))
 		}
 	}
-	if by != "" {
-		return j.raft.Bind(chosen)
-	}
-	if !older {
+	if by == "" {
 		return errors.New("connector: no node knows a leader")
 	}
-	return nil
+	return j.raft.Bind(chosen)
 }
 
 // register registers this node, and waits until the local catalog has applied the registration.
@@ -225,6 +219,15 @@ func (j *joiner) register(ctx context.Context) error {
 		j.raft.DisconnectStrangers()
 		return nil
 	})
+}
+
+// awaitFormat waits until the leader has raised the catalog to catalog.RollingFormat. Whatever
+// starts afterwards may write anything of that format. It fails only when ctx is done.
+func (j *joiner) awaitFormat(ctx context.Context) error {
+	if j.catalog.Snapshot().Format < catalog.RollingFormat {
+		j.phase.set(fmt.Sprintf("waiting for the system group's leader to raise the data format to %d", catalog.RollingFormat))
+	}
+	return j.catalog.AwaitFormat(ctx, catalog.RollingFormat)
 }
 
 // replaced reports whether a node was rejected because a newer incarnation of it has registered. An

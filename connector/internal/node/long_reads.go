@@ -61,8 +61,7 @@ func (l *longReads) holdHistory(ctx context.Context) {
 		now, view := l.system.Now(), l.system.Catalog.Snapshot()
 		at := catalog.Micros(l.oldest(now))
 		until := catalog.Micros(now.Add(heldFor).UnixMicro())
-		if at == 0 || view.Format < catalog.FormatMembers ||
-			view.HeldBy(l.system.Self.Node, at) > until-catalog.Micros((heldFor/2).Microseconds()) {
+		if at == 0 || view.HeldBy(l.system.Self.Node, at) > until-catalog.Micros((heldFor/2).Microseconds()) {
 			continue
 		}
 		if _, err := l.system.Propose(ctx, catalog.HoldHistory{Node: l.system.Self.Node, At: at, Until: until}); err != nil {

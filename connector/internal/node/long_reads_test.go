@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/read/query"
 )
@@ -27,9 +26,6 @@ func TestLongRead(t *testing.T) {
 		c.ProduceAt(now.UnixMilli(), now.UnixMilli())
 		c.Await("n1", 2)
 		n := c.Nodes["n1"]
-		for n.Catalog.Snapshot().Format < catalog.FormatMembers {
-			time.Sleep(time.Second)
-		}
 		_, at := c.Count("n1", 0)
 		table, _ := n.Catalog.Snapshot().Table("events")
 		plan, err := query.Bind("events", table.Schema, query.Request{})

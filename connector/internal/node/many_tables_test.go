@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 )
 
 // reader returns the node that has a partition of the connector app.
@@ -51,27 +50,5 @@ func TestManyTables(t *testing.T) {
 		c.Kill(reader(c), 1)
 		c.Produce(200, 300)
 		c.Await(first, 300)
-	})
-}
-
-// An older release cannot apply an entry with a sparse column.
-func TestSparseEntriesWaitForAllNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 3, 3, 1)
-		c.Rules["n3"] = decode.NewestRules // it has the previous data format
-		c.StartAll()
-		defer c.StopAll()
-		sparse := func() bool {
-			c.AwaitHealthy("n1")
-			l, err := c.Nodes["n1"].Router.Layout("events")
-			return err == nil && l.Sparse
-		}
-		if sparse() {
-			t.Error("entries are sparse during the upgrade")
-		}
-		c.Kill("n3", 1)
-		c.Rules["n3"] = 0
-		c.Start("n3")
-		c.AwaitThat("sparse entries", sparse)
 	})
 }

@@ -254,7 +254,7 @@ func (n *Node) open() (err error) {
 	parts := divideMemory(o.Config.Node.MemoryBytes)
 	n.Raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.Identity.Incarnation, Cluster: o.Config.Cluster.Name,
-		ClusterID: n.System.ClusterID, Knows: n.System.Knows, RejectOlder: n.System.RejectsOlder,
+		ClusterID: n.System.ClusterID, Knows: n.System.Knows,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(o.Dial), Authorize: n.guard.AuthorizePeer,
 		Address:   func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) },
@@ -300,7 +300,7 @@ func (n *Node) assemble() {
 	n.Peers = peer.NewClient(nodes, o.Dial, n.Raft.DialHTTP, handshakes)
 	n.Peers.PeerPortOnly = n.guard != nil
 	n.Clocks = clocks.New(n.clock, clocks.Options{
-		Nodes: nodes, System: n.System, Log: n.Raft, Peers: n.Peers, Replicas: n.Replicas, Logger: n.log,
+		Nodes: nodes, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
 	})
 	n.Cluster = status.NewCluster(status.ClusterOptions{
 		Node: o.Node, Version: o.Version, Config: config, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
@@ -361,7 +361,7 @@ func (n *Node) assemble() {
 
 	// Membership.
 	n.admission = &admission{
-		self: n.self, nodes: nodes, others: n.data.others, catalog: n.Catalog, raft: n.Raft, handshakes: handshakes, peers: n.Peers,
+		self: n.self, nodes: nodes, others: n.data.others, catalog: n.Catalog, raft: n.Raft, handshakes: handshakes,
 		phase: n.phase, log: n.log,
 	}
 	n.joiner = &joiner{
@@ -421,7 +421,7 @@ func (n *Node) join(ctx context.Context) {
 	})
 	n.background(n.Healer.Run)
 	n.Replicas.StartSaved(ctx)
-	if n.joiner.register(ctx) != nil {
+	if n.joiner.register(ctx) != nil || n.joiner.awaitFormat(ctx) != nil {
 		return
 	}
 	n.Clocks.AwaitAgreedBriefly(ctx)

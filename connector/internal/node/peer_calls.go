@@ -20,8 +20,7 @@ type hello struct {
 	Initialised bool     `json:"initialised"`       // it has, or had, part of the system group's log
 	Removed     bool     `json:"removed,omitempty"` // the caller's incarnation was removed
 
-	// Releases before catalog.FormatGuards neither send nor read the fields below.
-	Format  int             `json:"format,omitempty"`  // the newest data format that the node knows
+	Format  int             `json:"format,omitempty"`  // the newest data format that it knows; 0fa6045f requires it
 	Cluster string          `json:"cluster,omitempty"` // the cluster's id
 	Created int64           `json:"created,omitempty"`
 	Leader  string          `json:"leader,omitempty"`  // of the system group

@@ -33,14 +33,14 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 		return fmt.Errorf("connector: registration of %s: %w", from, err)
 	}
 	view := j.catalog.Snapshot()
-	if view.Cluster.ID == "" {
-		return fmt.Errorf("connector: node %s has no catalog yet", j.self.ID)
+	if view.Format < catalog.RollingFormat {
+		return fmt.Errorf("connector: node %s has no catalog of data format %d yet", j.self.ID, catalog.RollingFormat)
 	}
 	if !j.system.Knows(command.Name, command.Incarnation) {
 		if err := j.checkNewcomer(ctx, view, command); err != nil {
 			return err
 		}
-		command.KeepQuorum = view.Format >= catalog.FormatGuards
+		command.KeepQuorum = true
 	}
 	_, err := j.system.Propose(ctx, command)
 	if rejected := (*catalog.RefusedError)(nil); errors.As(err, &rejected) && (rejected.Code == catalog.Conflict ||
@@ -69,7 +69,7 @@ func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, comm
 		return fmt.Errorf("connector: node %s cannot reach %s, which is trying to join: %w", j.self.ID, name, err)
 	case h.Identity.Incarnation != command.Incarnation:
 		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
-	case h.Initialised && command.Cluster == "" && !j.system.Knows(name, command.Incarnation): // an older release sends no id
+	case h.Initialised && command.Cluster == "" && !j.system.Knows(name, command.Incarnation):
 		return fmt.Errorf("%sit belongs to another cluster of the same name: check that the right volumes are mounted", notAdmitted)
 	}
 	return nil

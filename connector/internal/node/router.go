@@ -59,7 +59,6 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
 			c.tables[t.Name] = tableLayout{t, layoutOf(t)}
-			c.tables[t.Name].layout.Sparse = view.Format >= catalog.FormatGuards
 		}
 		r.cache.Store(c)
 	}
@@ -71,7 +70,7 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 }
 
 func layoutOf(t *catalog.Table) *ingest.Layout {
-	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor}
+	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true}
 	for _, p := range t.Partitions {
 		r := ingest.RangeTablets{Low: p.Low, High: p.High}
 		if t.Schema.Range == nil {

@@ -6,7 +6,6 @@ package node
 import (
 	"context"
 	"log/slog"
-	"math"
 	"slices"
 
 	"nyala/connector/catalog"
@@ -40,7 +39,7 @@ func (s sourceNotes) hasRead(ctx context.Context, topic string, id offsets.Topic
 // noteTopic implements ingest.Options.NoteTopic.
 func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
 	view := s.catalog.Snapshot()
-	if k, ok := view.Connector(s.connector); !ok || k.HasRead(topic) || view.Format < catalog.FormatGuards {
+	if k, ok := view.Connector(s.connector); !ok || k.HasRead(topic) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
@@ -51,9 +50,6 @@ func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
 
 // beginTruncation implements ingest.Options.BeginTruncation.
 func (s sourceNotes) beginTruncation(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error) {
-	if s.catalog.Snapshot().Format < catalog.FormatGuards {
-		return math.MaxUint64, nil
-	}
 	at := catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: offset + 1}
 	r, err := s.system.Propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at, Run: s.run})
 	if err != nil {

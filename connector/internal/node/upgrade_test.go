@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +16,8 @@ import (
 	"nyala/ingest/decode"
 )
 
-// upgrade is a cluster whose nodes start with an older release: format 5 and the first rules.
+// upgrade is a cluster whose nodes start with an older release: the previous release's format, and
+// the first rules.
 type upgrade struct {
 	*clustertest.Cluster
 	produced int
@@ -120,7 +120,7 @@ func TestRollingUpgrade(t *testing.T) {
 			t.Errorf("settings version %d before the last node is new", app.InForce().Version)
 		}
 		u.says("n2", "connector late: its settings change with the upgrade of nyala: waiting for n3", false)
-		if f := u.Nodes["n1"].Catalog.Snapshot().Format; f != catalog.FormatRecords {
+		if f := u.Nodes["n1"].Catalog.Snapshot().Format; f != catalog.RollingFormat {
 			t.Errorf("format %d before the last node is new", f)
 		}
 		u.restart("n3", 0, file)
@@ -160,40 +160,6 @@ func TestOlderNodeComesBack(t *testing.T) {
 		u.restart("n3", 0, nil)
 		u.Await("n3", u.produced)
 		u.AwaitHealthy("n1")
-		u.StopAll()
-	})
-}
-
-// TestTooOldReleaseRejected: a node does not run together with one below data format 5, whichever of
-// them starts first, and says what to do.
-func TestTooOldReleaseRejected(t *testing.T) {
-	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 5: stop all nodes, then start"
-	synctest.Test(t, func(t *testing.T) {
-		u := &upgrade{Cluster: clustertest.New(t, 3, 3, 1)}
-		u.OldFormat, u.Rules["n3"] = catalog.FirstFormat, decode.FirstRules
-		u.Start("n3")
-		u.Start("n1")
-		u.AwaitThat("a new node rejects the mix", func() bool { return strings.Contains(u.Nodes["n1"].Local.NotReady(), want) })
-		stop := func() {
-			for id, n := range u.Nodes {
-				n.Close()
-				delete(u.Nodes, id)
-				u.Net.Host(id + ":7401").Crash()
-				u.Net.Host(id + ":7481").Crash()
-			}
-		}
-		stop()
-
-		u.Start("n1")
-		u.AwaitThat("n1 is admitted while it is alone", u.Nodes["n1"].Admitted)
-		u.Start("n3")
-		u.AwaitThat("n1 ends", func() bool { return strings.Contains(fmt.Sprint(u.Nodes["n1"].Broken()), want) })
-		stop()
-
-		u.Rules["n3"] = 0
-		u.StartAll()
-		u.more()
-		u.Await("n1", u.produced)
 		u.StopAll()
 	})
 }

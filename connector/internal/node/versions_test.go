@@ -15,7 +15,6 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
 	"nyala/connector/internal/replay"
-	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -157,20 +156,4 @@ func TestMergeThroughAFlushAndAReplay(t *testing.T) {
 			t.Errorf("verify of an erased value: %+v, %v", v, err)
 		}
 	})
-}
-
-func TestVersionsAndMergesWaitForTheUpgrade(t *testing.T) {
-	for reason, edits := range map[string][]string{"version_column needs data format 6": nil,
-		"upgraded nyala": {"version_column: v", "", "changes", "merge"}} {
-		synctest.Test(t, func(t *testing.T) {
-			c := clustertest.NewVersionsCluster(t, 3, 1, edits...)
-			c.Rules["n3"] = decode.NewestRules // it has the previous data format
-			c.StartAll()
-			defer c.StopAll()
-			c.AwaitStatusText(false, reason)
-			if _, exists := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); exists {
-				t.Error("the connector was created")
-			}
-		})
-	}
 }

@@ -4,6 +4,7 @@ package peer
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"nyala/configs"
@@ -46,11 +47,16 @@ func (h *Handshakes) Explain(r *raftlog.RejectedError) error {
 			"one. A new node needs its own id and an empty directory", self, h.Self.Data, peer)
 	case r.Objection == raftlog.Duplicate:
 		return fmt.Errorf("two processes run as %s with copies of one data directory: stop the one that was started last", peer)
-	case r.Objection == raftlog.OlderRelease:
-		return fmt.Errorf("an older nyala runs on %s, and the cluster has been upgraded: start the newer nyala there", peer)
+	case h.Catalog.Snapshot().Format < catalog.RollingFormat:
+		return TooOld(peer)
 	}
-	return fmt.Errorf("an older nyala runs on %s, with a data directory that has not joined this cluster: if this persists, check that "+
-		"its volume is mounted", peer)
+	return fmt.Errorf("an older nyala runs on %s, and the cluster has been upgraded: start the newer nyala there", peer)
+}
+
+// TooOld returns the error for nodes whose release has no rolling upgrade to this one.
+func TooOld(nodes ...string) error {
+	return fmt.Errorf("the nyala on %s is too old for a rolling upgrade, which needs data format %d: "+
+		"stop all nodes, then start them all with the new binary", strings.Join(nodes, ", "), catalog.RollingFormat)
 }
 
 // OtherCluster returns the error for two nodes whose data directories belong to different clusters.

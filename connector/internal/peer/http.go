@@ -24,8 +24,7 @@ const (
 )
 
 // Client sends HTTP requests to other nodes. It tries the peer port first, and falls back to the
-// http address, because the node may be opening its files, or run a release that has to be
-// rejected.
+// http address, because the node may be opening its files.
 type Client struct {
 	// PeerPortOnly turns the fallback off, for a node with an access section: the http address does not know
 	// nodes by their certificates. Set it before the first request.

@@ -115,6 +115,7 @@ func Open(o Options) (r *Set, err error) {
 	s.Replica, s.Home, s.Asleep, s.Failed = r.self.Node, o.Disks.Home, r.allAsleep, func(store.ID) { r.lookNow() }
 	s.Propose, s.IsLeader, s.Durable, s.Passed = r.proposeEntry, r.IsLeader, r.cutLog, r.passedInLog
 	s.Fetch, s.Manifest = r.fetchFile, r.fetchManifest
+	// StartSaved runs replicas before the format of an old directory is raised.
 	s.Merges = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatMerges }
 	s.Changes = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatSleep }
 	s.History = func(spec store.Spec) time.Duration {

@@ -128,7 +128,8 @@ func TestRestoreBesideTheOriginal(t *testing.T) {
 	})
 }
 
-// TestGoldenBackup restores a backup of format 1, which must never be regenerated.
+// TestGoldenBackup restores a backup of format 1, as release 0fa6045f writes it. The file must
+// never be regenerated.
 func TestGoldenBackup(t *testing.T) {
 	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
 		var golden map[string][]byte

@@ -101,10 +101,15 @@ type entry struct {
 // objects stands for the files of live tables, whose paths fit no pattern of http.ServeMux.
 const objects = "/nyala-*"
 
+const recoverRoute = "POST /api/v1/recovery"
+
 // New registers all routes. At the http address, each is wrapped in the check of its right.
 func New(o Options) *Routes {
 	s := &Routes{Options: o, self: o.System.Self, catalog: o.System.Catalog}
 	for _, e := range s.table() {
+		if e.changes() {
+			e.serve = s.afterRaise(e.serve)
+		}
 		if e.need == access.Admin {
 			e.serve = s.History.Recording(e.pattern, e.serve)
 		}
@@ -217,7 +222,7 @@ func (s *Routes) table() []entry {
 		{users, access.User, "GET /api/v1/clock", s.Clocks.ServeClock},
 		{users, access.Admin, "POST /api/v1/clock/confirm", s.Clocks.ServeConfirm},
 		{users, access.Admin, "GET /api/v1/recovery", s.Recoverer.ServePlan},
-		{users, access.Admin, "POST /api/v1/recovery", s.Recoverer.ServeRecover},
+		{users, access.Admin, recoverRoute, s.Recoverer.ServeRecover},
 		{users, access.Admin, "POST /api/v1/backups", s.Backups.ServeCreate},
 		{users, access.Admin, "POST /api/v1/restore", atMost(appliesMax, "restores", s.Restorer.ServeBegin)},
 		{users, access.Admin, "GET /api/v1/restore", s.Restorer.ServeProgress},

@@ -128,10 +128,6 @@ func notFound(name string) error {
 }
 
 func (s *Server) commit(ctx context.Context, c catalog.Command) error {
-	if s.System.Catalog.Snapshot().Format < catalog.FormatGuards {
-		return web.Errorf(http.StatusConflict, "not_ready",
-			"connectors cannot be paused until every node has been upgraded to data format 6")
-	}
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
 	_, err := s.System.Commit(ctx, c)

@@ -72,10 +72,6 @@ func (s *Group) Knows(node, incarnation string) bool {
 		slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
 }
 
-// RejectsOlder is raftlog.Options.RejectOlder. Releases before FormatGuards present no credentials,
-// and would skip commands that they do not know.
-func (s *Group) RejectsOlder() bool { return s.Catalog.Snapshot().Format >= catalog.FormatGuards }
-
 // IsGone reports whether this incarnation of a node was replaced or declared lost.
 func (s *Group) IsGone(node, incarnation string) bool {
 	return s.Catalog.Snapshot().IsGone(catalog.Member{Node: node, Incarnation: incarnation})

@@ -1,0 +1,38 @@
+package catalog
+
+import (
+	"testing"
+
+	"nyala/store/schema"
+	"nyala/store/vfs"
+)
+
+// The log of an older release must lead to the state that it led to then, so a command stays
+// rejected up to the format that introduced it.
+func TestCommandsNeedTheirFormat(t *testing.T) {
+	altered, wide := events("events", 1, 1).Schema, events("wide", 1, 1)
+	altered.Version = 2
+	altered.Columns[4].Earlier = &schema.Former{Until: 2, Column: altered.Columns[4]}
+	altered.Columns[4].Name = "renamed"
+	wide.Schema.Columns[4].Type, wide.Schema.Columns[4].Default = schema.Type{Kind: schema.Decimal, Precision: 30}, nil
+	for format, commands := range map[int][]Command{
+		FormatSleep: {DropTable{Table: "none"}},
+		FormatMembers: {
+			AddReplica{}, RemoveReplica{}, SetReplicas{}, SetLeader{}, RemoveNode{}, ReplaceNode{}, HoldHistory{}, Recover{},
+		},
+		FormatRecords: {BeginWrite{}},
+		FormatGuards: {
+			NoteTopic{}, BeginTruncation{}, SetRetentionClock{}, LowerFloor{}, Revise{}, SetDesired{}, Seek{}, SetBuckets{},
+			RestartConnector{}, BeginRebuild{Spec: wide}, SetHistory{}, RecordPurge{}, NoteDeletes{}, NoteArchive{}, HoldWrites{},
+			BeginRestore{}, CreateTable{wide}, ChangeTable{Table: "events", Schema: altered},
+		},
+	} {
+		r := newReplica(t, vfs.NewMem())
+		r.initialise(3)
+		r.want(Done, CreateTable{events("events", 1, 1)})
+		r.want(Done, RaiseFormat{format - 1})
+		for _, c := range commands {
+			r.want(NotReady, c)
+		}
+	}
+}
