@@ -94,6 +94,9 @@ type Cluster struct {
 // Process is one node, which may or may not be running.
 type Process struct {
 	*launch.Node
+	// These are copies of the Node's fields, because promoted fields would break the released API.
+	ID, Peer, HTTP, Data, Log string
+
 	cluster *Cluster
 	frozen  bool     // by SIGSTOP
 	exits   []string // the causes of unexpected exits
@@ -115,7 +118,8 @@ func (c *Cluster) create(count int) (entries string, err error) {
 	nodes, err := launch.NewNodes(c.made+1, count, c.Dir)
 	for _, n := range nodes {
 		n.Data = filepath.Join(c.Dir, "data", n.ID)
-		c.Nodes, c.made = append(c.Nodes, &Process{Node: n, cluster: c}), c.made+1
+		p := &Process{Node: n, ID: n.ID, Peer: n.Peer, HTTP: n.HTTP, Data: n.Data, Log: n.Log, cluster: c}
+		c.Nodes, c.made = append(c.Nodes, p), c.made+1
 		entries += n.Entry()
 	}
 	return entries, err
@@ -136,6 +140,7 @@ func (c *Cluster) Add() (*Process, error) {
 func (p *Process) MoveTo(host string, enter ...string) error {
 	was := p.Entry()
 	p.Peer, p.HTTP, p.Prefix = strings.Replace(p.Peer, "127.0.0.1", host, 1), strings.Replace(p.HTTP, "127.0.0.1", host, 1), enter
+	p.Node.Peer, p.Node.HTTP = p.Peer, p.HTTP
 	return p.cluster.Replace(was, p.Entry())
 }
 
