@@ -122,7 +122,7 @@ test-full: ## the tests of the three targets above in one run, each on all cores
 
 test-real: ## kills and the last upgrade with Apache Kafka, and DuckDB on a live table; needs a JDK, mvn and python3 with venv
 	.ci/go-test 'TestExactlyOnceWithRealKafka|TestUpgradeFromLastRelease' invariants,kafka ./test/acceptance \
-		-vet=off -count 1 -timeout 15m $(ARGS)
+		-vet=off -count 1 -timeout 15m -chaos.events 500000 $(ARGS)
 	.ci/go-test TestDuckDBReadsLiveTables invariants,foreign ./test/engines -vet=off -count 1 -timeout 8m $(ARGS)
 
 test-changed: ## the suites that the changes touch; BASE=main DRY_RUN=1 SUITES="test-login test-console"
@@ -250,7 +250,7 @@ mistakes: ## mutation testing: breaks each safety rule, and expects a test to fa
 RACEENV   = CGO_ENABLED=1 GOGC=300
 RACEFLAGS = -vet=off -race -cpu 1 -count 1 -timeout 45m
 race: ## short tests under the race detector; needs a C compiler; RACED=./store/...
-	$(RACEENV) $(GO) test -tags invariants $(RACEFLAGS) -short $(RACED)
+	$(RACEENV) $(GO) test -tags invariants $(RACEFLAGS) -short -skip '$(RACESKIP)' $(RACED)
 
 race-long: ## the tests of make test-long under the race detector; RACED=./ingest
 	$(RACEENV) .ci/go-test long invariants '$(RACED)' $(RACEFLAGS) $(ARGS)
@@ -266,10 +266,13 @@ race-seed:
 # One test for each area whose goroutines share state with the rest of a node.
 GATE_CLUSTER = TestClusterOfThree|TestRemoteReadsAndWrites|TestTransformsChange|TestDropUnderLoad|TestReplaceNode|TestOldRangesSleep|$\
 	TestLiveFilesOutliveTheirNode|TestApplyStartsAndStopsConnectors|TestRebuildWhileFed|TestRestoreContinuesAtTheCheckpoints
+# These take two thirds of the time of ingest and store under the race detector. The release check runs them.
+GATE_SKIP = ^Test(Decompress|ManyBombs|MissedDeletes|LostState|OverwrittenRowsAreReclaimed|CompactionPolicy|BudgetCoversManySources)
 # The build comes first, so that the parallel jobs do not each compile the same packages.
 test-race: ## the gate's tests under the race detector; needs a C compiler
 	$(RACEENV) $(GO) build -race -tags invariants ./connector/internal/clustertest
-	$(MAKE) -j 2 race-seed race-cluster race CLUSTER='$(GATE_CLUSTER)' RACED='./ingest ./raftlog ./raftlog/wal ./store'
+	$(MAKE) -j 2 race-seed race-cluster race CLUSTER='$(GATE_CLUSTER)' RACESKIP='$(GATE_SKIP)' \
+		RACED='./ingest ./raftlog ./raftlog/wal ./store'
 
 bench: ## benchmarks, compared with docs/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
 	@mkdir -p $(BIN)
