@@ -258,7 +258,7 @@ race-long: ## the tests of make test-long under the race detector; RACED=./inges
 CLUSTER ?= TestSimulation
 race-cluster: ## some cluster tests under the race detector; CLUSTER='TestReplay|TestPage'
 	$(RACEENV) .ci/go-test '$(CLUSTER)' invariants ./connector/... $(RACEFLAGS) -short \
-		$(if $(filter TestSimulation,$(CLUSTER)),-sim.seed 1) $(ARGS)
+		$(if $(filter TestSimulation,$(CLUSTER)),-sim.seed 44) $(ARGS)
 
 race-seed:
 	$(MAKE) race-cluster CLUSTER=TestSimulation
