@@ -19,7 +19,7 @@ func TestMutationsCompile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("go", "build", "-tags", "invariants", "-overlay", overlay, "./connector")
+	cmd := exec.Command("go", "build", "-tags", "invariants", "-overlay", overlay, "./connector/internal/clustertest")
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("a mutation does not compile; update it in tools/mistakes: %v\n%s", err, out)

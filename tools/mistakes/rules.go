@@ -116,7 +116,7 @@ var checkpointRules = []rule{
 		o.CreateCheckpoint = func(_ context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
 			believed := append([]int64{}, starts...)
 			for i, s := range sources {
-				if at, ok := n.catalog.Checkpoint(s); ok {
+				if at, ok := n.Catalog.Checkpoint(s); ok {
 					believed[i] = at
 				}
 			}
