@@ -3,7 +3,9 @@ package wal
 import (
 	"errors"
 	"path"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,35 +68,27 @@ func TestReadsDuringDirectWrites(t *testing.T) {
 	w, err := Open(vfs.OS(), dir, opts)
 	check(t, err)
 	size := func(i uint64) int { return int(i*7919) % 30_000 }
-	var wg sync.WaitGroup
-	for id := range uint64(groups) {
-		g := w.Group(id + 1)
-		done := make(chan struct{})
-		wg.Go(func() {
-			defer close(done)
-			for i := uint64(1); i <= rounds; i++ {
-				if err := g.Append([]Record{entry(id+1, i, 1, size(i))}); err != nil {
-					t.Error(err)
-					return
-				}
-				for j := max(i, keep) - keep + 1; j <= i; j++ {
-					if r, err := g.Get(j); err != nil || !same(r, entry(id+1, j, 1, size(j))) {
-						t.Errorf("group %d, after %d: get %d: %v", id+1, i, j, err)
-						return
-					}
-				}
-				if err := g.CutBelow(max(i+2, keep) - keep); err != nil {
-					t.Error(err)
-				}
+	write := func(id, i uint64) {
+		g := w.Group(id)
+		if err := g.Append([]Record{entry(id, i, 1, size(i))}); err != nil {
+			t.Error(err)
+			return
+		}
+		for j := max(i, keep) - keep + 1; j <= i; j++ {
+			if r, err := g.Get(j); err != nil || !same(r, entry(id, j, 1, size(j))) {
+				t.Errorf("group %d, after %d: get %d: %v", id, i, j, err)
+				return
 			}
-		})
-		wg.Go(func() {
-			for {
-				select {
-				case <-done:
-					return
-				default:
-				}
+		}
+		if err := g.CutBelow(max(i+2, keep) - keep); err != nil {
+			t.Error(err)
+		}
+	}
+	var readers sync.WaitGroup
+	var done atomic.Bool
+	for id := range uint64(groups) {
+		readers.Go(func() {
+			for g := w.Group(id + 1); !done.Load(); runtime.Gosched() {
 				// An entry that another goroutine cuts concurrently is not found, but never appears
 				// corrupt.
 				if _, err := g.Get(g.Last()); err != nil && !errors.Is(err, ErrNotFound) {
@@ -104,7 +98,25 @@ func TestReadsDuringDirectWrites(t *testing.T) {
 			}
 		})
 	}
-	wg.Wait()
+	recycling := func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return len(w.mu.freed) > 0
+	}
+	// The groups and the tidier keep in step. If one of them lagged, scheduling would decide how many
+	// files are recycled.
+	for i := uint64(1); i <= rounds && !t.Failed(); i++ {
+		var writers sync.WaitGroup
+		for id := range uint64(groups) {
+			writers.Go(func() { write(id+1, i) })
+		}
+		writers.Wait()
+		for recycling() && w.Err() == nil {
+			runtime.Gosched()
+		}
+	}
+	done.Store(true)
+	readers.Wait()
 	check(t, w.Close())
 	if files, lives := w.mu.nextSlot, w.writer.number; files > lives/2 {
 		t.Errorf("%d files for %d segments, want them to be used again", files, lives)
