@@ -26,7 +26,9 @@ const (
 	// FormatGuards adds guards against wrong clocks and operator errors, connector editions, the
 	// stored definition, and sparse columns in entries.
 	FormatGuards = 6
-	NewestFormat = FormatGuards
+	// FormatJobs adds fenced jobs, and records in the catalog what nodes had kept in memory.
+	FormatJobs   = 7
+	NewestFormat = FormatJobs
 
 	// RollingFormat is the oldest format from which a rolling upgrade starts. The handshake rejects
 	// the releases below it, because they present no credentials. It cannot tell later formats

@@ -102,7 +102,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	if view.Format < catalog.RollingFormat {
 		// A new cluster, or the data of an older release. A node that is down does not delay this,
 		// because the handshake rejects it if it comes back without this format.
-		l.propose(ctx, catalog.RaiseFormat{Format: catalog.RollingFormat})
+		l.propose(ctx, catalog.RaiseFormat{Format: l.Node.Nodes(ctx).format(catalog.RollingFormat, catalog.NewestFormat)})
 		return
 	}
 	wanted, query := l.Wanted(view), sync.OnceValue(func() Nodes { return l.Node.Nodes(ctx) })
