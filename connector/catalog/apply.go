@@ -42,6 +42,11 @@ func (c *change) run(index uint64, data []byte) Result {
 		return reject(Malformed, "%v", err)
 	}
 	c.index, c.now = index, max(c.now, now)
+	return c.execute(command)
+}
+
+// execute applies a command, unless the state does not allow it.
+func (c *change) execute(command Command) Result {
 	if _, first := command.(InitCluster); !first && c.view().Cluster.ID == "" {
 		return reject(NotReady, "the cluster is not initialised yet")
 	}

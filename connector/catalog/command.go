@@ -78,12 +78,13 @@ const (
 	KindNoteArchive
 )
 
-// The kinds of the commands of backups.
+// The kinds of the commands of backups, and later ones.
 const (
 	KindHoldWrites Kind = iota + 64
 	KindBeginRestore
 	KindStageRestore
 	KindCancelRestore
+	KindFenced
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -145,6 +146,7 @@ var kinds = map[Kind]struct {
 	KindBeginRestore:      {"begin_restore", parseJSON[BeginRestore]},
 	KindStageRestore:      {"stage_restore", parseJSON[StageRestore]},
 	KindCancelRestore:     {"cancel_restore", parseJSON[CancelRestore]},
+	KindFenced:            {"fenced", parseJSON[Fenced]},
 }
 
 // String is the command's name.

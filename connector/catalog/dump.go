@@ -58,6 +58,10 @@ func DumpCommand(data []byte, w io.Writer) error {
 	}
 	p := newPrinter(w)
 	p.line("%s at %s", c.Kind(), now.text())
+	if f, ok := c.(Fenced); ok {
+		c, f.Command = f.Command, nil
+		p.line("  %s if %+v", c.Kind(), f)
+	}
 	switch c := c.(type) {
 	case CreateCheckpoints:
 		p.list(c.Checkpoints)

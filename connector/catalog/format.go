@@ -74,6 +74,8 @@ var formatOfKind = map[Kind]int{
 	KindRevise: FormatGuards, KindSetDesired: FormatGuards, KindSeek: FormatGuards, KindSetBuckets: FormatGuards,
 	KindRestartConnector: FormatGuards, KindBeginRebuild: FormatGuards, KindSetHistory: FormatGuards, KindRecordPurge: FormatGuards,
 	KindNoteDeletes: FormatGuards, KindNoteArchive: FormatGuards, KindHoldWrites: FormatGuards, KindBeginRestore: FormatGuards,
+
+	KindFenced: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

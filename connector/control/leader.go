@@ -82,6 +82,15 @@ func (l *Leader) propose(ctx context.Context, c catalog.Command) {
 	propose(ctx, l.Node, l.Faults, l.Logger, c)
 }
 
+// proposePlanned proposes a command that holds only for the newest revision of view.
+func (l *Leader) proposePlanned(ctx context.Context, view *catalog.Snapshot, c catalog.Command) {
+	fence := catalog.Fenced{Revision: view.Definition.Newest().Number, Command: c}
+	if c.Kind() == catalog.KindRevise {
+		fence.Layout = view.Layout()
+	}
+	l.propose(ctx, view.Fence(fence))
+}
+
 // initCluster assigns a random id to a new cluster.
 func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 	var id [8]byte
@@ -112,7 +121,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 			l.Logger.Warn("lowering a retention floor that is in the future; records that were skipped as late stay missing",
 				"table", lower.Table)
 		}
-		l.propose(ctx, c)
+		l.proposePlanned(ctx, view, c)
 	}
 	commands, errs := catalog.PlanAt(wanted, view, times)
 	drops := slices.ContainsFunc(commands, isDrop)
@@ -133,11 +142,11 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	if c := l.PlanRevision(view, query, slices.ContainsFunc(commands, isChange)); c != nil {
 		commands = []catalog.Command{c} // the others are planned again from the new revision
 	}
-	for _, c := range l.createAtOnce(ctx, commands) {
+	for _, c := range l.createAtOnce(ctx, view, commands) {
 		if isDrop(c) {
 			l.reached(RangesDropping)
 		}
-		l.propose(ctx, c)
+		l.proposePlanned(ctx, view, c)
 		if isDrop(c) {
 			l.reached(RangesDropped)
 		}
@@ -151,7 +160,7 @@ const createsAtOnce = 32
 // createAtOnce proposes the commands that create tables and connectors concurrently, if there are
 // many, and returns the others. They do not depend on each other, because a plan creates no connector
 // together with its table.
-func (l *Leader) createAtOnce(ctx context.Context, commands []catalog.Command) []catalog.Command {
+func (l *Leader) createAtOnce(ctx context.Context, view *catalog.Snapshot, commands []catalog.Command) []catalog.Command {
 	creates := func(c catalog.Command) bool {
 		return c.Kind() == catalog.KindCreateTable || c.Kind() == catalog.KindSetConnector
 	}
@@ -163,7 +172,7 @@ func (l *Leader) createAtOnce(ctx context.Context, commands []catalog.Command) [
 	g.SetLimit(createsAtOnce)
 	for _, c := range commands {
 		if creates(c) {
-			g.Go(func() error { l.propose(ctx, c); return nil })
+			g.Go(func() error { l.proposePlanned(ctx, view, c); return nil })
 		}
 	}
 	_ = g.Wait() // propose records failures

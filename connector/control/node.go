@@ -69,9 +69,15 @@ func propose(ctx context.Context, n Node, faults *Faults, logger *slog.Logger, c
 	ctx, cancel := context.WithTimeout(ctx, n.LogTimeout())
 	defer cancel()
 	err := n.ProposeCommand(ctx, c)
-	if rejected, ok := errors.AsType[*catalog.RefusedError](err); ok && rejected.Code == catalog.TooFewNodes {
+	f, fenced := c.(catalog.Fenced)
+	if fenced {
+		c = f.Command
+	}
+	switch rejected, ok := errors.AsType[*catalog.RefusedError](err); {
+	case ok && rejected.Code == catalog.TooFewNodes:
 		logger.Debug("waiting for nodes", "command", c.Kind(), "reason", rejected.Reason)
-	} else if err != nil {
+	case ok && rejected.Code == catalog.Stale && fenced: // the next round plans from the new state
+	case err != nil:
 		faults.Set(commandFault+c.Kind().String(), err)
 	}
 }
