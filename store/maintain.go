@@ -146,6 +146,9 @@ func (t *Tablet) freezeEntry(s *state) []byte {
 func (t *Tablet) horizonNow() Timestamp {
 	o := &t.manager.options
 	horizon := o.Now().Add(-max(o.History(t.spec), schema.HistoryMin)).UnixMicro()
+	if o.HorizonMax != nil {
+		horizon = min(horizon, o.HorizonMax(t.spec.ID))
+	}
 	if held := o.Held(); held != 0 {
 		return min(horizon, held)
 	}

@@ -61,6 +61,10 @@ type ManagerOptions struct {
 	Logger  *slog.Logger
 	Reached func(Point) // called at each failpoint; only tests set it
 
+	// HorizonMax bounds a tablet's horizon, so that its delete markers outlast the writes that are
+	// still waiting. Only the leader's bound has an effect. It may be nil.
+	HorizonMax func(ID) Timestamp
+
 	// Attempted receives the outcome of each attempt at background work (work.go). It must not
 	// block, and may be nil.
 	Attempted func(work string, id ID, err error)

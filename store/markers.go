@@ -7,7 +7,8 @@ package store
 // if its two times are equal. Manifests, copies and compactions treat it as any dead row.
 //
 // A marker counts until the horizon reaches it. The log determines the horizon, and no row above it
-// is dropped, so all replicas agree however far their compactions are.
+// is dropped, so all replicas agree however far their compactions are. The leader keeps the horizon
+// back while input is waiting (ManagerOptions.HorizonMax).
 
 import (
 	"fmt"

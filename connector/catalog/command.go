@@ -84,6 +84,7 @@ const (
 	KindBeginRestore
 	KindStageRestore
 	KindCancelRestore
+	KindNoteConsumed
 	KindFenced
 )
 
@@ -146,6 +147,7 @@ var kinds = map[Kind]struct {
 	KindBeginRestore:      {"begin_restore", parseJSON[BeginRestore]},
 	KindStageRestore:      {"stage_restore", parseJSON[StageRestore]},
 	KindCancelRestore:     {"cancel_restore", parseJSON[CancelRestore]},
+	KindNoteConsumed:      {"note_consumed", parseJSON[NoteConsumed]},
 	KindFenced:            {"fenced", parseJSON[Fenced]},
 }
 

@@ -75,6 +75,8 @@ var formatOfKind = map[Kind]int{
 	KindRestartConnector: FormatGuards, KindBeginRebuild: FormatGuards, KindSetHistory: FormatGuards, KindRecordPurge: FormatGuards,
 	KindNoteDeletes: FormatGuards, KindNoteArchive: FormatGuards, KindHoldWrites: FormatGuards, KindBeginRestore: FormatGuards,
 
+	KindNoteConsumed: FormatJobs,
+
 	KindFenced: FormatJobs,
 }
 

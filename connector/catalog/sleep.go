@@ -99,10 +99,11 @@ func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
 	if t.Schema.Range == nil {
 		return nil
 	}
+	horizon := min(now-Micros(t.History.Microseconds()), s.HorizonMax(t, now))
 	for _, p := range t.Partitions {
 		for _, id := range p.Tablets {
 			tablet, ok := s.Tablet(id)
-			if !ok || tablet.Asleep == nil || !tablet.Asleep.isStale(now-Micros(t.History.Microseconds())) {
+			if !ok || tablet.Asleep == nil || !tablet.Asleep.isStale(horizon) {
 				continue
 			}
 			if len(commands) == 0 && s.Crowded(t) {

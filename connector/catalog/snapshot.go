@@ -272,6 +272,8 @@ type Connector struct {
 	DeletedLetters []Position `json:"deletedLetters,omitempty"`
 	// Restarts counts the RestartConnector commands.
 	Restarts uint32 `json:"restarts,omitempty"`
+	// Consumed is its watermark (consumed.go). NoteConsumed writes it.
+	Consumed Consumed `json:"consumed,omitzero"`
 }
 
 // Snapshot is an immutable view of the catalog. Nothing reachable from it ever changes, and callers

@@ -439,6 +439,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.Eraser.Expire)
 	n.background(n.newRebuilder().Run)
 	n.background(n.longReads.holdHistory)
+	n.background(n.watchConsumption)
 	n.background(n.history.Run)
 }
 

@@ -135,6 +135,42 @@ func TestVersionedDeleteExpiresWithTheHistory(t *testing.T) {
 	})
 }
 
+// The delete and the older write are in Kafka a moment apart, but the second one is read much later.
+func TestVersionedDeleteOutlastsWaitingInput(t *testing.T) {
+	const away = 10 * time.Minute
+	older := clustertest.VersionedWrite{ID: 1, Version: 4}.String()
+	for name, delay := range map[string]func(*clustertest.Cluster){
+		"pause": func(c *clustertest.Cluster) {
+			c.SetDesired(catalog.Paused)
+			c.Send(1, older)
+			time.Sleep(away)
+			c.SetDesired(catalog.Running)
+		},
+		"restore": func(c *clustertest.Cluster) {
+			c.BackUp(clustertest.Vault)
+			c.Send(1, older)
+			time.Sleep(away)
+			c.ReplaceCluster(1)
+			c.Restore(api.RestoreRequest{})
+			time.Sleep(away / 2)
+			c.ResumeConnector("app")
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(name)
+			c := clustertest.NewVersionsCluster(t, 1, 1, "range: {column: id, every: 20}", "history: 2m")
+			c.AllowVault()
+			c.StartAll()
+			defer c.StopAll()
+			c.Send(0, clustertest.VersionedWrite{ID: 1, Version: 5, Deletes: true}.String(), `{"id":2,"v":1}`)
+			c.AwaitDecided("n1", 2)
+			delay(c)
+			c.AwaitDecided("n1", 3)
+			c.WantEvents("n1", []string{"2"}, "id")
+		})
+	}
+}
+
 func TestMergeThroughAFlushAndAReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewVersionsCluster(t, 1, 1, "version_column: v", "", "int32", "int32, default: 7", "changes", "merge")

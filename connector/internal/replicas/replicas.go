@@ -127,6 +127,15 @@ func Open(o Options) (r *Set, err error) {
 		}
 		return spec.History
 	}
+	s.HorizonMax = func(id store.ID) store.Timestamp {
+		view := r.catalog.Snapshot()
+		if t, ok := view.Tablet(catalog.TabletID(id)); ok {
+			if table, ok := view.TableByID(t.Table); ok {
+				return int64(view.HorizonMax(table, catalog.Micros(s.Now().UnixMicro())))
+			}
+		}
+		return 0
+	}
 	s.Held = func() store.Timestamp { return int64(r.catalog.Snapshot().Held(catalog.Micros(s.Now().UnixMicro()))) }
 	r.Tablets, err = store.NewManager(s)
 	return r, err

@@ -1,0 +1,117 @@
+package catalog
+
+// The watermark up to which input has been consumed. Whatever expires by the clock waits for it.
+
+import (
+	"math"
+	"time"
+
+	"nyala/store/schema"
+)
+
+// Consumed is a moment at which Kafka had no record for a connector that is not below its
+// checkpoints now. The moment has two readings, which differ only if a clock is or was wrong.
+type Consumed struct {
+	// Life is that of the connector. Whatever lowers a checkpoint starts a new life, and thereby
+	// invalidates the watermark.
+	Life      uint32 `json:"life,omitempty"`
+	Time      Micros `json:"time"`      // to compare with the times in records
+	Timestamp Micros `json:"timestamp"` // to compare with the timestamps of rows
+}
+
+// NoteConsumed sets the watermarks of connectors. It ignores those of another life.
+type NoteConsumed struct {
+	Connectors map[string]Consumed `json:"connectors"`
+}
+
+// Kind implements Command.
+func (NoteConsumed) Kind() Kind { return KindNoteConsumed }
+
+func (cmd NoteConsumed) apply(c *change) Result {
+	result := c.unchanged()
+	for _, k := range c.view().Connectors {
+		if at, ok := cmd.Connectors[k.Name]; ok && at.Life == k.Life && at != k.Consumed {
+			next := *k
+			next.Consumed = at
+			result = c.withConnector(&next)
+		}
+	}
+	return result
+}
+
+// ConsumedAt returns the watermark of a connector that has consumed everything at a moment.
+func (k *Connector) ConsumedAt(at Times) Consumed {
+	return Consumed{k.Life, min(at.Now, max(at.Timestamp, at.Retention)), at.Timestamp}
+}
+
+func (k *Connector) consumed() Consumed {
+	if k.Consumed.Life != k.Life {
+		return Consumed{}
+	}
+	return k.Consumed
+}
+
+// ConsumedUntil returns a wall-clock time such that every record that Kafka had then, for any
+// connector of the table, is below the checkpoints. It is 0 if that is unknown. It returns false if
+// nothing is held: the table has no connector, or the format is below FormatJobs.
+//
+// It advances only for tables that TracksInput, when ConsumedIsDue.
+func (s *Snapshot) ConsumedUntil(table TableID) (Micros, bool) {
+	at, fed := s.consumed(table)
+	return at.Time, fed
+}
+
+func (s *Snapshot) consumed(table TableID) (least Consumed, fed bool) {
+	if r := s.Rebuild; r != nil && r.New == table {
+		table = r.Old // the hidden table inherits its connectors
+	}
+	t, ok := s.TableByID(table)
+	if !ok || s.Format < FormatJobs {
+		return least, false
+	}
+	for _, k := range s.Connectors {
+		if k.Table != t.Name {
+			continue
+		}
+		at := k.consumed()
+		if fed {
+			at.Time, at.Timestamp = min(at.Time, least.Time), min(at.Timestamp, least.Timestamp)
+		}
+		least, fed = at, true
+	}
+	return least, fed
+}
+
+// HorizonMax returns the time up to which a table's tablets may discard their history, and with it
+// their delete markers. A marker lasts until the input of the following history has been consumed.
+// In a restored table it also lasts for one history, in which direct writes can be repeated.
+func (s *Snapshot) HorizonMax(t *Table, now Micros) Micros {
+	if t.Schema.VersionColumn() < 0 {
+		return math.MaxInt64
+	}
+	if at, fed := s.consumed(t.ID); fed {
+		now = min(now, at.Timestamp)
+	}
+	if horizon := now - Micros(max(t.History, schema.HistoryMin).Microseconds()); horizon >= t.Created {
+		return horizon
+	}
+	return 0
+}
+
+// Each new watermark replaces the view, so it is renewed after a tenth of the table's history,
+// within these bounds.
+const consumedEveryMin, consumedEveryMax = 10 * time.Second, 5 * time.Minute
+
+// TracksInput reports whether something in the table expires by ConsumedUntil or HorizonMax.
+func (t *Table) TracksInput() bool { return t.Retain > 0 || t.Schema.VersionColumn() >= 0 }
+
+// ConsumedIsDue reports whether the watermark of one of the table's connectors should advance:
+// because it is old, or because a range has expired since.
+func (t *Table) ConsumedIsDue(k *Connector, at Times) bool {
+	every, last := consumedEveryMax, k.consumed()
+	if t.Schema.VersionColumn() >= 0 {
+		every = min(max(t.History/10, consumedEveryMin), every)
+	}
+	return at.Timestamp-last.Timestamp >= Micros(every.Microseconds()) ||
+		t.FloorAt(last.Time) < t.FloorAt(min(t.RetentionTime(at), k.ConsumedAt(at).Time))
+}

@@ -1,0 +1,157 @@
+package node
+
+// Advances the connectors' watermarks (catalog.Consumed).
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/definition"
+	"nyala/ingest"
+	"nyala/internal/wait"
+)
+
+const (
+	listAgain   = 15 * time.Second // while a watermark that is due cannot advance
+	listTimeout = 10 * time.Second
+)
+
+// consumption runs on the catalog's leader. It samples the end offsets in Kafka, and records the
+// time of a sample once the checkpoints have passed it. The connectors' own lag would not do: nobody
+// measures it for a partition that no node has found yet.
+type consumption struct {
+	*Node
+	samples map[string]sample // by connector; a new leader takes its own
+	listed  time.Time
+}
+
+// sample is what Kafka had for a connector at one moment.
+type sample struct {
+	at     catalog.Consumed
+	logs   []ingest.Log
+	failed bool // logs is unknown
+}
+
+// watchConsumption loops until ctx is done. Many connectors slow it down, so that they share commands.
+func (n *Node) watchConsumption(ctx context.Context) {
+	c := &consumption{Node: n, samples: map[string]sample{}}
+	for wait.Sleep(ctx, time.Second+time.Duration(len(c.samples))*50*time.Millisecond) {
+		view := n.Catalog.Snapshot()
+		if !n.System.Leads() || view.Format < catalog.FormatJobs {
+			clear(c.samples)
+		} else if err := c.round(ctx, view); err != nil {
+			n.log.Debug("consumed input not recorded", "error", err) // the connectors report the cause
+		}
+	}
+}
+
+func (c *consumption) round(ctx context.Context, view *catalog.Snapshot) (err error) {
+	var tracked, due []*catalog.Connector
+	now := c.Clocks.Times()
+	for _, k := range view.Connectors {
+		if t, ok := view.Table(k.Table); ok && t.TracksInput() {
+			if tracked = append(tracked, k); t.ConsumedIsDue(k, now) {
+				due = append(due, k)
+			}
+		}
+	}
+	unsampled := slices.ContainsFunc(due, func(k *catalog.Connector) bool { return !c.isSampled(k) })
+	if len(due) > 0 && !slices.ContainsFunc(due, c.hasPassed) && (unsampled || time.Since(c.listed) >= listAgain) {
+		err = c.sample(ctx, view, tracked, now)
+	}
+	if !slices.ContainsFunc(due, c.hasPassed) {
+		return err
+	}
+	note := catalog.NoteConsumed{Connectors: map[string]catalog.Consumed{}}
+	for _, k := range tracked {
+		if c.hasPassed(k) {
+			note.Connectors[k.Name] = c.samples[k.Name].at
+			delete(c.samples, k.Name)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.System.Timeout())
+	defer cancel()
+	_, rejected := c.System.Commit(ctx, note)
+	return errors.Join(err, rejected)
+}
+
+func (c *consumption) isSampled(k *catalog.Connector) bool {
+	s, ok := c.samples[k.Name]
+	return ok && s.at.Life == k.Life
+}
+
+func (c *consumption) hasPassed(k *catalog.Connector) bool {
+	s := c.samples[k.Name]
+	return c.isSampled(k) && !s.failed && !slices.ContainsFunc(s.logs, func(p ingest.Log) bool {
+		next, _ := c.Catalog.Checkpoint(p.Source)
+		return max(next, p.First) < p.Next
+	})
+}
+
+// sample takes new samples. A connector keeps one that it has not passed, or a steady lag would never
+// pass any. That sample only loses the records that Kafka no longer has.
+func (c *consumption) sample(ctx context.Context, view *catalog.Snapshot, tracked []*catalog.Connector, now catalog.Times) error {
+	found, err := c.listLogs(ctx, view, tracked)
+	samples := map[string]sample{}
+	for _, k := range tracked {
+		logs, listed := found[k.Name]
+		next := sample{k.ConsumedAt(now), logs, !listed}
+		if old := c.samples[k.Name]; c.isSampled(k) && !old.failed && !c.hasPassed(k) {
+			if next = old; listed {
+				next.logs = endingAt(logs, old.logs)
+			}
+		}
+		samples[k.Name] = next
+	}
+	c.samples, c.listed = samples, time.Now()
+	return err
+}
+
+// endingAt truncates logs to the ends of earlier ones.
+func endingAt(logs, earlier []ingest.Log) []ingest.Log {
+	for i, p := range logs {
+		logs[i].Next = 0
+		if j := slices.IndexFunc(earlier, func(e ingest.Log) bool { return e.Source == p.Source }); j >= 0 {
+			logs[i].Next = min(p.Next, earlier[j].Next)
+		}
+	}
+	return logs
+}
+
+// listLogs is ingest.Kafka.ListLogs. A connector that was removed from the definition has no logs,
+// even if Kafka is down.
+func (c *consumption) listLogs(ctx context.Context, view *catalog.Snapshot, of []*catalog.Connector) (map[string][]ingest.Log, error) {
+	stored, err := definition.Stored(view)
+	if err != nil {
+		return nil, err
+	}
+	defined := map[string]ingest.Subscription{}
+	for _, k := range slices.Concat(c.Definition.At(view).Config.Connectors, stored.Connectors) { // a file can be ahead
+		defined[k.Name] = ingest.Subscription{Topics: k.Topics, TopicsRegex: k.TopicsRegex}
+	}
+	found, wanted := map[string][]ingest.Log{}, map[string]ingest.Subscription{}
+	for _, k := range of {
+		if s, ok := defined[k.Name]; ok {
+			s.Known = k.Topics
+			wanted[k.Name] = s
+		} else {
+			found[k.Name] = nil
+		}
+	}
+	if len(wanted) == 0 || c.options.Config.Kafka == nil {
+		return found, nil
+	}
+	kafka, err := kafkaOptions(&c.options, c.log)
+	if err != nil {
+		return found, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	listed, err := kafka.ListLogs(ctx, wanted)
+	maps.Copy(found, listed)
+	return found, err
+}
