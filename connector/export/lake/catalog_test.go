@@ -22,6 +22,8 @@ type restCatalog struct {
 	sync.Mutex
 	overwrites, namespace bool
 	metadata              string
+	rejects               string // a metadata file
+	unsupported           int    // the status of an overwrite; 0 if it is ignored
 }
 
 func (c *restCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -47,6 +49,10 @@ func (c *restCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.metadata = ""
 	case line != "POST"+in+"/register" || !c.namespace || body["name"] != "events":
 		w.WriteHeader(http.StatusNotFound)
+	case c.unsupported != 0 && body["overwrite"] == true:
+		w.WriteHeader(c.unsupported)
+	case body["metadata-location"] == c.rejects:
+		w.WriteHeader(http.StatusBadRequest)
 	case c.metadata != "" && !(c.overwrites && body["overwrite"] == true):
 		w.WriteHeader(http.StatusConflict)
 	default:
@@ -55,8 +61,8 @@ func (c *restCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestEachSnapshotIsRegistered(t *testing.T) {
-	for _, overwrites := range []bool{true, false} {
-		w, catalog, secret := newWorld(t), &restCatalog{overwrites: overwrites}, filepath.Join(t.TempDir(), "secret")
+	for _, catalog := range []*restCatalog{{overwrites: true}, {}, {unsupported: http.StatusNotAcceptable}} {
+		w, secret := newWorld(t), filepath.Join(t.TempDir(), "secret")
 		server := httptest.NewServer(catalog)
 		defer server.Close()
 		file := must(configs.Parse("nyala.yaml", fmt.Appendf(nil, `
@@ -91,8 +97,12 @@ exports:
 		}
 		export("right", "<nil>", root+versionName(7))
 		catalog.Lock()
+		catalog.rejects = root + versionName(8)
+		catalog.Unlock()
+		export("right", "answers 400", root+versionName(7))
+		catalog.Lock()
 		catalog.metadata = "s3://theirs/1.metadata.json"
 		catalog.Unlock()
-		export("right", "is another one", "s3://theirs/1.metadata.json")
+		export("right", "tables/events?purgeRequested=false", "s3://theirs/1.metadata.json")
 	}
 }

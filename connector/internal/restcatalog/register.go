@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,11 +22,14 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"nyala/configs"
+	"nyala/internal/wait"
 )
 
 const (
-	timeout          = time.Minute // of a registration
-	responseBytesMax = 64 << 20    // a table's metadata lists all snapshots
+	timeout          = time.Minute      // of a registration
+	replaceTimeout   = 20 * time.Second // of a drop with its registration, and of the repair after a failure
+	restoreAttempts  = 3
+	responseBytesMax = 64 << 20 // a table's metadata lists all snapshots
 )
 
 type client struct {
@@ -37,6 +41,15 @@ type client struct {
 // Register points the table with this name at a metadata file, and creates the namespace if
 // needed. It never replaces a table whose metadata is in another directory.
 func Register(ctx context.Context, to configs.Catalog, table, metadata string) error {
+	return send(ctx, to, table, metadata, false)
+}
+
+// Refresh is Register, but does nothing unless the catalog has the table in that directory.
+func Refresh(ctx context.Context, to configs.Catalog, table, metadata string) error {
+	return send(ctx, to, table, metadata, true)
+}
+
+func send(ctx context.Context, to configs.Catalog, table, metadata string, refresh bool) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c := &client{base: to.URL + "/v1/", http: &http.Client{
@@ -45,7 +58,7 @@ func Register(ctx context.Context, to configs.Catalog, table, metadata string) e
 	}}
 	err := c.connect(ctx, to)
 	if err == nil {
-		err = c.register(ctx, strings.Split(to.Namespace, "."), strings.ReplaceAll(table, ".", "_"), metadata)
+		err = c.register(ctx, strings.Split(to.Namespace, "."), strings.ReplaceAll(table, ".", "_"), metadata, refresh)
 	}
 	if err != nil {
 		return fmt.Errorf("catalog %s: %w", to.URL, err)
@@ -89,41 +102,97 @@ func (c *client) login(ctx context.Context, to configs.Catalog) (string, error) 
 	}
 	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, c.http))
 	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may echo the secret
-		return "", fmt.Errorf("%s answers %d: check client_id, client_secret_file and scope", grant.TokenURL, e.Response.StatusCode)
+		return "", fmt.Errorf("%s answers %d: check client_id, client_secret_file and scope (Polaris needs PRINCIPAL_ROLE:ALL)",
+			grant.TokenURL, e.Response.StatusCode)
 	} else if err != nil {
 		return "", err
 	}
 	return token.AccessToken, nil
 }
 
-func (c *client) register(ctx context.Context, namespace []string, name, metadata string) error {
+func (c *client) register(ctx context.Context, namespace []string, name, metadata string, refresh bool) error {
 	in := "namespaces/" + url.PathEscape(strings.Join(namespace, "\x1f"))
-	table, request := in+"/tables/"+url.PathEscape(name), map[string]any{"name": name, "metadata-location": metadata}
+	t := entry{c, name, in + "/tables/" + url.PathEscape(name), in + "/register"}
 	var now struct {
 		Metadata string `json:"metadata-location"`
 	}
-	switch status, err := c.do(ctx, http.MethodGet, table, nil, &now); {
+	status, err := c.do(ctx, http.MethodGet, t.route, nil, &now)
+	elsewhere := err == nil && path.Dir(pathOf(now.Metadata)) != path.Dir(pathOf(metadata))
+	switch {
+	case refresh && (elsewhere || status == http.StatusNotFound):
+		return nil
 	case status == http.StatusNotFound:
 		for i := range namespace { // it may exist, and the registration fails if it does not
 			_, _ = c.do(ctx, http.MethodPost, "namespaces", map[string]any{"namespace": namespace[:i+1]}, nil)
 		}
+		_, err = t.point(ctx, metadata, false)
+		return err
 	case err != nil || pathOf(now.Metadata) == pathOf(metadata):
 		return err
-	case path.Dir(pathOf(now.Metadata)) != path.Dir(pathOf(metadata)):
-		return fmt.Errorf("its table %s is another one, at %.200s: drop it there, or choose another namespace", name, now.Metadata)
-	default:
-		overwrite := map[string]any{"name": name, "metadata-location": metadata, "overwrite": true}
-		if status, err = c.do(ctx, http.MethodPost, in+"/register", overwrite, nil); status != http.StatusConflict &&
-			status != http.StatusBadRequest {
-			return err
-		}
-		// The catalog predates overwrite.
-		if _, err := c.do(ctx, http.MethodDelete, table+"?purgeRequested=false", nil, nil); err != nil {
-			return err
-		}
+	case elsewhere:
+		return fmt.Errorf("its table %s is another one, at %.200s: choose another namespace, or unregister that table with DELETE %s "+
+			"(DROP TABLE, or a request without this parameter, can delete its files)", name, now.Metadata, c.base+t.route+keepFiles)
 	}
-	_, err := c.do(ctx, http.MethodPost, in+"/register", request, nil)
-	return err
+	dir, _ := path.Split(metadata) // the catalog may spell it differently
+	return t.replace(ctx, dir+path.Base(now.Metadata), metadata)
+}
+
+// keepFiles is the query of a drop that leaves the files. Some catalogs delete them by default.
+const keepFiles = "?purgeRequested=false"
+
+// entry is a table in the catalog.
+type entry struct {
+	*client
+	name, route, registerRoute string
+}
+
+// point registers a metadata file.
+func (t entry) point(ctx context.Context, metadata string, overwrite bool) (status int, _ error) {
+	request := map[string]any{"name": t.name, "metadata-location": metadata}
+	if overwrite {
+		request["overwrite"] = true
+	}
+	return t.do(ctx, http.MethodPost, t.registerRoute, request, nil)
+}
+
+// lackOverwrite are the responses of catalogs that do not support overwrite.
+var lackOverwrite = []int{
+	http.StatusBadRequest, http.StatusNotAcceptable, http.StatusConflict, http.StatusUnprocessableEntity, http.StatusNotImplemented,
+}
+
+// replace moves the table from one metadata file to the next, or else leaves it at the old one.
+func (t entry) replace(ctx context.Context, old, next string) error {
+	status, err := t.point(ctx, next, true)
+	if !slices.Contains(lackOverwrite, status) {
+		return err
+	}
+	if status, _ = t.point(ctx, old, true); !slices.Contains(lackOverwrite, status) {
+		return err // it rejects the new file, not the overwrite
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replaceTimeout) // a stopping node must not end after the drop
+	defer cancel()
+	if _, err = t.do(ctx, http.MethodDelete, t.route+keepFiles, nil, nil); err == nil {
+		_, err = t.point(ctx, next, false)
+	}
+	if err != nil {
+		return errors.Join(err, t.restore(context.WithoutCancel(ctx), old))
+	}
+	return nil
+}
+
+// restore registers a file again, unless the table exists: a request whose response was lost may
+// have been applied.
+func (t entry) restore(ctx context.Context, old string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, replaceTimeout)
+	defer cancel()
+	for range restoreAttempts {
+		var status int
+		if status, err = t.point(ctx, old, false); err == nil || status == http.StatusConflict {
+			return nil
+		}
+		wait.Sleep(ctx, time.Second)
+	}
+	return fmt.Errorf("the catalog may lack the table until the next attempt: %w", err)
 }
 
 // pathOf normalizes a URI, because catalogs spell file:///a also as file:/a or /a.
