@@ -18,6 +18,8 @@ type Export struct {
 	Node         string  `json:"node,omitempty"` // the node that writes it
 	State        string  `json:"state"`
 	Reason       string  `json:"reason,omitempty"`
+	// ArchiveMissing is set if it failed because its destination lacks what was archived there.
+	ArchiveMissing bool `json:"archive_missing,omitempty"`
 	// LagSeconds is the age of Last or, if there is none, how long the node has been trying.
 	LagSeconds float64    `json:"lag_seconds"`
 	Last       *ExportRun `json:"last,omitempty"`

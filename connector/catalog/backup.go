@@ -16,6 +16,8 @@ type SavedState struct {
 	Tablets    []SavedTablet     `json:"tablets"`
 	Connectors []SavedConnector  `json:"connectors"`
 	Purged     map[string]Micros `json:"purged,omitempty"` // the last purge, by table
+	// Exports has the records of each table's exports, by the table's name. It needs FormatJobs.
+	Exports map[string][]Export `json:"exports,omitempty"`
 }
 
 // SavedTablet is a tablet with its content.

@@ -27,6 +27,7 @@ func commands() []Command {
 		SettleTable{"events", 2, []SettleSettings{{"app", 2, []Position{{offsets.TopicID{7}, 3, 9}}}}},
 		SetDesired{"app", Stopped}, Seek{"app", 1, []Move{{Position{offsets.TopicID{7}, 3, 9}, "events"}}, true},
 		RecordPurge{1, true}, FinishPurge{Due: 1}, NoteDeletes{1, 2, []Checkpoint{{Next: 1}}, 3}, NoteArchive{1, Archive{"lake", 1}},
+		NoteExport{Table: 1, Location: "lake", UUID: "a", At: 1}, AwaitArchive{1, "lake", "old"}, ReleaseArchive{"events", "lake"},
 		SetHistory{"events", 1}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
 		RaiseFormat{2}, Sleep{2, 1, Content{Closed: 7, Rows: 3}}, Wake{2, 1}, SetRetain{"events", microsPerDay},
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},

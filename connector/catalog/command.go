@@ -86,6 +86,9 @@ const (
 	KindCancelRestore
 	KindNoteConsumed
 	KindFenced
+	KindNoteExport
+	KindAwaitArchive
+	KindReleaseArchive
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -120,6 +123,9 @@ var kinds = map[Kind]struct {
 	KindFinishPurge:       {"finish_purge", parseJSON[FinishPurge]},
 	KindNoteDeletes:       {"note_deletes", parseJSON[NoteDeletes]},
 	KindNoteArchive:       {"note_archive", parseJSON[NoteArchive]},
+	KindNoteExport:        {"note_export", parseJSON[NoteExport]},
+	KindAwaitArchive:      {"await_archive", parseJSON[AwaitArchive]},
+	KindReleaseArchive:    {"release_archive", parseJSON[ReleaseArchive]},
 	KindAddReplica:        {"add_replica", parseJSON[AddReplica]},
 	KindRemoveReplica:     {"remove_replica", parseJSON[RemoveReplica]},
 	KindSetReplicas:       {"set_replicas", parseJSON[SetReplicas]},

@@ -17,7 +17,8 @@ import (
 type DropRanges struct {
 	Table string `json:"table"`
 	Below int64  `json:"below"` // a partition boundary
-	// Archives are the locations of the exports that must have the ranges. It needs FormatGuards.
+	// Archives are the locations of the exports that must have the ranges, besides those that the
+	// table awaits. It needs FormatGuards.
 	Archives []string `json:"archives,omitempty"`
 }
 
@@ -107,13 +108,16 @@ func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 // planDrops drops the expired ranges up to the first that is awake or not archived, and removes
 // dropped ranges whose history has passed.
 func (s *Snapshot) planDrops(t *Table, at Times, archives ...string) []Command {
+	if await := s.planArchives(t, archives); await != nil {
+		return await
+	}
 	if t.Schema.Range == nil || s.Rebuilding(t.Name) {
 		return nil
 	}
 	if t.FloorAhead(at) {
 		return nil // LowerFloor restores what is not deleted yet
 	}
-	below := t.Due(at)
+	below := s.Due(t, at)
 	for _, p := range t.Partitions {
 		if p.Low < below && !s.isArchived(t, p, archives...) {
 			below = p.Low

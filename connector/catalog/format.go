@@ -77,6 +77,8 @@ var formatOfKind = map[Kind]int{
 
 	KindNoteConsumed: FormatJobs,
 
+	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs,
+
 	KindFenced: FormatJobs,
 }
 

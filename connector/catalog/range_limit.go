@@ -77,7 +77,7 @@ func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, tablets int) (
 		if len(commands) >= room {
 			break
 		}
-		if cmd, _, _ := t.planRange(v, at.Now); cmd.Scheduled && v >= t.Due(at) {
+		if cmd, _, _ := t.planRange(v, at.Now); cmd.Scheduled && v >= s.Due(t, at) {
 			commands = append(commands, cmd)
 		}
 	}

@@ -230,6 +230,8 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 		(len(next.Partitions) == 0 || next.Partitions[0].Low >= old.Floor) {
 		next.Floor = old.Floor
 	}
+	s.inheritExports(s.ExportsOf(old), next.ID)
+	s.Exports = slices.DeleteFunc(slices.Clone(s.Exports), func(e Export) bool { return e.Table == old.ID })
 	s.Tables = put(put(s.Tables, &retired, tableID), &next, tableID)
 	for _, k := range connectors {
 		// The earlier versions produce rows of the old table. A new life restarts the connector's

@@ -125,6 +125,8 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return reject(Conflict, "%v", err)
 	case cmd.ID != s.NextTable || cmd.Revise.Revision.Number != s.Definition.Newest().Number+1:
 		return reject(Stale, "the definition has changed in the meantime: run the command again")
+	case len(cmd.Exports) > 0 && s.Format < FormatJobs:
+		return needsFormat("a backup with exports", FormatJobs)
 	case !cmd.wellFormed():
 		return reject(Malformed, "backup %s: invalid tables, connectors or revision", cmd.Backup)
 	}
@@ -275,6 +277,7 @@ func (c *change) install(r *Restore) *Snapshot {
 		}
 		t.Created, t.Forgotten, t.Rebuilt.Origin, t.FormerName = c.now, 0, 0, ""
 		s.Tables = put(s.Tables, &t, tableID)
+		s.inheritExports(r.Exports[t.Name], t.ID)
 		if last, _ := s.LastPurge(t.Name); r.Purged[t.Name] > last.At {
 			s.Purges = append(slices.Clip(s.Purges), Purge{t.Name, t.ID, r.Purged[t.Name]})
 		}

@@ -122,7 +122,7 @@ type Table struct {
 	Forgotten Micros `json:"forgotten,omitempty"`
 	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
-	// Archives has the progress of the exports with keep_dropped. NoteArchive writes it.
+	// Archives has the progress of the exports with keep_dropped below FormatJobs. NoteArchive writes it.
 	Archives []Archive `json:"archives,omitempty"`
 	// LaterBuckets replaces Schema.Buckets for new ranges, unless it is 0. SetBuckets writes it.
 	LaterBuckets int `json:"laterBuckets,omitempty"`
@@ -296,6 +296,8 @@ type Snapshot struct {
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// Purges has the last purge of each table, oldest first.
 	Purges []Purge `json:"purges,omitempty"`
+	// Exports has every location to which a table was exported (exports.go).
+	Exports []Export `json:"exports,omitempty"`
 	// RemovedNodes were permanently removed from the cluster. They are sorted by name.
 	RemovedNodes []RemovedNode `json:"removedNodes,omitempty"`
 	// RetentionClock is the stored retention clock (retention_clock.go), or 0 if it is not running.

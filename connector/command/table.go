@@ -18,7 +18,7 @@ import (
 
 func (p *program) tableCommand() *cobra.Command {
 	return onlyCommands(&cobra.Command{Use: "table", Short: "List, describe and drop tables"},
-		p.tableListCommand(), p.tableDescribeCommand(), p.tableDropCommand(), p.cancelRebuildCommand())
+		p.tableListCommand(), p.tableDescribeCommand(), p.tableDropCommand(), p.cancelRebuildCommand(), p.releaseArchiveCommand())
 }
 
 func (p *program) tableListCommand() *cobra.Command {

@@ -117,7 +117,7 @@ func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led
 	slices.SortFunc(open, func(a, b led) int { return cmp.Or(cmp.Compare(quiet[b.ID], quiet[a.ID]), cmp.Compare(a.ID, b.ID)) })
 	closed := 0
 	for _, l := range open {
-		if closed == closedAtOnce || quiet[l.ID] < s.idleTimeout(l, now, crowded[l.Table] || awake-closed > awakeMost) {
+		if closed == closedAtOnce || quiet[l.ID] < s.idleTimeout(view, l, now, crowded[l.Table] || awake-closed > awakeMost) {
 			continue
 		}
 		if _, err := s.Node.ProposeEntry(ctx, l.ID, store.CloseEntry(l.wakes)); err != nil {
@@ -130,7 +130,7 @@ func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led
 }
 
 // idleTimeout returns how long a tablet must be idle before it is closed.
-func (s *Sleepers) idleTimeout(l led, at catalog.Times, crowded bool) time.Duration {
+func (s *Sleepers) idleTimeout(view *catalog.Snapshot, l led, at catalog.Times, crowded bool) time.Duration {
 	soon, after, over := sleepSoon, sleepAfter, rangeOver
 	if s.Quiet > 0 {
 		soon, after, over = min(soon, s.Quiet), s.Quiet, s.Quiet
@@ -139,9 +139,9 @@ func (s *Sleepers) idleTimeout(l led, at catalog.Times, crowded bool) time.Durat
 	switch {
 	case !timed:
 		return sleepOther
-	case l.High <= l.table.Due(at) && l.table.Closing(at):
+	case l.High <= view.Due(l.table, at) && l.table.Closing(at):
 		return min(soon, sleepClosing)
-	case l.High <= l.table.Due(at):
+	case l.High <= view.Due(l.table, at):
 		return soon
 	case present:
 		return math.MaxInt64

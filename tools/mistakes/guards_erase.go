@@ -32,7 +32,7 @@ func eraseGuards() []guard {
 		one("a purge ignores the checkpoints", erase+"purge.go", `checkpoint < next`, never, lists, "may read the records again"),
 		one("a dead letter is deleted before its checkpoint", erase+"tablet.go", `offset >= next`, never, lists, "at or after"),
 		one("one node's file expires dead letters", erase+"server.go", `l.RetainLetters == retain`, always, expire, "offset of"),
-		one("a range is dropped before its export", "connector/catalog/archive.go", `tablet.Asleep.Last > at`, never, archive,
+		one("a range is dropped before its export", "connector/catalog/archive.go", `!s.hasRange(t, l, p)`, never, archive,
 			"sleep|dropped"),
 		one("an edit deletes an archive", lake+"archive.go", `wasArchive && !a.KeepDropped`, never, archive, "keep_dropped"),
 	}

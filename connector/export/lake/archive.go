@@ -23,7 +23,7 @@ func (a *attempt) findArchived() error {
 	for _, t := range a.snapshot.Tablets {
 		delete(gone, t.ID)
 	}
-	wasArchive, rebuilt := a.last.Format == archiveFormat && len(gone) > 0, a.last.Schema < a.snapshot.FirstSchema
+	wasArchive, rebuilt := (a.last.Format == archiveFormat || a.Frozen) && len(gone) > 0, a.last.Schema < a.snapshot.FirstSchema
 	switch {
 	case wasArchive && rebuilt:
 		return errors.New("the table was rebuilt, and the archived ranges do not have its columns: export to another destination")

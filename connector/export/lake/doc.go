@@ -10,8 +10,9 @@
 //	metadata/version-hint.text                N, for readers that do not list files
 //	metadata/nyala-table.txt                  the table and cluster that own the destination
 //
-// All state about earlier exports is at the destination. The cluster stores only how far an
-// archive has got (archive.go). A purge rewrites files, and expires all snapshots (purge.go).
+// An export continues from the state at the destination. The catalog records each location, and the
+// identity and last commit of an archive (catalog.Export). An archive fails if its destination lacks
+// that commit (known.go). A purge rewrites files, and expires all snapshots (purge.go).
 //
 // # Finding changes
 //

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
@@ -36,6 +37,11 @@ type Options struct {
 
 	KeepDropped bool // keep the tablets that the table no longer has
 	Purge       *Purge
+	Known       catalog.Export // read from the catalog before the call
+	// Frozen treats all rows as archived, and adds none. It is for the purge of a former archive.
+	Frozen bool
+	// Note records the commit in the cluster's catalog. An error has the same effect as that of Committed.
+	Note func(ctx context.Context, s *export.Snapshot, uuid string) error
 	// Committed is called with the URI of the new metadata file. After an error, the export fails and
 	// deletes nothing, because a catalog may still refer to an older file.
 	Committed func(ctx context.Context, s *export.Snapshot, metadata string) error
@@ -58,7 +64,7 @@ type attempt struct {
 	files      int    // number of file names used
 	counts     map[countKey]int64
 	archived   []uint64        // the tablets that only the export has
-	purged     map[uint64]bool // the tablets that a purge rewrites
+	purged     map[uint64]bool // the tablets that are rewritten, because of a purge or a lost file
 	pending    []version       // written but not yet committed
 	watchdog   *time.Timer
 	done       api.ExportRun // statistics of what it has written
@@ -88,10 +94,8 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	if err := a.commit(ctx); err != nil {
 		return nil, err
 	}
-	if a.Committed != nil {
-		if err := a.Committed(ctx, a.snapshot, a.uri(versionName(a.next.Number))); err != nil {
-			return nil, err
-		}
+	if err := a.announce(ctx); err != nil {
+		return nil, err
 	}
 	done := describe(a.Place, &a.next)
 	done.WrittenRows, done.WrittenBytes, done.RepairedTablets = a.done.WrittenRows, a.done.WrittenBytes, a.done.RepairedTablets
@@ -99,6 +103,20 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 		return done, fmt.Errorf("the export is complete, but old files were not removed: %w", err)
 	}
 	return done, nil
+}
+
+// announce reports the commit to both catalogs.
+func (a *attempt) announce(ctx context.Context) (err error) {
+	if a.Note != nil {
+		if err := a.checkStillThere(ctx); err != nil {
+			return err
+		}
+		err = a.Note(ctx, a.snapshot, a.table.UUID)
+	}
+	if a.Committed != nil {
+		err = errors.Join(err, a.Committed(ctx, a.snapshot, a.uri(versionName(a.next.Number))))
+	}
+	return err
 }
 
 func describe(p place.Place, s *state) *api.ExportRun {
@@ -114,10 +132,16 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	if a.table, a.last, err = load(ctx, a.Place); err != nil {
 		return err
 	}
+	if err := checkArchive(a.Table, a.Known, &a.table); err != nil {
+		return err
+	}
 	if a.snapshot, err = a.Source.Snapshot(ctx, a.Table, 0); err != nil {
 		return err
 	}
 	s := a.snapshot
+	if a.Frozen {
+		s.Tablets = nil
+	}
 	if s.TableID == "" {
 		return errors.New("the catalog is unavailable, so the table's columns cannot be confirmed")
 	}
@@ -129,14 +153,17 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	}
 	var random [8]byte
 	rand.Read(random[:])
-	a.tag, a.counts = fmt.Sprintf("-nyala-%x-", random), map[countKey]int64{}
+	a.tag, a.counts, a.purged = fmt.Sprintf("-nyala-%x-", random), map[countKey]int64{}, map[uint64]bool{}
 	if a.last.Number == 0 { // engines cache by UUID, so a table that starts over needs a new one
 		a.table.UUID, a.table.Location = iceberg.UUID(a.tag), locationOf(a.Place)
 	}
 	if err := a.findArchived(); err != nil {
 		return err
 	}
-	return a.findPurged(ctx)
+	if err := a.findPurged(ctx); err != nil {
+		return err
+	}
+	return a.findLostFiles(ctx)
 }
 
 // sourceID identifies the table of a snapshot. A rebuilt table continues its predecessor's export.
@@ -165,7 +192,7 @@ func (a *attempt) claim(ctx context.Context) error {
 		}
 		hasTable := slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, ".metadata.json") })
 		if hasTable && !isExportOf(&a.table, sourceID(s)) {
-			return fmt.Errorf("%s contains another Iceberg table: export to an empty destination", uri)
+			return fmt.Errorf("%s contains another Iceberg table: export to another destination", uri)
 		}
 		if err = a.Place.PutNew(ctx, claimName, []byte(want)); err == nil || errors.Is(err, fs.ErrExist) {
 			got, err = place.Read(ctx, a.Place, claimName)
@@ -174,12 +201,12 @@ func (a *attempt) claim(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if string(got) != want {
-		return fmt.Errorf("%s contains %.200s, but this is %s: export to another destination, or remove that one", uri, got, want)
+	if !strings.HasSuffix(string(got), "("+sourceID(s)+")") { // the table may have been renamed
+		return fmt.Errorf("%s contains %.200s, but this is %s: export to another destination", uri, got, want)
 	}
 	if err = a.Place.PutNew(ctx, claimName, got); err == nil {
-		return fmt.Errorf(
-			"the server of %s ignores If-None-Match, so two nodes could overwrite each other: use a server with conditional writes", uri)
+		return fmt.Errorf("the server of %s ignores If-None-Match, as Google Cloud Storage does, so two nodes could overwrite each other: "+
+			"use a server with conditional writes", uri)
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}

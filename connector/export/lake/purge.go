@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export/place"
 	"nyala/connector/read"
@@ -43,7 +44,6 @@ func (a *attempt) findPurged(ctx context.Context) error {
 	if a.Purge == nil || a.Purge.Select == nil || a.last.Schema < a.snapshot.FirstSchema { // a rebuild replaces all files
 		return nil
 	}
-	a.purged = map[uint64]bool{}
 	for id, generations := range a.last.Tablets {
 		err := errSelected
 		if !slices.Contains(a.Purge.Tablets, id) {
@@ -63,14 +63,26 @@ func (a *attempt) findPurged(ctx context.Context) error {
 	return nil
 }
 
-// Purge purges the export with the given location. It exports twice: the first manifest still has
-// the bounds of the files that it removes, and a failed attempt may have left files of two numbers.
+// Purge purges the export with the given location.
 func (s *Scheduler) Purge(ctx context.Context, location string, purge *Purge) error {
-	_, err := s.runNow(ctx, location, func(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
+	_, err := s.runNow(ctx, location, s.purging(purge))
+	return err
+}
+
+// PurgeFormer purges an archive that a table no longer exports to, and changes nothing else in it.
+// e has the table's name of that time.
+func (s *Scheduler) PurgeFormer(ctx context.Context, table string, e configs.Export, purge *Purge) error {
+	_, err := s.withDestination(ctx, &job{Export: e, formerOf: table}, s.purging(purge))
+	return err
+}
+
+// purging exports twice: the first manifest still has the bounds of the files that it removes, and a
+// failed attempt may have left files of two numbers.
+func (s *Scheduler) purging(purge *Purge) step {
+	return func(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
 		if done, err := s.exportWith(ctx, j, p, purge); err != nil {
 			return done, err
 		}
 		return s.exportWith(ctx, j, p, &Purge{})
-	})
-	return err
+	}
 }

@@ -3,6 +3,7 @@ package lake
 // The Scheduler, which decides when exports run and reports their status.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/restcatalog"
@@ -38,9 +40,13 @@ type SchedulerOptions struct {
 	Now     func() time.Time
 	Logger  *slog.Logger
 
-	// For an export with KeepDropped, Awaited reports whether a range waits for it to be dropped, and
-	// Archived records that it has a snapshot.
-	Awaited  func(configs.Export) bool
+	// Awaited reports whether a range waits for an export with KeepDropped to be dropped.
+	Awaited func(configs.Export) bool
+	// Known returns the catalog's current record of an export, and creates it if there is none. Note
+	// records a commit. Both are nil without a catalog.
+	Known func(ctx context.Context, table, location string) (catalog.Export, error)
+	Note  func(context.Context, *export.Snapshot, catalog.NoteExport) error
+	// Archived, unless nil, is called after each commit of an export with KeepDropped.
 	Archived func(context.Context, configs.Export, *export.Snapshot) error
 }
 
@@ -55,8 +61,9 @@ type Scheduler struct {
 
 type job struct {
 	configs.Export
-	turn chan struct{} // a lock, held while the destination is in use
-	mu   struct {
+	formerOf string        // for PurgeFormer: the table's current name
+	turn     chan struct{} // a lock, held while the destination is in use
+	mu       struct {
 		sync.Mutex
 		jobState
 	}
@@ -148,7 +155,7 @@ func (s *Scheduler) poll(ctx context.Context, j *job) {
 	case !now.known:
 		_ = s.step(ctx, j, s.resume)
 	case now.last == nil || time.UnixMicro(now.last.Timestamp).Before(s.Now().Truncate(j.Every)),
-		errors.Is(now.err, errUnregistered), j.KeepDropped && s.Awaited(j.Export):
+		errors.Is(now.err, errUnregistered), errors.Is(now.err, errMissing), j.KeepDropped && s.Awaited(j.Export):
 		_ = s.step(ctx, j, s.export)
 	}
 }
@@ -220,8 +227,12 @@ func (s *Scheduler) withDestination(ctx context.Context, j *job, do step) (*api.
 func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
+	known, err := s.known(ctx, j.Table, j.Location())
+	if err != nil {
+		return nil, err
+	}
 	t, last, err := load(ctx, p)
-	if err != nil || last.Number == 0 {
+	if err != nil || last.Number == 0 || checkArchive(j.Table, known, &t) != nil { // the export reports it
 		return nil, err
 	}
 	now, err := s.Source.Snapshot(ctx, j.Table, 0)
@@ -245,11 +256,25 @@ func (s *Scheduler) export(ctx context.Context, j *job, p place.Place) (*api.Exp
 }
 
 func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge *Purge) (*api.ExportRun, error) {
-	began := time.Now()
+	began, table, frozen := time.Now(), cmp.Or(j.formerOf, j.Table), j.formerOf != ""
+	known, err := s.known(ctx, table, j.Location())
+	if err != nil {
+		return nil, err
+	} else if frozen && !known.Archive {
+		return nil, errors.New("the archive was released meanwhile")
+	}
 	done, err := Export(ctx, Options{
-		Source: s.Source, Table: j.Table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped, Purge: purge,
+		Source: s.Source, Table: table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped || frozen, Purge: purge,
+		Known: known, Frozen: frozen,
+		Note: func(ctx context.Context, snapshot *export.Snapshot, uuid string) error {
+			if s.Note == nil {
+				return nil
+			}
+			return s.Note(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(), Node: j.Node, UUID: uuid,
+				At: catalog.Micros(snapshot.Timestamp), Archive: j.KeepDropped})
+		},
 		Committed: func(ctx context.Context, snapshot *export.Snapshot, metadata string) (err error) {
-			if j.KeepDropped {
+			if j.KeepDropped && s.Archived != nil {
 				err = s.Archived(ctx, j.Export, snapshot)
 			}
 			return errors.Join(err, s.register(ctx, j, metadata))
@@ -267,6 +292,13 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 	return done, err
 }
 
+func (s *Scheduler) known(ctx context.Context, table, location string) (catalog.Export, error) {
+	if s.Known == nil {
+		return catalog.Export{}, nil
+	}
+	return s.Known(ctx, table, location)
+}
+
 var errUnregistered = errors.New("the export is written, but not registered")
 
 // register points the export's catalog, if it has one, at a metadata file.
@@ -275,7 +307,9 @@ func (s *Scheduler) register(ctx context.Context, j *job, metadata string) error
 		return nil
 	}
 	to, err := j.Catalog.OnThisMachine(s.Places.Env)
-	if err == nil {
+	if err == nil && j.formerOf != "" {
+		err = restcatalog.Refresh(ctx, to, j.Table, metadata)
+	} else if err == nil {
 		err = restcatalog.Register(ctx, to, j.Table, metadata)
 	}
 	if err != nil {
@@ -321,7 +355,7 @@ func (s *Scheduler) status(j *job, now jobState) api.Export {
 	}
 	e.LagSeconds = max(0, s.Now().Sub(now.since).Seconds())
 	if now.err != nil {
-		e.State = api.ExportFailed
+		e.State, e.ArchiveMissing = api.ExportFailed, errors.Is(now.err, errMissing)
 		e.Reason, _, _ = strings.Cut(now.err.Error(), "\n") // follow-on errors are in the log
 	} else if now.running || !now.known {
 		e.State = api.ExportRunning

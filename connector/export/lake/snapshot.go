@@ -38,6 +38,9 @@ func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows boo
 		return err
 	}
 	s.Summary[iceberg.OffsetsKey], s.Summary[stateKey] = string(offsets), base+stateSuffix
+	if a.Frozen {
+		s.Summary[iceberg.OffsetsKey] = a.table.Snapshots[len(a.table.Snapshots)-1].Summary[iceberg.OffsetsKey]
+	}
 	a.addSnapshot(s, columns, before)
 
 	bodies := map[string][]byte{}

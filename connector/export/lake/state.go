@@ -177,7 +177,7 @@ func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error
 		return t, s, fmt.Errorf("another program wrote %s: export to a destination that only nyala writes to", p.URI(versionName(n)))
 	case strings.TrimPrefix(t.Location, fileScheme) != p.URI(""):
 		return t, s, fmt.Errorf(
-			"%s was written as %s, and Iceberg refers to files by absolute path: use that path, or an empty destination",
+			"%s was written as %s, and Iceberg refers to files by absolute path: use that path, or another destination",
 			p.URI(""), t.Location)
 	}
 	err = readJSON(ctx, p, t.Snapshots[last].Summary[stateKey], &s)
@@ -193,7 +193,7 @@ func readJSON(ctx context.Context, p place.Place, name string, out any) error {
 		return err
 	}
 	if err := json.Unmarshal(text, out); err != nil {
-		return fmt.Errorf("%s is damaged: restore it, or export to an empty destination: %w", p.URI(name), err)
+		return fmt.Errorf("%s is damaged: restore it, or export to another destination: %w", p.URI(name), err)
 	}
 	return nil
 }

@@ -51,8 +51,8 @@ func (a *attempt) plan(ctx context.Context) (rewritten map[uint64]bool, split bo
 	if a.last.Schema < a.snapshot.FirstSchema {
 		return nil, false, nil // after a rebuild, an append snapshot would have every row twice
 	}
-	if a.Purge != nil {
-		return nil, false, nil // only the last snapshot is kept
+	if a.Purge != nil || len(a.purged) > 0 {
+		return nil, false, nil // only the last snapshot is kept, or is readable
 	}
 	rewritten = map[uint64]bool{}
 	added, dropped := false, len(a.last.Tablets)-len(a.archived)
@@ -118,6 +118,9 @@ func (a *attempt) startStep(number, id int64) {
 		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}}
 	if a.KeepDropped {
 		a.next.Format = archiveFormat
+	}
+	if a.Frozen {
+		a.next.Timestamp = a.last.Timestamp
 	}
 	a.id, a.prefix = id, fmt.Sprintf("%08d%s", number, a.tag)
 }

@@ -164,12 +164,15 @@ func sameWrites(a, b catalog.Writer) bool {
 // manifest describes the cut, without the definition.
 func (c *cut) manifest() (*vault.Manifest, error) {
 	m := &vault.Manifest{ID: vault.NewID(c.view.Cluster, c.time), Format: c.view.Format, Cluster: c.view.Cluster, At: c.at}
-	m.Purged = map[string]catalog.Micros{}
+	m.Purged, m.Exports = map[string]catalog.Micros{}, map[string][]catalog.Export{}
 	for _, t := range c.view.Tables {
 		if saved := *t; !catalog.IsHidden(t.Name) {
 			saved.Dropped, saved.Archives = nil, nil
 			if p, ok := c.view.LastPurge(t.Name); ok {
 				m.Purged[t.Name] = p.At
+			}
+			if exports := c.view.ExportsOf(t); exports != nil && c.view.Format >= catalog.FormatJobs {
+				m.Exports[t.Name] = exports
 			}
 			m.Tables = append(m.Tables, saved)
 		}

@@ -160,9 +160,9 @@ func (c *Keeper) LatestStored() int64 {
 func (c *Keeper) noteOverdue(at catalog.Times) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	overdue := map[catalog.TabletID]time.Time{}
-	for _, t := range c.catalog.Snapshot().Tables {
-		if t.Retain > 0 && len(t.Partitions) > 0 && t.Partitions[0].High <= t.Due(at) {
+	view, overdue := c.catalog.Snapshot(), map[catalog.TabletID]time.Time{}
+	for _, t := range view.Tables {
+		if t.Retain > 0 && len(t.Partitions) > 0 && t.Partitions[0].High <= view.Due(t, at) {
 			id := t.Partitions[0].Tablets[0]
 			overdue[id] = cmp.Or(c.mu.overdue[id], time.Now())
 		}

@@ -143,6 +143,14 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 				t.Name, t.RetainText(spec.Retain), t.RetainText(t.Retain))
 		}
 	}
+	for _, t := range view.Tables {
+		wanted := w.Archives[t.Name]
+		left := view.AwaitedArchives(t, wanted...)
+		added := len(wanted) + len(left) - len(view.AwaitedArchives(t)) // each replaces one
+		for _, location := range left[min(added, len(left)):] {
+			warn("the archive in %s is left out: table %s drops no ranges until nyala table release-archive %[2]s %[1]s", location, t.Name)
+		}
+	}
 	list = append(list, columnWarnings(current, w, view)...)
 	for _, t := range current.Tables {
 		if !slices.ContainsFunc(next.Tables, func(o configs.Table) bool { return o.Name == t.Name || o.RenamedFrom == t.Name }) {

@@ -36,7 +36,7 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 		c.Revision.Number = view.Definition.Newest().Number + 1
 		no = append(mapColumns(c, t, next), mappingRejections(spec, *w, view)...)
 		for _, e := range next.Exports {
-			if slices.ContainsFunc(t.Archives, func(a catalog.Archive) bool { return a.Location == e.Location() }) {
+			if known, _ := view.ExportAt(t, e.Location()); known.Archive {
 				no = append(no, reject([]string{"exports", e.Location(), "to"}, "export to another destination; this one stays as it is",
 					"table %s cannot be rebuilt with this export, whose archived ranges would keep the old columns", t.Name))
 			}

@@ -7,10 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"path"
+	"slices"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/export/lake"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
@@ -24,35 +27,95 @@ const ExportPath = "/internal/v1/purge-export"
 
 const exportAttempts, exportPause = 3, 3 * time.Second // enough for a change of the catalog's leader
 
+const formerFileBytes = 256 << 20 // the default of file_size
+
 // exportRequest is the body of ExportPath.
 type exportRequest struct {
 	Request         *request
 	Table, Location string   // of the export
 	Tablets         []uint64 // that had selected rows
+	Former          bool     `json:",omitempty"` // an archive that is not in the definition
 }
 
+// purgeExports purges the exports of the definition and the former archives, and names all other
+// locations.
 func (r *run) purgeExports(ctx context.Context) error {
 	for _, e := range r.Config().Exports {
 		if r.selected.of(e.Table) == nil {
 			continue
 		}
-		r.step("rewriting the export to %s", e.Location())
-		err := r.purgeExport(ctx, e)
-		for n := 1; err != nil && n < exportAttempts && wait.Sleep(ctx, exportPause); n++ {
-			err = r.purgeExport(ctx, e)
-		}
-		if err != nil {
+		if err := r.purgeWithRetries(ctx, e.Location(), func() error { return r.purgeExport(ctx, e) }); err != nil {
 			r.remains("the export to %s: repeat the command once it works again: %v", e.Location(), err)
-			continue
 		}
-		r.update(func(d *api.Deletion) { d.Exports = append(d.Exports, e.Location()) })
+	}
+	reach, others := r.formerExports()
+	for _, e := range reach {
+		if err := r.purgeWithRetries(ctx, e.Location, func() error { return r.purgeFormer(ctx, e) }); err != nil {
+			r.remains("the former archive in %s cannot be purged (%v): repair it and repeat the command, or remove the rows with "+
+				"another tool and run nyala table release-archive %s %[1]s", e.Location, err, r.Table)
+		}
+	}
+	for _, location := range others {
+		r.outOfReach("the earlier export to %s, if its files still exist", location)
 	}
 	return ctx.Err()
 }
 
+func (r *run) purgeWithRetries(ctx context.Context, location string, purge func() error) error {
+	r.step("rewriting the export to %s", location)
+	err := purge()
+	for n := 1; err != nil && n < exportAttempts && wait.Sleep(ctx, exportPause); n++ {
+		err = purge()
+	}
+	if err == nil {
+		r.update(func(d *api.Deletion) { d.Exports = append(d.Exports, location) })
+	}
+	return err
+}
+
+// formerExports lists the copies of the selected tables that no export of the definition maintains.
+// The archives can be purged. The others include those of a dropped table with the same name.
+func (r *run) formerExports() (archives []catalog.Export, others []string) {
+	view, defined := r.System.Catalog.Snapshot(), r.Config().Exports
+	for _, t := range view.Tables {
+		if r.selected.of(t.Name) == nil {
+			continue
+		}
+		own := view.ExportsOf(t)
+		for _, e := range own {
+			current := slices.ContainsFunc(defined, func(d configs.Export) bool { return d.Table == t.Name && d.Location() == e.Location })
+			if e.Archive && !current {
+				archives = append(archives, e)
+			}
+			if e.Replaced || !e.Archive && !current {
+				others = append(others, e.Location)
+			}
+		}
+		for _, e := range view.Exports {
+			_, exists := view.TableByID(e.Table)
+			inherited := slices.ContainsFunc(own, func(o catalog.Export) bool { return o.Location == e.Location && o.UUID == e.UUID })
+			if name := path.Base(e.Location); !exists && !inherited && (name == t.Name || name == t.FormerName) {
+				others = append(others, e.Location)
+			}
+		}
+	}
+	slices.Sort(others)
+	return archives, slices.Compact(others)
+}
+
+func (r *run) purgeFormer(ctx context.Context, e catalog.Export) error {
+	r.mu.Lock()
+	q := exportRequest{r.request, r.Table, e.Location, r.mu.holding, true}
+	r.mu.Unlock()
+	if e.Node == "" || e.Node == r.System.Self.Node {
+		return r.purgeExportHere(ctx, q)
+	}
+	return r.Peers.PostJSON(ctx, e.Node, ExportPath, q, new(struct{}))
+}
+
 func (r *run) purgeExport(ctx context.Context, e configs.Export) error {
 	r.mu.Lock()
-	q := exportRequest{r.request, e.Table, e.Location(), r.mu.holding}
+	q := exportRequest{r.request, e.Table, e.Location(), r.mu.holding, false}
 	r.mu.Unlock()
 	if r.Scheduler.Mine(e) {
 		return r.purgeExportHere(ctx, q)
@@ -104,5 +167,15 @@ func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) error {
 	if of.test != nil || p.Columns == nil {
 		p.Columns = table.Columns
 	}
-	return s.Scheduler.Purge(ctx, q.Location, p)
+	if !q.Former {
+		return s.Scheduler.Purge(ctx, q.Location, p)
+	}
+	config, e := s.Config(), configs.Export{Table: path.Base(q.Location), To: q.Location, FileBytes: formerFileBytes}
+	known, _ := s.System.Catalog.Snapshot().ExportAt(of.table, q.Location)
+	s3, allowed := config.DestinationOf(e)
+	if !allowed {
+		return errors.New("add it to node.destinations, and reload the nodes")
+	}
+	e.Node, e.S3, e.Catalog = known.Node, s3, config.CatalogOf(e)
+	return s.Scheduler.PurgeFormer(ctx, q.Table, e, p)
 }

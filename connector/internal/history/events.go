@@ -130,6 +130,7 @@ var requestTexts = map[string]string{
 	"POST /api/v1/dead-letters/replay":            "replay dead letters",
 	"POST /api/v1/definition":                     "apply a definition",
 	"POST /api/v1/exports":                        "export now",
+	"POST /api/v1/tables/{table}/release-archive": "release an archive of table {table}",
 	"POST /api/v1/backups":                        "take a backup",
 }
 

@@ -1,14 +1,9 @@
 package node
 
-// Connects deletes, purges and archives to the node.
+// Connects deletes and purges to the node.
 
 import (
-	"context"
-	"fmt"
-
 	"nyala/configs"
-	"nyala/connector/catalog"
-	"nyala/connector/export"
 	"nyala/connector/internal/erase"
 )
 
@@ -18,23 +13,4 @@ func (n *Node) newEraser() *erase.Server {
 		Config: func() *configs.Config { return n.Definition.Now().Config }, Times: n.Clocks.Times, WriteRows: n.Router.WriteRows,
 		Logger: n.log,
 	}
-}
-
-// awaitsArchive implements lake.SchedulerOptions.Awaited.
-func (n *Node) awaitsArchive(e configs.Export) bool {
-	return n.Catalog.Snapshot().AwaitsArchive(e.Table, e.Location(), n.Clocks.Times())
-}
-
-// noteArchive implements lake.SchedulerOptions.Archived.
-func (n *Node) noteArchive(ctx context.Context, e configs.Export, s *export.Snapshot) error {
-	view := n.Catalog.Snapshot()
-	t, ok := view.Table(e.Table)
-	if !ok || s.TableID != fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID) {
-		return nil // no range is dropped until a later export is noted
-	}
-	ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
-	defer cancel()
-	archive := catalog.Archive{Location: e.Location(), At: catalog.Micros(s.Timestamp)}
-	_, err := n.System.Commit(ctx, catalog.NoteArchive{Table: t.ID, Archive: archive})
-	return err
 }

@@ -317,7 +317,7 @@ func (n *Node) assemble() {
 	})
 	snapshots := &export.Server{Reader: n.Reader}
 	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
-		Node: o.Node, Source: snapshots, Mine: n.writesExport, Awaited: n.awaitsArchive, Archived: n.noteArchive,
+		Node: o.Node, Source: snapshots, Mine: n.writesExport, Awaited: n.awaitsArchive, Known: n.knownExport, Note: n.noteExport,
 		Places: exportplace.Options{FS: cmp.Or(o.ExportFS, o.FS), Env: os.LookupEnv}, Now: o.Now, Logger: n.log,
 	})
 	engines := live.New(n.Reader, n.Tablets)

@@ -22,7 +22,7 @@ func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layou
 	case t.FloorAhead(at):
 		gated.Floor = t.FloorAt(t.RetentionTime(at))
 	case r.closing(view, t, at):
-		gated.Closing.Low, gated.Closing.High = t.Floor, t.Due(at)
+		gated.Closing.Low, gated.Closing.High = t.Floor, view.Due(t, at)
 	default:
 		return l
 	}
@@ -32,7 +32,7 @@ func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layou
 // closing reports whether records wait for a table's due ranges to be dropped. They do not wait if
 // a replica is unreachable, because a tablet sleeps only when all its replicas respond.
 func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Times) bool {
-	if !t.Closing(at) || view.Rebuilding(t.Name) {
+	if !t.Closing(at) || t.Partitions[0].High > view.Due(t, at) || view.Rebuilding(t.Name) {
 		return false
 	}
 	for _, id := range t.Partitions[0].Tablets {
@@ -60,7 +60,7 @@ func (r *router) awaitGate(ctx context.Context, table string, value int64) (*cat
 			return nil, nil, fmt.Errorf("connector: table %s is not in the catalog yet", table)
 		case value < t.Floor && t.FloorAhead(at):
 			return nil, nil, fmt.Errorf("its rows are kept from %s on, which is in the future: see nyala status", t.KeptFrom())
-		case value < t.Floor || value >= t.Due(at) || !r.closing(view, t, at):
+		case value < t.Floor || value >= view.Due(t, at) || !r.closing(view, t, at):
 			return view, t, nil
 		}
 		select {

@@ -89,6 +89,12 @@ func (p *plan) adapt(cluster configs.Cluster) {
 	if at, ok := p.Purged[p.request.Table]; ok && as != "" {
 		p.Purged[as] = at
 	}
+	if exports := p.Exports[p.request.Table]; exports != nil && as != "" { // a copy does not own the original's archives
+		p.Exports[as] = nil
+		for _, e := range exports {
+			p.Exports[as] = append(p.Exports[as], catalog.Export{Location: e.Location})
+		}
+	}
 	var tables []configs.Table
 	for i := range p.Tables {
 		t := &p.Tables[i]

@@ -53,7 +53,7 @@ func (p *plan) warnOfPurges(view *catalog.Snapshot) {
 func (p *plan) warnOfLosses(now time.Time, current *configs.Config) {
 	for _, t := range p.Tables {
 		if floor := t.FloorAt(catalog.Micros(now.UnixMicro())); len(t.Partitions) > 0 && t.Partitions[0].Low < floor {
-			p.warn("table %s keeps rows %s, so its oldest ranges are dropped again at once: pass --retain-all to keep them",
+			p.warn("table %s keeps rows %s, so its oldest ranges are dropped again once it has caught up: pass --retain-all to keep them",
 				t.Name, t.RetainText(t.Retain))
 		}
 		if slices.ContainsFunc(t.Writers, func(w catalog.Writer) bool { return len(w.Writes) > 0 }) {

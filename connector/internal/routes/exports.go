@@ -1,6 +1,6 @@
 package routes
 
-// Runs scheduled exports on request.
+// Runs scheduled exports on request, and releases archives.
 
 import (
 	"context"
@@ -11,7 +11,9 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/internal/status"
+	"nyala/connector/internal/system"
 	"nyala/connector/web"
 )
 
@@ -69,4 +71,27 @@ func (s *Routes) postExportHere(w http.ResponseWriter, r *http.Request) error {
 		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", err)
 	}
 	return web.WriteJSON(w, done)
+}
+
+// postReleaseArchive makes a table stop relying on an archive.
+func (s *Routes) postReleaseArchive(w http.ResponseWriter, r *http.Request) error {
+	values, err := web.Parameters(r, "location")
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), s.System.Timeout())
+	defer cancel()
+	view, err := s.System.Latest(ctx)
+	if err == nil && view.Format < catalog.FormatJobs {
+		return web.Errorf(http.StatusConflict, catalog.NotReady.String(), "finish the upgrade of all nodes first")
+	}
+	if err == nil {
+		_, err = s.System.Commit(ctx, catalog.ReleaseArchive{Table: r.PathValue("table"), Location: values.Get("location")})
+	}
+	if _, rejected := errors.AsType[*catalog.RefusedError](err); rejected {
+		return system.AsConflict(err)
+	} else if err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the outcome is unknown: check nyala status: %v", err)
+	}
+	return web.WriteJSON(w, struct{}{})
 }

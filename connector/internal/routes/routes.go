@@ -208,6 +208,7 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "POST /api/v1/tablets/{tablet}/compact", s.postWork(Compact, s.AskLeader)},
 		{users, access.Admin, "POST /api/v1/dead-letters/replay", atMost(ReplaysMax, "replays", s.Replayer.ServeReplay)},
 		{users, access.Admin, "POST /api/v1/exports", s.postExports},
+		{users, access.Admin, "POST /api/v1/tables/{table}/release-archive", s.postReleaseArchive},
 		{users, access.Monitor, "GET /api/v1/connectors", s.getConnectors},
 		{users, access.Admin, "POST /api/v1/connectors/{connector}/restart", s.Definition.ServeRestart},
 		{users, access.Admin, "GET /api/v1/definition", s.Definition.ServeDefinition},

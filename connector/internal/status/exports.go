@@ -45,9 +45,22 @@ func exportOverdue(e api.Export, every time.Duration) time.Duration {
 // mergeExports adds the exports to the status. A failure is only a note at first, because a brief
 // bucket outage must not block a rolling restart.
 func (s *clusterStatus) mergeExports() {
+	for _, t := range s.view.Tables {
+		if t.Retain == 0 {
+			continue
+		}
+		for _, location := range s.view.AwaitedArchives(t, s.wanted.Archives[t.Name]...) {
+			s.warn("table %s: retention is held for the archive in %s, which is not in the definition: add an export with "+
+				"keep_dropped, or run nyala table release-archive %[1]s %[2]s", t.Name, location)
+		}
+	}
 	for _, wanted := range s.config.Exports {
 		e := Export(wanted, s.nodes)
 		s.Exports = append(s.Exports, e)
+		if e.ArchiveMissing {
+			s.unhealthy("export of %s to %s: %s", e.Table, e.To, e.Reason)
+			continue
+		}
 		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
 			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials",
 				e.Table, e.To, overdue, e.Reason)

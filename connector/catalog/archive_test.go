@@ -1,0 +1,45 @@
+package catalog
+
+import (
+	"math"
+	"testing"
+
+	"nyala/store/vfs"
+)
+
+// The first floor makes older history late, unless an archive is to have it.
+func TestNewTableWithAnArchiveGetsNoFloor(t *testing.T) {
+	for _, archives := range []map[string][]string{nil, {"events": {"/lake/events"}}} {
+		r := newReplica(t, vfs.NewMem())
+		r.initialise(3)
+		r.want(Done, RaiseFormat{FormatJobs})
+		spec := events("events", 1, 1)
+		spec.Retain = 3 * spec.Schema.Range.Every
+		w := Wanted{Tables: []TableSpec{spec}, Connectors: []ConnectorSpec{{Name: "app", Table: "events"}}, Archives: archives}
+		for range 4 {
+			commands, _ := Plan(w, r.Snapshot(), Micros(100*spec.Schema.Range.Every))
+			for _, c := range commands {
+				r.want(Done, c)
+			}
+		}
+		if table, _ := r.Snapshot().Table("events"); (table.Floor == math.MinInt64) != (archives != nil) {
+			t.Errorf("archives %v: got the floor %d", archives, table.Floor)
+		}
+	}
+}
+
+func TestArchiveOfFormatGuardsIsKnownAfterAnUpgrade(t *testing.T) {
+	r := newReplica(t, vfs.NewMem())
+	r.initialise(3)
+	r.want(Done, RaiseFormat{FormatGuards})
+	id := r.want(Done, CreateTable{events("events", 1, 1)}).Table
+	r.want(Done, NoteArchive{id, Archive{"/lake/events", 5}})
+	r.want(Done, RaiseFormat{FormatJobs})
+	table, _ := r.Snapshot().TableByID(id)
+	want := Export{Table: id, Location: "/lake/events", At: 5, Below: math.MinInt64, Archive: true}
+	if got := r.Snapshot().ExportsOf(table); len(got) != 1 || got[0] != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	r.want(Done, NoteExport{Table: id, Location: "/lake/events", UUID: "a", At: 6, Archive: true})
+	r.want(Conflict, NoteExport{Table: id, Location: "/lake/events", UUID: "b", At: 7, Archive: true})
+}

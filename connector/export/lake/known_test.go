@@ -1,0 +1,65 @@
+package lake
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/export"
+	"nyala/connector/export/place"
+	"nyala/store/vfs"
+)
+
+// archive runs an export with keep_dropped, and records it in known.
+func (w *world) archive(p place.Place, known *catalog.Export) (*api.ExportRun, error) {
+	return Export(w.t.Context(), Options{Source: w.Model, Table: "events", Place: p, FileBytes: w.fileBytes, Keep: time.Hour,
+		KeepDropped: true, Known: *known, Note: func(_ context.Context, s *export.Snapshot, uuid string) error {
+			*known = catalog.Export{Archive: true, UUID: uuid, At: catalog.Micros(s.Timestamp)}
+			return nil
+		}})
+}
+
+func TestArchiveRejectsAnotherDestination(t *testing.T) {
+	w, known, other := newWorld(t), &catalog.Export{}, vfs.NewMem()
+	w.Write(0, 10)
+	must(w.archive(on(w.disk), known))
+	must(w.archive(on(w.disk), known))
+	must(w.archive(on(other), &catalog.Export{}))
+	must(0, w.disk.Remove(on(w.disk).URI(versionName(2))))
+	for words, disk := range map[string]*vfs.Mem{"is empty": vfs.NewMem(), "another copy": other, "is older": w.disk} {
+		if _, err := w.archive(on(disk), known); !errors.Is(err, errMissing) || !strings.Contains(err.Error(), words) {
+			t.Errorf("got %v, want %q", err, words)
+		}
+	}
+}
+
+func TestArchiveChecksItsFiles(t *testing.T) {
+	w, known := newWorld(t), &catalog.Export{}
+	lose := func() { must(0, on(w.disk).Sweep(t.Context(), dataDir, func(string) bool { return true })) }
+	w.Write(0, 10)
+	must(w.archive(on(w.disk), known))
+	lose()
+	if done := must(w.archive(on(w.disk), known)); done.WrittenRows != 10 {
+		t.Errorf("the lost rows were not written again: %+v", done)
+	}
+	w.Delete(0, 10) // the model drops the range
+	lose()
+	if _, err := w.archive(on(w.disk), known); !errors.Is(err, errMissing) {
+		t.Errorf("an archived range is lost, but got %v", err)
+	}
+}
+
+func TestCommitToAnExchangedVolumeIsNotRecorded(t *testing.T) {
+	w, known := newWorld(t), &catalog.Export{}
+	w.Write(0, 10)
+	must(w.archive(on(w.disk), known))
+	before, p := *known, &hanging{Place: on(w.disk), calls: 3}
+	p.meanwhile = func() { p.Place = on(vfs.NewMem()) }
+	if _, err := w.archive(p, known); err == nil || *known != before {
+		t.Errorf("got %v and %+v", err, known)
+	}
+}
