@@ -60,6 +60,10 @@ func newReader(src *source, env func(string) (string, bool), readFile func(strin
 
 // fault reports an error in an object at a position. object may be empty.
 func (r *reader) fault(at place, object string, p problem) {
+	if len(r.faults) >= maxFaults { // sorted removes the duplicates
+		r.faults = append(r.faults, Fault{File: r.src.name, Message: fmt.Sprintf("only the first %d errors are shown", maxFaults)})
+		return
+	}
 	r.faults = append(r.faults, r.described(at, object, p))
 }
 
@@ -112,6 +116,9 @@ func (r *reader) section(n *node, path, label string, at place) *section {
 	for _, e := range r.unique(n, label, "key") {
 		name := e.key.text
 		if !slices.Contains(keys[path], name) {
+			if len(r.faults) > maxFaults { // it would not be shown, and a suggestion is costly
+				continue
+			}
 			p, meant := unknownKey(path, name, sectionKeys(n))
 			s.hideUnknown(e, meant)
 			s.fault(e.key.at, label, p)

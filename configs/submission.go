@@ -123,6 +123,7 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 		}
 		return nil, errNotSent
 	}
+	r.limitReferences()
 	if root == nil || !r.checkSections(root) {
 		return r.result(nil)
 	}

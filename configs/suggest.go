@@ -98,9 +98,9 @@ func nearest(written string, known []string) string {
 }
 
 // fold normalizes case and word separators.
-func fold(name string) string {
-	return strings.ToLower(strings.NewReplacer("_", "", "-", "", " ", "", ".", "").Replace(name))
-}
+func fold(name string) string { return strings.ToLower(separators.Replace(name)) }
+
+var separators = strings.NewReplacer("_", "", "-", "", " ", "", ".", "")
 
 // distance returns the number of single-character insertions, deletions, substitutions and adjacent
 // transpositions that turn a into b (optimal string alignment), capped at limit.

@@ -10,6 +10,7 @@ import (
 
 	yaml "github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 )
@@ -48,6 +49,10 @@ type entry struct {
 // a node of kindNull.
 func parseYAML(src *source, text string, report func(place, problem)) *node {
 	file, err := parseProtected(text)
+	if costly, ok := errors.AsType[shapeError](err); ok {
+		report(converter{src: src}.place(costly.at, ""), costly.problem)
+		return nil
+	}
 	if err != nil {
 		at, p := syntaxFault(src, err)
 		report(at, p)
@@ -80,7 +85,17 @@ func parseProtected(text string) (file *ast.File, err error) {
 			file, err = nil, fmt.Errorf("the YAML parser failed: %v", r)
 		}
 	}()
-	return parser.ParseBytes([]byte(text), 0, parser.AllowDuplicateMapKey())
+	tokens := lexer.Tokenize(text)
+	if at, p := checkShape(tokens); at != nil {
+		return nil, shapeError{p, at}
+	}
+	return parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+}
+
+// shapeError is a finding of checkShape.
+type shapeError struct {
+	problem
+	at *token.Token
 }
 
 // converter turns the library's tree into ours.
@@ -201,10 +216,10 @@ func (c converter) place(tk *token.Token, text string) place {
 func (c converter) realPlace(at place, text string) place {
 	words := strings.Fields(unmask(text))
 	line := c.src.lines[at.line-1]
-	rest := string(line[at.column-1:])
-	if len(words) == 0 || strings.HasPrefix(rest, words[0]) {
+	if len(words) == 0 || strings.HasPrefix(string(line[at.column-1:min(len(line), at.column-1+len(words[0]))]), words[0]) {
 		return at
 	}
+	rest := string(line[at.column-1:])
 	end := min(len(line), at.column-1+utf8.RuneCountInString(words[0]))
 	for i := at.line; i > 0; i-- {
 		before := string(c.src.lines[i-1][:end])
