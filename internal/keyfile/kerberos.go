@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,7 +34,7 @@ func Keytab(data, principal string) (keys *keytab.Keytab, err error) {
 // KerberosConfig parses a krb5.conf, which must lead to a KDC of the realm.
 func KerberosConfig(text, realm string) (c *config.Config, err error) {
 	defer rejectOnPanic(&err)
-	c, err = config.NewFromString(text)
+	c, err = config.NewFromString(forLibrary(text))
 	if _, version4 := errors.AsType[config.UnsupportedDirective](err); err != nil && !version4 {
 		return nil, fmt.Errorf("is not a valid krb5.conf (%w)", err)
 	}
@@ -42,4 +43,16 @@ func KerberosConfig(text, realm string) (c *config.Config, err error) {
 		return nil, fmt.Errorf("has no kdc for the realm %s, and included files are not read: add one, or dns_lookup_kdc = true", realm)
 	}
 	return c, nil
+}
+
+var (
+	// The library validates these settings more strictly than MIT Kerberos does, and never uses them.
+	unusedSetting = regexp.MustCompile(`(?mi)^[ \t]*(dns_canonicalize_hostname|dns_lookup_realm|rdns|realm_try_domains|ccache_type|` +
+		`kdc_timesync|k5login_authoritative|ignore_acceptor_hostname|safe_checksum_type|verify_ap_req_nofail)[ \t]*=.*$`)
+	on, off = regexp.MustCompile(`(?mi)=[ \t]*on[ \t\r]*$`), regexp.MustCompile(`(?mi)=[ \t]*(off|nil)[ \t\r]*$`)
+)
+
+// forLibrary rewrites what is valid in a krb5.conf, but would make the library reject it.
+func forLibrary(text string) string {
+	return off.ReplaceAllString(on.ReplaceAllString(unusedSetting.ReplaceAllString(text, ""), "= true"), "= false")
 }
