@@ -89,6 +89,7 @@ const (
 	KindNoteExport
 	KindAwaitArchive
 	KindReleaseArchive
+	KindReplaceToken
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -145,6 +146,7 @@ var kinds = map[Kind]struct {
 	KindSetDesired:        {"set_desired", parseJSON[SetDesired]},
 	KindSeek:              {"seek", parseJSON[Seek]},
 	KindSetBuckets:        {"set_buckets", parseJSON[SetBuckets]},
+	KindReplaceToken:      {"replace_token", parseJSON[ReplaceToken]},
 	KindRestartConnector:  {"restart_connector", parseJSON[RestartConnector]},
 	KindBeginRebuild:      {"begin_rebuild", parseJSON[BeginRebuild]},
 	KindAdvanceRebuild:    {"advance_rebuild", parseJSON[AdvanceRebuild]},

@@ -110,6 +110,9 @@ func (p *printer) snapshot(s *Snapshot) {
 	if s.RetentionClock != 0 {
 		p.line("retention clock %s", s.RetentionClock.text())
 	}
+	for _, k := range s.TokenSecrets {
+		p.line("secret %.12s of token %.12s: ended %t, until %d", k.ID, k.Token, k.Ended, k.Until)
+	}
 	p.line("\nnode\tpeer\thttp\track\tstate\tsince\tpast")
 	for _, n := range s.Nodes {
 		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Member(), n.Peer, n.HTTP, cmp.Or(n.Rack, "-"), n.State, n.Since.text(),

@@ -70,6 +70,8 @@ var formatOfKind = map[Kind]int{
 
 	KindBeginWrite: FormatRecords,
 
+	KindReplaceToken: FormatJobs,
+
 	KindNoteTopic: FormatGuards, KindBeginTruncation: FormatGuards, KindSetRetentionClock: FormatGuards, KindLowerFloor: FormatGuards,
 	KindRevise: FormatGuards, KindSetDesired: FormatGuards, KindSeek: FormatGuards, KindSetBuckets: FormatGuards,
 	KindRestartConnector: FormatGuards, KindBeginRebuild: FormatGuards, KindSetHistory: FormatGuards, KindRecordPurge: FormatGuards,

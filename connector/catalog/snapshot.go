@@ -298,6 +298,8 @@ type Snapshot struct {
 	Purges []Purge `json:"purges,omitempty"`
 	// Exports has every location to which a table was exported (exports.go).
 	Exports []Export `json:"exports,omitempty"`
+	// TokenSecrets are sorted by id. ReplaceToken writes them.
+	TokenSecrets []*TokenSecret `json:"tokenSecrets,omitempty"`
 	// RemovedNodes were permanently removed from the cluster. They are sorted by name.
 	RemovedNodes []RemovedNode `json:"removedNodes,omitempty"`
 	// RetentionClock is the stored retention clock (retention_clock.go), or 0 if it is not running.
