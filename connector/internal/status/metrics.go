@@ -3,6 +3,7 @@ package status
 // The Prometheus metrics.
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/ingest"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -56,12 +58,18 @@ func NewMetrics(onFreshness func(seconds float64, rows int)) *Metrics {
 // Handler serves the metrics, including those read from local and from cluster. Call it once.
 func (m *Metrics) Handler(local *Local, cluster *Cluster) http.Handler {
 	m.Registry.MustRegister(&collector{local, cluster.Version})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	gather := func(ctx context.Context) prometheus.Gatherer {
 		ofCluster := prometheus.NewRegistry()
-		ofCluster.MustRegister(clusterCollector{r.Context(), cluster})
-		promhttp.HandlerFor(prometheus.Gatherers{m.Registry, ofCluster}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+		ofCluster.MustRegister(clusterCollector{ctx, cluster})
+		return prometheus.GathererFunc(returning(prometheus.Gatherers{m.Registry, ofCluster}.Gather()))
+	}
+	var scrapes wait.Shared[prometheus.Gatherer]
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		promhttp.HandlerFor(scrapes.Do(r.Context(), gather), promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	})
 }
+
+func returning[T any](v T, err error) func() (T, error) { return func() (T, error) { return v, err } }
 
 // ObserveFreshness returns ingest.Options.Freshness for a connector.
 func (m *Metrics) ObserveFreshness(connector string) func(seconds float64, rows int) {
