@@ -103,6 +103,14 @@ func ParseExpiry(text string, now time.Time) (time.Time, error) {
 	return parseExpiry(v)
 }
 
+// ParseOverlap parses how long a rotated token's old secret stays valid.
+func ParseOverlap(text string) (time.Duration, error) {
+	if text == "0" || text == "0s" {
+		return 0, nil
+	}
+	return parseDuration(value{text: text, kind: kindText})
+}
+
 func parseExpiry(v value) (time.Time, error) {
 	at, ok := schema.ParseTime(v.text, schema.ZoneOptional)
 	if !ok || at.IsZero() {

@@ -71,10 +71,14 @@ var errNoConfig = usageError("the configuration is missing: pass --config FILE, 
 func (p *program) onAccess(c *cobra.Command, run func(config *configs.Config, args []string) error) *cobra.Command {
 	return p.onConfig(c, func(path string, config *configs.Config, args []string) error {
 		if config.Access == nil {
-			return usageError("%[1]s has no access section: run nyala access init --config %[1]s >> %[1]s", path)
+			return noAccess(path)
 		}
 		return run(config, args)
 	})
+}
+
+func noAccess(path string) error {
+	return usageError("%[1]s has no access section: run nyala access init --config %[1]s >> %[1]s", path)
 }
 
 // done prints the next step, unless there is an error.

@@ -71,7 +71,8 @@ func TestAccessFiles(t *testing.T) {
 		})
 	}
 	all.Wait()
-	nyala(env, "token", "revoke", "t3").want(t, exitDone, "", "Copy")
+	nyala(env, "token", "revoke", "t3").want(t, exitDone, "", "still valid on the nodes that have another")
+	nyala(env, "token", "rotate", "t4").want(t, exitFailed, "", "no node")
 	if text, _ := os.ReadFile(tokens); !strings.HasPrefix(string(text), "# Ops") {
 		t.Errorf("the comment is lost:\n%s", text)
 	}
@@ -126,6 +127,16 @@ func TestCommandsLogIn(t *testing.T) {
 	nyala(reader, "table", "describe", "events").want(t, exitDone, "events: 1 row", "")
 	file := mustWrite(t, filepath.Join(dir, "token"), "\ufeff"+admin+"\r\n")
 	nyala(nil, "status", "--config", path, "--token-file", file).want(t, exitDone, "is healthy", "")
+
+	old := as("brief", "read:events")
+	rotated := nyala(nil, "token", "rotate", "brief", "--config", path) // signed with the secret
+	rotated.want(t, exitDone, "nyala_", "All nodes have")
+	current := append(old[:5:5], rotated.stdout)
+	nyala(old, "scan", "events", "--count").want(t, exitFailed, "", "revoked")
+	nyala(current, "scan", "events", "--count").want(t, exitDone, "1\n", "")
+	nyala(current, "token", "revoke", "brief").want(t, exitFailed, "", "lacks the right admin")
+	nyala(append(old[:5:5], admin), "token", "revoke", "brief").want(t, exitDone, "", "All nodes have")
+	nyala(current, "scan", "events", "--count").want(t, exitFailed, "", "revoked")
 
 	nyala(reader, "status").want(t, exitFailed, "", "reader lacks the right monitor")
 	nyala(nil, "status", "--config", path).want(t, exitFailed, "", "NYALA_TOKEN")

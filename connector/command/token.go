@@ -31,24 +31,32 @@ func (p *program) tokenCommand() *cobra.Command {
 		Args:    atLeast("NAME", "RIGHT"),
 	}, func(path string, args []string) error { return p.createToken(path, args[0], args[1:], expires) })
 	create.Flags().StringVar(&expires, "expires", "", "a duration such as 90d, a date or a time (default: never)")
-	list := p.onTokens(&cobra.Command{Use: "list", Short: "List the tokens' names and rights", Args: arguments()},
+	list := p.onTokens(&cobra.Command{Use: "list", Short: "List the names and rights in the tokens file", Args: arguments()},
 		func(path string, _ []string) error { return p.listTokens(path, asJSON) })
 	list.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	revoke := p.onTokens(&cobra.Command{Use: "revoke NAME", Short: "Revoke a token, with its cookies and S3 keys", Args: arguments("NAME")},
-		func(path string, args []string) error {
-			return p.done(accessfiles.RevokeToken(path, args[0]), copyTokens, path)
-		})
-	return onlyCommands(&cobra.Command{Use: "token", Short: "Create, list and revoke tokens"}, create, list, revoke)
+	return onlyCommands(&cobra.Command{Use: "token", Short: "Create, list, rotate and revoke tokens"}, create, list,
+		p.tokenRotateCommand(), p.tokenRevokeCommand())
 }
 
 // onTokens is onConfig for a command that works on the tokens file.
 func (p *program) onTokens(c *cobra.Command, run func(path string, args []string) error) *cobra.Command {
-	return p.onAccess(c, func(config *configs.Config, args []string) error {
-		if config.Access.TokensFile == "" {
-			return usageError("the access section has no tokens_file: add it, and run nyala access init")
+	return p.onConfig(c, func(path string, config *configs.Config, args []string) error {
+		file, err := p.tokensFile(path, config)
+		if err != nil {
+			return err
 		}
-		return run(config.Access.Path(config.Access.TokensFile, p.getenv("NYALA_NODE")), args)
+		return run(file, args)
 	})
+}
+
+func (p *program) tokensFile(path string, c *configs.Config) (string, error) {
+	switch {
+	case c.Access == nil:
+		return "", noAccess(path)
+	case c.Access.TokensFile == "":
+		return "", usageError("the access section has no tokens_file: add it, and run nyala access init")
+	}
+	return c.Access.Path(c.Access.TokensFile, p.getenv("NYALA_NODE")), nil
 }
 
 func (p *program) createToken(path, name string, rights []string, expires string) (err error) {

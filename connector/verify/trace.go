@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/access"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -61,6 +62,9 @@ func (s *Server) ServeTrace(w http.ResponseWriter, req *http.Request) error {
 		k, known := s.Reader.Node.Catalog().Connector(c.Name)
 		if !known || !slices.Contains(k.Topics, at.topic) && !slices.Contains(c.Topics, at.topic) {
 			continue
+		}
+		if err := access.CheckRead(req.Context(), c.Table); err != nil { // names the table in the audit log
+			return err
 		}
 		t := tracer{reader: s.Reader, at: at, Trace: api.Trace{Connector: c.Name, Table: c.Table}}
 		if err := s.trace(req.Context(), &t, Options{MemoryBytes: memory}); err != nil {

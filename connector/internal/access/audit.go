@@ -18,12 +18,13 @@ const (
 	toleratedFor     = time.Hour // after their last request
 )
 
-// audit logs a change, a table read or a rejection. An engine's read is logged when it gets its keys,
-// not for each object. The query is left out, because conditions contain users' data.
+// audit logs a change, a table read, a rejection, and whatever needs Admin, because that may show the
+// rows of any table. An engine's read is logged when it gets its keys, not for each object. The query
+// is left out, because conditions contain users' data.
 func (s *session) audit(r *http.Request, need Need, status int) {
 	change := r.Method != http.MethodGet && r.Method != http.MethodHead
 	rejected := s.rejection != nil && s.guard.Enforces()
-	if !rejected && !change && (s.table == "" || need == Keys) {
+	if !rejected && !change && need != Admin && (s.table == "" || need == Keys) {
 		return
 	}
 	route := s.route
@@ -32,7 +33,10 @@ func (s *session) audit(r *http.Request, need Need, status int) {
 	}
 	line := []any{"who", cmp.Or(s.user.Name, "anonymous"), "address", s.address, "route", route, "table", fmt.Sprintf("%.200s", s.table),
 		"status", cmp.Or(status, http.StatusOK)}
-	if change && need == Admin {
+	if s.user.Person != "" {
+		line = append(line, "user", s.user.Person)
+	}
+	if need == Admin {
 		line = append(line, "path", fmt.Sprintf("%.200s", r.URL.Path))
 	}
 	if s.rejection != nil {
@@ -51,13 +55,17 @@ func (s *session) audit(r *http.Request, need Need, status int) {
 // recorder notes the status of a response.
 type recorder struct {
 	http.ResponseWriter
-	status int
+	status  int
+	browser bool // a Basic challenge would open its password dialog
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (r *recorder) WriteHeader(status int) {
 	if r.status = status; status == http.StatusUnauthorized {
-		r.Header().Set("WWW-Authenticate", `Bearer realm="nyala"`)
+		if !r.browser {
+			r.Header().Add("WWW-Authenticate", `Basic realm="nyala"`)
+		}
+		r.Header().Add("WWW-Authenticate", `Bearer realm="nyala"`)
 	}
 	r.ResponseWriter.WriteHeader(status)
 }

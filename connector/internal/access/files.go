@@ -31,7 +31,7 @@ type files struct {
 	peer       part[*identity]
 	http       part[*tls.Certificate] // nil: that of peer
 	secret     part[[]byte]
-	tokens     part[map[string]configs.Token] // by the hash of their hash, which a grant may show
+	tokens     part[map[string]configs.Token] // by SecretID
 	providerCA part[*x509.CertPool]           // nil: the system's
 }
 
@@ -143,7 +143,7 @@ func parseTokens(paths, texts []string) (map[string]configs.Token, error) {
 	tokens, err := configs.ParseTokens(paths[0], texts[0])
 	byID := map[string]configs.Token{}
 	for _, t := range tokens {
-		byID[hashOf(t.SHA256)] = t
+		byID[SecretID(t.SHA256)] = t
 	}
 	return byID, err
 }

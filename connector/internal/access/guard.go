@@ -14,8 +14,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"nyala/configs"
+	"nyala/connector/catalog"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/offsets/assert"
@@ -35,6 +37,11 @@ type Guard struct {
 	reloading chan struct{} // capacity 1: held while the files are read
 	provider  *provider     // nil without OIDC
 	rejected  rejections
+
+	// Follow sets these.
+	view     func() *catalog.Snapshot
+	now      func() time.Time
+	caughtUp chan struct{} // closed by CaughtUp
 }
 
 // New reads a node's files. It returns nil if the configuration has no access section. dial connects to
@@ -47,6 +54,7 @@ func New(c *configs.Config, self configs.ClusterNode, dial Dial, log *slog.Logge
 		return nil, nil
 	}
 	g := &Guard{config: c.Access, self: self, nodes: c.Cluster.Nodes, log: log, reloading: make(chan struct{}, 1)}
+	g.view = func() *catalog.Snapshot { return &catalog.Snapshot{} }
 	g.hosts = append([]string{"localhost"}, c.Access.Hosts...)
 	for _, n := range g.nodes {
 		g.hosts = append(g.hosts, n.Hosts()...)
@@ -96,6 +104,7 @@ const (
 	Write                       // write:TABLE
 	ReadOrWrite                 // either
 	Admin                       // the right admin
+	Progress                    // the same, for a polled route that shows no rows or keys, and is not audited
 	Node                        // the peer port, whose handshake has checked the certificate
 )
 
@@ -110,7 +119,7 @@ func (g *Guard) Protect(pattern string, need Need, next http.Handler, fail func(
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := &session{guard: g, address: r.RemoteAddr, route: pattern, table: r.PathValue("table")}
 		r = r.WithContext(context.WithValue(r.Context(), sessionKey{}, s))
-		out := &recorder{ResponseWriter: w}
+		out := &recorder{ResponseWriter: w, browser: r.Header.Get("Sec-Fetch-Site") != ""}
 		defer func() { s.audit(r, need, out.status) }() // also if the response is aborted
 		if err := s.enforce(s.admit(r, need)); err != nil {
 			fail(out, r, err)
@@ -125,12 +134,20 @@ func (s *session) admit(r *http.Request, need Need) (err error) {
 	if err := s.enforce(s.guard.checkTransport(r, need)); err != nil || need == Node {
 		return cmp.Or(err, forbidden("this route is only for nodes, at the peer port"))
 	}
+	identify := s.guard.identify
 	if need == Keys {
-		s.user, err = s.guard.bySignature(r)
-		return err
+		identify = s.guard.bySignature
 	}
-	s.user, err = s.guard.identify(r)
+	behind := need > Public && s.guard.behind()
+	if s.user, err = identify(r); behind && (s.user.Token != "" || err != nil) {
+		if err := s.guard.awaitCatalog(r.Context(), need); err != nil {
+			return err
+		}
+		s.user, err = identify(r)
+	}
 	switch {
+	case need == Keys:
+		return err
 	case need == Probe || need == Public:
 		return nil
 	case err != nil:

@@ -60,7 +60,7 @@ func newNode(t testing.TB, more string) *node {
 	})
 	for pattern, need := range map[string]access.Need{
 		"GET /rows/{table}": access.Read, "POST /drain/{node}": access.Admin, "GET /status": access.Monitor, "GET /object": access.Keys,
-		"POST /login": access.Public,
+		"POST /login": access.Public, "GET /trace": access.Admin, "GET /progress": access.Progress,
 	} {
 		n.mux.Handle(pattern, n.Protect(pattern, need, serve, fail))
 	}
@@ -138,6 +138,24 @@ func TestAudit(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAdminReadsAreAuditedUnlessPolled(t *testing.T) {
+	n := newNode(t, "")
+	n.want(200, "", "GET /trace", bearer(n.admin)...)
+	n.want(200, "", "GET /progress", bearer(n.admin)...)
+	if log := n.log.String(); !strings.Contains(log, `route="GET /trace"`) || strings.Contains(log, "progress") {
+		t.Errorf("got the log:\n%s", log)
+	}
+}
+
+func TestOnlyProgramsGetABasicChallenge(t *testing.T) {
+	n := newNode(t, "")
+	for site, want := range map[string]string{"": `[Basic realm="nyala" Bearer realm="nyala"]`, "same-origin": `[Bearer realm="nyala"]`} {
+		if got := fmt.Sprint(n.want(401, "", "GET /status", "Sec-Fetch-Site", site).Header.Values("WWW-Authenticate")); got != want {
+			t.Errorf("Sec-Fetch-Site %q: got %s, want %s", site, got, want)
+		}
+	}
 }
 
 func TestCookiesAndCertificatesExpire(t *testing.T) {
@@ -246,7 +264,11 @@ func TestOIDC(t *testing.T) {
 
 		before := fetches.Load()
 		n.want(403, "read:orders", "GET /rows/orders", bearer(n.jwt(1, nil))...)
-		read(403, "lacks", n.jwt(1, map[string]any{"realm": nil, "groups": []string{"analysts"}}))
+		read(403, "no groups in the claim realm.roles", n.jwt(1, map[string]any{"realm": nil, "groups": []string{"analysts"}}))
+		read(200, "oidc:ada", n.jwt(1, map[string]any{"upn": "ada@a.org", "oid": "0a1b", "email": "eve@a.org", "email_verified": false}))
+		if !strings.Contains(n.log.String(), " user=ada@a.org,0a1b\n") {
+			t.Errorf("the audit log does not name the user:\n%s", &n.log)
+		}
 		read(401, "signature", n.jwt(2, nil))
 		read(401, "audience", n.jwt(1, map[string]any{"aud": "other"}))
 		read(401, "different provider", n.jwt(1, map[string]any{"iss": issuer + "/other"}))

@@ -12,8 +12,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -143,8 +141,9 @@ func (p *provider) verify(ctx context.Context, text string) (user, error) {
 		return user{}, err
 	}
 	client, _ := claims["client_id"].(string)
-	groups := slices.DeleteFunc(groupsOf(claims, p.config.GroupsClaim), func(g string) bool { return p.config.Groups[g] == nil })
-	return user{Name: "oidc:" + cmp.Or(token.Subject, client), Groups: groups, Expires: token.Expiry.UnixMilli()}, nil
+	u := user{Name: "oidc:" + cmp.Or(token.Subject, client), Person: personOf(claims), Expires: token.Expiry.UnixMilli()}
+	u.Groups, u.Hint = groupsOf(claims, p.config)
+	return u, nil
 }
 
 var errExpiredJWT = unauthorized("the JWT has expired")
@@ -161,27 +160,4 @@ func (f fetched) verify(ctx context.Context, text string) (*oidc.IDToken, error)
 		return nil, unauthorized("invalid JWT: %.200v", err.Error())
 	}
 	return token, nil
-}
-
-// groupsOf returns the strings of a claim. Its name may be a path, such as realm_access.roles.
-func groupsOf(claims map[string]any, name string) (groups []string) {
-	switch claim := claims[name].(type) {
-	case string:
-		if name == "scope" || name == "scp" {
-			return strings.Fields(claim)
-		}
-		return []string{claim}
-	case []any:
-		for _, element := range claim {
-			if group, ok := element.(string); ok {
-				groups = append(groups, group)
-			}
-		}
-	case nil:
-		if outer, inner, nested := strings.Cut(name, "."); nested {
-			object, _ := claims[outer].(map[string]any)
-			return groupsOf(object, inner)
-		}
-	}
-	return groups
 }

@@ -72,7 +72,7 @@ func (s *session) require(right string) error {
 	case s.user.Name == "":
 		return unauthorized("a token with the right %.200s is required", right)
 	}
-	return forbidden("%s lacks the right %.200s", s.user.Name, right)
+	return forbidden("%s lacks the right %.200s%s", s.user.Name, right, s.user.Hint)
 }
 
 // enforce records the result of a check. With enforce: false it returns nil, and the status lists the

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 )
 
 // Certificates returns the certificates in use, by the key that names their file.
@@ -56,16 +57,16 @@ func (g *Guard) Report(out *api.Local) {
 			note("it cannot fetch the keys of the OIDC provider, so JWTs may be rejected: check access.oidc: %.300s", err.Error())
 		}
 	}
+	if view := g.view(); slices.ContainsFunc(g.Revoked(), func(id string) bool { return !view.TokenRevoked(id) }) {
+		note("a revocation in its tokens file has not reached the catalog, which needs a quorum and data format %d: "+
+			"until then, copy the file to all nodes", catalog.FormatJobs)
+	}
 	if !g.Enforces() {
 		note("access is not enforced: remove enforce: false once all nodes and clients use TLS and tokens")
 		out.Notes = append(out.Notes, g.rejected.notes()...)
 	}
-	var tokens strings.Builder
-	for _, id := range slices.Sorted(maps.Keys(f.tokens.value)) {
-		tokens.WriteString(f.tokens.value[id].Line())
-	}
 	out.Access = map[string]string{
-		"tokens_file": hashOf(tokens.String())[:16], "secret_file": g.sign(forFingerprint, "")[:16],
+		"tokens_file": g.tokensFingerprint(f), "secret_file": g.sign(forFingerprint, "")[:16],
 		"ca_file": hashOf(strings.Join(slices.Sorted(strings.FieldsSeq(f.peer.texts[2])), ""))[:16],
 	}
 }

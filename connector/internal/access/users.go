@@ -23,6 +23,8 @@ type user struct {
 	Name    string   `json:"n,omitempty"`
 	Token   string   `json:"h,omitempty"` // identifies a named token: a new one with the same name revives no grant
 	Groups  []string `json:"g,omitempty"` // the configured groups of a JWT
+	Person  string   `json:"p,omitempty"` // the names that a JWT has besides its subject
+	Hint    string   `json:"w,omitempty"` // why a JWT has no rights
 	Table   string   `json:"t,omitempty"` // of S3 keys
 	TableID uint64   `json:"i,omitempty"`
 	Expires int64    `json:"e"` // milliseconds since 1970; 0 for a token that never expires
@@ -65,8 +67,15 @@ func (g *Guard) byToken(ctx context.Context, token string) (user, error) {
 	if token == "" {
 		return user{}, unauthorized("the token is empty")
 	}
-	id := hashOf(hashOf(token))
-	if _, known := g.files.Load().tokens.value[id]; !known && g.provider != nil && strings.Count(token, ".") == 2 {
+	if grant, signed := strings.CutPrefix(token, operatorPrefix); signed {
+		u, err := g.byGrant(forOperator, grant)
+		if err == nil {
+			u.rights = configs.Rights{"admin"}
+		}
+		return u, err
+	}
+	id := SecretID(hashOf(token))
+	if _, known := g.bySecret(id); !known && g.provider != nil && strings.Count(token, ".") == 2 {
 		u, err := g.provider.verify(ctx, token)
 		if err != nil {
 			return user{}, err
@@ -88,7 +97,7 @@ func (g *Guard) withRights(u user) (user, error) {
 		}
 		return u, nil
 	}
-	t, known := g.files.Load().tokens.value[u.Token]
+	t, known := g.bySecret(u.Token)
 	switch {
 	case !known:
 		return user{}, unauthorized("the token is wrong, revoked, or not in the tokens file of %s", g.self.ID)
@@ -104,6 +113,7 @@ const (
 	forCookie       = "cookie"
 	forSessionToken = "session token"
 	forSecretKey    = "secret key"
+	forOperator     = "operator token"
 	forFingerprint  = "fingerprint"
 )
 

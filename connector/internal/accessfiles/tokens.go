@@ -32,16 +32,34 @@ func CreateToken(path string, t configs.Token) (token string, _ error) {
 	})
 }
 
-// RevokeToken removes a token.
+// RevokeToken replaces a token with the line that makes nodes revoke it.
 func RevokeToken(path, name string) error {
 	return editTokens(path, func(all []configs.Token, text string) ([]configs.Token, string, error) {
 		i := slices.IndexFunc(all, func(t configs.Token) bool { return t.Name == name })
-		if i < 0 { // the name is not repeated, because it may be the token itself
-			return nil, "", fmt.Errorf("%s has no token with this name: nyala token list shows the names", path)
+		if i < 0 {
+			return nil, "", NoToken(path)
 		}
 		lines := slices.DeleteFunc(slices.Collect(strings.Lines(text)),
 			func(line string) bool { return strings.Contains(line, all[i].SHA256) })
-		return slices.Delete(all, i, i+1), strings.Join(lines, ""), nil
+		text = strings.TrimSuffix(strings.Join(lines, ""), "\n") + "\n" + access.RevokedLine(all[i].SHA256)
+		return slices.Delete(all, i, i+1), text, nil
+	})
+}
+
+// NoToken omits the name that a file lacks, because that may be the token itself.
+func NoToken(path string) error {
+	return fmt.Errorf("%s has no token with this name: nyala token list shows the names", path)
+}
+
+// ReplaceHash gives a token another secret.
+func ReplaceHash(path, name, hash string) error {
+	return editTokens(path, func(all []configs.Token, text string) ([]configs.Token, string, error) {
+		i := slices.IndexFunc(all, func(t configs.Token) bool { return t.Name == name })
+		if i < 0 {
+			return nil, "", NoToken(path)
+		}
+		text, all[i].SHA256 = strings.Replace(text, all[i].SHA256, hash, 1), hash
+		return all, text, nil
 	})
 }
 
@@ -61,7 +79,8 @@ func editTokens(path string, edit func([]configs.Token, string) ([]configs.Token
 		return err
 	}
 	if got, err := configs.ParseTokens(path, text); err != nil || format(got) != format(want) {
-		text = format(want)
+		revoked := access.RevokedLines.FindAllString(text, -1)
+		text = format(want) + strings.Join(append(revoked, ""), "\n")
 		if _, err := configs.ParseTokens(path, text); err != nil {
 			return err
 		}

@@ -127,7 +127,7 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, name string, edit
 		note, _, _ = strings.Cut(note, "\n")
 		w.Header().Add("Warning", "299 - "+strconv.QuoteToASCII(note))
 	}
-	k := s.all(r.Context())[name]
+	k := s.find(s.latest(r.Context()), name)
 	if k == nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the change is stored, but this node does not have it yet")
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,12 +34,17 @@ const (
 // Server serves the interface. It is safe for concurrent use.
 type Server struct {
 	Definition *definition.Server
-	Cluster    *status.Cluster
+	Cluster    *status.Shared
 	System     *system.Group
 	Seeker     *seek.Server
 	KafkaID    func(context.Context) (string, error)
 
 	kafkaID atomic.Pointer[string] // nil until Kafka has responded
+	mu      struct {
+		sync.Mutex
+		config     *configs.Config
+		connectors map[string]*Connector // those of config, without a view; read-only
+	}
 }
 
 // object is a JSON object.
@@ -98,30 +104,51 @@ type Connector struct {
 	view       *catalog.Snapshot
 }
 
-// all returns the connectors by name. They include earlier changes at any node, unless there is no quorum.
-func (s *Server) all(ctx context.Context) map[string]*Connector {
+// latest returns a catalog with the earlier changes at any node, unless there is no quorum.
+func (s *Server) latest(ctx context.Context) *catalog.Snapshot {
 	ctx, cancel := context.WithTimeout(ctx, briefLimit)
 	defer cancel()
 	view, err := s.System.Latest(ctx)
 	if err != nil {
-		view = s.System.Catalog.Snapshot()
+		return s.System.Catalog.Snapshot()
 	}
-	config, out := s.Definition.At(view).Config, map[string]*Connector{}
+	return view
+}
+
+// find returns a connector of a view, or nil.
+func (s *Server) find(view *catalog.Snapshot, name string) *Connector {
+	k := s.all(view)[name]
+	if k == nil {
+		return nil
+	}
+	return &Connector{name, k.properties, k.parts, view}
+}
+
+// all returns the connectors by name. It derives them once per definition, which it must print and parse.
+func (s *Server) all(view *catalog.Snapshot) map[string]*Connector {
+	config := s.Definition.At(view).Config
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.config == config {
+		return s.mu.connectors
+	}
+	out := map[string]*Connector{}
 	for name, properties := range config.ConnectorProperties() {
-		out[name] = &Connector{name: name, properties: properties, view: view}
+		out[name] = &Connector{name: name, properties: properties}
 	}
 	for _, part := range config.Connectors {
 		if k := out[config.WrittenName(part)]; k != nil {
 			k.parts = append(k.parts, part)
 		}
 	}
+	s.mu.config, s.mu.connectors = config, out
 	return out
 }
 
 // On returns a route for the connector in {connector}.
 func (s *Server) On(serve func(http.ResponseWriter, *http.Request, *Connector) error) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		k := s.all(r.Context())[r.PathValue("connector")]
+		k := s.find(s.latest(r.Context()), r.PathValue("connector"))
 		if k == nil {
 			return noConnector(r.PathValue("connector"))
 		}

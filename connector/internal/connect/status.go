@@ -44,12 +44,14 @@ type connectorStatus struct {
 
 // ServeList lists the connectors.
 func (s *Server) ServeList(w http.ResponseWriter, r *http.Request) error {
-	all, expand := s.all(r.Context()), r.URL.Query()["expand"]
+	view := s.latest(r.Context())
+	all, expand := s.all(view), r.URL.Query()["expand"]
 	if expand == nil {
 		return web.WriteJSON(w, append([]string{}, slices.Sorted(maps.Keys(all))...))
 	}
 	out, nodes := map[string]object{}, s.Cluster.Nodes(r.Context())
 	for name, k := range all {
+		k = &Connector{name, k.properties, k.parts, view}
 		if out[name] = (object{}); slices.Contains(expand, "status") {
 			out[name]["status"] = s.status(k, nodes)
 		}

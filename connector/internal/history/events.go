@@ -118,6 +118,8 @@ func exportEvents(exports []api.Export) (out []api.Event) {
 var requestTexts = map[string]string{
 	"POST /api/v1/nodes/{node}/drain":             "drain node {node}",
 	"POST /api/v1/nodes/{node}/undrain":           "undrain node {node}",
+	"DELETE /api/v1/tokens/{name}":                "revoke token {name}",
+	"POST /api/v1/tokens/{name}/rotate":           "rotate token {name}",
 	"DELETE /api/v1/nodes/{node}":                 "remove node {node}",
 	"DELETE /api/v1/tables/{table}":               "drop table {table}",
 	"POST /api/v1/tables/{table}/delete":          "delete rows of table {table}",

@@ -43,6 +43,7 @@ import (
 	"nyala/connector/internal/seek"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
+	"nyala/connector/internal/tokens"
 	"nyala/connector/live"
 	"nyala/connector/read"
 	"nyala/connector/verify"
@@ -162,6 +163,7 @@ type Node struct {
 	contact      *contact
 	Local        *status.Local
 	history      *history.Recorder
+	tokens       *tokens.Server
 	Routes       *routes.Routes
 
 	Context context.Context
@@ -200,11 +202,13 @@ func Start(o Options) (*Node, error) {
 		n.work.Wait() // until the HTTP server has released its address
 		return nil, errors.Join(err, n.closeParts())
 	}
+	n.guard.Follow(view, o.Now)
 	n.assemble()
 	close(n.opened)
 	n.server.Serve(n.Routes)
 	n.background(n.Clocks.Run)
 	n.background(n.guard.Run)
+	n.background(n.tokens.Run)
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
 	n.background(n.disks.Watch)
@@ -392,14 +396,16 @@ func (n *Node) assemble() {
 	}
 	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
 	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log}
+	shared := &status.Shared{Cluster: n.Cluster}
+	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}
 	n.Routes = routes.New(routes.Options{
 		Seeker:  seeker,
-		Connect: &connect.Server{Definition: changes, Cluster: n.Cluster, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
+		Connect: &connect.Server{Definition: changes, Cluster: shared, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
 		Config:  config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.System, Replicas: n.Replicas,
-		Peers: n.Peers, Clocks: n.Clocks, Local: n.Local, Cluster: n.Cluster, Metrics: n.Metrics.Handler(n.Local, n.Cluster),
+		Peers: n.Peers, Clocks: n.Clocks, Local: n.Local, Cluster: shared, Metrics: n.Metrics.Handler(n.Local, n.Cluster),
 		Reader: n.Reader, Writer: n.newWriteServer(), Engines: engines, Snapshots: snapshots, Scheduler: n.scheduler, Verifier: verifier,
 		Replayer: n.Replayer, Recoverer: n.recoverer, Backups: n.Backups, Restorer: n.restorer,
-		Eraser: n.Eraser, Cleaner: n.cleaner, Guard: n.guard, Logger: n.log,
+		Eraser: n.Eraser, Cleaner: n.cleaner, Guard: n.guard, Tokens: n.tokens, Logger: n.log,
 		Definition: changes, History: n.history,
 	})
 }

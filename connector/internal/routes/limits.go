@@ -19,6 +19,9 @@ const (
 	ReplaysMax      = 2         // concurrent replays per node; each holds two reads in key order
 	appliesMax      = 2         // concurrent changes of the definition per node; each parses up to three files
 	tracesMax       = 2         // concurrent traces per node; each may read entire topics
+
+	pollsMax     = 32 // concurrent requests per node and monitoring route; each holds its response
+	historiesMax = 4  // the same for a route that merges the responses of all nodes for each request
 )
 
 // route handles a request, or returns the error to respond with.
@@ -58,6 +61,10 @@ func atMost(n int, what string, next route) route {
 		}
 	}
 }
+
+// polled limits a route whose response grows with the cluster. Each route has its own limit, so that
+// stalled clients of one do not block the others.
+func polled(next route) route { return atMost(pollsMax, "requests of this kind", next) }
 
 // sameOrigin rejects state-changing cross-origin requests from browsers.
 func (s *Server) sameOrigin(next http.Handler) http.Handler {

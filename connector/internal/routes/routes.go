@@ -30,6 +30,7 @@ import (
 	"nyala/connector/internal/seek"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
+	"nyala/connector/internal/tokens"
 	"nyala/connector/live"
 	"nyala/connector/read"
 	"nyala/connector/verify"
@@ -43,13 +44,14 @@ type Options struct {
 	Config       *configs.Config
 	Check        func(*http.Request) error // may reject any request before its route
 	Guard        *access.Guard
+	Tokens       *tokens.Server
 	WritesExport func(configs.Export) bool // reports whether this node writes an export
 	System       *system.Group
 	Replicas     *replicas.Set
 	Peers        *peer.Client
 	Clocks       *clocks.Keeper
 	Local        *status.Local
-	Cluster      *status.Cluster
+	Cluster      *status.Shared
 	Metrics      http.Handler
 	Reader       *read.Reader
 	Writer       *write.Server
@@ -109,6 +111,9 @@ func New(o Options) *Routes {
 	for _, e := range s.table() {
 		if e.changes() {
 			e.serve = s.afterRaise(e.serve)
+		}
+		if e.need == access.Monitor {
+			e.serve = polled(e.serve)
 		}
 		if e.need == access.Admin {
 			e.serve = s.History.Recording(e.pattern, e.serve)
@@ -185,14 +190,14 @@ func (s *Routes) table() []entry {
 		{users, access.Monitor, "GET /api/v1/status", s.getStatus},
 		{users, access.Monitor, "GET /api/v1/nodes", s.getNodes},
 		{users, access.Monitor, "GET /api/v1/overview", s.getOverview},
-		{users, access.Monitor, "GET /api/v1/history", s.History.ServeHistory},
-		{users, access.Monitor, "GET /api/v1/events", s.History.ServeEvents},
+		{users, access.Monitor, "GET /api/v1/history", atMost(historiesMax, "requests for the history", s.History.ServeHistory)},
+		{users, access.Monitor, "GET /api/v1/events", atMost(historiesMax, "requests for events", s.History.ServeEvents)},
 		{users, access.Admin, "POST /api/v1/nodes/{node}/drain", s.drainNode},
 		{users, access.Admin, "POST /api/v1/nodes/{node}/undrain", s.undrainNode},
 		{users, access.Admin, "POST /api/v1/nodes/{node}/replace", s.replaceNode},
 		{users, access.Admin, "DELETE /api/v1/nodes/{node}", s.removeNode},
 		{users, access.Monitor, "GET /api/v1/offsets", s.getOffsets},
-		{users, access.User, "GET /api/v1/tables", s.getTables},
+		{users, access.User, "GET /api/v1/tables", polled(s.getTables)},
 		{users, access.ReadOrWrite, "GET /api/v1/tables/{table}", s.getTable},
 		{users, access.Admin, "DELETE /api/v1/tables/{table}", s.deleteTable},
 		{users, access.Read, "GET /api/v1/tables/{table}/rows", s.Clocks.WithTimestamps(s.Reader.ServeRows)},
@@ -214,7 +219,7 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "GET /api/v1/definition", s.Definition.ServeDefinition},
 		{users, access.Admin, "POST /api/v1/definition", atMost(appliesMax, "changes of the definition", s.Definition.ServeApply)},
 		{users, access.Admin, "GET /api/v1/definition/revisions", s.Definition.ServeRevisions},
-		{users, access.Admin, "GET /api/v1/definition/progress", s.Definition.ServeProgress},
+		{users, access.Progress, "GET /api/v1/definition/progress", s.Definition.ServeProgress},
 		{users, access.Admin, "DELETE /api/v1/tables/{table}/rebuild", s.Definition.ServeCancelRebuild},
 		{users, access.Admin, "GET /api/v1/connectors/{connector}/offsets", s.Seeker.ServeCheckpoints},
 		{users, access.Admin, "POST /api/v1/connectors/{connector}/pause", s.Seeker.ServeDesired(catalog.Paused)},
@@ -226,8 +231,10 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, recoverRoute, s.Recoverer.ServeRecover},
 		{users, access.Admin, "POST /api/v1/backups", s.Backups.ServeCreate},
 		{users, access.Admin, "POST /api/v1/restore", atMost(appliesMax, "restores", s.Restorer.ServeBegin)},
-		{users, access.Admin, "GET /api/v1/restore", s.Restorer.ServeProgress},
+		{users, access.Progress, "GET /api/v1/restore", s.Restorer.ServeProgress},
 		{users, access.Admin, "DELETE /api/v1/restore", s.Restorer.ServeCancel},
+		{users, access.Admin, "DELETE /api/v1/tokens/{name}", s.Tokens.ServeRevoke},
+		{users, access.Admin, "POST /api/v1/tokens/{name}/rotate", s.Tokens.ServeRotate},
 		{users, access.User, live.CatalogPath + "/", plain(s.Engines.Admitted(s.Engines.Catalog()))},
 		{users, access.Keys, objects, plain(s.Engines.Admitted(http.HandlerFunc(s.Engines.ServeObject)))},
 
@@ -243,6 +250,7 @@ func (s *Routes) table() []entry {
 		{peers, access.Node, "POST " + backup.PinsPath + "{run}/{tablet}/release", s.Backups.ServeRelease},
 		{peers, access.Node, "GET " + backup.PinsPath + "{run}/{tablet}/{hash}", s.Backups.ServePinned},
 		{peers, access.Node, "GET " + restore.ObjectsPath + "{hash}/{offset}", s.Restorer.ServeObject},
+		{peers, access.Node, "POST " + tokens.AwaitPath + "{generation}", s.Tokens.ServeAwait},
 		{peers, access.Node, "GET " + live.PiecePath, s.Engines.ServePiece},
 		{fallback, access.Node, "GET " + live.PiecePath, s.admitted(s.Engines.ServePiece)},
 		{peers | fallback, access.Node, "GET /internal/v1/local", s.getLocal},
@@ -302,7 +310,7 @@ func (s *Routes) getConnectors(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getTables(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, slices.DeleteFunc(s.Cluster.Status(r.Context()).Tables, func(t api.Table) bool {
+	return web.WriteJSON(w, slices.DeleteFunc(slices.Clone(s.Cluster.Status(r.Context()).Tables), func(t api.Table) bool {
 		return !access.Allows(r.Context(), "read:"+t.Name) && !access.Allows(r.Context(), "write:"+t.Name)
 	}))
 }
