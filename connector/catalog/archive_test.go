@@ -15,7 +15,7 @@ func TestNewTableWithAnArchiveGetsNoFloor(t *testing.T) {
 		r.want(Done, RaiseFormat{FormatJobs})
 		spec := events("events", 1, 1)
 		spec.Retain = 3 * spec.Schema.Range.Every
-		w := Wanted{Tables: []TableSpec{spec}, Connectors: []ConnectorSpec{{Name: "app", Table: "events"}}, Archives: archives}
+		w := Wanted{Tables: []TableSpec{spec}, Archives: archives}
 		for range 4 {
 			commands, _ := Plan(w, r.Snapshot(), Micros(100*spec.Schema.Range.Every))
 			for _, c := range commands {

@@ -28,7 +28,7 @@ func (t *Table) Due(at Times) int64 { return t.Retained(t.RetentionTime(at)) }
 // Due returns the bound below which a table's ranges are dropped. Their age counts only up to the
 // time until which its input is consumed, so a record that was in time when it reached Kafka is
 // never late. A new table gets its first floor before it has a connector, and so skips older
-// history. With an archive it does not, because the plan awaits that instead.
+// history. With an archive it gets none until a range is dropped.
 func (s *Snapshot) Due(t *Table, at Times) int64 {
 	until, held := s.ConsumedUntil(t.ID)
 	switch {

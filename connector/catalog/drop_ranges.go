@@ -124,6 +124,9 @@ func (s *Snapshot) planDrops(t *Table, at Times, archives ...string) []Command {
 			break
 		}
 	}
+	if s.AwaitedArchives(t) != nil && (len(t.Partitions) == 0 || t.Partitions[0].High > below) {
+		below = t.Floor // nothing is dropped, and an import of older history can still reach the archive
+	}
 	if below > t.Floor || len(t.Dropped) > 0 && s.isForgotten(t, t.Dropped[0], at.Timestamp) {
 		return []Command{DropRanges{t.Name, below, archives}}
 	}
