@@ -22,6 +22,9 @@ import (
 // sampleBytesMax bounds the records of a sample.
 const sampleBytesMax = 64 << 20
 
+// ErrNoTopic is returned by TakeSample for a topic that does not exist.
+var ErrNoTopic = errors.New("no topic")
+
 // Sample holds a topic's metadata and some of its records.
 type Sample struct {
 	Topic      string
@@ -52,7 +55,7 @@ func takeSample(ctx context.Context, k Kafka, topic string, most int,
 		err = s.read(ctx, client, choose(spans), most)
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil, fmt.Errorf("ingest: Kafka at %s has no topic %q", strings.Join(k.Brokers, ","), topic)
+		return nil, fmt.Errorf("ingest: Kafka at %s has %w %q", strings.Join(k.Brokers, ","), ErrNoTopic, topic)
 	} else if err != nil {
 		return nil, fmt.Errorf("ingest: topic %s cannot be read from %s: %w", topic, strings.Join(k.Brokers, ","), k.withRemedy(err))
 	}

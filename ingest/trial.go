@@ -13,8 +13,9 @@ import (
 // Trial is the result of converting some records.
 type Trial struct {
 	Rows    batch.Batch
-	Records []int    // per row: index of its record
-	Refused []string // the reason of each dead letter
+	Records []int      // per row: index of its record
+	Ops     []batch.Op // per row
+	Refused []string   // the reason of each dead letter
 }
 
 // Try converts records as a connector would under a settings version, without changing the table.
@@ -39,8 +40,8 @@ func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 		case why != nil && !why.skip:
 			t.Refused = append(t.Refused, why.message)
 		case why == nil && op != batch.Truncate:
-			for range c.rowOps(op) {
-				t.Records = append(t.Records, i)
+			for _, op := range c.rowOps(op) {
+				t.Records, t.Ops = append(t.Records, i), append(t.Ops, op)
 			}
 		}
 	}

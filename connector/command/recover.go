@@ -97,6 +97,9 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 	if err := writeLostTablets(w, r.Tablets); err != nil {
 		return err
 	}
+	for _, loss := range r.Losses {
+		fmt.Fprintf(w, "\nWarning: %s.\n", loss)
+	}
 	if len(r.Records) == 0 {
 		_, err := fmt.Fprint(w, "\nNo records are missing from them.\n")
 		return err

@@ -21,7 +21,7 @@ func rebuildGuards() []guard {
 		one("a cancel leaves connectors paused", state, `SetDesired{Connector: name, Desired: Running}.apply(c)`, skip, stops, "want 141"),
 		one("replaced rows stay", "connector/internal/rebuild/rebuilder.go", `Inserting: p.Number == 0`, `$code || $broken`,
 			"TestRebuildSurvivesItsLeaders", "the copy has 4 rows"),
-		one("rows collide", pass, `rows != p.Rows`, never, stops, "rows collide"),
+		one("rows collide", pass, `rows != p.Rows && !collided`, never, stops, "rows collide"),
 		one("integers wrap around", "connector/internal/rebuild/convert.go", `v.Int<<unused>>unused == v.Int`, `$code || $broken`,
 			stops, "do not convert"),
 		one("the history expires", "connector/catalog/hold.go", `at = s.Rebuild.held()`, skip, steps, "history"),

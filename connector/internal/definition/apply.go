@@ -59,7 +59,7 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 	if req.Rebuild {
 		rebuild = &catalog.BeginRebuild{}
 	}
-	plan, text, err := s.plan(req.Submission, base, view, rebuild)
+	plan, text, err := s.plan(ctx, req.Submission, base, view, rebuild)
 	if err != nil {
 		return plan, err
 	}
@@ -115,7 +115,7 @@ func (s *Server) base(ctx context.Context, view *catalog.Snapshot, partial bool)
 
 // plan validates a submission, and returns its plan and the text to store. Unless rebuild is nil,
 // the plan may rebuild one table, and then sets it.
-func (s *Server) plan(in configs.Submission, base *Definition, view *catalog.Snapshot,
+func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definition, view *catalog.Snapshot,
 	rebuild *catalog.BeginRebuild) (plan api.Plan, text string, _ error) {
 	in.Name = cmp.Or(in.Name, "text")
 	next, err := in.Resolve(base.Config, func(next *configs.Config) []configs.Rejection {
@@ -130,7 +130,11 @@ func (s *Server) plan(in configs.Submission, base *Definition, view *catalog.Sna
 			if c, no := planRebuild(next, &wanted, view); no != nil {
 				return no
 			} else if c != nil {
-				*rebuild, plan.Rebuild, plan.Warnings = *c, c.Spec.Name, append(plan.Warnings, rebuildWarnings(c, next, view)...)
+				notes, no := s.checkRebuild(ctx, c, next, wanted, view)
+				if no != nil {
+					return no
+				}
+				*rebuild, plan.Rebuild, plan.Warnings = *c, c.Spec.Name, append(plan.Warnings, notes...)
 			} else {
 				plan.Warnings = append(plan.Warnings, "no table needs a rebuild")
 			}

@@ -15,11 +15,10 @@ import (
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/system"
 	"nyala/connector/web"
-	"nyala/store/schema"
 )
 
 // planRebuild finds the table that cannot follow its definition in place, and removes it from w.
-// The command is nil if there is none. It lacks the revision's text.
+// The command is nil if there is none. checkRebuild and beginRebuild complete it.
 func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot) (c *catalog.BeginRebuild, no []configs.Rejection) {
 	_, renames := view.Renamed(*w)
 	w.Tables = slices.DeleteFunc(w.Tables, func(spec catalog.TableSpec) bool {
@@ -34,7 +33,6 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 		}
 		c = &catalog.BeginRebuild{Old: t.ID, New: view.NextTable, Spec: spec.WithDefaults(), Settings: map[string]string{}}
 		c.Revision.Number = view.Definition.Newest().Number + 1
-		no = append(mapColumns(c, t, next), mappingRejections(spec, *w, view)...)
 		for _, e := range next.Exports {
 			if known, _ := view.ExportAt(t, e.Location()); known.Archive {
 				no = append(no, reject([]string{"exports", e.Location(), "to"}, "export to another destination; this one stays as it is",
@@ -60,76 +58,24 @@ func unreachable(spec catalog.TableSpec, t *catalog.Table) (list []string) {
 	return list
 }
 
-// mapColumns completes the new table's schema, and finds the source of each column. The version and
-// all ids are above the old table's, so that Iceberg readers see a valid schema evolution.
-func mapColumns(c *catalog.BeginRebuild, t *catalog.Table, next *configs.Config) (no []configs.Rejection) {
-	old, s, former := t.Altered(c.Spec).Newest(), *c.Spec.Schema, c.Spec.Former()
-	s.Version, s.Columns = t.Newest().Version+1, slices.Clone(s.Columns)
-	last := old.LastID()
-	for _, d := range old.Dropped { // their fields stay ignored, but no version of the new table has them
-		s.Dropped = append(s.Dropped, schema.Former{Column: d.Column, Until: 1})
+// checkRebuild completes a planned rebuild with the sources of its columns, and checks that its copy
+// is right. It returns the notes for the user.
+func (s *Server) checkRebuild(ctx context.Context, c *catalog.BeginRebuild, next *configs.Config, w catalog.Wanted,
+	view *catalog.Snapshot) (notes []string, no []configs.Rejection) {
+	if no = mappingRejections(c.Spec, w, view); no != nil {
+		return nil, no
 	}
-	for _, column := range old.Columns {
-		switch {
-		case s.Position(column.Name) >= 0, slices.Contains(former.Dropped, column.Name):
-		case column.Field != "":
-			s.Columns = append(s.Columns,
-				schema.Column{Name: column.Name, Type: column.Type, Nullable: column.Nullable, Default: column.Default})
-		default:
-			no = append(no, reject([]string{"tables", t.Name, "columns"}, "add it, or use dropped_columns or renamed_from",
-				"table %s: column %s is missing", t.Name, column.Name))
-		}
-	}
-	for i := range s.Columns {
-		column, source := &s.Columns[i], catalog.ColumnSource{}
-		if p := old.Position(column.Name); p >= 0 {
-			source = catalog.ColumnSource{Column: old.Columns[p].ID, Nanos: unitNanos[unitOf(next, t.Name, column.Name)]}
-			column.Field = old.Columns[p].Field
-		} else if from := former.RenamedFrom[column.Name]; from != "" {
-			no = append(no, reject([]string{"tables", t.Name, "columns", column.Name}, "nyala table describe lists the columns",
-				"table %s: there is no column %s to rename to %s", t.Name, from, column.Name))
-		} else if !column.Nullable && column.Default == nil {
-			no = append(no, reject([]string{"tables", t.Name, "columns", column.Name}, "add nullable: true, or a default",
-				"table %s: existing rows have no value for the new column %s", t.Name, column.Name))
-		}
-		column.ID, c.Sources = last+schema.ColumnID(i+1), append(c.Sources, source)
-	}
-	c.Spec.Schema = &s
-	return no
-}
-
-var unitNanos = map[configs.TimestampUnit]int64{
-	configs.Seconds: 1e9, configs.Milliseconds: 1e6, configs.Microseconds: 1e3, configs.Nanoseconds: 1,
-}
-
-// unitOf returns the unit in which the table's first connector reads a column's numbers as times.
-func unitOf(next *configs.Config, table, column string) configs.TimestampUnit {
-	for _, k := range next.Connectors {
-		if k.Table != table {
-			continue
-		}
-		if i := slices.IndexFunc(k.Fields, func(f configs.Field) bool { return f.Column == column }); i >= 0 {
-			k.TimestampUnit = cmp.Or(k.Fields[i].Unit, k.TimestampUnit)
-		}
-		return cmp.Or(k.TimestampUnit, configs.Milliseconds)
-	}
-	return configs.Milliseconds
+	notes, no = s.CheckCopy(ctx, c, next, view)
+	return append(rebuildWarnings(c, view), notes...), no
 }
 
 // rebuildWarnings lists what a rebuild costs.
-func rebuildWarnings(c *catalog.BeginRebuild, next *configs.Config, view *catalog.Snapshot) (list []string) {
+func rebuildWarnings(c *catalog.BeginRebuild, view *catalog.Snapshot) (list []string) {
 	warn := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	t, _ := view.TableByID(c.Old)
 	warn("table %s is rebuilt, which needs disk space for a second copy. The old table stays as %s until you drop it",
 		t.Name, c.RetiredName())
 	warn("until the swap, its direct writes and replays, and other revisions, are rejected, and its retention and evolve wait")
-	for i, column := range c.Spec.Schema.Columns {
-		p := t.Schema.PositionOf(c.Sources[i].Column)
-		if p >= 0 && (column.Type.Kind == schema.Timestamp) != (t.Schema.Columns[p].Type.Kind == schema.Timestamp) {
-			warn("column %s: numbers are times in %s since 1970, and text without a zone is in UTC",
-				column.Name, unitOf(next, t.Name, column.Name))
-		}
-	}
 	if c.Spec.Retain != 0 {
 		warn("the new table keeps rows %s: older ones are deleted after the swap",
 			(&catalog.Table{TableSpec: c.Spec}).RetainText(c.Spec.Retain))

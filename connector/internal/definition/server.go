@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
@@ -23,6 +24,8 @@ type Server struct {
 	System *system.Group
 	Nodes  func(context.Context) control.Nodes
 	Logger *slog.Logger
+	// CheckCopy is rebuild.Planner.Check.
+	CheckCopy func(context.Context, *catalog.BeginRebuild, *configs.Config, *catalog.Snapshot) (notes []string, no []configs.Rejection)
 }
 
 // latest checks a request's parameters, and returns a view with everything committed before it.

@@ -35,6 +35,7 @@ import (
 	"nyala/connector/internal/erase"
 	"nyala/connector/internal/history"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/rebuild"
 	"nyala/connector/internal/recovery"
 	"nyala/connector/internal/replay"
 	"nyala/connector/internal/replicas"
@@ -395,7 +396,8 @@ func (n *Node) assemble() {
 		FS: o.FS, Dir: path.Join(n.self.Data, verifyDir), InRun: n.optionsInRun,
 	}
 	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
-	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log}
+	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log,
+		CheckCopy: rebuild.Planner{OptionsOf: n.ConnectorOptions}.Check}
 	shared := &status.Shared{Cluster: n.Cluster}
 	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}
 	n.Routes = routes.New(routes.Options{

@@ -4,11 +4,14 @@ package rebuild
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/big"
 	"regexp"
+	"slices"
 
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -21,19 +24,66 @@ type converter struct {
 	positions []int // of the sources in the old table, or -1
 	rows      *batch.Builder
 	omitted   []bool // by column: it is left empty, as in a delete
+	// collides is set if rows may get the same key, and the highest version then wins.
+	collides bool
+
+	// The plan has checked that the table's connectors agree on what the conversions need.
+	options decode.Options // of the first connector, from the swap on
+	decoder decode.Row     // reads text and numbers as that connector does
+	err     error          // why the decoder is unusable
 }
 
-func (s *step) newConverter() *converter {
-	c := &converter{columns: s.hidden.Schema.Columns, sources: s.Sources, rows: batch.NewBuilder(s.hidden.Schema.Columns, 64)}
+func (s *step) newConverter() *converter { return newConverter(s.old.Schema, &s.BeginRebuild) }
+
+func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
+	to := r.Spec.Schema
+	c := &converter{columns: to.Columns, sources: r.Sources, rows: batch.NewBuilder(to.Columns, 64), options: withoutConnector}
 	c.omitted = make([]bool, len(c.columns))
-	for _, source := range s.Sources {
-		c.positions = append(c.positions, s.old.Schema.PositionOf(source.Column))
+	for _, source := range r.Sources {
+		c.positions = append(c.positions, old.PositionOf(source.Column))
 	}
+	c.collides = to.VersionColumn() >= 0 && c.positions[to.VersionColumn()] >= 0 && slices.ContainsFunc(old.Key, func(p int) bool {
+		k := slices.Index(c.positions, p)
+		return !slices.Contains(to.Key, k) || !to.Columns[k].Type.Holds(old.Columns[p].Type)
+	})
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(r.Settings))) {
+		s, err := control.ParseSettings(r.Settings[name])
+		if err != nil {
+			c.err = err
+			return c
+		}
+		c.options = s.Options
+		c.collides = c.collides && s.Op != batch.Merge // a merge would combine the rows
+	}
+	times := map[string]decode.TimeForm{}
+	for _, column := range to.Columns {
+		if column.Type.Kind == schema.Timestamp {
+			times[column.Name] = timeForm(&c.options, column.Name)
+		}
+	}
+	c.err, c.decoder.Columns = c.decoder.Init(decode.Options{Schema: to, Times: times}), c.rows.Columns
 	return c
+}
+
+// withoutConnector reads the values of a table that has only direct writes.
+var withoutConnector = decode.Options{TimeZone: "UTC"}
+
+// timeForm returns how a connector reads a column's times.
+func timeForm(o *decode.Options, column string) decode.TimeForm {
+	if o.Add[column] == "timestamp" {
+		return decode.TimeForm{Unit: decode.Milliseconds}
+	}
+	if form, ok := o.Times[column]; ok {
+		return form
+	}
+	return decode.TimeForm{Unit: o.TimestampUnit, Zone: o.TimeZone}
 }
 
 // append adds a row. After an error, rows must be reset.
 func (c *converter) append(b *batch.Batch, row int) error {
+	if c.err != nil {
+		return c.err
+	}
 	for i, p := range c.positions {
 		to, v := &c.columns[i], schema.Null
 		if p >= 0 {
@@ -47,15 +97,40 @@ func (c *converter) append(b *batch.Batch, row int) error {
 		case v.Null && !to.Nullable:
 			return fmt.Errorf("column %s: got null, want %s or a default", to.Name, to.Type)
 		case !v.Null && b.Columns[p].Type != to.Type:
-			converted, ok := convert(v, b.Columns[p].Type, to.Type, c.sources[i].Nanos)
-			if !ok {
+			if !c.appendAs(i, v, b.Columns[p].Type) {
 				return fmt.Errorf("column %s: got %s, want %s", to.Name, valueText(b.Columns[p].Type, v), to.Type)
 			}
-			v = converted
+			continue
 		}
 		c.rows.Columns[i].AppendValue(v)
 	}
 	return nil
+}
+
+// appendAs appends a value of another type to a column, and reports whether it converts.
+func (c *converter) appendAs(column int, v schema.Value, from schema.Type) bool {
+	to := &c.columns[column]
+	switch {
+	case from.Kind == schema.String && (to.Type.Kind == schema.JSON || c.options.Add[to.Name] != ""):
+		return c.decoder.BareText(column, v.Bytes) == ""
+	case from.Kind == schema.String, isNumber(from) && to.Type.Kind == schema.Timestamp:
+		return c.decoder.Text(column, written(from, v)) == ""
+	case from.Kind == schema.Date && to.Type.Kind == schema.Timestamp && c.decoder.Text(column, written(from, v)) == "":
+		return true // midnight in the connector's zone
+	}
+	v, ok := convert(v, from, to.Type, c.sources[column].Nanos)
+	if ok {
+		c.rows.Columns[column].AppendValue(v)
+	}
+	return ok
+}
+
+// written returns a value as a record most likely had it.
+func written(t schema.Type, v schema.Value) []byte {
+	if isFloat(t) && !math.IsNaN(v.Float) && !math.IsInf(v.Float, 0) {
+		return decode.AppendFloat(nil, v.Float, 8*t.Width())
+	}
+	return schema.AppendText(nil, t, v)
 }
 
 const microsPerDay = 24 * 60 * 60 * 1_000_000
@@ -67,6 +142,9 @@ func convert(v schema.Value, from, to schema.Type, nanos int64) (schema.Value, b
 	case isInteger(from) && isInteger(to):
 		unused := 64 - 8*to.Width()
 		return v, v.Int<<unused>>unused == v.Int
+	case isFloat(from) && to.Kind == schema.Float64: // a record with 0.1 has 0.1 in both types
+		out, err := schema.ParseValue(to, string(written(from, v)))
+		return out, err == nil
 	case isFloat(from) && isFloat(to) && (math.IsNaN(v.Float) || float64(float32(v.Float)) == v.Float):
 		return v, true
 	case from.Kind == schema.Timestamp && to.Kind == schema.Date:
@@ -76,17 +154,13 @@ func convert(v schema.Value, from, to schema.Type, nanos int64) (schema.Value, b
 	case from.Kind == schema.Bool && isNumber(to):
 		return fromNumber(big.NewRat(v.Int, 1), to)
 	}
-	text := string(schema.AppendText(nil, from, v))
-	if isNumber(to) || to.Kind == schema.Timestamp {
+	text := string(written(from, v))
+	if isNumber(to) {
 		n, ok := parseNumber(text)
-		switch {
-		case ok && to.Kind == schema.Timestamp:
-			return fromNumber(n.Mul(n, big.NewRat(nanos, 1000)), schema.Type{Kind: schema.Int64})
-		case ok:
-			return fromNumber(n, to)
-		case isNumber(to):
+		if !ok {
 			return v, false
 		}
+		return fromNumber(n, to)
 	}
 	out, err := schema.ParseValue(to, text)
 	return out, err == nil

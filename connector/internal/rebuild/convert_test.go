@@ -3,6 +3,7 @@ package rebuild
 import (
 	"testing"
 
+	"nyala/connector/catalog"
 	"nyala/store/schema"
 )
 
@@ -18,6 +19,8 @@ func TestConversionNeverRounds(t *testing.T) {
 		{"timestamp", "1970-01-01T00:00:01.5Z", "int64", "1500"}, {"timestamp", "1970-01-01T00:00:00.0005Z", "int64", ""},
 		{"timestamp", "1969-12-31T00:00:00Z", "date", "1969-12-31"}, {"timestamp", "2026-01-02T03:00:00Z", "date", ""},
 		{"date", "2026-01-02", "timestamp", "2026-01-02T00:00:00Z"}, {"int8", "2", "bool", ""}, {"string", "abc", "uuid", ""},
+		{"float32", "0.1", "float64", "0.1"}, {"float64", "1e+06", "string", "1000000"},
+		{"string", "2026-01-02 03:00:00", "timestamp", "2026-01-02T03:00:00Z"},
 	} {
 		from, _ := schema.ParseType(c[0])
 		to, _ := schema.ParseType(c[2])
@@ -25,9 +28,12 @@ func TestConversionNeverRounds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := ""
-		if out, ok := convert(v, from, to, 1e6); ok {
-			got = string(schema.AppendText(nil, to, out))
+		old := &schema.Schema{Columns: []schema.Column{{ID: 1, Name: "c", Type: from}}}
+		r := &catalog.BeginRebuild{Sources: []catalog.ColumnSource{{Column: 1, Nanos: 1e6}}}
+		r.Spec.Schema = &schema.Schema{Columns: []schema.Column{{ID: 2, Name: "c", Type: to}}}
+		got, converter := "", newConverter(old, r)
+		if converter.appendAs(0, v, from) {
+			got = string(textOf(&converter.rows.View().Columns[0], 0))
 		}
 		if got != c[3] {
 			t.Errorf("%s %q as %s: got %q, want %q", from, c[1], to, got, c[3])

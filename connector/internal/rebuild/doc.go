@@ -10,6 +10,13 @@
 // After each pass, the hidden table has exactly the converted rows of the old one as of the pass's
 // timestamp. Rows that collide under the new key would break that, so both tables are counted.
 //
+// With a version column, rows may collide. The hidden table then has only rows of the old one, but
+// may lack one that had lost to a row that was replaced later. So a final pass whose count is short
+// sends all rows again, and the tablets keep the highest versions.
+//
+// A copied row must equal the row that the new definition would make from the same record. Plan
+// rejects every change for which that is not proven (check.go) or shown on records (compare.go).
+//
 // The final pass also copies the deletes that keep older versions out (markers.go).
 //
 // Reads are repeatable and in key order, so every leader sends the same rows at the same offsets.

@@ -7,17 +7,32 @@ import (
 	"slices"
 
 	"nyala/connector/read"
+	"nyala/ingest/decode"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // copyMarkers runs after the last insert, because a marker that has expired in the old table would
 // keep that table's rows out of the new one. batch.Remember never deletes a row, so it needs no
 // offsets, and is harmless if it is repeated or late.
+//
+// Where keys collide, a marker first deletes the row of a lower version. A row of its own version
+// stays, because it may have followed the delete. That too may be repeated.
 func (s *step) copyMarkers(ctx context.Context, old *read.Settled) error {
-	c, to := s.newConverter(), s.hidden.Schema
-	if !s.keepsVersions(c) {
+	c := s.newConverter()
+	if !c.keepsMarkers(s.old.Schema, s.hidden.Schema) {
 		return nil
 	}
+	if c.collides {
+		if err := s.sendMarkers(ctx, old, batch.Delete); err != nil {
+			return err
+		}
+	}
+	return s.sendMarkers(ctx, old, batch.Remember)
+}
+
+func (s *step) sendMarkers(ctx context.Context, old *read.Settled, op batch.Op) error {
+	c, to := s.newConverter(), s.hidden.Schema
 	for i := range c.omitted {
 		c.omitted[i] = !slices.Contains(to.Key, i) && !to.Columns[i].IsVersion
 	}
@@ -26,11 +41,11 @@ func (s *step) copyMarkers(ctx context.Context, old *read.Settled) error {
 			return nil
 		}
 		defer c.rows.Reset()
-		return s.Writer.WriteRows(ctx, s.hidden.Name, c.rows, batch.Remember)
+		return s.Writer.WriteRows(ctx, s.hidden.Name, c.rows, op)
 	}
 	add := func(b *batch.Batch) (err error) {
 		for row := 0; row < b.Rows && err == nil; row++ {
-			if above := c.rows.Rows(); c.append(b, row) != nil {
+			if above := c.rows.Rows(); c.append(b, row) != nil || op == batch.Delete && !lower(&c.rows.Columns[to.VersionColumn()]) {
 				c.rows.Truncate(above) // the new table cannot hold this key or version
 			} else if c.rows.Bytes() >= batchBytes/8 { // each tablet gets one entry
 				err = flush()
@@ -50,10 +65,22 @@ func (s *step) copyMarkers(ctx context.Context, old *read.Settled) error {
 	return flush()
 }
 
-// keepsVersions reports whether both tables have the same version column and key columns. A delete
-// has no other values.
-func (s *step) keepsVersions(c *converter) bool {
-	from, to := s.old.Schema, s.hidden.Schema
+// lower decrements the last version of a column, and reports whether there is a lower one.
+func lower(k *batch.ColumnBuilder) bool {
+	versions := k.View()
+	last := versions.Rows - 1
+	v := versions.Int(last) - 1
+	if versions.Version(last) <= batch.NoVersion+1 || !decode.Fits(k.Type.Kind, v) {
+		return false
+	}
+	k.Truncate(last)
+	k.AppendInt(v)
+	return true
+}
+
+// keepsMarkers reports whether both tables have the same version column, and the new key has only
+// columns of the old one. A delete has no other values.
+func (c *converter) keepsMarkers(from, to *schema.Schema) bool {
 	return from.VersionColumn() >= 0 && to.VersionColumn() >= 0 && c.positions[to.VersionColumn()] == from.VersionColumn() &&
-		len(from.Key) == len(to.Key) && !slices.ContainsFunc(to.Key, func(k int) bool { return !slices.Contains(from.Key, c.positions[k]) })
+		!slices.ContainsFunc(to.Key, func(k int) bool { return !slices.Contains(from.Key, c.positions[k]) })
 }

@@ -17,6 +17,7 @@ import (
 	"nyala/offsets"
 	"nyala/store"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // A batch ends at either limit. Each costs one catalog command.
@@ -27,6 +28,17 @@ const (
 
 // source is the origin of copied rows in the ledgers. The name of a direct writer cannot be empty.
 var source = offsets.Source{Connector: offsets.WriterPrefix}
+
+// endOfCopy is noted in a ledger after the last copied row.
+var endOfCopy = offsets.Segment{Source: offsets.Source{Connector: offsets.WriterPrefix, Partition: 1}, Start: 1,
+	Range: offsets.Range{First: 1, Next: 1}}
+
+// HasCopy reports whether a replica with this ledger has received all copied rows. Any other source
+// follows them in the log.
+func HasCopy(ledger map[offsets.Source]int64) bool {
+	_, copying := ledger[source]
+	return len(ledger) > 1 || len(ledger) == 1 && !copying
+}
 
 var errNotConverted = errors.New("a row does not convert")
 
@@ -55,14 +67,19 @@ func (s *step) finishPass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if rows != p.Rows {
+	collided := rows < p.Rows && s.newConverter().collides
+	if rows != p.Rows && !collided {
 		return s.explainCount(ctx, old, hidden, rows)
+	}
+	if collided && p.Final && p.Since != 0 { // a delete may have removed the row that another had lost to
+		p.Since, p.Tablet, p.First = 0, 0, p.Next
+		return s.advance(ctx, p)
 	}
 	if p.Final {
 		if err := s.copyMarkers(ctx, old); err != nil {
 			return err
 		}
-		if err := s.noteCut(ctx, hidden.Tablets); err != nil {
+		if err := s.noteCut(ctx); err != nil {
 			return err
 		}
 	}
@@ -71,17 +88,26 @@ func (s *step) finishPass(ctx context.Context) error {
 	return s.advance(ctx, p)
 }
 
-// noteCut advances the new tablets' ledgers to the connectors' cuts. A recovery from a lost quorum may
-// read earlier records again, which would otherwise be applied over later direct writes.
-func (s *step) noteCut(ctx context.Context, tablets []catalog.TabletID) error {
-	var note []offsets.Segment
+// noteCut advances the ledgers of the new table, the dead letters and the gaps to the connectors'
+// cuts. A recovery from a lost quorum would otherwise read earlier records again, and apply them
+// over later direct writes.
+func (s *step) noteCut(ctx context.Context) error {
+	var tablets []catalog.TabletID
+	view := s.System.Catalog.Snapshot()
+	for _, t := range view.Tablets {
+		table, ok := view.TableByID(t.Table)
+		if ok && (t.Table == s.New || t.Asleep == nil && (table.Name == schema.DeadLettersTable || table.Name == schema.GapsTable)) {
+			tablets = append(tablets, t.ID)
+		}
+	}
+	note := []offsets.Segment{endOfCopy}
 	for _, k := range s.connectors {
 		cut, _ := s.System.Catalog.Cut(k.Name) // the swap is rejected unless it is complete
 		for _, at := range cut {
 			note = append(note, control.NoteSegment(k, at.Source(k.Name), at.Next))
 		}
 	}
-	for len(note) > 0 && len(tablets) > 0 {
+	for len(tablets) > 0 {
 		answer, err := s.Writer.Write(ctx, uint64(tablets[0]), store.NoteEntry(note))
 		switch {
 		case err == nil && answer.Status != ingest.Applied:

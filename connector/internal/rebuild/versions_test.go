@@ -1,6 +1,8 @@
 package rebuild_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,5 +60,32 @@ func TestRebuildAddsAVersionColumn(t *testing.T) {
 		if v, err := c.Verify("n1", "events"); err != nil || !v.Result.Exact {
 			t.Errorf("verify: %+v, %v", v, err)
 		}
+	})
+}
+
+// The old key has the text too, so several rows get the same id.
+func TestRebuildKeepsTheHighestVersionOfCollidingKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewVersionsCluster(t, 1, 1, "primary_key: [id]", "primary_key: [id, text]", "string, nullable: true", "string")
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		records := int64(0)
+		send := func(writes ...string) { // id, text, version, and whether it deletes
+			for _, w := range writes {
+				f := strings.Fields(w)
+				c.Send(0, fmt.Sprintf(`{"id":%s,"text":%q,"v":%s,"__deleted":%v}`, f[0], f[1], f[2], len(f) > 3))
+			}
+			records += int64(len(writes))
+			c.AwaitDecided("n1", records)
+		}
+		send("1 a 7", "1 b 3", "2 a 3", "2 b 7", "3 a 7", "3 b 3")
+		send("4 a 3", "4 b 5 deletes", "5 a 5 deletes", "5 a 5", "6 a 9", "6 b 5 deletes")
+		_, release := c.HoldRebuild("rebuild.write", anyPass, func() { c.BeginRebuild("[id, text]", "[id]") })
+		send("2 a 4", "3 a 0 deletes") // the loser is updated; the winner is deleted without a version
+		release()
+		c.AwaitRebuild("n1")
+		send("4 c 4")
+		c.WantEvents("n1", []string{"1|a|7", "2|b|7", "3|b|3", "5|a|5", "6|a|9"}, "id", "text", "v")
 	})
 }

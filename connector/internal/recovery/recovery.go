@@ -119,9 +119,10 @@ type recoveryPlan struct {
 
 // leftTablet is a surviving replica of a tablet that may lack records.
 type leftTablet struct {
-	table  string
-	ledger map[offsets.Source]int64
-	floors []offsets.SettingsFloor
+	table   string
+	created catalog.Micros
+	ledger  map[offsets.Source]int64
+	floors  []offsets.SettingsFloor
 }
 
 // holds reports whether the tablet stores a connector's rows, dead letters or gaps.
@@ -171,7 +172,9 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	}
 	checkpoints := r.catalog.Checkpoints()
 	for _, k := range view.Connectors {
-		if fallen := p.fall(k, checkpoints); fallen != nil {
+		table, _ := view.Table(k.Table)
+		if fallen := p.fall(k, table, checkpoints); fallen != nil {
+			p.checkReread(k, table, fallen)
 			p.command.Connectors = append(p.command.Connectors, *fallen)
 			p.Records = append(p.Records, r.missing(ctx, view, k, fallen.From)...)
 			for _, m := range r.describe(ctx, view, k, p.beforeSeeks(k)) {
@@ -253,17 +256,18 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[s
 	}
 	p.command.Tablets = append(p.command.Tablets, catalog.Survivor{Tablet: t.ID, Member: from})
 	if !out.Whole {
-		left := leftTablet{table.Name, map[offsets.Source]int64{}, best.Floors}
+		left := leftTablet{table.Name, partition.Created, map[offsets.Source]int64{}, best.Floors}
 		for _, l := range best.Ledger {
 			left.ledger[l.Source] = l.Next
 		}
 		p.left = append(p.left, left)
+		p.checkCopy(table, &left, &out)
 	}
 }
 
 // fall returns how far a connector's checkpoints must be rewound, or nil if no tablet can lack its
 // records.
-func (p *recoveryPlan) fall(k *catalog.Connector, checkpoints []catalog.Checkpoint) *catalog.Fallen {
+func (p *recoveryPlan) fall(k *catalog.Connector, table *catalog.Table, checkpoints []catalog.Checkpoint) *catalog.Fallen {
 	var left []leftTablet
 	for _, t := range p.left {
 		if t.holds(k) {
@@ -280,7 +284,7 @@ func (p *recoveryPlan) fall(k *catalog.Connector, checkpoints []catalog.Checkpoi
 		}
 		next := c.Next
 		for _, t := range left {
-			next = min(next, t.ledger[c.Source.InRun(k.Run)])
+			next = min(next, max(t.ledger[c.Source.InRun(k.Run)], t.startsAt(k, table, c.Source)))
 		}
 		f.From = append(f.From, catalog.Position{Topic: c.Source.Topic, Partition: c.Source.Partition, Next: next})
 	}

@@ -1,0 +1,160 @@
+package rebuild
+
+// Plan, and the sources of the new table's columns.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+// Planner checks the rebuilds that definitions request.
+type Planner struct {
+	OptionsOf func(configs.Connector) (ingest.Options, error)
+}
+
+// Check is Plan.Check for a command and the definition that it stores.
+func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *configs.Config,
+	view *catalog.Snapshot) (notes []string, no []configs.Rejection) {
+	p := Plan{Command: c, Format: view.Format, Before: map[string]string{}, Topics: map[string][]string{}}
+	p.Table, _ = view.TableByID(c.Old)
+	for _, k := range next.Connectors {
+		known, ok := view.Connector(k.Name)
+		if !ok || known.Table != c.Spec.Name || k.Table != c.Spec.Name {
+			continue
+		}
+		p.Before[k.Name], p.Topics[k.Name] = known.InForce().Settings, k.Topics
+		if known.Coming != nil {
+			p.Before[k.Name] = known.Coming.Settings
+		}
+		if k.TopicsRegex != "" {
+			p.Topics[k.Name] = known.Topics
+		}
+		p.Sample = o.sampler(k) // all connectors read the same cluster
+	}
+	return p.Check(ctx)
+}
+
+// Plan is a rebuild before it begins.
+type Plan struct {
+	Table   *catalog.Table
+	Command *catalog.BeginRebuild // Check completes its schema, and sets its sources
+	Format  int                   // the cluster's data format
+	Before  map[string]string     // by connector: its settings so far; a new connector has none
+	Topics  map[string][]string   // by connector: the topics that it has read
+	Sample  Sampler
+
+	notes []string
+	no    []configs.Rejection
+}
+
+// Check rejects the plan unless a copied row equals the row that the new definition would make from
+// the same record. The notes name what it had to assume.
+func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejection) {
+	if p.mapColumns(); p.no != nil {
+		return nil, p.no
+	}
+	var feeds []*feed
+	for _, name := range slices.Sorted(maps.Keys(p.Command.Settings)) {
+		feeds = append(feeds, p.newFeed(name))
+	}
+	if feeds == nil {
+		feeds = []*feed{p.newFeed("")}
+	}
+	for _, f := range feeds {
+		if p.no == nil {
+			f.check(feeds[0])
+		}
+	}
+	for _, f := range feeds {
+		if p.no == nil && len(f.doubts) > 0 {
+			f.compare(ctx)
+		}
+	}
+	old, to := p.Table.Newest(), p.Command.Spec.Schema
+	c := newConverter(old, p.Command)
+	if c.collides {
+		p.note("of the rows that get the same key, only one with the highest %s is kept", to.VersionColumnName())
+	}
+	if old.VersionColumn() >= 0 && to.VersionColumn() >= 0 && !c.keepsMarkers(old, to) {
+		p.note("recent deletes no longer keep lower versions out, because they have only the old key and version")
+	}
+	return p.notes, p.no
+}
+
+func (p *Plan) note(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+// reject adds a rejection at a path within the table's definition.
+func (p *Plan) reject(path []string, hint, format string, args ...any) {
+	p.no = append(p.no, configs.Rejection{Path: append([]string{"tables", p.Table.Name}, path...), Hint: hint,
+		Message: "table " + p.Table.Name + ": " + fmt.Sprintf(format, args...)})
+}
+
+// mapColumns completes the new table's schema, and finds the source of each column. The version and
+// all ids are above the old table's, so that Iceberg readers see a valid schema evolution.
+func (p *Plan) mapColumns() {
+	c, t := p.Command, p.Table
+	old, s, former := t.Altered(c.Spec).Newest(), *c.Spec.Schema, c.Spec.Former()
+	s.Version, s.Columns = t.Newest().Version+1, slices.Clone(s.Columns)
+	for _, d := range old.Dropped { // their fields stay ignored, but no version of the new table has them
+		s.Dropped = append(s.Dropped, schema.Former{Column: d.Column, Until: 1})
+	}
+	for _, column := range old.Columns {
+		switch {
+		case s.Position(column.Name) >= 0, slices.Contains(former.Dropped, column.Name):
+		case column.Field != "":
+			s.Columns = append(s.Columns,
+				schema.Column{Name: column.Name, Type: column.Type, Nullable: column.Nullable, Default: column.Default})
+		default:
+			p.reject([]string{"columns"}, "add it, or use dropped_columns or renamed_from", "column %s is missing", column.Name)
+		}
+	}
+	for i := range s.Columns {
+		column, source := &s.Columns[i], catalog.ColumnSource{}
+		column.ID = old.LastID() + schema.ColumnID(i+1)
+		if at, path := old.Position(column.Name), []string{"columns", column.Name}; at >= 0 {
+			source.Column = old.Columns[at].ID
+			inherit(column, &old.Columns[at])
+		} else if from := former.RenamedFrom[column.Name]; from != "" {
+			p.reject(path, "nyala table describe lists the columns", "there is no column %s to rename to %s", from, column.Name)
+		} else if !column.Nullable && column.Default == nil {
+			p.reject(path, "add nullable: true, or a default", "existing rows have no value for the new column %s", column.Name)
+		}
+		c.Sources = append(c.Sources, source)
+	}
+	c.Spec.Schema = &s
+}
+
+// inherit gives a column what records did to its source. A definition may list a column that evolve
+// widened with either type, before and after the rebuild.
+func inherit(c, source *schema.Column) {
+	c.Field = source.Field
+	if declared := source.Declared(); declared != source.Type && source.Type.Holds(c.Type) && c.Type.Holds(declared) {
+		narrow := schema.Former{Column: *c, Until: 1, Evolved: true}
+		narrow.Type = declared
+		c.Type, c.Default, c.Earlier = source.Type, source.Default, &narrow
+	}
+}
+
+// keepOptional marks the last columns as added, if they were, because a line of CSV may omit those.
+func (p *Plan) keepOptional() {
+	old, s := p.Table.Newest(), p.Command.Spec.Schema
+	for i := range slices.Backward(s.Columns) {
+		c, at := &s.Columns[i], old.PositionOf(p.Command.Sources[i].Column)
+		if at >= 0 && old.Columns[at].Since == 0 || !c.Nullable && c.Default == nil || c.IsVersion || slices.Contains(s.Key, i) {
+			return
+		}
+		c.Since = 1
+	}
+}
+
+var unitNanos = map[decode.Unit]int64{decode.Seconds: 1e9, decode.Milliseconds: 1e6, decode.Microseconds: 1e3, decode.Nanoseconds: 1}
