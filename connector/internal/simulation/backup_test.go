@@ -149,7 +149,7 @@ func (s *simulation) checkRestore(id string) {
 // compareRestoredWrites checks that the rows of direct writes match the restored sequence number.
 func (s *simulation) compareRestoredWrites() error {
 	t, ok := s.Nodes["n1"].Catalog.Snapshot().Table(ordersTable)
-	if !ok || s.orders.layout > 0 || t.Writer("sim").Next > 0 { // a recovery discards the sequence numbers
+	if !ok || t.Writer("sim").Next > 0 { // a recovery discards the sequence numbers
 		return nil
 	}
 	rows, err := s.readOrders("n1", 20*time.Second)
