@@ -45,7 +45,8 @@ func seekGuards() []guard {
 		one("verify forgets the runs before a seek", "connector/verify/seeks.go", `view.Connector(o.Name); ok`, never, skips, "extra row"),
 		one("a snapshot forgets the runs before a seek", seek, `span.source(k.Name) == source`, never, sleeps, "offsets of a snapshot"),
 		one("a seek keeps tablets awake", "connector/control/sleep.go", `run < current`, never, sleeps, "tablets sleep"),
-		one("a recovery trusts the ledger before a seek", recovery, `next = min(next, t.ledger[c.Source.InRun(k.Run)])`,
+		one("a recovery trusts the ledger before a seek", recovery,
+			`next = min(next, max(t.ledger[c.Source.InRun(k.Run)], t.startsAt(k, table, c.Source)))`,
 			"$code\nif $broken {\nnext = max(next, t.ledger[c.Source])\n}", "TestRecoverAfterSeek", "missing records"),
 		one("a recovery hides a loss before a seek", recovery, `first < span.Next`, never, "TestRecoverAfterSeek", "missing records"),
 	}
