@@ -135,8 +135,12 @@ func (s *simulation) checkRestore(id string) {
 	}
 	s.eyes.forgetHistory(s.IDs())
 	s.ReplaceCluster(len(s.IDs()) - 2)
-	s.Restore(api.RestoreRequest{Backup: id})
+	s.Restore(api.RestoreRequest{Backup: id, AcceptTimestamps: true})
 	s.await(time.Now().Add(endLimit), s.compareRestoredWrites)
+	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(versionedTable); ok {
+		s.ResumeConnector(versionedTable)
+		s.checkVersioned()
+	}
 	for _, st := range s.streams {
 		if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(st.connector); !ok {
 			return // the faults had kept the cluster from creating it
