@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -84,6 +86,27 @@ func (l *Logs) Commit(ctx context.Context, p Log) (int64, error) {
 		return commit.At, nil
 	}
 	return -1, nil
+}
+
+// TombstonesKept returns the delete.retention.ms of those topics that are compacted.
+func (l *Logs) TombstonesKept(ctx context.Context) (map[string]time.Duration, error) {
+	var names []string
+	for _, p := range l.Partitions {
+		names = including(names, p.Topic)
+	}
+	configs, err := l.admin.DescribeTopicConfigs(ctx, names...)
+	kept := map[string]time.Duration{}
+	for _, c := range configs {
+		ms, invalid := strconv.ParseInt(configOf(c, "delete.retention.ms"), 10, 43) // a longer one would overflow
+		if invalid == nil && isCompacted(c) {
+			kept[c.Name] = time.Duration(ms) * time.Millisecond
+		}
+		err = errors.Join(err, c.Err)
+	}
+	if err != nil {
+		return kept, fmt.Errorf("ingest: configuration of topics %v: %w", names, err)
+	}
+	return kept, nil
 }
 
 func (l *Logs) list(ctx context.Context) error {

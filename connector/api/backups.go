@@ -57,6 +57,10 @@ type RestoreRequest struct {
 	HashSecrets []string `json:"hash_secrets,omitempty"`
 	RetainAll   bool     `json:"retain_all,omitempty"` // remove range.retain from the tables
 	DryRun      bool     `json:"dry_run,omitempty"`
+	// WithoutDefinition restores the rows and checkpoints, but adds nothing to the definition.
+	WithoutDefinition bool `json:"without_definition,omitempty"`
+	// AcceptTimestamps accepts a backup whose timestamps are far ahead of the cluster's.
+	AcceptTimestamps bool `json:"accept_timestamps,omitempty"`
 }
 
 // RestorePlan is what a restore creates, under the new names.

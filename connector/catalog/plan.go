@@ -40,6 +40,7 @@ type Wanted struct {
 	Connectors    []ConnectorSpec
 	Archives      map[string][]string // by table: the locations of its exports with keep_dropped
 	LettersExpire bool                // dead_letters.retain is set
+	BackupsExpire bool                // backups are scheduled
 }
 
 // Plan lists the commands that reconcile the state with w at a time. They create missing tables and

@@ -246,8 +246,13 @@ func (cmd StageRestore) apply(c *change) Result {
 		c.now = max(c.now, Micros(r.Tablets[i].Image.Last)) // or reads would miss rows from a cluster whose clock was ahead
 	}
 	done := r.Revise.apply(c)
-	if done.Err() == nil {
-		c.install(r)
+	if done.Err() != nil {
+		return done
+	}
+	s := c.install(r)
+	_, cluster, _ := strings.Cut(r.Backup, "-") // as in vault.ID
+	if s.Format >= FormatJobs && !slices.Contains(s.RestoredFrom, cluster) {
+		s.RestoredFrom = append(slices.Clip(s.RestoredFrom), cluster)
 	}
 	return done
 }

@@ -312,6 +312,9 @@ type Snapshot struct {
 	RebuildError string   `json:"rebuildError,omitempty"`
 	// Restore is the running restore, or nil.
 	Restore *Restore `json:"restore,omitempty"`
+	// RestoredFrom has the starts of the ids of the clusters whose backups were restored here. It is
+	// recorded from FormatJobs on.
+	RestoredFrom []string `json:"restoredFrom,omitempty"`
 	// WritesHeld is the time until which no direct write begins. HoldWrites sets it.
 	WritesHeld Micros `json:"writesHeld,omitempty"`
 	// Clock is the latest time of any applied command. It is set only in the file.

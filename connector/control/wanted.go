@@ -22,6 +22,7 @@ func Wanted(c *configs.Config, rules decode.Rules) (catalog.Wanted, error) {
 	}
 	connectors, err := wantedConnectors(c, rules)
 	w := catalog.Wanted{Tables: tables, Connectors: connectors, Archives: map[string][]string{}, LettersExpire: c.DeadLetters.Retain > 0}
+	w.BackupsExpire = len(c.Backups) > 0
 	for _, e := range c.Exports {
 		if e.KeepDropped {
 			w.Archives[e.Table] = append(w.Archives[e.Table], e.Location())

@@ -3,8 +3,10 @@ package backup_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"nyala/configs"
@@ -103,5 +105,60 @@ func TestNewestBackupOfALostClusterStays(t *testing.T) {
 		c.Must(vfs.ReplaceFile(c.Shared, clustertest.Vault+"/backups/"+last+".json", nil))
 		time.Sleep(90 * time.Second)
 		c.AwaitStatusText(false, "expired backups were not deleted")
+	})
+}
+
+func TestWrongClockExpiresNoBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, 1, 1)
+		c.AllowVault()
+		c.Config.Backups = []configs.Backup{{To: clustertest.Vault, Every: time.Minute, Keep: 14 * 24 * time.Hour}}
+		c.StartAll()
+		defer c.StopAll()
+		c.Produce(0, 100)
+		time.Sleep(2 * time.Minute)
+		before := c.VaultFiles("backups")
+		c.SetClocks(365 * 24 * time.Hour)
+		time.Sleep(2 * time.Minute)
+		c.SetClocks(0)
+		after := c.VaultFiles("backups")
+		for name := range before {
+			if after[name] == nil {
+				t.Errorf("%s was deleted", name)
+			}
+		}
+		c.Produce(100, 200)
+		c.Await("n1", 200)
+		time.Sleep(2 * time.Minute)
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		c.Await("n1", 200)
+	})
+}
+
+func TestBackupHasTheDefinitionInForce(t *testing.T) {
+	clustertest.WithBackups(t, 3, nil, func(c *clustertest.Cluster) {
+		c.AwaitRevision(1)
+		file := c.EditedFile()
+		table := &file.Tables[0]
+		table.Columns, table.DroppedColumns = slices.Delete(table.Columns, 2, 3), []string{"text"}
+		c.Reload(file, "n1")
+		c.BackUp(clustertest.Vault)
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		time.Sleep(10 * time.Second)
+		c.AwaitRestored("events", "text", 100)
+	})
+}
+
+func TestBackupReplacesTruncatedObjects(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		c.BackUp(clustertest.Vault)
+		for name := range c.VaultFiles("objects") {
+			c.Must(vfs.ReplaceFile(c.Shared, name, nil))
+		}
+		c.BackUp(clustertest.Vault)
+		c.Restore(api.RestoreRequest{Table: "events", As: "copy"})
+		c.AwaitRestored("copy", "id", 100)
 	})
 }

@@ -111,11 +111,11 @@ func (b *run) tryCut(ctx context.Context) (*cut, error) {
 }
 
 func (b *run) readCatalog(ctx context.Context) (*cut, error) {
-	c := &cut{time: b.Now()}
+	c := &cut{time: b.Now(), at: catalog.Micros(b.System.Now().UnixMicro())}
 	if _, err := b.Latest(ctx); err != nil {
 		return nil, err
 	}
-	c.at = b.System.Catalog.Clock()
+	c.at = max(c.at, b.System.Catalog.Clock()) // a follower may not have applied the barrier yet
 	c.view, c.connectors = b.System.Catalog.Saved()
 	return c, nil
 }

@@ -20,6 +20,8 @@ import (
 	"nyala/internal/wait"
 )
 
+const probesAtOnce = 32 // objects that are checked before they are reused
+
 // run is one attempt at a backup. The next one reuses the objects that it has uploaded.
 type run struct {
 	*Service
@@ -87,7 +89,11 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.Definition = b.Definition.At(c.view).Config.WithSecrets(m.Fingerprint).StoredDefinition()
+	d, err := b.Definition.InForce(c.view)
+	if err != nil {
+		return nil, err
+	}
+	m.Definition = d.WithSecrets(m.Fingerprint).StoredDefinition()
 	b.Step("uploading")
 	b.reached("backup.cut")
 	if err := each(ctx, c.tablets, vault.AtOnce, b.upload); err != nil {
@@ -121,15 +127,24 @@ func (b *run) readLast(ctx context.Context, cluster catalog.Cluster) error {
 	if err != nil || last == "" {
 		return err
 	}
-	wait.Sleep(ctx, last.Time().Add(time.Second).Sub(b.Now()))                 // for a later id
-	if m, err := b.lease.Read(ctx, last); err == nil && m.Cluster == cluster { // otherwise expire reports it
-		for _, t := range m.Tablets {
-			if b.lease.Has(t.Image.Objects()) {
-				b.asleep[t.ID] = t
-			}
+	wait.Sleep(ctx, last.Time().Add(time.Second).Sub(b.Now())) // for a later id
+	m, err := b.lease.Read(ctx, last)
+	if err != nil || m.Cluster != cluster {
+		return nil // expire reports it
+	}
+	var g errgroup.Group
+	g.SetLimit(probesAtOnce)
+	has := make([]bool, len(m.Tablets))
+	for i, t := range m.Tablets {
+		g.Go(func() error { has[i] = t.Asleep != nil && b.lease.Has(ctx, t.Image.Objects()); return nil })
+	}
+	err = g.Wait()
+	for i, t := range m.Tablets {
+		if has[i] {
+			b.asleep[t.ID] = t
 		}
 	}
-	return nil
+	return err
 }
 
 // reuse completes a part if its tablet has slept since the vault got it.
@@ -167,16 +182,22 @@ func (b *run) upload(ctx context.Context, p *part) error {
 	return nil
 }
 
-// expire applies keep to the backups of all clusters with this one's name, which a cluster that was
-// restored from them has too.
+// expire applies the keep of the cluster's definition, if that schedules backups to the destination.
 func (b *run) expire(ctx context.Context, to string, newest *vault.Manifest) error {
 	b.Step("deleting expired backups")
-	schedule, scheduled := b.scheduleOf(to)
-	return b.lease.Expire(ctx, func(m *vault.Manifest) bool {
-		r := b.System.Catalog.Snapshot().Restore
-		inUse := r != nil && r.Backup == string(m.ID)
-		return scheduled && !inUse && m.Cluster.Name == newest.Cluster.Name && newest.ID.Time().Sub(m.ID.Time()) > schedule.Keep
-	})
+	view := b.System.Catalog.Snapshot()
+	d, err := b.Definition.InForce(view)
+	if err != nil {
+		return err
+	}
+	e := vault.Expiry{To: to, Newest: newest, Times: b.Times(), RestoredFrom: view.RestoredFrom}
+	if i := slices.IndexFunc(d.Backups, func(o configs.Backup) bool { return o.To == to }); i >= 0 {
+		e.Keep = d.Backups[i].Keep
+	}
+	if view.Restore != nil {
+		e.InUse = vault.ID(view.Restore.Backup)
+	}
+	return b.lease.Expire(ctx, e)
 }
 
 func (s *Service) scheduleOf(to string) (configs.Backup, bool) {

@@ -42,6 +42,7 @@ type Options struct {
 	Definition *definition.Keeper
 	Places     place.Options
 	Now        func() time.Time // the wall clock that the nodes agree on
+	Times      func() catalog.Times
 	Logger     *slog.Logger
 	Reached    func(point string) // called at each failpoint; only tests set it
 }

@@ -1,24 +1,38 @@
 package definition
 
-// The definition according to the catalog alone.
+// The definition according to the catalog.
 
 import (
 	"fmt"
+	"slices"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
 )
 
-// Stored returns the definition of the newest revision, whatever the node's file says. It is empty
-// if there is no revision yet.
-func Stored(view *catalog.Snapshot) (*configs.Config, error) {
-	newest := view.Definition.Newest()
+// InForce returns the definition of the newest revision, whatever the node's file says of its tables
+// and connectors. The leader creates new ones before all files have them, so those that the catalog
+// has and the revision lacks come from the definition that the node runs.
+func (k *Keeper) InForce(view *catalog.Snapshot) (*configs.Config, error) {
+	running, newest := k.At(view).Config, view.Definition.Newest()
 	if newest.Number == 0 {
-		return &configs.Config{}, nil
+		return running, nil
 	}
-	c, err := configs.ParseStoredDefinition(newest.Text)
+	stored, err := configs.ParseStoredDefinition(newest.Text)
 	if err != nil {
 		return nil, fmt.Errorf("definition: revision %d: %w", newest.Number, err)
 	}
-	return c, nil
+	more := *running
+	more.Tables = slices.DeleteFunc(slices.Clone(more.Tables), func(t configs.Table) bool {
+		_, exists := view.Table(t.Name)
+		return !exists || slices.ContainsFunc(stored.Tables, func(o configs.Table) bool { return o.Name == t.Name })
+	})
+	more.Connectors = slices.DeleteFunc(slices.Clone(more.Connectors), func(c configs.Connector) bool {
+		_, exists := view.Connector(c.Name)
+		return !exists || slices.ContainsFunc(stored.Connectors, func(o configs.Connector) bool { return o.Name == c.Name })
+	})
+	if len(more.Tables)+len(more.Connectors) == 0 {
+		return stored, nil
+	}
+	return stored.WithTablesOf(&more), nil
 }

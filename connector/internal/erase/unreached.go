@@ -109,6 +109,9 @@ func (r *run) listCopies() {
 	for _, b := range config.Backups {
 		r.outOfReach("the backups in %s: those of this cluster up to now are deleted by about %s, if later ones succeed", b.To,
 			time.UnixMicro(int64(r.Times().Now)).Add(b.Keep+b.Every).UTC().Format(time.RFC3339))
+		if strings.HasPrefix(b.To, "s3://") {
+			r.outOfReach("earlier object versions and incomplete uploads in %s, if the bucket keeps them", b.To)
+		}
 	}
 	for _, e := range config.Exports {
 		switch {

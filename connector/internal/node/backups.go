@@ -16,7 +16,7 @@ import (
 func (n *Node) newBackups() (*backup.Service, *restore.Service) {
 	o := backup.Options{
 		System: n.System, Replicas: n.Replicas, Peers: n.Peers, Definition: n.Definition, Now: n.Clocks.Now, Logger: n.log,
-		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Reached: n.options.Reached,
+		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Reached: n.options.Reached, Times: n.Clocks.Times,
 	}
 	return backup.New(o), &restore.Service{
 		Options: o, Changes: &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log},

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/definition"
 	"nyala/ingest"
 	"nyala/internal/wait"
 )
@@ -125,12 +124,12 @@ func endingAt(logs, earlier []ingest.Log) []ingest.Log {
 // listLogs is ingest.Kafka.ListLogs. A connector that was removed from the definition has no logs,
 // even if Kafka is down.
 func (c *consumption) listLogs(ctx context.Context, view *catalog.Snapshot, of []*catalog.Connector) (map[string][]ingest.Log, error) {
-	stored, err := definition.Stored(view)
+	d, err := c.Definition.InForce(view)
 	if err != nil {
 		return nil, err
 	}
 	defined := map[string]ingest.Subscription{}
-	for _, k := range slices.Concat(c.Definition.At(view).Config.Connectors, stored.Connectors) { // a file can be ahead
+	for _, k := range d.Connectors {
 		defined[k.Name] = ingest.Subscription{Topics: k.Topics, TopicsRegex: k.TopicsRegex}
 	}
 	found, wanted := map[string][]ingest.Log{}, map[string]ingest.Subscription{}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -31,48 +32,26 @@ func rejected(format string, args ...any) error {
 	return web.Errorf(http.StatusConflict, "restore_rejected", "nothing was restored: "+format, args...)
 }
 
-// choose returns the backup that a request means. It does not guess between clusters: after a loss,
-// the newest backup may be that of the empty replacement.
-func choose(ctx context.Context, v *vault.Vault, q api.RestoreRequest, view *catalog.Snapshot) (vault.ID, error) {
-	if q.Backup != "" {
-		return vault.ID(q.Backup), nil
-	}
-	if r := view.Restore; r != nil && r.From == q.From {
-		return vault.ID(r.Backup), nil
-	}
-	ids, err := v.IDs(ctx)
-	if err != nil {
-		return "", err
-	}
-	var newest []vault.ID
-	for _, id := range slices.Backward(ids) {
-		if !slices.ContainsFunc(newest, func(o vault.ID) bool { return o.Cluster() == id.Cluster() }) {
-			newest = append(newest, id)
-		}
-	}
-	switch len(newest) {
-	case 0:
-		return "", rejected("the node finds no complete backup in %s", v.URI(""))
-	case 1:
-		return newest[0], nil
-	}
-	return "", rejected("%s has backups of %d clusters, whose newest are %v: see nyala backup list, and pass --backup ID",
-		q.From, len(newest), newest)
-}
-
 // narrow removes the tables that were not requested.
-func (p *plan) narrow() error {
+func (p *plan) narrow(view *catalog.Snapshot) error {
 	var has []string
 	for _, t := range p.Describe().Tables {
 		has = append(has, t.Name)
 	}
-	only := p.request.Table
+	name := p.request.Table
+	found := findTable(p.Manifest, name, view)
 	if len(has) == 0 {
 		return rejected("backup %s has no tables: see nyala backup list, and pass --backup ID", p.ID)
-	} else if only == "" {
+	} else if name == "" {
 		return nil
-	} else if !slices.Contains(has, only) {
-		return rejected("backup %s has no table %q, but %s: nyala backup list shows the others", p.ID, only, strings.Join(has, ", "))
+	} else if found == nil {
+		return rejected("backup %s has no table %q, but %s: nyala backup list shows the others", p.ID, name, strings.Join(has, ", "))
+	}
+	only := found.Name
+	if now, ok := view.Table(name); ok && view.Cluster.ID == p.Cluster.ID && !succeeds(now, found) {
+		p.warn("backup %s has an earlier table named %s, not the present one", p.ID, name)
+	} else if only != name {
+		p.warn("table %s is named %s in backup %s", name, only, p.ID)
 	}
 	p.Tables = slices.DeleteFunc(p.Tables, func(t catalog.Table) bool { return t.Name != only && !t.IsSystem() })
 	p.Connectors = slices.DeleteFunc(p.Connectors, func(k catalog.SavedConnector) bool { return k.Table != only })
@@ -86,15 +65,7 @@ func (p *plan) narrow() error {
 // from the definition what the backup's catalog lacks.
 func (p *plan) adapt(cluster configs.Cluster) {
 	as, d := p.request.As, p.definition
-	if at, ok := p.Purged[p.request.Table]; ok && as != "" {
-		p.Purged[as] = at
-	}
-	if exports := p.Exports[p.request.Table]; exports != nil && as != "" { // a copy does not own the original's archives
-		p.Exports[as] = nil
-		for _, e := range exports {
-			p.Exports[as] = append(p.Exports[as], catalog.Export{Location: e.Location})
-		}
-	}
+	name := cmp.Or(as, p.request.Table) // "" keeps the names
 	var tables []configs.Table
 	for i := range p.Tables {
 		t := &p.Tables[i]
@@ -102,7 +73,11 @@ func (p *plan) adapt(cluster configs.Cluster) {
 			continue
 		}
 		j := slices.IndexFunc(d.Tables, func(o configs.Table) bool { return o.Name == t.Name })
-		if t.Name, t.Replicas = cmp.Or(as, t.Name), cluster.Replicas; j >= 0 {
+		if name != "" {
+			p.moveRecords(t.Name, name)
+		}
+		t.Name, t.Replicas = cmp.Or(name, t.Name), cluster.Replicas
+		if j >= 0 {
 			own := d.Tables[j]
 			if own.Name, own.RenamedFrom = t.Name, ""; own.Replicas > len(cluster.Nodes) {
 				own.Replicas = cluster.Replicas
@@ -113,19 +88,35 @@ func (p *plan) adapt(cluster configs.Cluster) {
 	var connectors []configs.Connector
 	for i := range p.Connectors {
 		k, old := &p.Connectors[i], p.Connectors[i].Name
+		k.Table = cmp.Or(name, k.Table)
 		if as != "" {
-			k.Name, k.Table = strings.ReplaceAll(old, ".", "_")+"-"+as, as
+			k.Name = strings.ReplaceAll(old, ".", "_") + "-" + as
 		}
 		p.names[old] = k.Name
 		if j := slices.IndexFunc(d.Connectors, func(o configs.Connector) bool { return o.Name == old }); j >= 0 {
 			own := d.Connectors[j]
+			own.Table = k.Table
 			if as != "" { // the original may still be running
-				own.Name, own.Table, own.ConsumerGroup, own.DeadLetterTopic = k.Name, as, own.ConsumerGroup+"-"+as, ""
+				own.Name, own.ConsumerGroup, own.DeadLetterTopic = k.Name, own.ConsumerGroup+"-"+as, ""
 			}
 			connectors = append(connectors, own)
 		}
 	}
 	d.Tables, d.Connectors = tables, connectors
+}
+
+// moveRecords files the purge and the exports of the only restored table under its new name.
+func (p *plan) moveRecords(from, to string) {
+	exports := p.Exports[from]
+	for i, e := range exports {
+		if p.request.As != "" { // a copy does not own the original's archives
+			exports[i] = catalog.Export{Location: e.Location}
+		}
+	}
+	p.Purged, p.Exports = map[string]catalog.Micros{to: p.Purged[from]}, nil
+	if exports != nil {
+		p.Exports = map[string][]catalog.Export{to: exports}
+	}
 }
 
 // findSecrets replaces the fingerprints with the secrets of the request or of known connectors.
@@ -210,14 +201,66 @@ func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore,
 	return c, nil
 }
 
-// retainAll turns the tables' retention off.
+// retainAll turns the tables' retention off, with the settings that are invalid without it.
 func (p *plan) retainAll() {
 	for i := range p.Tables {
 		p.Tables[i].Retain = 0
 	}
 	for _, t := range p.definition.Tables {
-		if t.Range != nil {
-			t.Range.Retain = 0
+		if t.Range == nil {
+			continue
+		}
+		t.Range.Retain = 0
+		if t.Range.Late == configs.LateDeadLetter {
+			t.Range.Late = configs.LateSkip
+			p.warn("table %s also loses late: dead_letter, so records for ranges that were already dropped are only counted", t.Name)
 		}
 	}
+	for i, k := range p.definition.Connectors {
+		if k.OnBadRecord == configs.BadRecordFail {
+			p.definition.Connectors[i].DeadLetterTopic = ""
+		}
+	}
+}
+
+// aheadMax is how far a restore may advance the cluster's timestamps unasked.
+const aheadMax = 15 * time.Minute
+
+// check rejects a restore that would harm the cluster or the restored tables.
+func (p *plan) check(view *catalog.Snapshot, at catalog.Times) error {
+	if p.Format > view.Format {
+		return rejected("backup %s has data format %d, and the cluster %d: finish the upgrade of all nodes", p.ID, p.Format, view.Format)
+	}
+	for _, t := range p.Tablets {
+		ahead := time.Duration(catalog.Micros(t.Image.Last)-max(at.Now, at.Timestamp)) * time.Microsecond
+		if ahead > aheadMax && !p.request.AcceptTimestamps {
+			return rejected("the rows of backup %s have timestamps %s ahead of the cluster's, which would follow them permanently: "+
+				"correct the nodes' clocks if they are behind, or pass an earlier --backup, or --accept-timestamps",
+				p.ID, ahead.Round(time.Second))
+		}
+	}
+	for _, t := range p.Tables {
+		i := slices.IndexFunc(p.definition.Tables, func(o configs.Table) bool { return o.Name == t.Name })
+		if i < 0 {
+			continue
+		}
+		if loss := lossOf(&t, p.definition.Tables[i]); loss != "" {
+			return rejected("the definition in backup %s was not in force, and would %s of table %s: pass --without-definition, "+
+				"and then add the right one with nyala apply --add", p.ID, loss, t.Name)
+		}
+	}
+	return nil
+}
+
+// lossOf describes what a table would lose by following a definition, or returns "".
+func lossOf(t *catalog.Table, d configs.Table) string {
+	for _, name := range d.DroppedColumns {
+		if t.Schema.Position(name) >= 0 {
+			return "drop column " + name
+		}
+	}
+	if r := d.Range; r != nil && r.Retain != 0 && (t.Retain == 0 || r.Retain < t.Retain) {
+		return "shorten the retention"
+	}
+	return ""
 }

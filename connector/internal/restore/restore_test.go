@@ -128,6 +128,26 @@ func TestRestoreBesideTheOriginal(t *testing.T) {
 	})
 }
 
+func TestRestoreFollowsARenamedTable(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		c.BackUp(clustertest.Vault)
+		renamed := strings.NewReplacer("name: events", "name: visits\n    renamed_from: events", "table: events", "table: visits")
+		c.Apply(clustertest.Replacing(renamed.Replace(c.Config.ShownDefinition())))
+		if got := c.Restore(api.RestoreRequest{Table: "visits", As: "copy"}); !strings.Contains(got, "visits is named events") {
+			c.T.Errorf("got the warnings %q", got)
+		}
+		c.AwaitRestored("copy", "id", 100)
+		c.BackUp(clustertest.Vault)
+		c.Produce(100, 200)
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{Table: "events", WithoutDefinition: true})
+		c.AwaitRestored("events", "id", 100)
+		c.Apply(clustertest.Replacing(c.Config.ShownDefinition()))
+		c.ResumeConnector("app")
+		c.AwaitRestored("events", "id", 200)
+	})
+}
+
 // TestGoldenBackup restores a backup of format 1, as release 0fa6045f writes it. The file must
 // never be regenerated.
 func TestGoldenBackup(t *testing.T) {

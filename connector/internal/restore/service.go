@@ -95,14 +95,17 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	if err != nil {
 		return nil, rejected("%v", err)
 	}
-	if err := p.narrow(); err != nil {
+	if err := p.narrow(view); err != nil {
 		return nil, err
+	}
+	if q.WithoutDefinition {
+		p.definition = &configs.Config{}
 	}
 	p.warnOfPurges(view)
 	if p.adapt(s.Definition.At(view).Config.Cluster); q.RetainAll {
 		p.retainAll()
 	}
-	return p, nil
+	return p, p.check(view, s.Times())
 }
 
 func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *backup.Progress) (api.RestorePlan, error) {

@@ -42,7 +42,8 @@ func (p *plan) warnOfPurges(view *catalog.Snapshot) {
 	}
 	for _, t := range p.Tables {
 		for _, purge := range view.Purges {
-			if purge.At >= p.At && (purge.Table == t.Name || own && purge.Origin == t.Origin()) {
+			named := purge.Table == t.Name || !t.IsSystem() && (purge.Table == p.request.Table || purge.Table == p.request.As)
+			if purge.At >= p.At && (named || own && (purge.Origin == t.Origin() || purge.Origin == t.ID)) {
 				p.warn("purged rows can return: %s was purged at %s, after this backup, so repeat its purges", t.Name, purge.Time())
 			}
 		}
@@ -81,7 +82,8 @@ func (s *Service) warnOfKafka(ctx context.Context, p *plan) {
 	for i, c := range p.definition.Connectors {
 		k := p.Connectors[slices.IndexFunc(p.Connectors, func(k catalog.SavedConnector) bool { return k.Name == c.Name })]
 		all.Go(func() {
-			if lost, err := s.lostOffsets(ctx, c, k.Read); err != nil {
+			age := s.Now().Sub(time.UnixMicro(int64(p.Taken())))
+			if lost, err := s.lostOffsets(ctx, c, k.Read, age); err != nil && lost == nil {
 				found[i] = fmt.Sprintf("connector %s: cannot check whether Kafka still has its offsets: %v", c.Name, err)
 			} else if lost != nil {
 				found[i] = fmt.Sprintf("connector %s cannot continue where the backup ends, so run nyala connector seek before you "+
@@ -93,7 +95,9 @@ func (s *Service) warnOfKafka(ctx context.Context, p *plan) {
 	p.warnings = append(p.warnings, slices.DeleteFunc(found, func(w string) bool { return w == "" })...)
 }
 
-func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, spans []catalog.Span) (lost []string, _ error) {
+// lostOffsets describes what Kafka no longer has for a backup of some age.
+func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, spans []catalog.Span, age time.Duration) ([]string, error) {
+	var lost []string
 	o, err := s.OptionsOf(c)
 	if err != nil {
 		return nil, err
@@ -103,6 +107,11 @@ func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, spans []
 		return nil, err
 	}
 	defer logs.Close()
+	var tombstones map[string]time.Duration
+	var unknown error
+	if c.Write == configs.WriteChanges {
+		tombstones, unknown = logs.TombstonesKept(ctx)
+	}
 	for _, span := range spans {
 		i := slices.IndexFunc(logs.Partitions, func(p ingest.Log) bool { return p.Source == span.Source(c.Name) })
 		if i < 0 {
@@ -111,7 +120,10 @@ func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, spans []
 			lost = append(lost, fmt.Sprintf("Kafka has deleted offsets %d to %d of %s:%d", span.Next, p.First-1, p.Topic, span.Partition))
 		} else if p.Next < span.Limit {
 			lost = append(lost, fmt.Sprintf("%s:%d ends at offset %d, before %d", p.Topic, span.Partition, p.Next, span.Limit))
+		} else if kept, ok := tombstones[p.Topic]; ok && kept < age && p.Next > span.Next {
+			lost = append(lost, fmt.Sprintf("compaction may have removed tombstones from %s, whose delete.retention.ms is %s, so rows "+
+				"that were deleted since the backup stay, even after a seek: read the topic into an empty table instead", p.Topic, kept))
 		}
 	}
-	return slices.Compact(lost), nil
+	return slices.Compact(lost), unknown
 }

@@ -36,7 +36,10 @@ type Lease struct {
 	until   atomic.Pointer[time.Time] // once it has passed, it is never extended
 	stop    context.CancelFunc
 	renewer sync.WaitGroup
-	stored  sync.Map // the hashes of the objects that exist or are being written
+	stored  sync.Map // the hashes of the objects that are reusable or being written
+
+	sizes      map[string]int64 // of the objects when the lease began
+	encryption string           // of what is written now
 }
 
 // Acquire waits for the lease, and calls waiting while another node has it. An owner must not have
@@ -81,16 +84,16 @@ func (l *Lease) outwait(ctx context.Context, holder string) error {
 	return context.Cause(ctx)
 }
 
-func (l *Lease) start(ctx context.Context) error {
+func (l *Lease) start(ctx context.Context) (err error) {
+	l.encryption, err = l.encryptionOf(ctx, locksDir+"/"+l.owner)
 	ctx, l.stop = context.WithCancel(ctx)
 	l.renewer.Go(func() {
 		for wait.Sleep(ctx, renewEvery) && l.check() == nil {
 			_ = l.renew(ctx) // check reports it if the next ones fail too
 		}
 	})
-	names, err := l.list(ctx, objectsDir)
-	for _, name := range names {
-		l.stored.Store(name, true)
+	if err == nil {
+		l.sizes, err = l.objectSizes(ctx)
 	}
 	if err != nil {
 		l.Release(ctx)

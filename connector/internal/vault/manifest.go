@@ -4,6 +4,7 @@ package vault
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -31,7 +32,7 @@ var (
 	hashPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 )
 
-// ID names a backup. Ids sort by time.
+// ID names a backup. Ids sort by the wall clock, which may have been wrong.
 type ID string
 
 // NewID returns the id of a cluster's backup.
@@ -62,6 +63,9 @@ type Manifest struct {
 	Definition string          `json:"definition"` // as from configs.Config.StoredDefinition
 	catalog.SavedState
 }
+
+// Taken returns when the backup was taken, by the earlier of its two clocks.
+func (m *Manifest) Taken() catalog.Micros { return min(m.At, catalog.Micros(m.ID.Time().UnixMicro())) }
 
 // Fingerprint identifies a secret without revealing it.
 func (m *Manifest) Fingerprint(secret string) string {
@@ -123,6 +127,28 @@ func (v *Vault) Read(ctx context.Context, id ID) (*Manifest, error) {
 		return nil, fmt.Errorf("%s %w", v.URI(id.file()), err)
 	}
 	return m, nil
+}
+
+// Summaries reads all manifests, and keeps neither their tablets, ranges nor connectors. Each cluster's
+// are in the order in which it took them, because a catalog's clock never goes back. unread has the
+// errors of the others.
+func (v *Vault) Summaries(ctx context.Context) (all []*Manifest, unread map[ID]error, _ error) {
+	ids, err := v.IDs(ctx)
+	unread = map[ID]error{}
+	for _, id := range ids {
+		m, err := v.Read(ctx, id)
+		if err != nil {
+			unread[id] = err
+			continue
+		}
+		m.Tablets, m.Connectors = nil, nil
+		for i := range m.Tables {
+			m.Tables[i].Partitions = nil
+		}
+		all = append(all, m)
+	}
+	slices.SortStableFunc(all, func(a, b *Manifest) int { return cmp.Compare(a.At, b.At) })
+	return all, unread, err
 }
 
 func parseManifest(data []byte, id ID) (*Manifest, error) {

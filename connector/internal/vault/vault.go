@@ -59,7 +59,7 @@ func (v *Vault) list(ctx context.Context, dir string) ([]string, error) {
 	return names, err
 }
 
-// IDs lists the complete backups, oldest first.
+// IDs lists the complete backups, sorted.
 func (v *Vault) IDs(ctx context.Context) (ids []ID, _ error) {
 	names, err := v.list(ctx, backupsDir)
 	for _, name := range names {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,14 +17,42 @@ import (
 )
 
 // Has reports whether none of the objects needs to be written.
-func (l *Lease) Has(objects []store.Object) bool {
-	return !slices.ContainsFunc(objects, func(o store.Object) bool { _, ok := l.stored.Load(o.Hash); return !ok })
+func (l *Lease) Has(ctx context.Context, objects []store.Object) bool {
+	for _, o := range objects {
+		if _, has := l.stored.Load(o.Hash); !has && !l.isReusable(ctx, o) {
+			return false
+		}
+		l.stored.Store(o.Hash, true)
+	}
+	return true
 }
 
-// Add writes an object unless the vault has it, and returns the bytes written. It rejects damaged
-// content, which all later backups would share.
+// isReusable reports whether an object has its size, can be read now, and needs no other key than a
+// new one would.
+func (l *Lease) isReusable(ctx context.Context, o store.Object) bool {
+	if size, listed := l.sizes[o.Hash]; !listed || size != o.Size {
+		return false
+	}
+	encryption, err := l.encryptionOf(ctx, objectsDir+"/"+o.Hash)
+	return err == nil && encryption == l.encryption
+}
+
+func (v *Vault) encryptionOf(ctx context.Context, name string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, heldFor/2)
+	defer cancel()
+	return place.Encryption(ctx, v.Place, name)
+}
+
+func (v *Vault) objectSizes(ctx context.Context) (map[string]int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	return place.Sizes(ctx, v.Place, objectsDir)
+}
+
+// Add writes an object unless the vault can reuse it, and returns the bytes written. It rejects
+// damaged content, which all later backups would share.
 func (l *Lease) Add(ctx context.Context, o store.Object, open func(context.Context) (io.ReadCloser, error)) (int64, error) {
-	if _, has := l.stored.LoadOrStore(o.Hash, true); has {
+	if _, has := l.stored.LoadOrStore(o.Hash, true); has || l.isReusable(ctx, o) {
 		return 0, nil
 	}
 	if err := l.check(); err != nil {
@@ -50,14 +79,14 @@ func (l *Lease) Add(ctx context.Context, o store.Object, open func(context.Conte
 	return o.Size, out.Commit()
 }
 
-// Complete writes a manifest, if all its objects exist.
+// Complete writes a manifest, if all its objects exist with their sizes.
 func (l *Lease) Complete(ctx context.Context, m *Manifest) error {
-	names, err := l.list(ctx, objectsDir)
+	sizes, err := l.objectSizes(ctx)
 	if err != nil {
 		return err
 	}
 	for _, o := range m.Objects() {
-		if _, found := slices.BinarySearch(names, o.Hash); !found {
+		if size, found := sizes[o.Hash]; !found || size != o.Size {
 			return l.objectError(o.Hash, ErrMissing)
 		}
 	}
@@ -70,24 +99,23 @@ func (l *Lease) Complete(ctx context.Context, m *Manifest) error {
 	return place.Write(ctx, l.Place, m.ID.file(), bytes.NewReader(data))
 }
 
-// Expire deletes the backups that expired selects, and the objects that no other needs. It deletes
-// nothing if a manifest is unreadable. The newest backup of each cluster stays: an empty cluster
-// that has replaced a lost one must not expire the only copy of the data.
-func (l *Lease) Expire(ctx context.Context, expired func(*Manifest) bool) error {
-	ids, err := l.IDs(ctx)
-	if err != nil {
+// Expire deletes the expired backups, and the objects that no other needs. It deletes nothing if a
+// manifest is unreadable.
+func (l *Lease) Expire(ctx context.Context, e Expiry) error {
+	all, unread, err := l.Summaries(ctx)
+	if err := errors.Join(append(slices.Collect(maps.Values(unread)), err)...); err != nil {
 		return err
 	}
-	needed, hasNewer := map[string]bool{}, map[string]bool{}
-	for _, id := range slices.Backward(ids) {
-		m, err := l.Read(ctx, id)
+	needed, expired := map[string]bool{}, e.Select(all)
+	for _, summary := range all {
+		if slices.Contains(expired, summary.ID) {
+			continue
+		}
+		m, err := l.Read(ctx, summary.ID)
 		if err != nil {
 			return err
 		}
-		if hasNewer[id.Cluster()] && expired(m) {
-			continue
-		}
-		needed[string(id)], hasNewer[id.Cluster()] = true, true
+		needed[string(m.ID)] = true
 		for _, o := range m.Objects() {
 			needed[o.Hash] = true
 		}

@@ -1,0 +1,64 @@
+package place
+
+// Checks whether stored files can still be read.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// Sizes returns the sizes of the files in a directory, by base name. It omits the objects in storage
+// classes that must be restored before they are read.
+func Sizes(ctx context.Context, p Place, dir string) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	if s, ok := p.(*s3); ok {
+		err := retry(func() error {
+			for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.below(dir)}) {
+				if o.Err != nil {
+					return o.Err
+				}
+				if o.StorageClass != "GLACIER" && o.StorageClass != "DEEP_ARCHIVE" {
+					sizes[strings.TrimPrefix(o.Key, s.below(dir))] = o.Size
+				}
+			}
+			return ctx.Err()
+		})
+		return sizes, s.failed("list", dir, err)
+	}
+	names, err := p.List(ctx, dir)
+	for _, name := range names {
+		if r, size, err := p.Open(ctx, path.Join(dir, name)); err == nil {
+			sizes[name], _ = size, r.Close()
+		} else if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			return nil, err
+		}
+	}
+	return sizes, err
+}
+
+// Encryption reads the first byte of an object, and describes how the server has encrypted it. Equal
+// keys have equal descriptions, even if they were requested by different aliases. For a directory it
+// returns "".
+func Encryption(ctx context.Context, p Place, name string) (string, error) {
+	s, ok := p.(*s3)
+	if !ok {
+		return "", nil
+	}
+	var options minio.GetObjectOptions
+	if err := options.SetRange(0, 0); err != nil {
+		return "", err
+	}
+	body, _, header, err := s.core.GetObject(ctx, s.bucket, s.key(name), options)
+	if err != nil {
+		return "", s.failed("read", name, err)
+	}
+	defer body.Close()
+	_, _ = io.CopyN(io.Discard, body, 2) // so that the connection is reused
+	return header.Get("X-Amz-Server-Side-Encryption") + " " + header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id"), nil
+}

@@ -1,0 +1,52 @@
+package vault
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"nyala/connector/catalog"
+)
+
+func TestExpirySelects(t *testing.T) {
+	const own, other = "aaaaaaaa", "bbbbbbbb"
+	day := func(n int) catalog.Micros {
+		return catalog.Micros(time.Date(2000, 1, n, 0, 0, 0, 0, time.UTC).UnixMicro())
+	}
+	of := func(id string, dated, stamped int) *Manifest {
+		cluster := catalog.Cluster{Name: "same", ID: id}
+		return &Manifest{ID: NewID(cluster, time.UnixMicro(int64(day(dated)))), Cluster: cluster, At: day(stamped),
+			Definition: "backups: [{to: /vault, every: 1d, keep: 20d}]"}
+	}
+	for name, c := range map[string]struct {
+		all       []*Manifest // the last one is new
+		retention int
+		restored  []string
+		want      []int
+	}{
+		"by age":                 {[]*Manifest{of(own, 1, 1), of(own, 5, 5), of(own, 15, 15)}, 15, nil, []int{0}},
+		"a clock jumps":          {[]*Manifest{of(own, 1, 1), of(own, 400, 2)}, 2, nil, nil},
+		"timestamps follow it":   {[]*Manifest{of(own, 1, 1), of(own, 400, 400)}, 2, nil, nil},
+		"dated in the past":      {[]*Manifest{of(own, -400, 1), of(own, 2, 2)}, 2, nil, nil},
+		"dated in the future":    {[]*Manifest{of(own, 400, 1), of(own, 400, 9), of(own, 15, 15)}, 15, nil, []int{0}},
+		"stamped in the future":  {[]*Manifest{of(own, 400, 400), of(own, 9, 408), of(own, 15, 414)}, 15, nil, []int{0}},
+		"the same name":          {[]*Manifest{of(other, 1, 1), of(other, 2, 2), of(own, 50, 50)}, 50, nil, nil},
+		"a replaced cluster":     {[]*Manifest{of(other, 1, 1), of(other, 2, 2), of(own, 50, 50)}, 50, []string{other}, []int{0}},
+		"the original of a copy": {[]*Manifest{of(other, 1, 1), of(other, 35, 35), of(own, 50, 50)}, 50, []string{other}, nil},
+	} {
+		newest := c.all[len(c.all)-1]
+		e := Expiry{To: "/vault", Keep: 10 * 24 * time.Hour, Newest: newest, RestoredFrom: c.restored}
+		e.Times = catalog.Times{Now: catalog.Micros(newest.ID.Time().UnixMicro()), Timestamp: newest.At, Retention: day(c.retention)}
+		var want []ID
+		for _, i := range c.want {
+			want = append(want, c.all[i].ID)
+		}
+		if got := e.Select(c.all); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+		e.InUse = c.all[0].ID
+		if got := e.Select(c.all); got != nil {
+			t.Errorf("%s: got %v during a restore of the oldest", name, got)
+		}
+	}
+}
