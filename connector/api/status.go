@@ -273,6 +273,7 @@ type Local struct {
 	Applied    map[uint64]int64         `json:"applied,omitempty"` // by tablet: bytes of entries since its replica was started
 	Exports    []Export                 `json:"exports,omitempty"` // the exports that it writes
 	Backups    []BackupSchedule         `json:"backups,omitempty"` // likewise
+	Jobs       []Job                    `json:"jobs,omitempty"`
 	Restore    RestoreProgress          `json:"restore,omitzero"`
 	Failures   map[string]string        `json:"failures,omitempty"` // what cannot run here, and why
 	Failing    []string                 `json:"failing,omitempty"`  // background work that keeps failing, with cause and remedy

@@ -53,13 +53,12 @@ func (c *change) execute(command Command) Result {
 	if format := formatOfKind[command.Kind()]; c.view().Format < format {
 		return needsFormat(command.Kind().String(), format)
 	}
-	if why := c.view().blockedByRebuild(command); why != "" {
+	if why := c.view().blocked(command); why != "" {
 		return reject(Conflict, "%s", why)
 	}
-	if why := c.view().blockedByRestore(command); why != "" {
-		return reject(Conflict, "%s", why)
-	}
-	return command.apply(c)
+	result := command.apply(c)
+	c.forgetJobs(func(j Job) bool { return !c.view().runsJobs(j.Node) })
+	return result
 }
 
 func (c *change) done() Result      { return Result{Generation: c.view().Generation} }

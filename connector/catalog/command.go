@@ -90,6 +90,11 @@ const (
 	KindAwaitArchive
 	KindReleaseArchive
 	KindReplaceToken
+	KindBeginJob
+	KindEndJob
+	KindCancelJob
+	KindCancelWrite
+	KindLeaveUnread
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -157,6 +162,11 @@ var kinds = map[Kind]struct {
 	KindCancelRestore:     {"cancel_restore", parseJSON[CancelRestore]},
 	KindNoteConsumed:      {"note_consumed", parseJSON[NoteConsumed]},
 	KindFenced:            {"fenced", parseJSON[Fenced]},
+	KindBeginJob:          {"begin_job", parseJSON[BeginJob]},
+	KindEndJob:            {"end_job", parseJSON[EndJob]},
+	KindCancelJob:         {"cancel_job", parseJSON[CancelJob]},
+	KindCancelWrite:       {"cancel_write", parseJSON[CancelWrite]},
+	KindLeaveUnread:       {"leave_unread", parseJSON[LeaveUnread]},
 }
 
 // String is the command's name.

@@ -46,11 +46,12 @@ func (cmd NoteDeletes) apply(c *change) Result {
 
 // deletable returns a table whose rows may be deleted now, or nil and the rejection.
 func (c *change) deletable(id TableID) (*Table, Result) {
-	switch t, ok := c.view().TableByID(id); {
+	t, ok := c.view().TableByID(id)
+	switch busy := c.view().Conflict(JobDelete, id); {
 	case !ok:
 		return nil, reject(TableNotFound, "there is no table with id %d", id)
-	case c.view().Rebuilding(t.Name):
-		return nil, reject(Conflict, "%s", c.view().Rebuild.Busy())
+	case busy != "":
+		return nil, reject(Conflict, "%s", busy)
 	default:
 		return t, Result{}
 	}

@@ -16,6 +16,7 @@ import (
 type Fenced struct {
 	Revision uint64  `json:"revision,omitempty"` // the number of the newest revision
 	Layout   uint64  `json:"layout,omitempty"`   // Snapshot.Layout
+	Run      JobRun  `json:"run,omitzero"`       // of the job that proposes it
 	Command  Command `json:"-"`                  // any command with a JSON body, except Fenced
 }
 
@@ -27,6 +28,16 @@ func (s *Snapshot) Fence(f Fenced) Command {
 	if s.Format < FormatJobs {
 		return f.Command
 	}
+	return f
+}
+
+// OfRun returns a command that is also fenced by a run.
+func OfRun(run JobRun, c Command) Fenced {
+	f, fenced := c.(Fenced)
+	if !fenced {
+		f.Command = c
+	}
+	f.Run = run
 	return f
 }
 
@@ -49,6 +60,8 @@ func (cmd Fenced) apply(c *change) Result {
 		return reject(Stale, "the definition has changed in the meantime, to revision %d: run the command again", newest)
 	case cmd.Layout != 0 && cmd.Layout != c.view().Layout():
 		return reject(Stale, "a table or connector has changed in the meantime: run the command again")
+	case cmd.Run.ID != "" && !c.view().Runs(cmd.Run):
+		return reject(Stale, "job %s was cancelled, or runs on another node", cmd.Run.ID)
 	}
 	return c.execute(cmd.Command)
 }

@@ -81,7 +81,7 @@ var formatOfKind = map[Kind]int{
 
 	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs,
 
-	KindFenced: FormatJobs,
+	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

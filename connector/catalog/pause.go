@@ -37,6 +37,9 @@ func (cmd SetDesired) apply(c *change) Result {
 	next := *old
 	next.Desired, next.Since = cmd.Desired, c.now
 	next.Restored = old.Restored && cmd.Desired != Running
+	if cmd.Desired == Running {
+		next.Unread = nil
+	}
 	if old.Desired == Running {
 		next.Cutting = true
 		c.fenceOwners(&next)
@@ -73,8 +76,29 @@ func withoutRepeat(versions []SettingsVersion) []SettingsVersion {
 func (k *Connector) AtCut(checkpoint func(offsets.Source) (int64, bool)) bool {
 	return k.Desired != Running && !k.Cutting && !slices.ContainsFunc(k.InForce().From, func(p Position) bool {
 		next, _ := checkpoint(p.source(k.Name))
-		return next < p.Next
+		return next < p.Next && !slices.Contains(k.Unread, p.Topic)
 	})
+}
+
+// LeaveUnread leaves topics out of a connector's cut, because nobody would read up to it. Their
+// checkpoints stay, so they resume there if they are read again. It needs FormatJobs.
+type LeaveUnread struct {
+	Connector string            `json:"connector"`
+	Version   uint32            `json:"version"` // the settings version that starts at the cut
+	Topics    []offsets.TopicID `json:"topics"`
+}
+
+// Kind implements Command.
+func (LeaveUnread) Kind() Kind { return KindLeaveUnread }
+
+func (cmd LeaveUnread) apply(c *change) Result {
+	old, ok := c.view().Connector(cmd.Connector)
+	if !ok || old.Desired == Running || old.Cutting || old.InForce().Version != cmd.Version {
+		return c.unchanged()
+	}
+	next := *old
+	next.Unread = append([]offsets.TopicID(nil), cmd.Topics...)
+	return c.withConnector(&next)
 }
 
 // Cut returns a connector's checkpoints, sorted by source. If complete is set, the connector has

@@ -98,6 +98,22 @@ func (s *Snapshot) Rebuilding(table string) bool {
 	return s.Rebuild != nil && s.Rebuild.Spec.Name == table
 }
 
+// Swapping reports whether a rebuild has paused a table's connectors. No other row may be written.
+func (s *Snapshot) Swapping(table string) bool { return s.Rebuilding(table) && s.Rebuild.Pass.Cut }
+
+// Busy explains why something is rejected during a rebuild.
+func (r *Rebuild) Busy() string {
+	return fmt.Sprintf("table %s is being rebuilt: try again afterwards, or run nyala table cancel-rebuild %[1]s", r.Spec.Name)
+}
+
+// held returns the earliest time as of which a rebuild still reads, or 0 if there is no rebuild.
+func (r *Rebuild) held() Micros {
+	if r == nil {
+		return 0
+	}
+	return cmp.Or(r.Pass.Since, r.Pass.At, r.Started)
+}
+
 // RebuildFailed reports whether RebuildError is about a table.
 func (s *Snapshot) RebuildFailed(table string) bool {
 	return strings.HasPrefix(s.RebuildError, failedPrefix(table))
@@ -126,11 +142,11 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	}
 	old, ok := s.Table(cmd.Spec.Name)
 	_, taken := s.Table(cmd.RetiredName())
-	switch {
+	switch busy := s.Conflict(JobRebuild, cmd.Old); {
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
-	case s.Rebuild != nil:
-		return reject(Conflict, "%s", s.Rebuild.Busy())
+	case busy != "":
+		return reject(Conflict, "%s", busy)
 	case !ok || old.ID != cmd.Old || cmd.New != s.NextTable || cmd.Revision.Number != s.Definition.Newest().Number+1 ||
 		old.Change != nil || cmd.Spec.Schema.Version != old.Schema.Version+1:
 		return reject(Stale, "table %s or the definition is being changed: run the command again", cmd.Spec.Name)
@@ -160,6 +176,8 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 			again.apply(c) // a rejection leaves the error
 		}
 		return c.done()
+	case cmd.To.Cut && c.view().Format >= FormatJobs && c.view().AwaitedWrite() != "":
+		return reject(Conflict, "%s", c.view().AwaitedWrite())
 	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(r.Spec.Name), c.mayWrite):
 		return reject(Conflict, "a connector of table %s has not reached its cut", r.Spec.Name)
 	case cmd.To.Final && cmd.To.Checked != 0:
@@ -175,6 +193,19 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 	}
 	c.edit().Rebuild = &next
 	return c.done()
+}
+
+// AwaitedWrite describes an unfinished direct write to the table that is being rebuilt, or returns
+// "". Its retry after the swap would be applied again.
+func (s *Snapshot) AwaitedWrite() string {
+	t, _ := s.TableByID(s.Rebuild.Old)
+	for _, w := range t.Writers {
+		if last, ok := w.Unfinished(); ok {
+			return fmt.Sprintf("sequence %d of source %s is unfinished: send it again, or run nyala job cancel '%s-%s'",
+				last.Sequence, w.Name, JobWrite, WriteKey(t, w))
+		}
+	}
+	return ""
 }
 
 func (c *change) mayWrite(k *Connector) bool { return k.Coming != nil || !k.AtCut(c.checkpoints.Get) }
@@ -239,6 +270,9 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 		moved, v := *k, k.InForce()
 		v.Version, v.Schema, v.Since, v.From = v.Version+1, next.Schema.Version, c.now, c.beginnings(k, nil)
 		v.Settings = cmp.Or(r.Settings[k.Name], v.Settings)
+		if k.Unread != nil { // no earlier version is kept, so this one must start at their checkpoints
+			v.From, moved.Unread = positionsOf(c.checkpoints, k.Name), nil
+		}
 		moved.Versions, moved.Truncations, moved.Ended = []SettingsVersion{v}, nil, slices.Clone(k.Ended)
 		for i := range moved.Ended {
 			moved.Ended[i].Versions = nil
@@ -247,4 +281,13 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 		c.withConnector(&moved)
 	}
 	return c.endRebuild()
+}
+
+func (s *Snapshot) checkRebuild(fault func(string, ...any)) {
+	if r := s.Rebuild; r != nil {
+		old, hasOld := s.TableByID(r.Old)
+		if hidden, ok := s.TableByID(r.New); !ok || !hasOld || !IsHidden(hidden.Name) || old.Name != r.Spec.Name {
+			fault("rebuild of %s: table %d or %d is missing, or has another name", r.Spec.Name, r.Old, r.New)
+		}
+	}
 }

@@ -71,37 +71,10 @@ func (s *Snapshot) RestoreLost() error {
 	return nil
 }
 
-// blockedByRestore returns why a command cannot be applied now, or "".
-func (s *Snapshot) blockedByRestore(command Command) string {
-	r, blocked := s.Restore, false
-	switch cmd := command.(type) {
-	case Revise:
-		blocked = r != nil
-	case BeginRebuild: // it would wait for a cut that the connector does not read up to
-		if slices.ContainsFunc(s.ConnectorsOf(cmd.Spec.Name), func(k *Connector) bool { return k.Restored }) {
-			return fmt.Sprintf("table %s was restored: resume its connectors before you rebuild it", cmd.Spec.Name)
-		}
-		blocked = r != nil
-	case CreateTable:
-		blocked = r != nil && slices.ContainsFunc(r.Tables, func(t Table) bool { return t.Name == cmd.Spec.Name && !t.IsSystem() })
-	case SetConnector:
-		blocked = r != nil && slices.ContainsFunc(r.Connectors, func(k SavedConnector) bool { return k.Name == cmd.Name })
-	}
-	if !blocked {
-		return ""
-	}
-	return r.Busy()
-}
-
 // Conflict returns why the cluster cannot take the restored names now, or nil.
 func (cmd *BeginRestore) Conflict(s *Snapshot) error {
-	switch {
-	case s.Restore != nil:
-		return errors.New(s.Restore.Busy())
-	case s.Rebuild != nil:
-		return errors.New(s.Rebuild.Busy())
-	case len(s.Clearing()) > 0:
-		return errors.New("the dead letters of a dropped table are still being deleted: try again shortly")
+	if busy := s.Conflict(JobRestore, 0); busy != "" {
+		return errors.New(busy)
 	}
 	for _, t := range cmd.Tables {
 		if _, exists := s.Table(t.Name); exists && !t.IsSystem() {

@@ -153,7 +153,7 @@ func (c *change) settled(old *Connector, held []Position) *Connector {
 	if c.view().Format >= FormatGuards {
 		next.Versions = withoutRepeat(next.Versions)
 	}
-	next.Coming, next.Cutting = nil, false
+	next.Coming, next.Cutting, next.Unread = nil, false, nil
 	return &next
 }
 

@@ -246,6 +246,9 @@ type Connector struct {
 	// Cutting is set by a pause, and reset when the pending version, whose start is the cut,
 	// becomes active (pause.go).
 	Cutting bool `json:"cutting,omitempty"`
+	// Unread are the topics of the cut that it no longer reads. LeaveUnread sets them, and the next
+	// settings version or resume resets them.
+	Unread []offsets.TopicID `json:"unread,omitempty"`
 	// Restored is set by a restore, and reset by the first resume. Until then the connector stays out
 	// of its consumer group, even if it is not at its cut.
 	Restored bool `json:"restored,omitempty"`
@@ -315,6 +318,8 @@ type Snapshot struct {
 	// RestoredFrom has the starts of the ids of the clusters whose backups were restored here. It is
 	// recorded from FormatJobs on.
 	RestoredFrom []string `json:"restoredFrom,omitempty"`
+	// Jobs are the runs that nodes are working on, oldest first (jobs.go).
+	Jobs []Job `json:"jobs,omitempty"`
 	// WritesHeld is the time until which no direct write begins. HoldWrites sets it.
 	WritesHeld Micros `json:"writesHeld,omitempty"`
 	// Clock is the latest time of any applied command. It is set only in the file.

@@ -2,7 +2,10 @@ package catalog
 
 // Sources of direct writes, and their recent requests.
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // The catalog is saved in full, so the number of recorded writes is bounded.
 const (
@@ -28,6 +31,7 @@ type Write struct {
 	First     int64  `json:"first"`               // the offset of its first row in the ledgers
 	Timestamp Micros `json:"timestamp,omitempty"` // the time at which all rows are visible; 0 while it is unfinished
 	Ignored   int64  `json:"ignored,omitempty"`   // rows that are known to have changed nothing
+	Cancelled bool   `json:"cancelled,omitempty"` // CancelWrite ended it, with any part of its rows
 }
 
 // Writer finds a writer by its name. One that never wrote has no writes.
@@ -57,6 +61,15 @@ func (w Writer) Last() (Write, bool) {
 	return w.Writes[len(w.Writes)-1], true
 }
 
+// Unfinished returns the write that is in progress, or was interrupted.
+func (w Writer) Unfinished() (Write, bool) {
+	last, wrote := w.Last()
+	return last, wrote && last.Timestamp == 0
+}
+
+// WriteKey identifies the unfinished write of a writer among the jobs.
+func WriteKey(t *Table, w Writer) string { return fmt.Sprintf("%d-%s", t.ID, w.Name) }
+
 // BeginWrite permanently binds a sequence number to one request body, before any of its rows are
 // sent. It is rejected with Conflict if the number is not the writer's highest, if an earlier write
 // is unfinished, or if the table has too many writers.
@@ -78,7 +91,15 @@ type FinishWrite struct {
 	Ignored   int64   `json:"ignored,omitempty"`
 }
 
+// CancelWrite ends an unfinished write, whose retries are rejected from then on. It needs FormatJobs.
+type CancelWrite struct {
+	Table    TableID `json:"table"`
+	Writer   string  `json:"writer"`
+	Sequence int64   `json:"sequence"`
+}
+
 // Kind implements Command.
+func (CancelWrite) Kind() Kind { return KindCancelWrite }
 func (BeginWrite) Kind() Kind  { return KindBeginWrite }
 func (FinishWrite) Kind() Kind { return KindFinishWrite }
 
@@ -122,6 +143,21 @@ func (cmd FinishWrite) apply(c *change) Result {
 	if last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored; last.Timestamp <= 0 { // no tablet received a row
 		last.Timestamp = c.now
 	}
+	w.Writes = append(slices.Clone(w.Writes[:len(w.Writes)-1]), last)
+	return c.withTable(t.withWriter(w))
+}
+
+func (cmd CancelWrite) apply(c *change) Result {
+	t, ok := c.view().TableByID(cmd.Table)
+	if !ok {
+		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
+	}
+	w := t.Writer(cmd.Writer)
+	last, unfinished := w.Unfinished()
+	if !unfinished || last.Sequence != cmd.Sequence {
+		return reject(Stale, "sequence %d of source %s has ended", cmd.Sequence, cmd.Writer)
+	}
+	last.Timestamp, last.Cancelled = c.now, true
 	w.Writes = append(slices.Clone(w.Writes[:len(w.Writes)-1]), last)
 	return c.withTable(t.withWriter(w))
 }

@@ -77,7 +77,7 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 		p.offsetsCommand(), p.deadLettersCommand(), p.gapsCommand(),
 		p.clockCommand(), p.unsafeCommand())
 	add(groupRead, p.applyCommand(), p.connectorCommand(), p.deleteCommand())
-	add(groupRead, p.backupCommand(), p.restoreCommand())
+	add(groupRead, p.backupCommand(), p.restoreCommand(), p.jobCommand())
 	add(groupRead, p.debugCommand())
 	add(groupOffline, p.checkCommand(), p.dumpCommand())
 	if tools.Perf != nil {

@@ -104,6 +104,9 @@ func (s *Server) ServeSource(w http.ResponseWriter, r *http.Request) error {
 }
 
 func answerOf(table, source string, k catalog.Write) api.Written {
+	if k.Cancelled {
+		k.Timestamp = 0 // it is incomplete
+	}
 	return api.Written{Table: table, Source: source, Sequence: k.Sequence, Rows: k.Rows, Timestamp: int64(k.Timestamp), Ignored: k.Ignored}
 }
 
@@ -138,7 +141,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	if err != nil || k.Timestamp != 0 {
 		return k, true, err
 	}
-	if err := checkWritable(view, t); err != nil {
+	if err := checkWritable(view, t, begun); err != nil {
 		return k, false, err
 	}
 	writer := p.watch(s.Writer(view))
@@ -211,7 +214,7 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 	}
 	k, begun, err := q.standing(t)
 	if err == nil && k.Timestamp == 0 {
-		err = checkWritable(view, t)
+		err = checkWritable(view, t, begun)
 	}
 	if err == nil && (!begun || c.Kind() == catalog.KindFinishWrite && k.Timestamp == 0) {
 		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again",
@@ -221,8 +224,12 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 }
 
 // checkWritable explains the catalog's rejection of writes during a rebuild.
-func checkWritable(view *catalog.Snapshot, t *catalog.Table) error {
-	if why := view.RejectsWrites(t.ID); why != "" {
+func checkWritable(view *catalog.Snapshot, t *catalog.Table, begun bool) error {
+	why := view.RejectsWrites(t.ID)
+	if begun {
+		why = view.RejectsRetries(t.ID)
+	}
+	if why != "" {
 		return web.Errorf(http.StatusConflict, "table_rebuilding", "%s", why)
 	}
 	return nil
@@ -243,6 +250,9 @@ func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err e
 	case begun && k.Sum != q.sum:
 		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d",
 			last.Sequence)
+	case begun && k.Cancelled:
+		err = web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request was cancelled with nyala job "+
+			"cancel, and may be partly written. To write its rows again, use a number above %d", q.source, q.sequence, last.Sequence)
 	case begun:
 	case !wrote && len(t.Writers) >= catalog.WritersMax:
 		err = conflict("too_many_sources", "the table has its limit of %d sources. Use the name of an earlier one, with a higher number",
@@ -254,7 +264,7 @@ func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err e
 			last.Sequence, len(w.Writes))
 	case last.Timestamp == 0:
 		err = conflict("sequence_unfinished", "sequence %d is in progress or was interrupted, and may be partly written. Send it again "+
-			"first; if its body is lost, continue under another source", last.Sequence)
+			"first; if its body is lost, cancel it (nyala job list), or continue under another source", last.Sequence)
 	}
 	return k, begun, err
 }

@@ -4,7 +4,7 @@ package mistakes
 
 func rebuildGuards() []guard {
 	const (
-		state, blocks = "connector/catalog/rebuild.go", "connector/catalog/rebuild_guards.go"
+		state, blocks = "connector/catalog/rebuild.go", "connector/catalog/conflicts.go"
 		pass, settle  = "connector/internal/rebuild/pass.go", "connector/read/settle.go"
 		fed, stops    = "TestRebuildWhileFed", "TestRebuildStopsBeforeTheSwap"
 		keeps, steps  = "TestRebuildKeepsWritesAndReplaysApplied", "TestRebuildCommands"
@@ -17,7 +17,7 @@ func rebuildGuards() []guard {
 		one("the final pass precedes the cut", state, `!k.AtCut(c.checkpoints.Get)`, never, steps, "advance_rebuild"),
 		one("a replaced leader sets the progress", state, `r.Pass != cmd.From`, never, steps, "advance_rebuild"),
 		one("a replaced owner raises a checkpoint", state, `moved.Life = v.Version`, skip, steps, "raise_checkpoints"),
-		one("a connector resumes before the swap", blocks, `s.Rebuild.Pass.Cut`, never, fed, "was resumed"),
+		one("a connector resumes before the swap", blocks, `r.Pass.Cut`, never, fed, "was resumed"),
 		one("a cancel leaves connectors paused", state, `SetDesired{Connector: name, Desired: Running}.apply(c)`, skip, stops, "want 141"),
 		one("replaced rows stay", "connector/internal/rebuild/rebuilder.go", `Inserting: p.Number == 0`, `$code || $broken`,
 			"TestRebuildSurvivesItsLeaders", "the copy has 4 rows"),
@@ -25,7 +25,8 @@ func rebuildGuards() []guard {
 		one("integers wrap around", "connector/internal/rebuild/convert.go", `v.Int<<unused>>unused == v.Int`, `$code || $broken`,
 			stops, "do not convert"),
 		one("the history expires", "connector/catalog/hold.go", `at = s.Rebuild.held()`, skip, steps, "history"),
-		one("direct writes continue", blocks, `ok && s.Rebuilding(t.Name)`, never, keeps, "a direct write during"),
+		one("direct writes continue", blocks, `return s.Conflict(JobWrite, table)`, `if $broken { return "" }; $code`, keeps,
+			"a direct write during"),
 		one("replays are applied again", "connector/internal/replay/rebuild.go", `ok && open.predates(row, t)`, never,
 			keeps, "replay: got"),
 		one("a replay follows the final pass", "connector/internal/replay/rebuild.go", `view.Swapping(table)`, never,

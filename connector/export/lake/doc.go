@@ -41,6 +41,5 @@
 //
 // # Goroutines
 //
-// Scheduler.Run runs one goroutine per configured export, and waits for them. No lock is held
-// across I/O.
+// A Scheduler runs in its callers' goroutines. No lock is held across I/O.
 package lake

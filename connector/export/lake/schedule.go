@@ -25,8 +25,6 @@ import (
 
 const (
 	pollInterval = time.Second
-	retryFirst   = 2 * time.Second // initial backoff after a failure; it doubles
-	retryMax     = 5 * time.Minute
 	runningMax   = 2 // concurrent exports per node; each buffers a row group and an upload part
 )
 
@@ -50,12 +48,11 @@ type SchedulerOptions struct {
 	Archived func(context.Context, configs.Export, *export.Snapshot) error
 }
 
-// Scheduler runs an export whenever the time has crossed a multiple of its interval since the last
-// run.
+// Scheduler has the state of a node's exports. One is due whenever the time has crossed a multiple of
+// its interval since the last run.
 type Scheduler struct {
 	SchedulerOptions
 	jobs    atomic.Pointer[[]*job] // replaced by SetExports
-	changed chan struct{}          // wakes Run; capacity 1
 	running chan struct{}
 }
 
@@ -75,9 +72,7 @@ type jobState struct {
 	known   bool           // the destination has been read
 	last    *api.ExportRun // nil if there is none
 	running bool
-	err     error        // of the last attempt
-	pauses  wait.Backoff // after failures; nil before the first
-	retry   time.Time    // earliest time of the next attempt
+	err     error // of the last attempt
 }
 
 // update modifies the job's state under its lock, and returns the result.
@@ -90,14 +85,13 @@ func (j *job) update(change func(*jobState)) jobState {
 
 // NewScheduler creates a Scheduler.
 func NewScheduler(o SchedulerOptions) *Scheduler {
-	s := &Scheduler{SchedulerOptions: o, running: make(chan struct{}, runningMax), changed: make(chan struct{}, 1)}
+	s := &Scheduler{SchedulerOptions: o, running: make(chan struct{}, runningMax)}
 	s.jobs.Store(new([]*job))
 	s.SetExports(o.Exports)
 	return s
 }
 
-// SetExports replaces the exports. A scheduled run of one that is changed or removed is cancelled.
-// Calls must not overlap.
+// SetExports replaces the exports. Calls must not overlap.
 func (s *Scheduler) SetExports(exports []configs.Export) {
 	old := *s.jobs.Load()
 	var jobs []*job
@@ -110,54 +104,56 @@ func (s *Scheduler) SetExports(exports []configs.Export) {
 		}
 		jobs = append(jobs, j)
 	}
-	if !slices.Equal(jobs, old) {
-		s.jobs.Store(&jobs)
-		wait.Signal(s.changed)
-	}
+	s.jobs.Store(&jobs)
 }
 
-// Run runs the exports until ctx is done.
+// Run runs the exports one after the other, until ctx is done.
+//
+// Deprecated: call Due and Step. A node does that with fences and backoffs.
 func (s *Scheduler) Run(ctx context.Context) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	stops := map[*job]context.CancelFunc{}
-	for {
-		select {
-		case <-s.changed:
-		case <-ctx.Done():
-			return
-		}
-		jobs := *s.jobs.Load()
-		for j, stop := range stops {
-			if !slices.Contains(jobs, j) {
-				stop()
-				delete(stops, j)
-			}
-		}
-		for _, j := range jobs {
-			if stops[j] == nil {
-				ctx, stop := context.WithCancel(ctx)
-				stops[j] = stop
-				work.Go(func() {
-					for ; ctx.Err() == nil; wait.Sleep(ctx, pollInterval) {
-						s.poll(ctx, j)
-					}
-				})
+	for ; ctx.Err() == nil; wait.Sleep(ctx, pollInterval) {
+		for _, j := range *s.jobs.Load() {
+			if err := s.Step(ctx, j.Export); err != nil && ctx.Err() == nil {
+				s.Logger.Warn("export failed", "table", j.Table, "to", j.Location(), "error", err)
 			}
 		}
 	}
 }
 
-// poll runs a job's next step, if one is due. Failures are reported in the status and the log.
-func (s *Scheduler) poll(ctx context.Context, j *job) {
-	switch now, mine := s.stateOf(j); {
-	case !mine || now.running || time.Now().Before(now.retry):
-	case !now.known:
-		_ = s.step(ctx, j, s.resume)
-	case now.last == nil || time.UnixMicro(now.last.Timestamp).Before(s.Now().Truncate(j.Every)),
-		errors.Is(now.err, errUnregistered), errors.Is(now.err, errMissing), j.KeepDropped && s.Awaited(j.Export):
-		_ = s.step(ctx, j, s.export)
+// Due reports whether Step has work.
+func (s *Scheduler) Due(e configs.Export) bool {
+	_, do := s.next(e)
+	return do != nil
+}
+
+// Step runs the next step of an export, if one is due.
+func (s *Scheduler) Step(ctx context.Context, e configs.Export) error {
+	j, do := s.next(e)
+	if do == nil {
+		return nil
 	}
+	if err := s.step(ctx, j, do); !errors.Is(err, errOvertaken) {
+		return err
+	}
+	return nil
+}
+
+// next returns the step that is due, or nil.
+func (s *Scheduler) next(e configs.Export) (*job, step) {
+	jobs := *s.jobs.Load()
+	i := slices.IndexFunc(jobs, func(j *job) bool { return j.Export == e })
+	if i < 0 {
+		return nil, nil
+	}
+	switch now, mine := s.stateOf(jobs[i]); {
+	case !mine || now.running:
+	case !now.known:
+		return jobs[i], s.resume
+	case now.last == nil || time.UnixMicro(now.last.Timestamp).Before(s.Now().Truncate(e.Every)),
+		now.err != nil, e.KeepDropped && s.Awaited(e):
+		return jobs[i], s.export
+	}
+	return nil, nil
 }
 
 func (s *Scheduler) stateOf(j *job) (_ jobState, mine bool) {
@@ -185,7 +181,6 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 	}
 	j.update(func(st *jobState) { st.running = true })
 	done, err := s.withDestination(ctx, j, do)
-	var pause time.Duration
 	j.update(func(st *jobState) {
 		st.running = false
 		switch {
@@ -195,16 +190,9 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 		case errors.Is(err, errOvertaken):
 			st.known = false
 		default:
-			if st.pauses == nil {
-				st.pauses = wait.Doubling(retryFirst, min(retryMax, j.Every))
-			}
-			pause = st.pauses.NextBackOff()
-			st.err, st.retry = err, time.Now().Add(pause)
+			st.err = err
 		}
 	})
-	if err != nil && ctx.Err() == nil {
-		s.Logger.Warn("export failed", "table", j.Table, "to", j.Location(), "error", err, "pause", pause)
-	}
 	return err
 }
 

@@ -7,6 +7,6 @@
 // A backup is not a snapshot at one time. It is a state that a crash could have left: each tablet
 // has all records below the checkpoints, and a ledger for those above. cut.go has the rules.
 //
-// The node runs Service.Run, which waits for its goroutines. No lock is held across I/O, except for
+// Package job runs each backup, which waits for its goroutines. No lock is held across I/O, except for
 // the channel that admits one backup at a time.
 package backup

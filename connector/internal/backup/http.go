@@ -3,29 +3,22 @@ package backup
 // Backups on request, and the streaming responses that restores use too.
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/system"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 )
-
-// Progress is how far a request has got. It is safe for concurrent use.
-type Progress struct {
-	Bytes atomic.Int64
-	step  atomic.Value
-}
-
-// Step names the current step.
-func (p *Progress) Step(name string) { p.step.Store(name) }
 
 // ServeCreate takes a backup.
 func (s *Service) ServeCreate(w http.ResponseWriter, r *http.Request) error {
@@ -43,10 +36,15 @@ func (s *Service) ServeCreate(w http.ResponseWriter, r *http.Request) error {
 	if b, _ := s.scheduleOf(to); b.Node != "" && b.Node != s.System.Self.Node {
 		return web.BadRequest("only node %s writes backups to %s: select it with --server", b.Node, to)
 	}
-	return Report(w, r, func(p *Progress) (api.BackupEvent, error) {
-		done, err := s.Create(r.Context(), to, p)
+	return Report(w, r, func(p *job.Progress) (api.BackupEvent, error) {
+		var done api.BackupEvent
+		err := system.AsConflict(s.Runner.Do(r.Context(), specOf(to), p, func(ctx context.Context) (err error) {
+			done, err = s.Create(ctx, to, p)
+			return err
+		}))
 		if err == nil {
 			_ = s.noteDone(to, done) // the response has it as a warning
+			s.Runner.Retry(new(specOf(to)).ID())
 		}
 		return done, err
 	})
@@ -64,9 +62,9 @@ func ParseLocation(name, text string) (string, error) {
 }
 
 // Report responds with a line of progress every second, and then with the result of work.
-func Report(w http.ResponseWriter, r *http.Request, work func(*Progress) (api.BackupEvent, error)) error {
+func Report(w http.ResponseWriter, r *http.Request, work func(*job.Progress) (api.BackupEvent, error)) error {
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	answer, p, done := web.NewAnswer(w, r), &Progress{}, make(chan struct{})
+	answer, p, done := web.NewAnswer(w, r), &job.Progress{}, make(chan struct{})
 	send := func(e api.BackupEvent) { // fails only if the client has left, which cancels the work
 		_ = json.NewEncoder(answer).Encode(e)
 		_ = http.NewResponseController(w).Flush()
@@ -74,7 +72,7 @@ func Report(w http.ResponseWriter, r *http.Request, work func(*Progress) (api.Ba
 	var reporter sync.WaitGroup
 	reporter.Go(func() {
 		for wait.SleepUnless(done, time.Second) {
-			if step, ok := p.step.Load().(string); ok {
+			if step := p.Current(); step != "" {
 				send(api.BackupEvent{Step: step, Bytes: p.Bytes.Load()})
 			}
 		}

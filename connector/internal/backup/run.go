@@ -16,6 +16,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/vault"
 	"nyala/internal/wait"
 )
@@ -25,7 +26,7 @@ const probesAtOnce = 32 // objects that are checked before they are reused
 // run is one attempt at a backup. The next one reuses the objects that it has uploaded.
 type run struct {
 	*Service
-	*Progress
+	*job.Progress
 	name   string // distinguishes its pins
 	lease  *vault.Lease
 	asleep map[catalog.TabletID]catalog.SavedTablet // the sleeping tablets that the vault has
@@ -33,7 +34,7 @@ type run struct {
 
 // Create takes a backup. If the destination is scheduled, it then deletes the expired backups there.
 // A failure of that is a warning.
-func (s *Service) Create(ctx context.Context, to string, p *Progress) (done api.BackupEvent, _ error) {
+func (s *Service) Create(ctx context.Context, to string, p *job.Progress) (done api.BackupEvent, _ error) {
 	v, err := s.Open(to)
 	if err != nil {
 		return done, err

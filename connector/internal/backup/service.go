@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/definition"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/system"
@@ -28,8 +27,8 @@ import (
 )
 
 const (
-	pollInterval = 2 * time.Second
-	listInterval = time.Minute // between listings, which find backups that others have added or deleted
+	firstDelay   = 2 * time.Second // so that a new cluster has its tables
+	listInterval = time.Minute     // between listings, which find backups that others have added or deleted
 	retryMax     = 5 * time.Minute
 	futureMax    = 10 * time.Second // a later backup is from a wrong clock, and must not postpone the next
 )
@@ -37,6 +36,7 @@ const (
 // Options are the dependencies of a Service.
 type Options struct {
 	System     *system.Group
+	Runner     *job.Runner
 	Replicas   *replicas.Set
 	Peers      *peer.Client
 	Definition *definition.Keeper
@@ -55,25 +55,22 @@ type Service struct {
 	damaged sync.Map      // the tablets for which the next backup tries a random replica
 	mu      struct {
 		sync.Mutex
-		jobs map[configs.Backup]*job // those that this node writes
+		seen map[string]listing // by destination
 	}
 }
 
-// job is the state of a scheduled backup. Service.mu guards it.
-type job struct {
-	since   time.Time // when this node became its writer
-	last    vault.ID  // "" if there is none
-	running bool
-	next    time.Time // of the next step
-	err     error     // of the last step
-	failing time.Time // since when steps have failed
-	cancel  context.CancelFunc
+// listing is what this node has last seen at a scheduled destination.
+type listing struct {
+	last     vault.ID  // "" if there is none
+	at       time.Time // by the monotonic clock
+	interval time.Time // the start of the schedule's interval then
+	expiry   error     // why the last backup did not delete the expired ones
 }
 
 // New returns a Service.
 func New(o Options) *Service {
 	s := &Service{Options: o, turn: make(chan struct{}, 1)}
-	s.pins.held, s.pins.renewed, s.mu.jobs = map[pinKey]*store.Pin{}, map[string]time.Time{}, map[configs.Backup]*job{}
+	s.pins.held, s.pins.renewed, s.mu.seen = map[pinKey]*store.Pin{}, map[string]time.Time{}, map[string]listing{}
 	return s
 }
 
@@ -107,44 +104,44 @@ func (o *Options) Latest(ctx context.Context) (*catalog.Snapshot, error) {
 	return view, nil
 }
 
-// Run takes the scheduled backups and expires pins, until ctx is done.
-func (s *Service) Run(ctx context.Context) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	for wait.Sleep(ctx, pollInterval) {
+// ExpirePins releases the pins of backups whose node was lost, until ctx is done.
+func (s *Service) ExpirePins(ctx context.Context) {
+	for wait.Sleep(ctx, pinRenewal) {
 		s.pins.expire()
-		mine := s.mine()
-		s.mu.Lock()
-		maps.DeleteFunc(s.mu.jobs, func(b configs.Backup, j *job) bool {
-			gone := !slices.Contains(mine, b)
-			if gone {
-				j.cancel()
-			}
-			return gone
-		})
-		for _, b := range mine {
-			if s.mu.jobs[b] == nil {
-				s.mu.jobs[b] = &job{since: time.Now()}
-			}
-			if j := s.mu.jobs[b]; !j.running && !time.Now().Before(j.next) {
-				ctx, cancel := context.WithCancel(ctx)
-				j.running, j.cancel = true, cancel
-				work.Go(func() { s.finish(b, j, s.step(ctx, b, j)) })
-			}
-		}
-		s.mu.Unlock()
 	}
 }
 
-// mine lists the backups that this node writes. The vault's lease keeps two leaders apart.
-func (s *Service) mine() []configs.Backup {
-	return slices.DeleteFunc(slices.Clone(s.Definition.Now().Config.Backups), func(b configs.Backup) bool {
-		return b.Node != s.System.Self.Node && (b.Node != "" || !s.System.Leads())
-	})
+// Jobs implements job.Source. The vault's lease keeps two leaders apart.
+func (s *Service) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
+	for _, b := range s.Definition.At(view).Config.Backups {
+		spec := specOf(b.To)
+		spec.Node, spec.Config, spec.Delay, spec.Every, spec.RetryMax = b.Node, b, firstDelay, b.Every, min(retryMax, b.Every)
+		spec.Step = func(ctx context.Context, a *job.Attempt) error { return s.step(ctx, b, &a.Progress) }
+		spec.Due = func() bool {
+			l := s.note(b.To, func(*listing) {})
+			return time.Since(l.at) >= listInterval || !l.interval.Equal(s.Now().Truncate(b.Every))
+		}
+		jobs = append(jobs, spec)
+	}
+	return jobs
+}
+
+func specOf(to string) job.Spec {
+	return job.Spec{Kind: catalog.JobBackup, Key: job.KeyOf(to), Subject: to}
+}
+
+// note changes what is known of a destination, and returns the result.
+func (s *Service) note(to string, change func(*listing)) listing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.mu.seen[to]
+	change(&l)
+	s.mu.seen[to] = l
+	return l
 }
 
 // step takes a backup if the destination has none from the current interval.
-func (s *Service) step(ctx context.Context, b configs.Backup, j *job) error {
+func (s *Service) step(ctx context.Context, b configs.Backup, p *job.Progress) error {
 	v, err := s.Open(b.To)
 	if err != nil {
 		return err
@@ -154,64 +151,26 @@ func (s *Service) step(ctx context.Context, b configs.Backup, j *job) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	j.last, err = last, j.err
-	s.mu.Unlock()
-	if last != "" && !last.Time().Before(s.Now().Truncate(b.Every).Truncate(time.Second)) {
-		if errors.As(err, new(expiryError)) {
-			return err
-		}
-		return nil
+	interval := s.Now().Truncate(b.Every)
+	seen := s.note(b.To, func(l *listing) { l.last, l.at, l.interval = last, time.Now(), interval })
+	if last != "" && !last.Time().Before(interval.Truncate(time.Second)) {
+		return seen.expiry
 	}
-	done, err := s.Create(ctx, b.To, &Progress{})
+	done, err := s.Create(ctx, b.To, p)
 	if err != nil {
 		return err
 	}
 	return s.noteDone(b.To, done)
 }
 
-// expiryError stays in the status until the next backup.
-type expiryError string
-
-func (e expiryError) Error() string { return string(e) }
-
-// noteDone shows a complete backup in the status, and returns the error of its expiry.
+// noteDone shows a complete backup in the status, and returns the error of its expiry. That stays
+// until the next backup.
 func (s *Service) noteDone(to string, done api.BackupEvent) (err error) {
 	if done.Warnings != nil {
-		err = expiryError(done.Warnings[0])
+		err = errors.New(done.Warnings[0])
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for b, j := range s.mu.jobs {
-		if b.To == to {
-			j.last = vault.ID(done.Backup.ID)
-			j.setError(err)
-		}
-	}
+	s.note(to, func(l *listing) { l.last, l.expiry = vault.ID(done.Backup.ID), err })
 	return err
-}
-
-func (j *job) setError(err error) {
-	if j.err == nil {
-		j.failing = time.Now()
-	}
-	j.err = err
-}
-
-// finish records the outcome of a step, and schedules the next. Failures double the pause.
-func (s *Service) finish(b configs.Backup, j *job, err error) {
-	if err != nil && !errors.Is(err, context.Canceled) {
-		s.Logger.Warn("backup failed", "to", b.To, "error", err)
-	}
-	now := s.Now()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	pause := listInterval
-	if j.setError(err); err != nil {
-		pause = min(time.Since(j.failing), retryMax)
-	}
-	j.cancel()
-	j.running, j.next = false, time.Now().Add(min(pause, now.Truncate(b.Every).Add(b.Every).Sub(now)))
 }
 
 // newest returns this cluster's newest backup, or "".
@@ -227,19 +186,21 @@ func (s *Service) newest(ctx context.Context, v *vault.Vault) (last vault.ID, _ 
 
 // Status lists the backups that this node writes.
 func (s *Service) Status() (all []api.BackupSchedule) {
-	now := s.Now()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for b, j := range s.mu.jobs {
-		out := api.BackupSchedule{To: b.To, EverySeconds: b.Every.Seconds(), Node: s.System.Self.Node, State: api.ExportWaiting,
-			Last: string(j.last), AgeSeconds: time.Since(j.since).Seconds()}
-		if j.last != "" {
-			out.AgeSeconds = max(0, now.Sub(j.last.Time()).Seconds())
+	for _, b := range s.Definition.Now().Config.Backups {
+		j, mine := s.Runner.State(new(specOf(b.To)).ID())
+		if !mine {
+			continue
 		}
-		if j.err != nil {
-			out.State, out.FailingSeconds = api.ExportFailed, time.Since(j.failing).Seconds()
-			out.Reason, _, _ = strings.Cut(j.err.Error(), "\n")
-		} else if j.running {
+		last := s.note(b.To, func(*listing) {}).last
+		out := api.BackupSchedule{To: b.To, EverySeconds: b.Every.Seconds(), Node: s.System.Self.Node, State: api.ExportWaiting,
+			Last: string(last), AgeSeconds: time.Since(j.Since).Seconds()}
+		if last != "" {
+			out.AgeSeconds = max(0, s.Now().Sub(last.Time()).Seconds())
+		}
+		if j.Err != nil {
+			out.State, out.FailingSeconds = api.ExportFailed, time.Since(j.Failing).Seconds()
+			out.Reason, _, _ = strings.Cut(j.Err.Error(), "\n")
+		} else if j.Running {
 			out.State = api.ExportRunning
 		}
 		all = append(all, out)

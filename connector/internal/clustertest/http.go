@@ -20,8 +20,13 @@ import (
 
 // Request sends a request to a node's HTTP handlers.
 func (c *Cluster) Request(id, method, target string) *httptest.ResponseRecorder {
+	return c.Serve(c.T.Context(), id, method, target, "")
+}
+
+// Serve is Request with a context and a body.
+func (c *Cluster) Serve(ctx context.Context, id, method, target, body string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	r := httptest.NewRequestWithContext(c.T.Context(), method, target, nil)
+	r := httptest.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if c.Security != nil {
 		r.TLS = &tls.ConnectionState{}
 		r.Header.Set("Authorization", "Bearer "+c.Security.Admin)

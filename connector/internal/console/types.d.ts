@@ -27,6 +27,19 @@ interface Overview {
   readable: string[];
 }
 
+interface Job {
+  id: string;
+  kind: string;
+  subject: string;
+  node?: string;
+  state: string;
+  seconds?: number;
+  step?: string;
+  bytes?: number;
+  reason?: string;
+  cancellation?: string;
+}
+
 interface ClusterNode {
   id: string;
   state: string;

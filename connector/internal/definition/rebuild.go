@@ -130,6 +130,8 @@ func RebuildOf(view *catalog.Snapshot) *api.Rebuild {
 	}
 	out := &api.Rebuild{Table: r.Spec.Name, Revision: r.Revision.Number, Rows: r.Pass.Rows, Copied: r.Pass.Rows}
 	switch {
+	case view.AwaitedWrite() != "":
+		out.Step, out.Copied = "waiting for a direct write: "+view.AwaitedWrite(), 0
 	case r.Pass.Final:
 		out.Step = "copying the last changes"
 	case r.Pass.Cut:

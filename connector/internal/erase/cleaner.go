@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
@@ -33,20 +34,36 @@ type Cleaner struct {
 	*replicas.Set
 	Failures *status.Failures
 
-	waits    atomic.Pointer[string] // the last error of a step; reset when a purge is done
-	wasClean atomic.Bool            // no purge was due at some time since the node started
+	progress atomic.Pointer[job.Progress] // of the latest attempt, with the last error of a step
+	wasClean atomic.Bool                  // no purge was due at some time since the node started
 }
 
-// Run executes the purges that are due on this node, until ctx is done. The catalog must have
-// caught up.
-func (c *Cleaner) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		view := c.System.Catalog.Snapshot()
-		if due := c.due(view); due != 0 {
-			c.clean(ctx, view, due)
+// Jobs implements job.Source. Each node that has yet to clean its disks has a job.
+func (c *Cleaner) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
+	for _, n := range view.Nodes {
+		if n.PurgeDue == 0 || n.Name == c.System.Self.Node && n.Member() != c.System.Self {
 			continue
 		}
-		c.wasClean.Store(true)
+		jobs = append(jobs, job.Spec{
+			Kind: catalog.JobCleanup, Key: n.Name, Subject: "the disks of node " + n.Name, Node: n.Name, Config: n.PurgeDue,
+			Required: "the node has purged rows until it is done",
+			Step: func(ctx context.Context, a *job.Attempt) error {
+				c.progress.Store(&a.Progress)
+				c.clean(ctx, a.View, n.PurgeDue)
+				return ctx.Err()
+			},
+		})
+	}
+	return jobs
+}
+
+// AwaitClean returns once no purge is due on this node, or ctx is done. The catalog must have caught up.
+func (c *Cleaner) AwaitClean(ctx context.Context) {
+	for view := c.System.Catalog.Snapshot(); ctx.Err() == nil; view = c.System.Catalog.Snapshot() {
+		if c.due(view) == 0 {
+			c.wasClean.Store(true)
+			return
+		}
 		view.AwaitChange(ctx, time.Hour)
 	}
 }
@@ -64,7 +81,7 @@ func (c *Cleaner) Purging() (waits string, missed bool) {
 	if c.due(c.System.Catalog.Snapshot()) == 0 {
 		return "", !c.wasClean.Load()
 	}
-	return *cmp.Or(c.waits.Load(), new("starting")), !c.wasClean.Load()
+	return cmp.Or(cmp.Or(c.progress.Load(), &job.Progress{}).Current(), "starting"), !c.wasClean.Load()
 }
 
 // CheckRead rejects a read of a purged table, or of any if table is "", on a node that missed the
@@ -92,13 +109,14 @@ func (c *Cleaner) clean(ctx context.Context, view *catalog.Snapshot, due uint64)
 	c.until(ctx, "old replicas", c.dropLeftovers)
 	c.until(ctx, "the log", func(context.Context) error { return c.Log.Retire() })
 	c.until(ctx, "the log", c.clearLog)
+	if ctx.Err() == nil {
+		c.Logger.Info("purge done on this node", "took", time.Since(began))
+	}
 	c.until(ctx, "the catalog", func(ctx context.Context) error {
 		_, err := c.System.Commit(ctx, catalog.FinishPurge{Member: c.System.Self, Due: due})
 		return err
 	})
-	if c.waits.Store(nil); ctx.Err() == nil {
-		c.Logger.Info("purge done on this node", "took", time.Since(began))
-	}
+	c.progress.Store(nil)
 }
 
 // until repeats a step until it succeeds. Once ctx is done, no step runs.
@@ -111,7 +129,7 @@ func (c *Cleaner) until(ctx context.Context, what string, step func(context.Cont
 		if err == nil {
 			return
 		}
-		c.waits.Store(new(what + ": " + strings.ReplaceAll(err.Error(), "\n", ": ")))
+		c.progress.Load().Step(what + ": " + strings.ReplaceAll(err.Error(), "\n", ": "))
 	}
 }
 

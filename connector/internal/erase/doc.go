@@ -18,6 +18,6 @@
 // needs no values, and the catalog and the logs never have them. Errors may quote a condition, so
 // they are returned to the client and never logged.
 //
-// The node runs Cleaner.Run and Server.Expire, and waits for them. A request runs in a goroutine of
+// Package job runs the Cleaner, the expiry and the clearing after a drop. A request runs in a goroutine of
 // its own, with one more for each of up to tabletsAtOnce tablets; the handler waits for all.
 package erase

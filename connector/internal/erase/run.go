@@ -15,6 +15,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
 	"nyala/connector/read"
 	"nyala/store/schema"
 )
@@ -28,6 +29,7 @@ type run struct {
 	*Server
 	*request
 	selected     selections
+	progress     job.Progress
 	staysCrowded atomic.Bool // waiting for tablets to sleep has not helped
 	mu           struct {
 		sync.Mutex
@@ -156,7 +158,7 @@ func (r *run) count(t *catalog.Table, rows int64) {
 }
 
 func (r *run) step(format string, args ...any) {
-	r.update(func(d *api.Deletion) { d.Step = fmt.Sprintf(format, args...) })
+	r.progress.Step(r.update(func(d *api.Deletion) { d.Step = fmt.Sprintf(format, args...) }).Step)
 }
 
 func (r *run) remains(format string, args ...any) {

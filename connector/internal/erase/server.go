@@ -18,13 +18,14 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/export/lake"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/replicas"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/web"
 	"nyala/ingest"
-	"nyala/internal/wait"
 	"nyala/store/schema"
 )
 
@@ -42,7 +43,8 @@ type Server struct {
 	Reader    *read.Reader
 	Scheduler *lake.Scheduler
 	Peers     *peer.Client
-	Failures  *status.Failures
+	Runner    *job.Runner
+	Replicas  *replicas.Set
 	Config    func() *configs.Config // with the current definition
 	Nodes     func(context.Context) control.Nodes
 	Times     func() catalog.Times
@@ -87,7 +89,7 @@ func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
 		return d
 	}
 	ended := make(chan error)
-	go func() { ended <- r.execute(ctx) }()
+	go func() { ended <- r.asJob(ctx) }()
 	for {
 		select {
 		case <-time.After(time.Second):
@@ -103,15 +105,29 @@ func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
 	}
 }
 
-// Expire deletes expired dead letters while this node leads the catalog, until ctx is done.
-func (s *Server) Expire(ctx context.Context) {
-	for wait.Sleep(ctx, expireEvery) {
-		var err error
-		if retain := s.Config().DeadLetters.Retain; retain > 0 && s.System.Leads() {
-			err = s.expire(ctx, retain)
-		}
-		s.Failures.Attempted(status.WorkExpireLetters, "", err)
+// asJob executes the request as a job, unless it changes nothing.
+func (r *run) asJob(ctx context.Context) error {
+	if r.DryRun {
+		return r.execute(ctx)
 	}
+	spec := job.Spec{Kind: catalog.JobDelete, Subject: r.Table, Table: r.target().ID}
+	if r.Purge {
+		spec.Kind = catalog.JobPurge
+	}
+	return system.AsConflict(r.Runner.Do(ctx, spec, &r.progress, r.execute))
+}
+
+// Jobs implements job.Source.
+func (s *Server) Jobs(view *catalog.Snapshot) []job.Spec {
+	jobs, retain := s.clearJobs(view), s.Config().DeadLetters.Retain
+	if retain <= 0 {
+		return jobs
+	}
+	return append(jobs, job.Spec{
+		Kind: catalog.JobExpire, Key: "dead-letters", Subject: schema.DeadLettersTable, Quiet: true, Work: status.WorkExpireLetters,
+		Delay: expireEvery, Every: expireEvery, RetryMax: expireEvery,
+		Step: func(ctx context.Context, _ *job.Attempt) error { return s.expire(ctx, retain) },
+	})
 }
 
 // expire guards against a wrong clock with the retention clock, and with the insert time of the rows:

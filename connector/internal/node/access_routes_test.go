@@ -101,6 +101,7 @@ var routeRights = map[string]string{
 
 	"GET /{$}": "monitor", "GET /metrics": "monitor", "GET /api/v1/status": "monitor", "GET /api/v1/nodes": "monitor",
 	"GET /api/v1/offsets": "monitor", "GET /api/v1/tablets/{tablet}": "monitor", "GET /api/v1/connectors": "monitor",
+	"GET /api/v1/jobs":     "monitor",
 	"GET /api/v1/overview": "monitor", "GET /api/v1/history": "monitor", "GET /api/v1/events": "monitor", "GET /api/v1/tablets": "monitor",
 
 	"GET /api/v1/tables/{table}":      "read write",

@@ -15,7 +15,7 @@ import (
 // newBackups uses the node's own file system, so a backup is as private as the data directory.
 func (n *Node) newBackups() (*backup.Service, *restore.Service) {
 	o := backup.Options{
-		System: n.System, Replicas: n.Replicas, Peers: n.Peers, Definition: n.Definition, Now: n.Clocks.Now, Logger: n.log,
+		System: n.System, Runner: n.Jobs, Replicas: n.Replicas, Peers: n.Peers, Definition: n.Definition, Now: n.Clocks.Now, Logger: n.log,
 		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Reached: n.options.Reached, Times: n.Clocks.Times,
 	}
 	return backup.New(o), &restore.Service{

@@ -22,7 +22,8 @@ func (n *Node) runDefinition(ctx context.Context) {
 		_, err := n.System.Barrier(ctx, 0)
 		return err
 	})
-	n.background(n.cleaner.Run)
+	n.background(n.cleaner.AwaitClean)
+	n.background(n.Jobs.Run)
 	var logged []string
 	for ctx.Err() == nil {
 		view := n.Catalog.Snapshot()

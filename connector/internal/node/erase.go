@@ -9,8 +9,8 @@ import (
 
 func (n *Node) newEraser() *erase.Server {
 	return &erase.Server{
-		System: n.System, Reader: n.Reader, Scheduler: n.scheduler, Peers: n.Peers, Failures: n.failures, Nodes: n.Cluster.Nodes,
+		System: n.System, Reader: n.Reader, Scheduler: n.scheduler, Peers: n.Peers, Runner: n.Jobs, Nodes: n.Cluster.Nodes,
 		Config: func() *configs.Config { return n.Definition.Now().Config }, Times: n.Clocks.Times, WriteRows: n.Router.WriteRows,
-		Logger: n.log,
+		Replicas: n.Replicas, Logger: n.log,
 	}
 }

@@ -34,6 +34,7 @@ import (
 	"nyala/connector/internal/diskspace"
 	"nyala/connector/internal/erase"
 	"nyala/connector/internal/history"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/rebuild"
 	"nyala/connector/internal/recovery"
@@ -146,6 +147,7 @@ type Node struct {
 	lookout      ingest.Lookout
 	longReads    *longReads
 	Reader       *read.Reader
+	Jobs         *job.Runner
 	systemTables *systemTables
 	Connectors   *connectors
 	scheduler    *lake.Scheduler // runs scheduled exports
@@ -312,6 +314,8 @@ func (n *Node) assemble() {
 		Own: func(describe func(*store.Tablet) store.Status) api.Local { return n.Local.Report(describe) },
 	})
 
+	n.Jobs = job.New(job.Options{System: n.System, Attempted: n.failures.Attempted, Logger: n.log, Context: n.Context, Reached: o.Reached})
+
 	// Reads and exports.
 	n.longReads = &longReads{system: n.System, log: n.log, times: map[int64]int{}}
 	n.Reader = read.New(read.Options{
@@ -336,12 +340,12 @@ func (n *Node) assemble() {
 	n.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: n.Router.writeRowsTracked, EntryRows: o.EntryRows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.Reached),
 	})
-	n.systemTables = &systemTables{system: n.System, reader: n.Reader, router: n.Router, failures: n.failures, log: n.log}
+	n.systemTables = &systemTables{reader: n.Reader, router: n.Router}
 	n.Connectors = newConnectors(n.Faults, n.startConnector)
 	n.Replayer = replay.New(replay.Options{
 		Node: o.Node, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, System: n.System, Reader: n.Reader,
 		Router: n.Router.sameTables, WriteRows: n.Router.WriteRows, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
-		Faults: n.Faults, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays,
+		Runner: n.Jobs, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays,
 	})
 	n.Eraser, n.cleaner = n.newEraser(), &erase.Cleaner{Set: n.Replicas, Failures: n.failures}
 
@@ -385,7 +389,7 @@ func (n *Node) assemble() {
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
 		Faults: n.Faults, Failures: n.failures, Guard: n.guard, Backups: n.Backups.Status, Restore: n.restorer.Status,
-		Purging: n.cleaner.Purging,
+		Purging: n.cleaner.Purging, Jobs: n.Jobs.Report,
 	})
 	n.history = history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
@@ -400,6 +404,7 @@ func (n *Node) assemble() {
 		CheckCopy: rebuild.Planner{OptionsOf: n.ConnectorOptions}.Check}
 	shared := &status.Shared{Cluster: n.Cluster}
 	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}
+	n.Jobs.Sources = n.jobSources(seeker)
 	n.Routes = routes.New(routes.Options{
 		Seeker:  seeker,
 		Connect: &connect.Server{Definition: changes, Cluster: shared, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
@@ -408,7 +413,7 @@ func (n *Node) assemble() {
 		Reader: n.Reader, Writer: n.newWriteServer(), Engines: engines, Snapshots: snapshots, Scheduler: n.scheduler, Verifier: verifier,
 		Replayer: n.Replayer, Recoverer: n.recoverer, Backups: n.Backups, Restorer: n.restorer,
 		Eraser: n.Eraser, Cleaner: n.cleaner, Guard: n.guard, Tokens: n.tokens, Logger: n.log,
-		Definition: changes, History: n.history,
+		Definition: changes, History: n.history, Jobs: &job.Server{Runner: n.Jobs, Nodes: n.Cluster.Nodes},
 	})
 }
 
@@ -439,13 +444,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.sleepers.Run)
 	n.background(n.runDefinition)
 	n.background(n.contact.run)
-	n.background(n.scheduler.Run)
-	n.background(n.Backups.Run)
-	n.background(n.restorer.Run)
-	n.background(n.systemTables.clearDropped)
-	n.background(n.Replayer.Restore)
-	n.background(n.Eraser.Expire)
-	n.background(n.newRebuilder().Run)
+	n.background(n.Backups.ExpirePins)
 	n.background(n.longReads.holdHistory)
 	n.background(n.watchConsumption)
 	n.background(n.history.Run)
@@ -498,15 +497,3 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 
 // rules returns the newest version of the decoder's rules that this node knows.
 func (n *Node) rules() decode.Rules { return cmp.Or(n.options.Rules, decode.NewestRules) }
-
-// writesExport reports whether this node is responsible for an export. Two nodes may briefly both
-// think so, which package lake tolerates.
-func (n *Node) writesExport(e configs.Export) bool {
-	if _, made := n.Catalog.Snapshot().Table(e.Table); !made {
-		return false
-	}
-	if e.Node != "" {
-		return e.Node == n.options.Node
-	}
-	return n.System.Leads()
-}

@@ -4,7 +4,6 @@ package node
 
 import (
 	"nyala/connector/internal/rebuild"
-	"nyala/connector/internal/status"
 	"nyala/ingest"
 )
 
@@ -13,6 +12,5 @@ func (n *Node) newRebuilder() *rebuild.Rebuilder {
 		System: n.System, Reader: n.Reader, Logger: n.log, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
 		Writer:        ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows, EntryRows: n.options.EntryRows},
 		FinishReplays: n.Replayer.Finish, BatchRows: n.options.EntryRows, Reached: n.options.Reached,
-		Attempted: func(table string, err error) { n.failures.Attempted(status.WorkRebuild, table, err) },
 	}
 }

@@ -6,11 +6,18 @@ import (
 	"context"
 
 	"nyala/connector/catalog"
+	"nyala/connector/read"
 	"nyala/ingest"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
+
+// systemTables reads and writes the system tables outside of connectors.
+type systemTables struct {
+	reader *read.Reader
+	router *router
+}
 
 // recordSkips implements control.Leader.RecordSkips.
 func (t *systemTables) recordSkips(ctx context.Context, k *catalog.Connector) error {

@@ -26,5 +26,5 @@
 // table would then become a dead letter, or overwrite another row, without stopping the rebuild.
 // The twins would also need consumer groups, and Kafka would have to retain the records meanwhile.
 //
-// The caller owns the goroutine of Rebuilder.Run, which waits for the one that watches its step.
+// Package job runs the steps.
 package rebuild

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/definition"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
@@ -22,14 +24,19 @@ import (
 )
 
 const (
-	shortPass  = 2 * time.Second  // after a pass this short, the connectors pause for the final one
-	passesMax  = 10               // they also pause after this many, since the copy may never catch up
-	stallFirst = 30 * time.Second // a step restarts after this long without progress; it then doubles
+	shortPass  = 2 * time.Second // after a pass this short, the connectors pause for the final one
+	passesMax  = 10              // they also pause after this many, since the copy may never catch up
+	stallLimit = 30 * time.Second
+	awaitLimit = 5 * time.Second // an attempt fails after it has waited this long for writes or the cut
 	retryPause = 200 * time.Millisecond
-	idlePause  = time.Minute
+	awaitPoll  = 50 * time.Millisecond
+	// The rebuild stops if it waits longer for a direct write, or fails for longer while it has paused
+	// the connectors. Both hold up other writers.
+	writeDeadline = time.Minute
+	cutDeadline   = 5 * time.Minute
 )
 
-// Rebuilder advances the catalog's rebuild while its node leads the system group.
+// Rebuilder advances the catalog's rebuild.
 type Rebuilder struct {
 	System        *system.Group
 	Reader        *read.Reader
@@ -38,7 +45,6 @@ type Rebuilder struct {
 	Acquire       func(ctx context.Context, bytes int64) error
 	Release       func(bytes int64)
 	FinishReplays func(ctx context.Context, connector string) error
-	Attempted     func(table string, err error)
 	BatchRows     int               // 0 means the default
 	Reached       func(step string) // called before each write and command; nil outside of tests
 }
@@ -50,6 +56,7 @@ type step struct {
 	old, hidden     *catalog.Table
 	connectors      []*catalog.Connector
 	progress        func() // postpones the restart of a stalled step
+	advanced        func() // ends a streak of failures
 }
 
 // failure ends a rebuild. Only the lines after its first may show values.
@@ -57,46 +64,41 @@ type failure string
 
 func (f failure) Error() string { return string(f) }
 
-var errStalled = errors.New("no progress")
-
-// Run loops until ctx is done.
-func (r *Rebuilder) Run(ctx context.Context) {
-	for stall := stallFirst; ctx.Err() == nil; {
-		view := r.System.Catalog.Snapshot()
-		switch {
-		case view.Rebuild == nil:
-			stall = stallFirst
-			view.AwaitChange(ctx, idlePause)
-		case !r.System.Leads():
-			wait.Sleep(ctx, retryPause)
-		default:
-			err := r.attempt(ctx, view, stall)
-			if r.Attempted(view.Rebuild.Spec.Name, err); err != nil {
-				wait.Sleep(ctx, retryPause)
-			}
-			if errors.Is(err, errStalled) {
-				stall *= 2
-			}
-		}
+// Jobs implements job.Source.
+func (r *Rebuilder) Jobs(view *catalog.Snapshot) []job.Spec {
+	b := view.Rebuild
+	if b == nil {
+		return nil
 	}
+	progress := definition.RebuildOf(view)
+	spec := job.Spec{
+		Kind: catalog.JobRebuild, Key: fmt.Sprint(b.New), Subject: b.Spec.Name, Table: b.Old, Step: r.run, Stall: stallLimit,
+		Detail: fmt.Sprintf("%d of %d rows: %s", progress.Copied, progress.Rows, progress.Step),
+		Cancel: catalog.CancelRebuild{New: b.New}, Work: status.WorkRebuild, RetryMax: time.Second,
+		GiveUp: func(err error) catalog.Command {
+			return catalog.AdvanceRebuild{New: b.New, From: b.Pass, Error: "it held up other writes for too long: " + err.Error()}
+		},
+	}
+	if view.AwaitedWrite() != "" {
+		spec.Deadline = writeDeadline
+	} else if b.Pass.Cut {
+		spec.Deadline = cutDeadline
+	}
+	return []job.Spec{spec}
 }
 
-// attempt runs one step, until it stalls, the rebuild ends or the node stops leading.
-func (r *Rebuilder) attempt(ctx context.Context, view *catalog.Snapshot, stall time.Duration) error {
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timer := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %s", errStalled, stall)) })
-	defer timer.Stop()
-	watcher.Go(func() {
-		for wait.Sleep(ctx, time.Second) {
-			if now := r.System.Catalog.Snapshot().Rebuild; now == nil || now.New != view.Rebuild.New || !r.System.Leads() {
-				cancel(nil)
-			}
+// run takes steps until the rebuild has ended.
+func (r *Rebuilder) run(ctx context.Context, a *job.Attempt) error {
+	for view := a.View; view.Rebuild != nil && view.Rebuild.New == a.View.Rebuild.New; view = r.System.Catalog.Snapshot() {
+		if err := r.takeStep(ctx, view, a); err != nil {
+			return err
 		}
-	})
-	s := &step{Rebuilder: r, Rebuild: *view.Rebuild, progress: func() { timer.Reset(stall) }}
+	}
+	return nil
+}
+
+func (r *Rebuilder) takeStep(ctx context.Context, view *catalog.Snapshot, a *job.Attempt) error {
+	s := &step{Rebuilder: r, Rebuild: *view.Rebuild, progress: a.Alive, advanced: a.Advanced}
 	s.old, _ = view.TableByID(s.Old)
 	s.hidden, _ = view.TableByID(s.New)
 	s.connectors = view.ConnectorsOf(s.old.Name)
@@ -109,13 +111,32 @@ func (r *Rebuilder) attempt(ctx context.Context, view *catalog.Snapshot, stall t
 	if why, ok := errors.AsType[failure](err); ok {
 		_, err = r.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: string(why)})
 	}
-	if err == nil || context.Cause(ctx) == context.Canceled {
-		return nil
+	return err
+}
+
+// await polls until lacks returns "", and otherwise returns that as an error.
+func await(ctx context.Context, lacks func() string) error {
+	for began := time.Now(); ; {
+		why := lacks()
+		if why == "" {
+			return nil
+		}
+		if time.Since(began) > awaitLimit || !wait.Sleep(ctx, awaitPoll) {
+			return errors.New(why)
+		}
 	}
-	return errors.Join(context.Cause(ctx), err)
 }
 
 func (s *step) run(ctx context.Context) error {
+	err := await(ctx, func() string { // no new write begins, so this delays only the first pass
+		if view := s.System.Catalog.Snapshot(); view.Rebuild != nil {
+			return view.AwaitedWrite()
+		}
+		return ""
+	})
+	if err != nil {
+		return err
+	}
 	switch p := s.Pass; {
 	case p.Number > 0 && p.Checked == 0:
 		return s.finishPass(ctx)
@@ -138,8 +159,14 @@ func (s *step) run(ctx context.Context) error {
 // checkCut returns an error unless the old table has received its last row.
 func (s *step) checkCut(ctx context.Context) error {
 	for _, k := range s.connectors {
-		if _, complete := s.System.Catalog.Cut(k.Name); !complete {
-			return fmt.Errorf("connector %s has not finished the records before its pause", k.Name)
+		err := await(ctx, func() string {
+			if _, complete := s.System.Catalog.Cut(k.Name); !complete {
+				return "connector " + k.Name + " has not finished the records before its pause"
+			}
+			return ""
+		})
+		if err != nil {
+			return err
 		}
 		// A replay that claims later finds the cut, and sends nothing.
 		claims, err := s.Reader.Rows(ctx, schema.ReplaysTable, query.Request{Count: true,
@@ -176,6 +203,7 @@ func (s *step) advance(ctx context.Context, to catalog.Pass) error {
 	}
 	s.Pass = to
 	s.progress()
+	s.advanced()
 	return nil
 }
 

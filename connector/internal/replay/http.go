@@ -12,7 +12,11 @@ import (
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/system"
 	"nyala/connector/web"
+	"nyala/store/schema"
 )
 
 // ServeReplay replays dead letters and streams the progress. An error after the first line is
@@ -48,7 +52,7 @@ func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
 func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	log := r.Logger.With("run", r.progress.Run)
 	log.Info("replay begins", "where", strings.Join(r.request.Where, " and "), "dry", r.request.Dry)
-	err := r.all(ctx)
+	err := r.asJob(ctx)
 	last := r.progress
 	last.Sample = r.sample
 	if last.Done = err == nil; !last.Done {
@@ -58,6 +62,14 @@ func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	}
 	log.Info("replay done", "letters", last.Letters, "replayed", last.Replayed, "finished", last.Finished)
 	return last
+}
+
+// asJob executes the replay as a job, unless it changes nothing.
+func (r *Replay) asJob(ctx context.Context) error {
+	if r.request.Dry {
+		return r.all(ctx)
+	}
+	return system.AsConflict(r.Runner.Do(ctx, job.Spec{Kind: catalog.JobReplay, Subject: schema.DeadLettersTable}, &r.shown, r.all))
 }
 
 // textIs returns the condition that a column equals text.

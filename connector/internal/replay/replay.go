@@ -12,12 +12,13 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/control"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/system"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
@@ -66,6 +67,7 @@ type Replay struct {
 	progress api.Replay
 	sample   []api.ReplayLetter
 	report   func(api.Replay) error
+	shown    job.Progress
 }
 
 // Options are the dependencies of a Replayer.
@@ -79,7 +81,7 @@ type Options struct {
 	WriteRows  func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
 	Acquire    func(ctx context.Context, bytes int64) error // reserves memory for the data read
 	Release    func(bytes int64)
-	Faults     *control.Faults
+	Runner     *job.Runner
 	Now        func() time.Time
 	Entropy    io.Reader
 	Logger     *slog.Logger
@@ -87,10 +89,13 @@ type Options struct {
 }
 
 // Replayer starts the replays of a node.
-type Replayer struct{ Options }
+type Replayer struct {
+	Options
+	restored sync.Map // by connector, the life whose claims this node has applied again
+}
 
 // New returns a Replayer.
-func New(o Options) *Replayer { return &Replayer{o} }
+func New(o Options) *Replayer { return &Replayer{Options: o} }
 
 // Breaks lets tests shrink and interrupt the steps of replays. It is zero in production.
 type Breaks struct {
@@ -165,6 +170,7 @@ func (r *Replay) all(ctx context.Context) error {
 		if err != nil || !more {
 			return err
 		}
+		r.shown.Step(fmt.Sprintf("%d dead letters read, %d replayed", r.progress.Letters, r.progress.Replayed))
 		if err := r.report(r.progress); err != nil {
 			return err
 		}

@@ -5,40 +5,39 @@ package replay
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
-	"nyala/internal/wait"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/status"
 )
 
-const (
-	restoreEvery = 5 * time.Second // between checks of the connectors
-	restoreLimit = time.Hour       // timeout of one attempt
-	restoreFault = "replayed dead letters of connector "
-)
+const restoreLimit = time.Hour // timeout of one attempt
 
-// Restore runs on each node until it stops. A recovery starts a new life of a connector, and the
-// system group's leader then reapplies its claims. Kafka's records are re-read from the
-// checkpoints, but nothing else would restore these rows.
-func (s *Replayer) Restore(ctx context.Context) {
-	restored := map[string]uint32{} // connector -> life
-	for ; ctx.Err() == nil; wait.Sleep(ctx, restoreEvery) {
-		if !s.System.Leads() {
-			s.Faults.Clear(restoreFault)
-			continue
-		}
-		for _, k := range s.System.Catalog.Snapshot().Connectors {
-			if restored[k.Name] == k.Life {
-				continue
-			}
-			err := s.restore(ctx, k.Name)
-			if err == nil {
-				restored[k.Name] = k.Life
-			} else if ctx.Err() == nil {
-				err = fmt.Errorf("rows lost in a recovery may be missing; retrying: %w", err)
-			}
-			s.Faults.Set(restoreFault+k.Name, err)
-		}
+// Jobs implements job.Source. A recovery starts a new life of a connector, whose claims are then
+// applied again. Kafka's records are re-read from the checkpoints, but nothing else would restore
+// these rows. Each new leader repeats that, and the ledgers deduplicate it.
+func (s *Replayer) Jobs(view *catalog.Snapshot) []job.Spec {
+	done := func(k *catalog.Connector) bool {
+		life, _ := s.restored.Load(k.Name)
+		return k.Life == 0 || life == k.Life
 	}
+	return []job.Spec{{
+		Kind: catalog.JobReplay, Key: "recovered", Subject: "recovered tables", Quiet: true, Work: status.WorkResend,
+		Required: "rows that a recovery lost would stay missing",
+		Due:      func() bool { return len(slices.DeleteFunc(slices.Clone(view.Connectors), done)) > 0 },
+		Step: func(ctx context.Context, a *job.Attempt) (err error) {
+			for _, k := range slices.DeleteFunc(slices.Clone(a.View.Connectors), done) {
+				if failed := s.restore(ctx, k.Name); failed != nil {
+					err = fmt.Errorf("connector %s: %w", k.Name, failed)
+					continue
+				}
+				s.restored.Store(k.Name, k.Life)
+			}
+			return err
+		},
+	}}
 }
 
 // restore applies a connector's existing claims, and creates no new ones.

@@ -11,5 +11,5 @@
 //
 // Creating the tables first would oblige reads, writes, repairs and retention to skip them.
 //
-// The node runs Service.Run, which waits for its goroutines.
+// Package job runs step 3 on each node, and the step waits for its goroutines.
 package restore

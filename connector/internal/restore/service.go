@@ -16,6 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/backup"
 	"nyala/connector/internal/definition"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
 	"nyala/connector/internal/vault"
@@ -37,8 +38,7 @@ type Service struct {
 	Acquire   func(ctx context.Context, bytes int64) error // waits for memory and disk space
 	Release   func(bytes int64)
 
-	copied atomic.Int64          // bytes staged by the current attempt
-	failed atomic.Pointer[error] // of the last attempt; reset when the next one gets further
+	attempt atomic.Pointer[job.Attempt] // the latest on this node; nil before the first
 }
 
 // ServeBegin plans a restore, and begins it unless the request is a dry run.
@@ -68,7 +68,7 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 		return backup.Failed(err)
 	}
 	defer v.Close()
-	return backup.Report(w, r, func(progress *backup.Progress) (api.BackupEvent, error) {
+	return backup.Report(w, r, func(progress *job.Progress) (api.BackupEvent, error) {
 		p, err := s.plan(r.Context(), v, q)
 		if err != nil {
 			return api.BackupEvent{}, err
@@ -108,7 +108,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	return p, p.check(view, s.Times())
 }
 
-func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *backup.Progress) (api.RestorePlan, error) {
+func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *job.Progress) (api.RestorePlan, error) {
 	out := api.RestorePlan{Backup: p.Describe(), Revision: p.repeats(s.System.Catalog.Snapshot())}
 	if out.Begun = out.Revision != 0; out.Begun {
 		return out, nil

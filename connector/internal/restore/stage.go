@@ -16,42 +16,51 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/vault"
 	"nyala/connector/read"
 	"nyala/ingest"
-	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store"
 	"nyala/store/batch"
 )
 
 const (
-	retryPause = 2 * time.Second
+	retryMax   = 2 * time.Second
 	entryBytes = 512 << 10 // of rows of a system table, but at least one row
 )
 
-// Run stages this node's replicas whenever a restore waits for them, until ctx is done.
-func (s *Service) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		view := s.System.Catalog.Snapshot()
-		if view.Restore == nil || !slices.Contains(view.Restore.Waiting, s.System.Self) {
-			s.copied.Store(0)
-			s.failed.Store(nil)
-			view.AwaitChange(ctx, time.Hour)
-		} else if err := s.stage(ctx, view.Restore); err != nil && ctx.Err() == nil {
-			s.failed.Store(&err)
-			s.Logger.Warn("replicas not restored yet", "backup", view.Restore.Backup, "error", err)
-			wait.Sleep(ctx, retryPause)
-		}
+// Jobs implements job.Source. Each node that the restore waits for has a job.
+func (s *Service) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
+	if view.Restore == nil {
+		return nil
 	}
+	r := view.Restore
+	for _, m := range r.Waiting {
+		spec := job.Spec{Kind: catalog.JobRestore, Key: fmt.Sprint(r.ID, "-", m.Node), Subject: "backup " + r.Backup, Node: m.Node,
+			RetryMax: retryMax, Cancel: catalog.CancelRestore{ID: r.ID}, Step: s.stage}
+		if m.Node == s.System.Self.Node && m != s.System.Self { // its replicas were placed on a lost directory
+			spec.Step = nil
+		}
+		jobs = append(jobs, spec)
+	}
+	return jobs
 }
 
 // Status returns this node's progress.
-func (s *Service) Status() api.RestoreProgress {
-	out := api.RestoreProgress{Copied: s.copied.Load()}
-	if err := s.failed.Load(); err != nil {
-		first, _, _ := strings.Cut((*err).Error(), "\n")
-		out.Errors = []string{first}
+func (s *Service) Status() (out api.RestoreProgress) {
+	view, a := s.System.Catalog.Snapshot(), s.attempt.Load()
+	if view.Restore == nil {
+		return out
+	}
+	if a != nil && a.View.Restore.ID == view.Restore.ID {
+		out.Copied = a.Bytes.Load()
+	}
+	for _, spec := range s.Jobs(view) {
+		if state, _ := s.Runner.State(spec.ID()); state.Err != nil {
+			first, _, _ := strings.Cut(state.Err.Error(), "\n")
+			out.Errors = []string{first}
+		}
 	}
 	return out
 }
@@ -60,16 +69,18 @@ func (s *Service) Status() api.RestoreProgress {
 type staging struct {
 	*Service
 	*catalog.Restore
+	current  *job.Attempt
 	vault    *vault.Vault
 	unopened error // why vault cannot be used
 	before   int64 // the bytes that the previous attempt had copied
 }
 
-func (s *Service) stage(ctx context.Context, r *catalog.Restore) error {
-	if _, err := s.Latest(ctx); err != nil { // after a restart, the view may show a restore that has ended
-		return err
+func (s *Service) stage(ctx context.Context, a *job.Attempt) error {
+	r := a.View.Restore
+	st := &staging{Service: s, Restore: r, current: a}
+	if last := s.attempt.Swap(a); last != nil && last.View.Restore.ID == r.ID {
+		st.before = last.Bytes.Load()
 	}
-	st := &staging{Service: s, Restore: r, before: s.copied.Swap(0)}
 	if st.vault, st.unopened = s.Open(r.From); st.unopened == nil {
 		defer st.vault.Close()
 	}
@@ -90,8 +101,8 @@ func (s *Service) stage(ctx context.Context, r *catalog.Restore) error {
 
 func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.SavedTablet) error {
 	copied := func(bytes int64) {
-		if s.copied.Add(bytes) > s.before {
-			s.failed.Store(nil)
+		if s.current.Bytes.Add(bytes) > s.before {
+			s.current.Advanced()
 		}
 		if s.Reached != nil {
 			s.Reached("restore.copied")

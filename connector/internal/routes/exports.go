@@ -12,6 +12,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
 	"nyala/connector/web"
@@ -50,7 +51,7 @@ func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Export, err error) {
 	if s.WritesExport(e) {
-		return s.Scheduler.ExportNow(ctx, e.Location())
+		return s.exportHere(ctx, e.Location())
 	}
 	said := status.Export(e, s.Cluster.Nodes(ctx))
 	if said.Node == "" {
@@ -60,13 +61,21 @@ func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Expo
 	return done, err
 }
 
+func (s *Routes) exportHere(ctx context.Context, location string) (done api.Export, err error) {
+	err = s.Jobs.Do(ctx, job.Spec{Kind: catalog.JobExport, Subject: location}, &job.Progress{}, func(ctx context.Context) (err error) {
+		done, err = s.Scheduler.ExportNow(ctx, location)
+		return err
+	})
+	return done, err
+}
+
 // postExportHere handles exportNow requests from other nodes.
 func (s *Routes) postExportHere(w http.ResponseWriter, r *http.Request) error {
 	location, err := hex.DecodeString(r.PathValue("location"))
 	if err != nil {
 		return web.BadRequest("location: %v", err)
 	}
-	done, err := s.Scheduler.ExportNow(r.Context(), string(location))
+	done, err := s.exportHere(r.Context(), string(location))
 	if err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", err)
 	}

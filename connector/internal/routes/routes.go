@@ -22,6 +22,7 @@ import (
 	"nyala/connector/internal/definition"
 	"nyala/connector/internal/erase"
 	"nyala/connector/internal/history"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/peer"
 	"nyala/connector/internal/recovery"
 	"nyala/connector/internal/replay"
@@ -68,6 +69,7 @@ type Options struct {
 	Seeker       *seek.Server
 	Recoverer    *recovery.Recoverer
 	Definition   *definition.Server
+	Jobs         *job.Server
 	History      *history.Recorder
 	Logger       *slog.Logger
 }
@@ -229,6 +231,8 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "POST /api/v1/clock/confirm", s.Clocks.ServeConfirm},
 		{users, access.Admin, "GET /api/v1/recovery", s.Recoverer.ServePlan},
 		{users, access.Admin, recoverRoute, s.Recoverer.ServeRecover},
+		{users, access.Monitor, "GET /api/v1/jobs", s.Jobs.ServeList},
+		{users, access.Admin, "POST /api/v1/jobs/cancel", s.Jobs.ServeCancel},
 		{users, access.Admin, "POST /api/v1/backups", s.Backups.ServeCreate},
 		{users, access.Admin, "POST /api/v1/restore", atMost(appliesMax, "restores", s.Restorer.ServeBegin)},
 		{users, access.Progress, "GET /api/v1/restore", s.Restorer.ServeProgress},

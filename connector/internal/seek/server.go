@@ -75,7 +75,7 @@ func (s *Server) Checkpoints(ctx context.Context, name string) (api.Checkpoints,
 // waits describes why a cut is not complete.
 func (s *Server) waits(k *catalog.Connector, names map[offsets.TopicID]string) string {
 	for _, p := range k.InForce().From {
-		if next, _ := s.System.Catalog.Checkpoint(p.Source(k.Name)); next < p.Next && k.Coming == nil {
+		if next, _ := s.System.Catalog.Checkpoint(p.Source(k.Name)); next < p.Next && k.Coming == nil && !slices.Contains(k.Unread, p.Topic) {
 			return fmt.Sprintf("partition %d of %s must be read from offset %d to %d",
 				p.Partition, cmp.Or(names[p.Topic], "topic "+read.TopicID(p.Topic)), next, p.Next)
 		}

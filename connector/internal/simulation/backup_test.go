@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/connector/internal/backup"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/node"
 )
 
@@ -37,7 +37,7 @@ func (s *simulation) prepareBackups() {
 }
 
 func (b *backups) take(ctx context.Context, n *node.Node) error {
-	done, err := n.Backups.Create(ctx, clustertest.Vault, &backup.Progress{})
+	done, err := n.Backups.Create(ctx, clustertest.Vault, &job.Progress{})
 	if err == nil && len(done.Backup.Tables) > 0 {
 		b.mu.Lock()
 		defer b.mu.Unlock()

@@ -30,6 +30,7 @@ const (
 	WorkClearDropped = "clear dropped"
 
 	WorkPurge         = "purge"
+	WorkResend        = "resend replayed"
 	WorkExpireLetters = "expire dead letters"
 )
 
@@ -61,13 +62,15 @@ var workKinds = map[string]workKind{
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
 
 	WorkPurge:         {"purging", 30 * time.Minute, 5 * time.Minute, "the node keeps trying, and has purged rows until then"},
-	WorkExpireLetters: {"expiring dead letters", 10 * time.Minute, 5 * time.Minute, "check the nodes' files and nyala.dead_letters"},
+	WorkExpireLetters: {"expiring the rows of", 10 * time.Minute, 5 * time.Minute, "check the nodes' files and nyala.dead_letters"},
 
+	WorkResend: {"rewriting the replayed dead letters of", 10 * time.Second, 2 * time.Hour,
+		"rows that a recovery lost are missing until then; check nyala.replays and the table"},
 	WorkRebuild:         {"rebuilding table", 30 * time.Second, 2 * time.Minute, "it is retried until nyala table cancel-rebuild"},
 	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
 	WorkWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
 	replicas.WorkDelete: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
-	WorkClearDropped:    {"deleting the dead letters of a dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
+	WorkClearDropped:    {"deleting the dead letters of the dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
 }
 
 // Failures tracks background work whose latest attempts have all failed. A single failure is never

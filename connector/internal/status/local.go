@@ -48,6 +48,7 @@ type LocalOptions struct {
 	Clocks     *clocks.Keeper
 	Reader     *read.Reader
 	Scheduler  *lake.Scheduler
+	Jobs       func() []api.Job
 	Backups    func() []api.BackupSchedule
 	Restore    func() api.RestoreProgress
 	Sleepers   *control.Sleepers
@@ -153,7 +154,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 			"disk's load and health"
 	}
 	out.Exports, out.Failing = n.Scheduler.Status(), n.Failures.reasons()
-	out.Backups, out.Restore = n.Backups(), n.Restore()
+	out.Backups, out.Restore, out.Jobs = n.Backups(), n.Restore(), n.Jobs()
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
 	n.Guard.Report(&out)

@@ -90,6 +90,13 @@ func (s *Group) Timeout() time.Duration {
 // Member returns this node's member of the group, or nil until it runs.
 func (s *Group) Member() *raftlog.Group { return s.member.Load() }
 
+type fenceKey struct{}
+
+// WithFence returns a context in which every command passes through fence, barriers included.
+func WithFence(ctx context.Context, fence func(catalog.Command) catalog.Command) context.Context {
+	return context.WithValue(ctx, fenceKey{}, fence)
+}
+
 // Propose replicates a command through the group's log. A rejection is a *catalog.RefusedError.
 func (s *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	return s.ProposeAt(ctx, s.Now().UnixMicro(), c)
@@ -101,6 +108,9 @@ func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (cat
 	g := s.Member()
 	if g == nil {
 		return catalog.Result{}, fmt.Errorf("connector: command %s: the system group does not run on this node yet", c.Kind())
+	}
+	if fence, ok := ctx.Value(fenceKey{}).(func(catalog.Command) catalog.Command); ok {
+		c = fence(c)
 	}
 	data, err := catalog.Encode(catalog.Micros(at), c)
 	if err != nil {

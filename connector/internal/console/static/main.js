@@ -8,6 +8,7 @@ import { connector, connectors } from "./screens/connector.js";
 import { deadLetter } from "./screens/dead-letter.js";
 import { deadLetters } from "./screens/dead-letters.js";
 import { events } from "./screens/events.js";
+import { jobs } from "./screens/jobs.js";
 import { nodes } from "./screens/nodes.js";
 import { overview } from "./screens/overview.js";
 import { rows } from "./screens/rows.js";
@@ -31,6 +32,7 @@ const routes = [
   [/^dead-letters$/, "dead-letters", deadLetters],
   [/^dead-letters\/([^/]+)$/, "dead-letters", deadLetter],
   [/^nodes$/, "nodes", nodes],
+  [/^jobs$/, "jobs", jobs],
   [/^events$/, "events", events],
 ];
 
@@ -40,6 +42,7 @@ const tabs = {
   tables: "Tables",
   "dead-letters": "Dead letters",
   nodes: "Nodes",
+  jobs: "Jobs",
   events: "Events",
 };
 

@@ -1,0 +1,411 @@
+package job_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/export/place"
+	"nyala/connector/internal/clustertest"
+	"nyala/tools/exported"
+)
+
+const (
+	history       = time.Minute // of the versioned table
+	retainLetters = 6 * time.Minute
+)
+
+const secondTable = `
+tables: [{name: second, columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 1}}]
+connectors: [{name: second, topics: [other], table: second}]
+`
+
+func kinds(list ...catalog.JobKind) []catalog.JobKind { return list }
+
+// jobs are crossed with each other, and with the conditions. They are prepared in this order.
+func jobs() []feature {
+	return []feature{
+		{name: "expiry", kinds: kinds(catalog.JobExpire), point: "job.expire.note_deletes", request: awaitExpiry, prepare: ageLetter,
+			config: []string{"kafka: {", fmt.Sprintf("dead_letters: {retain: %ds}\nkafka: {", retainLetters/time.Second)}},
+		{name: "a pause without a topic", kinds: kinds(catalog.JobPause), prepare: removeTopicAfterCrash, around: pauseFor(0)},
+		{name: "a rebuild", kinds: kinds(catalog.JobRebuild), point: "job.rebuild.advance_rebuild", skip: 1, request: rebuild},
+		{name: "a delete", kinds: kinds(catalog.JobDelete), point: "job.delete.note_deletes", request: deleting(deletedKey, false)},
+		{name: "a purge", kinds: kinds(catalog.JobPurge, catalog.JobCleanup), point: "job.purge.record_purge",
+			request: deleting(purgedKey, true)},
+		{name: "a replay", kinds: kinds(catalog.JobReplay), point: "job.replay.ask_fates", skip: 1, request: replay, prepare: addLetter},
+		{name: "a backup", kinds: kinds(catalog.JobBackup), point: "backup.listed", request: backUp, prepare: checkBackupAtTheEnd},
+		{name: "a restore", kinds: kinds(catalog.JobRestore), point: "job.restore.stage_restore", request: restore, prepare: prepareRestore},
+		{name: "an export", kinds: kinds(catalog.JobExport), point: "job.export.ask_fates", request: export, prepare: checkExportAtTheEnd,
+			config: []string{"connectors:", "exports: [{table: events, to: /lake/out, every: 1m}]\nconnectors:"}},
+		{name: "a drop", kinds: kinds(catalog.JobClear), point: "job.clear.drop_table", request: dropAndCreate, prepare: addSecondTable},
+		{name: "a pause", around: pauseFor(3 * history)},
+		{name: "a seek", around: seekBack},
+		{name: "standby", nodes: 3, setup: func(w *world) { w.Crowd = 40 }, around: always,
+			prepare: func(*world) { time.Sleep(time.Minute) }},
+	}
+}
+
+func conditions() []feature {
+	return []feature{
+		{name: "a rename", around: rename},
+		{name: "versions", setup: func(w *world) { w.versions = true }, around: always,
+			config: []string{"    primary_key: [id]", "    primary_key: [id]\n    version_column: v\n    history: 1m"}},
+		{name: "a new topic", around: addTopic},
+		{name: "a new partition", around: addPartition},
+		{name: "an unfinished write", kinds: kinds(catalog.JobWrite), around: interruptWrite},
+		{name: "a wrong clock", around: wrongClock},
+		{name: "a former leader", nodes: 3, around: isolateLeader},
+	}
+}
+
+func always(_ *world, meanwhile func()) { meanwhile() }
+
+func rebuild(ctx context.Context, w *world) error {
+	done := func() bool { t, ok := w.view().Table(w.table); return ok && t.Schema.Buckets == 3 }
+	if done() {
+		return nil
+	}
+	err := w.edit(true, func(d *configs.Config) { t, _ := w.ours(d); t.Hash.Buckets = 3 })
+	if err != nil {
+		return err
+	}
+	time.Sleep(time.Second)
+	if err := until(ctx, "the rebuild ends", func() bool { return w.view().Rebuild == nil }); err != nil || done() {
+		return err
+	}
+	return errors.New("not rebuilt: " + w.view().RebuildError)
+}
+
+func (w *world) view() *catalog.Snapshot { return w.Nodes[w.node].Catalog.Snapshot() }
+
+func deleting(key int, purge bool) func(context.Context, *world) error {
+	return func(ctx context.Context, w *world) error {
+		q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", key)}, Purge: purge}
+		d, err := clustertest.RequestDelete(ctx, w.AsAdmin(w.node, true), w.table, q)
+		if err != nil {
+			return err
+		}
+		// Other tables that have the row are for the user to purge.
+		if left := slices.DeleteFunc(d.Remaining, func(r string) bool { return strings.Contains(r, "table ") }); len(left) > 0 {
+			return fmt.Errorf("remaining: %q", left)
+		}
+		w.edits[key] = ""
+		return nil
+	}
+}
+
+func addLetter(w *world) {
+	w.WriteDeadLetters("n1", 0, 1, func(int) string { return clustertest.VersionedWrite{ID: replayedKey, Version: 1}.String() })
+}
+
+func replay(ctx context.Context, w *world) error {
+	var last api.Replay
+	if err := w.stream(ctx, "dead-letters/replay", url.Values{"connector": {"app"}, "to": {"1"}}, nil, &last); err != nil {
+		return err
+	}
+	if last.Error != "" || len(last.Refused) > 0 {
+		return fmt.Errorf("replay: %s %v", last.Error, last.Refused)
+	}
+	w.edits[replayedKey] = row(replayedKey, 1)
+	return nil
+}
+
+// ageLetter adds a dead letter that expires within the next minute, and one that must stay.
+func ageLetter(w *world) {
+	w.send(target{"app", 0}, "old")
+	time.Sleep(retainLetters - 20*time.Second)
+	w.send(target{"app", 0}, "new")
+	w.start[0] = int(w.endOf(0))
+	added := time.Now()
+	w.checks = append(w.checks, func() {
+		has := func(value string) bool {
+			rows, err := w.Table(w.node, "nyala.dead_letters", "connector", "value")
+			w.Must(err)
+			return slices.ContainsFunc(rows, func(r string) bool {
+				return r == "app|"+value || r == fmt.Sprintf("app|%x", value) || r == fmt.Sprintf(`app|\x%x`, value)
+			})
+		}
+		if time.Since(added) < retainLetters && !has("new") {
+			w.T.Error("a dead letter has expired early")
+		}
+		w.AwaitThat("the old dead letter expires", func() bool { return !has("old") })
+	})
+}
+
+func (w *world) endOf(partition int32) int64 {
+	ends, err := w.KafkaAdmin().ListEndOffsets(w.T.Context(), "app")
+	w.Must(err)
+	return ends["app"][partition].Offset
+}
+
+func awaitExpiry(context.Context, *world) error {
+	time.Sleep(65 * time.Second)
+	return nil
+}
+
+func backUp(ctx context.Context, w *world) error { return w.backUpTo(ctx, clustertest.Vault) }
+
+func (w *world) backUpTo(ctx context.Context, to string) error {
+	var last api.BackupEvent
+	if err := w.stream(ctx, "backups", url.Values{"to": {to}}, nil, &last); err != nil || last.Backup != nil {
+		return err
+	}
+	return errors.New("no backup: " + clustertest.JSON(last))
+}
+
+// checkBackupAtTheEnd restores the backup into a new cluster. It may or may not have the edits.
+func checkBackupAtTheEnd(w *world) {
+	w.checks = slices.Insert(w.checks, 0, func() {
+		w.ReplaceCluster(1)
+		w.node = "n1"
+		w.Restore(api.RestoreRequest{})
+		k, _ := w.view().Connector("app")
+		if w.versions {
+			time.Sleep(2 * history)
+		}
+		w.ResumeConnector("app")
+		w.wantTable(k.Table, w.fromKafka, deletedKey, purgedKey, replayedKey, writtenKey)
+	})
+}
+
+const firstVault = "/lake/first"
+
+func prepareRestore(w *world) {
+	w.Must(w.backUpTo(w.T.Context(), firstVault))
+	w.checks = append(w.checks, func() {
+		w.Must(w.call(http.MethodPost, "connectors/"+w.view().ConnectorsOf("restored")[0].Name+"/resume", nil, nil))
+		w.wantTable("restored", w.fromKafka, purgedKey)
+	})
+}
+
+func restore(ctx context.Context, w *world) error {
+	done := func() bool { _, ok := w.view().Table("restored"); return ok }
+	if !done() && w.view().Restore == nil {
+		var last api.BackupEvent
+		err := w.stream(ctx, "restore", nil, api.RestoreRequest{From: firstVault, Table: "events", As: "restored"}, &last)
+		if err != nil || last.Restore == nil {
+			return errors.Join(err, errors.New("no restore"))
+		}
+	}
+	return until(ctx, "the restore ends", done)
+}
+
+func export(ctx context.Context, w *world) error {
+	return w.stream(ctx, "exports", nil, nil, new([]api.Export))
+}
+
+func checkExportAtTheEnd(w *world) {
+	w.checks = append(w.checks, func() {
+		var done []api.Export
+		w.Must(w.stream(w.T.Context(), "exports", nil, nil, &done))
+		p, err := place.Open(done[0].To, place.Options{FS: w.Shared})
+		w.Must(err)
+		snapshots, err := exported.Snapshots(w.T.Context(), p)
+		w.Must(err)
+		t, _ := w.view().Table(w.table)
+		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns)
+		w.Must(err)
+		if wrong := differences(rows, w.model()); wrong != nil {
+			w.T.Errorf("the export: %q", wrong)
+		}
+	})
+}
+
+// addSecondTable adds a table with a dead letter, which its successor must have too.
+func addSecondTable(w *world) {
+	w.send(target{"other", 0}, "not json")
+	w.Apply(clustertest.Adding(secondTable))
+	w.AwaitThat("there is a dead letter", func() bool { n, _ := w.letters("second"); return n == 1 })
+	w.second = w.view().ConnectorsOf("second")[0].Life
+	w.checks = append(w.checks, func() {
+		if n, err := w.letters("second"); n != 1 {
+			w.T.Errorf("the recreated table has %d dead letters, %v, want 1", n, err)
+		}
+	})
+}
+
+func dropAndCreate(ctx context.Context, w *world) error {
+	k, exists := w.view().Connector("second")
+	if exists && k.Life == w.second {
+		if err := w.call(http.MethodDelete, "tables/second", nil, nil); err != nil {
+			return err
+		}
+	}
+	if err := until(ctx, "the table is cleared", func() bool { return len(w.view().Clearing()) == 0 }); err != nil {
+		return err
+	}
+	if _, err := w.Submit(w.node, clustertest.Adding(secondTable)); err != nil {
+		return err
+	}
+	return until(ctx, "the dead letter returns", func() bool { n, _ := w.letters("second"); return n == 1 })
+}
+
+func pause(ctx context.Context, w *world) error {
+	if err := w.call(http.MethodPost, "connectors/app/pause", nil, nil); err != nil {
+		return err
+	}
+	return until(ctx, "the pause is complete", func() bool { _, complete := w.Nodes[w.node].Catalog.Cut("app"); return complete })
+}
+
+func resume(_ context.Context, w *world) error {
+	return w.call(http.MethodPost, "connectors/app/resume", nil, nil)
+}
+
+// pauseFor pauses the connector. The pause is long only if the table has delete markers to lose.
+func pauseFor(long time.Duration) func(*world, func()) {
+	return func(w *world, meanwhile func()) {
+		if err := w.try(pause); err != nil {
+			w.T.Errorf("pause: %v", err)
+		}
+		meanwhile()
+		if w.versions {
+			time.Sleep(long)
+		}
+		w.repeatLater(w.try(resume), resume)
+	}
+}
+
+// seekBack reads all traffic again.
+func seekBack(w *world, meanwhile func()) {
+	seek := func(ctx context.Context, w *world) error {
+		var req api.SeekRequest
+		for p, offset := range w.start {
+			req.Partitions = append(req.Partitions, api.SeekTarget{Topic: "app", Partition: int32(p), To: fmt.Sprint(offset)})
+		}
+		if err := pause(ctx, w); err != nil {
+			return err
+		}
+		return w.call(http.MethodPost, "connectors/app/seek", req, nil)
+	}
+	if err := w.try(seek); err != nil {
+		w.T.Errorf("seek: %v", err)
+	}
+	meanwhile()
+	w.repeatLater(w.try(resume), resume)
+}
+
+// removeTopicAfterCrash leaves rows of a topic above its checkpoint, and stops reading that topic.
+func removeTopicAfterCrash(w *world) {
+	for i := range 5 {
+		w.upsert(target{"old", 0}, oldKeys+i, 1)
+	}
+	for rows := []string(nil); differences(rows, w.model()) != nil; time.Sleep(time.Millisecond) {
+		rows, _ = w.Table("n1", w.table, "id", "v", "text")
+	}
+	for _, id := range w.IDs() {
+		w.Kill(id, 1)
+		w.Wires[id].Set(true)
+	}
+	w.StartAll()
+	w.AwaitTables("n1")
+	w.Must(w.edit(false, func(d *configs.Config) { _, k := w.ours(d); k.TopicsRegex = "^app.*" }))
+	time.Sleep(3 * time.Second)
+	for _, id := range w.IDs() {
+		w.Wires[id].Set(false)
+	}
+}
+
+func rename(w *world, meanwhile func()) {
+	request := func(ctx context.Context, w *world) error {
+		err := w.edit(false, func(d *configs.Config) {
+			t, k := w.ours(d)
+			t.Name, t.RenamedFrom, k.Table = "renamed", "events", "renamed"
+			for i := range d.Exports {
+				d.Exports[i].Table = "renamed"
+			}
+		})
+		if err != nil {
+			return err
+		}
+		w.table = "renamed"
+		return until(ctx, "the rename", func() bool { _, ok := w.view().Table("renamed"); return ok })
+	}
+	w.repeatLater(w.try(request), request)
+	meanwhile()
+}
+
+func addTopic(w *world, meanwhile func()) {
+	w.Must(w.Broker.CreateTopic("app2", 1, nil))
+	w.targets = append(w.targets, target{"app2", 0})
+	meanwhile()
+}
+
+func addPartition(w *world, meanwhile func()) {
+	_, err := w.KafkaAdmin().UpdatePartitions(w.T.Context(), 3, "app")
+	w.Must(err)
+	w.producer.ForceMetadataRefresh()
+	time.Sleep(time.Second)
+	w.targets = append(w.targets, target{"app", 2})
+	meanwhile()
+}
+
+const writeQuery = "source=s&sequence=1"
+
+var writeBody = clustertest.VersionedWrite{ID: updatedKey, Version: 1}.String() + "\n" +
+	clustertest.VersionedWrite{ID: writtenKey, Version: 1}.String()
+
+// post sends the direct write. If interrupted is set, the client leaves after its rows are applied.
+func (w *world) post(ctx context.Context, interrupted bool) error {
+	ctx, leave := context.WithCancel(ctx)
+	defer leave()
+	writer := w.Nodes[w.node].Routes.Writer
+	propose := writer.Propose
+	defer func() { writer.Propose = propose }()
+	writer.Propose = func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
+		if interrupted && c.Kind() == catalog.KindFinishWrite {
+			leave()
+			return nil, errors.New("no quorum")
+		}
+		return propose(ctx, c)
+	}
+	if res := w.Serve(ctx, w.node, http.MethodPost, "/api/v1/tables/"+w.table+"/rows?"+writeQuery, writeBody); res.Code != http.StatusOK {
+		return errors.New(res.Body.String())
+	}
+	return nil
+}
+
+// interruptWrite leaves a direct write unfinished, and updates one of its rows. The retry must not
+// undo that.
+func interruptWrite(w *world, meanwhile func()) {
+	_ = w.post(w.T.Context(), true)
+	t, _ := w.view().Table(w.table)
+	if _, begun := t.Writer("s").Unfinished(); begun {
+		w.upsert(target{"app", 0}, updatedKey, 2)
+		time.Sleep(11 * time.Second)
+		if slices.ContainsFunc(w.jobs(), func(j api.Job) bool { return j.Kind == string(catalog.JobWrite) }) {
+			w.Reached(w.node, "job.write.listed")
+		}
+	} else {
+		w.edits[updatedKey] = row(updatedKey, 1)
+	}
+	meanwhile()
+	w.edits[writtenKey] = row(writtenKey, 1)
+	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, false) })
+}
+
+func wrongClock(w *world, meanwhile func()) {
+	w.SetClocks(365 * 24 * time.Hour)
+	time.Sleep(20 * time.Second)
+	meanwhile()
+	time.Sleep(70 * time.Second)
+	w.SetClocks(0)
+}
+
+// isolateLeader cuts the catalog's leader off, until another has taken over.
+func isolateLeader(w *world, meanwhile func()) {
+	ids := w.IDs()
+	i := slices.IndexFunc(ids, func(id string) bool { return w.Nodes[id].System.Leads() })
+	w.Isolate(ids[i], true)
+	w.node = ids[(i+1)%len(ids)]
+	time.Sleep(30 * time.Second)
+	meanwhile()
+	w.Isolate(ids[i], false)
+}
