@@ -25,13 +25,17 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 	above, before, recorded := rows.Rows(), rows.Bytes(), r.Timestamp.UnixMilli()
 	d.ops = d.ops[:0]
 	for op, err := range d.transforms.Elements(d.load(r), rows) {
-		switch {
-		case err == decode.ErrNoRow:
+		if err == decode.ErrNoRow {
 			continue
+		}
+		size, n := int64(rows.Bytes()-before), int64(len(d.ops)+1)
+		switch {
 		case err != nil:
 			why = d.rejectionOf(err, r)
-		case rows.Bytes()-before > recordBytesMax:
+		case size > recordBytesMax:
 			why = &batchTooLarge
+		case d.exceeds(size+n*rowBytes, min((size/n+rowBytes)*int64(d.transforms.Len()), recordBytesMax)):
+			why = &outgrown
 		case op == batch.Merge && len(d.ops) >= mergedRowsMax:
 			why = &mergeTooLarge
 		default:

@@ -27,8 +27,9 @@ type converter struct {
 	timeBounds *timeBounds // nil: rows may have any time
 	schemas    *schemaSource
 	unknown    offsetSet   // records of the current source that were rejected for an unknown schema
-	expanded   int64       // sum of decode.Row.Expanded; the caller resets it for each chunk
 	row        *decode.Row // the Row embedded in format
+
+	expansion // the caller resets it for each chunk
 
 	truncations Truncations
 
@@ -135,6 +136,11 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 		rows.Truncate(rows.Rows() - 1)
 		return 0, tooLarge("row", size)
 	}
+	if err == nil && d.exceeds(0, 0) {
+		rows.Truncate(rows.Rows() - 1)
+		d.expanded -= int64(d.row.Expanded)
+		return 0, &outgrown
+	}
 	if err == nil {
 		return op, d.checkRow(op, rows, recorded)
 	}
@@ -193,10 +199,6 @@ func (d *converter) unload() {
 
 // scope returns the rows that the most recently converted truncation deletes.
 func (d *converter) scope() batch.Scope { return d.transforms.Scope() }
-
-// outgrew reports whether a chunk's rows use much more memory than was charged for its records.
-// Such a chunk ends early, and the next one starts only after it is decided.
-func (d *converter) outgrew(counted int64) bool { return d.expanded > 4*counted+64<<10 }
 
 // rejectionOf returns the outcome of a record for which decode.Decode produced no row.
 func (d *converter) rejectionOf(err error, r *kgo.Record) *rejection {

@@ -201,7 +201,7 @@ func (o *owner) begin() bool {
 
 // finish is called once for each chunk, when its last piece is released.
 func (o *owner) finish(c *chunk, decided bool) {
-	o.session.options.Release(c.bytes)
+	o.session.options.Release(c.bytes + c.reserved)
 	o.mu.Lock()
 	o.mu.outstanding--
 	if !o.mu.draining {

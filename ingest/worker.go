@@ -31,6 +31,7 @@ type worker struct {
 	mayTruncate   int64  // offset of the last truncation that was checked, plus one
 	truncateBelow uint64 // that truncation empties the tablets with a lower id
 	handed        int64  // all rows below this offset were queued for their tablets
+	reserves      int64  // the expansion that the next chunk reserves memory for
 	lingered      bool   // the pieces of the last chunk were allowed to linger
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
 	unknown offsetSet
@@ -82,7 +83,7 @@ func (w *worker) process(records []*kgo.Record) {
 		if !w.begin() {
 			break
 		}
-		if w.acquire(bytes) != nil {
+		if w.acquire(bytes+expandedCopies*w.reserves) != nil {
 			w.abandon()
 			break
 		}
@@ -192,7 +193,7 @@ func (w *worker) prepareFor(offset int64) error {
 // It returns how many records it consumed. If the next one cannot be decided yet, waits has the
 // reason.
 func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, waits *rejection) {
-	done, w.converter.expanded = len(records), 0
+	done, w.converter.expansion = len(records), expansion{allowed: bytes + freeExpansion + w.reserves}
 	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
 	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
 	c.first = records[0].Offset
@@ -204,6 +205,9 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		if failure = w.check(r); failure == "" && !full && !r.Attrs.IsControl() {
 			failure, waits = w.row(c, r, int32(i))
 		}
+		if waits == &outgrown {
+			waits, full = nil, true
+		}
 		if waits != nil || full {
 			done = i
 			w.giveBack(c, records[i:])
@@ -214,6 +218,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 			break
 		}
 	}
+	w.settleExpansion(c)
 	if w.layout.Sparse {
 		c.sealAs(c.rows.SparseView())
 	} else {
@@ -303,7 +308,7 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		}
 	case why == &truncation:
 		waits = w.truncate(c, r)
-	case why.await != nil:
+	case why.await != nil, why == &outgrown:
 		waits = why
 	case why.needs != nil && w.version == len(w.versions.Each)-1:
 		waits = w.session.options.tableChange(w.versions.Version, why.needs)

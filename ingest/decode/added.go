@@ -97,6 +97,11 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 // add fills one added column. If the key or header is absent, complete fills in the default.
 func (row *Row) add(a *addedColumn, r *Record) Reason {
 	k := &row.Columns[a.column]
+	if slices.Contains(row.deferred, a.column) {
+		k.AppendValue(placeholder)
+		row.Filled++
+		return ""
+	}
 	text, what := r.Key, "the record's key"
 	switch a.part {
 	case fromSettings:

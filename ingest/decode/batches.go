@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 const (
@@ -119,7 +120,10 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		}
 	}
 	for _, column := range b.enclosing {
-		if values := b.shared.Columns[column].View(); values.Rows > 0 {
+		if slices.Contains(row.deferred, column) {
+			row.Columns[column].AppendValue(placeholder)
+			row.Filled++
+		} else if values := b.shared.Columns[column].View(); values.Rows > 0 {
 			row.Columns[column].AppendValue(values.Value(0))
 			row.Filled++
 		} else if slices.Contains(b.outer.AsRow().nulls, column) {
@@ -158,6 +162,27 @@ func (b *Batches) add(bytes []byte, at int) Reason {
 	return ""
 }
 
+// Common returns the text columns whose value is the same for all elements of a record.
+func (b *Batches) Common() []int {
+	row, columns := b.AsRow(), slices.Clone(b.enclosing)
+	for _, a := range row.added {
+		if a.part == fromKey || a.part == fromHeader || a.part == fromSettings {
+			columns = append(columns, a.column)
+		}
+	}
+	return slices.DeleteFunc(columns, func(column int) bool {
+		c := &row.Options.Schema.Columns[column]
+		return c.IsVersion || c.Type.Kind != schema.String && c.Type.Kind != schema.Binary && c.Type.Kind != schema.JSON
+	})
+}
+
+// placeholder is not empty, and is valid in any text column.
+var placeholder = schema.Value{Bytes: []byte("0")}
+
+// Defer gives a common column a placeholder in the remaining elements of the current record. The
+// caller replaces it in the rows that it keeps.
+func (b *Batches) Defer(column int) { b.AsRow().deferred = append(b.AsRow().deferred, column) }
+
 // Len returns the number of elements in the current record. It is 0 if that cannot be split.
 func (b *Batches) Len() int { return len(b.elements) }
 
@@ -165,6 +190,7 @@ func (b *Batches) Len() int { return len(b.elements) }
 func (b *Batches) Release() {
 	const keptElements, keptBytes = 2048, 64 << 10 // each partition has its own format
 	clear(b.elements)
+	b.AsRow().deferred = nil
 	if b.opened, b.elements = false, b.elements[:0]; cap(b.elements) > keptElements {
 		b.elements = nil
 	}

@@ -55,9 +55,11 @@ type Row struct {
 	Filled  int                   // number of filled columns
 	Fault   Fault                 // why the record is bad, in more detail than its reason
 	Record  *Record               // nil between records
-	// Expanded counts the bytes of JSON that a format generated for nested values. They may far
-	// exceed the record's size.
+	// Expanded counts the bytes of constants, defaults, and the JSON that a format generated for nested
+	// values. They may far exceed the record's size.
 	Expanded int
+
+	deferred []int // columns that get a placeholder; written by Batches.Defer, reset by Release
 
 	nulls   []int    // columns whose explicit null differs from an absent field; Decode resets it
 	written [64]byte // buffer for the text of a typed value
@@ -275,6 +277,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 			row.Keep(i)
 		case c.Default != nil && !(c.Nullable && slices.Contains(row.nulls, i)):
 			k.AppendValue(*c.Default)
+			row.Expanded += len(c.Default.Bytes) + 8
 		case c.IsVersion && !row.Options.Unread[i]:
 			return row.noVersion(i)
 		case c.Nullable:

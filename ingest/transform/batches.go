@@ -3,11 +3,14 @@ package transform
 // Batches, whose elements are transformed one by one.
 
 import (
+	"bytes"
 	"fmt"
 	"iter"
+	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // Elements is Decode for each element of a batch. The Format must be a *decode.Batches. A record
@@ -35,7 +38,68 @@ func (d *Decoder) Elements(r *decode.Record, rows *batch.Builder) iter.Seq2[batc
 	}
 }
 
+// Len returns the number of elements in the batch that Elements is reading.
+func (d *Decoder) Len() int { return d.Format.(*decode.Batches).Len() }
+
+// common holds the long values that all elements of a batch have. They are transformed once, and
+// copied only into the rows that are kept. Otherwise the time would be quadratic in the record's size.
+// A nil common holds none.
+type common struct {
+	columns []int
+	values  map[int]commonValue // by column; cleared after each record
+}
+
+type commonValue struct {
+	tested []byte // as the filter sees it
+	stored []byte
+}
+
+// commonBytesMin is the length from which that saves time.
+const commonBytesMin = 128
+
+// noteCommon takes the long common values from the last row, before it is transformed.
+func (d *Decoder) noteCommon(rows *batch.Builder) {
+	for _, column := range d.common.columns {
+		v, kept := last(&rows.Columns[column])
+		if kept || len(v.Bytes) < commonBytesMin || d.common.values[column].stored != nil {
+			continue
+		}
+		text := bytes.Clone(v.Bytes)
+		for i := 0; d.cutter != nil && i < len(d.cutter.cuts); i++ {
+			if cut := d.cutter.cuts[i]; cut.column == column {
+				text = d.cutter.without(nil, text, cut.path)
+			}
+		}
+		value := commonValue{text, text}
+		if d.hasher != nil && slices.Contains(d.hasher.columns, column) {
+			value.stored = bytes.Clone(d.hasher.hash(rows.Columns[column].Type.Kind, text))
+		}
+		d.common.values[column] = value
+		d.Format.(*decode.Batches).Defer(column)
+	}
+}
+
+// tested returns what the filter sees in place of a column's value.
+func (c *common) tested(column int, v schema.Value) schema.Value {
+	if c != nil && len(v.Bytes) > 0 && c.values[column].tested != nil {
+		v.Bytes = c.values[column].tested
+	}
+	return v
+}
+
+// fill puts the values into the last row, unless the filter has emptied their columns.
+func (c *common) fill(rows *batch.Builder) {
+	for column, value := range c.values {
+		if v, _ := last(&rows.Columns[column]); len(v.Bytes) > 0 {
+			replace(&rows.Columns[column], schema.Value{Bytes: value.stored})
+		}
+	}
+}
+
 func (d *Decoder) release(batches *decode.Batches) {
+	if d.common != nil {
+		clear(d.common.values)
+	}
 	batches.Release()
 	if d.events != nil {
 		d.events.Release()

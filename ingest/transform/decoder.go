@@ -34,6 +34,7 @@ type Decoder struct {
 	gate   *gate               // nil: the condition excludes no source table
 	filter *filter             // nil: all rows match
 	hasher *hasher             // nil: no column is hashed
+	common *common             // nil: records are not batches, or rows are not transformed
 }
 
 // New creates a decoder. newFormat creates the format that the options select.
@@ -60,6 +61,9 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 		if d.hasher, err = newHasher(t, o.Schema); err != nil {
 			return nil, err
 		}
+	}
+	if batches, ok := d.Format.(*decode.Batches); ok && (d.cutter != nil || d.filter != nil || d.hasher != nil) {
+		d.common = &common{batches.Common(), map[int]commonValue{}}
 	}
 	return d, nil
 }
@@ -92,18 +96,24 @@ func (d *Decoder) decodeOpened(r *decode.Record, rows *batch.Builder) (op batch.
 		return op, err
 	case d.filter == nil:
 	case err == nil:
-		op, err = d.filter.apply(op, rows)
+		op, err = d.filter.apply(op, rows, d.common)
 	case bad:
 		op, err = d.filterBadRecord(r, rows, err)
 	}
 	if err == nil && d.hasher != nil {
 		d.hasher.apply(op, rows)
 	}
+	if err == nil && d.common != nil {
+		d.common.fill(rows)
+	}
 	return op, err
 }
 
 func (d *Decoder) decode(f decode.Format, r *decode.Record, rows *batch.Builder) (batch.Op, error) {
 	op, err := decode.Decode(f, r, rows)
+	if err == nil && op != batch.Truncate && d.common != nil && f == d.Format {
+		d.noteCommon(rows)
+	}
 	if err == nil && op != batch.Truncate && d.cutter != nil {
 		d.cutter.apply(rows)
 	}
@@ -119,7 +129,7 @@ func (d *Decoder) filterBadRecord(r *decode.Record, rows *batch.Builder, bad err
 		return 0, err
 	}
 	if err == nil && op != batch.Delete && op != batch.Truncate {
-		if op, err = d.filter.apply(op, rows); err == decode.ErrNoRow || op == batch.Delete {
+		if op, err = d.filter.apply(op, rows, d.common); err == decode.ErrNoRow || op == batch.Delete {
 			return op, err
 		}
 	}

@@ -63,14 +63,15 @@ func (b *blind) Key([]byte) decode.Reason               { return decode.BadKey }
 func (b *blind) Describe([]byte, int) string            { return "" }
 
 // apply evaluates the condition on the last row. On error the row is removed.
-func (f *filter) apply(op batch.Op, rows *batch.Builder) (batch.Op, error) {
+func (f *filter) apply(op batch.Op, rows *batch.Builder, shared *common) (batch.Op, error) {
 	if op == batch.Delete && !f.byKey {
 		return op, nil
 	}
 	defer clear(f.values) // they would pin the chunk
 	for _, column := range f.columns {
-		var kept bool
-		if f.values[column], kept = last(&rows.Columns[column]); kept {
+		v, kept := last(&rows.Columns[column])
+		f.values[column] = shared.tested(column, v)
+		if kept {
 			rows.Truncate(rows.Rows() - 1)
 			advice := "in PostgreSQL set REPLICA IDENTITY FULL"
 			if op == batch.Merge {
