@@ -44,7 +44,7 @@ func startKubernetes(t *testing.T) {
 		--tls-cert-file DIR/server.crt --tls-private-key-file DIR/accounts.key --service-account-issuer test
 		--service-account-key-file DIR/accounts.key --service-account-signing-key-file DIR/accounts.key`)
 	await(t, "the API server is ready", prints("ok", `kubectl get --raw /readyz`))
-	start(`kube-controller-manager --secure-port 0 --leader-elect=false --controllers statefulset,serviceaccount,disruption
+	start(`kube-controller-manager --secure-port 0 --leader-elect=false --controllers statefulset,serviceaccount,disruption,garbagecollector
 		--kubeconfig ` + os.Getenv("KUBECONFIG"))
 	sh(`kubectl create namespace prod; kubectl label namespace prod pod-security.kubernetes.io/enforce=restricted`)
 	await(t, "the service account exists", prints("serviceaccount/default", `kubectl get serviceaccount default -o name`))
@@ -200,6 +200,45 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 		kubectl apply --validate=strict -f -`, chart)
 	awaitPods("db-0 db-1 db-2 db-3 open-0")
 	sh(`kubectl get configmap open -o 'jsonpath={.data.nyala\.yaml}' >"$1"; nyala config check "$1"`, s.dir+"/open.yaml")
+}
+
+func TestChartUpgradesKeepTheQuorum(t *testing.T) {
+	startKubernetes(t)
+	dir := t.TempDir()
+	sh(`grep '^volume.*kafka-token' ../../docs/kafka-login.md >"$1/values.yaml"; ln -s "$(realpath ../../packaging)" "$1"
+		echo '{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "grows"}, "provisioner": "none",
+			"allowVolumeExpansion": true}' | kubectl apply -f -
+		helm install db $2 --set image=nyala:1,storage.className=grows --values "$1/values.yaml"`, dir, chart)
+	await(t, "the pods have a token", prints("kafka kafka kafka", `kubectl get pods -o 'jsonpath={..serviceAccountToken.audience}'`))
+	setReady := func(pod, status string) {
+		sh(`kubectl patch pod $1 --subresource status -p '{"status": {"conditions": [{"type": "Ready", "status": "'$2'"}]}}'`, pod, status)
+	}
+	upgrade := func(values, want string) {
+		t.Helper()
+		_, err := try(`helm upgrade db $1 --reuse-values --set "$2"`, chart, values)
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", values, err, want)
+		}
+	}
+	upgrade("nodes=3", "<nil>") // no pod is ready
+	setReady("db-1", "True")
+	setReady("db-2", "True")
+	upgrade("image=nyala:2", "db-0 is not ready")
+	upgrade("image=nyala:2,updateStrategy=OnDelete", "<nil>")
+	upgrade("updateStrategy=RollingUpdate", "db-0 is not ready")
+	setReady("db-0", "True")
+	upgrade("image=nyala:1,updateStrategy=RollingUpdate", "<nil>")
+	setReady("db-2", "False") // as after a wrong configuration
+	upgrade("nodes=3", "<nil>")
+
+	upgrade("storage.size=200Gi", "--cascade=orphan")
+	const uids = `kubectl get pods -o 'jsonpath={.items[*].metadata.uid}'`
+	before := sh(uids)
+	sh(`for i in 0 1 2; do kubectl patch pvc data-db-$i --subresource status -p '{"status": {"phase": "Bound"}}'; done`)
+	_, commands, _ := strings.Cut(string(must(os.ReadFile("../../docs/containers.md"))), "### Enlarge the volumes\n")
+	sh(`cd "$1"`+strings.Split(commands, "```")[1], dir)
+	await(t, "the pods are adopted", prints("db db db", `kubectl get pods -o 'jsonpath={.items[*].metadata.ownerReferences[0].name}'`))
+	await(t, "they are the same", prints(before, uids))
 }
 
 func TestChartRejectsWrongValues(t *testing.T) {

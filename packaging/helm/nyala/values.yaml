@@ -6,6 +6,7 @@ imagePullSecrets: []           # names of secrets
 
 nodes: 3                       # listed in the configuration
 pods: null                     # running; by default all nodes. Set it while you add nodes
+updateStrategy: RollingUpdate  # or OnDelete: an upgrade restarts no pod, and is allowed while one is down
 clusterDomain: cluster.local
 
 cluster: {}                    # further keys of the cluster section: name, replicas, repair_after, repair_rate

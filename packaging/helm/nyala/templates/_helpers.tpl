@@ -63,3 +63,40 @@ access: open
 {{- end }}
 {{ regexReplaceAll "(?m)^--- *\r?$" .Values.config "" }}
 {{- end -}}
+
+{{/*
+A rolling update restarts the pods from the last to the first, and waits only for those that it has
+restarted. So it would stop a ready pod although an earlier one is down.
+*/}}
+{{- define "nyala.checkRollout" -}}
+{{- $down := "" -}}
+{{- range until (int .Values.nodes) -}}
+{{- $pod := printf "%s-%d" $.Release.Name . -}}
+{{- $found := lookup "v1" "Pod" $.Release.Namespace $pod -}}
+{{- $ready := false -}}
+{{- range dig "status" "conditions" list $found -}}
+{{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) -}}
+{{- end -}}
+{{- if or (not $ready) (dig "metadata" "deletionTimestamp" "" $found) -}}
+{{- $down = $pod -}}
+{{- else if $down -}}
+{{- fail (printf "%s is not ready, and restarting %s too could take the quorum: wait for it, or pass --set updateStrategy=OnDelete and delete the pods yourself" $down $pod) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Kubernetes rejects these changes of a StatefulSet, and does not say what to do: of its claim template,
+and from an update strategy that it filled in itself, which one without the annotation has.
+*/}}
+{{- define "nyala.checkChange" -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}
+{{- $recreate := printf "run kubectl delete statefulset %s --cascade=orphan, which stops no pod, and upgrade again" .Release.Name -}}
+{{- if and $running (eq (.Values.updateStrategy | default "") "OnDelete") (not (dig "metadata" "annotations" "nyala/storage-size" "" $running)) -}}
+{{- fail (printf "the StatefulSet of an older chart cannot change to OnDelete: %s" $recreate) -}}
+{{- end -}}
+{{- $size := dig "metadata" "annotations" "nyala/storage-size" .Values.storage.size $running -}}
+{{- if ne $size .Values.storage.size -}}
+{{- fail (printf "storage.size is %s: resize the volume claims (docs/containers.md), %s" $size $recreate) -}}
+{{- end -}}
+{{- end -}}

@@ -1,19 +1,24 @@
 {{- $name := include "nyala.name" . }}
 {{- $pods := kindIs "invalid" .Values.pods | ternary .Values.nodes .Values.pods | int }}
+{{- $onDelete := eq (.Values.updateStrategy | default "") "OnDelete" }}
 {{- if gt $pods (int .Values.nodes) }}
 {{- fail "pods cannot exceed nodes, because a pod that is not in the configuration cannot start" }}
 {{- end }}
+{{- if and .Release.IsUpgrade (not $onDelete) }}{{ include "nyala.checkRollout" . }}{{ end }}
+{{- include "nyala.checkChange" . }}
 {{- $term := dict "topologyKey" .Values.topologyKey "labelSelector" (dict "matchLabels" (include "nyala.selector" . | fromYaml)) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "nyala.labels" . | nindent 4 }}
+  annotations: {nyala/storage-size: {{ quote .Values.storage.size }}}
 spec:
   serviceName: {{ $name }}-peers
   replicas: {{ $pods }}
   podManagementPolicy: Parallel # the first pod is not ready without the others
   minReadySeconds: 10
+  updateStrategy: {{ $onDelete | ternary "{type: OnDelete, rollingUpdate: null}" "{type: RollingUpdate, rollingUpdate: {partition: 0}}" }}
   selector:
     matchLabels: {{- include "nyala.selector" . | nindent 6 }}
   template:
