@@ -45,7 +45,7 @@ func (p *program) tokenRotateCommand() *cobra.Command {
 	c := p.changingToken(&cobra.Command{
 		Use:     "rotate NAME",
 		Short:   "Give a token a new secret on all nodes, and print it once",
-		Long:    "The token keeps its name, rights and expiry. Its old secret ends at once, or after --overlap. It needs a running cluster.",
+		Long:    "The token keeps its name, rights and expiry. Its old secret ends at once, or after --overlap. The cluster must run.",
 		Example: "  nyala token rotate analysts --overlap 1h --config nyala.yaml",
 	}, func(t *tokenChange, ctx context.Context) error { return t.rotate(ctx, overlap) })
 	c.Flags().StringVar(&overlap, "overlap", "0s", "how long the old secret stays valid, such as 10m or 7d")
