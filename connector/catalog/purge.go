@@ -3,7 +3,10 @@ package catalog
 // Purges: which tables had one, and which nodes have yet to clean their disks.
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -13,20 +16,66 @@ type Purge struct {
 	Table  string  `json:"table"`  // its name at the time
 	Origin TableID `json:"origin"` // as in Table.Origin
 	At     Micros  `json:"at"`     // a copy of the table from before this time may have purged rows
+
+	Lineage string `json:"lineage,omitempty"` // as in Table
 }
 
 // Time formats At for messages.
 func (p Purge) Time() string { return time.UnixMicro(int64(p.At)).UTC().Format(time.RFC3339) }
 
-// LastPurge returns the latest purge of any table that had this name, or that has it now.
+// LineageIn returns an id that a table of a cluster shares with the tables that rebuilds and restores
+// have copied from it, or it from them.
+func (t *Table) LineageIn(c Cluster) string { return cmp.Or(t.Lineage, lineageOf(c, t.Origin())) }
+
+func lineageOf(c Cluster, origin TableID) string { return fmt.Sprintf("%s/%d", c.ID, origin) }
+
+// Copies lists the other tables of a table's lineage. Below FormatJobs, a rebuild recorded none in the
+// old table, which is then known by its name.
+func (s *Snapshot) Copies(t *Table) []*Table {
+	return slices.DeleteFunc(slices.Clone(s.Tables), func(o *Table) bool {
+		named := strings.HasPrefix(o.Name, t.Name+"_before_") || strings.HasPrefix(o.Name, t.FormerName+"_before_")
+		return o.ID == t.ID || o.LineageIn(s.Cluster) != t.LineageIn(s.Cluster) && !(o.Retired && named)
+	})
+}
+
+// LastPurge returns the latest purge of any table that had this name, or is of the lineage of the
+// table that has it now.
 func (s *Snapshot) LastPurge(table string) (Purge, bool) {
-	t, exists := s.Table(table)
+	return s.lastPurge(s.orNamed(table), s.Cluster, 0)
+}
+
+func (s *Snapshot) orNamed(table string) *Table {
+	t, _ := s.Table(table)
+	return cmp.Or(t, &Table{TableSpec: TableSpec{Name: table}})
+}
+
+func (s *Snapshot) lastPurge(t *Table, of Cluster, since Micros) (Purge, bool) {
 	for _, p := range slices.Backward(s.Purges) {
-		if p.Table == table || exists && p.Origin == t.Origin() {
+		related := cmp.Or(p.Lineage, lineageOf(s.Cluster, p.Origin)) == t.LineageIn(of) || of.ID == s.Cluster.ID && p.Origin == t.ID
+		if p.At >= since && (p.Table == t.Name || related) {
 			return p, true
 		}
 	}
 	return Purge{}, false
+}
+
+// PurgeWarnings is for whoever brings back the rows that a table of a cluster had at a time. It is
+// empty unless this cluster has purged the table since.
+func (s *Snapshot) PurgeWarnings(t *Table, of Cluster, at Micros) []string {
+	p, purged := s.lastPurge(t, of, at)
+	if !purged {
+		return nil
+	}
+	const text = "purged rows of table %s can return: %[1]s was purged at %s, so repeat its purges after the connectors have caught up"
+	return []string{fmt.Sprintf(text, t.Name, p.Time())}
+}
+
+// RereadWarnings is PurgeWarnings for whoever has the records of these tables read again.
+func (s *Snapshot) RereadWarnings(tables ...string) (list []string) {
+	for _, name := range tables {
+		list = append(list, s.PurgeWarnings(s.orNamed(name), s.Cluster, 0)...)
+	}
+	return list
 }
 
 // RecordPurge records that a table's tablets have the commands of a purge in their logs, and obliges
@@ -53,7 +102,10 @@ func (cmd RecordPurge) apply(c *change) Result {
 	}
 	s := c.edit()
 	s.Purges = slices.DeleteFunc(slices.Clone(s.Purges), func(p Purge) bool { return p.Table == t.Name && p.Origin == t.Origin() })
-	s.Purges = append(s.Purges, Purge{t.Name, t.Origin(), c.now})
+	s.Purges = append(s.Purges, Purge{t.Name, t.Origin(), c.now, t.Lineage})
+	if s.Format >= FormatJobs {
+		s.RebuildError, _, _ = strings.Cut(s.RebuildError, "\n") // the other lines quote rows
+	}
 	for _, n := range s.Nodes {
 		c.setPurgeDue(n, c.index)
 	}

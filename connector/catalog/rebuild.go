@@ -256,6 +256,9 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired.Name, retired.Retired, retired.Writers, retired.Rebuilt.Origin = r.RetiredName(), true, nil, 0
 	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
 	next.Rebuilt = Rebuilt{Origin: old.Origin(), Schema: next.Schema.Version, At: max(last.Checked, last.At, c.now)}
+	if s.Format >= FormatJobs {
+		retired.Lineage, next.Lineage = old.LineageIn(s.Cluster), old.Lineage
+	}
 	next.Forgotten = next.Rebuilt.At // an earlier read would find a part of the copy
 	if old.Floor != math.MinInt64 && rangeText(old.Schema) == rangeText(next.Schema) &&
 		(len(next.Partitions) == 0 || next.Partitions[0].Low >= old.Floor) {

@@ -100,6 +100,8 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return reject(Stale, "the definition has changed in the meantime: run the command again")
 	case len(cmd.Exports) > 0 && s.Format < FormatJobs:
 		return needsFormat("a backup with exports", FormatJobs)
+	case s.Format < FormatJobs && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Lineage != "" }):
+		return needsFormat("the lineage of a table", FormatJobs)
 	case !cmd.wellFormed():
 		return reject(Malformed, "backup %s: invalid tables, connectors or revision", cmd.Backup)
 	}
@@ -257,7 +259,7 @@ func (c *change) install(r *Restore) *Snapshot {
 		s.Tables = put(s.Tables, &t, tableID)
 		s.inheritExports(r.Exports[t.Name], t.ID)
 		if last, _ := s.LastPurge(t.Name); r.Purged[t.Name] > last.At {
-			s.Purges = append(slices.Clip(s.Purges), Purge{t.Name, t.ID, r.Purged[t.Name]})
+			s.Purges = append(slices.Clip(s.Purges), Purge{t.Name, t.ID, r.Purged[t.Name], t.Lineage})
 		}
 		for _, saved := range r.TabletsOf(t.ID) {
 			tablet := saved.Tablet

@@ -132,6 +132,9 @@ type Table struct {
 	// resets Retired.
 	Rebuilt Rebuilt `json:"rebuilt,omitzero"`
 	Retired bool    `json:"retired,omitempty"`
+	// Lineage is set in the old table of a rebuild and in a restored one, from FormatJobs on. Read it
+	// with LineageIn.
+	Lineage string `json:"lineage,omitempty"`
 	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
 }

@@ -140,6 +140,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 			}
 		}
 		renamed, _ := view.Renamed(wanted)
+		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))
 		return slices.Concat(rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
 			backupRejections(s.At(view).File.Config, base.Config, next))

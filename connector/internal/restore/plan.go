@@ -187,6 +187,9 @@ func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore,
 	c = catalog.BeginRestore{
 		ID: view.NextTable, From: p.request.From, Backup: string(p.ID), Node: s.System.Self.Node, SavedState: p.SavedState, Names: p.names,
 	}
+	for i := 0; i < len(c.Tables) && view.Format >= catalog.FormatJobs; i++ {
+		c.Tables[i].Lineage = c.Tables[i].LineageIn(p.Cluster)
+	}
 	c.Tablets = slices.Clone(c.Tablets)
 	for i := range c.Tablets {
 		c.Tablets[i].Image.Files = nil

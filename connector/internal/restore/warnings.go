@@ -36,17 +36,18 @@ func someOf(list []string) string {
 // warnOfPurges needs the tables under their old names. Only the cluster that took a backup knows of
 // the purges since.
 func (p *plan) warnOfPurges(view *catalog.Snapshot) {
-	own := view.Cluster.ID == p.Cluster.ID
-	if !own {
+	if view.Cluster.ID != p.Cluster.ID {
 		p.warn("purged rows can return: repeat every nyala delete --purge since %s", p.ID.Time().Format(time.RFC3339))
 	}
 	for _, t := range p.Tables {
-		for _, purge := range view.Purges {
-			named := purge.Table == t.Name || !t.IsSystem() && (purge.Table == p.request.Table || purge.Table == p.request.As)
-			if purge.At >= p.At && (named || own && (purge.Origin == t.Origin() || purge.Origin == t.ID)) {
-				p.warn("purged rows can return: %s was purged at %s, after this backup, so repeat its purges", t.Name, purge.Time())
+		list := view.PurgeWarnings(&t, p.Cluster, p.At)
+		for _, name := range []string{p.request.Table, p.request.As} { // another table may have had these names
+			if list == nil && !t.IsSystem() {
+				t.Name = name
+				list = view.PurgeWarnings(&t, p.Cluster, p.At)
 			}
 		}
+		p.warnings = append(p.warnings, list...)
 	}
 }
 

@@ -123,10 +123,8 @@ func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, o ingest.Optio
 		"and records overwrite what other partitions, connectors and direct writes stored later", k.Table)
 	warn(back && settings.Op == batch.Insert, "with write: insert, existing rows of table %s are not corrected", k.Table)
 	warn(back, "deleted rows can return, and stay unless their deletes are read again too")
-	for _, table := range []string{k.Table, schema.DeadLettersTable} {
-		purge, purged := s.System.Catalog.Snapshot().LastPurge(table)
-		warn(purged && (back || slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 })),
-			"purged rows of table %s can return (last purge: %s): repeat its purges after the connector has caught up", table, purge.Time())
+	if back || slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 }) {
+		p.Warnings = append(p.Warnings, s.System.Catalog.Snapshot().RereadWarnings(k.Table, schema.DeadLettersTable)...)
 	}
 	warn(back && settings.Changes && settings.Truncations != ingest.TruncateNever,
 		"a truncation that is read again empties the table again")
