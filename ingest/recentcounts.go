@@ -89,3 +89,15 @@ func (r *recentCounts) snapshot() (out Recent) {
 	})
 	return out
 }
+
+// ForgetExamples replaces the messages of recent rejections, which may quote a value, by their codes.
+func (c *Connector) ForgetExamples() {
+	r := &c.counters.recentCounts
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.slots {
+		for k, f := range s.rejected {
+			s.rejected[k] = Refusal{k, f.Records, k.Reason}
+		}
+	}
+}

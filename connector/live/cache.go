@@ -71,6 +71,38 @@ func (c *cache) put(key, value any, bytes int) {
 	c.budget.Lend(c.mu.bytes - before)
 }
 
+func (c *cache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.mu.byKey)
+	c.mu.byUse.Init()
+	c.budget.Lend(-c.mu.bytes)
+	c.mu.bytes = 0
+}
+
+// Forget empties the caches, whose files and manifests may have purged rows.
+func (s *Server) Forget() {
+	s.forgotten.Add(1)
+	s.clearCaches()
+}
+
+func (s *Server) clearCaches() {
+	s.files.clear()
+	s.metadata.clear()
+	s.facts.clear()
+}
+
+// filling begins work that fills the caches. If Forget was called before done, the work may have put
+// back what it had read earlier, so done clears them again.
+func (s *Server) filling() (done func()) {
+	before := s.forgotten.Load()
+	return func() {
+		if s.forgotten.Load() != before {
+			s.clearCaches()
+		}
+	}
+}
+
 // obtain returns the value of a key, and creates it if it is missing. Concurrent callers wait. If
 // creation fails, the next caller tries, because the first caller's client may simply have
 // disconnected.

@@ -28,6 +28,7 @@
 // # Memory and goroutines
 //
 // Three caches together use at most a tenth of the store's memory budget, and are charged to it. A
-// request holds one piece of an object at a time. No goroutine outlives its request, except for
-// short-lived ones that tell other nodes to retain files. The package's locks are never nested.
+// purge empties them. A request holds one piece of an object at a time. No goroutine outlives its
+// request, except for short-lived ones that tell other nodes to retain files. The package's locks are
+// never nested.
 package live

@@ -107,6 +107,7 @@ func (s *Server) ServeListing(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, error) {
+	defer s.filling()()
 	of := name{table: q.Table, version: q.Version, tablet: q.Tablet}
 	table, columns, err := s.tableOf(of)
 	if err != nil {

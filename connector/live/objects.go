@@ -97,6 +97,7 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 
 // readHere is like read, but does not use other nodes' caches and files.
 func (s *Server) readHere(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
+	defer s.filling()()
 	if n.tablet != 0 {
 		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size))
 	}

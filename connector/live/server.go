@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -40,6 +41,8 @@ const (
 type Server struct {
 	// Clock must be set before the first request. If it is nil, timestamps are wall-clock times.
 	Clock Clock
+
+	forgotten atomic.Int64 // counts the calls of Forget
 
 	reader   *read.Reader
 	tablets  *store.Manager

@@ -121,6 +121,7 @@ type builtList struct {
 // makeList builds the manifests and the manifest list for n's instant and schema. DiskRowSets have
 // a separate manifest: it is large and rarely changes, so the cache stores only one copy.
 func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtList, err error) {
+	defer s.filling()()
 	s.keep(p.Table.Name)
 	if made.listings, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
 		return builtList{}, err

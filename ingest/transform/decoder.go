@@ -68,6 +68,20 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 	return d, nil
 }
 
+// NewProbe creates a decoder that reads only some columns, and filters no record.
+func NewProbe(t Options, o decode.Options, reads func(column int) bool,
+	newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
+	d = &Decoder{}
+	o.Unread, o.CloudEvents = droppedColumns(&o), t.CloudEvents
+	if t.CloudEvents {
+		d.events = cloudevents.New(&o)
+	}
+	if d.Format, err = probeOf(o, reads, newFormat); err == nil {
+		d.hasher, err = newHasher(t, o.Schema)
+	}
+	return d, err
+}
+
 // Plain reports whether Decode is equivalent to decode.Decode with the Format.
 func (d *Decoder) Plain() bool { return *d == Decoder{Format: d.Format} }
 

@@ -35,24 +35,28 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
 	}
 	f.deletes = o.Changes && !f.byKey
+	f.probe, err = probeOf(o, func(i int) bool { return slices.Contains(f.columns, i) || f.deletes && o.ReadsInDelete(i) }, newFormat)
+	return f, err
+}
 
+// probeOf creates a format that reads only some columns, and accepts anything in the others.
+func probeOf(o decode.Options, reads func(column int) bool, newFormat func(decode.Options) (decode.Format, error)) (decode.Format, error) {
 	loose := *o.Schema
 	loose.Columns = slices.Clone(loose.Columns)
 	o.Schema, o.Unread, o.RefuseUnknownFields, o.Evolve = &loose, maps.Clone(o.Unread), false, false
 	for i := range loose.Columns {
-		if !slices.Contains(f.columns, i) && !(f.deletes && o.ReadsInDelete(i)) {
+		if !reads(i) {
 			o.Unread[i], loose.Columns[i].Nullable = true, true
 		}
 	}
 	o.Probe = true
 	for i := range loose.Columns {
 		if add := o.Add[loose.Columns[i].Name]; o.Path(i) != nil || !o.Unread[i] && (add == "key" || add == "type" || add == "index") {
-			f.probe, err = newFormat(o)
-			return f, err
+			return newFormat(o)
 		}
 	}
-	f.probe = &blind{}
-	return f, f.probe.AsRow().Init(o)
+	probe := &blind{}
+	return probe, probe.Init(o)
 }
 
 // blind is the probe for a condition on headers or the topic. The value may then be in any format.

@@ -60,3 +60,8 @@ func (h *hasher) hash(kind schema.Kind, value []byte) []byte {
 	}
 	return sum
 }
+
+// Hash returns what a hashed column of that kind stores for a value.
+func (s Secret) Hash(kind schema.Kind, value []byte) []byte {
+	return (&hasher{mac: hmac.New(sha256.New, []byte(s))}).hash(kind, value)
+}

@@ -142,16 +142,17 @@ func (s *Schema) ReusesNameSince(version uint32) bool {
 		if c.Since <= version && c.At(version).Name == c.Name {
 			continue
 		}
-		if slices.ContainsFunc(s.Columns, func(o Column) bool { return o.ID != c.ID && o.wasNamed(c.Name) }) ||
-			slices.ContainsFunc(s.Dropped, func(d Former) bool { return d.wasNamed(c.Name) }) {
+		if slices.ContainsFunc(s.Columns, func(o Column) bool { return o.ID != c.ID && o.WasNamed(c.Name) }) ||
+			slices.ContainsFunc(s.Dropped, func(d Former) bool { return d.WasNamed(c.Name) }) {
 			return true
 		}
 	}
 	return false
 }
 
-func (c *Column) wasNamed(name string) bool {
-	return c.Name == name || c.Earlier != nil && c.Earlier.wasNamed(name)
+// WasNamed reports whether the column has or had a name.
+func (c *Column) WasNamed(name string) bool {
+	return c.Name == name || c.Earlier != nil && c.Earlier.WasNamed(name)
 }
 
 // setColumns replaces the columns, and updates the positions that refer to them.

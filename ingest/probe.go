@@ -1,0 +1,117 @@
+package ingest
+
+// Evaluates a condition on the rows that dead letters would have become.
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/registry"
+	"nyala/ingest/transform"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+	"nyala/store/where"
+)
+
+// Probe decodes only the columns of a condition, so an error elsewhere in a record does not matter.
+// It is not safe for concurrent use.
+type Probe struct {
+	Condition *where.Condition
+	Versions  *SettingsVersions // of one connector, with their schemas
+	Registry  *registry.Client
+
+	decoders map[int]*probeDecoder // by index in Versions; nil if the version cannot read the columns
+}
+
+type probeDecoder struct {
+	*transform.Decoder
+	table   *schema.Schema
+	columns []int
+	schemas *schemaSource
+	rows    *batch.Builder
+}
+
+// Match evaluates the condition under the settings that rejected a record, and under those that a
+// replay would use. known is false if neither can read the columns. It fails without the registry.
+func (p *Probe) Match(ctx context.Context, source offsets.Source, l *DeadLetter) (matches, known bool, _ error) {
+	r := decode.Record{Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Timestamp: l.Timestamp / 1000, Key: l.Key, Value: l.Value}
+	headers, err := parseHeaders(l.Headers)
+	if err != nil {
+		return false, false, nil
+	}
+	for _, h := range headers {
+		r.Headers = append(r.Headers, decode.Header{Key: h.Key, Value: h.Value})
+	}
+	then, _ := p.Versions.at(source, l.Offset)
+	for _, version := range slices.Compact([]int{max(then, 0), len(p.Versions.Each) - 1}) {
+		d := p.decoder(version)
+		if d == nil {
+			continue
+		}
+		fits, err := d.match(p.Condition, r)
+		for err == decode.ErrWait {
+			if err := awaitBriefly(ctx, d.schemas.waiting(time.UnixMicro(l.Timestamp))); err != nil {
+				return false, false, err
+			}
+			fits, err = d.match(p.Condition, r)
+		}
+		matches, known = matches || fits, known || fits || err == nil
+	}
+	return matches, known, nil
+}
+
+func (p *Probe) decoder(version int) *probeDecoder {
+	if d, tried := p.decoders[version]; tried {
+		return d
+	}
+	if p.decoders == nil {
+		p.decoders = map[int]*probeDecoder{}
+	}
+	p.decoders[version] = nil
+	v := &p.Versions.Each[version]
+	o := v.Settings.Options
+	schemas := &schemaSource{registry: p.Registry, optional: o.Format == "debezium-json" && !o.Edition2()}
+	d := &probeDecoder{table: v.Schema, schemas: schemas}
+	for _, id := range p.Condition.Columns() {
+		d.columns = append(d.columns, v.Schema.PositionOf(id))
+	}
+	if v.Unknown != nil || slices.Contains(d.columns, -1) {
+		return nil
+	}
+	o.Schema, o.Schemas = v.Schema, d.schemas
+	var err error
+	d.Decoder, err = transform.NewProbe(v.Settings.Transforms, o, func(i int) bool { return slices.Contains(d.columns, i) }, newFormat)
+	if err != nil {
+		return nil
+	}
+	d.rows, p.decoders[version] = batch.NewBuilder(d.Format.AsRow().Options.Schema.Columns, 1), d
+	return d
+}
+
+// match reports whether any row of a record matches. The error says that some row could not be read.
+func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, unread error) {
+	elements := func(yield func(batch.Op, error) bool) { yield(d.Decode(&r, d.rows)) }
+	if _, ok := d.Format.(*decode.Batches); ok {
+		elements = d.Elements(&r, d.rows)
+	}
+	values := make([]schema.Value, len(d.table.Columns))
+	for op, err := range elements {
+		row := d.rows.View()
+		for _, i := range d.columns {
+			if row.Rows > 0 && !row.Columns[i].IsKept(0) && (op != batch.Delete || slices.Contains(d.table.Key, i)) {
+				values[i] = row.Columns[i].Value(0)
+			} else if err == nil {
+				err = decode.ErrNoRow
+			}
+		}
+		fits = fits || err == nil && c.Fits(d.table, values)
+		d.rows.Reset()
+		if err != nil && unread != decode.ErrWait {
+			unread = err
+		}
+	}
+	return fits, unread
+}
