@@ -21,6 +21,9 @@ type Deletion struct {
 	Tablets     int    `json:"tablets"`      // that had such rows; in a purge, also earlier versions
 	Step        string `json:"step,omitempty"`
 
+	// Letters are the first 1,000 dead letters that a dry run or the purge of a table has selected.
+	Letters []SelectedLetter `json:"letters,omitempty"`
+
 	Nodes      []string `json:"nodes,omitempty"`        // that have cleaned their disks
 	Exports    []string `json:"exports,omitempty"`      // that were purged
 	Remaining  []string `json:"remaining,omitempty"`    // what Nyala still stores, and what to do about it
@@ -29,4 +32,13 @@ type Deletion struct {
 	Done     bool   `json:"done"`
 	Complete bool   `json:"complete"` // done, not a dry run, and nothing is in Remaining
 	Error    string `json:"error,omitempty"`
+}
+
+// SelectedLetter is a dead letter that a delete has selected.
+type SelectedLetter struct {
+	Connector string `json:"connector"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	By        string `json:"by,omitempty"` // in the purge of a table: field, text or replay
 }

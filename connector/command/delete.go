@@ -31,7 +31,7 @@ func (f *deleteFlags) addTo(c *cobra.Command, contains string) {
 	s.StringArrayVar(&f.Where, "where", nil, "delete what matches this `condition`; if repeated, all must hold")
 	s.StringArrayVar(&f.Contains, "contains", nil, contains)
 	s.BoolVar(&f.Purge, "purge", false, "also remove the bytes from all files, logs and scheduled exports")
-	s.BoolVar(&f.DryRun, "dry-run", false, "only count")
+	s.BoolVar(&f.DryRun, "dry-run", false, "only count, and list the dead letters")
 	s.BoolVar(&f.yes, "yes", false, "skip confirmation")
 	s.BoolVar(&f.asJSON, "json", false, "print the result as JSON")
 }
@@ -46,11 +46,13 @@ interrupted, run it again. Deleted rows stay readable for the table's history, a
 until those are compacted.
 
 With --purge, the command returns when the rows and their earlier versions are in no file of any
-node or scheduled export. It also purges the table's dead letters that contain the condition's
-values. The affected tablets lose their history, and the exports their earlier snapshots.
+node or scheduled export. It also purges the table's dead letters whose fields match the
+condition. The affected tablets lose their history, and the exports their earlier snapshots.
 
 It lists the copies that it cannot reach, such as Kafka and backups. The exit status is 3 if Nyala
-itself still stores something, for example on a node that is down.`,
+itself still stores something, for example on a node that is down.
+
+For a hashed column, pass the clear value or its hash.`,
 		Example: `  nyala delete events --where 'user_id = 42' --dry-run
   nyala delete events --where 'user_id = 42' --purge --contains ann@example.com`,
 		Args: arguments("TABLE"),
@@ -110,7 +112,8 @@ func (p *program) delete(ctx context.Context, t *target, table string, f deleteF
 	dry.DryRun = true
 	d, err := p.requestDelete(ctx, client, table, dry)
 	if err == nil && !f.DryRun {
-		fmt.Fprintln(p.stderr, deletionSummary(d, f.Purge))
+		fmt.Fprint(p.stderr, deletionText(api.Deletion{Table: d.Table, DryRun: true, Rows: d.Rows, DeadLetters: d.DeadLetters,
+			Tablets: d.Tablets, Letters: d.Letters}, f.Purge))
 		if !f.yes {
 			err = p.confirm(ctx, "This cannot be undone. Continue?")
 		}
@@ -182,6 +185,17 @@ func deletionText(d api.Deletion, purge bool) string {
 		if lines := strings.Join(items, "\n  "); lines != "" {
 			text += "\n" + title + ":\n  " + lines + "\n"
 		}
+	}
+	var letters []string
+	for _, l := range d.Letters {
+		letters = append(letters, fmt.Sprintf("%s:%d:%d of connector %s, by %s", l.Topic, l.Partition, l.Offset, l.Connector,
+			cmp.Or(l.By, "condition")))
+	}
+	if more := d.DeadLetters - int64(len(letters)); more > 0 && letters != nil {
+		letters = append(letters, fmt.Sprintf("and %d more", more))
+	}
+	if d.DryRun {
+		list("Dead letters to delete", letters...)
 	}
 	list("Purged nodes", strings.Join(d.Nodes, ", "))
 	list("Purged exports", d.Exports...)

@@ -29,10 +29,11 @@ func (r *Reader) Changes(ctx context.Context, s *Settled, id catalog.TabletID, s
 	return r.changes(ctx, s, id, tabletScan{since: since, deleted: deleted, ordered: true, memory: r.mergeBytes()})
 }
 
-// Markers reads the versioned deletes within a tablet's history, as rows. The caller closes the
+// Markers reads the versioned deletes that a tablet must still keep, as rows. The caller closes the
 // stream.
 func (r *Reader) Markers(ctx context.Context, s *Settled, id catalog.TabletID) (query.Stream, error) {
 	since := max(s.Timestamp-max(s.Table.History, schema.HistoryMin).Microseconds(), 0)
+	since = min(since, int64(s.View.HorizonMax(s.Table, catalog.Micros(s.Timestamp))))
 	return r.changes(ctx, s, id, tabletScan{since: since, markers: true})
 }
 

@@ -29,7 +29,7 @@ func eraseGuards() []guard {
 		one("a purge keeps old snapshots", lake+"snapshot.go", `a.Purge != nil`, never, noBytes, left),
 		one("a purge keeps archived rows", lake+"archive.go", `a.purged[id]`, never, noBytes, left),
 		one("a node serves before it has purged", erase+"cleaner.go", `missed && waits != ""`, never, noBytes, "serves rows before"),
-		one("a purge ignores the checkpoints", erase+"purge.go", `checkpoint < next`, never, lists, "may read the records again"),
+		one("a purge ignores the checkpoints", erase+"reread.go", `checkpoint >= next`, always, lists, "may read the records again"),
 		one("a dead letter is deleted before its checkpoint", erase+"tablet.go", `offset >= next`, never, lists, "at or after"),
 		one("one node's file expires dead letters", erase+"server.go", `l.RetainLetters == retain`, always, expire, "offset of"),
 		one("a range is dropped before its export", "connector/catalog/archive.go", `!s.hasRange(t, l, p)`, never, archive,

@@ -33,6 +33,7 @@ import (
 type Cleaner struct {
 	*replicas.Set
 	Failures *status.Failures
+	Caches   Caches
 
 	progress atomic.Pointer[job.Progress] // of the latest attempt, with the last error of a step
 	wasClean atomic.Bool                  // no purge was due at some time since the node started
@@ -109,6 +110,7 @@ func (c *Cleaner) clean(ctx context.Context, view *catalog.Snapshot, due uint64)
 	c.until(ctx, "old replicas", c.dropLeftovers)
 	c.until(ctx, "the log", func(context.Context) error { return c.Log.Retire() })
 	c.until(ctx, "the log", c.clearLog)
+	c.until(ctx, "the caches", c.Caches.clear)
 	if ctx.Err() == nil {
 		c.Logger.Info("purge done on this node", "took", time.Since(began))
 	}

@@ -3,7 +3,8 @@
 // A delete reads the keys of the matching rows, and sends them to their tablets in a store.Erase.
 // That spares a row that was replaced since the read, and the tablet is then read again.
 //
-// A purge has these further steps. Each is idempotent, so the request can be repeated.
+// A purge then clears or names each entry of a registry (places.go). Each step is idempotent, so the
+// request can be repeated. These depend on their order:
 //
 //  1. Each tablet that stores a matching row, live or dead, gets a purge time. It then rewrites its
 //     files on its own (store/purge.go). Sleeping tablets are searched without waking them.
@@ -11,8 +12,9 @@
 //     would be deduplicated only after they were written to the log.
 //  3. Dead letters and their replayed rows are purged like rows.
 //  4. The catalog records the purge, and each node's Cleaner removes its old files and log segments.
-//  5. The scheduled exports are rewritten. They come last, because a former leader may still be
-//     exporting from the old files, and its Cleaner waits for that read.
+//  5. The scheduled exports are rewritten. A former leader may still have been exporting from the
+//     old files, and its Cleaner has waited for that read.
+//  6. The caches are cleared, now that no file can refill them.
 //
 // Only the request knows the values. Tablets and Cleaners work by time, so a node that was down
 // needs no values, and the catalog and the logs never have them. Errors may quote a condition, so

@@ -5,88 +5,49 @@ package erase
 import (
 	"cmp"
 	"context"
-	"maps"
+	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read"
+	"nyala/connector/read/query"
 	"nyala/internal/wait"
-	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 const downAfter = 10 * time.Second // how long a purge waits for a node that does not respond
 
-func (r *run) purge(ctx context.Context) error {
-	var steps []func(context.Context) error
-	if r.selected.rows != nil {
-		steps = append(steps, r.awaitCheckpoints, r.purgeSystemTables, r.listLetters, r.listOldTables)
+// purgeDroppedColumns compacts away the dropped columns that had the name of one in the condition. They
+// cannot be searched, but nobody needs their values.
+func (r *run) purgeDroppedColumns(ctx context.Context) error {
+	if len(namesakes(r.selected.rows.plan)) == 0 {
+		return nil
 	}
-	if !r.DryRun {
-		steps = append(steps, r.record, r.awaitNodes, r.purgeExports)
-	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return err
+	return r.compact(ctx, r.target())
+}
+
+func (r *run) compact(ctx context.Context, t *catalog.Table) error {
+	for _, id := range read.AllTablets(t) {
+		view := r.System.Catalog.Snapshot()
+		if tablet, ok := view.Tablet(id); ok {
+			if err := r.Compact(ctx, view, tablet); err != nil {
+				return fmt.Errorf("table %s: removing a dropped column: %w", t.Name, err)
+			}
 		}
 	}
-	r.listCopies()
 	return nil
 }
 
-// awaitCheckpoints waits until no connector will read the records of the deleted rows again.
-func (r *run) awaitCheckpoints(ctx context.Context) error {
-	if r.DryRun {
-		return nil
-	}
-	r.step("waiting for the checkpoints")
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout+checkpointWait)
-	defer cancel()
-	s, err := r.Reader.SettleTable(ctx, r.Table, 0)
-	if err != nil {
-		return err
-	}
-	for began := time.Now(); ; {
-		late := map[string]bool{}
-		for source, next := range s.Nothing {
-			if source.OfKafka() && r.mayReread(source, next) {
-				late[source.Plain().Connector] = true
-			}
-		}
-		if len(late) == 0 {
-			return nil
-		}
-		if time.Since(began) > checkpointWait || !wait.Sleep(ctx, poll) {
-			r.remains("connector %s may read the records again, because its checkpoints have not passed them: "+
-				"let it catch up, and repeat the command", strings.Join(slices.Sorted(maps.Keys(late)), ", "))
-			return nil
-		}
-	}
-}
-
-// mayReread reports whether a checkpoint is below an offset that a ledger has, in any run.
-func (r *run) mayReread(source offsets.Source, next int64) bool {
-	checkpoint, known := r.System.Catalog.Checkpoint(source.Plain())
-	return known && checkpoint < next
-}
-
-// purgeSystemTables deletes dead letters before their claims, so that none is replayed twice.
-func (r *run) purgeSystemTables(ctx context.Context) error {
-	err := r.eachInTable(ctx, r.selected.replays, func(b *batch.Batch, row int) {
-		r.Replayed = append(r.Replayed, keyOf(replaySchema, b, row))
+// namesakes lists the dropped columns that had the name of one in a plan's conditions.
+func namesakes(plan *query.Plan) []schema.Former {
+	return slices.DeleteFunc(slices.Clone(plan.Schema.Dropped), func(d schema.Former) bool {
+		return d.Until <= 1 || !slices.ContainsFunc(plan.Condition().Columns(), func(id schema.ColumnID) bool { // 1: before a rebuild
+			return d.WasNamed(plan.Schema.Columns[plan.Schema.PositionOf(id)].Name)
+		})
 	})
-	if err != nil {
-		return err
-	}
-	slices.SortFunc(r.Replayed, slices.Compare)
-	before := len(r.report().Remaining)
-	if err := r.deleteFrom(ctx, r.selected.letters); err != nil || len(r.report().Remaining) > before {
-		return err
-	}
-	return r.deleteFrom(ctx, r.selected.replays)
 }
 
 // eachInTable visits the selected rows that are live now.
@@ -124,7 +85,8 @@ func droppedTablets(t *catalog.Table) (ids []catalog.TabletID) {
 func (r *run) record(ctx context.Context) error {
 	s, err := r.settle(ctx, r.target(), func(*catalog.Table) []catalog.TabletID { return nil })
 	if err == nil {
-		forget := r.mayStore(ctx, r.selected.of(r.Table), droppedTablets(s.Table), s.Timestamp)
+		of := r.selected.of(r.Table)
+		forget := len(namesakes(of.plan)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
 		_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget})
 	}
 	return err

@@ -7,16 +7,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/dustin/go-humanize/english"
 	"golang.org/x/sync/errgroup"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
 	"nyala/connector/read"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -30,7 +33,9 @@ type run struct {
 	*request
 	selected     selections
 	progress     job.Progress
-	staysCrowded atomic.Bool // waiting for tablets to sleep has not helped
+	connectors   []configs.Connector // of the definition in force
+	logs         sync.Map            // by connector: a function that lists its partitions once
+	staysCrowded atomic.Bool         // waiting for tablets to sleep has not helped
 	mu           struct {
 		sync.Mutex
 		report  api.Deletion
@@ -40,18 +45,30 @@ type run struct {
 
 // begin checks a request.
 func (s *Server) begin(ctx context.Context, q *request) (*run, error) {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	view, err := s.System.Latest(ctx)
-	if err != nil {
-		return nil, err
-	}
 	r := &run{Server: s, request: q}
-	r.mu.report = api.Deletion{Table: q.Table, DryRun: q.DryRun}
-	if r.selected, err = q.bind(view); err != nil {
-		return nil, err
+	return r, r.prepare(ctx)
+}
+
+// prepare binds the request to the newest catalog.
+func (r *run) prepare(ctx context.Context) error {
+	step, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	view, err := r.System.Latest(step)
+	if err != nil {
+		return err
 	}
-	return r, r.checkTable(ctx)
+	defined, err := r.InForce(view)
+	if err != nil {
+		return err
+	}
+	r.connectors = defined.Connectors
+	r.update(func(d *api.Deletion) {
+		*d = api.Deletion{Table: r.Table, DryRun: r.DryRun, Rows: d.Rows, DeadLetters: d.DeadLetters, Tablets: d.Tablets}
+	})
+	if r.selected, err = r.bind(ctx, view); err != nil {
+		return err
+	}
+	return r.checkTable(step)
 }
 
 // target returns the table that the request names.
@@ -69,7 +86,37 @@ func (r *run) checkTable(ctx context.Context) error {
 	return nil
 }
 
+// execute starts over if the table was renamed or rebuilt meanwhile, because much is found by its name.
 func (r *run) execute(ctx context.Context) error {
+	for {
+		err := r.attempt(ctx)
+		now, exists := successor(r.System.Catalog.Snapshot(), r.target())
+		if !exists || r.DryRun || now.ID == r.target().ID && now.Name == r.Table {
+			return err
+		}
+		r.Table, r.Hashed = now.Name, false
+		if err := r.prepare(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// successor returns a table as it is now, or the one that a rebuild has put in its place.
+func successor(view *catalog.Snapshot, t *catalog.Table) (*catalog.Table, bool) {
+	now, exists := view.TableByID(t.ID)
+	i := slices.IndexFunc(view.Tables, func(o *catalog.Table) bool { return o.Rebuilt.Origin == t.Origin() })
+	if exists && now.Retired && !t.Retired && i >= 0 {
+		return view.Tables[i], true
+	}
+	return now, exists
+}
+
+func (r *run) attempt(ctx context.Context) error {
+	if r.DryRun && r.selected.rows == nil {
+		if err := r.eachInTable(ctx, r.selected.letters, func(b *batch.Batch, row int) { r.listLetter(b, row, "") }); err != nil {
+			return err
+		}
+	}
 	if err := r.deleteFrom(ctx, r.selected.of(r.Table)); err != nil {
 		return err
 	}
@@ -131,7 +178,7 @@ func (s *Server) settle(ctx context.Context, t *catalog.Table, choose func(*cata
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	settled, err := s.Reader.Settle(ctx, t.Name, 0, choose)
-	if err == nil && settled.Table.ID != t.ID {
+	if now, ok := s.System.Catalog.Snapshot().Table(t.Name); !ok || now.ID != t.ID {
 		return nil, errReplaced
 	}
 	return settled, err

@@ -18,6 +18,8 @@ type record [][]byte
 // search reports whether a record contains the values of a request.
 type search = func(record) bool
 
+func (r record) has(s search) bool { return s != nil && s(r) }
+
 // wordBytes is the length below which a text matches only as a word, as numbers always do.
 const wordBytes = 8
 

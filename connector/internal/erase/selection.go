@@ -3,6 +3,7 @@ package erase
 // Which rows, dead letters and replayed rows a request selects.
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -14,7 +15,6 @@ import (
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
-	"nyala/store/where"
 )
 
 // request is a user's request, with what another node needs to select the same rows.
@@ -23,6 +23,7 @@ type request struct {
 	Table    string
 	Now      int64    // for relative times
 	Replayed [][]byte // the sorted keys of the dead letters whose replayed rows match
+	Hashed   bool     // Where has the hashes of its values
 }
 
 // selection describes the rows of one table that are deleted.
@@ -36,13 +37,18 @@ type selection struct {
 // selections are those of a request. Any of them may be nil.
 type selections struct {
 	rows, letters, replays *selection
-	search                 search // for the request's values; nil if it has none
+	search                 search   // for the texts of Contains; nil if there are none
+	matcher                *matcher // in the purge of a table
 }
 
 var letterSchema, replaySchema = schema.DeadLetters(), schema.Replays()
 
-// bind checks a request, and resolves it against the catalog.
-func (q *request) bind(view *catalog.Snapshot) (s selections, err error) {
+// all returns the selection without its test.
+func (s *selection) all() *selection { return &selection{table: s.table, plan: s.plan} }
+
+// bind checks a request, and resolves it against the catalog. The selections work until ctx is done.
+func (r *run) bind(ctx context.Context, view *catalog.Snapshot) (s selections, err error) {
+	q := r.request
 	ofLetters := q.Table == schema.DeadLettersTable
 	switch blank := func(text string) bool { return strings.TrimSpace(text) == "" }; {
 	case strings.HasPrefix(q.Table, "nyala.") && !ofLetters:
@@ -59,41 +65,55 @@ func (q *request) bind(view *catalog.Snapshot) (s selections, err error) {
 	}
 	if ofLetters {
 		var test func(*batch.Batch, int) bool
-		if s.search != nil {
-			test = func(b *batch.Batch, row int) bool { return s.search(letterRecord(b, row)) }
+		if s.search != nil || q.DryRun { // which lists them, and needs their columns
+			test = func(b *batch.Batch, row int) bool { return s.search == nil || s.search(letterRecord(b, row)) }
 		}
 		s.letters, err = q.selectFrom(view, q.Table, q.Where, test)
+		return s, err
+	}
+	if err := r.addHashes(view); err != nil {
 		return s, err
 	}
 	if s.rows, err = q.selectFrom(view, q.Table, q.Where, nil); err != nil || !q.Purge {
 		return s, err
 	}
-	err = q.bindSystemTables(view, &s)
+	err = r.bindSystemTables(ctx, view, &s)
 	return s, err
 }
 
 // bindSystemTables selects what the connectors of a purged table have left in the system tables.
-func (q *request) bindSystemTables(view *catalog.Snapshot, s *selections) (err error) {
-	rows := s.rows.plan
-	found := anyOf(s.search, where.OnValues(rows.Condition(), rows.Schema, searchValue))
-	ours := func(b *batch.Batch, row int) bool { return writes(view, sourceOf(b, row), q.Table) }
-	s.search = found
-	s.letters, err = q.selectFrom(view, schema.DeadLettersTable, nil, func(b *batch.Batch, row int) bool {
-		_, replayed := slices.BinarySearchFunc(q.Replayed, keyOf(letterSchema, b, row), slices.Compare)
-		return replayed || found != nil && ours(b, row) && found(letterRecord(b, row))
-	})
+func (r *run) bindSystemTables(ctx context.Context, view *catalog.Snapshot, s *selections) (err error) {
+	m := r.newMatcher(ctx, r.request, view, s.rows, s.search)
+	s.matcher = m
+	deletes := func(b *batch.Batch, row int) bool { return m.find(b, row).deletes() }
+	s.letters, err = r.selectFrom(view, schema.DeadLettersTable, nil, deletes)
 	if err != nil {
 		return err
 	}
-	s.replays, err = q.selectFrom(view, schema.ReplaysTable, []string{"row is not null"}, func(b *batch.Batch, row int) bool {
-		entry := cell(replaySchema, b, "row", row).Bytes
-		if !ours(b, row) {
-			return false
-		}
-		matches, known := replayMatches(rows, entry)
-		return matches || !known && found != nil && found(record{entry})
+	s.replays, err = r.selectFrom(view, schema.ReplaysTable, []string{"row is not null"}, func(b *batch.Batch, row int) bool {
+		matches, _ := m.findClaim(b, row)
+		return matches
 	})
 	return err
+}
+
+// addHashes rewrites the conditions on hashed columns, once.
+func (r *run) addHashes(view *catalog.Snapshot) error {
+	t, ok := view.Table(r.Table)
+	if !ok || r.Hashed {
+		return nil
+	}
+	h := hashingOf(view, t)
+	conditions, err := h.rewrite(r.Where)
+	if err != nil {
+		return web.BadRequest("%v", err)
+	}
+	r.Where, r.Hashed = conditions, true
+	if len(h.used) > 0 {
+		r.outOfReach("values of the hashed column %s under a secret that the catalog no longer has (it has %d), or that only a pattern "+
+			"or range would match: pass their hashes", h.used[0], len(h.secrets))
+	}
+	return nil
 }
 
 // selectFrom reads all columns if there is a test, and otherwise the key.
@@ -125,7 +145,7 @@ func (s selections) of(table string) *selection {
 }
 
 // replayMatches evaluates a plan's conditions on the row of a replayed dead letter. known is false if
-// the row has the columns from before a rebuild.
+// the row has the columns from before a rebuild, or a dropped one in place of the condition's.
 func replayMatches(plan *query.Plan, entry []byte) (matches, known bool) {
 	s := plan.Schema
 	w, err := parseClaim(entry)
@@ -139,7 +159,7 @@ func replayMatches(plan *query.Plan, entry []byte) (matches, known bool) {
 		}
 		matches = matches || plan.Condition().Fits(s, values)
 	}
-	return matches, true
+	return matches, !slices.ContainsFunc(namesakes(plan), func(d schema.Former) bool { return w.Batch.Column(d.ID) != nil })
 }
 
 // parseClaim parses a copy of the rows of a claim, because columns must be aligned.

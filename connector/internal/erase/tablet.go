@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -89,8 +90,19 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 	case d.missed:
 		err = errChanging
 	case d.Purge && d.holds && (d.kept == 0 || found > d.kept):
-		_, err = d.send(ctx, store.Erase{Purge: max(d.at, d.last)})
+		err = d.beginPurge(ctx)
 	}
+	return err
+}
+
+func (d *tabletDelete) beginPurge(ctx context.Context) (err error) {
+	at := max(d.at, d.last)
+	if d.table.Schema.VersionColumn() >= 0 {
+		if at, err = d.renewMarkers(ctx); err != nil {
+			return err
+		}
+	}
+	_, err = d.send(ctx, store.Erase{Purge: at}.Entry())
 	return err
 }
 
@@ -102,7 +114,7 @@ func (d *tabletDelete) add(ctx context.Context, b *batch.Batch, row int) error {
 	}
 	if d.table.Name == schema.DeadLettersTable {
 		source, offset := sourceOf(b, row), cell(letterSchema, b, "offset", row).Int
-		if next, known := d.System.Catalog.Checkpoint(source); known && offset >= next {
+		if next, known := d.System.Catalog.Checkpoint(source); known && offset >= next && d.willRead(ctx, source, offset+1) {
 			d.kept++
 			return nil
 		}
@@ -133,15 +145,15 @@ func (d *tabletDelete) flush(ctx context.Context) error {
 	if _, err := d.commit(ctx, note); err != nil {
 		return err
 	}
-	a, err := d.send(ctx, store.Erase{Keys: d.keys, AsOf: min(d.at, cmp.Or(d.before, d.at))})
+	a, err := d.send(ctx, store.Erase{Keys: d.keys, AsOf: min(d.at, cmp.Or(d.before, d.at))}.Entry())
 	d.count(d.table, int64(a.Rows))
 	d.missed = d.missed || a.Rows < len(d.keys) && d.before == 0
 	d.keys, d.bytes, d.others, d.last = nil, 0, 0, max(d.last, a.Timestamp)
 	return err
 }
 
-// send writes a command until it is applied, which wakes the tablet.
-func (d *tabletDelete) send(ctx context.Context, c store.Erase) (a ingest.Answer, err error) {
+// send writes an entry until it is applied, which wakes the tablet.
+func (d *tabletDelete) send(ctx context.Context, entry []byte) (a ingest.Answer, err error) {
 	for began := time.Now(); !d.staysCrowded.Load() && ctx.Err() == nil; wait.Sleep(ctx, poll) {
 		view := d.System.Catalog.Snapshot()
 		if t, ok := view.Tablet(d.id); !ok || t.Asleep == nil || !view.Crowded(d.table) {
@@ -152,7 +164,7 @@ func (d *tabletDelete) send(ctx context.Context, c store.Erase) (a ingest.Answer
 		}
 	}
 	err = d.retry(ctx, func(ctx context.Context) (err error) {
-		a, err = d.WriteRows(ctx, uint64(d.id), c.Entry())
+		a, err = d.WriteRows(ctx, uint64(d.id), slices.Clone(entry)) // a log may still hold an earlier attempt
 		return err
 	})
 	return a, err

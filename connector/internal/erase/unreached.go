@@ -8,12 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
-
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read"
-	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 func (r *run) listNodes(view *catalog.Snapshot, said map[string]api.Local) {
@@ -29,68 +27,40 @@ func (r *run) listNodes(view *catalog.Snapshot, said map[string]api.Local) {
 	}
 }
 
-// listLetters lists the dead letters and replayed rows that stay, although they may have the values.
-func (r *run) listLetters(ctx context.Context) error {
-	view, s := r.System.Catalog.Snapshot(), r.selected
-	var unsearched, binary, foreign, rebuilt int
-	err := r.eachInTable(ctx, &selection{table: s.letters.table, plan: s.letters.plan}, func(b *batch.Batch, row int) {
-		switch parts := letterRecord(b, row); {
-		case s.letters.test(b, row):
-		case !writes(view, sourceOf(b, row), r.Table):
-			if s.search != nil && s.search(parts) {
-				foreign++
-			}
-		case s.search == nil:
-			unsearched++
-		case slices.ContainsFunc(parts, isBinary):
-			binary++
-		}
-	})
-	if err == nil && s.rows.table.Rebuilt.At != 0 {
-		err = r.eachInTable(ctx, &selection{table: s.replays.table, plan: s.replays.plan}, func(b *batch.Batch, row int) {
-			_, known := replayMatches(s.rows.plan, cell(replaySchema, b, "row", row).Bytes)
-			if !known && writes(view, sourceOf(b, row), r.Table) && !s.replays.test(b, row) {
-				rebuilt++
-			}
-		})
-	}
-	list := func(to func(string, ...any), n int, what string) {
-		if n > 0 {
-			to("%s %s", english.Plural(n, "dead letter", ""), what)
-		}
-	}
-	list(r.remains, unsearched, "not searched, because the condition is not = or in on text, integers or UUIDs: add --contains TEXT")
-	list(r.outOfReach, binary, "with binary data, in which only text can be found: review with nyala dead-letters list")
-	list(r.outOfReach, foreign, "of other tables with these values: see nyala dead-letters delete --contains TEXT --purge")
-	list(r.outOfReach, rebuilt, "replayed before the rebuild, in whose copy in nyala.replays only text can be found")
-	return err
-}
-
-// listOldTables lists what rebuilds have left of the rows.
-func (r *run) listOldTables(ctx context.Context) error {
+// listTables lists the tables that rebuilds and restores have left with the rows.
+func (r *run) listTables(ctx context.Context) error {
 	view := r.System.Catalog.Snapshot()
-	for _, t := range view.Tables {
-		if !t.Retired || !strings.HasPrefix(t.Name, r.Table+"_before_") && !strings.HasPrefix(t.Name, r.target().FormerName+"_before_") &&
-			t.ID != r.target().Rebuilt.Origin {
-			continue
-		}
-		var s *read.Settled
-		old, err := r.selectFrom(view, t.Name, r.Where, nil)
-		if err == nil {
-			s, err = r.settle(ctx, t, func(t *catalog.Table) []catalog.TabletID { return read.Candidates(t, old.plan) })
-		}
-		if err != nil || r.mayStore(ctx, old, slices.Concat(s.Tablets, droppedTablets(t)), s.Timestamp) {
-			r.remains("table %s, which a rebuild left, may have the rows too: purge or drop it, and repeat the command", t.Name)
+	for _, t := range view.Copies(r.target()) {
+		if !r.target().Retired && r.copyMayStore(ctx, view, t) {
+			r.remains("table %s, a copy by a rebuild or restore, may have the rows too: purge or drop it, and repeat the command", t.Name)
 		}
 	}
-	if view.RebuildFailed(r.Table) {
-		r.remains("the error of the last rebuild may quote a row: run nyala table cancel-rebuild %s, and repeat the command", r.Table)
+	if view.Restore != nil {
+		r.remains("backup %s, which is being restored, may have the rows too: repeat the command afterwards", view.Restore.Backup)
 	}
 	return ctx.Err()
 }
 
+// copyMayStore first compacts a copy that may have the values in a dropped column.
+func (r *run) copyMayStore(ctx context.Context, view *catalog.Snapshot, t *catalog.Table) bool {
+	of, err := r.selectFrom(view, t.Name, r.Where, nil)
+	if err != nil || !r.DryRun && len(namesakes(of.plan)) > 0 && (len(t.Dropped) > 0 || r.compact(ctx, t) != nil) {
+		return true
+	}
+	s, err := r.settle(ctx, t, func(t *catalog.Table) []catalog.TabletID { return read.Candidates(t, of.plan) })
+	return err != nil || r.mayStore(ctx, of, slices.Concat(s.Tablets, droppedTablets(t)), s.Timestamp)
+}
+
+// listRebuildError lists the examples of an error. From FormatJobs on, RecordPurge removes them.
+func (r *run) listRebuildError(context.Context) error {
+	if what, _, quotes := strings.Cut(r.System.Catalog.Snapshot().RebuildError, "\n"); quotes {
+		r.remains("the error of the last rebuild may quote a row: run nyala table cancel-rebuild, and repeat the command (%s)", what)
+	}
+	return nil
+}
+
 // listCopies lists the copies outside the cluster.
-func (r *run) listCopies() {
+func (r *run) listCopies(context.Context) error {
 	view, config := r.System.Catalog.Snapshot(), r.Config()
 	var topics, former []string
 	for _, k := range view.Connectors {
@@ -98,7 +68,7 @@ func (r *run) listCopies() {
 			topics = append(topics, k.Topics...)
 		}
 	}
-	for _, k := range config.Connectors {
+	for _, k := range r.connectors {
 		if k.Table == r.Table || r.selected.rows == nil {
 			topics = slices.Concat(topics, k.Topics, strings.Fields(k.DeadLetterTopic))
 		}
@@ -136,5 +106,10 @@ func (r *run) listCopies() {
 	if r.selected.rows == nil {
 		r.outOfReach("the rows of replayed dead letters: purge them with nyala delete")
 	}
-	r.outOfReach("manual backups and exports, exports that are no longer configured, other tables, and what readers have copied")
+	if slices.ContainsFunc(r.target().Schema.Dropped, func(d schema.Former) bool { return d.Until > 1 }) {
+		r.outOfReach("dropped columns, in rows that the condition does not match: remove them with nyala tablet compact %s", r.Table)
+	}
+	r.outOfReach("manual backups and exports, exports that are no longer configured, other tables, log messages, " +
+		"and what readers have copied")
+	return nil
 }

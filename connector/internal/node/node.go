@@ -347,7 +347,7 @@ func (n *Node) assemble() {
 		Router: n.Router.sameTables, WriteRows: n.Router.WriteRows, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
 		Runner: n.Jobs, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays,
 	})
-	n.Eraser, n.cleaner = n.newEraser(), &erase.Cleaner{Set: n.Replicas, Failures: n.failures}
+	n.Eraser, n.cleaner = n.newEraser(engines)
 
 	// Decisions about the cluster.
 	node, reached := controlNode{n.Replicas, n.Cluster, n.Reader}, failpoint.ByName[control.Point](o.Reached)

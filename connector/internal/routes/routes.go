@@ -248,6 +248,7 @@ func (s *Routes) table() []entry {
 		{peers, access.Node, "POST /internal/v1/tablets/{tablet}/flush", s.postWork(Flush, s.workOn)},
 		{peers, access.Node, "POST /internal/v1/tablets/{tablet}/compact", s.postWork(Compact, s.workOn)},
 		{peers, access.Node, "POST " + erase.ExportPath, s.Eraser.ServeExport},
+		{peers, access.Node, "POST " + erase.CachesPath, s.Eraser.Caches.ServeClear},
 		{peers, access.Node, "GET /internal/v1/tablets/{tablet}/rows", s.Reader.ServeTabletRows},
 		{fallback, access.Node, "GET /internal/v1/tablets/{tablet}/rows", s.Reader.ServeTabletRowsAdmitted},
 		{peers, access.Node, "POST " + backup.PinsPath + "{run}/{tablet}/{generation}", s.Backups.ServePin},

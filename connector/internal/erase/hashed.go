@@ -1,0 +1,130 @@
+package erase
+
+// Conditions on hashed columns, which get the hashes of their values as alternatives.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/ingest/transform"
+	"nyala/store/schema"
+	"nyala/store/where"
+)
+
+// hashing is what the connectors of a table's lineage hash, or once did. Each secret is tried on each
+// column, because a superfluous hash matches nothing.
+type hashing struct {
+	table         *catalog.Table
+	ever, inForce []string // names of columns
+	secrets       []transform.Secret
+	used          []string // the hashed columns of the conditions that were rewritten
+}
+
+// hashingOf also reads the revisions, which outlast the settings versions.
+func hashingOf(view *catalog.Snapshot, t *catalog.Table) *hashing {
+	h, tables, connectors := &hashing{table: t}, []string{}, []string{}
+	for _, of := range append(view.Copies(t), t) {
+		tables = append(tables, of.Name, of.FormerName)
+		for _, k := range view.ConnectorsOf(of.Name) {
+			connectors = append(connectors, k.Name)
+			versions := slices.Clone(k.Versions)
+			for _, run := range k.Ended {
+				versions = append(versions, run.Versions...)
+			}
+			for i, v := range versions {
+				s, _ := control.ParseSettings(v.Settings) // those of a newer release are in a revision, too
+				h.add(s.Transforms.Hash, s.Transforms.Secret)
+				if of == t && i == len(k.Versions)-1 {
+					h.inForce = append(h.inForce, s.Transforms.Hash...)
+				}
+			}
+		}
+	}
+	for _, r := range view.Definition.Revisions {
+		if !strings.Contains(r.Text, "hash_secret") {
+			continue
+		}
+		d, err := configs.ParseStoredDefinition(r.Text)
+		for i := 0; err == nil && i < len(d.Connectors); i++ {
+			if k := d.Connectors[i]; slices.Contains(tables, k.Table) || slices.Contains(connectors, k.Name) {
+				h.add(k.HashColumns, transform.Secret(k.HashSecret.Reveal()))
+			}
+		}
+	}
+	return h
+}
+
+func (h *hashing) add(columns []string, secret transform.Secret) {
+	h.ever = append(h.ever, columns...)
+	if len(columns) > 0 && !slices.Contains(h.secrets, secret) {
+		h.secrets = append(h.secrets, secret)
+	}
+}
+
+// rewrite returns the conditions with the hashes. It leaves other errors to query.Bind.
+func (h *hashing) rewrite(conditions []string) ([]string, error) {
+	out := slices.Clone(conditions)
+	for i, text := range out {
+		n, err := where.Parse(text)
+		if err != nil {
+			continue
+		}
+		before := len(h.used)
+		if err := h.rewriteNode(n); err != nil {
+			return nil, err
+		}
+		if len(h.used) > before {
+			out[i] = n.String()
+		}
+	}
+	return out, nil
+}
+
+func (h *hashing) rewriteNode(n *where.Node) error {
+	for _, arg := range n.Args {
+		if err := h.rewriteNode(arg); err != nil {
+			return err
+		}
+	}
+	s, in := h.table.Schema, &where.Node{Op: where.In, Left: n.Left, Values: n.Values}
+	position, err := where.Column(h.table.Name, s, in.Left.Text)
+	if err != nil && len(n.Values) == 1 { // 'ann' = email
+		in.Left, in.Values = n.Values[0], []where.Operand{n.Left}
+		position, err = where.Column(h.table.Name, s, in.Left.Text)
+	}
+	if err != nil || len(in.Values) == 0 || in.Values[0].Null && len(in.Values) == 1 {
+		return nil
+	}
+	c := &s.Columns[position]
+	if c.Type.Kind != schema.String && c.Type.Kind != schema.Binary || !slices.ContainsFunc(h.ever, c.WasNamed) {
+		return nil
+	}
+	h.used = append(h.used, c.Name)
+	if n.Op != where.Equal && n.Op != where.NotEqual && n.Op != where.In {
+		if slices.Contains(h.inForce, c.Name) {
+			return fmt.Errorf("column %s is hashed, so %s cannot compare its clear values: use = or in", c.Name, n.Op)
+		}
+		return nil
+	}
+	bound, err := where.Bind(in.String(), h.table.Name, s, time.Time{})
+	if err != nil {
+		return nil
+	}
+	where.OnValues(bound, s, func(t schema.Type, v schema.Value) func(struct{}) bool {
+		for _, secret := range h.secrets {
+			hash := schema.AppendText(nil, t, schema.Value{Bytes: secret.Hash(t.Kind, v.Bytes)})
+			in.Values = append(in.Values, where.Operand{Text: string(hash)})
+		}
+		return nil
+	})
+	if n.Op == where.NotEqual {
+		in = &where.Node{Op: where.Not, Args: []*where.Node{in}}
+	}
+	*n = *in
+	return nil
+}
