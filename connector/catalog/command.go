@@ -84,6 +84,9 @@ const (
 	KindBeginRestore
 	KindStageRestore
 	KindCancelRestore
+	KindListTopics
+	KindStartSources
+	KindNoteDeleted
 	KindNoteConsumed
 	KindFenced
 	KindNoteExport
@@ -128,6 +131,9 @@ var kinds = map[Kind]struct {
 	KindRecordPurge:       {"record_purge", parseJSON[RecordPurge]},
 	KindFinishPurge:       {"finish_purge", parseJSON[FinishPurge]},
 	KindNoteDeletes:       {"note_deletes", parseJSON[NoteDeletes]},
+	KindListTopics:        {"list_topics", parseJSON[ListTopics]},
+	KindStartSources:      {"start_sources", parseJSON[StartSources]},
+	KindNoteDeleted:       {"note_deleted", parseJSON[NoteDeleted]},
 	KindNoteArchive:       {"note_archive", parseJSON[NoteArchive]},
 	KindNoteExport:        {"note_export", parseJSON[NoteExport]},
 	KindAwaitArchive:      {"await_archive", parseJSON[AwaitArchive]},

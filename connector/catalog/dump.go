@@ -137,6 +137,7 @@ func (p *printer) snapshot(s *Snapshot) {
 	p.line("\nconnector\tdecision\tschema\tsince\tsettings")
 	for _, c := range s.Connectors {
 		p.runs(c)
+		p.gaps(c)
 		for _, d := range c.Versions {
 			p.line("%s\t%d\t%d\t%s\t%s", c.Name, d.Version, d.Schema, d.Since.text(), withoutSecrets(d.Settings))
 			for _, at := range d.From {

@@ -77,6 +77,8 @@ var formatOfKind = map[Kind]int{
 	KindRestartConnector: FormatGuards, KindBeginRebuild: FormatGuards, KindSetHistory: FormatGuards, KindRecordPurge: FormatGuards,
 	KindNoteDeletes: FormatGuards, KindNoteArchive: FormatGuards, KindHoldWrites: FormatGuards, KindBeginRestore: FormatGuards,
 
+	KindListTopics: FormatJobs, KindStartSources: FormatJobs, KindNoteDeleted: FormatJobs,
+
 	KindNoteConsumed: FormatJobs,
 
 	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs,

@@ -26,7 +26,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			RestartConnector{}, BeginRebuild{Spec: wide}, SetHistory{}, RecordPurge{}, NoteDeletes{}, NoteArchive{}, HoldWrites{},
 			BeginRestore{}, CreateTable{wide}, ChangeTable{Table: "events", Schema: altered},
 		},
-		FormatJobs: {ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
+		FormatJobs: {ListTopics{}, StartSources{}, NoteDeleted{}, ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
 			BeginJob{}, CancelWrite{}, LeaveUnread{}},
 	} {
 		r := newReplica(t, vfs.NewMem())

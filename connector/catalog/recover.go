@@ -138,7 +138,11 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 			continue
 		}
 		reread[s] = max(reread[s], at)
-		if lower := c.checkpoints.Lower(s, to[s]); lower < next.Versions[0].beginning(s) {
+		lower := c.checkpoints.Lower(s, to[s])
+		if lower < at {
+			c.addDeletedGap(&next, Skip{Move{Position: Position{s.Topic, s.Partition, at}}, lower})
+		}
+		if lower < next.Versions[0].beginning(s) {
 			// The versions for the records below were forgotten. Use the oldest remaining one for
 			// them, which is better than losing the rows.
 			next.Versions[0].From = nil

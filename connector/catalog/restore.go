@@ -82,6 +82,9 @@ func (cmd *BeginRestore) Conflict(s *Snapshot) error {
 		}
 	}
 	for _, k := range cmd.Connectors {
+		if s.Format < FormatJobs && (k.Selectors != nil || k.Gaps != nil || k.Original != Original{}) {
+			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", FormatJobs)
+		}
 		if other, exists := s.Connector(k.Name); exists {
 			return fmt.Errorf("connector %s exists, and writes table %s: restore with --table and --as", k.Name, other.Table)
 		}

@@ -24,6 +24,8 @@ type Seek struct {
 	To        []Move `json:"to"`      // other sources keep their checkpoints
 	// Force accepts an incomplete cut, whose records Kafka may never deliver again.
 	Force bool `json:"force,omitempty"`
+	// Gaps are the offsets below To in the sources without a checkpoint. They need FormatJobs.
+	Gaps []Gap `json:"gaps,omitempty"`
 }
 
 // Move is the new checkpoint of a source.
@@ -73,6 +75,8 @@ func (cmd Seek) apply(c *change) Result {
 	switch {
 	case old == nil:
 		return rejected
+	case cmd.Gaps != nil && c.view().Format < FormatJobs:
+		return needsFormat("the gap of a new source", FormatJobs)
 	case slices.ContainsFunc(cmd.To, func(m Move) bool { return m.Next < 0 || m.Partition < 0 }):
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
 	case old.Run == cmd.Version+1 && cmd.started(c.checkpoints):
@@ -91,6 +95,7 @@ func (cmd Seek) apply(c *change) Result {
 	next.Run = cmd.Version + 1
 	next.Life = cmd.Version + 1
 	next.Ended = withEnded(old.Ended, c.endRun(old, cmd))
+	c.addStartGaps(&next, cmd.Gaps)
 	before := positionsOf(c.checkpoints, old.Name)
 	c.checkpoints.Forget(old.Name)
 	for _, m := range cmd.To {

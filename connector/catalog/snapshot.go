@@ -274,6 +274,13 @@ type Connector struct {
 	// recent truncations, oldest first. Both are recorded from FormatGuards on.
 	Topics      []string     `json:"topics,omitempty"`
 	Truncations []Truncation `json:"truncations,omitempty"`
+	// Selectors are the sorted topic names and patterns that it has ever listed, and Known their
+	// topics, sorted by id. Gaps only grows. All are recorded from FormatJobs on (gaps.go).
+	Selectors []string     `json:"selectors,omitempty"`
+	Known     []KnownTopic `json:"known,omitempty"`
+	Gaps      []Gap        `json:"gaps,omitempty"`
+	// Original is set by a restore from FormatJobs on, if the connector has a dead letter topic.
+	Original Original `json:"original,omitzero"`
 	// DeletedLetters has, for each source, an offset above its deleted and expired dead letters.
 	DeletedLetters []Position `json:"deletedLetters,omitempty"`
 	// Restarts counts the RestartConnector commands.

@@ -1,0 +1,246 @@
+package catalog
+
+// The topics of a connector, and the offsets in them that it never reads.
+//
+// A command that passes offsets records their gap in the same step, so no crash can separate the
+// two. The leader copies the gaps to nyala.gaps. They also stay here, because a recovery or a
+// restore may lack those rows. The commands of this file need FormatJobs.
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+
+	"nyala/offsets"
+)
+
+// KnownTopic is a topic that a connector has selected.
+type KnownTopic struct {
+	ID   offsets.TopicID `json:"id"`
+	Name string          `json:"name"`
+	// Existing is how many partitions it had when the connector first selected its name, or 0 if it
+	// did not exist then. All records of other partitions are newer than `start_from: latest`.
+	Existing int32 `json:"existing,omitempty"`
+	Deleted  bool  `json:"deleted,omitempty"` // set by NoteDeleted; reset if the topic is listed again
+}
+
+// Gap is a row of nyala.gaps. The command that records it sets At.
+type Gap struct {
+	Skip
+	Reason string `json:"reason"`
+	At     Micros `json:"at,omitempty"`
+}
+
+// DeletedReason is the reason of the gap at the end of a deleted topic. The gap ends where the log
+// was last seen to end, so it is empty if records may have been lost, but none was seen.
+const DeletedReason = "topic_deleted"
+
+// Original is what a restored connector shares with the one that was backed up.
+type Original struct {
+	Group           string `json:"group"`
+	DeadLetterTopic string `json:"deadLetterTopic"`
+}
+
+// ListTopics records the topics that a connector's selectors match now. The first listing of a
+// selector decides which topics existed.
+type ListTopics struct {
+	Connector string       `json:"connector"`
+	Life      uint32       `json:"life"`
+	Selectors []string     `json:"selectors"` // topic names, or PatternMark and a regular expression
+	Topics    []KnownTopic `json:"topics"`    // Existing is the current number of partitions
+	// Logs are the offsets below the checkpoints. Their parts below the starts of the sources are the
+	// gaps that an older format did not record.
+	Logs []Gap `json:"logs,omitempty"`
+}
+
+// PatternMark starts a selector that is a regular expression. Topic names cannot contain it.
+const PatternMark = "/"
+
+// StartSources is CreateCheckpoints with the gaps below the checkpoints. It records only the gaps of
+// the sources that it starts.
+type StartSources struct {
+	Connector string     `json:"connector"`
+	Life      uint32     `json:"life"`
+	At        []Position `json:"at"`
+	Gaps      []Gap      `json:"gaps"`
+}
+
+// NoteDeleted records the gaps at the end of a deleted topic. Each node reports the partitions that
+// it has seen. The only value of the result is the number of offsets that no report had before.
+type NoteDeleted struct {
+	Connector string          `json:"connector"`
+	Life      uint32          `json:"life"`
+	Topic     offsets.TopicID `json:"topic"`
+	Unread    []Skip          `json:"unread"`    // a checkpoint takes precedence over First
+	Unwatched bool            `json:"unwatched"` // nobody was fetching, so each partition gets a gap
+}
+
+// Kind implements Command.
+func (ListTopics) Kind() Kind   { return KindListTopics }
+func (StartSources) Kind() Kind { return KindStartSources }
+func (NoteDeleted) Kind() Kind  { return KindNoteDeleted }
+
+func (k *Connector) findTopic(id offsets.TopicID) (int, bool) {
+	return slices.BinarySearchFunc(k.Known, id, func(t KnownTopic, id offsets.TopicID) int { return bytes.Compare(t.ID[:], id[:]) })
+}
+
+// Lacks reports whether a listing has anything that the connector has not recorded.
+func (k *Connector) Lacks(cmd ListTopics) bool {
+	return slices.ContainsFunc(cmd.Selectors, func(s string) bool { return !slices.Contains(k.Selectors, s) }) ||
+		slices.ContainsFunc(cmd.Topics, func(t KnownTopic) bool {
+			i, ok := k.findTopic(t.ID)
+			return !ok || k.Known[i].Deleted
+		})
+}
+
+// hasSelected reports whether an earlier listing would have had a topic of this name.
+func (k *Connector) hasSelected(topic string) bool {
+	return slices.ContainsFunc(k.Selectors, func(s string) bool {
+		pattern, ok := strings.CutPrefix(s, PatternMark)
+		if !ok {
+			return s == topic
+		}
+		matches, _ := regexp.MatchString(pattern, topic) // an invalid pattern has listed nothing
+		return matches
+	})
+}
+
+func (cmd ListTopics) apply(c *change) Result {
+	old, rejected := c.connectorInLife(cmd.Connector, cmd.Life)
+	if old == nil {
+		return rejected
+	} else if !old.Lacks(cmd) {
+		return c.unchanged()
+	}
+	// It started under an older format. The topics of that time have checkpoints.
+	started := len(old.Selectors) == 0 && (old.Restored || len(positionsOf(c.checkpoints, old.Name)) > 0)
+	next := *old
+	next.Selectors = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Selectors, cmd.Selectors))))
+	next.Known = slices.Clone(old.Known)
+	for _, g := range cmd.Logs {
+		g.Next, _ = c.checkpoints.Begun(g.source(old.Name))
+		if started && old.Run == 0 && g.First < g.Next { // a seek replaces the starts
+			next.Gaps = append(slices.Clip(next.Gaps), Gap{g.Skip, g.Reason, c.now})
+		}
+	}
+	for _, t := range cmd.Topics {
+		i, known := next.findTopic(t.ID)
+		if known {
+			next.Known[i].Deleted = false
+			continue
+		}
+		if started || old.hasSelected(t.Name) {
+			t.Existing = 0
+		}
+		next.Known = slices.Insert(next.Known, i, t)
+	}
+	return c.withConnector(&next)
+}
+
+func (cmd StartSources) apply(c *change) Result {
+	old, rejected := c.connectorInLife(cmd.Connector, cmd.Life)
+	if old == nil {
+		return rejected
+	} else if slices.ContainsFunc(cmd.At, func(p Position) bool { return p.Next < 0 || p.Partition < 0 }) {
+		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
+	}
+	next := *old
+	c.addStartGaps(&next, cmd.Gaps)
+	for _, p := range cmd.At {
+		c.checkpoints.CreateIfAbsent(p.source(old.Name), p.Next)
+	}
+	return c.withConnector(&next)
+}
+
+// addStartGaps records the gaps of the sources that have no checkpoint yet.
+func (c *change) addStartGaps(k *Connector, gaps []Gap) {
+	for _, g := range gaps {
+		if _, started := c.checkpoints.Get(g.source(k.Name)); !started {
+			k.Gaps = append(slices.Clip(k.Gaps), Gap{g.Skip, g.Reason, c.now})
+		}
+	}
+}
+
+func (cmd NoteDeleted) apply(c *change) Result {
+	old, rejected := c.connectorInLife(cmd.Connector, cmd.Life)
+	if old == nil {
+		return rejected
+	}
+	i, known := old.findTopic(cmd.Topic)
+	if !known {
+		return reject(Stale, "connector %s has not listed topic %s", old.Name, cmd.Topic)
+	}
+	next, unread := *old, slices.Clone(cmd.Unread)
+	next.Known = slices.Clone(old.Known)
+	next.Known[i].Deleted = true
+	for _, p := range append(positionsOf(c.checkpoints, old.Name), Position{Topic: cmd.Topic}) { // it may have no checkpoint
+		if p.Topic == cmd.Topic {
+			unread = append(unread, Skip{Move: Move{Position: p}})
+		}
+	}
+	lost := int64(0)
+	for _, s := range unread {
+		if at, ok := c.checkpoints.Get(s.source(old.Name)); ok {
+			s.First = at
+		}
+		s.Next = max(s.Next, c.view().Decided(s.source(old.Name), s.First))
+		if s.Next > s.First || cmd.Unwatched && !old.Known[i].Deleted {
+			lost += c.addDeletedGap(&next, s)
+		}
+	}
+	r := c.withConnector(&next)
+	r.Values = []int64{lost}
+	return r
+}
+
+// addDeletedGap records a gap if its topic is deleted and no other covers it. It returns by how
+// many offsets the gap extends the others.
+func (c *change) addDeletedGap(k *Connector, s Skip) int64 {
+	i, known := k.findTopic(s.Topic)
+	if !known || !k.Known[i].Deleted {
+		return 0
+	}
+	from := s.First
+	for _, g := range k.Gaps {
+		if g.Reason == DeletedReason && g.source("") == s.source("") && g.First <= s.First {
+			if g.Next >= s.Next {
+				return 0
+			}
+			from = max(from, g.Next)
+		}
+	}
+	s.Name = k.Known[i].Name
+	k.Gaps = append(slices.Clip(k.Gaps), Gap{s, DeletedReason, c.now})
+	return s.Next - from
+}
+
+// connectorInLife is connectorToNote for a command of a connector's instance, which may be outdated.
+func (c *change) connectorInLife(name string, life uint32) (*Connector, Result) {
+	k, rejected := c.connectorToNote(name)
+	if k != nil && k.Life != life {
+		return nil, reject(Stale, "connector %s was restarted by a seek, rebuild, restore or recovery", name)
+	}
+	return k, rejected
+}
+
+// AllGaps lists the gaps of the connector, including what its seeks have skipped.
+func (k *Connector) AllGaps() []Gap {
+	list := slices.Clone(k.Gaps)
+	for _, run := range k.Ended {
+		for _, s := range run.Skipped {
+			list = append(list, Gap{s, SkipReason, run.Ended})
+		}
+	}
+	return list
+}
+
+// gaps prints a connector's topics and gaps.
+func (p *printer) gaps(k *Connector) {
+	for _, t := range k.Known {
+		p.line("%s\ttopic %s is %s: %d partitions existed, deleted %t", k.Name, t.ID, t.Name, t.Existing, t.Deleted)
+	}
+	for _, g := range k.Gaps {
+		p.line("%s\tgap [%d,%d) of %s: %s", k.Name, g.First, g.Next, g.source(k.Name), g.Reason)
+	}
+}
