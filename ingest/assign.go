@@ -46,6 +46,7 @@ type candidate struct {
 	topicPartition
 	source offsets.Source
 	commit kgo.EpochOffset // the group's commit; Offset is -1 if it is absent or ignored
+	first  int64           // where the log starts, if the source has no checkpoint
 	start  int64
 	// the commit is for a deleted topic with this name, which a connector of this cluster read
 	renewed bool
@@ -88,14 +89,9 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 		s.connector.setReason(err.Error())
 		return nil, err
 	}
-	var sources []offsets.Source
-	var starts []int64
-	for _, c := range slices.Concat(candidates, others) {
-		sources, starts = append(sources, c.source), append(starts, c.start)
-	}
 	var found []int64
 	err = retry(ctx, func() (err error) {
-		if found, err = s.options.CreateCheckpoint(ctx, sources, starts); err != nil {
+		if found, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil {
 			s.connector.setReason(fmt.Sprintf("cannot create checkpoints for new partitions, retrying: %v", err))
 		}
 		return err

@@ -91,6 +91,7 @@ func parseCommit(metadata string) (o commitOrigin) {
 	if topic, ok := strings.CutPrefix(metadata, commitTopic); ok {
 		o.topic = topic
 	} else if rest, ok := strings.CutPrefix(metadata, commitCluster); ok {
+		rest, _, _ = strings.Cut(rest, pauseMark)
 		part := append(strings.SplitN(rest, " ", 3), "", "")
 		o.topic, o.cluster.ID, o.cluster.Name = part[0], part[1], part[2]
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/offsets"
 	"nyala/store/schema"
 )
 
@@ -25,7 +26,7 @@ type Connector struct {
 	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
 	survey   atomic.Pointer[Survey]
-	existing atomic.Pointer[[]string] // topics that existed at startup, with start_from: latest; nil: unknown
+	existing atomic.Pointer[[]string] // topics that existed at startup, without Options.Accounts; nil: unknown
 	done     chan struct{}            // closed when the supervisor has returned
 	restart  chan struct{}            // requests a new session; capacity 1
 	closing  sync.Once
@@ -38,6 +39,12 @@ type Connector struct {
 	skipsDrain     atomic.Bool // set once, by SkipDrain
 	// when the supervisor last found another cluster in the group; zero: the group is free
 	otherClusterSeen time.Time
+	pauseMarks       map[string]string // of other clusters, by group, at the supervisor's last check
+	longerSessions   atomic.Int32      // how many of sessionTimeouts were needed; only grows
+
+	// Owned by the survey, of which one runs at a time.
+	traces      map[offsets.TopicID]*topicTrace
+	missedTopic bool // a topic was found deleted for the first time; reset by watchIdle
 
 	mu struct {
 		sync.Mutex
@@ -65,6 +72,7 @@ func New(o Options) (*Connector, error) {
 	c := &Connector{options: o, made: time.Now(), done: make(chan struct{}), restart: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.survey.Store(&Survey{})
+	c.pauseMarks, c.traces = map[string]string{}, map[offsets.TopicID]*topicTrace{}
 	c.mu.starting = c.made
 	go c.supervise()
 	return c, nil

@@ -14,7 +14,7 @@
 // # Invariants
 //
 //   - An owner starts at the checkpoint that CreateCheckpoint returned, and sends nothing before
-//     that.
+//     that. The offsets below a first checkpoint are recorded with it as a gap (accounts.go).
 //   - The segments that an owner sends to a tablet are contiguous. Work items, chunks and pieces
 //     each record where their predecessor ended, and owner.follows checks it. An entry whose
 //     outcome is unknown is resent unchanged until there is a response.

@@ -46,8 +46,12 @@ func (c *Connector) watchIdle() error {
 			found.Failed = err.Error()
 		}
 		c.survey.Store(found)
+		every := surveyEvery
+		if c.missedTopic { // confirm it soon, because nothing else shows it
+			every, c.missedTopic = recreatedPause, false
+		}
 		select {
-		case <-time.After(surveyEvery):
+		case <-time.After(every):
 		case <-c.restart:
 			return nil
 		case <-c.ctx.Done():
@@ -70,9 +74,14 @@ func (c *Connector) setIdle(idle bool) {
 func (v *surveyor) askIdle(ctx context.Context) (*Survey, error) {
 	out := &Survey{At: time.Now()}
 	topics, err := v.topics(ctx, out)
-	if err != nil || len(topics) == 0 {
+	if err != nil {
 		return out, err
 	}
+	defer v.account(ctx, out, topics)
+	if len(topics) == 0 {
+		return out, nil
+	}
+	v.holdGroup(ctx, topics)
 	out.Partitions = countPartitions(topics)
 	v.listUnread(out, topics, &assignments{counts: v.options.CountsIdle == nil || v.options.CountsIdle()})
 	if err := v.measureLag(ctx, out, topics); err != nil {

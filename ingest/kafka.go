@@ -93,7 +93,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.WithContext(s.ctx),
 		kgo.ConsumerGroup(o.Group),
 		kgo.Balancers(kgo.CooperativeStickyBalancer()),
-		kgo.SessionTimeout(o.SessionTimeout),
+		kgo.SessionTimeout(s.connector.sessionTimeout()),
 		kgo.HeartbeatInterval(o.Heartbeat),
 		kgo.RebalanceTimeout(o.DrainTimeout+requestTimeout+rebalanceSlack),
 		kgo.DisableAutoCommit(),

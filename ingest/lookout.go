@@ -4,14 +4,12 @@ package ingest
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/internal/wait"
@@ -42,7 +40,7 @@ type watch struct {
 type sighting struct {
 	asked  map[string]bool // the groups; guarded by watch.mu
 	done   chan struct{}
-	groups kadm.DescribedGroups
+	groups map[string]*describedGroup
 	topics *kadm.TopicDetails // all topics; the same pointer until they are listed again
 	err    error
 }
@@ -103,7 +101,7 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 			}
 		}
 		if s.topics = topics; s.err == nil {
-			s.groups, s.err = kadm.NewClient(client).DescribeGroups(ctx, slices.Collect(maps.Keys(s.asked))...)
+			s.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(s.asked))...)
 		}
 		cancel()
 		close(s.done)
@@ -111,7 +109,7 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 }
 
 // look describes a group as it is after the call began. The topics may be surveyEvery older.
-func (w *watch) look(ctx context.Context, name string) (*kadm.DescribedGroup, *kadm.TopicDetails, error) {
+func (w *watch) look(ctx context.Context, name string) (*describedGroup, *kadm.TopicDetails, error) {
 	w.mu.Lock()
 	if w.mu.next == nil {
 		w.mu.next = &sighting{asked: map[string]bool{}, done: make(chan struct{})}
@@ -128,9 +126,5 @@ func (w *watch) look(ctx context.Context, name string) (*kadm.DescribedGroup, *k
 	if s.err != nil {
 		return nil, nil, s.err
 	}
-	group := s.groups[name]
-	if errors.Is(group.Err, kerr.GroupIDNotFound) {
-		group.Err = nil
-	}
-	return &group, s.topics, group.Err
+	return s.groups[name], s.topics, s.groups[name].Err
 }

@@ -154,6 +154,12 @@ type Options struct {
 	HasRead func(ctx context.Context, topic string, id offsets.TopicID) (bool, error)
 	// NoteTopic records a topic name for HasRead. It is called often, and may be nil.
 	NoteTopic func(ctx context.Context, topic string) error
+	// Accounts records the topics and gaps. nil means that only this process knows which topics are
+	// new, and that only owners record gaps.
+	Accounts Accounts
+	// OriginalGroup is the group of the connector that this one was restored from, if both have the same
+	// DeadLetterTopic. This one does not read while another cluster uses that group.
+	OriginalGroup string
 	// BeginTruncation returns a tablet id, once the Router knows the tablets below it: the
 	// truncation at offset empties those tablets. Every call returns the same id. nil means all
 	// tablets.
@@ -189,7 +195,8 @@ type Options struct {
 	ChunkRows       int           // per chunk; 0 means 4096
 	CheckpointEvery time.Duration // 0 means 1 s
 	DrainTimeout    time.Duration // how long a revoked partition waits for responses; 0 means 5 s
-	// after which the group reassigns an unresponsive member's partitions; 0 means 10 s
+	// after which the group reassigns an unresponsive member's partitions; 0 means 10 s. It is
+	// raised if the brokers reject it.
 	SessionTimeout time.Duration
 	// Members learn of a rebalance through heartbeats, so a moving partition waits for up to two of
 	// them. 0 means a twentieth of SessionTimeout.

@@ -23,6 +23,18 @@ const (
 	surveyEveryMax     = 20 * time.Second // a third of SilentAfter
 )
 
+// sessionTimeouts are tried in turn while the brokers reject Options.SessionTimeout. Reading their
+// group.min.session.timeout.ms would need a right on the Kafka cluster.
+var sessionTimeouts = []time.Duration{30 * time.Second, 45 * time.Second, time.Minute, 2 * time.Minute, 5 * time.Minute}
+
+// sessionTimeout returns the timeout of a new session.
+func (c *Connector) sessionTimeout() time.Duration {
+	if n := c.longerSessions.Load(); n > 0 {
+		return sessionTimeouts[n-1]
+	}
+	return c.options.SessionTimeout
+}
+
 // fetchWait returns how long a broker may hold a fetch of a new session.
 func (c *Connector) fetchWait() time.Duration {
 	switch {

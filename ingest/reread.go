@@ -43,9 +43,9 @@ type RereadSource struct {
 
 	Topic string        // empty: the topic was deleted
 	Found offsets.Range // the part of Wanted that Kafka still has
-	// the topic's cleanup.policy includes compact, if this user may read it
-	Compacted bool
-	Skipped   int64 // offsets below Wanted that Kafka has, if starts are checked
+	// the topic's cleanup.policy includes compact, or it is unknown because this user may not read it
+	Compacted, PolicyUnknown bool
+	Skipped                  int64 // offsets below Wanted that Kafka has, if starts are checked
 
 	// The records of Wanted that were rejected for an unknown schema; nil: not read yet. It is a
 	// pointer so that the struct stays comparable.
@@ -173,20 +173,18 @@ func (r *Rereader) find(ctx context.Context) error {
 	return nil
 }
 
-// findPolicies queries which topics are compacted. A topic whose configuration is not readable
-// counts as not compacted.
+// findPolicies queries which topics are compacted. A topic whose configuration is not readable may
+// be, so it counts as compacted.
 func (r *Rereader) findPolicies(ctx context.Context, admin *kadm.Client, topics []string) {
 	all, err := admin.DescribeTopicConfigs(ctx, topics...)
 	if err != nil {
 		r.options.Connector.Logger.Warn("cannot read topic configuration", "error", err)
-		return
 	}
-	for _, t := range all {
-		for i := range r.sources {
-			if r.sources[i].Topic == t.Name && isCompacted(t) {
-				r.sources[i].Compacted = true
-			}
-		}
+	for i := range r.sources {
+		s := &r.sources[i]
+		config, err := all.On(s.Topic, nil)
+		s.PolicyUnknown = s.Topic != "" && (err != nil || config.Err != nil)
+		s.Compacted = s.PolicyUnknown || isCompacted(config)
 	}
 }
 

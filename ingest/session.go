@@ -284,6 +284,11 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	switch err := p.Err; {
 	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
 	case o == nil && errors.Is(err, errFetchFull):
+	case errors.Is(err, kerr.InvalidSessionTimeout) && int(s.connector.longerSessions.Load()) < len(sessionTimeouts):
+		if s.pollCtx.Err() == nil { // once per session
+			s.connector.longerSessions.Add(1)
+			s.fail(fmt.Errorf("ingest: the brokers reject the session timeout: raising it to %s", s.connector.sessionTimeout()))
+		}
 	case o == nil:
 		s.options.Logger.Warn("fetch failed", "topic", topic, "partition", p.Partition, "error", err)
 		s.connector.setReason(s.options.Kafka.withRemedy(err).Error())

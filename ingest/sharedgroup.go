@@ -69,16 +69,22 @@ func (c *Connector) mayJoinGroup() bool {
 	if c.options.Cluster.ID == "" || c.options.Instance == "" {
 		return true
 	}
-	found, err := c.findOtherClusters()
+	why, err := c.findOtherCluster(c.options.Group)
+	if original := c.options.OriginalGroup; why == "" && err == nil && original != "" && original != c.options.Group {
+		if why, err = c.findOtherCluster(original); why != "" {
+			why = fmt.Sprintf("it was restored from a connector that another Nyala cluster still has, in the consumer group %s, and both "+
+				"would write to %s: change or remove its `dead_letter_topic`, or stop the other cluster", original, c.options.DeadLetterTopic)
+		}
+	}
 	switch {
-	case len(found) > 0:
+	case why != "":
 		c.otherClusterSeen = time.Now()
-		c.exclude(c.options.sharedGroup(found))
+		c.exclude(why)
 	case c.otherClusterSeen.IsZero() || err == nil && time.Since(c.otherClusterSeen) >= otherClustersGone:
 		c.otherClusterSeen = time.Time{}
 		c.exclude("")
 		return true
-	case err == nil:
+	case err == nil && len(c.pauseMarks) == 0: // a mark may be due to change
 		c.exclude(fmt.Sprintf("another Nyala cluster has just left the consumer group %s: this one joins %s after that",
 			c.options.Group, otherClustersGone))
 	}
@@ -90,23 +96,34 @@ func (c *Connector) mayJoinGroup() bool {
 	return false
 }
 
-func (c *Connector) findOtherClusters() (found []otherMember, err error) {
-	var group *kadm.DescribedGroup
+// findOtherCluster describes the other cluster that has members in a group, or has renewed its pause
+// mark since the last check (groups.go). It returns "" if there is none.
+func (c *Connector) findOtherCluster(name string) (why string, err error) {
+	var group *describedGroup
 	if c.watch != nil {
-		group, _, err = c.watch.look(c.ctx, c.options.Group)
+		group, _, err = c.watch.look(c.ctx, name)
 	} else {
-		group, err = c.describeGroup()
+		group, err = c.describeGroup(name)
 	}
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	return c.options.otherMembers(group), nil
+	if found := c.options.otherMembers(&group.DescribedGroup); len(found) > 0 {
+		return c.options.sharedGroup(found), nil
+	}
+	holder, marks := c.options.pausedHolder(group)
+	if marks == "" || marks == c.pauseMarks[name] {
+		return "", nil
+	}
+	c.pauseMarks[name] = marks
+	return fmt.Sprintf("the consumer group %s is held by a paused connector of another Nyala cluster, %s (id %s): give this connector a "+
+		"`consumer_group` of its own; if that cluster is gone, this one joins in %s", name, holder.Name, holder.ID, otherClustersGone), nil
 }
 
 // NodesInGroup returns the nodes of this cluster that are members of the consumer group, or nil if
 // Kafka does not respond.
 func (c *Connector) NodesInGroup() (nodes []string) {
-	group, err := c.describeGroup()
+	group, err := c.describeGroup(c.options.Group)
 	if err != nil {
 		return nil
 	}
@@ -124,7 +141,7 @@ func (c *Connector) NodesInGroup() (nodes []string) {
 
 // describeGroup uses a separate client, because a session's client joins the group immediately.
 // Describing a group needs no more permissions than consuming with it.
-func (c *Connector) describeGroup() (*kadm.DescribedGroup, error) {
+func (c *Connector) describeGroup(name string) (*describedGroup, error) {
 	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithHooks(brokerHook{c}),
 		kgo.WithLogger(clientLogger{c.options.Logger}))...)
 	if err != nil {
@@ -133,12 +150,8 @@ func (c *Connector) describeGroup() (*kadm.DescribedGroup, error) {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 	defer cancel()
-	groups, err := kadm.NewClient(client).DescribeGroups(ctx, c.options.Group)
-	if err != nil {
-		return nil, err
-	}
-	group := groups[c.options.Group]
-	return &group, nil
+	group := describeGroups(ctx, kadm.NewClient(client), name)[name]
+	return group, group.Err
 }
 
 // exclude records why the connector does not join its group. An empty reason clears it.

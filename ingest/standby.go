@@ -46,6 +46,9 @@ func (c *Connector) standBy() bool {
 		group, topics, err := c.watch.look(c.ctx, o.Group)
 		if err == nil && topics != counted {
 			counted, partitions = topics, o.countMatching(*topics)
+			if o.Start.Latest && o.knownTopics() == nil {
+				c.existing.CompareAndSwap(nil, new(topics.Names()))
+			}
 		}
 		switch members, usual := o.membersIn(group); {
 		case c.ctx.Err() != nil:
@@ -77,7 +80,7 @@ func (c *Connector) standBy() bool {
 // membersIn counts the members of a group, which may be nil. usual reports whether all are other
 // nodes of this cluster, and within reach. A node that is cut off gives up its partitions only if it
 // finds others in its groups.
-func (o *Options) membersIn(group *kadm.DescribedGroup) (members int, usual bool) {
+func (o *Options) membersIn(group *describedGroup) (members int, usual bool) {
 	if group == nil {
 		return 0, true
 	}

@@ -5,6 +5,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,31 +23,39 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 	var topics []string
 	for i, c := range candidates {
 		candidates[i].start = c.commit.Offset
-		_, begun := s.options.Checkpoint(c.source)
-		if (c.commit.Offset < 0 || !begun && s.options.Start.skips()) && !slices.Contains(topics, c.topic) {
-			topics = append(topics, c.topic)
+		if _, begun := s.options.Checkpoint(c.source); c.commit.Offset < 0 || !begun {
+			topics = including(topics, c.topic)
 		}
 	}
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	starts, err := kadm.NewClient(s.client).ListStartOffsets(ctx, topics...)
+	known, err := s.topicsOf(ctx, candidates)
+	if err != nil {
+		return nil, fmt.Errorf("ingest: cannot record topics %v: %w", topics, err)
+	}
+	firsts, err := kadm.NewClient(s.client).ListStartOffsets(ctx, topics...)
+	starts := maps.Clone(firsts)
 	if err == nil && s.options.Start.skips() {
-		others, err = s.findFirstReads(ctx, candidates, starts)
+		others, err = s.findFirstReads(ctx, candidates, starts, known)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("ingest: start offsets of topics %v: %w", topics, err)
 	}
 	for _, list := range [][]candidate{candidates, others} {
 		for i, c := range list {
-			if list[i].start = c.commit.Offset; c.commit.Offset >= 0 {
+			if !slices.Contains(topics, c.topic) {
 				continue
 			}
-			l, ok := starts.Lookup(c.topic, c.partition)
-			if !ok || l.Err != nil || l.Offset < 0 {
-				return nil, fmt.Errorf("ingest: start offset of %s/%d: got %d: %w", c.topic, c.partition, l.Offset, errorOr(l.Err))
+			log := Log{Source: c.source, Topic: c.topic}
+			list[i].first, err = log.in(firsts)
+			list[i].start = c.commit.Offset
+			if err == nil && c.commit.Offset < 0 {
+				list[i].start, err = log.in(starts)
 			}
-			list[i].start = l.Offset
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
 	return others, nil
@@ -60,14 +69,16 @@ func (s Start) skips() bool { return s.Latest || !s.Time.IsZero() }
 //
 // It lists the offsets before it queries the catalog. They therefore precede the first read, even
 // if this node then hangs while another one reads the topic and partitions are added.
-func (s *session) findFirstReads(ctx context.Context, candidates []candidate, starts kadm.ListedOffsets) (others []candidate, err error) {
+func (s *session) findFirstReads(ctx context.Context, candidates []candidate, starts kadm.ListedOffsets,
+	recorded map[offsets.TopicID]KnownTopic,
+) (others []candidate, err error) {
 	for topic := range starts {
 		listed, err := s.options.Start.list(ctx, kadm.NewClient(s.client), topic)
 		if err != nil {
 			return nil, err
 		}
 		i := slices.IndexFunc(candidates, func(c candidate) bool { return c.topic == topic })
-		if i < 0 || s.connector.appeared(topic) ||
+		if i < 0 || recorded == nil && s.connector.appeared(topic) ||
 			slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
 			continue
 		}
@@ -84,8 +95,12 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 		if err != nil {
 			return nil, err
 		}
-		starts[topic] = listed[topic]
-		for partition := range listed[topic] {
+		starts[topic] = maps.Clone(starts[topic])
+		for partition := range starts[topic] {
+			newer := s.options.Start.Latest && recorded != nil && partition >= recorded[id].Existing
+			if l, ok := listed.Lookup(topic, partition); ok && !newer {
+				starts[topic][partition] = l
+			}
 			at := topicPartition{topic, partition}
 			if slices.ContainsFunc(candidates, func(c candidate) bool { return c.topicPartition == at }) {
 				continue
@@ -122,9 +137,10 @@ func (s Start) list(ctx context.Context, admin *kadm.Client, topic string) (kadm
 	return listed, err
 }
 
-// noteExisting records the topics that existed when the connector first listed them.
+// noteExisting records the topics that existed when the connector first listed them. It serves
+// only until the cluster can record them.
 func (s *session) noteExisting(ctx context.Context) {
-	if !s.options.Start.Latest || s.connector.existing.Load() != nil {
+	if !s.options.Start.Latest || s.connector.existing.Load() != nil || s.options.knownTopics() != nil {
 		return
 	}
 	if all, err := kadm.NewClient(s.client).ListTopics(ctx); err == nil {

@@ -131,6 +131,7 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 	if err != nil {
 		return &Survey{At: last.At, Absent: last.Absent, Unread: last.Unread, Partitions: last.Partitions, Failed: err.Error()}
 	}
+	defer v.account(ctx, out, topics)
 	out.Partitions = countPartitions(topics)
 	given, err := v.assignments(ctx)
 	// During a rebalance given is nil, and the previous survey stands.
@@ -349,7 +350,7 @@ func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.Topi
 	var still []*owner
 	paused := v.connector.isPaused() || v.connector.options.DiskFull() != ""
 	for _, o := range v.all() {
-		if _, ok := topics[o.topic]; ok && !o.endIsFetched(paused) {
+		if offsets.TopicID(topics[o.topic].ID) == o.source.Topic && !o.endIsFetched(paused) {
 			still, names = append(still, o), including(names, o.topic)
 		}
 	}
