@@ -141,6 +141,9 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 		if t, ok := view.Table(spec.Name); ok && spec.Retain != 0 && (t.Retain == 0 || spec.Retain < t.Retain) {
 			warn("table %s will keep rows %s instead of %s: older rows are deleted permanently",
 				t.Name, t.RetainText(spec.Retain), t.RetainText(t.Retain))
+		} else if ok && spec.Retain != t.Retain && t.KeptFrom() != "" {
+			warn("a longer retain does not reopen the dropped ranges of table %s: records before %s stay late, even after a rewind",
+				t.Name, t.KeptFrom())
 		}
 	}
 	for _, t := range view.Tables {

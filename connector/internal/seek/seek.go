@@ -55,15 +55,18 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	if err != nil {
 		return plan, err
 	}
-	moves, err := targets.resolve(ctx, o)
+	moves, gaps, err := targets.resolve(ctx, o)
 	if err != nil {
 		return plan, err
 	}
-	plan = s.plan(k, moves, o)
+	if s.System.Catalog.Snapshot().Format < catalog.FormatJobs {
+		gaps = nil
+	}
+	plan = s.plan(k, moves, gaps, o)
 	if req.DryRun || len(moves) == 0 && (k.Desired == catalog.Running || k.AtCut(o.Checkpoint)) {
 		return plan, nil
 	}
-	command := catalog.Seek{Connector: name, Version: cmp.Or(req.IfVersion, plan.Version), To: moves, Force: req.Force}
+	command := catalog.Seek{Connector: name, Version: cmp.Or(req.IfVersion, plan.Version), To: moves, Force: req.Force, Gaps: gaps}
 	if err := s.commit(ctx, command); err != nil {
 		return plan, err
 	}
@@ -91,8 +94,8 @@ func (s *Server) settle(ctx context.Context, k *catalog.Connector, force bool) (
 	return k, false
 }
 
-// plan counts what the moves repeat and skip, and explains the consequences.
-func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, o ingest.Options) api.SeekPlan {
+// plan counts what the moves repeat and skip.
+func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, gaps []catalog.Gap, o ingest.Options) api.SeekPlan {
 	p := api.SeekPlan{Connector: k.Name, State: status.StateOf(k, o.Checkpoint), Version: k.InForce().Version, Moves: []api.SeekMove{}}
 	for _, m := range moves {
 		out := api.SeekMove{Topic: m.Name, Partition: m.Partition, From: -1, To: m.Next}
@@ -102,8 +105,17 @@ func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, o ingest.Optio
 				out.Skipped += skip.Next - skip.First
 			}
 		}
+		if i := slices.IndexFunc(gaps, func(g catalog.Gap) bool { return g.Move == m && g.Reason == catalog.SkipReason }); i >= 0 {
+			out.Skipped = m.Next - gaps[i].First
+		}
 		p.Moves, p.Reread, p.Skipped = append(p.Moves, out), p.Reread+out.Reread, p.Skipped+out.Skipped
 	}
+	s.addWarnings(&p, k, o)
+	return p
+}
+
+// addWarnings explains the consequences of a plan.
+func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Options) {
 	warn := func(applies bool, format string, args ...any) {
 		if applies {
 			p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
@@ -119,6 +131,12 @@ func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, o ingest.Optio
 	t, ok := s.System.Catalog.Snapshot().Table(k.Table)
 	versioned := ok && t.Schema.VersionColumn() >= 0
 	warn(back && versioned, "table %s ignores the records whose version is lower than their row's", k.Table)
+	warn(back && versioned && settings.Changes, "a delete without a version, such as a tombstone, deletes its row again, "+
+		"even if other partitions, connectors or direct writes have stored a higher version since")
+	if back && ok && t.KeptFrom() != "" {
+		warn(true, "table %s has dropped its ranges before %s, so their records are late even under a longer retain: "+
+			"to get them back, read the topics into a new table", k.Table, t.KeptFrom())
+	}
 	warn(back && !versioned && settings.Op != batch.Insert, "rows of table %s go back in time until the connector has caught up, "+
 		"and records overwrite what other partitions, connectors and direct writes stored later", k.Table)
 	warn(back && settings.Op == batch.Insert, "with write: insert, existing rows of table %s are not corrected", k.Table)
@@ -135,5 +153,4 @@ func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, o ingest.Optio
 		"records that an earlier seek rewound are not read again, so rows that have gone back in time stay so")
 	warn(slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 }),
 		"some partitions have no checkpoint, as on another Kafka cluster: whether they repeat or skip records cannot be checked")
-	return p
 }

@@ -78,17 +78,17 @@ func parsePosition(text string, now time.Time) *position {
 	return nil
 }
 
-// resolve returns the checkpoints that change.
-func (t targets) resolve(ctx context.Context, o ingest.Options) (moves []catalog.Move, _ error) {
+// resolve returns the checkpoints that change, and the gaps below those that are new.
+func (t targets) resolve(ctx context.Context, o ingest.Options) (moves []catalog.Move, gaps []catalog.Gap, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	logs, err := ingest.OpenLogs(ctx, o)
 	if err != nil {
-		return nil, kafkaError(o, err)
+		return nil, nil, kafkaError(o, err)
 	}
 	defer logs.Close()
 	if err := t.check(logs.Partitions, o); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, p := range logs.Partitions {
 		to := cmp.Or(t.each[partition{p.Topic, p.Source.Partition}], t.others)
@@ -97,14 +97,22 @@ func (t targets) resolve(ctx context.Context, o ingest.Options) (moves []catalog
 		}
 		next, err := to.offsetIn(ctx, logs, p, o)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if from, ok := o.Checkpoint(p.Source); !ok || from != next {
-			at := catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: next}
-			moves = append(moves, catalog.Move{Position: at, Name: p.Topic})
+		from, started := o.Checkpoint(p.Source)
+		m := catalog.Move{Position: catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: next}, Name: p.Topic}
+		if !started || from != next {
+			moves = append(moves, m)
+		}
+		if !started && p.First < next {
+			g := catalog.Gap{Skip: catalog.Skip{Move: m, First: p.First}, Reason: catalog.SkipReason}
+			if commit, err := logs.Commit(ctx, p); err == nil && commit == next { // as after a move to a mirror
+				g.Reason = ingest.GapGroupCommit
+			}
+			gaps = append(gaps, g)
 		}
 	}
-	return moves, nil
+	return moves, gaps, nil
 }
 
 // check rejects partitions that the connector does not read. It also rejects a request for only a
