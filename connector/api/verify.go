@@ -83,6 +83,10 @@ type Verification struct {
 
 	DeletedLetters int64 `json:"deleted_letters,omitempty"` // absent dead letters that may have been deleted, or have expired
 
+	// Unread is the sum over Sources. The result is not Complete if any of these offsets belong to a
+	// paused connector, or to a partition without a checkpoint.
+	Unread int64 `json:"unread"`
+
 	Outcomes Outcomes `json:"outcomes"`
 }
 
@@ -111,9 +115,15 @@ type VerifiedSource struct {
 	NothingFrom   int64  `json:"nothing_from"`   // no record from here on is
 	Records       int64  `json:"records"`
 	DeadLetters   int64  `json:"dead_letters"`        // records that are dead letters
-	Gaps          int64  `json:"gaps"`                // offsets listed in nyala.gaps
-	Gone          int64  `json:"gone"`                // offsets that were ingested and are no longer in Kafka, or predate a rebuild
+	Gaps          int64  `json:"gaps"`                // offsets listed in nyala.gaps, except those of Skipped
+	Gone          int64  `json:"gone"`                // offsets that were ingested and are no longer in Kafka
 	Compacted     int64  `json:"compacted,omitempty"` // in a compacted topic, offsets in the range that have no record
 	Skipped       int64  `json:"skipped,omitempty"`   // offsets below Begun that Kafka has, skipped by start_from or a commit
 	Reason        string `json:"reason,omitempty"`    // why none of it could be read
+
+	Unread int64 `json:"unread"` // offsets up to the end of the log that the connector has not read
+	// NotCompared counts ingested offsets that Kafka has, but that predate a rebuild or the kept runs.
+	NotCompared int64 `json:"not_compared,omitempty"`
+	// PolicyUnknown means that the topic counts as compacted, because its configuration is not readable.
+	PolicyUnknown bool `json:"policy_unknown,omitempty"`
 }

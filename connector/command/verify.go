@@ -171,7 +171,7 @@ func (v verified) ifRebuilt(text string) string {
 
 func (p *program) printVerified(v verified) error {
 	out := p.stdout
-	fmt.Fprintf(out, "%s of cluster %s as of %s: %s\n", v.Table, v.Cluster, instant(v.Timestamp), v.words())
+	fmt.Fprintf(out, "%s of cluster %s as of %s: %s\n", v.Table, v.Cluster, instant(v.Timestamp), v.words()+v.lagWords())
 	took := time.Duration(v.Seconds * float64(time.Second)).Round(time.Millisecond)
 	rate := ""
 	if v.Seconds > 0 {
@@ -182,10 +182,17 @@ func (p *program) printVerified(v verified) error {
 		fmt.Fprintf(out, "           = %s\n", sum)
 	}
 	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), plural(v.DeadLetters, "dead letter"))
+	var skipped, notCompared int64
+	for _, s := range v.Sources {
+		skipped, notCompared = skipped+s.Skipped, notCompared+s.NotCompared
+	}
 	for _, line := range []struct {
 		n    int64
 		what string
 	}{
+		{v.Unread, "offsets have not been read by the connectors yet, and were not compared"},
+		{skipped, "offsets precede the start of the connectors, and were not compared"},
+		{notCompared, "offsets are still in Kafka, but predate " + cmp.Or(v.ifRebuilt("the rebuild"), "the kept runs") + ", and were not compared"},
 		{v.Open, "records were still in flight and were not compared"},
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
 		{v.ByHand, "rows differ from the topics; at least as many were written or deleted by direct writes or nyala delete"},
@@ -217,10 +224,18 @@ func (v verified) words() string {
 		return "exact, except for direct writes"
 	case v.DeletedLetters > 0:
 		return "exact, except for deleted dead letters"
-	case !v.Complete:
+	case v.NotCheckable > 0:
 		return "exact for the records that Kafka still has" + v.ifRebuilt(" since the table was rebuilt")
 	}
 	return "exact"
+}
+
+// lagWords limits the verdict to what was read.
+func (v verified) lagWords() string {
+	if v.Unread == 0 {
+		return ""
+	}
+	return " so far, with " + plural(v.Unread, "offset") + " unread"
 }
 
 func (p *program) printVerifiedSources(v verified) error {
@@ -235,8 +250,14 @@ func (p *program) printVerifiedSources(v verified) error {
 		if s.Compacted > 0 {
 			note = "compacted: " + has(int(s.Compacted), "offset") + " no record"
 		}
+		if s.Compacted > 0 && s.PolicyUnknown {
+			note = "possibly " + note + "; allow DescribeConfigs on the topic to find out"
+		}
 		if s.Skipped > 0 && note == "" {
 			note = fmt.Sprintf("%s before its start, not compared", plural(s.Skipped, "offset"))
+		}
+		if s.Unread > 0 {
+			note = strings.TrimSuffix(count(s.Unread)+" unread; "+note, "; ")
 		}
 		g.add(s.Connector, cmp.Or(s.Topic, s.TopicID), s.Partition, from, to, s.Records, s.DeadLetters, s.Gaps, s.Gone, note)
 	}

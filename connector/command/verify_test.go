@@ -75,6 +75,16 @@ func unequal() (*api.Verification, []api.Difference) {
 	return r, list
 }
 
+func TestVerifyPrintsWhatItLeftOut(t *testing.T) {
+	c, v := newCluster(t), verifyResult()
+	v.Complete, v.Unread, v.Sources[0].Unread, v.Sources[1].Skipped, v.Sources[1].NotCompared = false, 7, 7, 8, 9
+	c.verify = verifyEvents(v)
+	r := c.run("verify", "events")
+	for _, text := range []string{"exact so far, with 7 offsets unread", "7 unread", "8 offsets precede", "9 offsets are still in Kafka"} {
+		r.want(t, exitDone, text, "comparing")
+	}
+}
+
 func TestVerify(t *testing.T) {
 	c := newCluster(t)
 	c.verify = verifyEvents(verifyResult())

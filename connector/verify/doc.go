@@ -22,6 +22,9 @@
 // in nyala.gaps were never consumed, so they cannot account for a row. If Kafka still has such a
 // record, it is reported as a difference.
 //
+// The partitions and their ends come from Kafka, so that the result also counts the offsets that the
+// connectors have not read (unread.go).
+//
 // A replayed dead letter counts as a record of its replay. Its expected row is the one stored in
 // nyala.replays. If an older release deleted that, it is the row that the connector produces from
 // the dead letter now. If neither is available, the row is not checkable.

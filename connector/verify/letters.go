@@ -8,6 +8,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/ingest"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -60,9 +61,13 @@ func (r *Run) readGaps(ctx context.Context) error {
 			if at, ok := r.index[s]; ok && r.ours(s) {
 				k := &r.sources[at]
 				lost := offsets.Range{First: first, Next: b.Columns[next].Int(i)}
-				if string(b.Columns[reason].Bytes(i)) == catalog.SkipReason {
+				switch string(b.Columns[reason].Bytes(i)) {
+				case ingest.GapStartFrom, ingest.GapGroupCommit: // counted as skipped
+				case ingest.GapExpired, catalog.DeletedReason:
+					k.outside += lost.Next - lost.First
+				case catalog.SkipReason:
 					k.skips = append(k.skips, lost)
-				} else {
+				default:
 					k.gaps = append(k.gaps, gap{Range: lost})
 				}
 			}

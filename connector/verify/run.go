@@ -53,6 +53,7 @@ type Options struct {
 	purged bool                  // a purge has cut the table's history short
 	scoped []scopedTruncation    // found by an earlier run
 	ended  map[string][]endedRun // by connector, oldest first
+	paused map[string]bool       // by connector
 }
 
 // Source is a source of the table, with what is known of its records before they are read.
@@ -75,6 +76,7 @@ type Run struct {
 	letters   *letterHasher
 	readers   map[string]*ingest.Rereader // by connector
 	sources   []source
+	logs      []ingest.Log // all partitions of the connectors
 	index     map[offsets.Source]uint32
 	later     map[offsets.Source]bool // sources that the snapshot does not have: whether they began after it
 	evidence  []evidence
@@ -105,10 +107,12 @@ type source struct {
 	records int64
 	letters int64
 	gone    int64  // offsets that Kafka has deleted
+	outside int64  // offsets in the gaps of losses before its start, or after its end
 	skipped int64  // offsets before its start that Kafka has
 	holes   int64  // offsets without a record in a compacted topic
 	erased  int64  // dead letters below this offset may have been deleted
 	compact bool   // the topic is compacted
+	guessed bool   // compact is set because the policy is not readable
 	unknown string // why none of its records can be read; "" if they can
 
 	base  int64           // added to the offsets of its digests, to order the runs (seeks.go)
@@ -194,10 +198,10 @@ func (r *Run) open(ctx context.Context, c ingest.Options) error {
 		i := r.index[f.Source]
 		s := &r.sources[i]
 		s.topic, s.wanted, s.compact, s.unknown = f.Topic, f.Found, f.Compacted, ""
-		s.Begun, s.skipped = f.Wanted.First, f.Skipped
+		s.Begun, s.skipped, s.guessed = f.Wanted.First, f.Skipped, f.PolicyUnknown
 		r.evidence[i] = e
 		if f.Topic == "" {
-			s.unknown = "kafka no longer has a topic with this id"
+			s.unknown = "its topic was deleted, or removed from the connector"
 			s.gone = max(0, s.NothingFrom-s.Begun)
 			continue
 		}
@@ -243,7 +247,9 @@ func (r *Run) Do(ctx context.Context, difference func(*api.Difference) error) (*
 	if err := Clean(r.o.FS, r.o.Dir); err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{r.readGaps, r.readTable, r.readLetters, r.readErased, r.readTopics, r.compare} {
+	for _, step := range []func(context.Context) error{
+		r.listLogs, r.readGaps, r.readTable, r.readLetters, r.readErased, r.readTopics, r.compare,
+	} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -265,7 +271,7 @@ func (r *Run) finish() *api.Verification {
 		v.Sources = append(v.Sources, api.VerifiedSource{
 			Connector: s.Connector, Topic: s.topic, TopicID: read.TopicID(s.Topic), Partition: s.Partition, Begun: s.Begun,
 			First: s.wanted.First, CompleteBelow: s.CompleteBelow, NothingFrom: s.NothingFrom, Records: s.records, DeadLetters: s.letters,
-			Gaps: lost, Compacted: s.holes, Skipped: s.skipped, Reason: s.unknown,
+			Gaps: lost, Compacted: s.holes, Skipped: s.skipped, Reason: s.unknown, PolicyUnknown: s.guessed,
 		})
 		s.addEnded(&v.Sources[i], lost)
 		v.Records += v.Sources[i].Records
@@ -273,7 +279,8 @@ func (r *Run) finish() *api.Verification {
 	v.Rebuilt = r.o.Table.Rebuilt.At != 0
 	v.DeletesExpired = r.rules().expired && slices.ContainsFunc(r.evidence, func(e evidence) bool { return e.deletes })
 	v.Exact = v.Differences == 0
-	v.Complete = v.Exact && v.NotCheckable == 0 && v.ByHand == 0 && v.DeletedLetters == 0
+	waiting := r.addUnread(v)
+	v.Complete = v.Exact && !waiting && v.NotCheckable == 0 && v.ByHand == 0 && v.DeletedLetters == 0
 	v.Seconds = time.Since(r.began).Seconds()
 	return v
 }

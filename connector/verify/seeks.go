@@ -58,9 +58,10 @@ func (r *Run) readEnded(ctx context.Context, run endedRun, n int) error {
 		i := r.index[id]
 		parts[id] = &source{Source: Source{Source: id, Begun: span.First, CompleteBelow: span.Next}, base: int64(n) << runShift,
 			gaps: r.sources[i].gaps}
-		wanted = append(wanted, ingest.RereadSource{Source: id, Wanted: read, Floor: r.o.Table.CopiedBelow(run.Versions, id)})
+		parts[id].Copied = r.o.Table.CopiedBelow(run.Versions, id)
+		wanted = append(wanted, ingest.RereadSource{Source: id, Wanted: read, Floor: parts[id].Copied})
 		if run.Versions == nil {
-			parts[id].gone = read.Next - read.First
+			parts[id].gone, parts[id].Copied = read.Next-read.First, read.Next
 			r.evidence[i].merge(evidence{inserts: true, upserts: true, deletes: true})
 		}
 	}
@@ -129,7 +130,7 @@ func (s *source) addEnded(v *api.VerifiedSource, lost int64) {
 		v.Records, v.DeadLetters, v.Compacted = v.Records+part.records, v.DeadLetters+part.letters, v.Compacted+part.holes
 		gone += part.gone
 	}
-	v.Gone = max(0, gone-lost)
+	v.Gone, v.Gaps = max(0, gone-lost), v.Gaps+s.outside
 	for _, skip := range s.skips {
 		v.Gaps += skip.Next - skip.First
 	}

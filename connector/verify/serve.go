@@ -274,7 +274,9 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		o.Writers = t.Writers
 	}
 	o.SettingsSince, o.Created = s.settingsSince(o.Connectors), map[string]time.Time{}
+	o.paused = map[string]bool{}
 	for _, c := range view.Connectors {
+		o.paused[c.Name] = c.Desired != catalog.Running
 		if c.Run == 0 { // a seek may start anywhere
 			o.Created[c.Name] = time.UnixMicro(int64(c.Versions[0].Since))
 		}
