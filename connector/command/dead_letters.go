@@ -98,6 +98,7 @@ func (p *program) listLetters(ctx context.Context, t *target, state string, o sc
 type systemList struct {
 	table   string
 	columns []string // the columns to read
+	where   []string
 	heads   []string // column headings for newGrid; nil if block prints the rows
 	limit   int64    // 0 means query.TableRows
 	none    string   // the message for an empty table
@@ -119,7 +120,7 @@ func (p *program) listSystem(ctx context.Context, t *target, l systemList) error
 		return err
 	}
 	// The extra row shows whether there are more.
-	in, err := table.read(ctx, query.Request{Columns: l.columns, Order: query.OrderKey, Limit: tableLimit(l.limit) + 1})
+	in, err := table.read(ctx, query.Request{Columns: l.columns, Where: l.where, Order: query.OrderKey, Limit: tableLimit(l.limit) + 1})
 	if err != nil {
 		return err
 	}

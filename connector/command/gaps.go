@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/read/query"
+	"nyala/ingest"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -17,26 +18,32 @@ var gapColumns = []string{"time", "connector", "topic", "partition", "first", "n
 
 func (p *program) gapsCommand() *cobra.Command {
 	o := scanOptions{Request: query.Request{Order: query.OrderKey}}
-	var asJSON bool
+	var asJSON, all bool
 	c := &cobra.Command{
 		Use:   "gaps",
 		Short: "List the offsets that were never read",
 		Long: `Lists the offsets that were never read, from FIRST up to but not including NEXT.
 LOST counts offsets, some of which may not have had a record.
 
-Either nyala connector seek skipped them, or Kafka deleted them and the connector has
-on_offset_out_of_range: skip. With the default, fail, the partition stops instead, and nyala status
-reports it. To filter by conditions, use nyala scan nyala.gaps.`,
+Either nyala connector seek skipped them, or Kafka deleted them first. Offsets that start_from or a
+commit of the consumer group left out are not losses, so only --all lists them. To filter by
+conditions, use nyala scan nyala.gaps.`,
 		Args: arguments(),
 	}
 	t := p.target(c)
 	c.Flags().Int64Var(&o.Limit, "limit", 100, "print at most this many `rows`; 0 means all")
 	c.Flags().StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	c.Flags().BoolVar(&asJSON, "json", false, "same as --format ndjson")
+	c.Flags().BoolVar(&all, "all", false, "also list the offsets before the start of each connector")
 	c.MarkFlagsMutuallyExclusive("format", "json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if asJSON {
 			o.format = "ndjson"
+		}
+		none := "no gaps: nothing was lost before it was read"
+		if !all {
+			o.Where = []string{"reason != '" + ingest.GapStartFrom + "'", "reason != '" + ingest.GapGroupCommit + "'"}
+			none += "\n--all also lists the offsets before the start of each connector"
 		}
 		if o.format != "table" {
 			o.Columns = gapColumns
@@ -46,7 +53,7 @@ reports it. To filter by conditions, use nyala scan nyala.gaps.`,
 			return err
 		}
 		return p.listSystem(c.Context(), t, systemList{
-			table: schema.GapsTable, columns: gapColumns, limit: o.Limit, none: "no gaps: nothing was lost before it was read",
+			table: schema.GapsTable, columns: gapColumns, where: o.Where, limit: o.Limit, none: none,
 			cells: gapCells, heads: []string{"TIME", "CONNECTOR", "TOPIC", ">PARTITION", ">FIRST", ">NEXT", ">LOST", "REASON"},
 		})
 	}

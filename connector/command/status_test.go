@@ -275,6 +275,13 @@ func TestGaps(t *testing.T) {
 	golden(t, "gaps", r.stdout)
 	c.run("gaps", "--limit", "1").want(t, exitDone, "app-events", "there are more than 1: use --limit, or nyala scan nyala.gaps")
 	c.run("gaps", "--json").want(t, exitDone, `"partition":1,"first":4,"next":1234567,"reason":"out_of_range"`, "")
+	if last := c.requests[len(c.requests)-1]; !strings.Contains(last, "start_from") {
+		t.Errorf("got the request %q, want one without the gaps of start_from", last)
+	}
+	c.run("gaps", "--all").want(t, exitDone, "app-events", "")
+	if last := c.requests[len(c.requests)-1]; strings.Contains(last, "start_from") {
+		t.Errorf("with --all, got the request %q", last)
+	}
 	c.run("gaps", "--format", "xml").want(t, exitUsage, "", "--format")
 	c.run("gaps", "--format", "csv", "--json").want(t, exitUsage, "", "json")
 }

@@ -113,6 +113,7 @@ var checkpointRules = []rule{
 }
 
 // optionsInRun`, `	if $broken {
+		o.Accounts = nil
 		o.CreateCheckpoint = func(_ context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
 			believed := append([]int64{}, starts...)
 			for i, s := range sources {

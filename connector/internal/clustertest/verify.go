@@ -78,17 +78,22 @@ func (c *Cluster) VerifyWithin(ctx context.Context, id, table string) (*Verifica
 	return v, nil
 }
 
-// WantExact verifies a table, and expects a complete and exact result.
+// WantExact verifies a table, and expects an exact result that is complete but for the lag.
 func (c *Cluster) WantExact(id, table string, rows int64) *Verification {
 	c.T.Helper()
 	v, err := c.Verify(id, table)
 	if err != nil {
 		c.T.Fatalf("verify: %v", err)
 	}
-	if r := v.Result; !r.Exact || !r.Complete || r.Differences != 0 || r.Rows != rows {
+	if r := v.Result; !r.Exact || !Checked(r) || r.Differences != 0 || r.Rows != rows {
 		c.T.Fatalf("verify: %s, differences %s, want %d rows and no difference", JSON(v.Result), JSON(v.Differences), rows)
 	}
 	return v
+}
+
+// Checked reports whether a verification is complete, apart from the records that are unread.
+func Checked(r *api.Verification) bool {
+	return r.Complete || r.Unread > 0 && r.Exact && r.NotCheckable+r.ByHand+r.DeletedLetters == 0
 }
 
 // List formats the differences as text: kind, key, position, columns.

@@ -41,12 +41,15 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		return ingest.Options{}, err
 	}
 	view := n.Catalog.Snapshot()
-	cluster, life := view.Cluster, uint32(0)
+	cluster, life, originalGroup := view.Cluster, uint32(0), ""
 	if known, ok := view.Connector(c.Name); ok {
 		if known.Table != c.Table {
 			return ingest.Options{}, fmt.Errorf("connector %s writes table %s, not %s", c.Name, known.Table, c.Table)
 		}
 		life = known.Life
+		if known.Original.DeadLetterTopic == c.DeadLetterTopic {
+			originalGroup = known.Original.Group
+		}
 	}
 	notes := sourceNotes{n.Catalog, n.System, n.log, c.Name, view.RunOf(c.Name)}
 	connectors := max(1, len(n.Definition.Connectors()))
@@ -75,6 +78,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		ChunkRows:       n.options.EntryRows, Heartbeat: n.options.Heartbeat, Connectors: max(connectors, n.options.Crowd),
 	}
 	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
+	o.Accounts, o.OriginalGroup = accounts{n.System, c, life}, originalGroup
 	o.Lookout, o.Reaches = &n.lookout, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation

@@ -448,6 +448,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.longReads.holdHistory)
 	n.background(n.watchConsumption)
 	n.background(n.history.Run)
+	n.background(n.copyGaps)
 }
 
 // background runs f in a goroutine that Close waits for.

@@ -66,8 +66,14 @@ func TestAddedPartitionStartsAtItsFirstOffset(t *testing.T) {
 }
 
 func TestRecreatedTopicStartsAtItsFirstOffset(t *testing.T) {
+	for _, start := range []string{"latest", "2001-01-01T00:00:00Z"} {
+		testRecreatedTopic(t, start)
+	}
+}
+
+func testRecreatedTopic(t *testing.T, start string) {
 	synctest.Test(t, func(t *testing.T) {
-		c := readingFrom(t, "latest")
+		c := readingFrom(t, start)
 		defer c.StopAll()
 		for _, id := range []string{"n1", "n2", "n3"} {
 			c.Kill(id, 1)

@@ -61,6 +61,16 @@ func (p *plan) narrow(view *catalog.Snapshot) error {
 	return nil
 }
 
+// noteOriginals records each dead letter topic with the group in which its writer can be found.
+func (p *plan) noteOriginals() {
+	for _, own := range p.definition.Connectors {
+		i := slices.IndexFunc(p.Connectors, func(k catalog.SavedConnector) bool { return k.Name == own.Name })
+		if i >= 0 && own.DeadLetterTopic != "" {
+			p.Connectors[i].Original = catalog.Original{Group: own.ConsumerGroup, DeadLetterTopic: own.DeadLetterTopic}
+		}
+	}
+}
+
 // adapt gives the tables and connectors their names and replica counts in a cluster. It removes
 // from the definition what the backup's catalog lacks.
 func (p *plan) adapt(cluster configs.Cluster) {

@@ -98,6 +98,9 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	if err := p.narrow(view); err != nil {
 		return nil, err
 	}
+	if view.Format >= catalog.FormatJobs {
+		p.noteOriginals()
+	}
 	if q.WithoutDefinition {
 		p.definition = &configs.Config{}
 	}

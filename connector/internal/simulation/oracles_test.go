@@ -12,6 +12,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
+	"nyala/ingest"
 	"nyala/offsets"
 	"nyala/store"
 	"nyala/store/batch"
@@ -490,22 +491,31 @@ func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows m
 	return nil
 }
 
-// readGaps lists each stream's lost ranges, and checks that each was really deleted from the log.
+// readGaps lists each stream's lost ranges, and checks that each was really deleted from the log. A
+// gap that start_from left must end where its source began.
 func (s *simulation) readGaps(id string) (map[flow][]lostRange, error) {
-	stream, _, err := s.ReadAt(id, "nyala.gaps", 0, []string{"connector", "topic", "partition", "first", "next"}, 20*time.Second)
+	columns := []string{"connector", "topic", "partition", "first", "next", "reason"}
+	stream, _, err := s.ReadAt(id, "nyala.gaps", 0, columns, 20*time.Second)
 	if err != nil {
 		return nil, err
 	}
 	defer stream.Close()
-	gaps := map[flow][]lostRange{}
+	gaps, starts := map[flow][]lostRange{}, map[flow][]lostRange{}
 	err = read.Each(stream, func(b *batch.Batch) error {
 		for i := range b.Rows {
 			of := flow{string(b.Columns[0].Bytes(i)), string(b.Columns[1].Bytes(i))}
-			gaps[of] = append(gaps[of], lostRange{int32(b.Columns[2].Int(i)), b.Columns[3].Int(i), b.Columns[4].Int(i)})
+			into := gaps
+			if string(b.Columns[5].Bytes(i)) == ingest.GapStartFrom {
+				into = starts
+			}
+			into[of] = append(into[of], lostRange{int32(b.Columns[2].Int(i)), b.Columns[3].Int(i), b.Columns[4].Int(i)})
 		}
 		return nil
 	})
 	for _, st := range s.streams {
+		if err == nil {
+			err = s.checkStartGaps(st, starts[st.flow()])
+		}
 		for _, g := range gaps[st.flow()] {
 			if g.next > st.deleted[g.partition] || g.first >= g.next {
 				return nil, &wrongRows{fmt.Sprintf("%s: gap %+v, but the log of the partition begins at %d",
@@ -514,6 +524,23 @@ func (s *simulation) readGaps(id string) (map[flow][]lostRange, error) {
 		}
 	}
 	return gaps, err
+}
+
+// checkStartGaps expects one gap below each start. An older release recorded none.
+func (s *simulation) checkStartGaps(st *stream, gaps []lostRange) error {
+	begun, known := s.begun(st)
+	for _, g := range gaps {
+		if known && (g.first != 0 || g.next != begun[g.partition]) {
+			return &wrongRows{fmt.Sprintf("%s: gap %+v, but the partition began at %d", st.name, g, begun[g.partition])}
+		}
+		delete(begun, g.partition)
+	}
+	for p, first := range begun {
+		if first > 0 && !s.old() {
+			return fmt.Errorf("%s: partition %d began at %d without a gap", st.name, p, first)
+		}
+	}
+	return nil
 }
 
 func (s *simulation) compareCheckpoints(id string) error {

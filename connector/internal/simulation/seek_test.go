@@ -302,7 +302,7 @@ func (s *simulation) checkSeeks() {
 				return err
 			}
 			v, err := s.Verify("n1", seekTable)
-			if err == nil && (!v.Result.Complete || v.Result.Open > 0) {
+			if err == nil && (!clustertest.Checked(v.Result) || v.Result.Open > 0) {
 				return &wrongRows{fmt.Sprintf("verify %s: %s, differences %s", seekTable, clustertest.JSON(v.Result),
 					clustertest.JSON(v.Differences))}
 			}

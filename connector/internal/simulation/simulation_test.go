@@ -78,6 +78,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	streams := newStreams(rand.New(rand.NewPCG(seed, 2)))
 	for _, st := range streams {
 		st.retained = st.ranged && seed%2 == 0
+		st.regex = st.regex || st.latest && rand.New(rand.NewPCG(seed, 44)).IntN(2) == 0
 	}
 	if minutes, short := hasMinutes(seed); minutes {
 		streams = append(streams, minuteStream(short))

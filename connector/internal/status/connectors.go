@@ -117,6 +117,7 @@ func (s *clusterStatus) mergeConnectors() {
 			if outdated := s.nodes.Outdated(known); outdated != "" {
 				s.unhealthy("connector %s: %s", c.Name, outdated)
 			}
+			s.reportLosses(known)
 			m.Decision = known.InForce().Version
 			if wait := s.nodes.SettingsWait(known); wait != "" && (!s.view.Definition.Online || known.Coming != nil) {
 				s.warn("connector %s: %s", c.Name, wait)

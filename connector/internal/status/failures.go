@@ -26,6 +26,7 @@ import (
 const (
 	WorkSaveCatalog  = "save catalog"
 	WorkWriteRows    = "write rows"
+	WorkRecordGaps   = "record gaps"
 	WorkRebuild      = "rebuild"
 	WorkClearDropped = "clear dropped"
 
@@ -67,6 +68,7 @@ var workKinds = map[string]workKind{
 	WorkResend: {"rewriting the replayed dead letters of", 10 * time.Second, 2 * time.Hour,
 		"rows that a recovery lost are missing until then; check nyala.replays and the table"},
 	WorkRebuild:         {"rebuilding table", 30 * time.Second, 2 * time.Minute, "it is retried until nyala table cancel-rebuild"},
+	WorkRecordGaps:      {"writing to nyala.gaps", time.Minute, 45 * time.Second, "check the replicas of that table"},
 	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
 	WorkWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
 	replicas.WorkDelete: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},

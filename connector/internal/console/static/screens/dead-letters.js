@@ -147,7 +147,7 @@ const readGaps = (c) => readLatest(c, gaps, [], ["connector", "topic", "partitio
 
 /** @param {{ total: number, rows: Row[] }} found */
 function gapTable({ total, rows }) {
-  if (!rows.length) return empty("No gaps", "Offsets appear here if Kafka deleted them before they were read, or a seek skipped them.");
+  if (!rows.length) return empty("No gaps", "Offsets appear here if Kafka deleted them unread, or a seek or start_from skipped them.");
   const cells = rows.map((row) => {
     const [connector, topic, partition, first, next, reason, time] = [
       "connector",

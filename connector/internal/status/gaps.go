@@ -1,0 +1,44 @@
+package status
+
+// Reasons and notes for records that Kafka deleted where no partition stops for them.
+
+import (
+	"slices"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/ingest"
+)
+
+// lossShown is how long the status notes such a loss.
+const lossShown = 24 * time.Hour
+
+// reportLosses reports the recent losses of a connector, and all of its current pause. The latter are
+// unhealthy, because a longer pause may lose more.
+func (s *clusterStatus) reportLosses(k *catalog.Connector) {
+	var topics []string
+	var lost, lostInPause int64
+	for _, g := range k.Gaps {
+		inPause := k.Desired != catalog.Running && g.At >= k.Since
+		recent := time.Since(time.UnixMicro(int64(g.At))) < lossShown
+		if g.Reason != catalog.DeletedReason && g.Reason != ingest.GapExpired || !inPause && !recent {
+			continue
+		}
+		topics, lost = append(topics, g.Name), lost+g.Next-g.First
+		if inPause {
+			lostInPause += g.Next - g.First
+		}
+	}
+	slices.Sort(topics)
+	names := shorten(slices.Compact(topics))
+	switch {
+	case lostInPause > 0:
+		s.unhealthy("connector %s has lost unread records during its pause, because topic %s was deleted or recreated: "+
+			"see nyala gaps, and run nyala connector resume %[1]s", k.Name, names)
+	case lost > 0:
+		s.warn("connector %s has lost records of topic %s, which Kafka deleted before they were read: see nyala gaps", k.Name, names)
+	case len(topics) > 0:
+		s.warn("connector %s may have lost records, because topic %s was deleted or recreated while it was not being read: "+
+			"see nyala gaps", k.Name, names)
+	}
+}
