@@ -192,7 +192,8 @@ func (p *program) printVerified(v verified) error {
 	}{
 		{v.Unread, "offsets have not been read by the connectors yet, and were not compared"},
 		{skipped, "offsets precede the start of the connectors, and were not compared"},
-		{notCompared, "offsets are still in Kafka, but predate " + cmp.Or(v.ifRebuilt("the rebuild"), "the kept runs") + ", and were not compared"},
+		{notCompared, "offsets are still in Kafka, but were not compared: they predate " +
+			cmp.Or(v.ifRebuilt("the rebuild"), "the kept runs")},
 		{v.Open, "records were still in flight and were not compared"},
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
 		{v.ByHand, "rows differ from the topics; at least as many were written or deleted by direct writes or nyala delete"},
