@@ -37,6 +37,8 @@ type Connector struct {
 	shortFetchWait atomic.Bool
 	idle           atomic.Bool // set while watchIdle runs
 	skipsDrain     atomic.Bool // set once, by SkipDrain
+	// when a connection to a broker in Kafka's metadata last failed; nil: never
+	unreachable atomic.Pointer[time.Time]
 	// when the supervisor last found another cluster in the group; zero: the group is free
 	otherClusterSeen time.Time
 	pauseMarks       map[string]string // of other clusters, by group, at the supervisor's last check

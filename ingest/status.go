@@ -36,9 +36,18 @@ const (
 	PausedDisk   = "paused: disk"
 )
 
-// SilentAfter is how long Kafka may be unresponsive before the lag counts as unknown. Broker
-// restarts are shorter.
+// SilentAfter is how long Kafka may be unresponsive before that needs an operator. Broker restarts
+// are shorter.
 const SilentAfter = time.Minute
+
+// badRecordForm starts the reason of a partition that has stopped at a bad record.
+const badRecordForm = "bad record at offset %d:"
+
+// BadRecordOffset returns the offset in such a reason, and reports whether it is one.
+func BadRecordOffset(reason string) (offset int64, ok bool) {
+	_, err := fmt.Sscanf(reason, badRecordForm, &offset)
+	return offset, err == nil
+}
 
 // throttledAfter is how long a wait must last before the status reports it. Shorter waits are
 // normal on a busy node.
@@ -61,6 +70,9 @@ type ConnectorStatus struct {
 	Counters Counters
 	Recent   Recent
 	Filled   Filled
+	// Unresponsive is set if a survey is overdue, or a broker could not be reached since the last one.
+	// Records may have arrived meanwhile, so every lag is unknown.
+	Unresponsive bool
 }
 
 // PartitionStatus is the status of a partition that this node owns. Each offset is that of the next
@@ -148,10 +160,20 @@ func (c *Connector) Status() ConnectorStatus {
 	c.mu.Unlock()
 	now := time.Now()
 	st.Silence = min(now.Sub(st.Survey.At), now.Sub(c.made))
+	st.Unresponsive = failure == "" && c.unresponsive(&st) // a failed connector has no surveys
+	if started {
+		starting = now.Add(-st.Silence)
+	}
+	if st.Unresponsive {
+		st.Survey.Unread = slices.Clone(st.Survey.Unread)
+		for i := range st.Survey.Unread {
+			st.Survey.Unread[i].End = -1
+		}
+	}
 	if s != nil {
 		for _, o := range s.all() {
 			p := o.status(now)
-			if st.Silence >= SilentAfter { // records may have arrived since then
+			if st.Unresponsive {
 				p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, st.Silence.Seconds())
 			}
 			st.Partitions = append(st.Partitions, p)
@@ -207,11 +229,16 @@ func (c *Connector) Status() ConnectorStatus {
 	case !started:
 		st.State = Starting
 	}
-	if !started { // a lag of 0 would claim that no rows are missing, which is unknown
+	if !started || st.Unresponsive { // a lag of 0 would claim that no rows are missing, which is unknown
 		st.LagUnknown = true
 		st.LagRecords, st.LagSeconds = max(st.LagRecords, 1), max(st.LagSeconds, now.Sub(starting).Seconds())
 	}
 	return st
+}
+
+func (c *Connector) unresponsive(st *ConnectorStatus) bool {
+	failed := c.unreachable.Load()
+	return failed != nil && failed.After(st.Survey.At) || st.Silence > c.options.stretched(surveyEvery, surveyEveryMax)+2*requestTimeout
 }
 
 func (o *owner) status(now time.Time) PartitionStatus {

@@ -3,8 +3,11 @@ package ingest
 // Background work whose attempts are reported to Options.Attempted.
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -43,6 +46,9 @@ func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, e
 		c.attempted(WorkConnect, detail, nil)
 		c.attempted(WorkLogin, detail, err)
 	} else if broker.NodeID >= 0 {
+		if !errors.Is(err, context.Canceled) {
+			c.unreachable.Store(new(time.Now()))
+		}
 		c.attempted(WorkConnect, detail, err)
 	}
 }

@@ -326,10 +326,10 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 
 // rejectRecord applies the bad record policy.
 func (w *worker) rejectRecord(c *chunk, r *kgo.Record, why *rejection) string {
-	w.counters.letter(why)
 	if w.session.options.BadRecords == BadRecordFail {
-		return fmt.Sprintf("bad record at offset %d: %s", r.Offset, why.message)
+		return fmt.Sprintf(badRecordForm+" %s", r.Offset, why.message)
 	}
+	w.counters.letter(why)
 	c.deadLetters++
 	w.letters.add(r, why)
 	return ""
