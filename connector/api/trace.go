@@ -10,6 +10,8 @@ type Trace struct {
 	Reason    string      `json:"reason,omitempty"`
 	Rows      []TracedRow `json:"rows,omitempty"`      // of TraceRows
 	MoreRows  int         `json:"more_rows,omitempty"` // rows of a large batch that are not listed
+	Key       []byte      `json:"key,omitempty"`       // of a bad record that stops its partition
+	Value     []byte      `json:"value,omitempty"`     // likewise
 }
 
 // The outcomes of a record.

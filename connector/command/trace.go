@@ -57,6 +57,9 @@ func traceLines(t api.Trace) []string {
 		t.Outcome = plural(int64(len(t.Rows)+t.MoreRows), "row")
 	}
 	lines := []string{fmt.Sprintf("connector %s, table %s: %s%s", t.Connector, t.Table, t.Outcome, ifSet(": %s", t.Reason))}
+	if t.Key != nil || t.Value != nil {
+		lines = append(lines, "  key: "+string(t.Key), "  value: "+string(t.Value))
+	}
 	for _, row := range t.Rows {
 		by := " by %s"
 		if row.Outcome == api.TraceIgnored {

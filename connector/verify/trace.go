@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
@@ -129,8 +130,34 @@ func (t *tracer) trace(ctx context.Context) error {
 		t.conclude(api.TraceNotRead, "the connector started at offset %d", s.Begun)
 	default:
 		t.conclude(api.TraceNotRead, "the connector has only read the offsets below %d", s.NothingFrom)
+		if t.options().BadRecords == ingest.BadRecordFail {
+			t.traceBadRecord(ctx)
+		}
 	}
 	return nil
+}
+
+// unreadTimeout bounds the lookup of a record that was not read, and so may not exist.
+const unreadTimeout = 5 * time.Second
+
+// traceBadRecord shows an unread record if it stops its partition. It has no dead letter.
+func (t *tracer) traceBadRecord(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, unreadTimeout)
+	defer cancel()
+	wanted := ingest.RereadSource{Source: t.source.Source.Source, Wanted: offsets.Range{First: t.at.offset, Next: t.at.offset + 1}}
+	err := t.reread(ctx, t.options(), []ingest.RereadSource{wanted}, func(in *ingest.Reread) error {
+		if !in.Gone && in.Letters.Rows > 0 {
+			cell := func(name string) []byte {
+				return slices.Clone(in.Letters.Columns[schema.DeadLetters().Position(name)].Bytes(0))
+			}
+			t.conclude(api.TraceNotRead, "it is a bad record, and stops its partition: %s", cell("reason"))
+			t.Key, t.Value = cell("key"), cell("value")
+		}
+		return nil
+	})
+	if err != nil {
+		t.Reason += fmt.Sprintf(", and Kafka did not return this one: %v", err)
+	}
 }
 
 // options returns the connector's current options.
