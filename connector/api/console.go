@@ -93,6 +93,8 @@ const (
 	EventConnector  = "connector"
 	EventTable      = "table"
 	EventExport     = "export"
+	EventFailure    = "failure"
+	EventRecovery   = "recovery"
 	EventDefinition = "definition"
 	EventRequest    = "request"
 )

@@ -8,6 +8,9 @@ import "time"
 type Status struct {
 	Cluster         string      `json:"cluster"`
 	Healthy         bool        `json:"healthy"`
+	Severity        string      `json:"severity"`           // ok, degraded or down
+	Headline        string      `json:"headline"`           // the severity and the worst problem, in one line
+	Problems        []Problem   `json:"problems,omitempty"` // those of Reasons and then of Warnings, worst first
 	Reasons         []string    `json:"reasons,omitempty"`  // why it is unhealthy, one sentence each
 	Warnings        []string    `json:"warnings,omitempty"` // notes that do not affect health
 	Durability      string      `json:"durability"`         // fsync or page_cache
@@ -125,6 +128,8 @@ type Table struct {
 	Tablets int    `json:"tablets"`
 	// IgnoredWrites had a lower version than their rows. Each running node counts from its start.
 	IgnoredWrites int64 `json:"ignored_writes,omitempty"`
+	// SizeUnknown is set if no replica of some tablet responds. Rows and Bytes are then lower bounds.
+	SizeUnknown bool `json:"size_unknown,omitempty"`
 }
 
 // Tablet is one partition of a table.
@@ -208,6 +213,7 @@ type Offset struct {
 	End        int64  `json:"end"`
 	State      string `json:"state,omitempty"`
 	Reason     string `json:"reason,omitempty"`
+	LagUnknown bool   `json:"lag_unknown,omitempty"` // End is unknown or outdated
 }
 
 // Feed is the former name of NodeConnector.
@@ -227,6 +233,8 @@ type NodeConnector struct {
 	Late       int64             `json:"late_records,omitempty"` // see Connector
 	Recent     Recent            `json:"recent,omitzero"`
 	Filled     Filled            `json:"filled,omitzero"`
+
+	PartitionCount int `json:"partition_count,omitempty"` // of all its topics, whoever reads them
 }
 
 // Recent summarizes the records that a node read in the last few minutes.

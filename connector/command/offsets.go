@@ -38,6 +38,8 @@ func (p *program) printOffsets(offsets []api.Offset) error {
 		topic, position, end, lag := cmp.Or(o.Topic, o.TopicID), any(o.Position), any(o.End), any(max(0, o.End-o.Watermark))
 		if o.Node == "" && (o.State != api.ConnectorSuspended || o.End < 0) { // unassigned: do not print unknown values as zero
 			position, end, lag = "-", "-", "-"
+		} else if o.LagUnknown {
+			end, lag = "-", "-"
 		}
 		g.add(o.Connector, topic, o.Partition, o.Checkpoint, o.Watermark, position, end, lag, dash(o.Node), dash(o.State), o.Reason)
 	}

@@ -21,6 +21,9 @@ import (
 // linesMax limits the lines in each section of the status page. --json has no limit.
 const linesMax = 20
 
+// effectsShown limits the effects under each reason.
+const effectsShown = 3
+
 func (p *program) statusCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
@@ -77,7 +80,7 @@ type page struct {
 func writeStatus(w io.Writer, s *api.Status, colour bool, width int) error {
 	p := &page{colour: colour, width: width}
 	p.verdict(s)
-	p.sentences("note: ", s.Warnings)
+	p.sentences("note: ", s.Warnings, s.Problems[min(len(s.Reasons), len(s.Problems)):])
 	p.nodes(s.Nodes)
 	p.connectors(s.Connectors)
 	p.tables(s.Tables)
@@ -103,18 +106,31 @@ func (p *page) verdict(s *api.Status) {
 	if !s.Healthy {
 		state = p.paint(false, "not healthy")
 	}
+	if !s.Healthy && s.Severity != "" { // an older node reports none
+		state += ". Severity " + p.paint(false, s.Severity)
+	}
 	fmt.Fprintf(&p.out, "Cluster %s is %s. Durability %s, nyala %s.\n", s.Cluster, state, s.Durability, s.Version)
-	p.sentences("", s.Reasons)
+	p.sentences("", s.Reasons, s.Problems)
 }
 
-// sentences prints the first linesMax sentences of a list.
-func (p *page) sentences(before string, list []string) {
+// sentences prints the first linesMax sentences of a list, each with the first effects of its problem.
+func (p *page) sentences(before string, list []string, problems []api.Problem) {
 	for i, what := range list {
 		if i == linesMax {
 			fmt.Fprintf(&p.out, "  and %d more: nyala status --json\n", len(list)-i)
 			break
 		}
 		p.sentence("  - " + before + what)
+		if i >= len(problems) {
+			continue
+		}
+		effects := problems[i].Effects
+		for _, effect := range effects[:min(len(effects), effectsShown)] {
+			p.sentence("      also: " + effect)
+		}
+		if len(effects) > effectsShown {
+			p.out.WriteString("      and more: nyala status --json\n")
+		}
 	}
 }
 
@@ -159,7 +175,7 @@ func (p *page) connectors(connectors []api.Connector) {
 		if c.LagUnknown {
 			lag, behind = "not known yet", "-"
 		}
-		g.add(c.Name, c.Table, p.paint(good, c.State), lag, behind, len(c.Partitions))
+		g.add(c.Name, c.Table, p.paint(good && !c.LagUnknown, c.State), lag, behind, len(c.Partitions))
 		if good && c.Reason != "" { // an unhealthy connector's reason is printed at the top
 			reasons = append(reasons, c.Name+": "+c.Reason)
 		}
@@ -200,9 +216,24 @@ func (p *page) stuck(connectors []api.Connector) {
 func (p *page) tables(tables []api.Table) {
 	g := newGrid("TABLE", ">ROWS", ">SIZE", ">TABLETS")
 	for _, t := range tables {
-		g.add(t.Name, count(t.Rows), size(t.Bytes), count(int64(t.Tablets)))
+		rows, bytes := tableSize(t)
+		g.add(t.Name, rows, bytes, count(int64(t.Tablets)))
 	}
 	p.section("Tables", g)
+}
+
+func rowsOf(t api.Table) string {
+	if t.SizeUnknown {
+		return "at least " + plural(t.Rows, "row")
+	}
+	return plural(t.Rows, "row")
+}
+
+func tableSize(t api.Table) (rows, bytes string) {
+	if t.SizeUnknown {
+		return "unknown", "unknown"
+	}
+	return count(t.Rows), size(t.Bytes)
 }
 
 // tablets lists the tablets that lack a leader or a replica.

@@ -86,6 +86,21 @@ func TestStatusPage(t *testing.T) {
 	}
 }
 
+func TestStatusPageShowsSeverityAndEffects(t *testing.T) {
+	s := healthyStatus()
+	s.Healthy, s.Severity, s.Reasons, s.Warnings = false, api.SeverityDown, []string{"a cause"}, []string{"a note"}
+	s.Problems = []api.Problem{{Effects: []string{"a", "b", "c", "d"}}, {Effects: []string{"e"}}}
+	s.Tables[0].SizeUnknown = true
+	got := strings.Join(strings.Fields(pageOf(t, s, false)), " ")
+	for _, want := range []string{
+		"is not healthy. Severity down.", "- a cause also: a also: b also: c and more", "- note: a note also: e", "events unknown unknown",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in %s", want, got)
+		}
+	}
+}
+
 // On an 80-column terminal, no line overflows and no text is lost.
 func TestStatusPageFitsATerminal(t *testing.T) {
 	s := unhealthyStatus()

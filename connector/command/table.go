@@ -32,7 +32,8 @@ func (p *program) tableListCommand() *cobra.Command {
 	return showing(p, c, "/api/v1/tables", "print the tables as JSON", func(tables []api.Table) error {
 		g := newGrid("TABLE", ">ROWS", ">SIZE", ">TABLETS")
 		for _, t := range tables {
-			g.add(t.Name, count(t.Rows), size(t.Bytes), t.Tablets)
+			rows, bytes := tableSize(t)
+			g.add(t.Name, rows, bytes, t.Tablets)
 		}
 		return g.write(p.stdout)
 	})
@@ -80,7 +81,7 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	var t api.Table
 	if i := slices.IndexFunc(s.Tables, func(t api.Table) bool { return t.Name == d.Name }); i >= 0 {
 		t = s.Tables[i]
-		line("Table", "%s: %s, %s, %s of %s", d.Name, plural(t.Rows, "row"), size(t.Bytes), plural(t.Tablets, "tablet"),
+		line("Table", "%s: %s, %s, %s of %s", d.Name, rowsOf(t), size(t.Bytes), plural(t.Tablets, "tablet"),
 			plural(d.Replicas, "replica"))
 	}
 	line("Primary key", "%s", strings.Join(d.Schema.PrimaryKey, ", "))

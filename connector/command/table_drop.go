@@ -78,7 +78,7 @@ func (p *program) confirmDrop(s *api.Status, name string) error {
 		return usageError("table %s does not exist: nyala table list shows all tables", name)
 	}
 	fmt.Fprintf(p.stderr, "This permanently deletes table %s with %s and %s. Type its name to continue: ",
-		name, plural(int(s.Tables[i].Rows), "row"), size(s.Tables[i].Bytes))
+		name, rowsOf(s.Tables[i]), size(s.Tables[i].Bytes))
 	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
 	if answer = strings.TrimSpace(answer); answer != name {
 		return fmt.Errorf("table %s was not dropped: got %q, want its name", name, answer)

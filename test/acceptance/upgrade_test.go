@@ -251,7 +251,9 @@ func (r *trial) stopAndUpgrade(old, today string) {
 	r.must(n3.Stop())
 	r.cluster.Binary = today
 	r.must(n3.Start())
-	r.awaitReason("node n3 is starting: waiting for the system group")
+	r.await("with n3 waiting for the others", func(s api.Status) bool {
+		return len(s.Nodes) == 3 && s.Nodes[2].Reason == "it waits for a quorum"
+	})
 	r.startWith(n1, old)
 	r.await("without n3", func(api.Status) bool { return !n3.Running() })
 	if _, died := n3.Died(); !died || !strings.Contains(n3.Tail(), "the nyala on n1"+wayOut) {

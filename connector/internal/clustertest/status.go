@@ -65,12 +65,21 @@ func (c *Cluster) AwaitHealthy(id string) api.Status {
 	return s
 }
 
-// WantWarning waits until a node's status has a warning with the words.
+// Effects lists what a status has folded under its reasons and warnings.
+func Effects(s *api.Status) (all []string) {
+	for _, p := range s.Problems {
+		all = append(all, p.Effects...)
+	}
+	return all
+}
+
+// WantWarning waits until a node's status has a warning or an effect with the words.
 func (c *Cluster) WantWarning(id, words string) {
 	c.T.Helper()
 	var warnings []string
 	for range 100 {
-		warnings = c.Nodes[id].Cluster.Status(context.Background()).Warnings
+		s := c.Nodes[id].Cluster.Status(context.Background())
+		warnings = append(s.Warnings, Effects(&s)...)
 		if slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, words) }) {
 			return
 		}
@@ -85,7 +94,7 @@ func (c *Cluster) AwaitStatusText(healthy bool, text string) {
 	var s api.Status
 	for range 200 {
 		if s = c.Nodes["n1"].Cluster.Status(c.T.Context()); s.Healthy == healthy &&
-			strings.Contains(fmt.Sprint(s.Reasons, s.Warnings), text) {
+			strings.Contains(fmt.Sprint(s.Reasons, s.Warnings, Effects(&s)), text) {
 			return
 		}
 		time.Sleep(300 * time.Millisecond)

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
+	"nyala/ingest"
 )
 
 // Connect's states. PAUSED is an operator's pause; backpressure is RUNNING.
@@ -170,7 +171,7 @@ func (s *Server) status(k *Connector, nodes control.Nodes) connectorStatus {
 			share, runs := l.Connectors[part.Name]
 			if task.Trace = cmp.Or(task.Trace, failureOf(share)); task.Trace != "" {
 				task.State = failed
-			} else if !runs || share.State == api.ConnectorStarting && own.State == running {
+			} else if !runs || (share.State == api.ConnectorStarting || share.Silent != "") && own.State == running {
 				task.State = unassigned
 			}
 		}
@@ -188,6 +189,9 @@ func failureOf(share api.NodeConnector) string {
 	}
 	if share.State == api.ConnectorFailed {
 		return cmp.Or(share.Reason, "see nyala status")
+	}
+	if share.LagSeconds < ingest.SilentAfter.Seconds() { // a broker may be restarting
+		return ""
 	}
 	return share.Silent
 }

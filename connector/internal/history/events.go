@@ -1,6 +1,6 @@
 package history
 
-// Events: those that the catalog and the exports show, and administrators' requests.
+// Events: those that the catalog and the exports show, failures, recoveries, and administrators' requests.
 
 import (
 	"bytes"
@@ -61,10 +61,49 @@ func newEvent(at time.Time, kind, format string, args ...any) api.Event {
 	return api.Event{Time: at.UTC(), Kind: kind, Text: fmt.Sprintf(format, args...)}
 }
 
-// catalogEvents lists the changes whose times the catalog still has.
+// ownEvents returns this node's events. Its start is dated by its uptime, because it may not have
+// known the time then.
+func (r *Recorder) ownEvents() []api.Event {
+	started := r.Wall().Add(-time.Since(r.started)).Round(time.Millisecond)
+	return append(r.events.list(), newEvent(started, api.EventNode, "node %s started, with version %s", r.Node, r.Version))
+}
+
+// trouble is a failure that lasts.
+type trouble struct {
+	since    time.Time
+	recorded bool
+}
+
+// noteTroubles records the failures that two calls in a row have seen, and their ends.
+func (r *Recorder) noteTroubles() {
+	now, texts := r.Wall(), r.Troubles()
+	for text, t := range r.troubles {
+		lasts := slices.Contains(texts, text)
+		if lasts && !t.recorded {
+			t.recorded = true
+			r.events.add(newEvent(now.Add(-time.Since(t.since)), api.EventFailure, "%s", text))
+		} else if !lasts && t.recorded {
+			r.events.add(newEvent(now, api.EventRecovery, "resolved: %s", text))
+		}
+		if !lasts {
+			delete(r.troubles, text)
+		}
+	}
+	for _, text := range texts {
+		if r.troubles[text] == nil {
+			r.troubles[text] = &trouble{since: time.Now()}
+		}
+	}
+}
+
+// catalogEvents lists the changes whose times the catalog still has. The first nodes register before
+// they know the time, so nothing is dated before the cluster's creation.
 func catalogEvents(view *catalog.Snapshot) (out []api.Event) {
+	if view.Cluster.ID == "" {
+		return nil
+	}
 	add := func(at catalog.Micros, kind, format string, args ...any) {
-		out = append(out, newEvent(time.UnixMicro(int64(at)), kind, format, args...))
+		out = append(out, newEvent(time.UnixMicro(int64(max(at, view.Cluster.Created))), kind, format, args...))
 	}
 	for _, n := range view.Nodes {
 		if add(n.Registered, api.EventNode, "node %s joined the cluster", n.Name); n.Since != n.Registered {
@@ -84,7 +123,9 @@ func catalogEvents(view *catalog.Snapshot) (out []api.Event) {
 		add(p.At, api.EventTable, "rows of table %s were purged", p.Table)
 	}
 	for _, c := range view.Connectors {
-		add(c.Since, api.EventConnector, "connector %s was set to %s", c.Name, c.Desired)
+		if c.Since != 0 {
+			add(c.Since, api.EventConnector, "connector %s was set to %s", c.Name, c.Desired)
+		}
 		for _, run := range c.Ended {
 			add(run.Ended, api.EventConnector, "the checkpoints of connector %s were moved", c.Name)
 		}
@@ -148,7 +189,7 @@ func (r *Recorder) Recording(pattern string, next route) route {
 	}
 	return func(w http.ResponseWriter, req *http.Request) error {
 		var body bytes.Buffer // has only what the route reads, which it limits
-		began, teed := r.Now(), req.WithContext(req.Context())
+		began, teed := r.Wall(), req.WithContext(req.Context())
 		teed.Body = struct {
 			io.Reader
 			io.Closer

@@ -59,7 +59,7 @@ func (r *Recorder) ServeEvents(w http.ResponseWriter, req *http.Request) error {
 		return err
 	}
 	r.events.add(append(catalogEvents(r.View()), exportEvents(r.Exports())...)...)
-	parts, missing := gather(req.Context(), r, EventsPath, r.events.list())
+	parts, missing := gather(req.Context(), r, EventsPath, r.ownEvents())
 	var all eventLog
 	all.add(slices.Concat(parts...)...)
 	admin := access.Allows(req.Context(), "admin")
@@ -70,7 +70,7 @@ func (r *Recorder) ServeEvents(w http.ResponseWriter, req *http.Request) error {
 
 // ServeOwnEvents responds with this node's events.
 func (r *Recorder) ServeOwnEvents(w http.ResponseWriter, _ *http.Request) error {
-	return web.WriteCompactJSON(w, r.events.list())
+	return web.WriteCompactJSON(w, r.ownEvents())
 }
 
 func parseSince(text string) (int64, error) {
@@ -122,6 +122,12 @@ func merge(parts []api.History, until int64) api.History {
 		}
 	}
 	for _, at := range slices.Sorted(maps.Keys(steps)) {
+		for name, c := range steps[at].Connectors {
+			if c.Sampled == 0 && c.Partitions > 0 { // only standbys have responded
+				c.LagUnknown = true
+				steps[at].Connectors[name] = c
+			}
+		}
 		if at <= until {
 			out.Samples = append(out.Samples, steps[at])
 		}

@@ -28,6 +28,8 @@ type Options struct {
 	Node, Version string
 	Nodes         []configs.ClusterNode
 	Now           func() time.Time // the cluster's timestamp, so that the steps of all nodes align
+	Wall          func() time.Time // the time of day, for events; valid before the clocks are agreed
+	Troubles      func() []string  // as status.Local.Troubles
 	Peers         *peer.Client
 	Peaks         *Peaks
 	View          func() *catalog.Snapshot
@@ -39,18 +41,18 @@ type Options struct {
 // Recorder keeps the samples and events of one node.
 type Recorder struct {
 	Options
-	events eventLog
-	mu     struct {
+	started  time.Time
+	troubles map[string]*trouble // by text; owned by the Run goroutine
+	events   eventLog
+	mu       struct {
 		sync.Mutex
 		samples []api.Sample // oldest first; an element never changes
 	}
 }
 
-// New returns a Recorder that has recorded the node's start.
+// New returns the Recorder of a node that has just started.
 func New(o Options) *Recorder {
-	r := &Recorder{Options: o}
-	r.events.add(newEvent(o.Now(), api.EventNode, "node %s started, with version %s", o.Node, o.Version))
-	return r
+	return &Recorder{Options: o, started: time.Now(), troubles: map[string]*trouble{}}
 }
 
 // Run takes a sample at each multiple of the step until ctx is done.
@@ -67,6 +69,7 @@ func (r *Recorder) Run(ctx context.Context) {
 			r.events.add(catalogEvents(view)...)
 		}
 		r.events.add(exportEvents(r.Exports())...)
+		r.noteTroubles()
 		now := r.Now()
 		if !wait.Sleep(ctx, now.Round(step).Add(step).Sub(now)) {
 			return
@@ -145,7 +148,7 @@ func (m meter) next(s *ingest.ConnectorStatus, now time.Time) (api.ConnectorSamp
 	elapsed := now.Sub(m.at).Seconds()
 	out := api.ConnectorSample{
 		Consumed: float64(after.records-m.records) / elapsed, DeadLetters: float64(after.letters-m.letters) / elapsed,
-		Partitions: s.Survey.Partitions, LagUnknown: s.Silence >= ingest.SilentAfter || s.Survey.At.IsZero(),
+		Partitions: s.Survey.Partitions, LagUnknown: s.Unresponsive || s.Survey.At.IsZero(),
 	}
 	add := func(source offsets.Source, end logEnd, lag int64, unknown bool) {
 		if _, counted := after.ends[source]; counted {

@@ -54,7 +54,7 @@ func TestClusterMetricsFollowTheStatus(t *testing.T) {
 
 		c.Kill("n2", 1)
 		c.Kill("n3", 1)
-		awaitMetrics(c, "n1", "cluster_healthy 0", `cluster_node_up{node="n1"} 0`, `cluster_node_up{node="n3"} 0`,
+		awaitMetrics(c, "n1", "cluster_severity 2", `cluster_node_up{node="n1"} 1`, `cluster_node_up{node="n3"} 0`,
 			`cluster_tablets_without_leader{table="nyala.gaps"} 1`, `cluster_table_rows{table="events"} 100`)
 	})
 }

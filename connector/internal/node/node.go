@@ -218,6 +218,7 @@ func Start(o Options) (*Node, error) {
 	n.background(n.Replicas.Disks.Watch)
 	n.background(n.join)
 	n.background(n.saveCatalog)
+	n.background(n.history.Run)
 	return n, nil
 }
 
@@ -393,7 +394,7 @@ func (n *Node) assemble() {
 	})
 	n.history = history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
-		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks,
+		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks, Wall: n.clock.Now, Troubles: n.Local.Troubles,
 	})
 	verifier := &verify.Server{
 		Reader: n.Reader, Begun: n.Catalog.Begun, Connectors: n.Definition.Connectors, Options: n.ConnectorOptions,
@@ -447,7 +448,6 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.Backups.ExpirePins)
 	n.background(n.longReads.holdHistory)
 	n.background(n.watchConsumption)
-	n.background(n.history.Run)
 	n.background(n.copyGaps)
 }
 

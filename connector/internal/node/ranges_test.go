@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"runtime"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -131,20 +130,7 @@ func TestRangeWaits(t *testing.T) {
 		}
 		c.ProduceAt(time.Now().AddDate(0, 0, -5).UnixMilli())
 		const want = "connector app: partition 0 of app waits for a range of table events: the catalog cannot be changed"
-		said := false
-		for range 600 {
-			time.Sleep(100 * time.Millisecond)
-			s := c.Nodes[reader].Cluster.Status(context.Background())
-			for _, reason := range s.Reasons {
-				said = said || strings.HasPrefix(reason, want)
-			}
-			if said {
-				break
-			}
-		}
-		if !said {
-			t.Errorf("got %q, want %q among them", c.Nodes[reader].Cluster.Status(context.Background()).Reasons, want)
-		}
+		c.AwaitThat(want, func() bool { return isReported(c, reader, want) })
 		for _, node := range c.Config.Cluster.Nodes {
 			if node.ID != reader {
 				c.Start(node.ID)

@@ -35,6 +35,12 @@ func awaitReason(c *clustertest.Cluster, id string, within time.Duration, words 
 	c.T.Errorf("the status does not report %q: its reasons are %q", words, reasons)
 }
 
+// isReported reports whether a node's status is unhealthy, and has a text as a reason or as an effect.
+func isReported(c *clustertest.Cluster, id, text string) bool {
+	s := c.Nodes[id].Cluster.Status(c.T.Context())
+	return !s.Healthy && strings.Contains(strings.Join(append(s.Reasons, clustertest.Effects(&s)...), "\n"), text)
+}
+
 func TestFailingDiskWorkIsUnhealthy(t *testing.T) {
 	for name, test := range map[string]struct {
 		rule  vfs.Rule
@@ -205,7 +211,7 @@ func TestFailingClusterWorkIsUnhealthy(t *testing.T) {
 			c.Produce(0, 100)
 			c.Await("n1", 100)
 			fail(c)
-			awaitReason(c, "n1", 2*time.Minute, words)
+			c.AwaitThat(words, func() bool { return isReported(c, "n1", words) })
 		})
 	}
 }
@@ -223,7 +229,7 @@ func TestFailingCheckpointIsUnhealthy(t *testing.T) {
 		c.Kill("n2", 1)
 		c.Kill("n3", 1)
 		c.Produce(100, 200)
-		awaitReason(c, "n1", 2*time.Minute, "saving checkpoints of connector app")
+		c.AwaitThat("checkpoints fail", func() bool { return isReported(c, "n1", "saving checkpoints of connector app") })
 	})
 }
 

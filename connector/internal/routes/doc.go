@@ -2,5 +2,6 @@
 // port. Every route is a row of one table in routes.go, with the right that it needs. The package also
 // implements the routes that administer nodes, tables, tablets and exports.
 //
-// A [Server] runs its listeners in goroutines that the node waits for.
+// A [Server] runs its listeners in goroutines that the node waits for. A request that takes over a
+// second has one more, which watches the quorum until the request ends.
 package routes

@@ -120,10 +120,7 @@ func New(o Options) *Routes {
 		if e.need == access.Admin {
 			e.serve = s.History.Recording(e.pattern, e.serve)
 		}
-		serve := withErrors(s.Logger, func(w http.ResponseWriter, r *http.Request) error {
-			if err := s.Check(r); err != nil && e.need > access.Public { // its errors are not for strangers
-				return err
-			}
+		checked := func(w http.ResponseWriter, r *http.Request) error {
 			if e.at&users != 0 && e.need > access.Public {
 				s.catchUpWithTable(r)
 			}
@@ -133,6 +130,15 @@ func New(o Options) *Routes {
 				}
 			}
 			return e.serve(w, r)
+		}
+		if e.needsQuorum() {
+			checked = s.withQuorum(e.changes(), checked)
+		}
+		serve := withErrors(s.Logger, func(w http.ResponseWriter, r *http.Request) error {
+			if err := s.Check(r); err != nil && e.need > access.Public { // its errors are not for strangers
+				return err
+			}
+			return checked(w, r)
 		})
 		if e.at&peers != 0 {
 			s.peers.Handle(e.pattern, serve)

@@ -30,11 +30,14 @@ func (s *clusterStatus) mergeBackups() {
 			}
 		}
 		s.Backups = append(s.Backups, b)
+		f := finding{cause: cause{causeBackup, b.To}, because: anyOf(causeNoQuorum), remedy: checkDestination}
 		switch failing, age := time.Duration(b.FailingSeconds)*time.Second, time.Duration(b.AgeSeconds)*time.Second; {
 		case failing >= exportOverdueLimit:
-			s.unhealthy("backup to %s has been failing for %s: %s", b.To, failing, b.Reason)
+			f.text = fmt.Sprintf("backup to %s has been failing for %s: %s", b.To, failing, b.Reason)
+			s.report(f)
 		case b.Reason != "":
-			s.warn("backup to %s: %s", b.To, b.Reason)
+			f.severity, f.text = api.SeverityOK, fmt.Sprintf("backup to %s: %s", b.To, b.Reason)
+			s.reportDestination(f, b.State)
 		case age > 2*wanted.Every:
 			s.warn("no backup to %s has been completed for %s", b.To, age)
 		}

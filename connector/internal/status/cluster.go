@@ -6,7 +6,9 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"nyala/configs"
@@ -87,8 +89,27 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, nodes: n.nodes(ctx, brief), checkpoints: n.Catalog.Checkpoints()}
 	s.Version = n.Version
 	s.merge()
-	n.Clocks.AddToStatus(&s.Status, s.view)
+	s.mergeClocks(n.Clocks)
+	s.conclude()
 	return s.Status
+}
+
+// mergeClocks adds the problems with the cluster's time. Wrong clocks show in every table.
+func (s *clusterStatus) mergeClocks(keeper *clocks.Keeper) {
+	var of api.Status
+	keeper.AddToStatus(&of, s.view)
+	for i, text := range slices.Concat(of.Reasons, of.Warnings, []string{s.nodes.ClocksApart()}) {
+		f := finding{cause: cause{kind: causeClock}, text: text}
+		if i >= len(of.Reasons) {
+			f.severity = api.SeverityOK
+		}
+		if !strings.Contains(text, "clock") { // a range that waits for its replicas
+			f.cause = cause{causeOther, text}
+		}
+		if text != "" {
+			s.report(f)
+		}
+	}
 }
 
 // TabletID formats a tablet's id for the status.
@@ -126,7 +147,9 @@ func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 	for _, c := range n.Catalog.Checkpoints() {
 		id := read.TopicID(c.Source.Topic)
 		o := api.Offset{Connector: c.Source.Connector, TopicID: id, Partition: c.Source.Partition, Checkpoint: c.Next, Watermark: c.Next}
-		if p, ok := live[place{o.Connector, id, o.Partition}]; ok {
+		p, ok := live[place{o.Connector, id, o.Partition}]
+		o.LagUnknown = !ok || p.LagUnknown
+		if ok {
 			o.Topic, o.Node, o.State, o.Reason = p.Topic, p.Node, p.State, p.Reason
 			o.Position, o.End, o.Watermark = p.Position, p.End, max(p.Watermark, c.Next)
 		}

@@ -13,6 +13,8 @@ import (
 
 var (
 	descHealthy    = describe("cluster_healthy", "1 if the status is healthy, otherwise 0.")
+	descSeverity   = describe("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
+	descLagUnknown = describe("cluster_connector_lag_unknown", "1 if the connector's lag is unknown, otherwise 0.", "connector")
 	descNodeUp     = describe("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
 	descLeaderless = describe("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
 	descTableRows  = describe("cluster_table_rows", "Live rows, counting one replica of each tablet.", "table")
@@ -52,6 +54,7 @@ func (c clusterCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	s := c.cluster.status(c.ctx, true)
 	gauge(descHealthy, oneIf(s.Healthy))
+	gauge(descSeverity, float64(slices.Index(api.Severities, s.Severity)))
 	for _, n := range s.Nodes {
 		gauge(descNodeUp, oneIf(n.State == api.StateUp), n.ID)
 	}
@@ -63,13 +66,16 @@ func (c clusterCollector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descLeaderless, count, table)
 	}
 	for _, t := range s.Tables {
-		gauge(descTableRows, float64(t.Rows), t.Name)
-		gauge(descTableBytes, float64(t.Bytes), t.Name)
+		if !t.SizeUnknown {
+			gauge(descTableRows, float64(t.Rows), t.Name)
+			gauge(descTableBytes, float64(t.Bytes), t.Name)
+		}
 	}
 	for _, k := range s.Connectors {
 		for _, state := range connectorStates {
 			gauge(descState, oneIf(state == k.State), k.Name, state)
 		}
+		gauge(descLagUnknown, oneIf(k.LagUnknown), k.Name)
 		collectPartitions(k, gauge)
 	}
 }

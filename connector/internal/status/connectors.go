@@ -36,7 +36,7 @@ func (n *Local) ConnectorStatus() map[string]api.NodeConnector {
 
 func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.NodeConnector {
 	feed := api.NodeConnector{State: strings.ToLower(string(s.State)), Reason: s.Reason, LagSeconds: s.LagSeconds,
-		Filled: api.Filled(s.Filled), Late: s.Counters.Late}
+		Filled: api.Filled(s.Filled), Late: s.Counters.Late, PartitionCount: s.Survey.Partitions}
 	for _, p := range s.Partitions {
 		checkpoint, _ := n.catalog.Checkpoint(offsets.Source{Connector: name, Topic: p.TopicID, Partition: p.Partition})
 		feed.Partitions = append(feed.Partitions, api.Partition{
@@ -65,9 +65,9 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		}
 		feed.Absent[t.Topic] = t.Why
 	}
-	if silence := s.Silence; silence >= ingest.SilentAfter {
+	if s.Unresponsive {
 		feed.Silent = fmt.Sprintf("Kafka has not responded for %s: %s",
-			silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
+			s.Silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
 	}
 	feed.Recent = api.Recent{Records: s.Recent.Records, Refused: s.Recent.Refused}
 	for _, r := range s.Recent.Refusals {
@@ -107,11 +107,13 @@ func (s *clusterStatus) mergeConnectors() {
 		m.addUnread(s.checkpointed(c.Name))
 		s.mergePause(&m)
 		m.sum()
-		for _, reason := range m.reasons() {
-			s.unhealthy("connector %s%s", c.Name, reason)
-		}
+		s.findings = append(s.findings, m.findings()...)
 		for _, hint := range append(m.hints(), m.matchedInPart(c.TopicsRegex)...) {
-			s.warn("connector %s: %s", c.Name, hint)
+			if hint == m.rejected() {
+				s.report(m.rejectedFinding(api.SeverityOK))
+			} else {
+				s.warn("connector %s: %s", c.Name, hint)
+			}
 		}
 		if known, ok := s.view.Connector(c.Name); ok {
 			if outdated := s.nodes.Outdated(known); outdated != "" {
@@ -146,6 +148,7 @@ type mergedConnector struct {
 	unread []api.Partition // as reported by the surveys
 	absent map[string]string
 	silent []string
+	count  int     // the partitions that Kafka has listed
 	least  float64 // lower bound of the lag in seconds while no partition is known
 	recent api.Recent
 	filled api.Filled
@@ -155,7 +158,8 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 	m.Partitions = append(m.Partitions, f.Partitions...)
 	m.unread = append(m.unread, f.Unread...)
 	maps.Copy(m.absent, f.Absent)
-	if f.Silent != "" && (f.State == api.ConnectorRunning || f.State == api.ConnectorSuspended) {
+	m.count = max(m.count, f.PartitionCount)
+	if f.Silent != "" {
 		m.silent = append(m.silent, fmt.Sprintf("node %s: %s", node, f.Silent))
 	}
 	m.least = max(m.least, f.LagSeconds)
@@ -221,15 +225,19 @@ func (m *mergedConnector) sum() {
 	if m.unreadable() {
 		m.State = api.ConnectorStarting
 	}
-	m.LagUnknown = m.State == api.ConnectorStarting || m.State == api.ConnectorUnassigned
-	if m.State == api.ConnectorSuspended || m.State == api.ConnectorStopped {
-		m.LagUnknown = len(m.Partitions) == 0 || len(m.silent) > 0
+	if len(m.silent) > 0 && m.State == api.ConnectorRunning {
+		m.State, m.Reason = api.ConnectorStarting, m.silent[0]
+	}
+	m.LagUnknown = m.State == api.ConnectorStarting || m.State == api.ConnectorUnassigned || len(m.silent) > 0 ||
+		len(m.Partitions) < max(m.count, 1)
+	for _, why := range m.absent {
+		m.LagUnknown = m.LagUnknown || !strings.HasPrefix(why, "Kafka has no topic") // it may have records
 	}
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		m.LagRecords += p.LagRecords
 		m.LagSeconds = max(m.LagSeconds, p.LagSeconds)
-		m.LagUnknown = m.LagUnknown || p.LagUnknown
+		m.LagUnknown = m.LagUnknown || p.LagUnknown || m.absent[p.Topic] != ""
 	}
 	if m.LagUnknown {
 		m.LagRecords, m.LagSeconds = max(m.LagRecords, 1), max(m.LagSeconds, m.least, 1)

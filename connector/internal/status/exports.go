@@ -3,7 +3,9 @@ package status
 // Scheduled exports in the status.
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"nyala/configs"
@@ -27,6 +29,16 @@ func Export(e configs.Export, nodes control.Nodes) api.Export {
 	}
 	return api.Export{Table: e.Table, To: e.Location(), EverySeconds: e.Every.Seconds(), State: api.ExportUnassigned,
 		Reason: "no node writes it: the table must exist, and " + writer + " must be running with this export in its configuration"}
+}
+
+const checkDestination = "check the destination and its credentials"
+
+// reportDestination reports a note on an export or a backup. One without a writer waits for a node.
+func (s *clusterStatus) reportDestination(f finding, state string) {
+	if state == api.ExportUnassigned {
+		f.remedy, f.because = "", anyOf(causeNoQuorum, causeNodeDown)
+	}
+	s.report(f)
 }
 
 // exportOverdueLimit is how long a failing export may be overdue before the cluster is unhealthy.
@@ -61,12 +73,16 @@ func (s *clusterStatus) mergeExports() {
 			s.unhealthy("export of %s to %s: %s", e.Table, e.To, e.Reason)
 			continue
 		}
-		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
-			s.unhealthy("export of %s to %s has been failing for %s: %s; check the destination and its credentials",
-				e.Table, e.To, overdue, e.Reason)
+		f := finding{cause: cause{causeExport, wanted.To}, because: anyOf(causeNoQuorum), remedy: checkDestination}
+		if strings.Contains(e.Reason, "not registered") {
+			f.subject, f.remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
 		}
-		if e.Reason != "" {
-			s.warn("export of %s to %s: %s", e.Table, e.To, e.Reason)
+		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
+			f.text = fmt.Sprintf("export of %s to %s has been failing for %s: %s", e.Table, e.To, overdue, e.Reason)
+			s.report(f)
+		} else if e.Reason != "" {
+			f.severity, f.text = api.SeverityOK, fmt.Sprintf("export of %s to %s: %s", e.Table, e.To, e.Reason)
+			s.reportDestination(f, e.State)
 		} else if e.LagSeconds > 2*e.EverySeconds {
 			s.warn("export of %s to %s is %s behind", e.Table, e.To, time.Duration(e.LagSeconds)*time.Second)
 		}

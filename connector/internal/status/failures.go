@@ -154,6 +154,37 @@ func (f *Failures) reasons() (list []string) {
 	return list
 }
 
+// kindOfWork returns the kind of work that a node's reason is about, or "". Reasons are sent as text,
+// which nodes of all releases word alike.
+func kindOfWork(reason string) (kind string) {
+	for name, k := range workKinds {
+		if strings.HasPrefix(reason, k.what+" ") && (kind == "" || len(k.what) > len(workKinds[kind].what)) {
+			kind = name
+		}
+	}
+	return kind
+}
+
+// causeOfWork returns the cause of an element of api.Local.Failing, and the causes that explain it.
+func causeOfWork(node, reason string) (_ cause, because []cause) {
+	switch kind := kindOfWork(reason); kind {
+	case "":
+		return cause{causeOther, reason}, nil
+	case store.WorkFlush, store.WorkCompact, store.WorkCopy: // these also wait for other nodes
+		return cause{causeDisk, node}, []cause{{causeDiskFull, node}, {kind: causeNoQuorum}}
+	case WorkSaveCatalog, replicas.WorkDelete:
+		return cause{causeDisk, node}, []cause{{causeDiskFull, node}}
+	case ingest.WorkLogin:
+		return cause{kind: causeKafkaLogin}, nil
+	case ingest.WorkConnect:
+		return cause{causeKafka, kind}, []cause{{causeKafka, unresponsive}}
+	case ingest.WorkFetch, ingest.WorkCommit, ingest.WorkDeadLetter:
+		return cause{causeWork, kind}, anyOf(causeKafkaLogin, causeKafka, causeTopic)
+	default:
+		return cause{causeWork, kind}, anyOf(causeNoQuorum, causeDiskFull)
+	}
+}
+
 // remedyOf returns the remedy for an error of the operating system, or "".
 func remedyOf(err error) string {
 	switch errno, _ := errors.AsType[syscall.Errno](err); errno {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,6 +67,8 @@ type Local struct {
 	tablets *store.Manager
 	parts   atomic.Pointer[fingerprints] // of the last definition that was reported
 
+	wasReady atomic.Bool // set once, by NotReady
+
 	Revision atomic.Uint64            // as in api.Local; set by the node
 	Reloaded atomic.Pointer[Reloaded] // set by the node; nil before the first reload
 }
@@ -83,14 +86,38 @@ func NewLocal(o LocalOptions) *Local {
 	return &Local{LocalOptions: o, catalog: o.System.Catalog, tablets: o.Replicas.Tablets}
 }
 
-// NotReady returns why this node is not ready to serve, or "" if it is.
+// NotReady returns why this node is not ready to serve, or "" if it is. Tables and tablets count only
+// until the node is first ready. Otherwise a new one would make all nodes unready at once.
 func (n *Local) NotReady() string {
 	if phase := n.Phase(); phase != "" {
 		return phase
 	}
-	view := n.catalog.Snapshot()
+	if !n.knowsCatalogLeader() {
+		return noCatalogLeader + "'s leader"
+	}
+	if !n.wasReady.Load() {
+		view := n.catalog.Snapshot()
+		if reason := cmp.Or(n.missingTable(view), n.laggingTablet(view)); reason != "" {
+			return reason
+		}
+	}
+	for what, reason := range n.Faults.All() {
+		if what != control.ConfigurationFault && !strings.HasPrefix(what, ConnectorFault) { // the node still serves
+			return what + ": " + reason
+		}
+	}
+	if waits, missed := n.Purging(); missed && waits == "" {
+		return "its catalog is catching up"
+	} else if missed {
+		return "it is finishing a purge that it missed: " + waits
+	}
+	n.wasReady.Store(true)
+	return ""
+}
+
+func (n *Local) missingTable(view *catalog.Snapshot) string {
 	needed := n.Definition.Wanted(view).Tables
-	if view.Definition.Online { // a new table must not make all nodes unready at once
+	if view.Definition.Online { // the node may have restarted right after a revision
 		needed = catalog.SystemTables(1)
 	}
 	for _, spec := range needed {
@@ -98,6 +125,13 @@ func (n *Local) NotReady() string {
 			return fmt.Sprintf("table %s has not been created yet", spec.Name)
 		}
 	}
+	return ""
+}
+
+const noTabletLeader = " has no leader yet"
+
+// laggingTablet describes a replica on this node that could not take over, or returns "".
+func (n *Local) laggingTablet(view *catalog.Snapshot) string {
 	for _, t := range view.ReplicasOn(n.System.Self) {
 		if t.Asleep != nil {
 			continue
@@ -111,7 +145,7 @@ func (n *Local) NotReady() string {
 			return what + " is not open yet"
 		}
 		if s := g.Status(); s.Leader == "" {
-			return fmt.Sprintf("tablet %d has no leader yet", t.ID)
+			return replicas.Fault(t.ID) + noTabletLeader
 		} else if s.Handled < s.Commit {
 			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Handled, s.Commit)
 		} else if g.Replaying() { // it may not know yet that they are committed
@@ -120,16 +154,6 @@ func (n *Local) NotReady() string {
 		if !g.Arrived() && slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && r.Member == n.System.Self }) {
 			return fmt.Sprintf("tablet %d is catching up on writes that it missed", t.ID)
 		}
-	}
-	for what, reason := range n.Faults.All() {
-		if what != control.ConfigurationFault { // the node still serves; reportDefinition has it
-			return what + ": " + reason
-		}
-	}
-	if waits, missed := n.Purging(); missed && waits == "" {
-		return "its catalog is catching up"
-	} else if missed {
-		return "it is finishing a purge that it missed: " + waits
 	}
 	return ""
 }
@@ -152,6 +176,9 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that is out of disk space is slow too
 		out.Node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the " +
 			"disk's load and health"
+	}
+	if out.Node.Reason == "" {
+		out.Node.Reason = n.laggingTablet(n.catalog.Snapshot())
 	}
 	out.Exports, out.Failing = n.Scheduler.Status(), n.Failures.reasons()
 	out.Backups, out.Restore, out.Jobs = n.Backups(), n.Restore(), n.Jobs()

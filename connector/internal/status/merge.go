@@ -21,9 +21,13 @@ type clusterStatus struct {
 	view        *catalog.Snapshot
 	nodes       control.Nodes
 	checkpoints []catalog.Checkpoint
+
+	findings []finding
+	lost     []string // the table of each tablet without a quorum
 }
 
-// unhealthy adds a reason why the cluster is not healthy.
+// unhealthy adds a reason why the cluster is not healthy. Use report if it may have the same cause as
+// another one.
 func (s *clusterStatus) unhealthy(format string, args ...any) {
 	s.Reasons = append(s.Reasons, fmt.Sprintf(format, args...))
 }
@@ -33,7 +37,7 @@ func (s *clusterStatus) warn(format string, args ...any) {
 	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }
 
-// merge fills in the status.
+// merge fills in the status, except for what conclude derives.
 func (s *clusterStatus) merge() {
 	s.Cluster, s.Durability = s.config.Cluster.Name, string(s.config.Node.Durability)
 	if s.config.Node.Durability == configs.PageCache {
@@ -43,22 +47,8 @@ func (s *clusterStatus) merge() {
 	for _, name := range s.nodes.Names {
 		node := s.nodes.Said[name].Node
 		placed.describe(s.view, &node)
+		s.reportNode(&node)
 		s.Nodes = append(s.Nodes, node)
-		if _, joined := s.view.Node(name); !joined && s.view.Cluster.ID != "" && node.State == api.StateDown {
-			s.warn("node %s is in the configuration file and has not joined the cluster yet: start it (%s)", node.ID, node.Reason)
-		} else if node.State != api.StateUp {
-			s.unhealthy("node %s is %s: %s", node.ID, node.State, node.Reason)
-		} else if node.Reason != "" {
-			s.unhealthy("node %s: %s", node.ID, node.Reason)
-		}
-		for _, what := range append([]string{node.Memory, node.Disk, node.DiskFault}, s.nodes.Said[name].Failing...) {
-			if what != "" {
-				s.unhealthy("node %s: %s", node.ID, what)
-			}
-		}
-		if node.Missing > 0 {
-			s.unhealthy("node %s lacks the files of %d of its replicas, and is copying them from other nodes", node.ID, node.Missing)
-		}
 		if node.Draining {
 			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s",
 				node.ID, node.Since.Format(time.RFC3339), node.ID)
@@ -75,23 +65,22 @@ func (s *clusterStatus) merge() {
 		}
 	}
 	if s.view.Cluster.ID == "" {
-		s.unhealthy("the cluster has not been created yet: start every node in the configuration file")
+		s.report(finding{cause: cause{kind: causeNotCreated}, severity: api.SeverityDown,
+			text: "the cluster has not been created yet: start every node in the configuration file"})
 	} else if what := s.nodes.FormatWait(s.view); what != "" {
-		s.warn("%s", what)
-	}
-	if what := s.nodes.ClocksApart(); what != "" {
 		s.warn("%s", what)
 	}
 	for _, name := range s.nodes.Names {
 		if h := s.nodes.Said[name].Healing; h != nil {
 			s.Healing = *h
-			s.Warnings = append(s.Warnings, h.Waits...)
+			s.reportWaits(h.Waits)
 		}
 		if what := s.nodes.Said[name].Awake; what != "" && !slices.Contains(s.Warnings, what) {
 			s.warn("%s", what)
 		}
 	}
 	s.mergeTables()
+	s.reportQuorum()
 	s.mergeConnectors()
 	s.mergeExports()
 	s.mergeBackups()
@@ -99,7 +88,6 @@ func (s *clusterStatus) merge() {
 	s.noteAccess()
 	s.noteUnreadTables()
 	s.noteDefinition()
-	s.Healthy = len(s.Reasons) == 0
 }
 
 func (s *clusterStatus) mergeTables() {
@@ -123,19 +111,9 @@ func (s *clusterStatus) mergeTables() {
 					continue
 				}
 				out := mergeTablet(table, p, bucket, t, s.nodes.Said)
-				s.Reasons = append(s.Reasons, replacements(fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)...)
-				healthy := 0
-				for _, r := range out.Replicas {
-					if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
-						healthy++
-					}
-				}
-				if healthy < table.Replicas {
-					s.UnderReplicated++
-					s.unhealthy("tablet %s of %s has %d of %d replicas", out.ID, table.Name, healthy, table.Replicas)
-				}
-				if out.Leader == "" && !out.Asleep {
-					s.unhealthy("tablet %s of %s has no leader", out.ID, table.Name)
+				s.reportReplacements(fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
+				if !s.reportTablet(table, t, &out) {
+					sum.SizeUnknown = true
 				}
 				behind.add(&out)
 				sum.Rows += out.Rows
@@ -155,26 +133,57 @@ func (s *clusterStatus) mergeTables() {
 		}
 	}
 	if t, ok := s.view.Tablet(catalog.SystemTablet); ok {
-		s.Reasons = append(s.Reasons, replacements("system group", t)...)
+		s.reportReplacements("system group", t)
 	}
 	for _, spec := range s.wanted.Tables {
 		if _, ok := s.view.Table(spec.Name); !ok {
-			s.unhealthy("table %s has not been created yet", spec.Name)
+			s.report(finding{cause: cause{causeOther, spec.Name}, text: fmt.Sprintf("table %s has not been created yet", spec.Name),
+				because: anyOf(causeNotCreated, causeNoQuorum)})
 		}
 	}
 }
 
-// replacements reports the replicas of a group that are being replaced. A permanently lost replica
+// reportTablet reports a tablet that lacks a replica, a leader or its quorum, and returns whether its
+// size is known.
+func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api.Tablet) (measured bool) {
+	healthy, lost, because := 0, map[catalog.Member]bool{}, anyOf(causeNoQuorum)
+	for i, r := range out.Replicas {
+		if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
+			healthy++
+			continue
+		}
+		node := s.nodes.Said[r.Node].Node
+		opening := r.State == api.ReplicaMissing && node.State == api.StateUp && node.Missing == 0 && node.DiskFault == ""
+		lost[t.Replicas[i].Member] = !opening && (r.State != api.ReplicaLeaving || node.State != api.StateUp)
+		because = append(because, cause{causeNodeDown, r.Node}, cause{causeDisk, r.Node}, cause{causeNodeStarting, r.Node})
+	}
+	report := func(what, remedy string) {
+		s.report(finding{cause: cause{causeReplicas, fmt.Sprint(because)}, text: fmt.Sprintf("tablet %s of %s %s", out.ID, out.Table, what),
+			remedy: remedy, because: because})
+	}
+	if healthy < table.Replicas {
+		s.UnderReplicated++
+		report(fmt.Sprintf("has %d of %d replicas", healthy, table.Replicas), "wait for the missing one, and do not stop a node")
+	}
+	if out.Leader == "" && !out.Asleep {
+		report("has no leader", "an election takes 2 s; if this persists, check the network between the nodes' `peer` addresses")
+	}
+	if out.Leader == "" && !hasQuorum(t, func(r catalog.Replica) bool { return !lost[r.Member] }) {
+		s.lost = append(s.lost, table.Name)
+	}
+	return healthy > 0 || out.Asleep
+}
+
+// reportReplacements reports the replicas of a group that are being replaced. A permanently lost replica
 // keeps its vote until it is removed, but never casts it. With its successor there are four votes,
 // and two are not a quorum.
-func replacements(what string, t *catalog.Tablet) (reasons []string) {
+func (s *clusterStatus) reportReplacements(what string, t *catalog.Tablet) {
 	for _, r := range t.Replicas {
 		if r.Leaving {
-			reasons = append(reasons, fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail",
-				what, r.Node))
+			s.report(finding{cause: cause{causeReplicas, r.Node}, because: []cause{{kind: causeNoQuorum}, {causeNodeDown, r.Node}},
+				text: fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail", what, r.Node)})
 		}
 	}
-	return reasons
 }
 
 // mergeTablet merges the nodes' reports on a tablet's replicas. Rows and bytes come from the

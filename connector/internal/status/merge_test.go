@@ -42,6 +42,7 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 			}
 			s := clusterStatus{config: &configs.Config{}, view: view, nodes: control.Nodes{Names: []string{"n1", "n2", "n3"}, Said: locals}}
 			s.mergeTables()
+			s.conclude()
 			if got := slices.ContainsFunc(s.Reasons, func(r string) bool { return strings.HasPrefix(r, name) }); got != leaving ||
 				len(s.Reasons) > 1 {
 				t.Errorf("%s, leaving %v: reasons %q", name, leaving, s.Reasons)
@@ -61,6 +62,28 @@ func merged(feeds ...api.NodeConnector) *mergedConnector {
 		m.add([]string{"n1", "n2", "n3"}[i], f)
 	}
 	return m
+}
+
+func (m *mergedConnector) reasons() (list []string) {
+	for _, p := range fold(m.findings()) {
+		list = append(list, p.String())
+	}
+	return list
+}
+
+// No node reports a partition: the connector has failed, or its reader is down and the rest stand by.
+func TestLagWithoutPartitionsIsUnknown(t *testing.T) {
+	for want, feed := range map[string]api.NodeConnector{
+		"is failed: no client": {State: api.ConnectorFailed, Reason: "no client"},
+		"its lag is unknown":   {State: api.ConnectorRunning, PartitionCount: 1},
+	} {
+		m := merged(feed)
+		m.sum()
+		if !m.LagUnknown || m.LagRecords == 0 {
+			t.Errorf("got %+v", m.Connector)
+		}
+		oneLine(t, m.reasons(), want)
+	}
 }
 
 func TestRejectedRecordsInTheStatus(t *testing.T) {

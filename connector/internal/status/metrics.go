@@ -127,6 +127,7 @@ var (
 		"Tablets with too few replicas on running nodes, reported by the node that leads the catalog.")
 	descMoving    = describe("moving_replicas", "Replicas being created on another node, reported by the node that leads the catalog.")
 	descExpiry    = describe("certificate_expiry_timestamp_seconds", "When a certificate in use expires.", "file")
+	descLifetime  = describe("certificate_lifetime_seconds", "From the start to the end of a certificate's validity.", "file")
 	descBuild     = describe("build_info", "Always 1. The labels are the node's id and version.", "node", "version")
 	descWALBytes  = describe("wal_bytes", "Bytes of write-ahead log segments in use.")
 	descWALPinned = describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
@@ -176,8 +177,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if l.Node.Catalog == api.CatalogLeads {
 		under, moving = n.catalog.Snapshot().ReplicaTotals()
 	}
-	gauge(descUnder, float64(under))
-	gauge(descMoving, float64(moving))
+	if n.knowsCatalogLeader() { // otherwise no node counts them, and the sum would be 0
+		gauge(descUnder, float64(under))
+		gauge(descMoving, float64(moving))
+	}
 	gauge(descMemoryUsed, float64(l.Node.MemoryUsed))
 	gauge(descMemoryLimit, float64(l.Node.MemoryLimit))
 	for _, d := range n.Space.Disks() {
@@ -189,6 +192,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(reused), "disk")
 	for file, certificate := range n.Guard.Certificates() {
 		gauge(descExpiry, float64(certificate.NotAfter.Unix()), file)
+		gauge(descLifetime, certificate.NotAfter.Sub(certificate.NotBefore).Seconds(), file)
 	}
 	w := n.Log.Stats()
 	gauge(descWALBytes, float64(w.WAL.LogBytes))

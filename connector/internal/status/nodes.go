@@ -1,14 +1,72 @@
 package status
 
-// The catalog's view of each node, for the status.
+// Each node in the status: its problems, and the catalog's view of it.
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 )
+
+// reportNode reports a node's problems. One that only waits for the cluster's quorum is up.
+func (s *clusterStatus) reportNode(node *api.Node) {
+	id, disk := node.ID, []cause{{causeDiskFull, node.ID}, {causeDisk, node.ID}}
+	report := func(c cause, what string, because ...cause) {
+		if what != "" {
+			s.report(finding{cause: c, text: fmt.Sprintf("node %s: %s", id, what), because: because})
+		}
+	}
+	var because []cause
+	if awaitsLeader(node.Reason) {
+		because = anyOf(causeNoQuorum, causeNotCreated, causeReplicas)
+	} else if strings.HasPrefix(node.Reason, "tablet ") {
+		because = append([]cause{{causeDisk, id}}, anyOf(causeNoQuorum)...)
+	}
+	text := fmt.Sprintf("node %s is %s: %s", id, node.State, node.Reason)
+	switch _, joined := s.view.Node(id); {
+	case node.State == api.StateDown && !joined && s.view.Cluster.ID != "":
+		s.warn("node %s is in the configuration file and has not joined the cluster yet: start it (%s)", id, node.Reason)
+	case node.State == api.StateDown:
+		s.report(finding{cause: cause{causeNodeDown, id}, text: text, because: anyOf(causeNoQuorum),
+			remedy: "read its log, and start it if it has stopped; do not stop another node"})
+	case node.State == api.StateUp:
+		report(cause{causeNode, id}, node.Reason, because...)
+	case joined && awaitsLeader(node.Reason) && !s.catalogIsLed():
+		node.State, node.Reason = api.StateUp, "it waits for a quorum"
+	default:
+		s.report(finding{cause: cause{causeNodeStarting, id}, text: text, because: because,
+			remedy: "if this persists, read the node's log"})
+	}
+	report(cause{causeNode, id + " memory"}, node.Memory)
+	report(disk[0], node.Disk)
+	report(disk[1], node.DiskFault)
+	if node.Missing > 0 {
+		s.report(finding{cause: disk[1],
+			text: fmt.Sprintf("node %s lacks the files of %d of its replicas, and is copying them from other nodes", id, node.Missing)})
+	}
+	for _, what := range s.nodes.Said[id].Failing {
+		c, because := causeOfWork(id, what)
+		report(c, what, because...)
+	}
+}
+
+// reportWaits adds a note for each repair that waits. One that names a node follows from its loss.
+func (s *clusterStatus) reportWaits(waits []string) {
+	for _, what := range waits {
+		f := finding{cause: cause{causeOther, what}, severity: api.SeverityOK, text: what}
+		for word := range strings.FieldsSeq(what) {
+			f.because = append(f.because, cause{causeNodeDown, strings.TrimRight(word, ",:")})
+		}
+		if strings.Contains(what, "no quorum") {
+			f.because = anyOf(causeNoQuorum)
+		}
+		s.report(f)
+	}
+}
 
 // placements counts what the catalog assigns to each node, by name.
 type placements map[string]*placement

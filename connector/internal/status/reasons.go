@@ -24,41 +24,91 @@ const (
 	namedMost     = 8     // partitions or columns named in one message
 )
 
-// reasons returns why a connector is unhealthy. Each text is appended to the connector's name.
-func (m *mergedConnector) reasons() (list []string) {
+// unresponsive is the subject of the cause that Kafka does not respond.
+const unresponsive = "unresponsive"
+
+// findings returns why a connector is unhealthy.
+func (m *mergedConnector) findings() (list []finding) {
+	add := func(c cause, because []cause, remedy, format string, args ...any) {
+		list = append(list, finding{cause: c, because: because, remedy: remedy, text: "connector " + m.Name + fmt.Sprintf(format, args...)})
+	}
+	outside := anyOf(causeNotCreated, causeNoQuorum, causeKafkaLogin, causeKafka, causeNodeDown, causeNodeStarting)
+	for _, silent := range m.silent {
+		list = append(list, finding{cause: cause{causeKafka, unresponsive}, text: silent, because: anyOf(causeKafkaLogin),
+			remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})
+	}
 	for _, topic := range slices.Sorted(maps.Keys(m.absent)) {
-		list = append(list, fmt.Sprintf(": topic %s cannot be read: %s", topic, m.absent[topic]))
+		add(cause{causeTopic, topic}, nil, "", ": topic %s cannot be read: %s", topic, m.absent[topic])
 	}
 	if m.State == api.ConnectorStarting && m.Reason == "" {
 		m.Reason = "the consumer group has not assigned it any partitions yet"
 	}
-	if m.unreadable() {
+	list = append(list, m.stoppedFindings()...)
+	switch stopped := slices.ContainsFunc(m.Partitions, hasStopped); {
+	case m.unreadable():
 		m.Reason = "none of its topics can be read"
-	} else if !api.HealthyState(m.State) {
-		list = append(list, fmt.Sprintf(" is %s: %s", m.State, m.Reason))
+	case m.State == api.ConnectorFailed && !stopped:
+		add(cause{causeConnector, m.Reason}, nil, "", " is failed: %s", m.Reason)
+	case m.State != api.ConnectorFailed && !api.HealthyState(m.State):
+		add(cause{causeConnector, m.Reason}, outside, "if this persists, check the brokers' addresses, credentials, topic names and ACLs",
+			" is %s: %s", m.State, m.Reason)
 	}
-	for _, silent := range m.silent {
-		list = append(list, fmt.Sprintf(": %s; ingestion is stalled, or the lag is unknown: check the brokers and the network", silent))
-	}
-	list = append(list, m.unreadReasons()...)
-	for _, p := range m.Partitions {
-		if p.Held {
-			list = append(list, fmt.Sprintf(": partition %d of %s %s", p.Partition, p.Topic, p.Reason))
-		}
-	}
+	list = append(list, m.unreadFindings(outside)...)
 	if m.rejectsMany() {
-		list = append(list, ": "+m.rejected())
+		list = append(list, m.rejectedFinding(api.SeverityDegraded))
+	}
+	if len(list) == 0 && m.LagUnknown && (len(m.Partitions) < m.count || m.LagSeconds >= ingest.SilentAfter.Seconds()) {
+		add(cause{causeConnector, "lag"}, outside, "if this persists, run nyala connector restart "+m.Name, ": its lag is unknown")
 	}
 	return list
 }
 
-// unreadable reports whether a connector has no partitions because its topics cannot be read.
-func (m *mergedConnector) unreadable() bool {
-	return len(m.absent) > 0 && len(m.Partitions) == 0 && (m.State == api.ConnectorRunning || m.State == api.ConnectorStarting)
+func hasStopped(p api.Partition) bool {
+	return p.State == api.ConnectorFailed || p.State == partitionRecreated
 }
 
-// unreadReasons returns one reason for each topic and reader.
-func (m *mergedConnector) unreadReasons() (list []string) {
+// stoppedFindings returns a finding for each partition that has stopped or is blocked.
+func (m *mergedConnector) stoppedFindings() (list []finding) {
+	for _, p := range m.Partitions {
+		f := finding{cause: cause{causeConnector, m.Name + " " + p.State}, because: []cause{{causeTopic, p.Topic}},
+			text:   fmt.Sprintf("connector %s is failed: %s/%d: %s", m.Name, p.Topic, p.Partition, p.Reason),
+			remedy: "fix the cause, then run nyala connector restart " + m.Name}
+		switch offset, bad := ingest.BadRecordOffset(p.Reason); {
+		case p.Held:
+			f.text, f.remedy = fmt.Sprintf("connector %s: partition %d of %s %s", m.Name, p.Partition, p.Topic, p.Reason), ""
+			f.because = append(f.because, anyOf(causeNoQuorum)...)
+			if strings.Contains(p.Reason, ": schema registry ") {
+				f.cause, f.because, f.remedy = cause{kind: causeRegistry}, nil, "check the registry and kafka.schema_registry"
+			}
+		case !hasStopped(p):
+			continue
+		case bad:
+			f.cause, f.remedy = cause{causeBadRecord, m.Name}, skipRemedy(m.Name, p, offset)
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// skipRemedy returns the commands that show and skip a bad record. The seek asks for confirmation if
+// it would also skip earlier records.
+func skipRemedy(connector string, p api.Partition, offset int64) string {
+	partition, yes := fmt.Sprintf("%s:%d", p.Topic, p.Partition), ""
+	if p.Watermark >= offset {
+		yes = " --yes"
+	}
+	return fmt.Sprintf("to see it: nyala trace %s:%d; correct the connector's settings, or skip it: nyala connector pause %s && "+
+		"nyala connector seek %[3]s --to %[1]s:%[4]d%[5]s && nyala connector resume %[3]s", partition, offset, connector, offset+1, yes)
+}
+
+// unreadable reports whether a connector can read none of its topics.
+func (m *mergedConnector) unreadable() bool {
+	readable := slices.ContainsFunc(m.Partitions, func(p api.Partition) bool { return m.absent[p.Topic] == "" })
+	return len(m.absent) > 0 && !readable && (m.State == api.ConnectorRunning || m.State == api.ConnectorStarting)
+}
+
+// unreadFindings returns one finding for each topic and reader.
+func (m *mergedConnector) unreadFindings(because []cause) (list []finding) {
 	type share struct{ topic, reader string }
 	shares := map[share][]string{}
 	var order []share
@@ -77,13 +127,14 @@ func (m *mergedConnector) unreadReasons() (list []string) {
 		if len(shares[k]) > 1 {
 			what, verb = "partitions ", "are"
 		}
-		what += shorten(shares[k]) + " of " + k.topic + " " + verb
-		if k.reader == "" {
-			list = append(list, fmt.Sprintf(": %s currently read by no node: the consumer group should assign one within a minute", what))
-			continue
+		what = fmt.Sprintf("connector %s: %s%s of %s %s", m.Name, what, shorten(shares[k]), k.topic, verb)
+		f := finding{cause: cause{causeConnector, "read by " + k.reader}, because: because,
+			text: what + " currently read by no node: the consumer group should assign one within a minute"}
+		if k.reader != "" {
+			f.because, f.text = nil, fmt.Sprintf("%s read by another consumer of its group %s, %s, so those rows do not reach the table: "+
+				"stop that consumer, or move it to its own group", what, m.group, k.reader)
 		}
-		list = append(list, fmt.Sprintf(": %s read by another consumer of its group %s, %s, so those rows do not reach the table: stop "+
-			"that consumer, or move it to its own group", what, m.group, k.reader))
+		list = append(list, f)
 	}
 	return list
 }
@@ -129,6 +180,13 @@ func (m *mergedConnector) matchedInPart(pattern string) []string {
 func (m *mergedConnector) rejectsMany() bool {
 	r := &m.recent
 	return r.Refused*rejectedShare > r.Records && (r.Refused > 1 || r.Records == 1)
+}
+
+// rejectedFinding reports the recent dead letters. They are not stored while their topic fails.
+func (m *mergedConnector) rejectedFinding(severity string) finding {
+	return finding{cause: cause{causeBadRecord, m.Name}, severity: severity, because: []cause{{causeWork, ingest.WorkDeadLetter}},
+		text:   fmt.Sprintf("connector %s: %s", m.Name, m.rejected()),
+		remedy: "fix the producer or the connector's settings, then replay the dead letters"}
 }
 
 // rejected describes how many records were rejected, and the most common reason.

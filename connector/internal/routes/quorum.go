@@ -1,0 +1,142 @@
+package routes
+
+// Ends the requests that wait for a lost quorum, with the error no_quorum.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/access"
+	"nyala/connector/internal/status"
+	"nyala/connector/live"
+	"nyala/connector/web"
+	"nyala/internal/wait"
+)
+
+// A request ends after quorumChecks checks in a row have found no quorum. Elections are shorter.
+const (
+	quorumInterval = time.Second
+	quorumChecks   = 10
+)
+
+// needsQuorum reports whether a route may wait for a leader. Profiles and recoveries take long, and
+// must work without one.
+func (e entry) needsQuorum() bool {
+	return e.at&users != 0 && e.need > access.Public && !strings.Contains(e.pattern, " /debug/") &&
+		!strings.HasSuffix(e.pattern, "/recovery")
+}
+
+// withQuorum cancels a request while a quorum that it needs is lost, and reports any server error of
+// such a request as no_quorum. A deadline would not do, because reads and changes may take hours.
+func (s *Routes) withQuorum(changes bool, next route) route {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		ctx, cancel := context.WithCancelCause(r.Context())
+		defer cancel(nil)
+		q := &quorumWatch{ResponseWriter: w, routes: s, request: r.WithContext(ctx)}
+		defer time.AfterFunc(quorumInterval, func() { q.run(changes, cancel) }).Stop()
+		err := next(q, q.request)
+		known, _ := errors.AsType[*web.Error](err)
+		if err != nil && !q.began.Load() {
+			q.lost = q.explain(known == nil || known.Status >= http.StatusInternalServerError)
+		}
+		if q.lost == nil {
+			return err
+		}
+		out := *q.lost
+		if known != nil && ctx.Err() == nil {
+			out.Text += ": " + known.Text
+		} else if changes {
+			out.Text += ". The request may have taken effect, or a part of it: send it again"
+		}
+		if isConnect(r) || live.IsObject(r) || strings.HasPrefix(r.URL.Path, live.CatalogPath+"/") { // their errors have no such codes
+			out.Text = out.Code + ": " + out.Text
+		}
+		w.Header().Del("Content-Length")
+		s.fail(w, r, &out)
+		return nil
+	}
+}
+
+// quorumWatch is the response to a request that needs a quorum.
+type quorumWatch struct {
+	http.ResponseWriter
+	routes  *Routes
+	request *http.Request
+	began   atomic.Bool
+	lost    *web.Error // replaces the route's response; owned by the request's goroutine
+}
+
+// run returns when the request ends. A read that has begun to respond needs no leader any more.
+func (q *quorumWatch) run(changes bool, cancel context.CancelCauseFunc) {
+	for failed := 0; wait.Sleep(q.request.Context(), quorumInterval) && (changes || !q.began.Load()); {
+		lost := q.noQuorum(!q.began.Load())
+		failed++
+		if lost == nil {
+			failed = 0
+		} else if failed == quorumChecks {
+			cancel(lost)
+		}
+	}
+}
+
+// noQuorum checks the catalog, and the table or tablet that the request names. If it names none and
+// has stalled, it may be waiting for any tablet.
+func (q *quorumWatch) noQuorum(stalled bool) *web.Error {
+	r := q.request
+	table, named := q.routes.catalog.Snapshot().Table(cmp.Or(r.PathValue("table"), r.URL.Query().Get("table")))
+	return q.routes.Local.NoQuorum(func(t *catalog.Tablet) bool {
+		if id := r.PathValue("tablet"); id != "" {
+			return status.TabletID(t.ID) == id
+		}
+		return named && t.Table == table.ID || !named && stalled
+	})
+}
+
+// explain returns the lost quorum that has ended the request or has made it fail, or nil.
+func (q *quorumWatch) explain(failed bool) *web.Error {
+	lost, ended := errors.AsType[*web.Error](context.Cause(q.request.Context()))
+	if ended || !failed {
+		return lost
+	}
+	return q.noQuorum(false)
+}
+
+// passes reports whether the route's response is sent. Some routes write their own errors.
+func (q *quorumWatch) passes(status int) bool {
+	if !q.began.Swap(true) {
+		q.lost = q.explain(status >= http.StatusInternalServerError)
+	}
+	return q.lost == nil
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (q *quorumWatch) WriteHeader(status int) {
+	if q.passes(status) {
+		q.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// Write implements io.Writer.
+func (q *quorumWatch) Write(b []byte) (int, error) {
+	if !q.passes(http.StatusOK) {
+		return len(b), nil
+	}
+	return q.ResponseWriter.Write(b)
+}
+
+// FlushError is for http.ResponseController.
+func (q *quorumWatch) FlushError() error {
+	if !q.passes(http.StatusOK) {
+		return nil
+	}
+	return http.NewResponseController(q.ResponseWriter).Flush()
+}
+
+// Unwrap is for http.ResponseController.
+func (q *quorumWatch) Unwrap() http.ResponseWriter { return q.ResponseWriter }

@@ -1,0 +1,161 @@
+package status
+
+// Problems: folds what the status finds into one reason for each cause.
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"nyala/connector/api"
+)
+
+// The values of api.Problem.Cause. They never change.
+const (
+	causeNoQuorum     = "no_quorum"
+	causeNotCreated   = "not_created"
+	causeNodeDown     = "node_down"
+	causeNodeStarting = "node_starting"
+	causeNode         = "node"
+	causeDiskFull     = "disk_full"
+	causeDisk         = "disk"
+	causeReplicas     = "replicas"
+	causeKafka        = "kafka"
+	causeKafkaLogin   = "kafka_login"
+	causeTopic        = "topic"
+	causeRegistry     = "schema_registry"
+	causeBadRecord    = "bad_record"
+	causeConnector    = "connector"
+	causeWork         = "work"
+	causeExport       = "export"
+	causeBackup       = "backup"
+	causeClock        = "clock"
+	causeOther        = "other"
+)
+
+var runbooks = map[string]string{
+	causeNoQuorum: "docs/runbooks.md#a-lost-quorum", causeNodeDown: "docs/runbooks.md#a-lost-node",
+	causeDiskFull: "docs/troubleshooting.md#full-disks", causeBadRecord: "docs/troubleshooting.md#bad-records",
+	causeClock: "docs/runbooks.md#a-wrong-clock",
+}
+
+// effectsMax bounds the effects of a problem: a connector may have thousands of partitions.
+const effectsMax = 20
+
+// cause is what is broken. The subject tells causes of one kind apart, such as by their node.
+type cause struct{ kind, subject string }
+
+// anyOf returns causes that match any subject.
+func anyOf(kinds ...string) (all []cause) {
+	for _, kind := range kinds {
+		all = append(all, cause{kind: kind})
+	}
+	return all
+}
+
+// finding is something wrong that the status has found. It becomes an effect of the first finding
+// with the same cause or, failing that, of the first in because that was found too. Otherwise it is
+// a problem of its own. So no check needs to know what the others found, and none is suppressed: a
+// problem has the worst severity of its effects.
+type finding struct {
+	cause
+	severity     string // "" means degraded
+	text, remedy string
+	because      []cause // a cause without a subject matches any
+}
+
+func (s *clusterStatus) report(f finding) { s.findings = append(s.findings, f) }
+
+// conclude turns the findings into problems, and derives the rest of the verdict from those. A
+// sentence that was added to Reasons or Warnings directly is its own cause.
+func (s *clusterStatus) conclude() {
+	for _, text := range s.Reasons {
+		s.report(finding{cause: cause{causeOther, text}, text: text})
+	}
+	var notes []finding
+	for _, text := range s.Warnings {
+		notes = append(notes, finding{cause: cause{causeOther, text}, severity: api.SeverityOK, text: text})
+	}
+	s.Problems, s.Reasons, s.Warnings = fold(append(notes, s.findings...)), nil, nil
+	for _, p := range s.Problems {
+		if p.Severity == api.SeverityOK {
+			s.Warnings = append(s.Warnings, p.String())
+		} else {
+			s.Reasons = append(s.Reasons, p.String())
+		}
+	}
+	s.Healthy, s.Severity, s.Headline = true, api.SeverityOK, s.Cluster+" is healthy"
+	if len(s.Reasons) > 0 {
+		s.Healthy, s.Severity = false, s.Problems[0].Severity
+		s.Headline = fmt.Sprintf("%s is %s: %s", s.Cluster, s.Severity, firstStatement.FindStringSubmatch(s.Problems[0].Text)[1])
+	}
+	if len(s.Reasons) > 1 {
+		s.Headline += fmt.Sprintf(", and %d more", len(s.Reasons)-1)
+	}
+}
+
+// firstStatement matches the start of any text, with its subjects: "node n1: the disk is full".
+var firstStatement = regexp.MustCompile(`(?s)^((?:\w+ [^\s:]+: ){0,2}.*?)(?:[:;] |$)`)
+
+// fold returns the problems, worst first.
+func fold(findings []finding) (problems []api.Problem) {
+	parents, effects := parentsOf(findings), map[int][]finding{}
+	for i, f := range findings {
+		if root := rootOf(parents, i); root != i {
+			effects[root] = append(effects[root], f)
+		}
+	}
+	rank := func(severity string) int { return slices.Index(api.Severities, cmp.Or(severity, api.SeverityDegraded)) }
+	for i, f := range findings {
+		if parents[i] != i {
+			continue
+		}
+		p, worst := api.Problem{Cause: f.kind, Text: f.text, Remedy: f.remedy, Runbook: runbooks[f.kind]}, rank(f.severity)
+		for _, e := range effects[i] {
+			worst = max(worst, rank(e.severity))
+			if !strings.Contains(p.Text, e.text) {
+				p.Effects = append(p.Effects, e.text)
+			}
+		}
+		if more := len(p.Effects) - effectsMax; more > 0 {
+			p.Effects = append(p.Effects[:effectsMax], fmt.Sprintf("and %d more", more))
+		}
+		p.Severity = api.Severities[worst]
+		problems = append(problems, p)
+	}
+	slices.SortStableFunc(problems, func(a, b api.Problem) int { return rank(b.Severity) - rank(a.Severity) })
+	return problems
+}
+
+// parentsOf returns for each finding the index of the one that explains it, or its own. The result
+// has no cycles.
+func parentsOf(findings []finding) []int {
+	first, ofKind, parents := map[cause]int{}, map[string]int{}, make([]int, len(findings))
+	for i, f := range slices.Backward(findings) {
+		first[f.cause], ofKind[f.kind] = i, i
+	}
+	for i, f := range findings {
+		parents[i] = first[f.cause]
+	}
+	for i, f := range findings {
+		for _, c := range f.because {
+			other, found := first[c]
+			if c.subject == "" {
+				other, found = ofKind[c.kind]
+			}
+			if found && parents[i] == i && rootOf(parents, other) != i {
+				parents[i] = other
+			}
+		}
+	}
+	return parents
+}
+
+func rootOf(parents []int, i int) int {
+	for parents[i] != i {
+		i = parents[i]
+	}
+	return i
+}

@@ -1,0 +1,47 @@
+package status
+
+import (
+	"fmt"
+	"testing"
+
+	"nyala/connector/api"
+)
+
+func TestFindingsFoldUnderTheirCause(t *testing.T) {
+	of := func(kind, subject, severity string, because ...cause) finding {
+		return finding{cause: cause{kind, subject}, severity: severity, text: kind + subject, because: because}
+	}
+	for name, test := range map[string]struct {
+		findings []finding
+		want     string
+	}{
+		"one cause":       {[]finding{of("a", "1", ""), of("a", "1", ""), of("a", "2", "")}, "degraded a1[] degraded a2[] "},
+		"an absent cause": {[]finding{of("a", "", "", cause{"b", "1"}), of("b", "2", "")}, "degraded a[] degraded b2[] "},
+		"a chain": {[]finding{of("a", "", "", anyOf("b")...), of("b", "1", "", anyOf("c")...), of("c", "", "")},
+			"degraded c[a b1] "},
+		"a cycle":          {[]finding{of("a", "", "", anyOf("b")...), of("b", "", "", anyOf("a")...)}, "degraded b[a] "},
+		"the worst first":  {[]finding{of("a", "", "ok"), of("b", "", ""), of("c", "", "down")}, "down c[] degraded b[] ok a[] "},
+		"a note's effects": {[]finding{of("a", "", "ok"), of("b", "", "down", anyOf("a")...)}, "down a[b] "},
+	} {
+		got := ""
+		for _, p := range fold(test.findings) {
+			got += fmt.Sprintf("%s %s%s ", p.Severity, p.Text, p.Effects)
+		}
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestPlainSentencesAreProblems(t *testing.T) {
+	s := clusterStatus{Status: api.Status{Cluster: "test"}}
+	s.warn("a note")
+	s.unhealthy("table a: it is wrong: fix it")
+	s.unhealthy("so is b")
+	s.conclude()
+	got := fmt.Sprintf("%t %s %q %q %d", s.Healthy, s.Headline, s.Reasons, s.Warnings, len(s.Problems))
+	want := `false test is degraded: table a: it is wrong, and 1 more ["table a: it is wrong: fix it" "so is b"] ["a note"] 3`
+	if got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

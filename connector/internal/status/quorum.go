@@ -1,0 +1,108 @@
+package status
+
+// Lost quorums: as one node sees them, and in the cluster's status.
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/web"
+)
+
+// noCatalogLeader is why a node is not ready without a quorum. The phases of a start begin alike.
+const noCatalogLeader = "waiting for the system group"
+
+// awaitsLeader reports whether a node's reason is only that a group has no leader.
+func awaitsLeader(reason string) bool {
+	return strings.HasPrefix(reason, noCatalogLeader) || strings.HasSuffix(reason, noTabletLeader)
+}
+
+// NoQuorum returns the error no_quorum if this node can reach no leader of the catalog, or of a
+// tablet that needed selects. It sends no request, and cannot tell a lost quorum from an election.
+func (n *Local) NoQuorum(needed func(*catalog.Tablet) bool) *web.Error {
+	view, what := n.catalog.Snapshot().WithoutDropped(), "the catalog"
+	if view.Cluster.ID == "" {
+		return nil
+	}
+	if n.knowsCatalogLeader() {
+		i := slices.IndexFunc(view.Tablets, func(t *catalog.Tablet) bool { return needed(t) && !n.reachesQuorum(t) })
+		if i < 0 {
+			return nil
+		}
+		what = "tablet " + TabletID(view.Tablets[i].ID)
+	}
+	return &web.Error{Status: http.StatusServiceUnavailable, Code: causeNoQuorum, Text: fmt.Sprintf(
+		"node %s reaches no quorum of %s: start or reconnect the nodes that nyala status lists (%s)",
+		n.Self.ID, what, runbooks[causeNoQuorum])}
+}
+
+func (n *Local) knowsCatalogLeader() bool {
+	g := n.System.Member()
+	if g == nil {
+		return false
+	}
+	_, known := g.Leader()
+	return known
+}
+
+func (n *Local) reachesQuorum(t *catalog.Tablet) bool {
+	if g := n.Replicas.Group(t.ID); g != nil && t.Asleep == nil {
+		_, known := g.Leader()
+		return known
+	}
+	return hasQuorum(t, func(r catalog.Replica) bool { return r.Node == n.Self.ID || n.Log.Connected(r.Node) })
+}
+
+// hasQuorum reports whether enough of a tablet's voters work. A sleeping tablet needs only one.
+func hasQuorum(t *catalog.Tablet, works func(catalog.Replica) bool) bool {
+	voters, working := 0, 0
+	for _, r := range t.Replicas {
+		if r.Voter {
+			voters++
+			working += int(oneIf(works(r)))
+		}
+	}
+	return 2*working > voters || t.Asleep != nil && working > 0
+}
+
+// catalogIsLed reports whether any node that responds knows a leader of the catalog.
+func (s *clusterStatus) catalogIsLed() bool {
+	return slices.ContainsFunc(s.nodes.Names, func(name string) bool {
+		n := s.nodes.Said[name].Node
+		return n.State == api.StateUp || n.Catalog == api.CatalogLeads
+	})
+}
+
+// reportQuorum reports that the catalog or some tablets have no quorum. The text includes the
+// reasons of the nodes that are down, which may have remedies of their own.
+func (s *clusterStatus) reportQuorum() {
+	f := finding{cause: cause{kind: causeNoQuorum}, severity: api.SeverityDown, text: "the cluster has no quorum",
+		remedy: "an election takes 2 s; if this persists, check the nodes' disks, and the network between their `peer` addresses"}
+	switch {
+	case s.view.Cluster.ID == "", s.catalogIsLed() && len(s.lost) == 0:
+		return
+	case s.catalogIsLed():
+		f.text = fmt.Sprintf("%s of %s %s no quorum", english.Plural(len(s.lost), "tablet", ""), shorten(slices.Compact(s.lost)),
+			english.PluralWord(len(s.lost), "has", "have"))
+	}
+	var down, why []string
+	for _, n := range s.Nodes {
+		f.because = append(f.because, cause{causeDisk, n.ID})
+		if _, joined := s.view.Node(n.ID); joined && n.State == api.StateDown {
+			down, why = append(down, n.ID), append(why, fmt.Sprintf("node %s is down: %s", n.ID, n.Reason))
+		} else if n.State == api.StateStarting && !awaitsLeader(n.Reason) {
+			f.because = append(f.because, cause{causeNodeStarting, n.ID})
+		}
+	}
+	if len(down) > 0 {
+		f.text += ": " + strings.Join(why[:min(len(why), namedMost)], "; ")
+		f.remedy, f.because = "start or reconnect "+shorten(down)+"; after a permanent loss, run nyala unsafe recover", nil
+	}
+	s.report(f)
+}
