@@ -132,7 +132,7 @@ test("dead letters are grouped, shown and replayed", async () => {
   await w.follow("Hex");
   await w.see("3c 69 6d 67");
 
-  await w.go("", "not healthy", "records of the last 5 minutes were rejected", "then replay the dead letters");
+  await w.go("", "is degraded", "records of the last 5 minutes were rejected", "then replay the dead letters");
   await w.follow("Dead letters");
   await w.press("Replay");
   await w.confirm("0 of 5 dead letters would be written");
@@ -273,7 +273,7 @@ test("screens and buttons follow the rights", async () => {
 
 test("a stopped partition", async () => {
   await produce("app-events", html);
-  await w.go("", "tracking is not healthy", "Connector app-events is failed", "Fix the cause, then restart the connector");
+  await w.go("", "tracking is degraded", "Connector app-events is failed", "nyala connector seek app-events --to app-events:0:");
   await w.follow(/^Connector$/);
   await w.see("1 of 6 partitions stopped", "Partition 0 of app-events: bad record at offset");
   assert.deepEqual((await w.cells("[aria-label=Partitions] tbody tr"))[0].slice(0, 2), ["app-events / 0", "Failed"]);
@@ -282,16 +282,16 @@ test("a stopped partition", async () => {
 
 test("a node is down, and then the console's own", async () => {
   await control({ Kill: "n3" });
-  await w.go("", "Node n3 is down", "Start the node", "16 tablets have 2 of 3 replicas", "2 of 3 up", "16 lacking a replica");
+  await w.go("", "Node n3 is down", "start it if it has stopped", "runbooks.md#a-lost-node", "2 of 3 up", "16 lacking a replica");
   await w.inspect("overview-down");
   await w.go("tables/events", "Lacks a replica 12");
   await w.inspect("table-down");
   await page.locator(".grid a").first().click();
   await w.see("On n3: unknown");
-  await w.go("events", "that n3 handled are missing");
+  await w.go("events", "that only n3 recorded are missing");
   await w.go("nodes", /n3 Down/);
   await w.inspect("nodes-down");
-  await w.go("", "not healthy");
+  await w.go("", "is degraded");
   await control({ Kill: "n1" });
   await w.seeIn(".banner", "Node n1 is not responding", "Open n2");
   await w.see("The health of tracking is unknown");

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { diagnose, problems } from "../../connector/internal/console/static/advice.js";
+import { diagnose, split, subject } from "../../connector/internal/console/static/advice.js";
 import { micros, nyala, timestamp } from "../../connector/internal/console/static/format.js";
 import { diskLasts, extend, recentRates, timeline } from "../../connector/internal/console/static/history.js";
 import { members, parse } from "../../connector/internal/console/static/json.js";
@@ -87,17 +87,11 @@ test("the disk forecast follows the trend", () => {
   assert.equal(diskLasts(falling(119, 50), "n1"), undefined);
 });
 
-test("like reasons are counted", () => {
-  const tablets = Array.from({ length: 5000 }, (_, i) => `tablet ${i} of t${i % 2} has no leader`);
-  const found = problems(["node n1: the disk is full: free up space", "node n2 is down: x: y", ...tablets]);
-  assert.deepEqual(
-    found.map((p) => [p.text, p.detail, !!p.remedy]),
-    [
-      ["Node n1: the disk is full", "free up space", false],
-      ["Node n2 is down", "x: y", true],
-      ["5,000 tablets have no leader", "", true],
-    ],
-  );
+test("a problem has a title, and a screen with its details", () => {
+  assert.deepEqual(split("node n1: the disk is full: free up space"), { text: "Node n1: the disk is full", detail: "free up space" });
+  assert.deepEqual(split("node n2 is down: x: y"), { text: "Node n2 is down", detail: "x: y" });
+  assert.deepEqual(subject({ cause: "no_quorum", text: "the cluster has no quorum" }), ["Nodes", "nodes"]);
+  assert.deepEqual(subject({ cause: "topic", text: "connector app: topic a cannot be read" }), ["Connector", "connectors", "app"]);
 });
 
 test("a connector's headline names what it waits for", () => {
@@ -115,7 +109,8 @@ test("a connector's headline names what it waits for", () => {
   assert.match(say({ reason: "paused: disk: it is full" }), /for disk space/);
   assert.match(say({ held: true, reason: "waits for schema 7" }), /blocked .* schema 7/);
   assert.match(say({ state: "unassigned" }), /No node reads 1 of 1/);
-  assert.match(say({}, {}, ["connector app: node n1: Kafka has not responded for 1m0s: EOF"]), /^bad \| It is waiting for Kafka \|/);
+  const outage = { cause: "kafka", text: "node n1: Kafka has not responded for 1m0s: EOF" };
+  assert.match(say({}, { lag_unknown: true }, [outage]), /^bad \| It is waiting for Kafka \|/);
   assert.match(say({}, { lag_unknown: true, lag_records: 1, lag_seconds: 1 }), /^warn .* not known/);
   assert.match(say({}, { lag_seconds: 1 }), /^good .* keeping up/);
 });

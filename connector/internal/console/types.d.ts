@@ -9,8 +9,9 @@ type Params = Record<string, Int | string[] | undefined>;
 interface Overview {
   cluster: string;
   healthy: boolean;
-  reasons?: string[];
-  warnings?: string[];
+  severity: string;
+  headline: string;
+  problems?: Problem[];
   version: string;
   nodes: ClusterNode[];
   tables: Table[] | null;
@@ -38,6 +39,15 @@ interface Job {
   bytes?: number;
   reason?: string;
   cancellation?: string;
+}
+
+interface Problem {
+  cause: string;
+  severity: string;
+  text: string;
+  remedy?: string;
+  runbook?: string;
+  effects?: string[];
 }
 
 interface ClusterNode {
@@ -70,6 +80,7 @@ interface Table {
   rows: Int;
   bytes: number;
   tablets: number;
+  size_unknown?: boolean;
 }
 interface Column {
   name: string;

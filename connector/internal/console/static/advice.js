@@ -1,82 +1,26 @@
-// Turns the status into advice: what to do about each reason, and why a connector is behind.
+// Turns the status into advice: where to look for each problem, and why a connector is behind.
 
 import { capital, count, duration, plural, rate } from "./format.js";
 
 /**
- * The first match gives a reason's remedy, as in docs/troubleshooting.md. Most other reasons end in their own.
- * @type {[RegExp, string][]}
- */
-const remedies = [
-  [/^node \S+ is down: the node is opening/, "Wait: it is verifying its log."],
-  [/^node \S+ is down/, "Start the node, and check its log. Reads and writes continue while a quorum is up."],
-  [/^node \S+ is starting/, "Wait. If this step persists, check the node's log, and that the other nodes are up."],
-  [
-    /^tablet .* has no leader$/,
-    "Allow 2 s for an election. If it persists, bring nodes back: without a quorum, rows cannot be read or written.",
-  ],
-  [/^tablet .* replicas$/, "Bring the missing node back. Otherwise the replicas are copied to another node, if there is one."],
-  [/is replacing its replica/, "Wait, and do not stop another node."],
-  [
-    /^connector \S+ is failed/,
-    "Fix the cause, then restart the connector. Other partitions continue, and nothing is lost while Kafka retains the records.",
-  ],
-  [/^connector \S+ is starting/, "If it persists, check the brokers' addresses, credentials, topic names and ACLs."],
-  [/^connector \S+: .* records of the last .* rejected/, "Fix the producer or the connector's settings, then replay the dead letters."],
-];
-
-/**
- * @typedef {object} Problem
- * @property {string} text
- * @property {string} detail
- * @property {string} [remedy]
- * @property {[label: string, screen: string, name?: string]} [subject] the screen that has the details
- */
-
-/**
- * Groups reasons that differ only in their tablet or partition.
- * @param {string[]} reasons
- * @returns {Problem[]}
- */
-export function problems(reasons) {
-  /** @type {Map<string, string[]>} */
-  const groups = new Map();
-  for (const reason of reasons) {
-    const key = /^connector \S+: partition /.test(reason) ? reason.replace(/\b\d+\b/g, "") : reason.replace(/^tablet \d+ of \S+/, "");
-    if (!groups.get(key)?.push(reason)) groups.set(key, [reason]);
-  }
-  return [...groups.values()].map((group) => ({
-    ...split(summary(group)),
-    remedy: remedies.find(([pattern]) => pattern.test(group[0]))?.[1],
-    subject: subject(group),
-  }));
-}
-
-/**
- * Splits a reason after its first statement, which may follow a subject: "node n1: the disk is full: free up space".
+ * Splits a problem's text after its first statement, which may follow a subject: "node n1: the disk is full: free up space".
  * @param {string} reason
  */
-function split(reason) {
+export function split(reason) {
   const [, text = reason, detail = ""] = /^((?:\w+ [^\s:]+: ){0,2}.*?)(?:: (.*))?$/s.exec(reason) ?? [];
   return { text: capital(text), detail };
 }
 
-/** @param {string[]} group */
-function summary(group) {
-  const tablets = /^tablet \d+ of \S+ (has|is) (.*)/.exec(group[0]);
-  if (group.length === 1) return group[0].replace(/\. To see them: .*?$/, "");
-  if (!tablets) return `${group[0]} (and ${count(group.length - 1)} more like it)`;
-  return `${count(group.length)} tablets ${tablets[1] === "has" ? "have" : "are"} ${tablets[2].replace("its replica", "their replicas")}`;
-}
-
 /**
- * @param {string[]} group
- * @returns {Problem["subject"]}
+ * Returns the screen that has a problem's details.
+ * @param {Problem} p
+ * @returns {[label: string, screen: string, name?: string] | undefined}
  */
-function subject(group) {
-  const [, kind, name] = /^(node|connector|tablet|table) ([^\s:]+)/.exec(group[0]) ?? [];
-  if (kind === "connector" && group[0].includes("nyala dead-letters list")) return ["Dead letters", "dead-letters"];
-  if (kind === "node") return ["Nodes", "nodes"];
-  if (kind === "tablet" && group.length > 1) return ["Tables", "tables"];
+export function subject(p) {
+  const [, kind, name] = /^(node|connector|tablet|table) ([^\s:]+)/.exec(p.text) ?? [];
+  if (p.text.includes("nyala dead-letters list")) return ["Dead letters", "dead-letters"];
+  if (p.cause === "kafka") return ["Connectors", "connectors"];
+  if (kind === "node" || p.cause === "no_quorum") return ["Nodes", "nodes"];
   return kind ? [capital(kind), `${kind}s`, name] : undefined;
 }
 
@@ -103,23 +47,26 @@ const keepingUp = 5;
 
 /**
  * Says what a connector waits for.
- * @param {Connector} k @param {string[]} reasons of the cluster
+ * @param {Connector} k @param {Problem[]} problems of the cluster
  * @param {{ produced: number, consumed: number }} [rates] of the last minute
  * @returns {[tone: Tone, headline: string, explanation: string]}
  */
-export function diagnose(k, reasons, rates) {
+export function diagnose(k, problems, rates) {
   const partitions = k.partitions ?? [];
   const share = (/** @type {Partition[]} */ some) => `${count(some.length)} of ${plural(partitions.length, "partition")}`;
   const waiting = (/** @type {string} */ prefix) => partitions.filter((p) => p.reason?.startsWith(prefix));
+  const reasons = problems.flatMap((p) => [p.text, ...(p.effects ?? [])]);
   const own = reasons.filter((r) => r.startsWith(`connector ${k.name}: `)).map((r) => r.slice(`connector ${k.name}: `.length));
-  const kafka = own.find((r) => /^(node \S+: Kafka has not responded|topic \S+ cannot be read)/.test(r));
+  const outage = k.lag_unknown && problems.find((p) => p.cause === "kafka" || p.cause === "kafka_login");
+  const kafka = outage ? outage.text : own.find((r) => /^topic \S+ cannot be read/.test(r));
   const [blocked, unassigned] = [partitions.filter(isBlocked), partitions.filter((p) => p.state === "unassigned")];
   const [disk, memory] = [waiting("paused: disk"), waiting("paused: memory")];
   const why = capital(k.reason ?? "");
 
   if (blocked.length) {
     const [p] = blocked;
-    const remedy = p.held ? "" : " Fix the cause, then restart the connector.";
+    const advice = problems.find(({ text }) => text.startsWith(`connector ${k.name} is failed`))?.remedy;
+    const remedy = p.held ? "" : ` ${capital(advice ?? "fix the cause, then restart the connector")}`;
     return ["bad", `${share(blocked)} ${p.held ? "blocked" : "stopped"}`, `Partition ${p.partition} of ${p.topic}: ${p.reason}.${remedy}`];
   }
   if (k.state === "failed") return ["bad", "It has failed", why];

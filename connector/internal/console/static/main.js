@@ -2,7 +2,7 @@
 
 import { get, RequestError } from "./api.js";
 import { h, update } from "./dom.js";
-import { clock, duration } from "./format.js";
+import { capital, clock, duration } from "./format.js";
 import { extend } from "./history.js";
 import { connector, connectors } from "./screens/connector.js";
 import { deadLetter } from "./screens/dead-letter.js";
@@ -14,7 +14,7 @@ import { overview } from "./screens/overview.js";
 import { rows } from "./screens/rows.js";
 import { tableScreen, tables } from "./screens/table.js";
 import { tablet } from "./screens/tablet.js";
-import { badge, empty, link, message, notice, snippet, soft } from "./ui.js";
+import { badge, empty, link, message, notice, severityTone, snippet, soft } from "./ui.js";
 
 /** The least time between polls, in ms. A slow node is polled less often, so that the console does not add to its load. */
 const interval = 2000;
@@ -143,7 +143,8 @@ function show(view, arrived) {
 function drawBar() {
   const age = Math.round((Date.now() - (visit.drawnAt || polledAt)) / 1000);
   const unknown = !latest || failure || Date.now() - polledAt > 2 * timeout;
-  const health = unknown ? badge("plain", "Unknown") : latest?.healthy ? badge("good", "Healthy") : badge("bad", "Not healthy");
+  const severity = latest?.severity ?? "";
+  const health = unknown ? badge("plain", "Unknown") : badge(severityTone(severity), severity === "ok" ? "Healthy" : capital(severity));
   const tab = (/** @type {string[]} */ [to, label]) => h("a", { href: `#/${to}`, "aria-current": to === visit.tab && "page" }, label);
   const logOut = h("button.link", null, "Log out");
   update(

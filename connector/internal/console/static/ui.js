@@ -51,6 +51,9 @@ const states = {
 /** @param {string} name a state of the API; an unknown one looks like an error */
 export const state = (name) => badge(states[name]?.[0] ?? "bad", capital(states[name]?.[1] ?? name.replaceAll("_", " ")));
 
+/** @param {string} severity @returns {Tone} */
+export const severityTone = (severity) => (severity === "ok" ? "good" : severity === "degraded" ? "warn" : "bad");
+
 /** @param {string} title @param {Child} aside @param {Child[]} children */
 export function section(title, aside, ...children) {
   return h(

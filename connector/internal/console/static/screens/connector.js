@@ -33,7 +33,7 @@ export function connectors(c) {
   /** @param {Connector} k */
   const row = (k) => {
     const names = [link(href("connectors", k.name), k.name), link(href("tables", k.table), k.table)];
-    return [...names, state(k.state), diagnose(k, c.overview.reasons ?? [])[1], count(k.partitions?.length ?? 0), ...lagCells(k)];
+    return [...names, state(k.state), diagnose(k, c.overview.problems ?? [])[1], count(k.partitions?.length ?? 0), ...lagCells(k)];
   };
   const heads = ["Connector", "Table", "State", "Summary", "#Partitions", "#Lag", "#Behind by"];
   const body = all.length ? paged(c, all, 50, (some) => table(heads, some.map(row))) : noConnectors();
@@ -49,7 +49,7 @@ export async function connector(c) {
   const k = o.connectors?.find((k) => k.name === c.name);
   if (!k) throw new RequestError(404, `there is no connector "${c.name}"`);
   const t = timeline(c.history, k.name, Date.parse(o.time) / 1000);
-  const [tone, headline, explanation] = diagnose(k, o.reasons ?? [], recentRates(t));
+  const [tone, headline, explanation] = diagnose(k, o.problems ?? [], recentRates(t));
   const { unread, writing } = backlog(k);
   const [lag, behind] = lagCells(k);
   const series = [

@@ -1,15 +1,16 @@
 // The overview: whether all is well and, if not, what to do.
 
-import { problems } from "../advice.js";
+import { split, subject } from "../advice.js";
 import { chart } from "../chart.js";
 import { h } from "../dom.js";
-import { bytes, clock, compact, count, duration, plural, rate } from "../format.js";
+import { bytes, capital, clock, compact, count, duration, plural, rate } from "../format.js";
 import { diskLasts, timeline } from "../history.js";
-import { badge, href, link, section, soft, state, stats } from "../ui.js";
+import { badge, href, link, section, severityTone, soft, state, stats } from "../ui.js";
 import { byUrgency, noConnectors } from "./connector.js";
 
 const connectorsShown = 6;
 const problemsShown = 12;
+const effectsShown = 3;
 
 /**
  * @param {Context} c
@@ -17,8 +18,9 @@ const problemsShown = 12;
  */
 export function overview(c) {
   const o = c.overview;
-  const [tone, verdict] = c.stale ? ["plain", `The health of ${o.cluster} is unknown`] : health(o);
-  const [found, notes] = [problems(o.reasons ?? []), problems(o.warnings ?? [])];
+  const [tone, verdict] = c.stale ? ["plain", `The health of ${o.cluster} is unknown`] : [severityTone(o.severity), o.headline];
+  const found = o.problems?.filter((p) => p.severity !== "ok") ?? [];
+  const notes = o.problems?.filter((p) => p.severity === "ok") ?? [];
   const all = byUrgency(o.connectors ?? []);
   const more = all.length > connectorsShown && link(href("connectors"), `All ${count(all.length)} connectors`);
   const cards = all.slice(0, connectorsShown).map((k) => connectorCard(c, k));
@@ -36,19 +38,23 @@ export function overview(c) {
   };
 }
 
-/** @param {Overview} o */
-const health = (o) => (o.healthy ? ["good", `${o.cluster} is healthy`] : ["bad", `${o.cluster} is not healthy`]);
+/** @param {Problem} p */
+function item(p) {
+  const { text, detail } = split(p.text);
+  const [screen, effects] = [subject(p), p.effects ?? []];
+  const also = [...effects.slice(0, effectsShown).map((e) => split(e).text), ...(effects.length > effectsShown ? ["and more"] : [])];
+  const lines = [
+    h("p.problem", null, text),
+    detail && h("p.soft", null, detail),
+    p.remedy && h("p", null, capital(p.remedy)),
+    p.runbook && h("p", null, `Runbook: ${p.runbook}`),
+    also.length > 0 && h("p.soft", null, `Also: ${also.join("; ")}`),
+  ];
+  return h("li", null, h("div", null, lines), screen && h("a.button", { href: href(screen[1], screen[2]) }, screen[0]));
+}
 
-/** @param {import("../advice.js").Problem[]} list @param {Tone} tone */
+/** @param {Problem[]} list @param {Tone} tone */
 function problemList(list, tone) {
-  /** @param {import("../advice.js").Problem} p */
-  const item = ({ text, detail, remedy, subject }) =>
-    h(
-      "li",
-      null,
-      h("div", null, h("p.problem", null, text), detail && h("p.soft", null, detail), remedy && h("p", null, remedy)),
-      subject && h("a.button", { href: href(subject[1], subject[2]) }, subject[0]),
-    );
   const rest = list.length - problemsShown;
   const more = rest > 0 && h("li.soft", null, `And ${count(rest)} more, which nyala status --json lists.`);
   return h(`ul.card.problems.${tone}`, null, list.slice(0, problemsShown).map(item), more);
@@ -75,7 +81,7 @@ function figures(c) {
   return stats(
     ["Nodes", `${nodes("up")} of ${o.nodes.length} up`, nodeMarks.some(Boolean) ? nodeMarks : "None drained or down"],
     ["Tablets", count(sum(tables.map((t) => t.tablets))), tabletMarks.some(Boolean) ? tabletMarks : "All available and replicated"],
-    ["Rows", count(rows), o.leaderless_tablets ? `At least; ${size}` : size],
+    ["Rows", count(rows), o.leaderless_tablets || own.some((t) => t.size_unknown) ? `At least; ${size}` : size],
     ["Least free disk", measured.length ? bytes(Math.min(...measured.map((n) => n.disk_free_bytes))) : "Unknown", forecast(c, measured)],
   );
 }

@@ -19,7 +19,8 @@ export function tables(c) {
   /** @param {Table} t */
   const row = (t) => {
     const browse = c.overview.readable.includes(t.name) && link(href("rows", t.name), "Browse rows");
-    return [link(href("tables", t.name), t.name), count(t.rows), bytes(t.bytes), count(t.tablets), browse];
+    const size = t.size_unknown ? [soft("unknown"), soft("unknown")] : [count(t.rows), bytes(t.bytes)];
+    return [link(href("tables", t.name), t.name), ...size, count(t.tablets), browse];
   };
   const list = (/** @type {Table[]} */ some) => table(["Table", "#Rows", "#Size", "#Tablets", "#"], some.map(row));
   const own = all.filter((t) => !isSystem(t));
