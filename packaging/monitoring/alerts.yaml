@@ -30,6 +30,24 @@ groups:
           description: The status of at least one node lists a problem, such as work that keeps failing or a Kafka that does not respond.
           remedy: Run nyala status, and look up each reason in troubleshooting.md.
 
+      - alert: NyalaDown
+        expr: min by (job) (nyala_cluster_severity) == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.job }} is down.
+          description: Every node reports that the catalog or a tablet has no quorum, so rows can be neither written nor read.
+          remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in runbooks.md.
+
+      - alert: NyalaLagUnknown
+        expr: max by (job, connector) (nyala_cluster_connector_lag_unknown) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The lag of connector {{ $labels.connector }} is unknown.
+          description: Kafka does not respond, or no node reads some of its partitions. The lag metrics omit what is unknown.
+          remedy: Run nyala status for the cause.
+
       - alert: NyalaTabletsWithoutLeader
         expr: max by (job, table) (nyala_cluster_tablets_without_leader) > 0
         for: 1m
@@ -55,7 +73,7 @@ groups:
         annotations:
           summary: Connector {{ $labels.connector }} has stopped reading partition {{ $labels.partition }} of {{ $labels.topic }}.
           description: A record is bad, Kafka has deleted unread records, the topic was recreated, or the table lacks a range.
-          remedy: Fix the reason that nyala status shows, then run nyala connector restart {{ $labels.connector }}.
+          remedy: Run nyala status, and follow its remedy; see "Stopped partitions" in troubleshooting.md.
 
       - alert: NyalaConnectorNotRunning
         expr: max by (job, connector) (nyala_cluster_connector_state{state=~"failed|starting|unassigned"}) > 0
@@ -139,10 +157,10 @@ groups:
           remedy: Raise node.memory and restart the node, or add nodes.
 
       - alert: NyalaCertificateExpires
-        expr: nyala_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: nyala_certificate_expiry_timestamp_seconds - time() < nyala_certificate_lifetime_seconds / 5
         labels: {severity: warning}
         annotations:
-          summary: The certificate in {{ $labels.file }} on {{ $labels.instance }} expires within 14 days, or has expired.
+          summary: The certificate in {{ $labels.file }} on {{ $labels.instance }} has less than a fifth of its lifetime left.
           description: It has not been renewed. Peers and clients reject an expired certificate.
           remedy: Run nyala access cert NODE and copy its files. For ca_file, see "Renew certificates, or replace the CA" in security.md.
 

@@ -49,6 +49,10 @@ const (
 	lag       = `nyala_ingest_lag_seconds{connector="app",topic="app",partition="0",`
 	suspended = `nyala_connector_suspended{connector="app",`
 	backupAge = `nyala_backup_age_seconds{to="/backups",`
+
+	lagUnknown = `nyala_cluster_connector_lag_unknown{connector="app",`
+	expiry     = `nyala_certificate_expiry_timestamp_seconds{file="cert_file",`
+	lifetime   = `nyala_certificate_lifetime_seconds{file="cert_file",`
 )
 
 // healthy is a cluster for which nothing fires. A second node is up, unless a case changes "b".
@@ -64,7 +68,7 @@ var healthy = series{
 	`nyala_wal_fsync_seconds_bucket{le="+Inf",`: rising,
 	`nyala_tablets{state="running",`:            one, `nyala_tablets{state="failed",`: zero, `nyala_wal_pinned_bytes{`: one,
 	`nyala_memory_used_bytes{`: "94+0x180", `nyala_memory_limit_bytes{`: "100+0x180",
-	`nyala_certificate_expiry_timestamp_seconds{file="cert_file",`: "1300000+0x180",
+	expiry: "86400+0x180", lifetime: "86400+0x180", `nyala_cluster_severity{`: one, lagUnknown: zero,
 	backupAge: "7000+0x180", `nyala_backup_interval_seconds{to="/backups",`: "3600+0x180",
 }
 
@@ -91,7 +95,10 @@ var cases = []struct {
 	{"NyalaFlushesStuck", series{`nyala_tablets{state="failed",`: one}},
 	{"NyalaFlushesStuck", series{`nyala_wal_pinned_bytes{`: "9000000000+0x180"}},
 	{"NyalaMemoryFull", series{`nyala_memory_used_bytes{`: "96+0x180"}},
-	{"NyalaCertificateExpires", series{`nyala_certificate_expiry_timestamp_seconds{file="cert_file",`: "1200000+0x180"}},
+	{"NyalaCertificateExpires", series{expiry: "25000+0x180"}},
+	{"NyalaCertificateExpires", series{expiry: "5000000+0x180", lifetime: "31536000+0x180"}},
+	{"NyalaDown", series{`nyala_cluster_severity{`: "2+0x180"}},
+	{"NyalaLagUnknown", series{lagUnknown: one}},
 	{"NyalaBackupLate", series{backupAge: "7300+0x180"}},
 	{"NyalaBackupLate", series{backupAge: "1 stale"}}, // no node writes it
 	{"NyalaVersionsDiffer", series{`nyala_build_info{version="2",`: one}},
