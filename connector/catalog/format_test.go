@@ -26,8 +26,11 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			RestartConnector{}, BeginRebuild{Spec: wide}, SetHistory{}, RecordPurge{}, NoteDeletes{}, NoteArchive{}, HoldWrites{},
 			BeginRestore{}, CreateTable{wide}, ChangeTable{Table: "events", Schema: altered},
 		},
-		FormatJobs: {ListTopics{}, StartSources{}, NoteDeleted{}, ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
-			BeginJob{}, CancelWrite{}, LeaveUnread{}},
+		FormatJobs: {
+			ListTopics{}, StartSources{}, NoteDeleted{},
+			ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
+			BeginJob{}, CancelWrite{}, LeaveUnread{},
+		},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)
