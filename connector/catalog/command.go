@@ -98,6 +98,7 @@ const (
 	KindCancelJob
 	KindCancelWrite
 	KindLeaveUnread
+	KindSetRemoved
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -173,6 +174,7 @@ var kinds = map[Kind]struct {
 	KindCancelJob:         {"cancel_job", parseJSON[CancelJob]},
 	KindCancelWrite:       {"cancel_write", parseJSON[CancelWrite]},
 	KindLeaveUnread:       {"leave_unread", parseJSON[LeaveUnread]},
+	KindSetRemoved:        {"set_removed", parseJSON[SetRemoved]},
 }
 
 // String is the command's name.

@@ -82,7 +82,7 @@ func (s *Snapshot) blocked(command Command) string {
 		}
 		return s.Conflict(steering, s.idOf(cmd.Table))
 	case BeginRebuild: // it would wait for a cut that the connector does not read up to
-		if slices.ContainsFunc(s.ConnectorsOf(cmd.Spec.Name), func(k *Connector) bool { return k.Restored }) {
+		if slices.ContainsFunc(s.ConnectorsOf(cmd.Spec.Name), func(k *Connector) bool { return k.Restored && !k.Removed }) {
 			return fmt.Sprintf("table %s was restored: resume its connectors before you rebuild it", cmd.Spec.Name)
 		}
 	case CreateTable:

@@ -17,12 +17,14 @@ const (
 type Definition struct {
 	Revisions []Revision `json:"revisions,omitempty"` // oldest first
 	// Online is set by the first revision that did not come from the nodes' files, and never reset.
-	// From then on, nodes run the newest revision instead of their files.
+	// Only nodes of FormatGuards read it: they run their own files until then.
 	Online bool `json:"online,omitempty"`
 	// Files is the digest of the last definition on which the nodes' files and the catalog agreed.
 	Files string `json:"files,omitempty"`
-	// Ahead is set by an online revision, and reset once the files have that definition too.
+	// Ahead tells nodes of FormatGuards that Files is not the digest of the newest revision.
 	Ahead bool `json:"ahead,omitempty"`
+	// Format is the data format in which the definition last changed, or 0 before FormatJobs.
+	Format int `json:"format,omitempty"`
 }
 
 // Revision is one version of the definition.
@@ -33,6 +35,8 @@ type Revision struct {
 	Origin  string `json:"origin"`         // files, apply or drop
 	Summary string `json:"summary"`        // what changed
 	Text    string `json:"text,omitempty"` // contains secrets; "" if it was too large to keep
+	// Source is a digest of who applied which file, or "" if that is unknown. It needs FormatJobs.
+	Source string `json:"source,omitempty"`
 }
 
 // Newest returns the newest revision. Its number is 0 if there is none.
@@ -72,6 +76,8 @@ func (cmd Revise) apply(c *change) Result {
 	switch {
 	case next.Text == "":
 		return reject(Malformed, "revision %d has no text", next.Number)
+	case next.Source != "" && c.view().Format < FormatJobs:
+		return needsFormat("the source of a revision", FormatJobs)
 	case next == newest:
 		return c.unchanged()
 	case next.Number != newest.Number+1:
@@ -90,7 +96,16 @@ func (cmd Revise) apply(c *change) Result {
 	if cmd.Files != "" {
 		d.Files = cmd.Files
 	}
-	c.edit().Definition = d
+	return c.withDefinition(d)
+}
+
+// withDefinition completes a command that changed the definition.
+func (c *change) withDefinition(d Definition) Result {
+	s := c.edit()
+	if s.Format >= FormatJobs {
+		d.Format = s.Format
+	}
+	s.Definition = d
 	return c.done()
 }
 
@@ -110,12 +125,11 @@ func (cmd MatchFiles) apply(c *change) Result {
 	if cmd.Revision == 0 || cmd.Revision != d.Newest().Number {
 		return reject(Stale, "revision %d is not the newest", cmd.Revision)
 	}
-	if !d.Ahead && d.Files == cmd.Files {
+	if !d.Ahead && d.Files == cmd.Files && (d.Format != 0 || c.view().Format < FormatJobs) {
 		return c.unchanged()
 	}
 	d.Files, d.Ahead = cmd.Files, false
-	c.edit().Definition = d
-	return c.done()
+	return c.withDefinition(d)
 }
 
 // revision prints a revision without its text.

@@ -132,7 +132,11 @@ func (p *printer) snapshot(s *Snapshot) {
 	}
 	p.line("\nconnector\ttable\tdesired\tsince")
 	for _, c := range s.Connectors {
-		p.line("%s\t%s\t%s\t%s", c.Name, c.Table, c.Desired, c.Since.text())
+		desired := string(c.Desired)
+		if c.Removed {
+			desired += ", removed"
+		}
+		p.line("%s\t%s\t%s\t%s", c.Name, c.Table, desired, c.Since.text())
 	}
 	p.line("\nconnector\tdecision\tschema\tsince\tsettings")
 	for _, c := range s.Connectors {

@@ -84,6 +84,8 @@ var formatOfKind = map[Kind]int{
 	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs,
 
 	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs,
+
+	KindSetRemoved: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

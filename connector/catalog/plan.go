@@ -46,7 +46,7 @@ type Wanted struct {
 // Plan lists the commands that reconcile the state with w at a time. They create missing tables and
 // connectors and upcoming ranges, and drop expired ranges. Tables and connectors that are not in w
 // are left alone. Changed connector settings become a ChangeSettings, and changed columns a
-// ChangeTable that includes the connectors' settings; the caller proposes these once all nodes have
+// ChangeTable that includes the connectors' settings; the caller proposes these once all nodes run
 // them. Any other difference from a definition is reported as an error, and the commands should
 // still be proposed, in order. A plan for a new table only creates it, so the leader of the system
 // group plans again when the view changes, and periodically.

@@ -143,6 +143,8 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	old, ok := s.Table(cmd.Spec.Name)
 	_, taken := s.Table(cmd.RetiredName())
 	switch busy := s.Conflict(JobRebuild, cmd.Old); {
+	case cmd.Revision.Source != "" && s.Format < FormatJobs:
+		return needsFormat("the source of a revision", FormatJobs)
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
@@ -273,7 +275,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 		moved, v := *k, k.InForce()
 		v.Version, v.Schema, v.Since, v.From = v.Version+1, next.Schema.Version, c.now, c.beginnings(k, nil)
 		v.Settings = cmp.Or(r.Settings[k.Name], v.Settings)
-		if k.Unread != nil { // no earlier version is kept, so this one must start at their checkpoints
+		if k.Unread != nil || k.Removed { // no earlier version is kept, so this one must start at the checkpoints
 			v.From, moved.Unread = positionsOf(c.checkpoints, k.Name), nil
 		}
 		moved.Versions, moved.Truncations, moved.Ended = []SettingsVersion{v}, nil, slices.Clone(k.Ended)

@@ -54,6 +54,17 @@ func (t *Tablet) staying() []Replica {
 	return slices.DeleteFunc(slices.Clone(t.Replicas), func(r Replica) bool { return r.Leaving })
 }
 
+// SurvivesLoss reports whether the tablet keeps its quorum without any one of its voters.
+func (t *Tablet) SurvivesLoss() bool {
+	voters := 0
+	for _, r := range t.Replicas {
+		if r.Voter {
+			voters++
+		}
+	}
+	return voters >= 3
+}
+
 // isJoining reports whether the replica is waiting to become a voter.
 func (r Replica) isJoining() bool { return !r.Voter && !r.Leaving }
 

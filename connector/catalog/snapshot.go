@@ -255,6 +255,9 @@ type Connector struct {
 	// Restored is set by a restore, and reset by the first resume. Until then the connector stays out
 	// of its consumer group, even if it is not at its cut.
 	Restored bool `json:"restored,omitempty"`
+	// Removed is set while the definition lacks the connector (removed.go). Nobody reads its sources,
+	// so nothing may wait for it. Its state stays, for a connector that is added with the same name.
+	Removed bool `json:"removed,omitempty"`
 	// Run is the settings version with which the last seek started the current run, or 0. Ended are
 	// the earlier runs, oldest first (seek.go).
 	Run   uint32     `json:"run,omitempty"`
