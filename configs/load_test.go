@@ -195,7 +195,7 @@ connectors: [{name: k, topics: [x], table: t}]
 		Tables: []Table{{
 			Name: "t", Columns: []Column{{Name: "a", Type: Type{Kind: "int8"}}, {Name: "d", Type: Type{Kind: "date"}}},
 			PrimaryKey: []string{"d", "a"}, Hash: Hash{Columns: []string{"d", "a"}, Buckets: 1}, Range: &Range{Column: "d", Every: 30,
-				Ahead: 2, Past: 30720 * microsPerDay, Future: 30720 * microsPerDay, Late: LateSkip}, Replicas: 1, History: time.Hour,
+				Ahead: 2, Past: 30720 * microsPerDay, Future: 30720 * microsPerDay, Late: LateSkip}, History: time.Hour,
 		}},
 		Connectors: []Connector{{
 			Name: "k", Topics: []string{"x"}, ConsumerGroup: "nyala-k", Table: "t", Format: FormatJSON, Write: WriteUpsert,

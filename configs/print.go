@@ -139,7 +139,9 @@ func (p *printer) table(t Table) {
 		}
 		p.line(2, "range: "+flowMapping(pairs...))
 	}
-	p.line(2, "replicas: "+strconv.Itoa(t.Replicas))
+	if t.Replicas != 0 {
+		p.line(2, "replicas: "+strconv.Itoa(t.Replicas))
+	}
 	p.line(2, "history: "+formatDuration(t.History))
 }
 

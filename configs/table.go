@@ -75,7 +75,7 @@ func (r *reader) readTable(n *node, number int, at place, cluster Cluster) (t *t
 	t.readVersionColumn()
 	t.readHash()
 	t.readRange()
-	t.Replicas = t.replicas(cluster.Replicas, true, len(cluster.Nodes))
+	t.Replicas = t.replicas(0, true, len(cluster.Nodes))
 	t.History = optional(t.section, "history", defaultHistory, parseDurationFrom(minHistory)).value
 	return t, name.ok
 }

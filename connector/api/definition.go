@@ -12,6 +12,7 @@ import (
 type Definition struct {
 	Revision uint64 `json:"revision"` // 0 before the first; Text is then from the node's file
 	Text     string `json:"text"`
+	Newest   uint64 `json:"newest,omitempty"` // set if Revision is an earlier one
 }
 
 // Revision is an element of GET /api/v1/definition/revisions.
@@ -29,6 +30,7 @@ const (
 	OriginApply   = "apply"
 	OriginRebuild = "rebuild"
 	OriginDrop    = "drop"
+	OriginUpgrade = "upgrade"
 )
 
 // ApplyRequest is the body of POST /api/v1/definition.

@@ -126,6 +126,10 @@ type Table struct {
 	Rows    int64  `json:"rows"`
 	Bytes   int64  `json:"bytes"`
 	Tablets int    `json:"tablets"`
+	// Unreplicated is set if the loss of one node would take away some of its rows.
+	Unreplicated bool `json:"unreplicated,omitempty"`
+	// LostConnector is set if it had connectors, and the definition has none of them.
+	LostConnector bool `json:"lost_connector,omitempty"`
 	// IgnoredWrites had a lower version than their rows. Each running node counts from its start.
 	IgnoredWrites int64 `json:"ignored_writes,omitempty"`
 	// SizeUnknown is set if no replica of some tablet responds. Rows and Bytes are then lower bounds.
@@ -290,6 +294,7 @@ type Local struct {
 	Notes      []string                 `json:"notes,omitempty"`    // what needs attention, but is not unhealthy
 
 	File      string   `json:"file,omitempty"`       // digest of the definition in its file
+	Proposes  bool     `json:"proposes,omitempty"`   // that becomes the next revision once all nodes have it
 	Running   string   `json:"running,omitempty"`    // digest of the definition that it runs, which the fields above describe
 	Revision  uint64   `json:"revision,omitempty"`   // the newest with which its connectors and exports were reconciled
 	FileNotes []string `json:"file_notes,omitempty"` // what in its file is not in force

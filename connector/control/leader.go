@@ -35,8 +35,7 @@ type Leader struct {
 	Times   func() catalog.Times // if nil, Now is used for all clocks
 	Entropy io.Reader
 	// PlanRevision returns the command that records the nodes' files in the catalog, or nil.
-	// activating reports that a change of a table or connector is about to be proposed.
-	PlanRevision func(view *catalog.Snapshot, nodes func() Nodes, activating bool) catalog.Command
+	PlanRevision func(view *catalog.Snapshot, nodes func() Nodes) catalog.Command
 	// RecordSkips writes what a connector's seeks have skipped to nyala.gaps. It is idempotent.
 	RecordSkips func(context.Context, *catalog.Connector) error
 
@@ -124,8 +123,9 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		l.proposePlanned(ctx, view, c)
 	}
 	commands, errs := catalog.PlanAt(wanted, view, times)
+	others := append(planLeftOut(wanted, view), view.PlanRemovals(wanted)...)
 	drops := slices.ContainsFunc(commands, isDrop)
-	if older := view.Format < catalog.NewestFormat; older || drops || needAgreement(commands) {
+	if view.Format < catalog.NewestFormat || drops || others != nil || slices.ContainsFunc(commands, needsAgreement) {
 		nodes := query()
 		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent: read the clocks again
 			times.Now = at
@@ -133,13 +133,13 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		} else if drops {
 			commands = slices.DeleteFunc(commands, isDrop)
 		}
-		agreed, faults := nodes.agreed(commands)
+		agreed, faults := nodes.agreed(append(others, commands...), Fingerprint(view.Definition.Newest().Text))
 		commands, errs = agreed, append(errs, faults...)
 		if known := nodes.format(view.Format, catalog.NewestFormat); known > view.Format {
 			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // the new format may allow further commands
 		}
 	}
-	if c := l.PlanRevision(view, query, slices.ContainsFunc(commands, isChange)); c != nil {
+	if c := l.PlanRevision(view, query); c != nil {
 		commands = []catalog.Command{c} // the others are planned again from the new revision
 	}
 	for _, c := range l.createAtOnce(ctx, view, commands) {

@@ -1,6 +1,6 @@
 package control
 
-// The nodes' reports of their configurations and binaries, and whether they agree.
+// The nodes' reports of what they run, and whether they agree.
 
 import (
 	"encoding/json"
@@ -36,56 +36,32 @@ func (n Nodes) AllHave(has func(api.Local) bool) bool {
 	return len(up) > len(n.Names)/2 && !slices.ContainsFunc(up, func(name string) bool { return !has(n.Said[name]) })
 }
 
-// haveSettings reports whether all nodes' configuration files have these settings for a connector.
-func (n Nodes) haveSettings(connector, settings string) bool {
-	return n.AllHave(func(l api.Local) bool { return l.Settings[connector] == Fingerprint(settings) })
-}
-
-// haveColumns reports whether all nodes' configuration files define the table as the command does,
-// and agree on its connectors' settings.
-func (n Nodes) haveColumns(c catalog.ChangeTable) bool {
-	return n.AllHave(func(l api.Local) bool {
-		first := n.Said[n.up()[0]]
-		return l.Tables[c.Table] == DefinitionOf(c.Schema) && !slices.ContainsFunc(c.Connectors, func(k catalog.ChangeSettings) bool {
-			return l.Settings[k.Connector] != first.Settings[k.Connector]
-		})
-	})
-}
-
-// needAgreement reports whether any of the commands must be checked by agreed.
-func needAgreement(commands []catalog.Command) bool {
-	return slices.ContainsFunc(commands, func(c catalog.Command) bool { return isChange(c) || c.Kind() == catalog.KindSetConnector })
-}
-
-// isChange reports whether a command changes the definition of an existing table or connector.
-func isChange(c catalog.Command) bool {
+// needsAgreement reports whether agreed may hold back or change a command.
+func needsAgreement(c catalog.Command) bool {
 	switch c.(type) {
-	case catalog.ChangeSettings, catalog.ChangeTable, catalog.SetHistory, catalog.SetRetain, catalog.SetReplicas, catalog.SetBuckets:
+	case catalog.ChangeSettings, catalog.ChangeTable, catalog.CreateTable, catalog.SetReplicas, catalog.SetConnector, catalog.SetRemoved:
 		return true
 	}
 	return false
 }
 
-// agreed drops the commands that must wait until all nodes' configuration files agree: new
-// settings, new columns, and a different retention or replica count. The status names the nodes
-// that they wait for. A new connector does not wait; it starts with decoding rules that every node
-// supports.
-func (n Nodes) agreed(commands []catalog.Command) (agreed []catalog.Command, errs []error) {
+// agreed drops the commands that must wait for other nodes. running is the digest of the revision.
+// New settings and columns wait until all nodes run it with the same decoding rules. A new connector
+// does not wait; it starts with rules that every node supports. Replica counts wait for agreement
+// on cluster.replicas, which is in the nodes' files.
+func (n Nodes) agreed(commands []catalog.Command, running string) (agreed []catalog.Command, errs []error) {
+	oldest, newest := n.rules()
 	for _, c := range commands {
 		ok := true
 		switch command := c.(type) {
-		case catalog.ChangeSettings:
-			ok = n.haveSettings(command.Connector, command.Settings)
-		case catalog.ChangeTable:
-			ok = n.haveColumns(command)
-		case catalog.SetHistory:
-			ok = n.haveHistory(command)
-		case catalog.SetRetain:
-			ok = n.haveRetain(command)
+		case catalog.ChangeSettings, catalog.ChangeTable:
+			ok = oldest == newest && n.AllHave(func(l api.Local) bool { return l.Running == running })
+		case catalog.CreateTable:
+			ok = n.mayCreate(command)
 		case catalog.SetReplicas:
 			ok = n.haveReplicas(command)
-		case catalog.SetBuckets:
-			ok = n.AllHave(func(l api.Local) bool { return l.Running == n.Said[n.up()[0]].Running })
+		case catalog.SetRemoved:
+			ok = !command.Removed || n.AllHave(func(l api.Local) bool { return l.Connectors[command.Connector].State == "" })
 		case catalog.SetConnector:
 			var err error
 			if command.Settings, err = n.readableSettings(command.Settings); err != nil {
@@ -151,7 +127,7 @@ func (n Nodes) byRules(rules decode.Rules) (older, newer []string) {
 }
 
 // DefinitionOf returns a fingerprint of a table as a configuration file defines it, without the
-// changes that records caused. Nodes exchange it to compare their files.
+// changes that records caused. Nodes of FormatGuards compare it before they change columns.
 func DefinitionOf(s *schema.Schema) string {
 	d := *s
 	d.Version = 1

@@ -11,13 +11,12 @@ import (
 	"nyala/store/schema"
 )
 
-// said is the report of a node whose file has some settings and columns. State "" means up.
+// said is the report of a node. State "" means up.
 type said struct {
-	state    string
-	settings string
-	columns  int
-	rules    int
-	format   int
+	state   string
+	running string // the digest of its revision
+	rules   int
+	format  int
 }
 
 func nodesOf(list ...said) Nodes {
@@ -25,8 +24,7 @@ func nodesOf(list ...said) Nodes {
 	for i, s := range list {
 		name := []string{"n1", "n2", "n3"}[i]
 		l := api.Local{Node: api.Node{ID: name, State: api.StateUp}, Rules: s.rules, Format: s.format,
-			Settings: map[string]string{"app": Fingerprint(s.settings)},
-			Tables:   map[string]string{"events": DefinitionOf(columns(s.columns))}, Connectors: map[string]api.NodeConnector{"app": {}}}
+			Running: s.running, Connectors: map[string]api.NodeConnector{"app": {State: api.ConnectorRunning}}}
 		if s.state != "" {
 			l = api.Local{Node: api.Node{ID: name, State: s.state}}
 		}
@@ -48,25 +46,31 @@ func columns(count int) *schema.Schema {
 
 func TestAgreed(t *testing.T) {
 	down := said{state: api.StateDown}
-	old, fresh := said{settings: `{}`, columns: 1}, said{settings: `{"rules":2}`, columns: 2}
-	settings := catalog.ChangeSettings{Connector: "app", Version: 2, Settings: fresh.settings}
-	table := catalog.ChangeTable{Table: "events", Schema: columns(2), Connectors: []catalog.ChangeSettings{settings}}
+	old, fresh := said{running: "old", rules: 2}, said{running: "new", rules: 2}
+	settings, table := catalog.ChangeSettings{Connector: "app"}, catalog.ChangeTable{Table: "events"}
+	mixed := nodesOf(fresh, fresh)
+	for i, name := range mixed.Names {
+		l := mixed.Said[name]
+		l.Copies = map[string]int{schema.DeadLettersTable: 1 + 2*i}
+		mixed.Said[name] = l
+	}
 	for name, c := range map[string]struct {
 		nodes     Nodes
 		command   catalog.Command
 		wantAgree bool
 	}{
-		"all have the settings":                {nodesOf(fresh, fresh, fresh), settings, true},
-		"one has the old settings":             {nodesOf(fresh, fresh, old), settings, false},
-		"one is down":                          {nodesOf(fresh, fresh, down), settings, true},
-		"no quorum is up":                      {nodesOf(fresh, down, down), settings, false},
-		"all have the columns":                 {nodesOf(fresh, fresh, fresh), table, true},
-		"one has the old columns":              {nodesOf(fresh, fresh, said{settings: fresh.settings, columns: 1}), table, false},
-		"the columns, but other settings":      {nodesOf(fresh, fresh, said{settings: `{}`, columns: 2}), table, false},
-		"columns, and no quorum is up":         {nodesOf(fresh, down, down), table, false},
-		"what needs no agreement is always in": {nodesOf(down, down, down), catalog.CreateTable{}, true},
+		"all run the revision":              {nodesOf(fresh, fresh, fresh), settings, true},
+		"one runs an older one":             {nodesOf(fresh, fresh, old), table, false},
+		"one has older rules":               {nodesOf(fresh, fresh, said{running: "new"}), settings, false},
+		"one is down":                       {nodesOf(fresh, fresh, down), table, true},
+		"no quorum is up":                   {nodesOf(fresh, down, down), settings, false},
+		"retention needs no agreement":      {nodesOf(old, down, down), catalog.SetRetain{}, true},
+		"cluster.replicas differs":          {mixed, catalog.CreateTable{Spec: catalog.TableSpec{Name: "events"}}, false},
+		"a system table does not wait":      {mixed, catalog.CreateTable{Spec: catalog.SystemTables(1)[0]}, true},
+		"the removed connector still runs":  {nodesOf(fresh), catalog.SetRemoved{Connector: "app", Removed: true}, false},
+		"the removed connector has stopped": {nodesOf(fresh), catalog.SetRemoved{Connector: "other", Removed: true}, true},
 	} {
-		got, errs := c.nodes.agreed([]catalog.Command{c.command})
+		got, errs := c.nodes.agreed([]catalog.Command{c.command}, "new")
 		if (len(got) == 1) != c.wantAgree || len(errs) > 0 {
 			t.Errorf("%s: got %v, %v, want it to run: %v", name, got, errs, c.wantAgree)
 		}
@@ -86,7 +90,7 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 		"the settings need the newest rules": {nodesOf(said{rules: 2}, said{}), `{"format":"json","time_zone":"UTC","rules":2}`,
 			`"rules":2`},
 	} {
-		got, errs := c.nodes.agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: c.settings}})
+		got, errs := c.nodes.agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: c.settings}}, "")
 		if len(errs) > 0 || len(got) != 1 {
 			t.Fatalf("%s: got %v, %v", name, got, errs)
 		}
@@ -95,7 +99,7 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, text, c.want)
 		}
 	}
-	_, errs := nodesOf(said{}).agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: "{"}})
+	_, errs := nodesOf(said{}).agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: "{"}}, "")
 	if len(errs) != 1 || !strings.Contains(errs[0].Error(), "settings of app") {
 		t.Errorf("damaged settings: got %v", errs)
 	}
@@ -130,65 +134,24 @@ func TestFormatOfAll(t *testing.T) {
 }
 
 func TestSettingsWait(t *testing.T) {
-	one, two, three := said{settings: "1"}, said{settings: "2"}, said{settings: "3"}
-	version := func(settings, replaced string) *catalog.Connector {
-		return &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: settings, Replaced: replaced}}}
+	version := func(settings string) *catalog.Connector {
+		return &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: settings}}}
 	}
-	coming := version("1", "")
+	coming := version("{}")
 	coming.Coming = &catalog.ComingSettings{Version: 2}
 	for name, c := range map[string]struct {
 		nodes Nodes
 		of    *catalog.Connector
 		want  string
 	}{
-		"all files have those in force": {nodesOf(one, one, one), version("1", ""), ""},
-		"one node was restarted": {nodesOf(two, one, one), version("1", ""),
-			"waiting for n2, n3 to be restarted with the new configuration that n1 has"},
-		"one was restarted, one is down": {nodesOf(two, said{state: api.StateDown}, one), version("1", ""),
-			"waiting for n3 to be restarted"},
-		"two new files differ":  {nodesOf(two, three, one), version("1", ""), "differ on n1, n2"},
-		"all have the new file": {nodesOf(two, two, two), version("1", ""), "are about to change"},
-		"one has the file of before": {nodesOf(two, two, one), version("2", "1"),
-			"waiting for n3 to be restarted with the configuration that n1, n2 has"},
-		"all have the file of before": {nodesOf(one, one, one), version("2", "1"), "are about to change back"},
-		"a version is coming":         {nodesOf(two, two, two), coming, "are changing to version 2"},
-		"an older nyala runs on n2 and n3": {nodesOf(said{settings: "1", rules: 2}, one, one), version("1", ""),
+		"nothing is pending":   {nodesOf(said{}, said{}), version("{}"), ""},
+		"a version is pending": {nodesOf(said{}, said{}), coming, "are changing to version 2"},
+		"an older nyala runs on n2 and n3": {nodesOf(said{rules: 2}, said{}, said{}), version("{}"),
 			"waiting for n2, n3 to be restarted with the newer nyala that runs on n1"},
-		"an older nyala cannot read them": {nodesOf(said{rules: 2}, said{}), version(`{"rules":2}`, ""), ""},
-		"a connector that no file has": {nodesOf(one, one, one),
-			&catalog.Connector{Name: "other", Versions: version("1", "").Versions}, ""},
-		"only a node that is down is older": {nodesOf(two, two, said{state: api.StateDown}), version("2", "1"), ""},
+		"an older nyala cannot read them": {nodesOf(said{rules: 2}, said{}), version(`{"rules":2}`), ""},
 	} {
 		if got := c.nodes.SettingsWait(c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
-	}
-}
-
-func TestColumnsWait(t *testing.T) {
-	table := func(count int) *catalog.Table {
-		return &catalog.Table{TableSpec: catalog.TableSpec{Name: "events", Schema: columns(count)}}
-	}
-	changing := table(1)
-	changing.Change = &catalog.TableChange{Schema: columns(2)}
-	for name, c := range map[string]struct {
-		nodes        Nodes
-		of           *catalog.Table
-		want, behind string
-	}{
-		"all files have those in force": {nodesOf(said{columns: 2}, said{columns: 2}), table(2), "", ""},
-		"one node was restarted":        {nodesOf(said{columns: 2}, said{columns: 1}), table(1), "waiting for n2 to be restarted", ""},
-		"they are coming":               {nodesOf(said{columns: 2}, said{columns: 2}), changing, "are changing to schema version 2", ""},
-		"one has an old file": {nodesOf(said{columns: 3}, said{columns: 1}), table(3), "",
-			"the configuration of n2 predates the table's columns b, c"},
-		"two have old files": {nodesOf(said{columns: 3}, said{columns: 2}, said{columns: 2}), table(3), "",
-			"of n2, n3 predates the table's columns c:"},
-	} {
-		if got := c.nodes.ColumnsWait(nil, c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
-		if got := c.nodes.FilesBehind(c.of); c.behind == "" && got != "" || !strings.Contains(got, c.behind) {
-			t.Errorf("%s: got %q, want %q", name, got, c.behind)
 		}
 	}
 }

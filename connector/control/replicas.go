@@ -3,16 +3,53 @@ package control
 // Changes of a table's replica count, which wait until all nodes agree.
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/store/schema"
 )
 
-// haveReplicas reports whether all nodes' configuration files have the table's new replica count.
+// clusterReplicas returns cluster.replicas of a node's file, which the system tables follow.
+func clusterReplicas(l api.Local) (int, bool) {
+	n := l.Copies[schema.DeadLettersTable]
+	return n, n > 0
+}
+
+// haveReplicas reports whether all nodes want the table's new replica count.
 func (n Nodes) haveReplicas(c catalog.SetReplicas) bool {
-	return n.AllHave(func(l api.Local) bool { return l.Copies[c.Table] == c.Replicas })
+	return n.AllHave(func(l api.Local) bool {
+		return cmp.Or(l.Copies[c.Table], l.Copies[schema.DeadLettersTable]) == c.Replicas
+	})
+}
+
+// mayCreate reports whether a new table's replica count rests on more than the leader's file. The
+// system tables do not wait, because no node is ready without them.
+func (n Nodes) mayCreate(c catalog.CreateTable) bool {
+	counts, _ := distinct(n, clusterReplicas, strconv.Itoa)
+	return len(counts) <= 1 || (&catalog.Table{TableSpec: c.Spec}).IsSystem()
+}
+
+// planLeftOut lets the tables that the definition lacks, such as the one from before a rebuild, grow
+// with the system tables. Its commands must be proposed before those for the system tables.
+func planLeftOut(w catalog.Wanted, view *catalog.Snapshot) (commands []catalog.Command) {
+	index := func(table string) int {
+		return slices.IndexFunc(w.Tables, func(spec catalog.TableSpec) bool { return spec.Name == table })
+	}
+	system, exists := view.Table(schema.DeadLettersTable)
+	i := index(schema.DeadLettersTable)
+	if !exists || i < 0 || w.Tables[i].Replicas <= system.Replicas {
+		return nil
+	}
+	for _, t := range view.Tables {
+		if t.Replicas == system.Replicas && index(t.Name) < 0 && !catalog.IsHidden(t.Name) {
+			commands = append(commands, catalog.SetReplicas{Table: t.Name, Replicas: w.Tables[i].Replicas})
+		}
+	}
+	return commands
 }
 
 // ReplicasWait explains why a table does not have its configured replica count. It returns "" if it

@@ -97,6 +97,14 @@ func tableSchema(t configs.Table) (*schema.Schema, error) {
 	return s, nil
 }
 
+// lateOf returns the setting as the catalog stores it, with "" for the default.
+func lateOf(r *configs.Range) configs.Late {
+	if r.Late == configs.LateSkip {
+		return ""
+	}
+	return r.Late
+}
+
 func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.ConnectorSpec, error) {
 	var specs []catalog.ConnectorSpec
 	for _, k := range c.Connectors {

@@ -5,15 +5,12 @@ package mistakes
 func definitionGuards() []guard {
 	const keeper, files = "connector/internal/definition/keeper.go", "connector/internal/definition/files.go"
 	return []guard{
-		{rule{"an unchanged file undoes an online change", []edit{{files, `case d.Ahead:`, `case d.Ahead && !$broken:`}}},
-			"connector", "TestFilesNeverUndoAnOnlineChange", "want revision 3"},
-		{rule{"the leader's file alone becomes a revision", []edit{{files, `activating && !d.Online`, `$code || d.Online && $broken`}}},
-			"connector", "TestFilesNeverUndoAnOnlineChange", "once all nodes have it|want revision 3"},
-		{rule{"a node runs its rejected file", []edit{{keeper, `file.Digest == "" || r.rejected`, `$code && !$broken`}}},
-			"connector", "TestRejectedFileKeepsItsNodeReady", "got 0 offsets"},
-		{rule{"the revision lags behind an activated change", []edit{{"connector/control/leader.go",
-			`slices.ContainsFunc(commands, isChange)`, `$code && !$broken`}}},
-			"connector", "TestRejectedFileKeepsItsNodeReady", "Version:3"},
+		{rule{"an edited file undoes an online change", []edit{{keeper, `d.Files != r.Digest`, `$code && !$broken`}}},
+			"connector", "TestFilesNeverUndoAnOnlineChange", "the edited definition is not applied"},
+		{rule{"the leader's file alone becomes a revision", []edit{{files, `r.Proposes && agreed()`, `$code || r.Proposes && $broken`}}},
+			"connector", "TestOneFileAloneChangesNothing", "got revision"},
+		{rule{"an older file drops a column that was added again", []edit{{files, `t.Newest().Position(name) < 0`, `$code || $broken`}}},
+			"connector", "TestOlderFileKeepsAColumnThatWasAddedAgain", "which was added again"},
 		{rule{"a new topic is read with the old settings", []edit{{"connector/internal/node/connectors.go",
 			`definition.HasSettings(d.Wanted, view, c.Name)`, `$code || $broken`}}},
 			"connector", "TestNewTopicWaitsForItsSettings", "4 of 4 records|want 4"},

@@ -11,6 +11,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/internal/backup"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
 )
@@ -72,11 +73,13 @@ func TestBackupKeepsReplacedFiles(t *testing.T) {
 func TestScheduledBackupsExpire(t *testing.T) {
 	clustertest.WithBackups(t, 3, func(c *clustertest.Cluster) {
 		c.Config.Backups = []configs.Backup{{To: clustertest.Vault, Every: 30 * time.Second, Keep: time.Minute, Node: "n2"}}
-		c.Configs["n1"] = c.Config.WithDefinition(c.Config)
-		c.Configs["n1"].Backups = nil // so that it may write there too
 	}, func(c *clustertest.Cluster) {
 		time.Sleep(10 * time.Second)
-		c.BackUpAround("backup.uploaded", func() { time.Sleep(90 * time.Second) })
+		held := &clustertest.Trap{Point: "backup.uploaded", Hold: make(chan struct{})}
+		c.ArmTrap(held)
+		time.AfterFunc(90*time.Second, func() { close(held.Hold) })
+		_, err := c.Nodes["n1"].Backups.Create(c.T.Context(), clustertest.Vault, &backup.Progress{}) // its route leaves that to n2
+		c.Must(err)
 		time.Sleep(35 * time.Second)
 		if n, age := len(c.VaultFiles("backups")), c.Metric("n2", "nyala_backup_age_seconds"); n != 2 || age <= 0 || age > 35 {
 			c.T.Errorf("got %d backups, want 2; the last is %v s old", n, age)

@@ -81,6 +81,7 @@ interface Table {
   bytes: number;
   tablets: number;
   size_unknown?: boolean;
+  unreplicated?: boolean;
 }
 interface Column {
   name: string;

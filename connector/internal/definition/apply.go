@@ -69,16 +69,42 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 		return plan, web.Errorf(http.StatusConflict, "table_rebuilding", "%s", view.Rebuild.Busy())
 	case req.DryRun || view.Rebuild != nil: // a repeated request joins its rebuild
 	case plan.Rebuild != "":
-		if err := s.beginRebuild(ctx, view, base, text, *rebuild); err != nil {
+		if err := s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, ""), *rebuild); err != nil {
 			return plan, err
 		}
 	default:
-		if _, err := s.revise(ctx, view, base, text, api.OriginApply, catalog.Revise{Online: true}); err != nil {
-			return plan, err
+		next := nextRevision(ctx, view, text, api.OriginApply, "")
+		if _, err := s.revise(ctx, view, base, catalog.Revise{Revision: next}); err != nil {
+			switch latest := s.afterStale(ctx, err); {
+			case latest != nil && latest.Definition.Newest().Number == plan.Revision: // a table changed, so validate again
+				return s.apply(ctx, req, base, latest)
+			case latest == nil || latest.Definition.Newest().Text != text: // otherwise the proposal was repeated
+				return plan, err
+			}
 		}
 		plan.Revision, plan.Applied = plan.Revision+1, true
 	}
 	return plan, nil
+}
+
+// afterStale returns the latest view if err says that a request's was outdated, and otherwise nil.
+func (s *Server) afterStale(ctx context.Context, err error) *catalog.Snapshot {
+	if e, ok := errors.AsType[*web.Error](err); !ok || e.Code != catalog.Stale.String() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
+	defer cancel()
+	view, _ := s.System.Latest(ctx) // without one, the caller returns err
+	return view
+}
+
+// nextRevision returns the revision that a request stores. file is Submission.Source.
+func nextRevision(ctx context.Context, view *catalog.Snapshot, text, origin, file string) catalog.Revision {
+	r := following(view.Definition.Newest(), text, origin, access.Name(ctx))
+	if view.Format >= catalog.FormatJobs {
+		r.Source = file
+	}
+	return r
 }
 
 // checkTarget rejects a request for another cluster or revision.
@@ -98,19 +124,17 @@ func checkTarget(req api.ApplyRequest, view *catalog.Snapshot) error {
 // base returns the definition that a change starts from. A partial change keeps the rest of it, so
 // there must be no doubt about what the rest is.
 func (s *Server) base(ctx context.Context, view *catalog.Snapshot, partial bool) (*Definition, error) {
-	own, newest := s.At(view), view.Definition.Newest()
-	agreed := view.Definition.Online || s.Nodes(ctx).AllHave(func(l api.Local) bool { return l.Running == own.Digest })
-	switch {
-	case agreed && partial:
-		return own.Definition, own.readable()
-	case agreed:
-		return own.Definition, nil
-	case partial:
+	switch own := s.At(view); {
+	case own.Proposes && haveFile(s.Nodes(ctx), own.File): // the leader is about to record it
+		return own.File, nil
+	case own.Proposes && partial:
 		return nil, web.Errorf(http.StatusConflict, "files_differ", "the nodes' files have different definitions, or most nodes are down: "+
 			"copy the same file to all nodes and reload them, or run nyala apply with a complete file")
+	case partial:
+		return own.Definition, own.readable()
+	default:
+		return own.Definition, nil
 	}
-	newest.Text = cmp.Or(newest.Text, new(configs.Config).StoredDefinition())
-	return s.fromRevision(own.File, newest), nil
 }
 
 // plan validates a submission, and returns its plan and the text to store. Unless rebuild is nil,
@@ -118,7 +142,11 @@ func (s *Server) base(ctx context.Context, view *catalog.Snapshot, partial bool)
 func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definition, view *catalog.Snapshot,
 	rebuild *catalog.BeginRebuild) (plan api.Plan, text string, _ error) {
 	in.Name = cmp.Or(in.Name, "text")
-	next, err := in.Resolve(base.Config, func(next *configs.Config) []configs.Rejection {
+	_, err := in.Resolve(base.Config, func(next *configs.Config) []configs.Rejection {
+		text = next.StoredDefinition()
+		if view.Format < catalog.FormatJobs {
+			text = withReplicas(next, next.Cluster.Replicas).StoredDefinition()
+		}
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}
@@ -148,7 +176,6 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 	if err != nil {
 		return plan, "", err
 	}
-	text = next.StoredDefinition()
 	plan.Revision, plan.Changes = view.Definition.Newest().Number, configs.Changes(base.text, text)
 	if plan.Rebuild != "" && len(plan.Changes) == 0 {
 		t, _ := view.Table(plan.Rebuild)
@@ -158,9 +185,6 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		if in.Add && slices.ContainsFunc(c.Details, func(d string) bool { return strings.HasPrefix(d, "-") }) {
 			plan.Warnings = append(plan.Warnings, c.Kind+" "+c.Name+" is replaced completely, and loses the settings marked with -")
 		}
-	}
-	if !view.Definition.Online && base != s.At(view).Definition {
-		plan.Warnings = append(plan.Warnings, "the nodes' files differ, so this compares with the newest revision, not with what each runs")
 	}
 	return plan, text, checkStorable(text)
 }
@@ -172,21 +196,21 @@ func checkStorable(text string) error {
 	return err
 }
 
-// revise completes a command with the next revision, and proposes it.
-func (s *Server) revise(ctx context.Context, view *catalog.Snapshot, base *Definition, text, origin string,
-	c catalog.Revise) (catalog.Result, error) {
-	c.Revision = following(view.Definition.Newest(), text, origin, access.Name(ctx))
-	if c.Drop != "" {
-		c.Revision.Summary = "drop table " + c.Drop
-	} else {
+// revise completes a command that has the next revision, and proposes it.
+func (s *Server) revise(ctx context.Context, view *catalog.Snapshot, base *Definition, c catalog.Revise) (catalog.Result, error) {
+	var fence catalog.Fenced
+	if c.Drop == "" {
 		_, c.Renames = view.Renamed(s.fromRevision(base, c.Revision).Wanted)
+		fence.Layout = view.Layout()
 	}
 	if base == s.At(view).File { // the leader may not have recorded it yet
 		c.Files = base.Digest
 	}
+	c.Online = control.Fingerprint(c.Revision.Text) != cmp.Or(c.Files, view.Definition.Files)
+	fence.Command = c
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	done, err := s.System.Propose(ctx, c)
+	done, err := s.System.Propose(ctx, view.Fence(fence))
 	if err == nil {
 		s.Logger.Info("definition changed", "revision", c.Revision.Number, "author", c.Revision.Author, "changes", c.Revision.Summary)
 	} else if done.Err() == nil {
@@ -196,26 +220,25 @@ func (s *Server) revise(ctx context.Context, view *catalog.Snapshot, base *Defin
 	return done, system.AsConflict(err)
 }
 
-// Drop drops a table, and removes it from the definition with its connectors and exports. inFiles
-// reports that a node's file may still have the table, which makes this an online change.
-func (s *Server) Drop(r *http.Request, table string, inFiles bool) (catalog.Result, error) {
+// Drop drops a table, and removes it from the definition with its connectors and exports.
+func (s *Server) Drop(r *http.Request, table string) (catalog.Result, error) {
 	view, err := s.latest(r)
 	if err != nil {
 		return catalog.Result{}, err
 	}
-	online, newest := inFiles || view.Definition.Online, view.Definition.Newest()
-	base := s.At(view).File
-	if online {
-		base, err = s.base(r.Context(), view, true)
-	} else if newest.Number > 0 {
-		base = s.fromRevision(base, newest)
-	}
+	base, err := s.base(r.Context(), view, true)
 	if err != nil {
 		return catalog.Result{}, err
 	}
 	text := base.Config.WithoutTable(table).StoredDefinition()
-	if err := checkStorable(text); err != nil && online {
+	if err := checkStorable(text); err != nil && text != base.text {
 		return catalog.Result{}, web.Errorf(http.StatusConflict, "table_in_file", "first remove table %s from all files: %v", table, err)
 	}
-	return s.revise(r.Context(), view, base, text, api.OriginDrop, catalog.Revise{Online: online, Drop: table})
+	next := nextRevision(r.Context(), view, text, api.OriginDrop, "")
+	next.Summary = "drop table " + table
+	c := catalog.Revise{Revision: next, Drop: table}
+	if file := s.At(view).File; file.Digest == "" && view.Definition.Files == base.Digest && haveFile(s.Nodes(r.Context()), file) {
+		c.Files = control.Fingerprint(text) // no file has the table, so a definition that they get later undoes nothing
+	}
+	return s.revise(r.Context(), view, base, c)
 }

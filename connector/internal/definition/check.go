@@ -161,6 +161,12 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 				t.Name)
 		}
 	}
+	for _, k := range current.Connectors {
+		if !slices.ContainsFunc(next.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }) {
+			warn("connector %s stops. Its rows, dead letters and checkpoints stay until table %s is dropped: if you add it again, it "+
+				"continues at those checkpoints, provided that Kafka still has the records", k.Name, k.Table)
+		}
+	}
 	for _, k := range next.Connectors {
 		i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name })
 		if i >= 0 && current.Connectors[i].StartFrom.String() != k.StartFrom.String() {

@@ -202,8 +202,7 @@ func TestFilesNeverUndoAnOnlineChange(t *testing.T) {
 	})
 }
 
-// The files never agree completely. A node that then falls back to the revision must not revert what
-// they did agree on.
+// The files first differ, and then have a change that is not possible.
 func TestRejectedFileKeepsItsNodeReady(t *testing.T) {
 	clustertest.WithRevisionOne(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		c.Reload(c.EditedFile("write: upsert", "write: insert"), "n1", "n2")
@@ -218,7 +217,7 @@ func TestRejectedFileKeepsItsNodeReady(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.AwaitStatusText(false, "is rejected: table events cannot change to buckets 4 (it has 2)")
 		for id, n := range c.Nodes {
-			if k, _ := n.Catalog.Snapshot().Connector("app"); n.Local.NotReady() != "" || k.InForce().Version != 2 {
+			if k, _ := n.Catalog.Snapshot().Connector("app"); n.Local.NotReady() != "" || k.InForce().Version != 1 {
 				t.Errorf("%s: not ready: %q; settings %+v", id, n.Local.NotReady(), k.InForce())
 			}
 		}
@@ -235,12 +234,12 @@ func TestRejectedApplyNamesTheLineAndChangesNothing(t *testing.T) {
 		edit := func(from, to string) string { return strings.Replace(c.Config.ShownDefinition(), from, to, 1) }
 		const connector = "connectors: [{name: b, table: events, "
 		for text, want := range map[string]string{
-			"":                                 "got no tables, connectors, exports or backups",
-			"kafka: {brokers: [b:1]}":          `text:1:1: "kafka" is not part of the definition`,
-			edit("buckets: 2", "buckets: 4"):   "text:10:36: table events cannot change to buckets 4",
-			edit("name: text", "name: body"):   "column text is missing; add it as nyala config pull shows it",
-			edit("string", "json"):             "text:6:9: table events: column text cannot change from string to json",
-			edit("replicas: 1", "replicas: 3"): "want at most one per node",
+			"":                               "got no tables, connectors, exports or backups",
+			"kafka: {brokers: [b:1]}":        `text:1:1: "kafka" is not part of the definition`,
+			edit("buckets: 2", "buckets: 4"): "text:10:36: table events cannot change to buckets 4",
+			edit("name: text", "name: body"): "column text is missing; add it as nyala config pull shows it",
+			edit("string", "json"):           "text:6:9: table events: column text cannot change from string to json",
+			edit("history", "replicas: 3\n    history"): "want at most one per node",
 
 			edit("    primary_key", "      - {name: x, type: int8}\n    primary_key"):    "text:9:9: table events: existing rows have",
 			edit("columns:\n", "columns:\n      - {name: x, type: int8}\n"):              "text:4:9: table events: new column x is before",

@@ -1,15 +1,16 @@
 // Package definition decides which tables, connectors and exports a node runs, and changes them.
 //
-// A cluster starts out managed by files. Each node runs its own file, and package control activates
-// a change once all nodes have it. The catalog records what the files agree on as revisions. A node
-// runs the newest revision only if its file has no definition, or one that the tables cannot follow.
+// Every node runs the catalog's newest revision, and the leader plans from it alone. A node's file
+// only proposes a revision: the leader records it once all nodes that are up report its digest. If
+// nodes ran their own files, one that returns with an old file could recreate a dropped table, read
+// a removed topic, or drop a column. The file still supplies what may differ by node, such as
+// credentials and destinations.
 //
-// After the first online change, all nodes run the newest revision, permanently. An edited file
-// then takes effect only by becoming a revision. Otherwise a node that returns with an old file
-// would recreate a dropped table, or read a removed topic.
+// The files propose nothing while the newest revision is not the one that they last agreed on,
+// because an edit of them would undo the online changes since.
 //
-// Either way, nodes report what they run, and the same reconciliation activates it. Exactly-once
-// delivery therefore rests on settings versions alone, not on revisions.
+// Package control activates a revision. Exactly-once delivery rests on settings versions alone, not
+// on revisions.
 //
 // The package has no goroutines. Keeper.mu is never held across I/O or a call that locks.
 package definition

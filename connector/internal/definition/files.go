@@ -4,34 +4,57 @@ package definition
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/store/schema"
 )
 
 // PlanRevision implements control.Leader.PlanRevision.
-//
-// While the cluster is managed by files, a change activates when the nodes agree on that table or
-// connector, even if their files differ elsewhere. The leader's file is then recorded too.
-// Otherwise a node that falls back to the revision would request the earlier settings or retention.
-func (k *Keeper) PlanRevision(view *catalog.Snapshot, nodes func() control.Nodes, activating bool) catalog.Command {
-	r, d, newest := k.At(view), view.Definition, view.Definition.Newest()
+func (k *Keeper) PlanRevision(view *catalog.Snapshot, nodes func() control.Nodes) catalog.Command {
+	r, newest := k.At(view), view.Definition.Newest()
 	file := r.File
-	agreed := func() bool { return nodes().AllHave(func(l api.Local) bool { return l.File == file.Digest }) }
+	agreed := func() bool { return haveFile(nodes(), file) }
 	switch {
-	case file.Digest == "" || r.rejected || view.Rebuild != nil || view.Restore != nil:
-	case file.text == newest.Text:
-		if d.Ahead && agreed() {
-			return catalog.MatchFiles{Revision: newest.Number, Files: file.Digest}
+	case view.Rebuild != nil || view.Restore != nil:
+	case isPinned(view) && view.Format >= catalog.FormatJobs && r.readable() == nil:
+		if agreed() {
+			return k.planUpgrade(view, r)
 		}
-	case d.Ahead:
-	case activating && !d.Online || agreed():
+	case r.Proposes && agreed():
 		return catalog.Revise{Revision: following(newest, file.text, api.OriginFiles, ""), Files: file.Digest}
+	case r.Definition == file && view.Definition.Files != file.Digest && agreed():
+		return catalog.MatchFiles{Revision: newest.Number, Files: file.Digest}
 	}
 	return nil
+}
+
+// haveFile reports whether all nodes' files have the same definition as this one.
+func haveFile(nodes control.Nodes, file *Definition) bool {
+	return nodes.AllHave(func(l api.Local) bool { return l.File == file.Digest })
+}
+
+// outdatedDrops rejects a file that may list a column in dropped_columns only because the file is
+// older than the column. Unlike nyala apply, a restart shows no plan.
+func outdatedDrops(file *Definition, view *catalog.Snapshot) (list []configs.Rejection) {
+	for _, spec := range file.Wanted.Tables {
+		t, exists := view.Table(spec.Name)
+		for _, name := range spec.Former().Dropped {
+			if !exists || t.Newest().Position(name) < 0 {
+				continue
+			}
+			if slices.ContainsFunc(t.Newest().Dropped, func(d schema.Former) bool { return d.Name == name }) ||
+				slices.ContainsFunc(view.Definition.Revisions, func(r catalog.Revision) bool { return r.Text == file.text }) {
+				list = append(list, reject(nil, "update the file from nyala config pull, or drop the column with nyala apply FILE",
+					"table %s: dropped_columns lists %s, which was added again", t.Name, name))
+			}
+		}
+	}
+	return list
 }
 
 // summaryMax limits the characters of a revision's summary, which is part of the catalog's file.

@@ -3,6 +3,7 @@ package definition
 // Keeper, which combines the node's file with the catalog's revisions.
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -21,6 +22,7 @@ type Keeper struct {
 	mu      struct {
 		sync.Mutex
 		file    *Definition       // replaced by SetFile
+		pinned  *Definition       // file with the replica count of every table (upgrade.go)
 		stored  *Definition       // the last revision that was parsed; reset by SetFile
 		view    *catalog.Snapshot // from which running was derived; reset by SetFile
 		running *Running
@@ -40,11 +42,11 @@ type Definition struct {
 
 // Running is what a node runs under one view of the catalog. It is immutable.
 type Running struct {
-	*Definition
-	File     *Definition // the same as Definition if the node runs its file
-	Errors   []string    // they make the cluster unhealthy
-	Notes    []string
-	rejected bool // the tables cannot follow File
+	*Definition             // the newest revision; empty before the first
+	File        *Definition // the same as Definition if the file has that revision
+	Proposes    bool        // File becomes the next revision once all nodes have it
+	Errors      []string    // they make the cluster unhealthy
+	Notes       []string
 }
 
 // NewKeeper returns a Keeper for a node's file.
@@ -54,21 +56,31 @@ func NewKeeper(node string, file *configs.Config, rules decode.Rules, view func(
 }
 
 // SetFile replaces the node's file.
-func (k *Keeper) SetFile(c *configs.Config) (err error) {
+func (k *Keeper) SetFile(c *configs.Config) error {
+	file, err := k.fromFile(c)
+	if err != nil {
+		return err
+	}
+	pinned, err := k.fromFile(withReplicas(c, c.Cluster.Replicas))
+	if err != nil {
+		return err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.mu.file, k.mu.pinned, k.mu.stored, k.mu.view, k.mu.fitting = file, pinned, nil, nil, fitting{}
+	return nil
+}
+
+func (k *Keeper) fromFile(c *configs.Config) (_ *Definition, err error) {
 	file := &Definition{Config: c, Exports: slices.Clone(c.Exports), text: c.StoredDefinition()}
 	for i, e := range c.Exports {
 		file.Exports[i].Catalog = c.CatalogOf(e)
 	}
-	if file.Wanted, err = control.Wanted(c, k.rules); err != nil {
-		return err
-	}
 	if c.HasDefinition() {
 		file.Digest = control.Fingerprint(file.text)
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.mu.file, k.mu.stored, k.mu.view, k.mu.fitting = file, nil, nil, fitting{}
-	return nil
+	file.Wanted, err = control.Wanted(c, k.rules)
+	return file, err
 }
 
 // Now returns what the node runs.
@@ -79,6 +91,15 @@ func (k *Keeper) Connectors() []configs.Connector { return k.Now().Config.Connec
 
 // Wanted returns what the leader plans from a view.
 func (k *Keeper) Wanted(view *catalog.Snapshot) catalog.Wanted { return k.At(view).Wanted }
+
+// InForce returns the definition of a view's newest revision, or an error if the node cannot read it.
+func (k *Keeper) InForce(view *catalog.Snapshot) (*configs.Config, error) {
+	r := k.At(view)
+	if r.Digest == "" && len(view.Connectors) > 0 { // the data of a release without revisions
+		return nil, errors.New("definition: there is no revision until the nodes' files agree")
+	}
+	return r.Config, r.readable()
+}
 
 // At returns what the node runs under a view.
 func (k *Keeper) At(view *catalog.Snapshot) *Running {
@@ -92,27 +113,33 @@ func (k *Keeper) At(view *catalog.Snapshot) *Running {
 
 func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 	file, d, newest := k.mu.file, view.Definition, view.Definition.Newest()
-	r := &Running{Definition: file, File: file}
-	switch {
-	case file.Digest == "", d.Online && (file.Digest == d.Files || file.text == newest.Text):
-	case d.Ahead:
-		r.Notes = []string{fmt.Sprintf("the edited definition is not applied, because it could undo the online change of revision %d: "+
-			"run nyala apply FILE, or update the file from nyala config pull", newest.Number)}
-	default:
-		if no := rejections(file.Wanted, view, k.mu.fitting); len(no) > 0 {
-			r.rejected = true
-			r.Errors = []string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
-				"(nyala config check FILE --server HOST:PORT shows the lines)", no[0].Message, no[0].Hint)}
-		} else if d.Online {
-			r.Notes = []string{fmt.Sprintf("the definition differs from revision %d, and takes effect once all nodes have it: "+
-				"copy the same file to all nodes and reload them, or run nyala apply FILE", newest.Number)}
-		}
+	if isPinned(view) {
+		file = k.mu.pinned
 	}
-	if newest.Number > 0 && (d.Online || file.Digest == "" || r.rejected) {
-		if k.mu.stored == nil || k.mu.stored.text != newest.Text {
-			k.mu.stored = k.fromRevision(file, newest)
+	if file.Digest != "" && file.text == newest.Text {
+		return &Running{Definition: file, File: file}
+	}
+	if k.mu.stored == nil || k.mu.stored.text != newest.Text {
+		k.mu.stored = k.fromRevision(file, newest)
+	}
+	r := &Running{Definition: k.mu.stored, File: file, Errors: k.mu.stored.errors}
+	switch {
+	case file.Digest == "" || file.Digest == d.Files:
+	case newest.Number > 0 && d.Files != r.Digest, view.Rebuild != nil, view.Restore != nil:
+		r.Notes = []string{fmt.Sprintf("the edited definition is not applied, because it could undo an online change (the newest "+
+			"revision is %d): run nyala apply FILE, or update the file from nyala config pull", newest.Number)}
+	case newest.Number == 0: // there is nothing else to run, and the leader reports what the tables cannot follow
+		r.Proposes = true
+	default:
+		if no := append(rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view)...); len(no) > 0 {
+			r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
+				"(nyala config check FILE --server HOST:PORT shows the lines)", no[0].Message, no[0].Hint)}, r.Errors...)
+			break
 		}
-		r.Definition, r.Errors = k.mu.stored, slices.Concat(r.Errors, k.mu.stored.errors)
+		r.Proposes = true
+		if r.readable() == nil { // the edit may remove an export, which must not halt a rolling restart
+			r.Errors, r.Notes = nil, r.Errors
+		}
 	}
 	return r
 }
@@ -120,8 +147,12 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 // fromRevision completes a revision with the node's file. If the node cannot read the revision, the
 // result is empty, because its own file could undo later changes.
 func (k *Keeper) fromRevision(file *Definition, r catalog.Revision) *Definition {
-	d := &Definition{Config: file.Config.WithDefinition(&configs.Config{}), Digest: control.Fingerprint(r.Text), text: r.Text}
-	stored, err := configs.ParseStoredDefinition(r.Text)
+	d := &Definition{Config: file.Config.WithDefinition(&configs.Config{}), text: r.Text}
+	stored, err := &configs.Config{}, error(nil)
+	if r.Number > 0 {
+		d.Digest = control.Fingerprint(r.Text)
+		stored, err = configs.ParseStoredDefinition(r.Text)
+	}
 	if err == nil {
 		d.Wanted, err = control.Wanted(file.Config.WithDefinition(stored), k.rules)
 	}

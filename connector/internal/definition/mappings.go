@@ -98,7 +98,7 @@ func (m *mapping) checkDropped() {
 func originRejections(spec catalog.TableSpec, t *catalog.Table, view *catalog.Snapshot) (list []configs.Rejection) {
 	for _, name := range spec.Former().Dropped {
 		for _, k := range view.ConnectorsOf(t.Name) {
-			if p := t.Newest().Position(name); p >= 0 && truncatesBy(k, t, t.Newest().Columns[p].ID) {
+			if p := t.Newest().Position(name); p >= 0 && !k.Removed && truncatesBy(k, t, t.Newest().Columns[p].ID) {
 				list = append(list, reject([]string{"tables", t.Name, "dropped_columns"}, rebuildHint,
 					"connector %s needs column %s to truncate the rows of one source table", k.Name, name))
 			}

@@ -38,6 +38,11 @@ func Waits(w catalog.Wanted, view *catalog.Snapshot, nodes control.Nodes) (waits
 			wait("connector %s to get its settings", spec.Name)
 		}
 	}
+	for _, c := range view.PlanRemovals(w) {
+		if c, ok := c.(catalog.SetRemoved); ok && c.Removed {
+			wait("connector %s to stop", c.Connector)
+		}
+	}
 	for _, name := range nodes.Names {
 		l := nodes.Said[name]
 		if l.Node.State == api.StateDown || l.Revision >= view.Definition.Newest().Number {
@@ -65,7 +70,7 @@ func hasColumns(t *catalog.Table, spec catalog.TableSpec) bool {
 // HasSettings reports whether a connector's wanted settings and columns are in force.
 func HasSettings(w catalog.Wanted, view *catalog.Snapshot, connector string) bool {
 	k, exists := view.Connector(connector)
-	if !exists {
+	if !exists || k.Removed {
 		return false
 	}
 	t, _ := view.Table(k.Table)

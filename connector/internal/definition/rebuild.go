@@ -12,7 +12,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/access"
 	"nyala/connector/internal/system"
 	"nyala/connector/web"
 )
@@ -49,8 +48,8 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 	return c, no
 }
 
-// unreachable lists the differences from a definition that only a rebuild removes. A stored revision
-// can have some: the leader may create or alter a table for the previous one after its validation.
+// unreachable lists the differences from a definition that only a rebuild removes. A revision can have
+// some if it is the first one, or was stored before commands were fenced.
 func unreachable(spec catalog.TableSpec, t *catalog.Table) (list []string) {
 	for _, d := range catalog.Differences(spec.WithDefaults(), t) {
 		list = append(list, "~ "+d.Text)
@@ -84,12 +83,12 @@ func rebuildWarnings(c *catalog.BeginRebuild, view *catalog.Snapshot) (list []st
 }
 
 // beginRebuild completes a planned rebuild with its revision, and proposes it.
-func (s *Server) beginRebuild(ctx context.Context, view *catalog.Snapshot, base *Definition, text string, c catalog.BeginRebuild) error {
-	newest := view.Definition.Newest()
-	if base.text != newest.Text { // the nodes run the newest revision during the rebuild
+func (s *Server) beginRebuild(ctx context.Context, view *catalog.Snapshot, base *Definition, next catalog.Revision,
+	c catalog.BeginRebuild) error {
+	if base.text != view.Definition.Newest().Text { // the nodes run the newest revision during the rebuild
 		return web.Errorf(http.StatusConflict, catalog.Stale.String(), "the nodes' files are not a revision yet: run the command again")
 	}
-	c.Revision = following(newest, text, api.OriginRebuild, access.Name(ctx))
+	c.Revision = next
 	c.Revision.Summary = cmp.Or(c.Revision.Summary, "rebuild table "+c.Spec.Name)
 	return s.propose(ctx, c)
 }

@@ -61,7 +61,11 @@ func (s *Server) ServeDefinition(w http.ResponseWriter, r *http.Request) error {
 	if err := d.readable(); err != nil {
 		return err
 	}
-	return web.WriteJSON(w, api.Definition{Revision: chosen.Number, Text: d.Config.ShownDefinition()})
+	out := api.Definition{Revision: chosen.Number, Text: d.Config.ShownDefinition()}
+	if newest := view.Definition.Newest().Number; newest != chosen.Number {
+		out.Newest = newest
+	}
+	return web.WriteJSON(w, out)
 }
 
 // readable returns an error for a revision that this node could not parse.

@@ -251,7 +251,8 @@ func TestBrowserLogin(t *testing.T) {
 func wantNote(c *clustertest.Cluster, part string) {
 	c.T.Helper()
 	time.Sleep(2 * access.ReloadInterval)
-	if got := strings.Join(c.AwaitHealthy("n1").Warnings, "\n"); !strings.Contains(got, part) || part == "" && got != "" {
+	notes := slices.DeleteFunc(c.AwaitHealthy("n1").Warnings, func(note string) bool { return strings.HasPrefix(note, "one lost node") })
+	if got := strings.Join(notes, "\n"); !strings.Contains(got, part) || part == "" && got != "" {
 		c.T.Errorf("got the notes %q, want %q", got, cmp.Or(part, "none"))
 	}
 }

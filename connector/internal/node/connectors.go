@@ -81,9 +81,8 @@ func (s *connectors) reconcile(ctx context.Context, view *catalog.Snapshot, d *d
 	s.retire(ctx, view)
 	running := s.All()
 	for _, c := range d.Config.Connectors {
-		// A new topic must not be decoded with the settings that its revision replaces. With files,
-		// a node cannot wait for that, because it would read nothing during a rolling restart.
-		if running[c.Name] != nil || !view.Definition.Online || definition.HasSettings(d.Wanted, view, c.Name) {
+		// A new topic must not be decoded with the settings that its revision replaces.
+		if running[c.Name] != nil || definition.HasSettings(d.Wanted, view, c.Name) {
 			s.follow(view, c, running[c.Name], len(d.Config.Connectors))
 		}
 	}

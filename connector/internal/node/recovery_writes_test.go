@@ -14,7 +14,8 @@ import (
 )
 
 // loseAfter calls write while a replica of the events lags, then loses the other two replicas and
-// recovers. The catalog and nyala.replays keep their quorum. It returns a node that is left.
+// recovers. The catalog and nyala.replays keep their quorum, and the catalog's leader does not lag. It
+// returns a node that is left.
 func loseAfter(c *clustertest.Cluster, write func(node string)) (node string) {
 	view := c.Nodes["n1"].Catalog.Snapshot()
 	events, _ := view.Table("events")
@@ -32,7 +33,7 @@ func loseAfter(c *clustertest.Cluster, write func(node string)) (node string) {
 		tablet, _ := view.Tablet(id)
 		for i, left := range tablet.Replicas {
 			a, b := tablet.Replicas[(i+1)%3].Node, tablet.Replicas[(i+2)%3].Node
-			if system[a] && system[b] || claims[a] && claims[b] {
+			if system[a] && system[b] || claims[a] && claims[b] || c.Nodes[left.Node].System.Leads() {
 				continue
 			}
 			for _, n := range view.Nodes {
@@ -115,7 +116,7 @@ func TestRecoveredTabletGetsTheColumnsThatItMissed(t *testing.T) {
 			_, err := c.Submit(node, clustertest.Replacing(clustertest.Widened(c.Config, 1).ShownDefinition()))
 			time.Sleep(20 * time.Second)
 			if table, _ := c.Nodes[node].Catalog.Snapshot().Table("events"); table.Schema.Version != 2 {
-				t.Fatalf("the column was not added: %v", err)
+				t.Fatalf("the column was not added: %v; %q", err, c.Nodes[node].Cluster.Status(t.Context()).Warnings)
 			}
 		})
 		before, err := c.Rows(node)

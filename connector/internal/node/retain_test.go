@@ -128,8 +128,7 @@ func TestRetainChanged(t *testing.T) {
 		}
 		restart("n2", &week)
 		time.Sleep(5 * time.Second)
-		c.WantWarning("n1",
-			"table events: `retain` differs between the nodes (forever on n1, n3; for 7 days on n2): its rows are kept forever")
+		c.WantWarning("n1", "the definition in the file of n2 takes effect once all nodes have it: waiting for n1, n3")
 		c.Await("n1", 30)
 		restart("n3", &week)
 		restart("n1", &week)

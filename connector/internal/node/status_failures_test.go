@@ -272,8 +272,8 @@ func TestChangedFilesAreNotes(t *testing.T) {
 		without := *c.Config
 		without.Connectors = nil
 		for i, note := range []string{
-			"files differ (n1 versus n2, n3) in connector app:", "files differ (n1, n2 versus n3) in connector app:",
-			"table events gets no rows from Kafka: its connector app is in no node's",
+			"files differ (n1 versus n2, n3) in connector app:", "waiting for n3 to be restarted or reloaded",
+			"table events gets no rows from Kafka: its connector app is not in the definition",
 		} {
 			id := c.Config.Cluster.Nodes[i].ID
 			if err := c.Nodes[id].Stop(t.Context()); err != nil {
@@ -281,7 +281,8 @@ func TestChangedFilesAreNotes(t *testing.T) {
 			}
 			c.Configs[id] = &without
 			c.Start(id)
-			oneLine(t, c.AwaitHealthy("n3").Warnings, note)
+			c.AwaitHealthy("n3")
+			c.WantWarning("n3", note)
 		}
 	})
 }

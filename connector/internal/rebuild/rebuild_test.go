@@ -327,8 +327,7 @@ func TestRebuildStartsAgainWithoutItsHistory(t *testing.T) {
 	})
 }
 
-// A revision is validated against the tables that exist. The leader may be about to create or alter
-// one for the previous revision, so the stored definition can differ from its table.
+// A revision that was stored before commands were fenced can differ from its table.
 func TestRebuildToTheStoredDefinition(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		c.Produce(0, 100)

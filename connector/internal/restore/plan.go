@@ -25,6 +25,7 @@ type plan struct {
 	request    api.RestoreRequest
 	definition *configs.Config   // of the backup
 	names      map[string]string // as in catalog.BeginRestore
+	removed    map[string]bool   // by their names in the backup: the connectors that its definition lacks
 	warnings   []string
 }
 
@@ -73,8 +74,12 @@ func (p *plan) noteOriginals() {
 
 // adapt gives the tables and connectors their names and replica counts in a cluster. It removes
 // from the definition what the backup's catalog lacks.
-func (p *plan) adapt(cluster configs.Cluster) {
+func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 	as, d := p.request.As, p.definition
+	implied := 0 // older formats store the cluster's count for a table that has none of its own
+	if i := slices.IndexFunc(p.Tables, func(t catalog.Table) bool { return t.IsSystem() }); i >= 0 && p.Format < catalog.FormatJobs {
+		implied = p.Tables[i].Replicas
+	}
 	name := cmp.Or(as, p.request.Table) // "" keeps the names
 	var tables []configs.Table
 	for i := range p.Tables {
@@ -89,8 +94,9 @@ func (p *plan) adapt(cluster configs.Cluster) {
 		t.Name, t.Replicas = cmp.Or(name, t.Name), cluster.Replicas
 		if j >= 0 {
 			own := d.Tables[j]
-			if own.Name, own.RenamedFrom = t.Name, ""; own.Replicas > len(cluster.Nodes) {
-				own.Replicas = cluster.Replicas
+			own.Name, own.RenamedFrom = t.Name, ""
+			if own.Replicas > len(cluster.Nodes) || own.Replicas == implied {
+				own.Replicas = 0
 			}
 			tables, t.Replicas = append(tables, own), cmp.Or(own.Replicas, t.Replicas)
 		}
@@ -99,15 +105,15 @@ func (p *plan) adapt(cluster configs.Cluster) {
 	for i := range p.Connectors {
 		k, old := &p.Connectors[i], p.Connectors[i].Name
 		k.Table = cmp.Or(name, k.Table)
-		if as != "" {
-			k.Name = strings.ReplaceAll(old, ".", "_") + "-" + as
+		if other, taken := view.Connector(old); as != "" || taken && (other.Removed || p.removed[old]) {
+			k.Name = strings.ReplaceAll(old, ".", "_") + "-" + k.Table
 		}
 		p.names[old] = k.Name
 		if j := slices.IndexFunc(d.Connectors, func(o configs.Connector) bool { return o.Name == old }); j >= 0 {
 			own := d.Connectors[j]
-			own.Table = k.Table
+			own.Name, own.Table = k.Name, k.Table
 			if as != "" { // the original may still be running
-				own.Name, own.ConsumerGroup, own.DeadLetterTopic = k.Name, own.ConsumerGroup+"-"+as, ""
+				own.ConsumerGroup, own.DeadLetterTopic = own.ConsumerGroup+"-"+as, ""
 			}
 			connectors = append(connectors, own)
 		}
@@ -140,19 +146,43 @@ func (p *plan) findSecrets(known []configs.Connector) error {
 	}
 	find := func(fingerprint string) string { return secrets[fingerprint] }
 	p.definition = p.definition.WithSecrets(find)
-	for i := range p.Connectors {
-		k := &p.Connectors[i]
-		checkpoints := checkpointsOf(k)
+	var kept []catalog.SavedConnector
+	for _, k := range p.Connectors {
+		checkpoints := checkpointsOf(&k)
 		needed := k.OldestNeeded(checkpoints.Get)
 		lacks := func(o configs.Connector) bool {
 			return o.Name == k.Name && len(o.HashColumns) > 0 && o.HashSecret == ""
 		}
 		k.ReplaceSecrets(find)
-		if len(k.Versions) == 0 || k.Versions[0].Version > needed || slices.ContainsFunc(p.definition.Connectors, lacks) {
+		switch {
+		case len(k.Versions) > 0 && k.Versions[0].Version <= needed && !slices.ContainsFunc(p.definition.Connectors, lacks):
+			kept = append(kept, k)
+		case p.wasRemoved(k.Name):
+			p.warn("the removed connector %s is restored without checkpoints and dead letters, unless you pass its hash_secret", k.Name)
+		default:
 			return rejected("backups hold no secrets: pass the hash_secret that connector %s had with --hash-secret-file", k.Name)
 		}
 	}
+	p.Connectors = kept
 	return nil
+}
+
+// findRemoved sets removed. It needs the backup's own definition.
+func (p *plan) findRemoved() {
+	p.removed = map[string]bool{}
+	for _, k := range p.Connectors {
+		p.removed[k.Name] = !slices.ContainsFunc(p.definition.Connectors, func(o configs.Connector) bool { return o.Name == k.Name })
+	}
+}
+
+// wasRemoved looks a connector up in removed by its new name.
+func (p *plan) wasRemoved(name string) bool {
+	for old, now := range p.names {
+		if now == name {
+			return p.removed[old]
+		}
+	}
+	return false
 }
 
 func checkpointsOf(k *catalog.SavedConnector) *offsets.Checkpoints {

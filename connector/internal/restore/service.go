@@ -101,11 +101,12 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	if view.Format >= catalog.FormatJobs {
 		p.noteOriginals()
 	}
+	p.findRemoved()
 	if q.WithoutDefinition {
 		p.definition = &configs.Config{}
 	}
 	p.warnOfPurges(view)
-	if p.adapt(s.Definition.At(view).Config.Cluster); q.RetainAll {
+	if p.adapt(s.Definition.At(view).Config.Cluster, view); q.RetainAll {
 		p.retainAll()
 	}
 	return p, p.check(view, s.Times())

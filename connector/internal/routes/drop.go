@@ -35,7 +35,7 @@ func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
 	for _, k := range view.ConnectorsOf(name) {
 		out.Connectors = append(out.Connectors, k.Name)
 	}
-	done, err := s.Definition.Drop(r, name, s.mayBeInFiles(r.Context(), name))
+	done, err := s.Definition.Drop(r, name)
 	if err != nil {
 		return err
 	}
@@ -55,14 +55,4 @@ func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
 
 func clearing(view *catalog.Snapshot, table string) bool {
 	return slices.ContainsFunc(view.Clearing(), func(d catalog.DroppedConnector) bool { return d.Table == table })
-}
-
-// mayBeInFiles reports whether a node has the table in its file, or is down.
-func (s *Routes) mayBeInFiles(ctx context.Context, table string) bool {
-	nodes := s.Cluster.Nodes(ctx)
-	return slices.ContainsFunc(nodes.Names, func(name string) bool {
-		l := nodes.Said[name]
-		_, has := l.Tables[table]
-		return l.Node.State == api.StateDown || has && l.File != ""
-	})
 }

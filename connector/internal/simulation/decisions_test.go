@@ -221,7 +221,7 @@ func TestSettingsChange(t *testing.T) {
 		s.newest = first
 		s.produceSome()
 		s.awaitTruth()
-		warning("n3 to be restarted with the configuration that n1, n2")
+		warning("the definition in the file of n3 takes effect once all nodes have it")
 		if got := version(); got != 2 {
 			t.Errorf("settings version %d, want 2", got)
 		}

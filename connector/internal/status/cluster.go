@@ -85,7 +85,11 @@ func (n *Cluster) Status(ctx context.Context) api.Status { return n.status(ctx, 
 
 func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	view := n.Catalog.Snapshot()
-	d := n.Definition.At(view)
+	running := n.Definition.At(view)
+	d := running.Definition
+	if len(view.Definition.Revisions) == 0 { // the file says what the cluster still lacks
+		d = running.File
+	}
 	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, nodes: n.nodes(ctx, brief), checkpoints: n.Catalog.Checkpoints()}
 	s.Version = n.Version
 	s.merge()

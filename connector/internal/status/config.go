@@ -124,11 +124,10 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 // noteDefinition adds what the newest revision waits for, and what in the files is not in force.
 func (s *clusterStatus) noteDefinition() {
 	s.Revision = s.view.Definition.Newest().Number
-	if s.view.Definition.Online {
-		if waits := definition.Waits(s.wanted, s.view, s.nodes); waits != nil {
-			s.warn("revision %d is not in force yet: waiting for %s", s.Revision, shorten(waits))
-		}
+	if waits := definition.Waits(s.wanted, s.view, s.nodes); waits != nil && s.Revision > 0 {
+		s.warn("revision %d is not in force yet: waiting for %s", s.Revision, shorten(waits))
 	}
+	s.noteProposal()
 	if r := definition.RebuildOf(s.view); r != nil {
 		s.warn("table %s is being rebuilt: %s, %d of %d rows", r.Table, r.Step, r.Copied, r.Rows)
 	} else if s.view.RebuildError != "" { // the rest shows values, which the status must not
@@ -138,33 +137,80 @@ func (s *clusterStatus) noteDefinition() {
 	s.noteOnce(func(l api.Local) []string { return l.FileNotes }, "configuration file of %s: %s")
 }
 
-// noteUnreadTables adds a note for each table that no node has, or whose connectors no node has.
+// noteProposal names the nodes that an edited file waits for.
+func (s *clusterStatus) noteProposal() {
+	first := slices.IndexFunc(s.nodes.Names, func(name string) bool { return s.nodes.Said[name].Proposes })
+	if first < 0 {
+		return
+	}
+	var have, lack []string
+	for _, name := range s.nodes.Names {
+		if l := s.nodes.Said[name]; l.File == s.nodes.Said[s.nodes.Names[first]].File {
+			have = append(have, name)
+		} else if l.Node.State != api.StateDown {
+			lack = append(lack, name)
+		}
+	}
+	if lack == nil {
+		s.warn("the definition in the nodes' files is about to become revision %d", s.Revision+1)
+		return
+	}
+	s.warn("the definition in the file of %s takes effect once all nodes have it: waiting for %s to be restarted or reloaded with it",
+		strings.Join(have, ", "), strings.Join(lack, ", "))
+}
+
+// noteUnreadTables adds a note for each table that the definition lacks, or whose connectors it lacks.
 func (s *clusterStatus) noteUnreadTables() {
-	where := "in no node's configuration file"
-	if s.view.Definition.Online {
-		where = "not in the definition"
+	defined := map[string]bool{}
+	for _, spec := range s.wanted.Tables {
+		defined[spec.Name] = true
 	}
 	for _, t := range s.view.Tables {
-		var names []string
-		for _, k := range s.view.ConnectorsOf(t.Name) {
-			names = append(names, k.Name)
-		}
-		defined := slices.ContainsFunc(s.nodes.Names, func(node string) bool { return s.nodes.Said[node].Tables[t.Name] != "" })
-		if t.Retired && !defined {
+		switch {
+		case s.lostConnector(t):
+			var names []string
+			for _, k := range s.view.ConnectorsOf(t.Name) {
+				names = append(names, k.Name)
+			}
+			s.warn("table %s gets no rows from Kafka: its connector %s is not in the definition. "+
+				"Put it back before Kafka deletes the records, or run nyala table drop %[1]s", t.Name, shorten(names))
+		case defined[t.Name] || t.IsSystem() || catalog.IsHidden(t.Name):
+		case t.Retired:
 			s.warn("table %s has the rows from before a rebuild: nyala table drop %[1]s frees their space", t.Name)
-		} else if len(names) == 0 && !defined && !catalog.IsHidden(t.Name) {
+		default:
 			s.warn("table %s is not in the definition, and keeps its rows: put it back, or run nyala table drop %[1]s", t.Name)
-		}
-		if len(names) > 0 && !slices.ContainsFunc(names, s.someNodeHasConnector) {
-			s.warn("table %s gets no rows from Kafka: its connector %s is %s. "+
-				"Put it back before Kafka deletes the records, or run nyala table drop %s", t.Name, shorten(names), where, t.Name)
 		}
 	}
 }
 
-func (s *clusterStatus) someNodeHasConnector(name string) bool {
-	return slices.ContainsFunc(s.nodes.Names, func(node string) bool {
-		_, ok := s.nodes.Said[node].Settings[name]
-		return ok || s.nodes.Said[node].Node.State == api.StateDown && !s.view.Definition.Online // its file is unknown
-	})
+// lostConnector reports whether a table has had connectors, and the definition has none for it.
+func (s *clusterStatus) lostConnector(t *catalog.Table) bool {
+	return !slices.ContainsFunc(s.wanted.Connectors, func(k catalog.ConnectorSpec) bool { return k.Table == t.Name }) &&
+		len(s.view.ConnectorsOf(t.Name)) > 0
+}
+
+// unreplicated reports whether one of a table's tablets needs each of its voters for a quorum.
+func (s *clusterStatus) unreplicated(table *catalog.Table) bool {
+	for _, p := range table.Partitions {
+		for _, id := range p.Tablets {
+			if t, ok := s.view.Tablet(id); ok && !t.SurvivesLoss() {
+				return true
+			}
+		}
+	}
+	return table.Replicas == 1
+}
+
+// noteUnreplicated names each table that one lost node would take away. A single node has only those.
+func (s *clusterStatus) noteUnreplicated() {
+	var names []string
+	for _, t := range s.Tables {
+		if t.Unreplicated {
+			names = append(names, t.Name)
+		}
+	}
+	if names != nil && len(s.Nodes) > 1 {
+		s.warn("one lost node would take away %s: a table needs 3 replicas on 3 nodes. Set cluster.replicas to 3, and "+
+			"remove `replicas` from the table with nyala config pull and nyala apply", strings.Join(names, ", "))
+	}
 }

@@ -121,7 +121,7 @@ func (s *clusterStatus) mergeConnectors() {
 			}
 			s.reportLosses(known)
 			m.Decision = known.InForce().Version
-			if wait := s.nodes.SettingsWait(known); wait != "" && (!s.view.Definition.Online || known.Coming != nil) {
+			if wait := s.nodes.SettingsWait(known); wait != "" {
 				s.warn("connector %s: %s", c.Name, wait)
 				m.Reason = cmp.Or(m.Reason, wait)
 			}

@@ -116,8 +116,12 @@ func (n *Local) NotReady() string {
 }
 
 func (n *Local) missingTable(view *catalog.Snapshot) string {
-	needed := n.Definition.Wanted(view).Tables
-	if view.Definition.Online { // the node may have restarted right after a revision
+	d, newest := n.Definition.At(view), view.Definition.Newest()
+	if d.Proposes && (newest.Number == 0 || len(n.Config.Cluster.Nodes) == 1) {
+		return "the definition in its file takes effect once all nodes have the same"
+	}
+	needed := d.Wanted.Tables
+	if newest.Origin != api.OriginFiles { // the node may have restarted right after an online change
 		needed = catalog.SystemTables(1)
 	}
 	for _, spec := range needed {
@@ -243,9 +247,12 @@ func (n *Local) reportDefinition(out *api.Local) {
 			out.Retain[t.Name] = t.Retain
 		}
 	}
-	f := n.parts.Load()
-	if f == nil || f.of != d.Config {
-		f = &fingerprints{d.Config, configParts(d.Config)}
+	f, compared := n.parts.Load(), d.Config
+	if d.Proposes {
+		out.Proposes, compared = true, d.File.Config
+	}
+	if f == nil || f.of != compared {
+		f = &fingerprints{compared, configParts(compared)}
 		n.parts.Store(f)
 	}
 	out.Config, out.File, out.Running, out.Revision = f.parts, d.File.Digest, d.Digest, n.Revision.Load()

@@ -87,21 +87,17 @@ func (s *clusterStatus) merge() {
 	s.noteDifferentFiles()
 	s.noteAccess()
 	s.noteUnreadTables()
+	s.noteUnreplicated()
 	s.noteDefinition()
 }
 
 func (s *clusterStatus) mergeTables() {
 	for _, table := range s.view.Tables {
-		sum := api.Table{Name: table.Name}
-		waits := []string{s.nodes.ColumnsWait(s.wanted.Tables, table), s.nodes.RetainWait(table), s.nodes.ReplicasWait(s.view, table),
-			s.nodes.HistoryWait(table)}
-		for _, what := range waits {
-			if what != "" && !s.view.Definition.Online { // noteDefinition reports it without referring to files
+		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table)}
+		for _, what := range []string{s.nodes.ColumnsWait(s.wanted.Tables, table), s.nodes.ReplicasWait(s.view, table)} {
+			if what != "" {
 				s.warn("table %s: %s", table.Name, what)
 			}
-		}
-		if what := s.nodes.FilesBehind(table); what != "" && !s.view.Definition.Online {
-			s.unhealthy("table %s: %s", table.Name, what)
 		}
 		var behind compactionBacklog
 		for _, p := range table.Partitions {

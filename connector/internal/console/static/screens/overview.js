@@ -75,12 +75,14 @@ function figures(c) {
     mark("bad", o.leaderless_tablets, "without a leader"),
     mark("warn", o.under_replicated_tablets, "lacking a replica"),
   ];
+  const single = tables.filter((t) => t.unreplicated).length;
+  const tabletState = single ? `All available; ${plural(single, "table")} would not survive a lost node` : "All available and replicated";
   const measured = o.nodes.filter((n) => n.disk_total_bytes > 0);
   const rows = own.reduce((total, t) => total + BigInt(t.rows), 0n);
   const size = `${bytes(sum(own.map((t) => t.bytes)))} in ${plural(own.length, "table")}`;
   return stats(
     ["Nodes", `${nodes("up")} of ${o.nodes.length} up`, nodeMarks.some(Boolean) ? nodeMarks : "None drained or down"],
-    ["Tablets", count(sum(tables.map((t) => t.tablets))), tabletMarks.some(Boolean) ? tabletMarks : "All available and replicated"],
+    ["Tablets", count(sum(tables.map((t) => t.tablets))), tabletMarks.some(Boolean) ? tabletMarks : tabletState],
     ["Rows", count(rows), o.leaderless_tablets || own.some((t) => t.size_unknown) ? `At least; ${size}` : size],
     ["Least free disk", measured.length ? bytes(Math.min(...measured.map((n) => n.disk_free_bytes))) : "Unknown", forecast(c, measured)],
   );

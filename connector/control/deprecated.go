@@ -1,0 +1,20 @@
+package control
+
+// Names of earlier releases. See docs/compatibility.md.
+
+import "nyala/connector/catalog"
+
+// FilesBehind returns "".
+//
+// Deprecated: nodes run the catalog's revision, so their columns cannot differ.
+func (Nodes) FilesBehind(*catalog.Table) string { return "" }
+
+// HistoryWait returns "".
+//
+// Deprecated: nodes run the catalog's revision, so a new history waits for none of them.
+func (Nodes) HistoryWait(*catalog.Table) string { return "" }
+
+// RetainWait returns "".
+//
+// Deprecated: nodes run the catalog's revision, so a new retention waits for none of them.
+func (Nodes) RetainWait(*catalog.Table) string { return "" }
