@@ -47,6 +47,24 @@ func Changes(from, to string) []Change {
 	return changes
 }
 
+// Settings returns each setting in a result of StoredDefinition, by a name such as "table events:
+// history". A table, connector, export or backup is also listed by itself, as in "table events". The
+// values include secrets.
+func Settings(text string) map[string]string {
+	r, root := parseStored(text)
+	all := map[string]string{}
+	for _, key := range definitionKeys {
+		for _, n := range root.get(key).list() {
+			object := strings.TrimSuffix(key, "s") + " " + r.nameOf(n)
+			all[object] = "exists"
+			for _, l := range flatten(n, "") {
+				all[object+": "+l.key] = "=" + l.text
+			}
+		}
+	}
+	return all
+}
+
 // leaf is one setting or column.
 type leaf struct{ key, text string }
 

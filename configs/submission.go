@@ -20,6 +20,7 @@ type Submission struct {
 	Files   map[string]string `json:"files,omitempty"`   // the files that it refers to, by their names as written
 	Cluster string            `json:"cluster,omitempty"` // the name of the cluster that it is for; "" means any
 	Add     bool              `json:"add,omitempty"`     // keep whatever Text does not name
+	Source  string            `json:"source,omitempty"`  // identifies the file across its edits; "" if that is not possible
 }
 
 // NewSubmission prepares a file for sending. It reads the files that the definition refers to, and

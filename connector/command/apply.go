@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/control"
 	"nyala/internal/wait"
 )
 
@@ -118,7 +120,11 @@ func (p *program) readSubmission(file string) (_ configs.Submission, omitted []s
 	if err != nil {
 		return configs.Submission{}, nil, usageError("%w", err)
 	}
-	return configs.NewSubmission(name, data, p.env)
+	s, omitted, err := configs.NewSubmission(name, data, p.env)
+	if path, unknown := filepath.Abs(file); unknown == nil && file != "-" {
+		s.Source = control.Fingerprint(path)
+	}
+	return s, omitted, err
 }
 
 // submit sends a definition. It prints a rejection itself, to keep its lines.
@@ -127,6 +133,9 @@ func (p *program) submit(ctx context.Context, client *api.Client, req api.ApplyR
 	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected {
 		fmt.Fprintf(p.stderr, "%s\n\nNothing was changed.\n", remote.Message)
 		return plan, configs.Faults{}
+	} else if ok && req.Source != "" && strings.Contains(remote.Message, `unknown field "source"`) { // a node of data format 6
+		req.Source = ""
+		return p.submit(ctx, client, req)
 	} else if ok && remote.Status == http.StatusNotFound {
 		return plan, fmt.Errorf("the nyala at %s is too old for online changes: upgrade all nodes", client.Server)
 	} else if err != nil {

@@ -21,7 +21,8 @@ func (p *program) pullCommand() *cobra.Command {
 		Use:   "pull",
 		Short: "Print the cluster's tables, connectors and exports",
 		Long: `Prints the cluster's definition as YAML, with defaults filled in. Secrets are printed as "***", which
-nyala apply reads as "unchanged".`,
+nyala apply reads as "unchanged". Keep the first line: with it, nyala apply rejects the file if it would
+undo a revision that someone made after the pull.`,
 		Example: "  nyala config pull > definition.yaml\n  nyala config pull --revision 7 | nyala apply - --yes",
 		Args:    arguments(),
 	}
@@ -38,6 +39,9 @@ nyala apply reads as "unchanged".`,
 		}
 		if *asJSON {
 			return p.printJSON(d)
+		}
+		if d.Newest != 0 {
+			d.Text = fmt.Sprintf("# pulled at revision %d\n%s", d.Newest, d.Text)
 		}
 		_, err := fmt.Fprintf(p.stdout, "# revision %d\n%s", d.Revision, d.Text)
 		return err

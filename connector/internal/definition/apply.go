@@ -69,11 +69,11 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 		return plan, web.Errorf(http.StatusConflict, "table_rebuilding", "%s", view.Rebuild.Busy())
 	case req.DryRun || view.Rebuild != nil: // a repeated request joins its rebuild
 	case plan.Rebuild != "":
-		if err := s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, ""), *rebuild); err != nil {
+		if err := s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, req.Source), *rebuild); err != nil {
 			return plan, err
 		}
 	default:
-		next := nextRevision(ctx, view, text, api.OriginApply, "")
+		next := nextRevision(ctx, view, text, api.OriginApply, req.Source)
 		if _, err := s.revise(ctx, view, base, catalog.Revise{Revision: next}); err != nil {
 			switch latest := s.afterStale(ctx, err); {
 			case latest != nil && latest.Definition.Newest().Number == plan.Revision: // a table changed, so validate again
@@ -102,7 +102,7 @@ func (s *Server) afterStale(ctx context.Context, err error) *catalog.Snapshot {
 func nextRevision(ctx context.Context, view *catalog.Snapshot, text, origin, file string) catalog.Revision {
 	r := following(view.Definition.Newest(), text, origin, access.Name(ctx))
 	if view.Format >= catalog.FormatJobs {
-		r.Source = file
+		r.Source = sourceOf(ctx, file)
 	}
 	return r
 }
@@ -147,16 +147,17 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		if view.Format < catalog.FormatJobs {
 			text = withReplicas(next, next.Cluster.Replicas).StoredDefinition()
 		}
+		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}
 		}
 		if no := renameRejections(base.Config, wanted, view); no != nil {
-			return no
+			return append(undone, no...)
 		}
 		if rebuild != nil {
 			if c, no := planRebuild(next, &wanted, view); no != nil {
-				return no
+				return append(undone, no...)
 			} else if c != nil {
 				notes, no := s.checkRebuild(ctx, c, next, wanted, view)
 				if no != nil {
@@ -170,7 +171,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		renamed, _ := view.Renamed(wanted)
 		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))
-		return slices.Concat(rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
+		return slices.Concat(undone, rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
 			backupRejections(s.At(view).File.Config, base.Config, next))
 	}, control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { plan.Warnings = append(plan.Warnings, f.Error()) }))
 	if err != nil {
