@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,9 +31,46 @@ so no record is lost or duplicated. A stopped partition stops again unless its c
 		fmt.Fprintf(p.stderr, "Connector %s is restarting: nyala connector list shows its state.\n", args[0])
 		return res.Body.Close()
 	})
-	return onlyCommands(&cobra.Command{Use: "connector", Short: "List, pause, resume, restart or rewind connectors"},
+	return onlyCommands(&cobra.Command{Use: "connector", Short: "List, pause, resume, restart, rewind or remove connectors"},
 		showing(p, list, "/api/v1/connectors", "print the connectors and their partitions as JSON", p.showConnectors), restart,
-		p.pauseCommand(), p.resumeCommand(), p.seekCommand())
+		p.pauseCommand(), p.resumeCommand(), p.seekCommand(), p.connectorRemoveCommand())
+}
+
+func (p *program) connectorRemoveCommand() *cobra.Command {
+	var o applyOptions
+	c := &cobra.Command{
+		Use:   "remove CONNECTOR",
+		Short: "Remove a connector from the definition",
+		Long: `Stops a connector, and removes it from the definition. Its table keeps its rows. Its checkpoints and
+dead letters stay until the table is dropped, so a connector that is added with the same name continues
+where this one stopped. Its consumer group stays in Kafka.`,
+		Example: "  nyala connector remove app-events --dry-run\n  nyala connector remove app-events --yes",
+		Args:    arguments("CONNECTOR"),
+	}
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the changes without applying them")
+	c.Flags().BoolVar(&o.yes, "yes", false, "skip confirmation")
+	c.Flags().DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long to wait for the connector to stop")
+	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, args []string) error {
+		var plan api.Plan
+		path := "/api/v1/connectors/" + args[0]
+		if _, err := call(ctx, client, http.MethodDelete, path, url.Values{"dry_run": {"true"}}, &plan); err != nil {
+			return err
+		}
+		p.showPlan(p.stdout, plan)
+		if o.dryRun {
+			return nil
+		}
+		if !o.yes {
+			if err := p.confirm(ctx, "Remove connector "+args[0]+"?"); err != nil {
+				return err
+			}
+		}
+		if _, err := call(ctx, client, http.MethodDelete, path, nil, &plan); err != nil {
+			return err
+		}
+		return p.awaitRevision(ctx, client, plan.Revision, o.timeout)
+	})
+	return c
 }
 
 func (p *program) showConnectors(connectors []api.Connector) error {

@@ -104,6 +104,15 @@ groups:
           description: An operator or a restore paused it. Records are lost if Kafka deletes them before it resumes.
           remedy: Run nyala connector resume {{ $labels.connector }}, or increase the retention of its topics.
 
+      - alert: NyalaTableLostConnector
+        expr: max by (job, table) (nyala_cluster_table_lost_connector) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Table {{ $labels.table }} has lost its connector, and gets no rows from Kafka.
+          description: A revision removed it. Records are lost if Kafka deletes them before it is added again.
+          remedy: Add the connector again, or drop the table; see "A lost connector" in runbooks.md.
+
       - alert: NyalaRecordsRefused
         expr: sum by (job, connector, reason) (increase(nyala_dead_letters_total[15m])) > 0
         labels: {severity: warning}

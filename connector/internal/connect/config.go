@@ -189,14 +189,7 @@ func (s *Server) ServeChange(w http.ResponseWriter, r *http.Request) error {
 
 // ServeDelete removes a connector from the definition. Its table and its checkpoints stay.
 func (s *Server) ServeDelete(w http.ResponseWriter, r *http.Request, k *Connector) error {
-	_, err := s.Definition.Edit(r.Context(), false, func(current *configs.Config) (configs.Submission, error) {
-		next := *current
-		next.Connectors = slices.DeleteFunc(slices.Clone(next.Connectors), func(c configs.Connector) bool {
-			return current.WrittenName(c) == k.name
-		})
-		return configs.Submission{Text: next.ShownDefinition()}, nil
-	})
-	if err != nil {
+	if _, err := s.Definition.Remove(r.Context(), k.name, false); err != nil {
 		return err
 	}
 	return respond(w, http.StatusNoContent, nil)

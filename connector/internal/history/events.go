@@ -166,6 +166,7 @@ var requestTexts = map[string]string{
 	"POST /api/v1/tables/{table}/delete":          "delete rows of table {table}",
 	"POST /api/v1/tablets/{tablet}/flush":         "flush tablet {tablet}",
 	"POST /api/v1/tablets/{tablet}/compact":       "compact tablet {tablet}",
+	"DELETE /api/v1/connectors/{connector}":       "remove connector {connector}",
 	"POST /api/v1/connectors/{connector}/pause":   "pause connector {connector}",
 	"POST /api/v1/connectors/{connector}/resume":  "resume connector {connector}",
 	"POST /api/v1/connectors/{connector}/restart": "restart connector {connector}",

@@ -224,6 +224,7 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "POST /api/v1/tables/{table}/release-archive", s.postReleaseArchive},
 		{users, access.Monitor, "GET /api/v1/connectors", s.getConnectors},
 		{users, access.Admin, "POST /api/v1/connectors/{connector}/restart", s.Definition.ServeRestart},
+		{users, access.Admin, "DELETE /api/v1/connectors/{connector}", atMost(appliesMax, "removals", s.Definition.ServeRemove)},
 		{users, access.Admin, "GET /api/v1/definition", s.Definition.ServeDefinition},
 		{users, access.Admin, "POST /api/v1/definition", atMost(appliesMax, "changes of the definition", s.Definition.ServeApply)},
 		{users, access.Admin, "GET /api/v1/definition/revisions", s.Definition.ServeRevisions},

@@ -19,6 +19,7 @@ var (
 	descLeaderless = describe("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
 	descTableRows  = describe("cluster_table_rows", "Live rows, counting one replica of each tablet.", "table")
 	descTableBytes = describe("cluster_table_bytes", "Bytes on disk and in memory, counting one replica of each tablet.", "table")
+	descNoSource   = describe("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
 	descState      = describe("cluster_connector_state", "1 for the connector's state, 0 for the others.", "connector", "state")
 	descPartitions = describe("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
 	descStopped    = describe("cluster_partition_stopped", "1 for a partition that needs an operator. Others have no series.",
@@ -70,6 +71,7 @@ func (c clusterCollector) Collect(ch chan<- prometheus.Metric) {
 			gauge(descTableRows, float64(t.Rows), t.Name)
 			gauge(descTableBytes, float64(t.Bytes), t.Name)
 		}
+		gauge(descNoSource, oneIf(t.LostConnector), t.Name)
 	}
 	for _, k := range s.Connectors {
 		for _, state := range connectorStates {
