@@ -34,7 +34,7 @@ func kinds(list ...catalog.JobKind) []catalog.JobKind { return list }
 func jobs() []feature {
 	return []feature{
 		{name: "expiry", kinds: kinds(catalog.JobExpire), point: "job.expire.note_deletes", request: awaitExpiry, prepare: ageLetter,
-			config: []string{"kafka: {", fmt.Sprintf("dead_letters: {retain: %ds}\nkafka: {", retainLetters/time.Second)}},
+			setup: func(w *world) { w.Config.DeadLetters.Retain = retainLetters }},
 		{name: "a pause without a topic", kinds: kinds(catalog.JobPause), prepare: removeTopicAfterCrash, around: pauseFor(0)},
 		{name: "a rebuild", kinds: kinds(catalog.JobRebuild), point: "job.rebuild.advance_rebuild", skip: 1, request: rebuild},
 		{name: "a delete", kinds: kinds(catalog.JobDelete), point: "job.delete.note_deletes", request: deleting(deletedKey, false)},
