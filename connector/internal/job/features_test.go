@@ -126,17 +126,15 @@ func ageLetter(w *world) {
 	w.start[0] = int(w.endOf(0))
 	added := time.Now()
 	w.checks = append(w.checks, func() {
-		has := func(value string) bool {
-			rows, err := w.Table(w.node, "nyala.dead_letters", "connector", "value")
+		has := func(offset int) bool {
+			rows, err := w.Table(w.node, "nyala.dead_letters", "connector", "offset")
 			w.Must(err)
-			return slices.ContainsFunc(rows, func(r string) bool {
-				return r == "app|"+value || r == fmt.Sprintf("app|%x", value) || r == fmt.Sprintf(`app|\x%x`, value)
-			})
+			return slices.Contains(rows, fmt.Sprint("app|", offset))
 		}
-		if time.Since(added) < retainLetters && !has("new") {
+		if time.Since(added) < retainLetters && !has(w.start[0]-1) {
 			w.T.Error("a dead letter has expired early")
 		}
-		w.AwaitThat("the old dead letter expires", func() bool { return !has("old") })
+		w.AwaitThat("the old dead letter expires", func() bool { return !has(w.start[0]-2) })
 	})
 }
 
