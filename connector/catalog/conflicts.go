@@ -26,6 +26,7 @@ var conflicts = map[JobKind]struct{ anywhere, sameTable []JobKind }{
 	swapping:   {sameTable: []JobKind{steering, finishing}},
 	JobRestore: {anywhere: []JobKind{JobRebuild, JobRestore, revising, JobPurge}},
 	JobClear:   {anywhere: []JobKind{JobRestore}}, // it would delete the restored dead letters
+	JobGaps:    {anywhere: []JobKind{JobClear}},   // it may still be writing those of the dropped connector
 	JobDelete:  {sameTable: []JobKind{JobRebuild}},
 	// A replay or a restore could add a row after the purge has searched for it.
 	JobPurge:  {anywhere: []JobKind{JobReplay, JobRestore}, sameTable: []JobKind{JobRebuild}},
@@ -50,7 +51,8 @@ func (s *Snapshot) Conflict(kind JobKind, table TableID) string {
 	}
 	for _, j := range s.Jobs {
 		if !j.Kind.hasState() && blocks(j.Kind, j.Table) {
-			return fmt.Sprintf("node %s runs a %s of %s: try again afterwards, or run nyala job cancel %s", j.Node.Node, j.Kind, j.Subject, j.ID)
+			return fmt.Sprintf("node %s runs a %s of %s: try again afterwards, or run nyala job cancel %s",
+				j.Node.Node, j.Kind, j.Subject, j.ID)
 		}
 	}
 	return ""

@@ -70,22 +70,14 @@ var formatOfKind = map[Kind]int{
 
 	KindBeginWrite: FormatRecords,
 
-	KindReplaceToken: FormatJobs,
-
 	KindNoteTopic: FormatGuards, KindBeginTruncation: FormatGuards, KindSetRetentionClock: FormatGuards, KindLowerFloor: FormatGuards,
 	KindRevise: FormatGuards, KindSetDesired: FormatGuards, KindSeek: FormatGuards, KindSetBuckets: FormatGuards,
 	KindRestartConnector: FormatGuards, KindBeginRebuild: FormatGuards, KindSetHistory: FormatGuards, KindRecordPurge: FormatGuards,
 	KindNoteDeletes: FormatGuards, KindNoteArchive: FormatGuards, KindHoldWrites: FormatGuards, KindBeginRestore: FormatGuards,
 
-	KindListTopics: FormatJobs, KindStartSources: FormatJobs, KindNoteDeleted: FormatJobs,
-
-	KindNoteConsumed: FormatJobs,
-
-	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs,
-
-	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs,
-
-	KindSetRemoved: FormatJobs,
+	KindListTopics: FormatJobs, KindStartSources: FormatJobs, KindNoteDeleted: FormatJobs, KindNoteConsumed: FormatJobs,
+	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs, KindReplaceToken: FormatJobs,
+	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs, KindSetRemoved: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

@@ -20,13 +20,14 @@ const (
 	JobClear   JobKind = "clear"  // deletes the rows of dropped connectors from the system tables
 	JobExpire  JobKind = "expire" // deletes old dead letters
 	JobPause   JobKind = "pause"  // completes a pause that waits for a topic which is no longer read
+	JobGaps    JobKind = "gaps"   // copies the gaps of connectors to nyala.gaps
 	JobWrite   JobKind = "write"  // a direct write that is unfinished; only its client can run it
 )
 
 // JobKinds lists all kinds of jobs.
 func JobKinds() []JobKind {
 	return []JobKind{JobRebuild, JobRestore, JobDelete, JobPurge, JobCleanup, JobReplay, JobBackup, JobExport, JobClear, JobExpire,
-		JobPause, JobWrite}
+		JobPause, JobGaps, JobWrite}
 }
 
 // JobRun identifies one attempt at a job. It is the fence of that attempt's commands.
@@ -93,7 +94,7 @@ func (cmd BeginJob) apply(c *change) Result {
 	case !s.runsJobs(j.Node):
 		return reject(NotReady, "node %s counts as down", j.Node.Node)
 	}
-	if why := s.Conflict(j.Kind, j.Table); why != "" && !j.Kind.hasState() {
+	if why := s.Conflict(j.Kind, j.Table); why != "" && j.Kind != JobRebuild && j.Kind != JobRestore { // these were checked when they began
 		return reject(Conflict, "%s", why)
 	}
 	c.forgetJobs(func(old Job) bool { return old.ID == j.ID })

@@ -42,10 +42,12 @@ func jobs() []feature {
 			request: deleting(purgedKey, true)},
 		{name: "a replay", kinds: kinds(catalog.JobReplay), point: "job.replay.ask_fates", skip: 1, request: replay, prepare: addLetter},
 		{name: "a backup", kinds: kinds(catalog.JobBackup), point: "backup.listed", request: backUp, prepare: checkBackupAtTheEnd},
-		{name: "a restore", kinds: kinds(catalog.JobRestore), point: "job.restore.stage_restore", request: restore, prepare: prepareRestore},
+		{name: "a restore", kinds: kinds(catalog.JobRestore), point: "job.restore.stage_restore", request: restore,
+			prepare: prepareRestore},
 		{name: "an export", kinds: kinds(catalog.JobExport), point: "job.export.ask_fates", request: export, prepare: checkExportAtTheEnd,
 			config: []string{"connectors:", "exports: [{table: events, to: /lake/out, every: 1m}]\nconnectors:"}},
 		{name: "a drop", kinds: kinds(catalog.JobClear), point: "job.clear.drop_table", request: dropAndCreate, prepare: addSecondTable},
+		{name: "a start at latest", kinds: kinds(catalog.JobGaps), point: "job.gaps.ask_fates", request: readOldTopic, prepare: addOldTopic},
 		{name: "a pause", around: pauseFor(3 * history)},
 		{name: "a seek", around: seekBack},
 		{name: "standby", nodes: 3, setup: func(w *world) { w.Crowd = 40 }, around: always,
@@ -134,7 +136,7 @@ func ageLetter(w *world) {
 		if time.Since(added) < retainLetters && !has(w.start[0]-1) {
 			w.T.Error("a dead letter has expired early")
 		}
-		w.AwaitThat("the old dead letter expires", func() bool { return !has(w.start[0]-2) })
+		w.AwaitThat("the old dead letter expires", func() bool { return !has(w.start[0] - 2) })
 	})
 }
 
@@ -244,6 +246,26 @@ func dropAndCreate(ctx context.Context, w *world) error {
 		return err
 	}
 	return until(ctx, "the dead letter returns", func() bool { n, _ := w.letters("second"); return n == 1 })
+}
+
+func addOldTopic(w *world) {
+	w.Must(w.Broker.CreateTopic("late", 1, nil))
+	w.send(target{"late", 0}, clustertest.VersionedWrite{ID: oldKeys - 100, Version: 1}.String())
+}
+
+// readOldTopic adds a topic, whose record is skipped.
+func readOldTopic(ctx context.Context, w *world) error {
+	err := w.edit(false, func(d *configs.Config) {
+		_, k := w.ours(d)
+		k.TopicsRegex = strings.TrimSuffix(k.TopicsRegex, "|^late$") + "|^late$"
+	})
+	if err != nil {
+		return err
+	}
+	return until(ctx, "the gap is listed", func() bool {
+		rows, _ := w.Table(w.node, "nyala.gaps", "connector", "topic", "first", "next")
+		return slices.Contains(rows, "app|late|0|1")
+	})
 }
 
 func pause(ctx context.Context, w *world) error {

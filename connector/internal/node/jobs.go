@@ -21,7 +21,7 @@ const (
 func (n *Node) jobSources(seeker *seek.Server) []job.Source {
 	return []job.Source{
 		n.newRebuilder().Jobs, n.restorer.Jobs, n.Eraser.Jobs, n.cleaner.Jobs, n.Replayer.Jobs, n.Backups.Jobs, n.exportJobs, seeker.Jobs,
-		n.unfinishedWrites,
+		n.systemTables.gapJobs, n.unfinishedWrites,
 	}
 }
 

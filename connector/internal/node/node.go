@@ -448,7 +448,6 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.Backups.ExpirePins)
 	n.background(n.longReads.holdHistory)
 	n.background(n.watchConsumption)
-	n.background(n.copyGaps)
 }
 
 // background runs f in a goroutine that Close waits for.

@@ -4,9 +4,13 @@ package node
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/job"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/ingest"
@@ -15,48 +19,43 @@ import (
 	"nyala/store/schema"
 )
 
+const gapsStall = 15 * time.Second
+
 // systemTables reads and writes the system tables outside of connectors.
 type systemTables struct {
 	reader *read.Reader
 	router *router
+	copied sync.Map // by connector: its life and number of gaps when this node last wrote them
 }
 
-// copyGaps writes new gaps while this node leads the system group. Writing is idempotent, so a new
-// leader writes all of them. So does a new life of a connector, which follows a recovery or restore.
-func (n *Node) copyGaps(ctx context.Context) {
-	copied := map[string][2]int{} // by connector: its life, and the number of its gaps
-	for ctx.Err() == nil {
-		view := n.Catalog.Snapshot()
-		for _, k := range view.Connectors {
-			state := [2]int{int(k.Life), len(k.Gaps)}
-			if len(k.Gaps) == 0 || copied[k.Name] == state || !n.System.Leads() {
-				continue
+// gapJobs implements job.Source. Writing is idempotent, so a new leader writes all gaps. So does a new
+// life of a connector, which follows a recovery or restore.
+func (t *systemTables) gapJobs(view *catalog.Snapshot) []job.Spec {
+	extent := func(k *catalog.Connector) [2]int { return [2]int{int(k.Life), len(k.Gaps)} }
+	uncopied := func(view *catalog.Snapshot) []*catalog.Connector {
+		return slices.DeleteFunc(slices.Clone(view.Connectors), func(k *catalog.Connector) bool {
+			copied, _ := t.copied.Load(k.Name)
+			return len(k.Gaps) == 0 || copied == extent(k)
+		})
+	}
+	step := func(ctx context.Context, a *job.Attempt) error {
+		for _, k := range uncopied(a.View) {
+			if err := a.Check(ctx); err != nil {
+				return err
 			}
-			err := n.copyGapsOf(ctx, k)
-			n.failures.Attempted(status.WorkRecordGaps, "", err)
-			if err != nil {
-				break
+			if err := t.recordSkips(ctx, k); err != nil {
+				return err
 			}
-			copied[k.Name] = state
+			t.copied.Store(k.Name, extent(k))
+			a.Alive()
 		}
-		view.Pace(ctx)
-		view.AwaitChange(ctx, replicas.ReconcileInterval)
+		return nil
 	}
-}
-
-// copyGapsOf first checks that the connector still exists, because the rows of a dropped one are
-// deleted.
-func (n *Node) copyGapsOf(ctx context.Context, k *catalog.Connector) error {
-	ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
-	defer cancel()
-	view, err := n.System.Barrier(ctx, 0)
-	if err != nil {
-		return err
-	}
-	if now, ok := view.Connector(k.Name); ok {
-		return n.systemTables.recordSkips(ctx, now)
-	}
-	return nil
+	return []job.Spec{{
+		Kind: catalog.JobGaps, Key: "copy", Subject: schema.GapsTable, Config: fmt.Sprint(view.Clearing()), Step: step, Stall: gapsStall,
+		Due: func() bool { return len(uncopied(view)) > 0 }, Quiet: true, Work: status.WorkRecordGaps,
+		Required: "nyala gaps would not list offsets that were never read",
+	}}
 }
 
 // recordSkips implements control.Leader.RecordSkips.

@@ -41,7 +41,8 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 		return plan, web.Errorf(http.StatusBadRequest, "connector_running",
 			"connector %s is running: pause it first, with nyala connector pause %s", name, name)
 	case !settled && k.Coming != nil:
-		return plan, web.Errorf(http.StatusConflict, "settings_changing", "connector %s: %s: see nyala status", name, s.waits(k, nil))
+		return plan, web.Errorf(http.StatusConflict, "settings_changing", "connector %s: %s: see nyala status",
+			name, s.waits(k, nil, k.Unread))
 	case !settled && k.Restored:
 		return plan, web.Errorf(http.StatusBadRequest, "connector_restored",
 			"connector %s was restored between two checkpoints: resume and pause it first, or pass --force if Kafka has lost the records",
@@ -49,7 +50,7 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	case !settled:
 		return plan, web.Errorf(http.StatusConflict, "connector_pausing",
 			"connector %s is still pausing: %s. Wait, or pass --force if Kafka has lost these records",
-			name, s.waits(k, s.topicNames(ctx, c)))
+			name, s.waits(k, s.topicNames(ctx, c), k.Unread))
 	}
 	o, err := s.OptionsOf(c)
 	if err != nil {
@@ -63,6 +64,12 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 		gaps = nil
 	}
 	plan = s.plan(k, moves, gaps, o)
+	if k.Unread != nil && !req.Force && slices.ContainsFunc(plan.Moves, func(m api.SeekMove) bool { return m.From < 0 }) {
+		// The new partitions may mirror those whose cut is incomplete.
+		return plan, web.Errorf(http.StatusConflict, "connector_pausing",
+			"connector %s has not finished a topic that it no longer reads: %s. Pass --force if Kafka has lost these records",
+			name, s.waits(k, nil, nil))
+	}
 	if req.DryRun || len(moves) == 0 && (k.Desired == catalog.Running || k.AtCut(o.Checkpoint)) {
 		return plan, nil
 	}

@@ -61,7 +61,7 @@ func (s *Server) Checkpoints(ctx context.Context, name string) (api.Checkpoints,
 	}
 	out := api.Checkpoints{Connector: name, State: status.StateOf(k, s.System.Catalog.Checkpoint), Partitions: []api.Checkpoint{}}
 	if out.State == api.ConnectorPausing {
-		out.Waits = s.waits(k, names)
+		out.Waits = s.waits(k, names, k.Unread)
 	}
 	at, _ := s.System.Catalog.Cut(name)
 	for _, p := range at {
@@ -72,10 +72,11 @@ func (s *Server) Checkpoints(ctx context.Context, name string) (api.Checkpoints,
 	return out, nil
 }
 
-// waits describes why a cut is not complete.
-func (s *Server) waits(k *catalog.Connector, names map[offsets.TopicID]string) string {
+// waits describes why a cut is not complete, apart from some topics.
+func (s *Server) waits(k *catalog.Connector, names map[offsets.TopicID]string, except []offsets.TopicID) string {
 	for _, p := range k.InForce().From {
-		if next, _ := s.System.Catalog.Checkpoint(p.Source(k.Name)); next < p.Next && k.Coming == nil && !slices.Contains(k.Unread, p.Topic) {
+		next, _ := s.System.Catalog.Checkpoint(p.Source(k.Name))
+		if next < p.Next && k.Coming == nil && !slices.Contains(except, p.Topic) {
 			return fmt.Sprintf("partition %d of %s must be read from offset %d to %d",
 				p.Partition, cmp.Or(names[p.Topic], "topic "+read.TopicID(p.Topic)), next, p.Next)
 		}
