@@ -11,8 +11,8 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/internal/backup"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job"
 	"nyala/store/vfs"
 )
 
@@ -78,7 +78,7 @@ func TestScheduledBackupsExpire(t *testing.T) {
 		held := &clustertest.Trap{Point: "backup.uploaded", Hold: make(chan struct{})}
 		c.ArmTrap(held)
 		time.AfterFunc(90*time.Second, func() { close(held.Hold) })
-		_, err := c.Nodes["n1"].Backups.Create(c.T.Context(), clustertest.Vault, &backup.Progress{}) // its route leaves that to n2
+		_, err := c.Nodes["n1"].Backups.Create(c.T.Context(), clustertest.Vault, &job.Progress{}) // its route leaves that to n2
 		c.Must(err)
 		time.Sleep(35 * time.Second)
 		if n, age := len(c.VaultFiles("backups")), c.Metric("n2", "nyala_backup_age_seconds"); n != 2 || age <= 0 || age > 35 {
