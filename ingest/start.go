@@ -4,11 +4,13 @@ package ingest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/offsets"
@@ -92,7 +94,7 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 		if err == nil {
 			err = commits.Error()
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) { // a restored connector has not joined yet
 			return nil, err
 		}
 		starts[topic] = maps.Clone(starts[topic])
