@@ -4,6 +4,7 @@ package ingest
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -283,6 +284,7 @@ func (o *owner) drain(ctx context.Context) {
 func (o *owner) rejected(why string) {
 	if o.requestRestart() {
 		o.session.options.Logger.Warn("owner refused", "topic", o.topic, "partition", o.source.Partition, "start", o.start, "why", why)
+		o.attempted(WorkStart, errors.New(why))
 	}
 }
 

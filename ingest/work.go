@@ -17,6 +17,7 @@ const (
 	WorkConnect    = "connect"     // to a broker listed in Kafka's metadata
 	WorkLogin      = "login"       // the handshake on a new connection, with TLS and SASL
 	WorkFetch      = "fetch"       // from one partition
+	WorkStart      = "start"       // starting a partition's owner, which ends at once if its rows are rejected
 	WorkCheckpoint = "checkpoint"  // raising checkpoints
 	WorkCommit     = "commit"      // committing the consumer group's offsets
 	WorkDeadLetter = "dead letter" // producing to the dead letter topic

@@ -189,8 +189,8 @@ func TestVerifyWithoutQuorumEnds(t *testing.T) {
 		c.Kill("n3", 0)
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
-		if _, err := c.VerifyWithin(ctx, "n1", "events"); err == nil || !strings.Contains(err.Error(), "have not answered") {
-			t.Errorf("got %v, want an error that names the tablets", err)
+		if _, err := c.VerifyWithin(ctx, "n1", "events"); err == nil || !strings.Contains(err.Error(), "reaches no quorum") {
+			t.Errorf("got %v, want an error that names the cause", err)
 		}
 	})
 }

@@ -16,6 +16,8 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job"
 	"nyala/ingest"
+	"nyala/offsets"
+	"nyala/store"
 )
 
 func withWorld(t *testing.T, nodes int, test func(*world), edits ...string) {
@@ -221,6 +223,19 @@ func TestRebuildWaitsForAnUnfinishedWrite(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The tablets reject the rows of every owner, so the partitions restart forever.
+func TestPartitionThatCannotStartIsReported(t *testing.T) {
+	withWorld(t, 1, func(w *world) {
+		for _, id := range w.view().TabletsHolding("events") {
+			fence := store.ForgetEntry(offsets.SettingsFloor{Connector: "app", Version: 99})
+			_, err := w.Nodes["n1"].Replicas.ProposeEntry(w.T.Context(), id, fence)
+			w.Must(err)
+		}
+		w.traffic()
+		w.AwaitStatusText(false, "starting to read for connector app")
+	})
 }
 
 // A node that cannot be asked must not look idle.

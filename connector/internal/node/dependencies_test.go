@@ -2,11 +2,18 @@ package node_test
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"html"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,8 +26,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/accessfiles"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
 	"nyala/tools/fakeregistry"
@@ -30,7 +39,8 @@ import (
 type outage struct {
 	name            string
 	nodes, replicas int
-	edits           []string // of the configuration: pairs of old and new text
+	edits           []string                   // of the configuration: pairs of old and new text
+	setup           func(*clustertest.Cluster) // before the nodes start; may be nil
 	// begin breaks it, and returns what follows the remedy in the status's sentence.
 	begin func(c *clustertest.Cluster) (follow func(sentence string))
 	lasts time.Duration // until the status is checked
@@ -100,6 +110,47 @@ func skipBadRecord(c *clustertest.Cluster, sentence string) {
 	}
 	c.SetDesired(catalog.Running)
 	c.Await("n1", 2)
+}
+
+// shortenCertificate replaces the certificate of n1 with one that expires soon.
+func shortenCertificate(c *clustertest.Cluster) func(string) {
+	s := c.Security
+	ca, err := tls.LoadX509KeyPair(s.Path("ca.crt"), s.Path("ca.key"))
+	c.Must(err)
+	leaf := s.KeyPair(c, "n1")[0].Leaf
+	leaf.NotAfter = time.Now().Add(20 * time.Second)
+	der, err := x509.CreateCertificate(rand.Reader, leaf, ca.Leaf, leaf.PublicKey, ca.PrivateKey)
+	c.Must(err)
+	c.Must(os.WriteFile(s.Path("n1.crt"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+	return func(string) { c.Must(accessfiles.Issue(s.Config, "n1")) }
+}
+
+// providerOutage stops an OIDC provider, which runs in memory.
+func providerOutage() outage {
+	const issuer = "http://127.0.0.1:8082"
+	var fails atomic.Bool
+	setup := func(c *clustertest.Cluster) {
+		c.Secure(clustertest.Enforced).Access.OIDC = &configs.OIDC{Issuer: issuer, Audience: "nyala"}
+		l, err := c.KafkaNetwork.Listen("tcp", strings.TrimPrefix(issuer, "http://"))
+		c.Must(err)
+		key, _, err := ed25519.GenerateKey(nil)
+		c.Must(err)
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if fails.Load() {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%[1]q,"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`,
+				issuer, base64.RawURLEncoding.EncodeToString(key))
+		})}
+		go server.Serve(l)
+		c.T.Cleanup(func() { server.Close() })
+	}
+	return outage{name: "OIDC provider", nodes: 1, replicas: 1, setup: setup, lasts: 70 * time.Second, cause: "other",
+		severity: api.SeverityOK, headline: "healthy", remedy: "check access.oidc",
+		begin: func(*clustertest.Cluster) func(string) {
+			fails.Store(true)
+			return func(string) { fails.Store(false) }
+		}}
 }
 
 func outages(restCatalog string, restCatalogFails *atomic.Bool) []outage {
@@ -179,14 +230,19 @@ func outages(restCatalog string, restCatalogFails *atomic.Bool) []outage {
 		{name: "backup", nodes: 1, replicas: 1, edits: appended("backups: [{to: /lake/vault, every: 1m}]"), begin: failingDestination,
 			lasts: 150 * time.Second, cause: "backup", severity: degraded, headline: "backup to /lake/vault",
 			remedy: "check the destination", event: "the backup to"},
-		{name: "REST catalog", nodes: 1, replicas: 1, lasts: 90 * time.Second, cause: "export", severity: ok, headline: "healthy",
-			edits:  appended("exports: [{table: events, to: /lake, every: 1m, catalog: {url: '" + restCatalog + "', namespace: a}}]"),
-			remedy: "check the REST catalog", event: "the export of events",
+		{name: "REST catalog", nodes: 1, replicas: 1, lasts: 150 * time.Second, cause: "export", severity: degraded,
+			headline: "export of events",
+			edits:    appended("exports: [{table: events, to: /lake, every: 1m, catalog: {url: '" + restCatalog + "', namespace: a}}]"),
+			remedy:   "check the REST catalog", event: "the export of events",
 			begin: func(c *clustertest.Cluster) func(string) {
 				restCatalogFails.Store(true)
 				c.Produce(0, 20)
 				return func(string) { restCatalogFails.Store(false) }
 			}},
+		{name: "certificate", nodes: 1, replicas: 1, setup: func(c *clustertest.Cluster) { c.Secure(clustertest.Enforced) },
+			begin: shortenCertificate, lasts: time.Minute, cause: "other", severity: degraded, headline: "the certificate in cert_file expired",
+			remedy: "nyala access cert"},
+		providerOutage(),
 		{name: "one clock", nodes: 3, replicas: 3, lasts: 15 * time.Second, cause: "clock", severity: ok, headline: "healthy",
 			remedy: "synchronize them",
 			begin: func(c *clustertest.Cluster) func(string) {
@@ -230,6 +286,9 @@ func (o outage) run(t *testing.T) {
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
 	if strings.Contains(fmt.Sprint(o.edits), "/lake") { // the mount hides the disk's size
 		c.AllowVault()
+	}
+	if o.setup != nil {
+		o.setup(c)
 	}
 	began := time.Now()
 	c.StartAll()

@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +16,7 @@ import (
 func awaitMetrics(c *clustertest.Cluster, node string, lines ...string) string {
 	c.T.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
-		w := httptest.NewRecorder()
-		c.Nodes[node].Routes.Users().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+		w := c.Request(node, http.MethodGet, "/metrics")
 		text := w.Body.String()
 		i := slices.IndexFunc(lines, func(line string) bool { return !strings.Contains(text, "\nnyala_"+line+"\n") })
 		if i < 0 && w.Code == http.StatusOK {

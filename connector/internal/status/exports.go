@@ -54,6 +54,17 @@ func exportOverdue(e api.Export, every time.Duration) time.Duration {
 	return (lag - last.Truncate(every).Add(every).Sub(last)).Round(time.Second)
 }
 
+// failingFor returns how long an export's job has been failing. The files of one that cannot be
+// registered are on time, but its readers do not get them.
+func (s *clusterStatus) failingFor(e api.Export) time.Duration {
+	for _, j := range s.nodes.Said[e.Node].Jobs {
+		if j.Subject == e.To && j.State == api.JobFailing {
+			return time.Duration(j.Seconds) * time.Second
+		}
+	}
+	return 0
+}
+
 // mergeExports adds the exports to the status. A failure is only a note at first, because a brief
 // bucket outage must not block a rolling restart.
 func (s *clusterStatus) mergeExports() {
@@ -77,7 +88,8 @@ func (s *clusterStatus) mergeExports() {
 		if strings.Contains(e.Reason, "not registered") {
 			f.subject, f.remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
 		}
-		if overdue := exportOverdue(e, wanted.Every); e.State == api.ExportFailed && overdue >= exportOverdueLimit {
+		overdue := max(exportOverdue(e, wanted.Every), s.failingFor(e))
+		if e.State == api.ExportFailed && overdue >= exportOverdueLimit {
 			f.text = fmt.Sprintf("export of %s to %s has been failing for %s: %s", e.Table, e.To, overdue, e.Reason)
 			s.report(f)
 		} else if e.Reason != "" {

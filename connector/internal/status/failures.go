@@ -55,6 +55,8 @@ var workKinds = map[string]workKind{
 	ingest.WorkConnect: {"connecting to Kafka for connector", time.Minute, 20 * time.Second,
 		"check that the node can reach the broker's advertised address, and kafka.tls"},
 	ingest.WorkFetch: {"fetching records for connector", 15 * time.Second, 15 * time.Second, "check the topic and its ACLs in Kafka"},
+	ingest.WorkStart: {"starting to read for connector", time.Minute, 15 * time.Second,
+		"the partition stores no rows: check the table's replicas, and the node's log"},
 	ingest.WorkCheckpoint: {"saving checkpoints of connector", 30 * time.Second, 15 * time.Second,
 		"check the nodes that vote on the catalog"},
 	ingest.WorkCommit: {"committing offsets to Kafka for connector", time.Minute, 15 * time.Second,
