@@ -64,8 +64,10 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 		gaps = nil
 	}
 	plan = s.plan(k, moves, gaps, o)
-	if k.Unread != nil && !req.Force && slices.ContainsFunc(plan.Moves, func(m api.SeekMove) bool { return m.From < 0 }) {
-		// The new partitions may mirror those whose cut is incomplete.
+	isNew := func(m catalog.Move) bool {
+		return !slices.ContainsFunc(k.InForce().From, func(p catalog.Position) bool { return p.Topic == m.Topic })
+	}
+	if k.Unread != nil && !req.Force && slices.ContainsFunc(moves, isNew) { // it may mirror the topic whose cut is incomplete
 		return plan, web.Errorf(http.StatusConflict, "connector_pausing",
 			"connector %s has not finished a topic that it no longer reads: %s. Pass --force if Kafka has lost these records",
 			name, s.waits(k, nil, nil))
