@@ -69,11 +69,11 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 		return plan, web.Errorf(http.StatusConflict, "table_rebuilding", "%s", view.Rebuild.Busy())
 	case req.DryRun || view.Rebuild != nil: // a repeated request joins its rebuild
 	case plan.Rebuild != "":
-		if err := s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, req.Source), *rebuild); err != nil {
+		if err := s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, req.Submission), *rebuild); err != nil {
 			return plan, err
 		}
 	default:
-		next := nextRevision(ctx, view, text, api.OriginApply, req.Source)
+		next := nextRevision(ctx, view, text, api.OriginApply, req.Submission)
 		if _, err := s.revise(ctx, view, base, catalog.Revise{Revision: next}); err != nil {
 			switch latest := s.afterStale(ctx, err); {
 			case latest != nil && latest.Definition.Newest().Number == plan.Revision: // a table changed, so validate again
@@ -98,11 +98,11 @@ func (s *Server) afterStale(ctx context.Context, err error) *catalog.Snapshot {
 	return view
 }
 
-// nextRevision returns the revision that a request stores. file is Submission.Source.
-func nextRevision(ctx context.Context, view *catalog.Snapshot, text, origin, file string) catalog.Revision {
+// nextRevision returns the revision that a request stores.
+func nextRevision(ctx context.Context, view *catalog.Snapshot, text, origin string, in configs.Submission) catalog.Revision {
 	r := following(view.Definition.Newest(), text, origin, access.Name(ctx))
 	if view.Format >= catalog.FormatJobs {
-		r.Source = sourceOf(ctx, file)
+		r.Source = cmp.Or(sourceOf(ctx, in.Source), pipedSource(ctx, in.Text, view.Definition.Revisions))
 	}
 	return r
 }
@@ -235,7 +235,7 @@ func (s *Server) Drop(r *http.Request, table string) (catalog.Result, error) {
 	if err := checkStorable(text); err != nil && text != base.text {
 		return catalog.Result{}, web.Errorf(http.StatusConflict, "table_in_file", "first remove table %s from all files: %v", table, err)
 	}
-	next := nextRevision(r.Context(), view, text, api.OriginDrop, "")
+	next := nextRevision(r.Context(), view, text, api.OriginDrop, configs.Submission{})
 	next.Summary = "drop table " + table
 	c := catalog.Revise{Revision: next, Drop: table}
 	if file := s.At(view).File; file.Digest == "" && view.Definition.Files == base.Digest && haveFile(s.Nodes(r.Context()), file) {

@@ -31,14 +31,35 @@ func sourceOf(ctx context.Context, file string) string {
 	return control.Fingerprint(access.Name(ctx) + "\n" + file)
 }
 
+// pipedSource returns the source of a pulled file that arrives without a path. If its author has
+// applied files since that pull, it counts as the first of them, after a filter such as sed.
+func pipedSource(ctx context.Context, file string, revisions []catalog.Revision) (source string) {
+	pulled, ok := pulledAt(file)
+	for _, r := range revisions {
+		if ok && r.Number > pulled && r.Author == access.Name(ctx) {
+			source = cmp.Or(source, r.Source)
+		}
+	}
+	return source
+}
+
+// pulledAt returns the revision that was the newest when a file was pulled.
+func pulledAt(file string) (revision uint64, ok bool) {
+	header := pulledHeader.FindStringSubmatch(file)
+	if header == nil {
+		return 0, false
+	}
+	revision, _ = strconv.ParseUint(cmp.Or(header[2], header[1]), 10, 64) // too large a number is the largest
+	return revision, true
+}
+
 // undoRejections rejects a pulled file that would undo revisions which it has not seen. Those are the
 // ones after its pull, and after the last one that was made from it. next is its stored text.
 func undoRejections(file, source, next string, revisions []catalog.Revision) []configs.Rejection {
-	header := pulledHeader.FindStringSubmatch(file)
-	if header == nil || len(revisions) == 0 {
+	pulled, ok := pulledAt(file)
+	if !ok || len(revisions) == 0 {
 		return nil
 	}
-	pulled, _ := strconv.ParseUint(cmp.Or(header[2], header[1]), 10, 64) // too large a number is the largest
 	var seen catalog.Revision
 	unseen := revisions
 	for i, r := range revisions {
