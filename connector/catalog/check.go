@@ -81,6 +81,7 @@ func (s *Snapshot) Check() []error {
 	}
 	s.checkDropped(fault)
 	s.checkRebuild(fault)
+	s.checkJobs(fault)
 	s.checkRemoved(fault)
 	return faults
 }

@@ -168,6 +168,9 @@ func (p *printer) snapshot(s *Snapshot) {
 	for _, d := range s.DroppedConnectors {
 		p.line("%s\t%s\t%d\t%v", d.Connector, d.Table, d.Version, d.Clearing)
 	}
+	for _, j := range s.Jobs {
+		p.line("job %s on %s since %s, cancelled %v", j.ID, j.Node, j.At.text(), j.Cancelled)
+	}
 	for _, e := range s.Exports {
 		p.line("export of table %d to %s: at %s, archive %v, awaited %v", e.Table, e.Location, e.At.text(), e.Archive, e.Awaited)
 	}

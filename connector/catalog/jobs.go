@@ -123,6 +123,14 @@ func (s *Snapshot) runsJobs(m Member) bool {
 	return ok && n.Member() == m && n.State != NodeDown
 }
 
+func (s *Snapshot) checkJobs(fault func(string, ...any)) {
+	for _, j := range s.Jobs {
+		if first, _ := s.Job(j.ID); first != j || !s.runsJobs(j.Node) {
+			fault("job %s: it has two runs, or node %s is down", j.ID, j.Node)
+		}
+	}
+}
+
 func (c *change) forgetJobs(selected func(Job) bool) Result {
 	if !slices.ContainsFunc(c.view().Jobs, selected) {
 		return c.unchanged()

@@ -30,6 +30,9 @@ func TestModel(t *testing.T) {
 		steps := rapid.IntRange(5, 120).Draw(t, "steps")
 		for i := range steps {
 			c := drawCommand(t)
+			if rapid.IntRange(0, 7).Draw(t, "of a job") == 0 {
+				c = drawJobCommand(t, c)
+			}
 			if i < 4 { // every log starts with a cluster's initialization
 				c = []Command{InitCluster{"tracking", "c0ffee", []Member{{"n1", "1"}}}, register(1, 1), register(2, 2), register(3, 3)}[i]
 			}
@@ -374,4 +377,14 @@ func drawCommand(t *rapid.T) Command {
 	n := drawMember(t)
 	return RegisterNode{Name: n.Node, Incarnation: n.Incarnation, Cluster: rapid.SampledFrom([]string{"", "", "c0ffee", "other"}).Draw(t,
 		"cluster"), Rack: rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "rack")}
+}
+
+// drawJobCommand returns a command about a run, or another command that a run fences.
+func drawJobCommand(t *rapid.T, other Command) Command {
+	run := JobRun{ID: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "job"), Node: drawMember(t), At: 1}
+	commands := []Command{BeginJob{Job{JobRun: run, Kind: rapid.SampledFrom(JobKinds()).Draw(t, "kind")}}, EndJob{run}, CancelJob{run}}
+	if other.Kind() == KindSetNodeState { // the promises do not look into fenced commands
+		commands = append(commands, OfRun(run, other))
+	}
+	return rapid.SampledFrom(commands).Draw(t, "command")
 }

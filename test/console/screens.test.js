@@ -235,6 +235,14 @@ test("a node is drained, and events say who did it", async () => {
   await eventually(async () => assert.deepEqual([...new Set((await w.cells("tbody tr")).map((row) => row[1]))], ["Request"]));
 });
 
+test("a job is listed, and cancelled", async () => {
+  const purge = nyala("delete", "events", "--where", "tenant = 7", "--purge", "--yes").catch((error) => error);
+  await w.go("jobs", /purge-\S+ events n\d Running/);
+  await w.inspect("jobs");
+  await w.act("Cancel", "The job is cancelled");
+  assert.match(String((await purge).stderr), /cancelled/);
+});
+
 test("screens and buttons follow the rights", async () => {
   const guest = await Window.open(origin);
   await guest.page.goto(origin);

@@ -202,6 +202,8 @@ func (s *Service) Status() (all []api.BackupSchedule) {
 			out.Reason, _, _ = strings.Cut(j.Err.Error(), "\n")
 		} else if j.Running {
 			out.State = api.ExportRunning
+		} else if j.Cancelled {
+			out.Reason = "its last run was cancelled: nyala backup create takes one now"
 		}
 		all = append(all, out)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -29,6 +30,7 @@ func (s *Server) ServeRemove(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return err
 	}
+	plan.Warnings = slices.DeleteFunc(plan.Warnings, func(w string) bool { return strings.HasPrefix(w, "text:") }) // about other lines
 	return web.WriteJSON(w, plan)
 }
 

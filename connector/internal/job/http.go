@@ -40,6 +40,8 @@ func (r *Runner) Report() (list []api.Job) {
 			out.Reason, _, _ = strings.Cut(j.Err.Error(), "\n")
 		case j.Waits != "":
 			out.State, out.Reason = api.JobWaiting, j.Waits
+		case j.Cancelled:
+			out.Reason = "its last run was cancelled"
 		}
 		jobs[id] = out
 	}
@@ -110,7 +112,7 @@ func (s *Server) List(ctx context.Context) []api.Job {
 		if specs[id].Required == "" {
 			j.Cancellation = cmp.Or(cancellations[catalog.JobKind(j.Kind)], "It stops, and runs again at its next turn.")
 		}
-		if !specs[id].Quiet || j.State != api.JobScheduled {
+		if idle := j.State == api.JobScheduled || j.Node == ""; !specs[id].Quiet || !idle {
 			list = append(list, j)
 		}
 	}

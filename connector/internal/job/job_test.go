@@ -98,6 +98,23 @@ func TestCancelExplainsWhatItCannot(t *testing.T) {
 	}, named("an export").config...)
 }
 
+func TestCancelledBackupSkipsItsTurnAndSaysSo(t *testing.T) {
+	withWorld(t, 1, func(w *world) {
+		fired, release := w.holdAt("backup.listed", 0)
+		w.Apply(clustertest.Adding("backups: [{to: /lake/vault, every: 1h}]"))
+		<-fired
+		w.Must(w.cancel(w.job(catalog.JobBackup).ID))
+		release()
+		time.Sleep(time.Minute)
+		w.WantWarning("n1", "its last run was cancelled: nyala backup create")
+		if n := len(w.VaultFiles("backups")); n != 0 {
+			t.Errorf("got %d backups", n)
+		}
+		w.Must(w.try(backUp))
+		w.AwaitThat("the note ends", func() bool { return len(w.Nodes["n1"].Cluster.Status(w.T.Context()).Warnings) == 0 })
+	})
+}
+
 func TestConflictNamesTheRunningJob(t *testing.T) {
 	withWorld(t, 1, func(w *world) {
 		addLetter(w)

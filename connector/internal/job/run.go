@@ -90,7 +90,8 @@ func (r *Runner) execute(ctx context.Context, s Spec, p *Progress, work func(con
 	if err != nil {
 		r.followRun(r.System.Catalog.Snapshot(), u) // the fence may have been quicker than the loop
 	}
-	if cause := context.Cause(ctx); err != nil && (cause == ErrCancelled || cause == errFenced) {
+	if cause := context.Cause(ctx); err != nil && (cause == ErrCancelled || cause == errFenced) ||
+		errors.Is(err, context.Canceled) && cause != nil {
 		return cause
 	}
 	return err

@@ -67,11 +67,12 @@ type state struct {
 
 // State is the condition of a job on the node that runs it.
 type State struct {
-	Since   time.Time // when this node became responsible
-	Running bool
-	Err     error     // of the last attempt
-	Failing time.Time // since when attempts have failed
-	Waits   string    // the conflict that rejected the last attempt
+	Since     time.Time // when this node became responsible
+	Running   bool
+	Err       error     // of the last attempt
+	Failing   time.Time // since when attempts have failed
+	Cancelled bool      // a user cancelled the last attempt
+	Waits     string    // the conflict that rejected the last attempt
 }
 
 // New returns a Runner.
@@ -97,11 +98,11 @@ func (r *Runner) State(id string) (State, bool) {
 	return State{}, false
 }
 
-// Retry ends the backoff of a job, whose cause of failure is known to be gone.
+// Retry ends the pause after a failure or a cancellation, because a request has done the job.
 func (r *Runner) Retry(id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if j := r.mu.jobs[id]; j != nil && j.Err != nil {
+	if j := r.mu.jobs[id]; j != nil && (j.Err != nil || j.Cancelled) {
 		j.next = time.Now()
 	}
 }
@@ -222,9 +223,9 @@ func (r *Runner) attempt(j *state) {
 		a.View, began = view, true
 		return r.step(ctx, now, a)
 	})
-	pause, waits := max(spec.Every, retryFirst), ""
+	pause, waits, cancelled := max(spec.Every, retryFirst), "", errors.Is(err, ErrCancelled)
 	switch rejected, _ := errors.AsType[*catalog.RefusedError](err); {
-	case j.ctx.Err() != nil, errors.Is(err, ErrCancelled):
+	case j.ctx.Err() != nil, cancelled:
 		err = nil
 	case !began && rejected != nil && rejected.Code == catalog.Conflict:
 		err, waits, pause = nil, rejected.Reason, 2*pollInterval
@@ -239,7 +240,7 @@ func (r *Runner) attempt(j *state) {
 	if err != nil {
 		pause = j.pauses.NextBackOff()
 	}
-	j.Running, j.Waits, j.next = false, waits, time.Now().Add(pause)
+	j.Running, j.Waits, j.Cancelled, j.next = false, waits, cancelled, time.Now().Add(pause)
 }
 
 // noteOutcome starts, continues or ends a streak of failures.

@@ -94,7 +94,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		began:   time.Now(), streams: streams, marks: map[offsets.Source]int64{}, ledgers: map[catalog.TabletID]map[offsets.Source]int64{},
 	}
 	s.eyes, s.trace = newWitness(), newTrace(t, seed)
-	s.Observers = []clustertest.Observer{s.eyes}
+	s.Observers = []clustertest.Observer{s.eyes, newFencer(s.Cluster)}
 	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.eyes, &slog.HandlerOptions{Level: slog.LevelError}),
 		slog.NewTextHandler(s.trace, nil))
 	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
@@ -284,6 +284,7 @@ func (s *simulation) checkEnd() {
 	s.checkOrders()
 	s.checkSeen()
 	s.checkMarks()
+	s.checkJobsEnded()
 	s.checkRestores()
 	s.renewClients()
 	s.StopAll()
