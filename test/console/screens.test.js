@@ -238,9 +238,9 @@ test("a node is drained, and events say who did it", async () => {
 test("a job is listed, and cancelled", async () => {
   const purge = nyala("delete", "events", "--where", "tenant = 7", "--purge", "--yes").catch((error) => error);
   await w.go("jobs", /purge-\S+ events n\d Running/);
-  await w.inspect("jobs");
   await w.act("Cancel", "The job is cancelled");
-  assert.match(String((await purge).stderr), /cancelled/);
+  await w.inspect("jobs");
+  assert.match(String(await purge), /was cancelled/);
 });
 
 test("screens and buttons follow the rights", async () => {
