@@ -61,6 +61,9 @@ func (s *simulation) finishApplies() {
 		if tries == 120 {
 			s.T.Fatal("the definition cannot be applied")
 		}
+		if s.orders != nil {
+			s.note("the last direct write: %v", s.finishWrite("n1")) // a rebuild waits for it
+		}
 		time.Sleep(time.Second)
 	}
 }

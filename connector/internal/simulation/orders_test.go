@@ -222,7 +222,7 @@ func (s *simulation) ordersSource() offsets.Source {
 // is still unacknowledged, it resends that instead, and returns nil.
 func (s *simulation) writeOrders(days ...int) *directWrite {
 	o := s.orders
-	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.sendWrite(s.anyNode(), o.writes[n-1]) != nil {
+	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.finishWrite(s.anyNode()) != nil {
 		return nil
 	}
 	w := &directWrite{sequence: len(o.writes) + 1, days: days, before: -1}
@@ -231,6 +231,14 @@ func (s *simulation) writeOrders(days ...int) *directWrite {
 	err := s.sendWrite(s.anyNode(), w)
 	s.note("direct write %d: %v", w.sequence, err)
 	return w
+}
+
+// finishWrite sends the last write again, unless it was acknowledged.
+func (s *simulation) finishWrite(id string) error {
+	if n := len(s.orders.writes); n > 0 && s.orders.writes[n-1].before < 0 {
+		return s.sendWrite(id, s.orders.writes[n-1])
+	}
+	return nil
 }
 
 func (w *directWrite) id(row int) int { return 100*w.sequence + row }
@@ -267,10 +275,8 @@ func (s *simulation) awaitOrders() (rows int) {
 	s.T.Helper()
 	o := s.orders
 	s.await(time.Now().Add(endLimit), func() (err error) {
-		if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 {
-			if err := s.sendWrite("n1", o.writes[n-1]); err != nil {
-				return err
-			}
+		if err := s.finishWrite("n1"); err != nil {
+			return err
 		}
 		if next, _ := s.Nodes["n1"].Catalog.Checkpoint(s.ordersSource()); next < o.end {
 			return fmt.Errorf("orders: checkpoint of partition 0 is %d, want %d", next, o.end)

@@ -50,7 +50,7 @@ func (s *simulation) withOrdersLayout(id string, next configs.Config) api.ApplyR
 		t.Hash.Buckets = 2
 	}
 	view := s.Nodes[id].Catalog.Snapshot()
-	if view.RebuildError != "" {
+	if view.RebuildError != "" && !strings.Contains(view.RebuildError, "is unfinished: send it again") { // finishApplies does that
 		s.T.Fatal(view.RebuildError)
 	}
 	is, exists := view.Table(ordersTable)
