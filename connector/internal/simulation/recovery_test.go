@@ -55,6 +55,11 @@ func (s *simulation) loseQuorum(left string) {
 		s.replaying.wg.Wait()
 	}
 	time.Sleep(3 * time.Second)
+	if s.wouldLoseTablet(left, lost) {
+		s.note("the nodes stay, because no replica of a new tablet would be left")
+		s.Isolate(left, false)
+		return
+	}
 	for _, id := range lost {
 		s.Kill(id, 0)
 		s.Disks[id] = clustertest.NewDisk(vfs.NewMem())
@@ -85,6 +90,16 @@ func (s *simulation) loseQuorum(left string) {
 		return err
 	})
 	s.awaitTruth()
+}
+
+// wouldLoseTablet reports whether a tablet was created while left was cut off, on that node and the
+// lost ones. If another node still knows it, a recovery can only report it as lost.
+func (s *simulation) wouldLoseTablet(left string, lost []string) bool {
+	known := s.Nodes[left].Catalog.Snapshot().NextTablet
+	survives := func(r catalog.Replica) bool { return r.Node != left && !slices.Contains(lost, r.Node) }
+	return len(s.IDs()) > len(lost)+1 && slices.ContainsFunc(s.Nodes[lost[0]].Catalog.Snapshot().Tablets, func(t *catalog.Tablet) bool {
+		return t.ID >= known && !slices.ContainsFunc(t.Replicas, survives)
+	})
 }
 
 // forgetHistory is called for a recovery, after which logs diverge from where the surviving
