@@ -4,9 +4,9 @@
 //
 // # Parts and goroutines
 //
-// [Start] creates every component in node.go, and passes it its dependencies. Most components are
-// packages beside this one. Each long-running one gets a goroutine, from Start, or from join as
-// soon as it can run. [Node.Close] waits for all of them.
+// [Start] creates every component in node.go and assemble.go, and passes it its dependencies. Most
+// components are packages beside this one. Each long-running one gets a goroutine, from Start, or
+// from join as soon as it can run. [Node.Close] waits for all of them.
 //
 // # The data directory
 //

@@ -1,0 +1,178 @@
+package node
+
+// Creates the components that need no I/O to start, each after its dependencies.
+
+import (
+	"cmp"
+	"os"
+	"path"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/export"
+	"nyala/connector/export/lake"
+	exportplace "nyala/connector/export/place"
+	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/connect"
+	"nyala/connector/internal/definition"
+	"nyala/connector/internal/history"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/peer"
+	"nyala/connector/internal/rebuild"
+	"nyala/connector/internal/recovery"
+	"nyala/connector/internal/replay"
+	"nyala/connector/internal/routes"
+	"nyala/connector/internal/seek"
+	"nyala/connector/internal/status"
+	"nyala/connector/internal/tokens"
+	"nyala/connector/live"
+	"nyala/connector/read"
+	"nyala/connector/verify"
+	"nyala/ingest"
+	"nyala/internal/failpoint"
+	"nyala/store"
+)
+
+func (n *Node) assemble() {
+	handshakes := n.assemblePeers()
+	engines := n.assembleReads()
+	n.assembleWrites(engines)
+	n.assembleControl()
+	n.assembleMembership(handshakes)
+	n.assembleStatus()
+	n.assembleRoutes(engines)
+}
+
+func (n *Node) assemblePeers() *peer.Handshakes {
+	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+	handshakes := &peer.Handshakes{Self: n.self, Log: n.Raft, Catalog: n.Catalog}
+	n.Peers = peer.NewClient(nodes, o.Dial, n.Raft.DialHTTP, handshakes)
+	n.Peers.PeerPortOnly = n.guard != nil
+	n.Clocks = clocks.New(n.clock, clocks.Options{
+		Nodes: nodes, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
+	})
+	n.Cluster = status.NewCluster(status.ClusterOptions{
+		Node: o.Node, Version: o.Version, Config: config, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
+		Own: func(describe func(*store.Tablet) store.Status) api.Local { return n.Local.Report(describe) },
+	})
+
+	n.Jobs = job.New(job.Options{System: n.System, Attempted: n.failures.Attempted, Logger: n.log, Context: n.Context, Reached: o.Reached})
+	return handshakes
+}
+
+func (n *Node) assembleReads() *live.Server {
+	o, config := n.options, n.options.Config
+	n.longReads = &longReads{system: n.System, log: n.log, times: map[int64]int{}}
+	n.Reader = read.New(read.Options{
+		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.log,
+		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
+		QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
+		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
+	})
+	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
+		Node: o.Node, Source: &export.Server{Reader: n.Reader}, Mine: n.writesExport,
+		Awaited: n.awaitsArchive, Known: n.knownExport, Note: n.noteExport,
+		Places: exportplace.Options{FS: cmp.Or(o.ExportFS, o.FS), Env: os.LookupEnv}, Now: o.Now, Logger: n.log,
+	})
+	engines := live.New(n.Reader, n.Tablets)
+	engines.Clock = n.clock
+	return engines
+}
+
+func (n *Node) assembleWrites(engines *live.Server) {
+	o := n.options
+	n.Router = &router{
+		catalog: n.Catalog, system: n.System, raft: n.Raft, replicas: n.Replicas, clocks: n.Clocks, failures: n.failures,
+		metrics: n.Metrics, backfillTablets: divideMemory(o.Config.Node.MemoryBytes).tablets,
+	}
+	n.sender = ingest.NewSender(ingest.SenderOptions{
+		Write: n.Router.writeRowsTracked, EntryRows: o.EntryRows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.Reached),
+	})
+	n.systemTables = &systemTables{reader: n.Reader, router: n.Router}
+	n.Connectors = newConnectors(n.Faults, n.startConnector)
+	n.Replayer = replay.New(replay.Options{
+		Node: o.Node, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, System: n.System, Reader: n.Reader,
+		Router: n.Router.sameTables, WriteRows: n.Router.WriteRows, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
+		Runner: n.Jobs, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays,
+	})
+	n.Eraser, n.cleaner = n.newEraser(engines)
+}
+
+func (n *Node) assembleControl() {
+	o, config := n.options, n.options.Config
+	node, reached := controlNode{n.Replicas, n.Cluster, n.Reader}, failpoint.ByName[control.Point](o.Reached)
+	n.leader = &control.Leader{
+		Node: node, Cluster: config.Cluster.Name, Wanted: n.Definition.Wanted, PlanRevision: n.Definition.PlanRevision, Faults: n.Faults,
+		Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Entropy: o.Entropy, VersionsKept: o.versionsKept, Reached: reached,
+		RecordSkips: n.systemTables.recordSkips,
+	}
+	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log}
+	n.sleepers = &control.Sleepers{Node: node, Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Quiet: o.SleepAfter, Reached: reached}
+	n.Healer = &control.Healer{
+		Node: node, Name: o.Node, RepairAfter: config.Cluster.RepairAfter, DiskPercent: config.Node.DiskPercent, Logger: n.log,
+	}
+	n.recoverer = recovery.New(recovery.Options{
+		Config: config, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
+		Connectors: n.Definition.Connectors,
+	})
+
+	n.Backups, n.restorer = n.newBackups()
+}
+
+func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
+	config, nodes := n.options.Config, n.options.Config.Cluster.Nodes
+	n.admission = &admission{
+		self: n.self, nodes: nodes, others: n.data.others, catalog: n.Catalog, raft: n.Raft, handshakes: handshakes,
+		phase: n.phase, log: n.log,
+	}
+	n.joiner = &joiner{
+		self: n.self, identity: n.Identity, nodes: nodes, voters: systemVoters(config), data: n.data, catalog: n.Catalog,
+		raft: n.Raft, system: n.System, replicas: n.Replicas, phase: n.phase, log: n.log,
+	}
+	n.contact = &contact{
+		system: n.System, raft: n.Raft, admission: n.admission, joiner: n.joiner, connectors: n.Connectors, groups: n.groups,
+		healer: n.Healer,
+	}
+}
+
+func (n *Node) assembleStatus() {
+	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+	n.Local = status.NewLocal(status.LocalOptions{
+		Outdated: &n.Metrics.Outdated,
+		Self:     n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
+		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
+		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
+		Faults: n.Faults, Failures: n.failures, Guard: n.guard, Backups: n.Backups.Status, Restore: n.restorer.Status,
+		Purging: n.cleaner.Purging, Jobs: n.Jobs.Report,
+	})
+	n.history = history.New(history.Options{
+		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
+		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks, Wall: n.clock.Now, Troubles: n.Local.Troubles,
+	})
+}
+
+func (n *Node) assembleRoutes(engines *live.Server) {
+	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+	verifier := &verify.Server{
+		Reader: n.Reader, Begun: n.Catalog.Begun, Connectors: n.Definition.Connectors, Options: n.ConnectorOptions,
+		FS: o.FS, Dir: path.Join(n.self.Data, verifyDir), InRun: n.optionsInRun,
+	}
+	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
+	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log,
+		CheckCopy: rebuild.Planner{OptionsOf: n.ConnectorOptions}.Check}
+	shared := &status.Shared{Cluster: n.Cluster}
+	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}
+	n.Jobs.Sources = n.jobSources(seeker)
+	n.Routes = routes.New(routes.Options{
+		Seeker:  seeker,
+		Connect: &connect.Server{Definition: changes, Cluster: shared, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
+		Config:  config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.System, Replicas: n.Replicas,
+		Peers: n.Peers, Clocks: n.Clocks, Local: n.Local, Cluster: shared, Metrics: n.Metrics.Handler(n.Local, n.Cluster),
+		Reader: n.Reader, Writer: n.newWriteServer(), Engines: engines, Snapshots: &export.Server{Reader: n.Reader},
+		Scheduler: n.scheduler, Verifier: verifier,
+		Replayer: n.Replayer, Recoverer: n.recoverer, Backups: n.Backups, Restorer: n.restorer,
+		Eraser: n.Eraser, Cleaner: n.cleaner, Guard: n.guard, Tokens: n.tokens, Logger: n.log,
+		Definition: changes, History: n.history, Jobs: &job.Server{Runner: n.Jobs, Nodes: n.Cluster.Nodes},
+	})
+}
