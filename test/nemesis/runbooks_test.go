@@ -16,17 +16,18 @@ import (
 	"nyala/test/acceptance"
 )
 
-const upgrade = "An upgrade"
+const upgrade, connectorFile = "An upgrade", "connector.yaml"
 
 // mishaps sets up the incident for each runbook, by its heading.
 var mishaps = map[string]func(*operator){
-	"A lost disk":   func(o *operator) { o.lose("n2", "wal") },
-	"A lost node":   func(o *operator) { o.lose("n3", "") },
-	"A lost quorum": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
-	"A wrong clock": func(*operator) {},
-	"An erasure":    (*operator).addPerson,
-	"New machines":  func(*operator) {},
-	upgrade:         func(*operator) {},
+	"A lost disk":      func(o *operator) { o.lose("n2", "wal") },
+	"A lost node":      func(o *operator) { o.lose("n3", "") },
+	"A lost quorum":    func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
+	"A wrong clock":    func(*operator) {},
+	"An erasure":       (*operator).addPerson,
+	"A lost connector": func(o *operator) { o.run("n1", "nyala connector remove events --yes") },
+	"New machines":     func(*operator) {},
+	upgrade:            func(*operator) {},
 }
 
 // TestRunbooks runs the commands of each runbook against a cluster of the real binary, during
@@ -80,6 +81,7 @@ type operator struct {
 	today     string
 	installed map[*node]string // the binary on each machine
 	started   map[*node]string // the binary of each process
+	printed   string           // by the last nyala command
 }
 
 func newOperator(t *testing.T, today string, old bool) *operator {
@@ -141,8 +143,11 @@ func (o *operator) do(machine, command, comment string) {
 		o.must(os.Rename(p.Data, p.Data+".old"))
 	case "apt install ./nyala_1.2.3_amd64.deb":
 		o.installed[p] = o.today
+	case "editor " + connectorFile:
+		_, connectors, _ := strings.Cut(o.printed, "\nconnectors:")
+		o.must(os.WriteFile(filepath.Join(o.cluster.Dir, connectorFile), []byte("connectors:"+connectors), 0o600))
 	default:
-		o.run(machine, command)
+		o.run(machine, strings.ReplaceAll(command, connectorFile, filepath.Join(o.cluster.Dir, connectorFile)))
 	}
 }
 
@@ -169,6 +174,7 @@ func (o *operator) run(machine, command string) {
 	}
 	o.await(command, func(ctx context.Context) error {
 		out, err := o.cluster.Run(ctx, o.index(machine), words(args)...)
+		o.printed = string(out)
 		if err != nil {
 			err = fmt.Errorf("%w\n%s", err, out)
 		}
