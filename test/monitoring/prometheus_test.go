@@ -145,7 +145,7 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 	await("the alert of the stopped partition", func() bool {
 		alerts := get("alerts")
 		return strings.Contains(alerts, "Connector strict has stopped reading partition 7 of app-events.") &&
-			strings.Contains(alerts, "nyala connector restart strict")
+			strings.Contains(alerts, "Run nyala status, and follow its remedy")
 	})
 	if rules := get("rules"); strings.Contains(rules, `"health":"err"`) || !strings.Contains(rules, `"health":"ok"`) {
 		t.Errorf("a rule cannot be evaluated: %s", rules)
