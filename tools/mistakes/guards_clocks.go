@@ -24,7 +24,7 @@ func clockGuards() []guard {
 			`}}}, "connector", "TestTimestampsThatAreAheadKeepRunning", "as of .*: got"},
 		{rule{"retention follows every step of the clocks", []edit{{retention,
 			`if t.Retain > 0 && at.Now-at.Retention`, `if !$broken && t.Retain > 0 && at.Now-at.Retention`}}},
-			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 1 offsets"},
+			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "expired before the confirmation"},
 		{rule{"one clock that is behind stops retention", []edit{{"connector/control/clocks.go",
 			`l.Clock = 0`, `if !$broken {
 				$code

@@ -40,6 +40,6 @@ func identityGuards() []guard {
 			}`}}},
 			"connector", "TestCatalogSetAsideByOlderReleaseIsUsed", `starts without its catalog`},
 		{rule{"a tablet's file of a newer format is repaired", skip("store/damage.go", `errors.Is(err, vfs.ErrNewerFormat)`)},
-			"connector", "TestNewerFormatIsNotDamage", `taken for damage`},
+			"connector", "TestNewerFormatIsNotDamage", `taken for damage|copying them from other nodes`},
 	}
 }

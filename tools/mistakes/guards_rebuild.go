@@ -26,7 +26,7 @@ func rebuildGuards() []guard {
 			stops, "do not convert"),
 		one("the history expires", "connector/catalog/hold.go", `at = s.Rebuild.held()`, skip, steps, "history"),
 		one("direct writes continue", blocks, `return s.Conflict(JobWrite, table)`, `if $broken { return "" }; $code`, keeps,
-			"a direct write during"),
+			"sequence 2 of source s is unfinished"),
 		one("replays are applied again", "connector/internal/replay/rebuild.go", `ok && open.predates(row, t)`, never,
 			keeps, "replay: got"),
 		one("a replay follows the final pass", "connector/internal/replay/rebuild.go", `view.Swapping(table)`, never,

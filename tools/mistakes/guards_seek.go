@@ -21,7 +21,7 @@ func seekGuards() []guard {
 		one("a pause is complete before its boundary", pause, `next < p.Next`, never, inFlight, "below stored rows"),
 		one("a paused owner passes the cut", "ingest/cut.go", `offset < cut`, always, inFlight, "the cut is at 100"),
 		one("a pause hides Kafka's retention", "ingest/idle.go", `p.End <= p.Next`, always, "TestPauseWarnsOfRetention", "want healthy"),
-		one("a paused owner overwrites a mirrored commit", "ingest/cut.go", `next == o.start`, never, mirrored, "the group's commit"),
+		one("a paused owner overwrites a mirrored commit", "ingest/cut.go", `next == o.start`, never, mirrored, "want connector_pausing"),
 		one("a seek ignores the group's commit", "ingest/logs.go", `p.Source.Partition); ok`, never, mirrored, "has no commit"),
 		one("a seek keeps the ledgers", "offsets/run.go", `run > 0`, never, rewinds, "text of events"),
 		one("a seek fences no tablet", seek, `c.fenceOwners(&next)`, omitted, earlier, "accepts rows of an earlier run"),

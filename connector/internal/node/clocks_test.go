@@ -217,6 +217,9 @@ func TestRetentionAfterAnOutageWaitsForConfirmation(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.Await("n1", 2)
 		c.WantWarning("n1", "table events: retention is ")
+		if table := c.EventsTable(); table.Due(c.Nodes["n1"].Clocks.Times()) > table.Partitions[0].Low { // as without a connector
+			t.Error("a range has expired before the confirmation")
+		}
 		var plan api.Clock
 		if err := json.Unmarshal(c.Request("n1", http.MethodGet, "/api/v1/clock").Body.Bytes(), &plan); err != nil ||
 			plan.Tables[0].DueRanges != 2 {
