@@ -240,8 +240,8 @@ func outages(restCatalog string, restCatalogFails *atomic.Bool) []outage {
 				return func(string) { restCatalogFails.Store(false) }
 			}},
 		{name: "certificate", nodes: 1, replicas: 1, setup: func(c *clustertest.Cluster) { c.Secure(clustertest.Enforced) },
-			begin: shortenCertificate, lasts: time.Minute, cause: "other", severity: degraded, headline: "the certificate in cert_file expired",
-			remedy: "nyala access cert"},
+			begin: shortenCertificate, lasts: time.Minute, cause: "other", severity: degraded,
+			headline: "the certificate in cert_file expired", remedy: "nyala access cert"},
 		providerOutage(),
 		{name: "one clock", nodes: 3, replicas: 3, lasts: 15 * time.Second, cause: "clock", severity: ok, headline: "healthy",
 			remedy: "synchronize them",
