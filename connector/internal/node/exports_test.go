@@ -113,7 +113,7 @@ func exportThroughAFailure(c *clustertest.Cluster, records int) {
 	}
 	repair := c.Shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("the disk is full")})
 	time.Sleep(2 * *exportEvery)
-	c.WantWarning("n1", "the disk is full")
+	c.AwaitStatusText(false, "the disk is full")
 	e := c.Nodes["n1"].Cluster.Status(c.T.Context()).Exports[0]
 	want := e.LagSeconds // for a node that became the writer during the failure: how long it has tried
 	if e.Last != nil {
