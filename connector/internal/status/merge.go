@@ -164,7 +164,7 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 	if out.Leader == "" && !out.Asleep {
 		report("has no leader", "an election takes 2 s; if this persists, check the network between the nodes' `peer` addresses")
 	}
-	if out.Leader == "" && !hasQuorum(t, func(r catalog.Replica) bool { return !lost[r.Member] }) {
+	if out.Leader == "" && !hasQuorum(t, func(m catalog.Member) bool { return !lost[m] }) {
 		s.lost = append(s.lost, table.Name)
 	}
 	return healthy > 0 || out.Asleep

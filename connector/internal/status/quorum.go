@@ -56,19 +56,15 @@ func (n *Local) reachesQuorum(t *catalog.Tablet) bool {
 		_, known := g.Leader()
 		return known
 	}
-	return hasQuorum(t, func(r catalog.Replica) bool { return r.Node == n.Self.ID || n.Log.Connected(r.Node) })
+	return hasQuorum(t, func(m catalog.Member) bool { return m.Node == n.Self.ID || n.Log.Connected(m.Node) })
 }
 
 // hasQuorum reports whether enough of a tablet's voters work. A sleeping tablet needs only one.
-func hasQuorum(t *catalog.Tablet, works func(catalog.Replica) bool) bool {
-	voters, working := 0, 0
-	for _, r := range t.Replicas {
-		if r.Voter {
-			voters++
-			working += int(oneIf(works(r)))
-		}
+func hasQuorum(t *catalog.Tablet, works func(catalog.Member) bool) bool {
+	if t.Asleep != nil {
+		return slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && works(r.Member) })
 	}
-	return 2*working > voters || t.Asleep != nil && working > 0
+	return t.HasQuorum(works)
 }
 
 // catalogIsLed reports whether any node that responds knows a leader of the catalog.
