@@ -103,10 +103,15 @@ func (r *run) formerExports() (archives []catalog.Export, others []string) {
 	return archives, slices.Compact(others)
 }
 
-func (r *run) purgeFormer(ctx context.Context, e catalog.Export) error {
+func (r *run) exportRequest(table, location string) exportRequest {
 	r.mu.Lock()
-	q := exportRequest{r.request, r.Table, e.Location, r.mu.holding, true}
-	r.mu.Unlock()
+	defer r.mu.Unlock()
+	return exportRequest{Request: r.request, Table: table, Location: location, Tablets: r.mu.holding}
+}
+
+func (r *run) purgeFormer(ctx context.Context, e catalog.Export) error {
+	q := r.exportRequest(r.Table, e.Location)
+	q.Former = true
 	if e.Node == "" || e.Node == r.System.Self.Node {
 		return r.purgeExportHere(ctx, q)
 	}
@@ -114,9 +119,7 @@ func (r *run) purgeFormer(ctx context.Context, e catalog.Export) error {
 }
 
 func (r *run) purgeExport(ctx context.Context, e configs.Export) error {
-	r.mu.Lock()
-	q := exportRequest{r.request, e.Table, e.Location(), r.mu.holding, false}
-	r.mu.Unlock()
+	q := r.exportRequest(e.Table, e.Location())
 	if r.Scheduler.Mine(e) {
 		return r.purgeExportHere(ctx, q)
 	}
