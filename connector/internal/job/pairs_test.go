@@ -161,7 +161,7 @@ func pairs(t *testing.T, wanted func(i int) bool) {
 // Whatever meets, the table ends with the rows of a model, the cluster is healthy, and no job is left.
 func TestFeaturePairs(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it runs hundreds of clusters")
+		t.Skip("runs hundreds of clusters; make test-long runs it")
 	}
 	pairs(t, func(int) bool { return true })
 }
