@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"nyala/store/vfs"
 )
@@ -256,7 +257,9 @@ func TestTornTail(t *testing.T) {
 
 // TestStaleTail leaves valid drains from a slot's previous use exactly where the current segment's
 // next drain would be.
-func TestStaleTail(t *testing.T) {
+func TestStaleTail(t *testing.T) { synctest.Test(t, staleTail) }
+
+func staleTail(t *testing.T) {
 	opts := Options{SegmentBytes: 5 * pageSize, SpareSegments: 1, Salt: salts()}
 	m := vfs.NewMem()
 	w := open(t, m, opts)
@@ -268,6 +271,7 @@ func TestStaleTail(t *testing.T) {
 		}
 		check(t, w.Group(1).Append(entries(1, last, last, 1, 1000)))
 		check(t, w.Group(1).CutBelow(last-min(last, 2)))
+		synctest.Wait() // for the tidier
 		images, err := openImages(m, "/wal", m.Open)
 		check(t, err)
 		c, _ := newChain(images, math.MaxUint64)
