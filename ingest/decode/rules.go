@@ -17,13 +17,18 @@ const (
 	FirstRules  Rules = 1 // for settings that specify no rules
 	SecondRules Rules = 2 // accepts times, numbers and keys in the forms that programs write
 	// ThirdRules corrects how keys, change events, Avro and Protobuf are read, and has editions.
-	ThirdRules  Rules = 3
-	NewestRules Rules = ThirdRules
+	ThirdRules Rules = 3
+	// FourthRules comes with data format 7. It has batches in nested arrays, and evolves more fields.
+	FourthRules Rules = 4
+	NewestRules Rules = FourthRules
 )
+
+// Since reports whether the rules are r or newer.
+func (o *Options) Since(r Rules) bool { return o.Rules == 0 || o.Rules >= r }
 
 // Corrected reports whether the corrections of ThirdRules apply. Under older rules a record keeps
 // its old verdict, even a wrong one.
-func (o *Options) Corrected() bool { return o.Rules == 0 || o.Rules >= ThirdRules }
+func (o *Options) Corrected() bool { return o.Since(ThirdRules) }
 
 // Edition2 reports whether the connector has opted in to the results that differ from the
 // documented ones of edition 1.
