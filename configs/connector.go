@@ -82,6 +82,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkDebezium()
 	c.readAdd()
 	c.readConstants()
+	c.checkRescue()
 	c.readDropFields()
 	c.readHashColumns()
 	c.checkKeyFormat()

@@ -33,6 +33,7 @@ type Connector struct {
 	OnTruncate         OnTruncate // "" if not set
 	OnBadRecord        OnBadRecord
 	OnUnknownField     OnUnknownField
+	Rescue             string  // the json column for values that no other column takes; "" means none
 	DeadLetterTopic    string  // "" means none
 	Fields             []Field // columns whose path differs from their name; in file order
 	Add                []Add   // columns that are not filled from the record's value; in file order
@@ -67,6 +68,7 @@ func (k *Connector) keySpecs() []keySpec {
 		defaultKey("on_bad_record", &k.OnBadRecord, defaultOnBadRecord, choice(BadRecordDeadLetter, BadRecordFail)),
 		defaultKey("on_unknown_field", &k.OnUnknownField, defaultOnUnknownField,
 			choice(UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)),
+		optionalKey("rescue", &k.Rescue, parseText),
 		defaultKey("dead_letter_topic", &k.DeadLetterTopic, "", parseOptionalTopic),
 		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
 		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(FormatCSV),

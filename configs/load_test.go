@@ -154,7 +154,8 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 			if strings.HasPrefix(section, "kafka.") {
 				break // the logins exclude each other; test/login loads and prints them
 			}
-			if key != "password" && !strings.Contains(keyed+truncating+transformed+whole+fullAccess+fullToken+archiveFile, key+":") {
+			files := keyed + truncating + transformed + whole + fullAccess + fullToken + archiveFile + rescuing
+			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}
 		}

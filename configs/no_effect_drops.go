@@ -53,7 +53,7 @@ func (c *connectorSettings) checkDrop(drop string) idleSetting {
 	switch {
 	case wrapped && !works && !entered:
 		return idle("paths are relative to the row", "write "+quote(inRow))
-	case works || c.OnUnknownField != UnknownFieldIgnore && c.Format != FormatRaw && !c.positional():
+	case works || (c.OnUnknownField != UnknownFieldIgnore || c.Rescue != "") && c.Format != FormatRaw && !c.positional():
 		missed.harmless = true
 		return missed
 	case missed.why.message != "":

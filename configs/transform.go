@@ -62,12 +62,15 @@ func (c *connectorSettings) filledBy(column string) (key string, path []string) 
 	if slices.ContainsFunc(c.Constants, func(k Constant) bool { return k.Column == column }) {
 		return "constants", nil
 	}
+	if column == c.Rescue {
+		return "rescue", nil
+	}
 	return "", pathNames(escapeName(column))
 }
 
 func (c *connectorSettings) readConstants() {
 	for _, p := range c.pairs("constants") {
-		if key, _ := c.filledBy(p.name); key != "" {
+		if key, _ := c.filledBy(p.name); key != "" && key != "rescue" {
 			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is already in %s", p.name, key),
 				"a column can have only one source"})
 		}

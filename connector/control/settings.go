@@ -47,6 +47,7 @@ type settings struct {
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
 	guardSettings
+	Rescue string `json:"rescue,omitempty"` // needs catalog.FormatJobs and decode.FourthRules
 }
 
 // guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
@@ -108,6 +109,9 @@ func (s *settings) needsGuards() bool {
 
 // oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
+	if s.Rescue != "" {
+		return decode.FourthRules
+	}
 	if s.needsGuards() {
 		return decode.ThirdRules
 	}
@@ -135,7 +139,7 @@ func settingsOf(k configs.Connector) settings {
 	s := settings{
 		Format: k.Format, Write: k.Write, TimestampUnit: k.TimestampUnit, OnUnknownField: k.OnUnknownField,
 		Fields: map[string]string{}, Add: map[string]string{},
-		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull,
+		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull, Rescue: k.Rescue,
 		recordSettings: recordSettings{
 			CSV: decode.CSV(k.CSV), CloudEvents: k.CloudEvents, Where: k.Where, Constants: map[string]string{},
 			DropFields: slices.Sorted(slices.Values(k.DropFields)), HashColumns: slices.Sorted(slices.Values(k.HashColumns)),
@@ -191,7 +195,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Rules: max(s.Rules, decode.FirstRules), Edition: s.Edition, Changes: s.Write == configs.WriteChanges,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat), Rows: s.Rows,
 			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
-			Decimals:            string(s.Decimals),
+			Decimals: string(s.Decimals), Rescue: s.Rescue,
 			Evolve:              s.OnUnknownField == configs.UnknownFieldEvolve,
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}, DroppedColumns: s.DroppedColumns,

@@ -138,7 +138,7 @@ var effectSettings = map[string][]string{
 // and where dead letters are written.
 var notOfRecords = []string{
 	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
-	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
+	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic", "rescue",
 	"format", "csv", // the rows and columns of this test
 }
 

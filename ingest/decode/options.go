@@ -31,6 +31,8 @@ type Options struct {
 	Op                  batch.Op // for every row: Upsert, Insert or Merge
 	// rows are upserts, and a tombstone deletes the row with its key
 	Changes bool
+	// Rescue is the json column for the values that no other column takes. Empty: there is none.
+	Rescue string
 
 	CSV    CSV
 	Drop   []string     // paths of fields that are neither stored nor unknown
@@ -93,7 +95,7 @@ func (o *Options) Path(column int) []string {
 		return o.Paths[column]
 	}
 	name := o.Schema.Columns[column].Name
-	if _, ok := o.Add[name]; ok || o.Unread[column] {
+	if _, ok := o.Add[name]; ok || o.Unread[column] || name == o.Rescue {
 		return nil
 	}
 	if path, ok := o.Fields[name]; ok {

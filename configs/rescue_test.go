@@ -1,0 +1,45 @@
+package configs
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+const rescuing = "rescue: extra"
+
+func TestRescueNeedsANullableJSONColumnOfItsOwn(t *testing.T) {
+	const file = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
+kafka: {brokers: [localhost:9092]}
+tables:
+- name: t
+  primary_key: [id]
+  columns:
+  - {name: id, type: int64}
+  - {name: note, type: string, nullable: true}
+  - {name: required, type: json}
+  - {name: preset, type: json, nullable: true, default: "{}"}
+  - {name: extra, type: json, nullable: true}
+connectors:
+- {name: c, topics: [t], table: t, edition: 2, %s}
+`
+	for settings, want := range map[string]string{
+		rescuing:                                    "",
+		"rescue: extra, drop_fields: [secret]":      "",
+		"rescue: extr":                              `did you mean "extra"`,
+		"rescue: note":                              "of type string, want json",
+		"rescue: required":                          "must be null",
+		"rescue: preset":                            "must be null",
+		"rescue: extra, format: raw":                "no fields to rescue",
+		"rescue: extra, fields: {extra: more}":      "already in fields",
+		"rescue: extra, add: {extra: key}":          "already in add",
+		"rescue: extra, constants: {extra: 'true'}": "already in constants",
+	} {
+		c, err := Parse("n.yaml", fmt.Appendf(nil, file, settings), nil, nil, Doubts(func(f Fault) { t.Errorf("%s: %v", settings, f) }))
+		if want != "" && !strings.Contains(fmt.Sprint(err), want) || want == "" && err != nil {
+			t.Errorf("%s: got %v, want %q", settings, err, want)
+		} else if err == nil && !strings.Contains(c.StoredDefinition(), rescuing) {
+			t.Errorf("%s: the key is not printed:\n%s", settings, c.StoredDefinition())
+		}
+	}
+}
