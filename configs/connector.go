@@ -62,7 +62,8 @@ type connectorSettings struct {
 	Connector
 	number      int // 1-based position in the file
 	name, group setting[string]
-	table       *tableSettings // nil when it is unknown
+	table       *tableSettings   // nil when it is unknown
+	fields      map[string]Field // Fields by column
 }
 
 func (c *connectorSettings) read(known tables) {
@@ -206,6 +207,7 @@ func (c *connectorSettings) checkDeadLetterTopic() {
 }
 
 func (c *connectorSettings) readFields() {
+	c.fields = map[string]Field{}
 	for _, e := range c.byColumn("fields") {
 		var column *columnSettings
 		f, ok := c.readField(e)
@@ -213,7 +215,7 @@ func (c *connectorSettings) readFields() {
 			column = c.table.column(f.Column, e.key.at, c.object("fields"))
 		}
 		if ok && (c.table == nil || column != nil) {
-			c.Fields = append(c.Fields, f)
+			c.Fields, c.fields[f.Column] = append(c.Fields, f), f
 		}
 	}
 }
@@ -293,7 +295,7 @@ func (c *connectorSettings) readAdd() {
 					p.name, column.Type, add.From, enumerate(names, "or")), ""})
 			}
 		}
-		if slices.ContainsFunc(c.Fields, func(f Field) bool { return f.Column == p.name }) {
+		if _, both := c.fields[p.name]; both {
 			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is already in fields", p.name),
 				"a column can have only one source"})
 		}

@@ -96,10 +96,7 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 	evolves := c.OnUnknownField == UnknownFieldEvolve
 	unit, zone, nullable := evolves, evolves, evolves
 	for _, column := range c.table.Columns {
-		var own Field
-		if i := slices.IndexFunc(c.Fields, func(f Field) bool { return f.Column == column.Name }); i >= 0 {
-			own = c.Fields[i]
-		}
+		own := c.fields[column.Name]
 		_, ofValue := c.valuePath(column.Name)
 		if column.Type.kind() == schema.Timestamp && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {
 			unit, zone = unit || own.Unit == "", zone || own.Zone == ""
@@ -185,7 +182,7 @@ func (c *connectorSettings) isDebezium() bool {
 func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 	for _, name := range c.table.PrimaryKey {
 		key := "time_zone"
-		if slices.ContainsFunc(c.Fields, func(f Field) bool { return f.Column == name && f.Zone != "" }) {
+		if c.fields[name].Zone != "" {
 			key = "fields"
 		} else if c.TimeZone == "" {
 			continue
@@ -202,12 +199,13 @@ func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 
 // idleFields lists the paths in fields that can never match.
 func (c *connectorSettings) idleFields() (list []idleSetting) {
+	readers, unescape := map[string]int{}, strings.NewReplacer(`\\`, `\`, `\.`, ".")
+	for _, column := range c.table.names {
+		_, path := c.filledBy(column)
+		readers[strings.Join(path, ".")]++
+	}
 	for _, f := range c.Fields {
-		name := strings.NewReplacer(`\\`, `\`, `\.`, ".").Replace(f.Path)
-		shared := slices.ContainsFunc(c.table.names, func(column string) bool {
-			_, path := c.filledBy(column)
-			return column != f.Column && slices.Equal(path, pathNames(f.Path))
-		})
+		name, shared := unescape.Replace(f.Path), readers[maskEscapes.Replace(f.Path)] > 1
 		var why, hint string
 		switch {
 		case f.Path == f.Column:

@@ -99,3 +99,19 @@ func TestOnTruncateIsIdleInAHistory(t *testing.T) {
 		t.Errorf("got %v", faults)
 	}
 }
+
+func TestCheckGrowsLinearlyWithFields(t *testing.T) {
+	allocations := func(n int) float64 {
+		var columns, fields string
+		for i := range n {
+			columns += fmt.Sprintf(", {name: c%d, type: string, nullable: true}", i)
+			fields += fmt.Sprintf(", c%d: object.f%[1]d", i)
+		}
+		text := smallest + "\nkafka: {brokers: [k:1]}\ntables: [{name: t, primary_key: [id], columns: [{name: id, type: int64}" + columns +
+			"]}]\nconnectors: [{name: c, topics: [t], table: t, fields: {id: key" + fields + "}}]\n"
+		return testing.AllocsPerRun(1, func() { mustParse(t, text) })
+	}
+	if narrow, wide := allocations(40), allocations(160); wide > 5*narrow {
+		t.Errorf("got %.0f allocations for 40 fields, and %.0f for 160", narrow, wide)
+	}
+}

@@ -27,10 +27,13 @@ func parsePath(v value) (string, error) {
 	return text, nil
 }
 
+var (
+	nameEscapes = strings.NewReplacer(`\`, `\\`, ".", `\.`)
+	maskEscapes = strings.NewReplacer(`\\`, "x", `\.`, "x")
+)
+
 // pathNames splits a path at its dots. An escaped dot or backslash becomes x.
-func pathNames(path string) []string {
-	return strings.Split(strings.NewReplacer(`\\`, "x", `\.`, "x").Replace(path), ".")
-}
+func pathNames(path string) []string { return strings.Split(maskEscapes.Replace(path), ".") }
 
 // subscript matches a bracketed key or index, as in JSONPath and JavaScript.
 var subscript = regexp.MustCompile(`\[\s*(?:'([^']*)'|"([^"]*)"|(\d+|\*))\s*\]`)
@@ -66,7 +69,7 @@ func otherPath(text string) (plain, notation string) {
 	return plain, notation
 }
 
-func escapeName(name string) string { return strings.NewReplacer(`\`, `\\`, ".", `\.`).Replace(name) }
+func escapeName(name string) string { return nameEscapes.Replace(name) }
 
 // doubtfulPath returns a warning for a path that may not mean what was intended, or "".
 func doubtfulPath(path string) string {

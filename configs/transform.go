@@ -53,8 +53,8 @@ func (c *connectorSettings) column(name string, at place, key string) *columnSet
 // filledBy returns the key that defines a column's source, or "". The path is nil unless the column
 // reads a field.
 func (c *connectorSettings) filledBy(column string) (key string, path []string) {
-	if i := slices.IndexFunc(c.Fields, func(f Field) bool { return f.Column == column }); i >= 0 {
-		return "fields", pathNames(c.Fields[i].Path)
+	if f, ok := c.fields[column]; ok {
+		return "fields", pathNames(f.Path)
 	}
 	if slices.ContainsFunc(c.Add, func(a Add) bool { return a.Column == column }) {
 		return "add", nil
