@@ -2,11 +2,7 @@ package store
 
 // Removes dropped columns from files.
 
-import (
-	"slices"
-
-	"nyala/store/schema"
-)
+import "nyala/store/schema"
 
 // Purged returns the schema version of the last drop of a column if no DiskRowSet has a dropped
 // column, and otherwise 0.
@@ -27,12 +23,13 @@ func (s *state) durableSchema() *schema.Schema {
 	return s.schema.At(s.saved.schema)
 }
 
-// pickDropped selects one rowset that has a column which s has dropped, or returns nil.
+// pickDropped selects one rowset that has a column or a field which s has dropped, or returns nil.
 func pickDropped(disks []*diskRowSet, s *schema.Schema) []*diskRowSet {
-	for _, d := range disks {
-		if d.Schema().Version < s.LastDrop() &&
-			slices.ContainsFunc(s.Dropped, func(c schema.Former) bool { return d.Schema().PositionOf(c.ID) >= 0 }) {
-			return []*diskRowSet{d}
+	for c := range s.AllDropped() {
+		for _, d := range disks {
+			if d.Schema().Version < c.Until && d.Schema().ByID(c.ID) != nil {
+				return []*diskRowSet{d}
+			}
 		}
 	}
 	return nil

@@ -114,7 +114,7 @@ func (c *Column) Value(i int) schema.Value {
 		}
 	case schema.UUID:
 		return schema.Value{Bytes: c.Values[i*16 : i*16+16 : i*16+16]}
-	case schema.String, schema.Binary, schema.JSON:
+	case schema.String, schema.Binary, schema.JSON, schema.List, schema.Map, schema.Struct:
 		return schema.Value{Bytes: c.Bytes(i)}
 	}
 	return schema.Value{Int: c.Int(i)}

@@ -46,7 +46,8 @@
 //
 //	kinds of columns: 1 bool, 2 int8, 3 int16, 4 int32, 5 int64, 6 float32, 7 float64, 8 decimal (an unscaled int64;
 //	above 18 digits, 16 bytes of big-endian two's complement),
-//	9 string, 10 binary, 11 uuid, 12 date (int32 days), 13 timestamp (int64 microseconds), 14 json
+//	9 string, 10 binary, 11 uuid, 12 date (int32 days), 13 timestamp (int64 microseconds), 14 json,
+//	15 list, 16 map, 17 struct (cells of package schema, data format 7)
 //
 // A sparse column (data format 6) has values and offsets only for its rows that are not null. So the
 // size of an entry follows its values, however many columns the table has. A bool is never sparse.

@@ -3,6 +3,7 @@ package schema
 // Changing and dropping columns, which needs data format 6.
 
 import (
+	"iter"
 	"fmt"
 	"slices"
 )
@@ -34,13 +35,32 @@ func (t Type) Holds(narrow Type) bool {
 
 // At returns the column as of a schema version.
 func (c Column) At(version uint32) Column {
+	fields, dropped := columnsAt(c.Fields, c.Dropped, version)
 	for c.Earlier != nil && c.Earlier.Until > version {
 		c = c.Earlier.Column
 	}
+	c.Fields, c.Dropped = fields, dropped
 	if c.Widened > version {
 		return c.Narrow()
 	}
 	return c
+}
+
+// columnsAt returns the columns of a table, or the fields of a nested column, as of a version.
+func columnsAt(columns []Column, dropped []Former, version uint32) ([]Column, []Former) {
+	columns = slices.Clone(columns)
+	for last := len(dropped) - 1; last >= 0 && dropped[last].Until > version; last-- {
+		d := dropped[last]
+		columns, dropped = slices.Insert(columns, max(0, min(d.Position, len(columns))), d.Column), dropped[:last:last]
+	}
+	if len(dropped) == 0 {
+		dropped = nil
+	}
+	columns = slices.DeleteFunc(columns, func(c Column) bool { return c.Since > version })
+	for i, c := range columns {
+		columns[i] = c.At(version)
+	}
+	return slices.Clip(columns), dropped
 }
 
 // Had reports whether t is the column's current or a former type.
@@ -57,8 +77,14 @@ func (c *Column) Initial() *Value {
 	return c.Default
 }
 
-// EvolvedIn reports whether a record widened the column in this version, as its last change.
+// EvolvedIn reports whether a record widened the column in this version, as its last change,
+// or added or widened a field inside it.
 func (c *Column) EvolvedIn(version uint32) bool {
+	for i := range c.Fields {
+		if f := &c.Fields[i]; f.EvolvedIn(version) || f.Since == version && f.Field != "" {
+			return true
+		}
+	}
 	return c.Widened == version || c.Earlier != nil && c.Earlier.Evolved && c.Earlier.Until == version
 }
 
@@ -74,15 +100,40 @@ func (c *Column) Declared() Type {
 func (s *Schema) Next() *Schema {
 	next := *s
 	next.Version++
-	next.Columns = slices.Clone(s.Columns)
+	next.Columns = Clone(s.Columns)
 	return &next
 }
 
 // Alter gives a column of a result of Next the name, type, nullability and default of to.
-func (s *Schema) Alter(position int, to Column) {
-	c := &s.Columns[position]
+func (s *Schema) Alter(position int, to Column) { s.AlterField(&s.Columns[position], to) }
+
+// AlterField is Alter for a column of s or anything inside one. It does not change c's own fields.
+func (s *Schema) AlterField(c *Column, to Column) {
 	c.Earlier = &Former{Column: *c, Until: s.Version}
-	c.Name, c.Type, c.Nullable, c.Default, c.Widened = to.Name, to.Type, to.Nullable, to.Default, 0
+	c.Earlier.Fields, c.Earlier.Dropped = nil, nil
+	c.Name, c.Type, c.Nullable, c.Default, c.Widened, c.Source = to.Name, to.Type, to.Nullable, to.Default, 0, to.Source
+}
+
+// EvolveField widens a leaf inside a column of a result of Next for a record.
+func (s *Schema) EvolveField(c *Column, to Type) {
+	if c.Since != s.Version && (c.Earlier == nil || c.Earlier.Until != s.Version) {
+		s.AlterField(c, *c)
+		c.Earlier.Evolved = true
+	}
+	c.Type = to
+}
+
+// AddField appends a field to a struct in a result of Next, and assigns its ids.
+func (s *Schema) AddField(to *Column, field Column) {
+	field.Nullable, field.Since = true, s.Version
+	numbered, _ := Numbered([]Column{field}, s.LastID())
+	to.Fields = append(to.Fields, numbered...)
+}
+
+// DropField removes a field from a struct in a result of Next.
+func (s *Schema) DropField(from *Column, position int) {
+	from.Dropped = append(slices.Clip(from.Dropped), Former{Column: from.Fields[position], Until: s.Version, Position: position})
+	from.Fields = slices.Concat(from.Fields[:position], from.Fields[position+1:])
 }
 
 // Evolve widens a column of a result of Next for a record.
@@ -103,42 +154,79 @@ func (s *Schema) Drop(position int) {
 	s.setColumns(slices.Concat(s.Columns[:position], s.Columns[position+1:]))
 }
 
-// LastID returns the highest id that the table has ever used.
-func (s *Schema) LastID() (last ColumnID) {
-	for _, c := range s.Columns {
-		last = max(last, c.ID)
+// AllDropped yields the dropped columns, and the dropped fields of the others.
+func (s *Schema) AllDropped() iter.Seq[*Former] {
+	return func(yield func(*Former) bool) {
+		for c := range Walk([]Column{{Fields: s.Columns, Dropped: s.Dropped}}) {
+			for i := range c.Dropped {
+				if !yield(&c.Dropped[i]) {
+					return
+				}
+			}
+		}
 	}
-	for _, d := range s.Dropped {
-		last = max(last, d.ID)
+}
+
+// LastID returns the highest id that the table has ever used.
+func (s *Schema) LastID() ColumnID { return (&Column{Fields: s.Columns, Dropped: s.Dropped}).lastID() }
+
+func (c *Column) lastID() ColumnID {
+	last := c.ID
+	for i := range c.Fields {
+		last = max(last, c.Fields[i].lastID())
+	}
+	for i := range c.Dropped {
+		last = max(last, c.Dropped[i].lastID())
 	}
 	return last
 }
 
-// DroppedIn returns the version that dropped a column, or 0.
+// ByID returns the column, or the child of one, that has this id, or nil.
+func (s *Schema) ByID(id ColumnID) *Column {
+	for c := range Walk(s.Columns) {
+		if c.ID == id {
+			return c
+		}
+	}
+	return nil
+}
+
+// DroppedIn returns the version that dropped a column or a field, or 0.
 func (s *Schema) DroppedIn(id ColumnID) uint32 {
-	if i := slices.IndexFunc(s.Dropped, func(d Former) bool { return d.ID == id }); i >= 0 {
-		return s.Dropped[i].Until
+	for d := range s.AllDropped() {
+		if d.ID == id {
+			return d.Until
+		}
 	}
 	return 0
 }
 
-// LastDrop returns the last version that dropped a column, or 0.
-func (s *Schema) LastDrop() uint32 {
-	if len(s.Dropped) == 0 {
-		return 0
+// LastDrop returns the last version that dropped a column or a field, or 0.
+func (s *Schema) LastDrop() (last uint32) {
+	for d := range s.AllDropped() {
+		last = max(last, d.Until)
 	}
-	return s.Dropped[len(s.Dropped)-1].Until
+	return last
 }
 
-// AlteredSince reports whether a later version has a change that needs data format 6.
+// AlteredSince reports whether a later version has a change that needs data format 6, or any change
+// inside a nested column.
 func (s *Schema) AlteredSince(version uint32) bool {
-	return s.LastDrop() > version ||
-		slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Earlier != nil && c.Earlier.Until > version })
+	for c := range Walk(s.Columns) {
+		if c.Earlier != nil && c.Earlier.Until > version || slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Since > version }) {
+			return true
+		}
+	}
+	return s.LastDrop() > version
 }
 
-// ReusesNameSince reports whether a later version has given a column the former name of another.
+// ReusesNameSince reports whether a later version has given a column or a field the former name of
+// another.
 func (s *Schema) ReusesNameSince(version uint32) bool {
 	for _, c := range s.Columns {
+		if (&Schema{Columns: c.Fields, Dropped: c.Dropped}).ReusesNameSince(version) {
+			return true
+		}
 		if c.Since <= version && c.At(version).Name == c.Name {
 			continue
 		}
@@ -174,19 +262,19 @@ func (s *Schema) setColumns(columns []Column) {
 
 // checkAltered returns an error unless every row of old is also a row of its successor s.
 func (s *Schema) checkAltered(old *Schema) error {
-	for i, c := range s.Columns {
+	for c := range Walk(s.Columns) {
 		switch was := c.Earlier; {
 		case was == nil, was.Until <= old.Version && c.Since <= old.Version && c.Widened == 0:
 		case was.Until != s.Version || was.ID != c.ID || was.Since != c.Since || c.Since == s.Version || c.Widened != 0:
 			return fmt.Errorf("schema: column %s: its history does not match version %d", c.Name, s.Version)
-		case !c.Type.Holds(was.Type) || c.Type != was.Type && slices.Contains(s.Key, i):
+		case !c.Type.Holds(was.Type) || c.Type != was.Type && slices.Contains(s.Key, s.PositionOf(c.ID)):
 			return fmt.Errorf("schema: column %s cannot change from %s to %s", c.Name, was.Type, c.Type)
 		case was.Nullable && !c.Nullable:
 			return fmt.Errorf("schema: column %s must stay nullable", c.Name)
 		}
 	}
-	for _, d := range s.Dropped[len(old.Dropped):] {
-		if d.Until != s.Version || old.PositionOf(d.ID) < 0 || d.IsVersion {
+	for d := range s.AllDropped() {
+		if old.DroppedIn(d.ID) != d.Until && (d.Until != s.Version || old.ByID(d.ID) == nil || d.IsVersion) {
 			return fmt.Errorf("schema: column %s cannot have been dropped in version %d", d.Name, d.Until)
 		}
 	}

@@ -31,12 +31,20 @@ type Column struct {
 	// only change. Otherwise it is 0. Unlike Earlier, it does not need data format 6.
 	Widened uint32 `json:"widened,omitempty"`
 	// Field is the path of the record field that created the column, or empty if the configuration
-	// did.
+	// did. For a struct's field, it is only the last name of that path.
 	Field string `json:"field,omitempty"`
 	// Earlier is the column before its last change, or nil.
 	Earlier *Former `json:"earlier,omitempty"`
 	// IsVersion marks the table's version column. It never changes, and needs data format 6.
 	IsVersion bool `json:"is_version,omitempty"`
+
+	// Fields are the children of a nested column, sorted by id: a list's element, a map's key and
+	// value, or a struct's fields. Each has its own history, so Earlier has none of them.
+	Fields []Column `json:"fields,omitempty"`
+	// Dropped are the former fields of a struct.
+	Dropped []Former `json:"dropped,omitempty"`
+	// Source is the name that a struct's field has in records, if that is not Name.
+	Source string `json:"source,omitempty"`
 }
 
 // Range partitions a table by equal intervals of one key column.
@@ -100,6 +108,9 @@ func (s *Schema) Validate() error {
 			return fmt.Errorf("schema: column %s: type %s is not valid", c.Name, c.Type)
 		}
 		names[c.Name], ids[c.ID] = true, true
+		if err := c.validateNested(ids, 0); err != nil {
+			return fmt.Errorf("schema: column %s: %w", c.Name, err)
+		}
 	}
 	if len(s.Key) == 0 {
 		return fmt.Errorf("schema: a primary key is needed")

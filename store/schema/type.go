@@ -27,12 +27,15 @@ const (
 	Date      Kind = 12 // int32 days since 1970-01-01
 	Timestamp Kind = 13 // int64 microseconds since 1970-01-01T00:00:00Z
 	JSON      Kind = 14 // validated JSON text
+	List      Kind = 15 // a cell (cell.go), like the next two
+	Map       Kind = 16
+	Struct    Kind = 17
 )
 
 var kindNames = [...]string{
 	Bool: "bool", Int8: "int8", Int16: "int16", Int32: "int32", Int64: "int64", Float32: "float32",
 	Float64: "float64", Decimal: "decimal", String: "string", Binary: "binary", UUID: "uuid",
-	Date: "date", Timestamp: "timestamp", JSON: "json",
+	Date: "date", Timestamp: "timestamp", JSON: "json", List: "list", Map: "map", Struct: "struct",
 }
 
 // Layout is the in-memory layout of a column's values. It matches Arrow's, except for decimals.
@@ -52,7 +55,7 @@ const (
 var kindLayouts = [...]Layout{
 	Bool: Bits, Int8: Fixed1, Int16: Fixed2, Int32: Fixed4, Int64: Fixed8, Float32: Fixed4,
 	Float64: Fixed8, Decimal: Fixed8, String: Bytes, Binary: Bytes, UUID: Fixed16, Date: Fixed4,
-	Timestamp: Fixed8, JSON: Bytes,
+	Timestamp: Fixed8, JSON: Bytes, List: Bytes, Map: Bytes, Struct: Bytes,
 }
 
 var layoutWidths = [...]int{Bits: 0, Fixed1: 1, Fixed2: 2, Fixed4: 4, Fixed8: 8, Fixed16: 16, Bytes: 0}
@@ -77,7 +80,7 @@ func (t Type) Width() int { return layoutWidths[t.Layout()] }
 
 // Valid reports whether t is a known type with a valid precision and scale.
 func (t Type) Valid() bool {
-	if t.Kind < Bool || t.Kind > JSON {
+	if t.Kind < Bool || t.Kind > Struct {
 		return false
 	}
 	if t.Kind == Decimal {
@@ -90,7 +93,7 @@ func (t Type) Valid() bool {
 // may not.
 func (t Type) Keyable() bool {
 	switch t.Kind {
-	case Bool, Float32, Float64, JSON:
+	case Bool, Float32, Float64, JSON, List, Map, Struct:
 		return false
 	}
 	return true
@@ -119,10 +122,10 @@ func (t Type) String() string {
 	return t.Kind.String()
 }
 
-// KindNames returns the type names as they are written in a configuration.
-func KindNames() []string { return kindNames[1:] }
+// KindNames returns the names of the types that are not nested, as a configuration writes them.
+func KindNames() []string { return kindNames[1 : JSON+1] }
 
-// ParseType reads a type as String writes it: "int32", "decimal(10,2)".
+// ParseType reads a type that is not nested, as String writes it: "int32", "decimal(10,2)".
 func ParseType(s string) (Type, error) {
 	name, args, hasArgs := strings.Cut(strings.TrimSpace(s), "(")
 	for k := Bool; k <= JSON; k++ {

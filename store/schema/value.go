@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"nyala/offsets/assert"
 )
 
 // Value is one value outside the hot path: a default, a predicate's constant, a cell to print.
@@ -61,7 +63,7 @@ var intBits = map[Kind]int{Int8: 8, Int16: 16, Int32: 32, Int64: 64}
 
 // ParseValue reads text as a value of type t, as a default or a predicate writes it: numbers in
 // decimal, a timestamp in RFC 3339 or as microseconds, a date as 2006-01-02, a UUID in hex with or
-// without dashes, binary in base64.
+// without dashes, binary in base64. A nested value must be empty.
 func ParseValue(t Type, text string) (Value, error) {
 	v, err := parseValue(t, text)
 	if err != nil {
@@ -100,6 +102,11 @@ func parseValue(t Type, text string) (v Value, err error) {
 	case Binary:
 		b, err := base64.StdEncoding.DecodeString(text)
 		return Value{Bytes: b}, err
+	case List, Map, Struct:
+		if text != t.brackets() {
+			err = fmt.Errorf("want %s", t.brackets())
+		}
+		return v, err
 	case JSON:
 		if !json.Valid([]byte(text)) {
 			err = fmt.Errorf("not valid JSON")
@@ -121,7 +128,8 @@ func parseTimestamp(text string) (Value, error) {
 	return Value{}, fmt.Errorf("want RFC 3339, a date, or microseconds since 1970")
 }
 
-// AppendText appends v in a human-readable form that ParseValue accepts.
+// AppendText appends v in a human-readable form that ParseValue accepts. A nested value must be
+// empty: Column.AppendText formats any.
 func AppendText(dst []byte, t Type, v Value) []byte {
 	if v.Null {
 		return append(dst, "NULL"...)
@@ -145,6 +153,9 @@ func AppendText(dst []byte, t Type, v Value) []byte {
 		return AppendUUID(dst, v.Bytes)
 	case Binary:
 		return base64.StdEncoding.AppendEncode(dst, v.Bytes)
+	case List, Map, Struct:
+		assert.That(len(v.Bytes) == 0, "schema: formatting a nested value needs its column")
+		return append(dst, t.brackets()...)
 	}
 	return append(dst, v.Bytes...)
 }

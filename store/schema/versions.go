@@ -53,20 +53,9 @@ func (s *Schema) At(version uint32) *Schema {
 		return &out
 	}
 	out.Version = version
-	columns := slices.Clone(s.Columns)
-	for out.LastDrop() > version {
-		last := len(out.Dropped) - 1
-		d := out.Dropped[last]
-		columns, out.Dropped = slices.Insert(columns, max(0, min(d.Position, len(columns))), d.Column), out.Dropped[:last:last]
-	}
-	if len(out.Dropped) == 0 {
-		out.Dropped = nil
-	}
-	columns = slices.DeleteFunc(columns, func(c Column) bool { return c.Since > version })
-	for i, c := range columns {
-		columns[i] = c.At(version)
-	}
-	out.setColumns(slices.Clip(columns))
+	columns, dropped := columnsAt(s.Columns, s.Dropped, version)
+	out.Dropped = dropped
+	out.setColumns(columns)
 	return &out
 }
 
@@ -111,6 +100,16 @@ func (s *Schema) Follows(old *Schema) error {
 		return fmt.Errorf("schema: version %d has no new column", s.Version)
 	}
 	last := old.LastID()
+	for c := range Walk(s.Columns) {
+		if c.Since != s.Version {
+			continue
+		}
+		for f := range Walk([]Column{*c}) {
+			if f.ID <= last {
+				return fmt.Errorf("schema: column %s: got id %d, want one above %d", f.Name, f.ID, last)
+			}
+		}
+	}
 	for _, c := range s.Columns {
 		if c.Since == s.Version && c.ID <= last {
 			return fmt.Errorf("schema: column %s: got id %d, want one above %d", c.Name, c.ID, last)

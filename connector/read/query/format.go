@@ -8,9 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -118,7 +115,7 @@ func (w *csvWriter) Write(b *batch.Batch) error {
 	for r := range b.Rows {
 		for i := range b.Columns {
 			if c := &b.Columns[i]; !c.IsNull(r) {
-				w.cell = schema.AppendText(w.cell[:0], c.Type, c.Value(r))
+				w.cell = w.columns[i].AppendText(w.cell[:0], c.Value(r))
 				w.field(i, w.cell, c.Type.Kind)
 			} else if i > 0 {
 				w.line = append(w.line, ',')
@@ -133,45 +130,20 @@ func (w *csvWriter) Write(b *batch.Batch) error {
 
 func (w *csvWriter) Close() error { return w.out.Flush() }
 
-// ndjsonWriter writes one JSON object per line. Non-finite floats become the strings "NaN",
-// "Infinity" and "-Infinity". Decimals are numbers with all their digits. Binary values are base64.
-// JSON values are embedded unchanged.
+// ndjsonWriter writes one JSON object per line.
 type ndjsonWriter struct {
-	names [][]byte // `"name":`
-	out   *bufio.Writer
-	line  []byte
-	cell  []byte
+	columns []schema.Column
+	names   [][]byte // `"name":`
+	out     *bufio.Writer
+	line    []byte
 }
 
 func newNDJSONWriter(columns []schema.Column, out *bufio.Writer) *ndjsonWriter {
-	w := &ndjsonWriter{out: out}
+	w := &ndjsonWriter{columns: columns, out: out}
 	for _, c := range columns {
-		w.names = append(w.names, append(appendJSONString(nil, []byte(c.Name)), ':'))
+		w.names = append(w.names, append(schema.AppendJSONString(nil, []byte(c.Name)), ':'))
 	}
 	return w
-}
-
-// appendJSONString quotes text as encoding/json does, without escaping HTML's characters.
-func appendJSONString(dst, text []byte) []byte {
-	const hexDigits = "0123456789abcdef"
-	dst = append(dst, '"')
-	for _, c := range text {
-		switch {
-		case c == '"' || c == '\\':
-			dst = append(dst, '\\', c)
-		case c == '\n':
-			dst = append(dst, '\\', 'n')
-		case c == '\r':
-			dst = append(dst, '\\', 'r')
-		case c == '\t':
-			dst = append(dst, '\\', 't')
-		case c < 0x20:
-			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
-		default:
-			dst = append(dst, c)
-		}
-	}
-	return append(dst, '"')
 }
 
 func (w *ndjsonWriter) Write(b *batch.Batch) error {
@@ -191,50 +163,11 @@ func (w *ndjsonWriter) object(before string, b *batch.Batch, r int, after string
 			w.line = append(w.line, ',')
 		}
 		w.line = append(w.line, w.names[i]...)
-		w.value(&b.Columns[i], r)
+		w.line = w.columns[i].AppendJSON(w.line, b.Columns[i].Value(r))
 	}
 	w.line = append(append(w.line, '}'), after...)
 	_, err := w.out.Write(w.line)
 	return err
-}
-
-func (w *ndjsonWriter) value(c *batch.Column, r int) {
-	v := c.Value(r)
-	switch k := c.Type.Kind; {
-	case v.Null:
-		w.line = append(w.line, "null"...)
-	case k == schema.JSON:
-		w.line = append(w.line, compactJSON(v.Bytes)...)
-	case k == schema.Float32 || k == schema.Float64:
-		w.line = appendJSONFloat(w.line, c.Type, v.Float)
-	case k == schema.Date || k == schema.Timestamp || k >= schema.String:
-		w.cell = schema.AppendText(w.cell[:0], c.Type, v)
-		w.line = appendJSONString(w.line, w.cell)
-	default:
-		w.line = schema.AppendText(w.line, c.Type, v)
-	}
-}
-
-func appendJSONFloat(dst []byte, t schema.Type, f float64) []byte {
-	switch {
-	case math.IsNaN(f):
-		return append(dst, `"NaN"`...)
-	case math.IsInf(f, 1):
-		return append(dst, `"Infinity"`...)
-	case math.IsInf(f, -1):
-		return append(dst, `"-Infinity"`...)
-	case t.Kind == schema.Float32:
-		return strconv.AppendFloat(dst, f, 'g', -1, 32)
-	}
-	return strconv.AppendFloat(dst, f, 'g', -1, 64)
-}
-
-// compactJSON keeps a document on one line. Valid JSON has raw line breaks only between tokens.
-func compactJSON(text []byte) []byte {
-	if !slices.Contains(text, '\n') && !slices.Contains(text, '\r') {
-		return text
-	}
-	return slices.DeleteFunc(slices.Clone(text), func(c byte) bool { return c == '\n' || c == '\r' })
 }
 
 func (w *ndjsonWriter) Close() error { return w.out.Flush() }
@@ -293,7 +226,7 @@ func (w *tableWriter) Write(b *batch.Batch) error {
 	for r := 0; r < b.Rows && w.rows < TableRows; r, w.rows = r+1, w.rows+1 {
 		row := make(table.Row, len(b.Columns))
 		for i := range b.Columns {
-			w.cell = schema.AppendText(w.cell[:0], b.Columns[i].Type, b.Columns[i].Value(r))
+			w.cell = w.columns[i].AppendText(w.cell[:0], b.Columns[i].Value(r))
 			row[i] = printable(w.cell)
 		}
 		w.table.AppendRow(row)

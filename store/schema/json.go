@@ -1,0 +1,96 @@
+package schema
+
+// Formats values as JSON.
+
+import (
+	"bytes"
+	"math"
+)
+
+// AppendText is the function AppendText for a column of any type. A nested value is written as JSON.
+func (c *Column) AppendText(dst []byte, v Value) []byte {
+	if c.Type.Nested() && !v.Null {
+		return c.AppendJSON(dst, v)
+	}
+	return AppendText(dst, c.Type, v)
+}
+
+// AppendJSON appends v as JSON on one line. Non-finite floats become the strings "NaN", "Infinity"
+// and "-Infinity". Decimals are numbers with all their digits. Binary values are base64. JSON values
+// are embedded. A struct has all of its fields, also those that are null.
+func (c *Column) AppendJSON(dst []byte, v Value) []byte {
+	switch k := c.Type.Kind; {
+	case v.Null:
+		return append(dst, "null"...)
+	case c.Type.Nested():
+		return c.appendCell(dst, v.Bytes)
+	case k == String:
+		return AppendJSONString(dst, v.Bytes)
+	case k == JSON && !bytes.ContainsAny(v.Bytes, "\r\n"):
+		return append(dst, v.Bytes...)
+	case k == JSON:
+		for _, b := range v.Bytes { // valid JSON has raw line breaks only between tokens
+			if b != '\n' && b != '\r' {
+				dst = append(dst, b)
+			}
+		}
+		return dst
+	case k > String:
+		return append(AppendText(append(dst, '"'), c.Type, v), '"')
+	case math.IsNaN(v.Float):
+		return append(dst, `"NaN"`...)
+	case math.IsInf(v.Float, 1):
+		return append(dst, `"Infinity"`...)
+	case math.IsInf(v.Float, -1):
+		return append(dst, `"-Infinity"`...)
+	}
+	return AppendText(dst, c.Type, v)
+}
+
+func (c *Column) appendCell(dst, cell []byte) []byte {
+	brackets, start := c.Type.brackets(), len(dst)
+	dst = append(dst, brackets[0])
+	c.EachItem(cell, func(f *Column, item []byte) {
+		if c.Type.Kind == Map && f.Nullable {
+			dst = append(dst, ':')
+		} else if len(dst) > start+1 {
+			dst = append(dst, ',')
+		}
+		if c.Type.Kind == Struct {
+			dst = append(AppendJSONString(dst, []byte(f.Name)), ':')
+		}
+		dst = f.AppendJSON(dst, ItemValue(f.Type, item))
+	})
+	return append(dst, brackets[1])
+}
+
+// brackets returns the JSON of an empty nested value.
+func (t Type) brackets() string {
+	if t.Kind == List {
+		return "[]"
+	}
+	return "{}"
+}
+
+// AppendJSONString quotes text as encoding/json does, without escaping HTML's characters.
+func AppendJSONString(dst, text []byte) []byte {
+	const hexDigits = "0123456789abcdef"
+	dst = append(dst, '"')
+	for _, c := range text {
+		switch {
+		case c == '"' || c == '\\':
+			dst = append(dst, '\\', c)
+		case c == '\n':
+			dst = append(dst, '\\', 'n')
+		case c == '\r':
+			dst = append(dst, '\\', 'r')
+		case c == '\t':
+			dst = append(dst, '\\', 't')
+		case c < 0x20:
+			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
+		default:
+			dst = append(dst, c)
+		}
+	}
+	return append(dst, '"')
+}
