@@ -83,7 +83,7 @@ func (c *connectorSettings) withoutEnvelope(path string) (inRow string, wrapped 
 		inRow = strings.TrimPrefix(inRow, "data.")
 	}
 	if c.Rows != "" {
-		inRow = strings.TrimPrefix(inRow, c.Rows+".")
+		inRow, _ = c.fromElement(inRow)
 	}
 	if !c.isDebezium() {
 		return inRow, inRow != path

@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	wholeValue      = "."  // as rows: the value itself is the array
-	enclosingPrefix = "$." // starts a path in the record around the array
+	wholeValue      = "."   // as rows: the value itself is the array
+	enclosingPrefix = "$."  // starts a path in the record around the array
+	eachElement     = "[]." // follows the name of an array whose elements a path leads into
 )
 
 func parseRows(v value) (string, error) {
-	text := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(v.text, "[*]"), "[]"), ".*")
+	text := strings.TrimSuffix(strings.TrimSuffix(strings.ReplaceAll(v.text, "[*]", "[]"), "[]"), ".*")
 	if text == "" || text == "$" {
 		text = wholeValue
 	}
@@ -23,6 +24,8 @@ func parseRows(v value) (string, error) {
 		return "", problem{got(v, "the path of an array").message, "write " + quote(strings.TrimPrefix(text, enclosingPrefix))}
 	case text == wholeValue:
 		return text, nil
+	case slices.Contains(pathNames(text), "[]") || strings.Contains(text, "[][]"):
+		return "", problem{got(v, "a field name before each []").message, "rows cannot cross an array that has no name"}
 	}
 	return parsePath(v)
 }
@@ -33,12 +36,55 @@ func (c *connectorSettings) parseFieldPath(v value) (string, error) {
 	if !enclosing || c.node("rows") == nil || c.Rows == wholeValue {
 		return parsePath(v)
 	}
-	if inElement, ok := strings.CutPrefix(rest, c.Rows+"."); ok {
+	if inElement, ok := c.inElement(rest); ok {
 		return "", problem{quote(v.text) + " leads into the array of rows", "write " + quote(inElement) + " for a field of each element"}
+	}
+	if err := c.checkLevel(rest); err != nil {
+		return "", err
 	}
 	v.text = rest
 	path, err := parsePath(v)
 	return enclosingPrefix + path, err
+}
+
+// inElement returns the rest of a path from the record's root, if that leads into the rows.
+func (c *connectorSettings) inElement(path string) (rest string, ok bool) {
+	if rest, ok = strings.CutPrefix(path, c.Rows+eachElement); ok && strings.Contains(c.Rows, eachElement) {
+		return rest, true
+	}
+	return strings.CutPrefix(path, c.Rows+".")
+}
+
+// fromElement corrects a path that starts at the record's root, but lacks enclosingPrefix.
+func (c *connectorSettings) fromElement(path string) (corrected string, ok bool) {
+	if rest, ok := c.inElement(path); ok {
+		return rest, true
+	}
+	if first, _, crosses := strings.Cut(c.Rows, eachElement); crosses && strings.HasPrefix(path, first+eachElement) {
+		return enclosingPrefix + path, true
+	}
+	return path, false
+}
+
+// checkLevel checks a path from the record's root against the arrays that rows crosses. A column
+// with such an array would bypass drop_fields, and hold the entire batch in each row.
+func (c *connectorSettings) checkLevel(path string) error {
+	if !strings.Contains(c.Rows, eachElement) {
+		return nil
+	}
+	names, rows := pathNames(path), pathNames(c.Rows)
+	n := 0
+	for n < len(names)-1 && n < len(rows)-1 && names[n] == rows[n] {
+		n++
+	}
+	switch array := strings.TrimSuffix(names[n], "[]"); {
+	case array == strings.TrimSuffix(rows[n], "[]") && n == len(names)-1:
+		return problem{quote(enclosingPrefix+path) + " contains the rows", "name a field beside them"}
+	case array == strings.TrimSuffix(rows[n], "[]") || strings.Contains(strings.Join(names[n:], "."), eachElement):
+		return problem{quote(enclosingPrefix+path) + " does not cross the same arrays as rows",
+			"write [] after the same names as in " + quote(c.Rows) + "; use a json column for another array"}
+	}
+	return nil
 }
 
 // checkRows must run after the fields and the added and constant columns are read.
@@ -63,7 +109,7 @@ func (c *connectorSettings) checkRows() {
 			problem{"a batch is a late dead letter only if all its rows are late; otherwise its late rows are skipped", ""})
 	}
 	for _, f := range c.Fields {
-		if inElement, ok := strings.CutPrefix(f.Path, c.Rows+"."); ok {
+		if inElement, ok := c.fromElement(f.Path); ok {
 			c.doubt(c.node("fields").at, "warning: "+c.object("fields")+" of "+f.Column,
 				problem{fmt.Sprintf("got %s, but paths are relative to each element of rows", quote(f.Path)), "write " + quote(inElement)})
 		}

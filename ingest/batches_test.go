@@ -75,8 +75,21 @@ func batchSettings(name string) Settings {
 			s.Transforms.CloudEvents = true
 		case "misspelt":
 			s.Rows = "in.date"
+		case "nested":
+			s.Rows, s.Fields = "o.g[].in.data", map[string]string{"db": "$.o.g[].db"}
+			if s.Format == "avro" {
+				s.Given.Value = avroRecord("T", "o", avroRecord("O", "g", `{"type":"array","items":`+s.Given.Value+"}"))
+			} else if s.Format == "protobuf" {
+				s.Given.Value, s.Given.Message = s.Given.Value+"message T { O o = 1; } message O { repeated R g = 1; }", "T"
+			}
+		case "unmapped":
+			s.Fields = map[string]string{}
+		case "rules3":
+			s.Rules = decode.ThirdRules
+		case "hash":
+			s.Transforms.Hash, s.Transforms.Secret = []string{"db"}, "secret"
 		case "drop":
-			s.Drop = []string{"$.db"}
+			s.Drop = []string{s.Fields["db"]}
 		default:
 			s.Transforms.Where = word
 		}
@@ -85,6 +98,26 @@ func batchSettings(name string) Settings {
 }
 
 const twoRows, twoBareRows = "id=1 db=x i=0; id=2 db=x i=1", "id=1 i=0; id=2 i=1"
+
+const threeRows, batchNeeds = twoRows + "; id=3 db=y i=2", "needs id:int64 db:string i:int32 "
+
+// These have three groups. The second has no rows.
+const (
+	avroGroups     = "\x06" + "\x02\x04\x02\x04\x00\x02x" + "\x00\x02z" + "\x02\x02\x06\x00\x02y" + "\x00"
+	protobufGroups = "\x0a\x1f" + "\x0a\x0d\x0a\x08\x0a\x02\x08\x01\x0a\x02\x08\x02\x12\x01x" + "\x0a\x03\x12\x01z" +
+		"\x0a\x09\x0a\x04\x0a\x02\x08\x03\x12\x01y"
+)
+
+// groups returns a record for the nested settings.
+func groups(each ...string) string { return `{"o":{"g":[` + strings.Join(each, ",") + "]}}" }
+
+func group(db string, ids ...int) string {
+	var rows []string
+	for _, id := range ids {
+		rows = append(rows, fmt.Sprintf(`{"id":%d}`, id))
+	}
+	return fmt.Sprintf(`{"db":%q,"in":{"data":[%s]}}`, db, strings.Join(rows, ","))
+}
 
 var batchCases = []struct{ settings, value, want string }{
 	{"", `{"id":9,"in":{"data":[{"id":1,"db":"y"}, {"id":2,"f":NaN} ]},"db":"x"} `, twoRows},
@@ -104,7 +137,28 @@ var batchCases = []struct{ settings, value, want string }{
 	{"drop", `{"db":"x","in":{"data":[{"id":1},{"id":2}]}}`, twoBareRows},
 	{"strict", `{"db":"x","more":1,"in":{"data":[{"id":1},{"id":2}]}}`, twoRows},
 	{"strict", `{"in":{"data":[{"id":1},{"id":2,"more":1}]}}`, "!unknown_field element 1"},
-	{"evolve", `{"x":1,"in":{"data":[{"id":1},{"id":2,"more":1}]}}`, "needs id:int64 db:string i:int32 more:int64"},
+	{"evolve", `{"in":{"data":[{"id":1},{"id":2,"more":1}]}}`, batchNeeds + "more:int64"},
+	{"evolve", `{"x":1,"y":null,"old":[{}],"in":{"n":"a","data":[{"id":1}]}}`, batchNeeds + "x:int64 in_n:string"},
+	{"evolve rules3", `{"x":1,"db":"x","in":{"data":[{"id":1},{"id":2}]}}`, twoRows},
+	{"nested", groups(group("x", 1, 2), `{"in":{"data":[]}}`, `{"db":[]}`, "null", group("y", 3)), threeRows},
+	{"nested", groups(group("x", 1), `{"in":{"data":[{"id":2}]}}`), "id=1 db=x i=0; id=2 i=1"},
+	{"nested", groups(`{"in":{"data":[]}}`), "!no_row"},
+	{"nested", groups(`{"in":{"date":[{"id":1}]}}`), "!envelope without that field"},
+	{"nested", groups(group("x", 1), "7"), "!envelope"},
+	{"nested", groups(group("x", 1), `{"db":[],"in":{"data":[{"id":2}]}}`), "!bad_type an array for element 1 at byte 53"},
+	{"nested rules3", groups(group("x", 1)), "!envelope"},
+	{"nested drop", groups(group("x", 1), group("y", 2)), twoBareRows},
+	{"nested drop evolve", groups(group("x", 1), group("y", 2)), twoBareRows},
+	{"nested strict", groups(`{"db":"x","more":1,"in":{"data":[{"id":1},{"id":2}]}}`), twoRows},
+	{"nested db='y'", groups(`{"db":"x","in":{"data":[{"id":"bad"}]}}`, group("y", 3)), "id=3 db=y i=1"},
+	{"nested evolve", groups(group("x", 1), `{"tags":[],"in":{"data":[{"id":2}]}}`), batchNeeds + "g_tags:json"},
+	{"avro nested", avroGroups, threeRows},
+	{"avro nested evolve", avroGroups, threeRows},
+	{"avro nested evolve unmapped", avroGroups, batchNeeds + "g_db:string"},
+	{"protobuf nested", protobufGroups, threeRows},
+	{"protobuf nested evolve", protobufGroups, threeRows},
+	{"protobuf nested evolve unmapped", protobufGroups, batchNeeds + "g_db:string"},
+	{"protobuf nested", "\x0a\x03\x0a\x01\x0a", "!bad_syntax at byte 4"},
 	{"db='x'", `{"db":"y"}`, "!no_row"},
 	{"db='x'", `{"db":"x"}`, "!envelope"},
 	{"i>0", `{"db":"x"}`, "!envelope"},
@@ -134,6 +188,7 @@ var batchCases = []struct{ settings, value, want string }{
 func TestBatchIsAllRowsOrOneRejection(t *testing.T) {
 	for _, c := range append(slices.Clip(batchCases), []struct{ settings, value, want string }{
 		{".", strings.Repeat("{}", decode.ElementsMax+1), "!too_large elements"},
+		{"nested", groups(slices.Repeat([]string{"{}"}, decode.ElementsMax+2)...), "!too_large elements"},
 		{". merge", strings.Repeat(`{"id":1}`, mergedRowsMax+1), "!too_large write: merge"},
 		{"", `{"db":"` + strings.Repeat("x", 4<<20) + `","in":{"data":[{"id":1}` + strings.Repeat(`,{"id":1}`, 8) + "]}}", "!too_large bytes"},
 	}...) {
@@ -146,6 +201,25 @@ func TestBatchIsAllRowsOrOneRejection(t *testing.T) {
 		if got := convertedRows(t, table, batchSettings("changes"), &kgo.Record{Key: []byte("7")}); !decodetest.Matches(got, want) {
 			t.Errorf("a tombstone: got %s, want %s", got, want)
 		}
+	}
+}
+
+// Long values are transformed once for all rows that share them, and must not outlive their element.
+func TestEnclosingValuesAreTransformedPerElement(t *testing.T) {
+	x, y := strings.Repeat("x", 200), strings.Repeat("y", 200)
+	convert := func(settings string, each ...string) string {
+		return convertedRows(t, batchTable, batchSettings("nested "+settings), &kgo.Record{Value: []byte(groups(each...))})
+	}
+	var want []string
+	for i, db := range []string{x, x, y, y, "z"} {
+		want = append(want, strings.Replace(convert("hash", group(db, i)), " i=0", fmt.Sprint(" i=", i), 1))
+	}
+	if got := convert("hash", group(x, 0, 1), group(y, 2, 3), group("z", 4)); got != strings.Join(want, "; ") {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	bad := `{"db":"y","in":{"data":[{"id":"bad"}]}}`
+	if got := convert("db='y'", group(x, 0, 1), bad); !decodetest.Matches(got, "!bad_type element 2") {
+		t.Errorf("got %s, want a dead letter", got)
 	}
 }
 

@@ -15,17 +15,27 @@ import (
 
 // follower compares each record of a converter with the table.
 type follower struct {
-	format decode.FieldLister
-	table  *evolve.Table
+	format    decode.FieldLister
+	table     *evolve.Table
+	enclosing []*follower // for the levels around the rows of a batch
 }
 
 // newFollower returns nil if schema evolution is off or f does not support it.
 func newFollower(f decode.Format) *follower {
 	o := &f.AsRow().Options
-	if lister, ok := f.(decode.FieldLister); ok && o.Evolve {
-		return &follower{lister, evolve.New(o)}
+	lister, ok := f.(decode.FieldLister)
+	if !ok || !o.Evolve {
+		return nil
 	}
-	return nil
+	all := &follower{format: lister, table: evolve.New(o)}
+	if batches, ok := f.(*decode.Batches); ok {
+		for _, format := range batches.Enclosing() {
+			if level := newFollower(format); level != nil {
+				all.enclosing = append(all.enclosing, level)
+			}
+		}
+	}
+	return all
 }
 
 // row checks the record that became the last of rows. If the table cannot hold all of its fields,
@@ -35,6 +45,11 @@ func (f *follower) row(op batch.Op, rows *batch.Builder) *rejection {
 		return nil
 	}
 	next, err := f.table.Next(f.format.Fields())
+	for _, level := range f.enclosing {
+		if next == nil && err == nil {
+			next, err = level.table.Next(level.format.Fields())
+		}
+	}
 	if next == nil && err == nil {
 		return nil
 	}
@@ -52,9 +67,12 @@ func (f *follower) rejected(err error) *rejection {
 	if !errors.As(err, &bad) || bad.Reason != decode.OutOfRange && bad.Reason != decode.Inexact {
 		return nil
 	}
-	if next, _ := f.table.Wider(f.format.Fields(), bad.Column); next != nil { // otherwise the record's own error is reported
-		if i := next.Position(bad.Column); i >= 0 && next.Columns[i].EvolvedIn(next.Version) {
-			return needing(next)
+	// Other levels may list the fields of an earlier record, but only the column's own can widen it.
+	for _, level := range append([]*follower{f}, f.enclosing...) {
+		if next, _ := level.table.Wider(level.format.Fields(), bad.Column); next != nil { // otherwise the record's own error is reported
+			if i := next.Position(bad.Column); i >= 0 && next.Columns[i].EvolvedIn(next.Version) {
+				return needing(next)
+			}
 		}
 	}
 	if bad.Reason == decode.Inexact {

@@ -109,7 +109,7 @@ func (s *settings) needsGuards() bool {
 
 // oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
-	if s.Rescue != "" {
+	if s.Rescue != "" || strings.Contains(s.Rows, decode.EachElement+".") {
 		return decode.FourthRules
 	}
 	if s.needsGuards() {

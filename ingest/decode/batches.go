@@ -17,6 +17,8 @@ const (
 	WholeValue = "."
 	// EnclosingPrefix starts the path of a field of the record around the array.
 	EnclosingPrefix = "$."
+	// EachElement follows the name of an array in a path that leads through its elements.
+	EachElement = "[]"
 	// ElementsMax bounds a batch, because its rows for one tablet must share a log entry.
 	ElementsMax = 100_000
 )
@@ -25,52 +27,60 @@ const (
 type Splitter interface {
 	Format
 	FieldLister
-	// Split passes each element of the array at Options.RowsPath to add, with its position in the
-	// value. It stops at the first reason that add returns. A null array has no elements.
-	Split(value []byte, add func(element []byte, at int) Reason) Reason
-	// Element is Value for an element of the value that was split last.
-	Element(element []byte) (batch.Op, Reason)
+	// Split passes the elements of the arrays at Batches.Arrays to Batches.Add, each after those
+	// inside it. It stops at the first reason. A null array has no elements.
+	Split(value []byte, to *Batches) Reason
+	// Element is Value for an element of the value that was split last, also by another Splitter of
+	// the same format. All elements of one level go to the same Splitter.
+	Element(e *Element) (batch.Op, Reason)
 }
 
-// Batches is the Format for batches. Its Value reads the element that Record.Element selects. The
-// first call splits the record and reads the enclosing fields, and the others reuse that until
-// Release, so the cost is linear in the record's size.
+// Element is an element of one of a batch's arrays.
+type Element struct {
+	Bytes  []byte
+	At     int // its position in the value
+	Type   any // what a format with schemas needs to read it
+	parent int // index of the enclosing element in its level
+}
+
+// Batches is the Format for batches. Its Value reads the row that Record.Element selects.
+//
+// Level 0 is the value, level n has the elements of the nth array, and those of the last level are
+// the rows. The first call splits the record. An enclosing element is read once, when its first row
+// is. So each level costs one pass over the record.
 type Batches struct {
 	Splitter
-	splits    bool   // false: a probe whose columns are the same for all elements
-	outer     Format // reads the enclosing columns into its own row; nil if there are none
-	enclosing []int
-	shared    *batch.Builder // that row
+	// Arrays has the path of each level's array, relative to an element of that level.
+	Arrays [][]string
+	splits bool    // false: a probe whose columns are the same for all elements
+	levels []level // one more than Arrays
 
 	// These describe the current record. Release resets them.
-	opened   bool
-	elements []element
-	reason   Reason // why none of its elements can be read
-	fault    Fault
-}
-
-type element struct {
-	bytes []byte
-	at    int
+	opened  bool
+	reason  Reason // why none of its elements can be read
+	fault   Fault  // for reason; while splitting, for the first element that lacks its array
+	rowless int    // enclosing elements that have no elements inside
 }
 
 // NewBatches creates the format for options with Rows. newFormat creates the format of one row.
 func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, error) {
-	b, inner, outer := &Batches{splits: !o.Probe}, map[int][]string{}, map[int][]string{}
+	b := &Batches{Arrays: o.RowsPath(), splits: !o.Probe}
+	b.levels = newLevels(b.Arrays)
+	inner, rows := map[int][]string{}, len(b.Arrays)
 	for column, c := range o.Schema.Columns {
-		if path := o.Path(column); len(path) > 1 && path[0]+"." == EnclosingPrefix {
-			outer[column], b.enclosing = path[1:], append(b.enclosing, column)
+		if n, path := b.levelOf(o.Path(column)); n < rows {
+			l := &b.levels[n]
+			l.paths[column], l.columns, b.splits = path, append(l.columns, column), b.splits || n > 0
 		} else if path != nil || (o.Add[c.Name] == "index" || o.Add[c.Name] == "type") && !o.Unread[column] {
 			inner[column], b.splits = path, true
 		}
 	}
-	around := o.Part(outer)
-	for _, path := range o.Drop {
-		if path, ok := strings.CutPrefix(path, EnclosingPrefix); ok {
-			around.Drop = append(around.Drop, path)
+	for n := range rows {
+		if err := b.addFormat(n, o, newFormat); err != nil {
+			return nil, err
 		}
 	}
-	if len(outer) > 0 {
+	if slices.ContainsFunc(b.levels, func(l level) bool { return l.columns != nil }) {
 		o.Paths = inner
 	}
 	f, err := newFormat(o)
@@ -80,25 +90,65 @@ func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, e
 	if b.Splitter, _ = f.(Splitter); b.Splitter == nil {
 		return nil, errors.New("decode: rows: the format " + o.Format + " has no batches")
 	}
-	if len(outer) > 0 {
-		b.shared = batch.NewBuilder(o.Schema.Columns, 1)
-		b.outer, err = newFormat(around)
-	}
-	return b, err
+	return b, nil
 }
 
-// RowsPath returns the path of a batch's array. It is empty for WholeValue.
-func (o *Options) RowsPath() []string {
+// RowsPath returns the value for Batches.Arrays. The only path is empty for WholeValue.
+func (o *Options) RowsPath() [][]string {
+	arrays := [][]string{nil}
 	if o.Rows == WholeValue {
-		return nil
+		return arrays
 	}
-	return splitPath(o.Rows)
+	names := splitPath(o.Rows)
+	for i, name := range names {
+		last := &arrays[len(arrays)-1]
+		if array, ok := strings.CutSuffix(name, EachElement); ok && i < len(names)-1 && o.Since(FourthRules) {
+			*last = append(*last, array)
+			arrays = append(arrays, nil)
+		} else {
+			*last = append(*last, name)
+		}
+	}
+	return arrays
 }
 
 // NoArray rejects a value that has no array of rows at Options.Rows. got may be empty.
 func (row *Row) NoArray(got string, at int) Reason {
 	row.Fault.Got = got
 	return row.Stop(Envelope, -1, at, fmt.Sprintf("an array of rows at %q, as the connector's rows says", row.Options.Rows))
+}
+
+// Lacks is NoArray for an object at a level that lacks the next field on the way to its array.
+// Producers omit empty arrays, so an element may lack it unless the record then has no rows.
+func (b *Batches) Lacks(level int, got string, at int) Reason {
+	row := b.AsRow()
+	if level == 0 {
+		return row.NoArray(got, at)
+	}
+	if b.fault.Got == "" {
+		row.NoArray(got, at)
+		b.fault = row.Fault
+		row.ClearFault()
+	}
+	return ""
+}
+
+// Add adds an element to a level after the first.
+func (b *Batches) Add(level int, e Element) Reason {
+	l := &b.levels[level]
+	if row := b.AsRow(); len(l.elements) == ElementsMax || b.rowless > ElementsMax {
+		row.Fault.Got = fmt.Sprintf("more than %d elements", ElementsMax)
+		return row.Stop(TooLarge, -1, e.At, "smaller batches from the producer")
+	}
+	if level < len(b.Arrays) {
+		if inside := b.levels[level+1].elements; len(inside) == 0 || inside[len(inside)-1].parent != len(l.elements) {
+			b.rowless++
+			return ""
+		}
+	}
+	e.parent = len(b.levels[level-1].elements)
+	l.elements = append(l.elements, e)
+	return ""
 }
 
 // Value implements Format.
@@ -112,59 +162,49 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		row.Fault = b.fault
 		return 0, b.reason
 	}
-	if op = row.Options.Op; b.splits {
-		e := &b.elements[row.Record.Element]
-		if op, reason = b.Element(e.bytes); reason != "" {
-			row.Fault.At += e.at
-			return 0, reason
+	if op = row.Options.Op; !b.splits {
+		reason = b.enter(0, 0, value)
+	} else {
+		e := &b.levels[len(b.Arrays)].elements[row.Record.Element]
+		if reason = b.enter(len(b.Arrays)-1, e.parent, value); reason == "" {
+			if op, reason = b.Element(e); reason != "" {
+				row.Fault.At += e.At
+			}
 		}
 	}
-	for _, column := range b.enclosing {
-		if slices.Contains(row.deferred, column) {
-			row.Columns[column].AppendValue(placeholder)
-			row.Filled++
-		} else if values := b.shared.Columns[column].View(); values.Rows > 0 {
-			row.Columns[column].AppendValue(values.Value(0))
-			row.Filled++
-		} else if slices.Contains(b.outer.AsRow().nulls, column) {
-			row.Null(column)
-		}
+	if reason != "" {
+		return 0, reason
+	}
+	for n := range b.Arrays {
+		b.levels[n].fill(row)
 	}
 	return op, ""
 }
 
 func (b *Batches) open(value []byte) Reason {
-	if b.splits {
-		if reason := b.Split(value, b.add); reason != "" {
-			b.elements = nil
-			return reason
-		} else if len(b.elements) == 0 {
-			return NoRow
-		}
-	}
-	if b.outer == nil {
+	if !b.splits {
 		return ""
 	}
-	row, outer := b.AsRow(), b.outer.AsRow()
-	outer.Columns, outer.Record, outer.Filled, outer.Expanded, outer.nulls = b.shared.Columns, row.Record, 0, 0, outer.nulls[:0]
-	outer.ClearFault()
-	_, reason := b.outer.Value(value)
-	row.Fault, outer.Columns, outer.Record = outer.Fault, nil, nil
-	return reason
-}
-
-func (b *Batches) add(bytes []byte, at int) Reason {
-	if row := b.AsRow(); len(b.elements) == ElementsMax {
-		row.Fault.Got = fmt.Sprintf("more than %d elements", ElementsMax)
-		return row.Stop(TooLarge, -1, at, "smaller batches from the producer")
+	switch reason := b.Split(value, b); {
+	case reason != "":
+		b.levels[len(b.Arrays)].elements = nil
+		return reason
+	case b.Len() > 0:
+		return ""
+	case b.fault.Got != "":
+		b.AsRow().Fault = b.fault
+		return Envelope
 	}
-	b.elements = append(b.elements, element{bytes, at})
-	return ""
+	return NoRow
 }
 
-// Common returns the text columns whose value is the same for all elements of a record.
+// Common returns the text columns whose value is the same for all rows of a record, or of an
+// enclosing element.
 func (b *Batches) Common() []int {
-	row, columns := b.AsRow(), slices.Clone(b.enclosing)
+	row, columns := b.AsRow(), []int(nil)
+	for _, l := range b.levels {
+		columns = append(columns, l.columns...)
+	}
 	for _, a := range row.added {
 		if a.part == fromKey || a.part == fromHeader || a.part == fromSettings {
 			columns = append(columns, a.column)
@@ -179,24 +219,23 @@ func (b *Batches) Common() []int {
 // placeholder is not empty, and is valid in any text column.
 var placeholder = schema.Value{Bytes: []byte("0")}
 
-// Defer gives a common column a placeholder in the remaining elements of the current record. The
+// Defer gives a common column a placeholder in the remaining rows that share its value. The
 // caller replaces it in the rows that it keeps.
 func (b *Batches) Defer(column int) { b.AsRow().deferred = append(b.AsRow().deferred, column) }
 
-// Len returns the number of elements in the current record. It is 0 if that cannot be split.
-func (b *Batches) Len() int { return len(b.elements) }
+// Deferred reports whether Defer still applies to a column.
+func (b *Batches) Deferred(column int) bool { return slices.Contains(b.AsRow().deferred, column) }
+
+// Len returns the number of rows in the current record. It is 0 if that cannot be split.
+func (b *Batches) Len() int { return len(b.levels[len(b.Arrays)].elements) }
+
+// Rowless returns the number of enclosing elements in the current record that have no rows.
+func (b *Batches) Rowless() int { return b.rowless }
 
 // Release ends the current record, which would otherwise pin its entire fetch.
 func (b *Batches) Release() {
-	const keptElements, keptBytes = 2048, 64 << 10 // each partition has its own format
-	clear(b.elements)
-	b.AsRow().deferred = nil
-	if b.opened, b.elements = false, b.elements[:0]; cap(b.elements) > keptElements {
-		b.elements = nil
-	}
-	if b.shared != nil && b.shared.Bytes() > keptBytes {
-		b.shared = batch.NewBuilder(b.AsRow().Options.Schema.Columns, 1)
-	} else if b.shared != nil {
-		b.shared.Reset()
+	b.opened, b.fault, b.rowless, b.AsRow().deferred = false, Fault{}, 0, nil
+	for n := range b.levels {
+		b.levels[n].release()
 	}
 }

@@ -43,6 +43,8 @@ type Options struct {
 	Rows string
 	// Paths replaces the paths of all columns, for a format that reads only a part of each record.
 	Paths map[int][]string
+	// Enclosing is set by Batches if the fields around the rows evolve.
+	Enclosing Enclosing
 	// Probe is set by package transform if the rows only serve to evaluate a condition.
 	Probe bool
 	// CloudEvents is set by package transform if the records are the data of CloudEvents.
@@ -110,6 +112,7 @@ func (o *Options) Path(column int) []string {
 // Part returns the options for a format that fills only some columns, from these paths, and ignores
 // all other fields.
 func (o Options) Part(paths map[int][]string) Options {
+	o.Enclosing = Enclosing{}
 	o.Paths, o.Rows, o.Drop, o.Ignored, o.Changes, o.Evolve, o.RefuseUnknownFields = paths, "", nil, nil, false, false, false
 	return o
 }
@@ -131,6 +134,17 @@ func splitPath(path string) []string {
 		}
 	}
 	return append(names, name.String())
+}
+
+var pathEscapes = strings.NewReplacer(`\`, `\\`, ".", `\.`)
+
+// JoinPath returns a path in the syntax of Options.Fields.
+func JoinPath(names []string) string {
+	escaped := make([]string, len(names))
+	for i, name := range names {
+		escaped[i] = pathEscapes.Replace(name)
+	}
+	return strings.Join(escaped, ".")
 }
 
 // checkPath validates a path.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"nyala/ingest/decode"
 )
 
 const (
@@ -36,15 +38,9 @@ func (n Names) For(path ...string) string {
 	return name
 }
 
-var pathEscapes = strings.NewReplacer(`\`, `\\`, ".", `\.`)
-
 // Path returns a field's path in the syntax of a connector's fields, or an error if it has none.
 func Path(names ...string) (string, error) {
-	escaped := make([]string, len(names))
-	for i, name := range names {
-		escaped[i] = pathEscapes.Replace(name)
-	}
-	path := strings.Join(escaped, ".")
+	path := decode.JoinPath(names)
 	if slices.Contains(names, "") || len(path) > pathMax || !utf8.ValidString(path) {
 		return "", fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to create a column for it",
 			len(names[len(names)-1]), pathMax)

@@ -31,6 +31,7 @@ func New(o *decode.Options) *Table {
 	for i := range o.Schema.Columns {
 		t.root.Add(o.Path(i), i)
 	}
+	t.root.Add(o.Enclosing.Array, -1) // the objects around it are entered, and it is itself ignored
 	return t
 }
 
@@ -53,7 +54,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 // Wider is Next for a record whose value is too large for a column. Only such a value widens a
 // small integer or a decimal, because few formats can declare that a field is small.
 func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, error) {
-	c := change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns}
+	c := change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing}
 	if t.options.Corrected() {
 		c.overflown = column
 	}
@@ -75,6 +76,7 @@ type change struct {
 
 	overflown string   // the column that is too narrow for the record, if any
 	dropped   []string // names that no new column may have
+	level     decode.Enclosing
 }
 
 // compare checks the fields of one object. The object has several nodes if columns refer to it by
@@ -144,13 +146,19 @@ func (c *change) widen(columns []int, to schema.Type) {
 }
 
 func (c *change) add(names []string, t schema.Type) error {
-	path, err := Path(names...)
+	if c.level.Scalars && t.Kind == schema.JSON {
+		return nil
+	}
+	path, err := Path(slices.Concat(c.level.Prefix, names)...)
 	if err != nil {
 		return err
 	}
 	c.begin()
 	if slices.ContainsFunc(c.next.Columns[len(c.old.Columns):], func(k schema.Column) bool { return k.Field == path }) {
 		return nil // the list has it twice
+	}
+	if n := len(c.level.Prefix); n > 1 {
+		names = append([]string{strings.TrimSuffix(c.level.Prefix[n-1], decode.EachElement)}, names...)
 	}
 	name := c.names.For(names...)
 	if slices.ContainsFunc(c.dropped, func(d string) bool { return strings.EqualFold(d, name) }) {

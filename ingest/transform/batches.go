@@ -41,12 +41,12 @@ func (d *Decoder) Elements(r *decode.Record, rows *batch.Builder) iter.Seq2[batc
 // Len returns the number of elements in the batch that Elements is reading.
 func (d *Decoder) Len() int { return d.Format.(*decode.Batches).Len() }
 
-// common holds the long values that all elements of a batch have. They are transformed once, and
+// common holds the long values that the rows of a batch share. They are transformed once, and
 // copied only into the rows that are kept. Otherwise the time would be quadratic in the record's size.
 // A nil common holds none.
 type common struct {
 	columns []int
-	values  map[int]commonValue // by column; cleared after each record
+	values  map[int]commonValue // by column; each is kept while its column is deferred
 }
 
 type commonValue struct {

@@ -4,6 +4,7 @@ package transform
 
 import (
 	"fmt"
+	"maps"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/cloudevents"
@@ -125,8 +126,11 @@ func (d *Decoder) decodeOpened(r *decode.Record, rows *batch.Builder) (op batch.
 
 func (d *Decoder) decode(f decode.Format, r *decode.Record, rows *batch.Builder) (batch.Op, error) {
 	op, err := decode.Decode(f, r, rows)
-	if err == nil && op != batch.Truncate && d.common != nil && f == d.Format {
-		d.noteCommon(rows)
+	if d.common != nil && f == d.Format {
+		maps.DeleteFunc(d.common.values, func(column int, _ commonValue) bool { return !f.(*decode.Batches).Deferred(column) })
+		if err == nil && op != batch.Truncate {
+			d.noteCommon(rows)
+		}
 	}
 	if err == nil && op != batch.Truncate && d.cutter != nil {
 		d.cutter.apply(rows)

@@ -29,15 +29,14 @@ type Decoder struct {
 	fields   []decode.Field // the fields of the last decoded value
 	given    [2]*Type       // by decode.Part: the last compiled schema, which is that of the settings if they have one
 	cutter   decode.Cutter
-	element  *valuePlan // for the elements of the value that was split last
 }
 
 // valuePlan is a compiled value schema.
 type valuePlan struct {
 	t       *Type
 	records []recordPlan // the type itself, or the records among its branches
-	// for a batch, instead of records: by the type of its array; filled on first use
-	elements map[*Type]*valuePlan
+	// for a batch, instead of records: the items of its arrays; filled on first use
+	elements map[arrayAt]*valuePlan
 }
 
 type recordPlan struct {
@@ -82,28 +81,29 @@ func (d *Decoder) compileValue(s *decode.WriterSchema) (*valuePlan, error) {
 	}
 	d.given[decode.OfValue] = t
 	if d.Options.Rows != "" {
-		return &valuePlan{t: t, elements: map[*Type]*valuePlan{}}, nil
+		return &valuePlan{t: t, elements: map[arrayAt]*valuePlan{}}, nil
 	}
-	return d.planRows(t)
+	if len(rowTypes(t)) == 0 && d.Options.Format != "debezium-avro" { // that format has its own plans
+		return nil, errors.New("its type is " + kinds[t.Kind].name + ", and a row needs a record")
+	}
+	return &valuePlan{t: t, records: d.planRows(t)}, nil
+}
+
+// rowTypes returns those of a type and its branches whose values can be rows.
+func rowTypes(t *Type) []*Type {
+	return slices.DeleteFunc(append([]*Type{t}, t.Branches...), func(t *Type) bool { return t.Kind != Record && t.Kind != Map })
 }
 
 // planRows compiles a type whose values are rows.
-func (d *Decoder) planRows(t *Type) (*valuePlan, error) {
-	p := &valuePlan{t: t}
-	for _, t := range append([]*Type{t}, t.Branches...) {
-		if t.Kind != Record && t.Kind != Map {
-			continue
-		}
+func (d *Decoder) planRows(t *Type) (records []recordPlan) {
+	for _, t := range rowTypes(t) {
 		r := recordPlan{t: t, row: d.Bind(t, false), fields: t.Columns(), deleted: t.field(deletedField)}
 		if d.Options.Changes && r.deleted >= 0 {
 			r.deletion, r.fields = d.Bind(t, true), slices.Delete(r.fields, r.deleted, r.deleted+1)
 		}
-		p.records = append(p.records, r)
+		records = append(records, r)
 	}
-	if len(p.records) == 0 && d.Options.Format != "debezium-avro" { // that format has its own plans
-		return nil, errors.New("its type is " + kinds[t.Kind].name + ", and a row needs a record")
-	}
-	return p, nil
+	return records
 }
 
 // Value implements decode.Format.

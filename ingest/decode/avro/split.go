@@ -9,63 +9,91 @@ import (
 	"nyala/store/batch"
 )
 
+// arrayAt identifies an array of a batch. A recursive type can be at several levels.
+type arrayAt struct {
+	t     *Type
+	level int
+}
+
 // Split implements decode.Splitter.
-func (d *Decoder) Split(s []byte, add func([]byte, int) decode.Reason) decode.Reason {
+func (d *Decoder) Split(s []byte, to *decode.Batches) decode.Reason {
 	d.fields = nil
 	p, frame, reason := d.values.For(s)
 	if reason != "" {
 		return reason
 	}
-	next, reason := d.splitAt(p, p.t, d.Options.RowsPath(), s, frame.At, add)
+	next, reason := splitter{d, p, s, to}.splitAt(p.t, to.Arrays[0], 0, frame.At)
 	if reason == "" && next != len(s) {
 		return d.Stop(decode.BadSyntax, -1, next, "nothing after the last field"+wasItThisSchema)
 	}
 	return reason
 }
 
-// splitAt splits the array at a path in a value of type t, and returns the position after the value.
-func (d *Decoder) splitAt(p *valuePlan, t *Type, path []string, s []byte, at int,
-	add func([]byte, int) decode.Reason) (next int, reason decode.Reason) {
-	if t, at, reason = d.Branch(t, s, at); reason != "" || t.Kind == Null {
+// splitter splits the value s.
+type splitter struct {
+	*Decoder
+	plan *valuePlan
+	s    []byte
+	to   *decode.Batches
+}
+
+// splitAt splits the array of a level, at a path in a value of type t. It returns the position after
+// the value.
+func (d splitter) splitAt(t *Type, path []string, level, at int) (next int, reason decode.Reason) {
+	if t, at, reason = d.Branch(t, d.s, at); reason != "" || t.Kind == Null {
 		return at, reason
 	}
 	if len(path) == 0 {
-		return d.splitArray(p, t, s, at, add)
+		return d.splitArray(t, level+1, at)
 	}
 	if !d.hasField(t, path[0]) {
-		return 0, d.NoArray("an Avro "+kinds[t.Kind].name+" without that field", at)
+		got := "an Avro " + kinds[t.Kind].name + " without that field"
+		if t.Kind != Record {
+			return 0, d.NoArray(got, at)
+		}
+		reason = d.to.Lacks(level, got, at)
 	}
 	for i := 0; i < len(t.Fields) && reason == ""; i++ {
 		if f := &t.Fields[i]; f.Name == path[0] || slices.Contains(d.aliasesOf(f), path[0]) {
-			at, reason = d.splitAt(p, f.Type, path[1:], s, at, add)
+			at, reason = d.splitAt(f.Type, path[1:], level, at)
 		} else {
-			at, reason = d.Skip(f.Type, s, at)
+			at, reason = d.Skip(f.Type, d.s, at)
 		}
 	}
 	return at, reason
 }
 
-func (d *Decoder) splitArray(p *valuePlan, t *Type, s []byte, at int, add func([]byte, int) decode.Reason) (int, decode.Reason) {
+// splitArray adds the items of an array to a level.
+func (d splitter) splitArray(t *Type, level, at int) (int, decode.Reason) {
 	if t.Kind != Array {
 		return 0, d.NoArray("an Avro "+kinds[t.Kind].name, at)
 	}
-	if p.elements[t] == nil {
-		plan, err := d.planRows(t.items)
-		if err != nil {
+	items := d.plan.elements[arrayAt{t, level}]
+	if items == nil {
+		if len(rowTypes(t.items)) == 0 {
 			return 0, d.NoArray("an Avro array of "+kinds[t.items.Kind].name, at)
 		}
-		p.elements[t] = plan
+		items = &valuePlan{t: t.items}
+		d.plan.elements[arrayAt{t, level}] = items
 	}
-	d.element = p.elements[t]
-	return d.eachItem(t, s, at, func(_ []byte, at int) (next int, reason decode.Reason) {
-		if next, reason = d.Skip(t.items, s, at); reason == "" {
-			reason = add(s[at:next], at)
+	return d.eachItem(t, d.s, at, func(_ []byte, at int) (next int, reason decode.Reason) {
+		if level < len(d.to.Arrays) {
+			next, reason = d.splitAt(t.items, d.to.Arrays[level], level, at)
+		} else {
+			next, reason = d.Skip(t.items, d.s, at)
+		}
+		if reason == "" {
+			reason = d.to.Add(level, decode.Element{Bytes: d.s[at:next], At: at, Type: items})
 		}
 		return next, reason
 	})
 }
 
 // Element implements decode.Splitter.
-func (d *Decoder) Element(element []byte) (batch.Op, decode.Reason) {
-	return d.readRow(d.element, element, 0)
+func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) {
+	p := e.Type.(*valuePlan)
+	if p.records == nil {
+		p.records = d.planRows(p.t)
+	}
+	return d.readRow(p, e.Bytes, 0)
 }

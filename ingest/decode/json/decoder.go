@@ -76,6 +76,9 @@ func (d *Decoder) compile() {
 			}
 		}
 	}
+	for n, array := &d.root, d.Options.Enclosing.Array; len(array) > 1; array = array[1:] {
+		n = n.field(array[0]).enter() // or the object around the array would be one unknown field
+	}
 	for _, path := range d.Options.DroppedPaths() {
 		d.root.drop(path)
 		d.key.drop(path)

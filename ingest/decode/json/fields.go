@@ -83,32 +83,38 @@ type field struct {
 
 // add maps the path names to column.
 func (n *fieldTree) add(names []string, column int) {
+	if f := n.field(names[0]); len(names) == 1 {
+		f.columns = append(f.columns, column)
+	} else {
+		f.enter().add(names[1:], column)
+	}
+}
+
+// field returns the field with a name, and adds it if necessary.
+func (n *fieldTree) field(name string) *field {
 	if n.index == nil {
 		n.index = map[string]int32{}
 	}
-	at, ok := n.index[names[0]]
-	if !ok {
-		at = int32(len(n.fields))
-		n.index[names[0]] = at
-		n.fields = append(n.fields, field{name: names[0]})
+	if _, ok := n.index[name]; !ok {
+		n.index[name] = int32(len(n.fields))
+		n.fields = append(n.fields, field{name: name})
 	}
-	f := &n.fields[at]
-	if len(names) == 1 {
-		f.columns = append(f.columns, column)
-		return
-	}
+	return &n.fields[n.index[name]]
+}
+
+// enter returns the field's child, and adds it if necessary.
+func (f *field) enter() *fieldTree {
 	if f.child == nil {
 		f.child = &fieldTree{}
 	}
-	f.child.add(names[1:], column)
+	return f.child
 }
 
 // drop marks an unmapped field as known, if its object leads to columns.
 func (n *fieldTree) drop(names []string) {
 	switch at, known := n.index[names[0]]; {
 	case !known && len(names) == 1:
-		n.add(names, -1)
-		n.fields[len(n.fields)-1] = field{name: names[0], dropped: true}
+		n.field(names[0]).dropped = true
 	case known && len(names) > 1 && n.fields[at].child != nil:
 		n.fields[at].child.drop(names[1:])
 	}

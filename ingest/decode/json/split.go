@@ -10,7 +10,7 @@ import (
 )
 
 // Split implements decode.Splitter.
-func (d *Decoder) Split(s []byte, add func([]byte, int) decode.Reason) decode.Reason {
+func (d *Decoder) Split(s []byte, to *decode.Batches) decode.Reason {
 	d.listed = nil
 	i := len(s) - len(bytes.TrimPrefix(s, []byte(byteOrderMark)))
 	if len(s) > headerBytes && s[0] == 0 && (s[headerBytes] == '{' || s[headerBytes] == '[') {
@@ -22,31 +22,32 @@ func (d *Decoder) Split(s []byte, add func([]byte, int) decode.Reason) decode.Re
 		return d.Stop(decode.BadSyntax, -1, 0, want)
 	}
 	s = s[:i+len(bytes.TrimRight(s[i:], " \t\r\n\x00"))]
-	path := d.Options.RowsPath()
+	path := to.Arrays[0]
 	if i = decode.Space(s, i); len(path) == 0 && i < len(s) && s[i] == '{' {
-		return d.splitLines(s, i, add)
+		return d.splitLines(s, i, to)
 	}
-	end, reason := d.splitAt(s, i, path, add)
+	end, reason := d.splitAt(s, i, path, 0, to)
 	if reason == "" && end != len(s) {
 		return d.Stop(decode.BadSyntax, -1, end, "nothing after the batch")
 	}
 	return reason
 }
 
-func (d *Decoder) splitLines(s []byte, i int, add func([]byte, int) decode.Reason) (reason decode.Reason) {
+func (d *Decoder) splitLines(s []byte, i int, to *decode.Batches) (reason decode.Reason) {
 	for i < len(s) && reason == "" {
-		i, reason = d.splitOff(s, i, add)
+		i, reason = d.splitOff(s, i, 1, to)
 	}
 	return reason
 }
 
-// splitAt splits the array at a path in the value at i, and returns the position of the next token.
-func (d *Decoder) splitAt(s []byte, i int, path []string, add func([]byte, int) decode.Reason) (next int, reason decode.Reason) {
+// splitAt splits the array of a level, at a path in the value at i. It returns the position of the
+// next token.
+func (d *Decoder) splitAt(s []byte, i int, path []string, level int, to *decode.Batches) (next int, reason decode.Reason) {
 	switch {
 	case bytes.HasPrefix(s[i:], []byte("null")):
-		return d.splitOff(s, i, nil)
+		return d.skipToken(s, i)
 	case i < len(s) && s[i] == '[' && len(path) == 0:
-		return d.eachMember(s, i, func(i int) (int, decode.Reason) { return d.splitOff(s, i, add) })
+		return d.eachMember(s, i, func(i int) (int, decode.Reason) { return d.splitOff(s, i, level+1, to) })
 	case i == len(s) || s[i] != '{' || len(path) == 0:
 		return 0, d.NoArray("", i)
 	}
@@ -57,15 +58,15 @@ func (d *Decoder) splitAt(s []byte, i int, path []string, add func([]byte, int) 
 			return 0, d.Stop(decode.BadSyntax, -1, i, "a field name and a colon")
 		}
 		if i = decode.Space(s, colon+1); string(name) != path[0] {
-			return d.splitOff(s, i, nil)
+			return d.skipToken(s, i)
 		} else if found {
 			return 0, d.NoArray("that field twice", i)
 		}
 		found = true
-		return d.splitAt(s, i, path[1:], add)
+		return d.splitAt(s, i, path[1:], level, to)
 	})
 	if reason == "" && !found {
-		return 0, d.NoArray("an object without that field", i)
+		reason = to.Lacks(level, "an object without that field", i)
 	}
 	return next, reason
 }
@@ -88,22 +89,31 @@ func (d *Decoder) eachMember(s []byte, i int, read func(int) (int, decode.Reason
 	return decode.Space(s, i+1), ""
 }
 
-// splitOff passes the value at i to add, which may be nil, and returns the position of the next
-// token. Element validates the value.
-func (d *Decoder) splitOff(s []byte, i int, add func([]byte, int) decode.Reason) (next int, reason decode.Reason) {
+// splitOff adds the value at i to a level, and returns the position of the next token.
+func (d *Decoder) splitOff(s []byte, i, level int, to *decode.Batches) (next int, reason decode.Reason) {
+	if level < len(to.Arrays) {
+		next, reason = d.splitAt(s, i, to.Arrays[level], level, to)
+	} else {
+		next, reason = d.skipToken(s, i)
+	}
+	if reason != "" {
+		return 0, reason
+	}
+	return next, to.Add(level, decode.Element{Bytes: bytes.TrimRight(s[i:next], " \t\r\n"), At: i})
+}
+
+// skipToken returns the position of the token after the value at i, which Element validates.
+func (d *Decoder) skipToken(s []byte, i int) (next int, reason decode.Reason) {
 	if next, reason = decode.SkipValue(s, i, 1); reason != "" {
 		if next, reason = skipUnwanted(s, i, 1); reason != "" {
 			return 0, d.Stop(reason, -1, i, "")
 		}
 	}
-	if add != nil {
-		reason = add(s[i:next], i)
-	}
-	return decode.Space(s, next), reason
+	return decode.Space(s, next), ""
 }
 
 // Element implements decode.Splitter.
-func (d *Decoder) Element(element []byte) (batch.Op, decode.Reason) { return d.Value(element) }
+func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) { return d.Value(e.Bytes) }
 
 // adviseRows names the setting for a rejected value, starting at i, that looks like a batch.
 func (d *Decoder) adviseRows(s []byte, i int) {

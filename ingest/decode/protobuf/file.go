@@ -26,7 +26,8 @@ type root struct {
 	*binding
 	fields  []decode.Field // computed on first use
 	err     error          // why it cannot be read
-	element *root          // for a batch: the message of its elements; bound on first use
+	element *root          // for a batch: the message of its elements; set on first use
+	unbound bool           // it is an element, and Decoder.Element has not read one yet
 }
 
 func newFile(s *decode.WriterSchema, message string, bind func(*message) *binding) (*file, error) {

@@ -8,13 +8,18 @@ import (
 )
 
 // Split implements decode.Splitter.
-func (d *Decoder) Split(data []byte, add func([]byte, int) decode.Reason) decode.Reason {
+func (d *Decoder) Split(data []byte, to *decode.Batches) decode.Reason {
 	d.last = nil
 	r, body, reason := d.open(d.values, data)
 	if reason != "" {
 		return reason
 	}
-	at, m, path := len(data)-len(body), r.message, d.Options.RowsPath()
+	return d.split(r, body, len(data)-len(body), 0, to)
+}
+
+// split splits the array of a level in a message, whose body is at a position in the value.
+func (d *Decoder) split(r *root, body []byte, at, level int, to *decode.Batches) decode.Reason {
+	m, path, depth, used := r.message, to.Arrays[level], d.depth, d.used
 	for i, name := range path {
 		f, last := m.byName(name), i == len(path)-1
 		if f == nil || f.message == nil || f.repeated != last {
@@ -22,7 +27,8 @@ func (d *Decoder) Split(data []byte, add func([]byte, int) decode.Reason) decode
 		}
 		slots, reason := d.scan(m, body, false)
 		if reason == "" && last {
-			return d.splitField(r, valuesOf(f, body, &slots[f.slot]), at, add)
+			d.depth, d.used = depth, used // releases all slots
+			return d.splitField(r, valuesOf(f, body, &slots[f.slot]), at, level+1, to)
 		}
 		var inner value
 		if reason == "" {
@@ -36,18 +42,28 @@ func (d *Decoder) Split(data []byte, add func([]byte, int) decode.Reason) decode
 	return d.NoArray("a message "+m.name+" without repeated messages there", at)
 }
 
-func (d *Decoder) splitField(r *root, all values, at int, add func([]byte, int) decode.Reason) (reason decode.Reason) {
+// splitField adds the values of a field of r to a level.
+func (d *Decoder) splitField(r *root, all values, at, level int, to *decode.Batches) (reason decode.Reason) {
 	if r.element == nil {
-		r.element = &root{binding: d.bindValue(all.field.message)}
+		r.element = &root{binding: &binding{message: all.field.message}, unbound: true}
 	}
-	for d.last = r.element; reason == "" && all.next(); {
-		reason = add(all.b, at+all.at-len(all.b))
+	for reason == "" && all.next() {
+		e := decode.Element{Bytes: all.b, At: at + all.at - len(all.b), Type: r.element}
+		if level < len(to.Arrays) {
+			reason = d.split(r.element, e.Bytes, e.At, level, to)
+		}
+		if reason == "" {
+			reason = to.Add(level, e)
+		}
 	}
 	return reason
 }
 
 // Element implements decode.Splitter.
-func (d *Decoder) Element(element []byte) (batch.Op, decode.Reason) {
-	d.begin(element)
-	return d.readRow(d.last, element, element)
+func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) {
+	if d.last = e.Type.(*root); d.last.unbound {
+		d.last.binding, d.last.unbound = d.bindValue(d.last.message), false
+	}
+	d.begin(e.Bytes)
+	return d.readRow(d.last, e.Bytes, e.Bytes)
 }
