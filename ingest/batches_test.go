@@ -264,6 +264,21 @@ func TestBatchesWithRowsThatHaveNoRange(t *testing.T) {
 	})
 }
 
+func TestElementsWithoutRowsAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := lateWorld(t)
+		n := w.connector(func(o *Options) { o.Rows, o.Checkpoint = "g[].data", w.checkpointOf })
+		defer n.stop()
+		for _, groups := range []string{`{"data":[]},{"data":[` + string(event(0, 400)) + "]},{}", `{"data":null}`, `{"data":[]},7`} {
+			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"g":[` + groups + "]}")})
+		}
+		w.checkpointed(map[int32]int64{0: 3})
+		if got := n.Status().Counters.Rowless; got != 3 || len(w.rows("events")) != 1 {
+			t.Errorf("got %d elements without rows and the rows %q, want 3 and one row", got, w.rows("events"))
+		}
+	})
+}
+
 func TestBatchWithoutRowsNamesTheSetting(t *testing.T) {
 	const want = `!bad_syntax rows: "."`
 	expectChanges(t, "id int64 key", Settings{}, changeCase{"", `[{"id":1}]`, want}, changeCase{"", "{\"id\":1}\n{\"id\":2}", want})

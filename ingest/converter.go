@@ -35,6 +35,7 @@ type converter struct {
 
 	batches bool       // a record has any number of rows
 	ops     []batch.Op // of the rows of the last converted record; read with rowOps
+	rowless int        // enclosing elements without rows in the last batch that had rows or was skipped
 	// visit is called for each row that passes its checks. Only a Trial sets it.
 	visit func(batch.Op)
 }

@@ -107,6 +107,7 @@ type Counters struct {
 	Lost        int64 // offsets in nyala.gaps
 	Late        int64 // records skipped because they arrived after their range was dropped
 	Skipped     int64 // records skipped deliberately, such as heartbeats
+	Rowless     int64 // enclosing elements of batches that were skipped because they have no rows
 	Restarts    int64 // owners that restarted after a tablet rejected them
 	DeadLetters map[Letter]int64
 }
@@ -116,10 +117,10 @@ type Letter struct{ Stage, Reason string }
 
 // counters are the live Counters.
 type counters struct {
-	records, bytes, rows, seen, lostOffsets, late, skipped, restarts atomic.Int64
-	recentCounts                                                     recentCounts
-	emptyColumns                                                     emptyColumns
-	mu                                                               struct {
+	records, bytes, rows, seen, lostOffsets, late, skipped, rowless, restarts atomic.Int64
+	recentCounts                                                              recentCounts
+	emptyColumns                                                              emptyColumns
+	mu                                                                        struct {
 		sync.Mutex
 		letters map[Letter]int64
 	}
@@ -142,6 +143,7 @@ func (c *counters) snapshot() Counters {
 	return Counters{
 		Records: c.records.Load(), Bytes: c.bytes.Load(), Rows: c.rows.Load(), Seen: c.seen.Load(),
 		Lost: c.lostOffsets.Load(), Late: c.late.Load(), Skipped: c.skipped.Load(), Restarts: c.restarts.Load(), DeadLetters: letters,
+		Rowless: c.rowless.Load(),
 	}
 }
 

@@ -299,6 +299,9 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		c.oldest = at
 	}
 	op, why := w.converter.convert(r, c.rows)
+	if w.converter.rowless > 0 && (why == nil || why.skip) {
+		w.counters.rowless.Add(int64(w.converter.rowless))
+	}
 	switch {
 	case why == nil:
 		for _, op := range w.converter.rowOps(op) {

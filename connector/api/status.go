@@ -180,8 +180,9 @@ type Connector struct {
 	Decision   uint32      `json:"decision"` // the settings version in force
 	LagRecords int64       `json:"lag_records"`
 	LagSeconds float64     `json:"lag_seconds"`
-	LagUnknown bool        `json:"lag_unknown,omitempty"`  // the lag is not known yet; both numbers are lower bounds, and never 0
-	Late       int64       `json:"late_records,omitempty"` // skipped as older than retention, since the reading nodes started
+	LagUnknown bool        `json:"lag_unknown,omitempty"`      // the lag is not known yet; both numbers are lower bounds, and never 0
+	Late       int64       `json:"late_records,omitempty"`     // skipped as older than retention, since the reading nodes started
+	Rowless    int64       `json:"rowless_elements,omitempty"` // enclosing elements of batches that had no rows, since then
 	Partitions []Partition `json:"partitions,omitempty"`
 }
 
@@ -230,11 +231,12 @@ type NodeConnector struct {
 	State      string            `json:"state"`
 	Reason     string            `json:"reason,omitempty"`
 	Partitions []Partition       `json:"partitions"`
-	Unread     []Partition       `json:"unread,omitempty"`       // partitions that are not assigned to any node of this cluster
-	Absent     map[string]string `json:"absent,omitempty"`       // topics that cannot be read, and why
-	Silent     string            `json:"silent,omitempty"`       // how long Kafka has not responded, and the last error
-	LagSeconds float64           `json:"lag_seconds,omitempty"`  // a lower bound, while no partition is known
-	Late       int64             `json:"late_records,omitempty"` // see Connector
+	Unread     []Partition       `json:"unread,omitempty"`           // partitions that are not assigned to any node of this cluster
+	Absent     map[string]string `json:"absent,omitempty"`           // topics that cannot be read, and why
+	Silent     string            `json:"silent,omitempty"`           // how long Kafka has not responded, and the last error
+	LagSeconds float64           `json:"lag_seconds,omitempty"`      // a lower bound, while no partition is known
+	Late       int64             `json:"late_records,omitempty"`     // see Connector
+	Rowless    int64             `json:"rowless_elements,omitempty"` // see Connector
 	Recent     Recent            `json:"recent,omitzero"`
 	Filled     Filled            `json:"filled,omitzero"`
 

@@ -69,7 +69,7 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 	part := o.Part(l.paths)
 	part.Drop = b.pathsAt(n, o.Drop)
 	if o.Evolve && o.Since(FourthRules) && o.Rows != WholeValue {
-		part.Evolve, part.Enclosing = true, Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1}
+		part.Evolve, part.Enclosing = true, Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && o.Rescue == ""}
 		part.Ignored = append(b.pathsAt(n, o.Ignored), JoinPath(b.Arrays[n]))
 	} else if l.columns == nil {
 		return nil

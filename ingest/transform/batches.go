@@ -41,6 +41,9 @@ func (d *Decoder) Elements(r *decode.Record, rows *batch.Builder) iter.Seq2[batc
 // Len returns the number of elements in the batch that Elements is reading.
 func (d *Decoder) Len() int { return d.Format.(*decode.Batches).Len() }
 
+// Rowless returns the number of its enclosing elements that have no rows.
+func (d *Decoder) Rowless() int { return d.Format.(*decode.Batches).Rowless() }
+
 // common holds the long values that the rows of a batch share. They are transformed once, and
 // copied only into the rows that are kept. Otherwise the time would be quadratic in the record's size.
 // A nil common holds none.

@@ -36,7 +36,7 @@ func (n *Local) ConnectorStatus() map[string]api.NodeConnector {
 
 func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.NodeConnector {
 	feed := api.NodeConnector{State: strings.ToLower(string(s.State)), Reason: s.Reason, LagSeconds: s.LagSeconds,
-		Filled: api.Filled(s.Filled), Late: s.Counters.Late, PartitionCount: s.Survey.Partitions}
+		Filled: api.Filled(s.Filled), Late: s.Counters.Late, Rowless: s.Counters.Rowless, PartitionCount: s.Survey.Partitions}
 	for _, p := range s.Partitions {
 		checkpoint, _ := n.catalog.Checkpoint(offsets.Source{Connector: name, Topic: p.TopicID, Partition: p.Partition})
 		feed.Partitions = append(feed.Partitions, api.Partition{
@@ -164,6 +164,7 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 	}
 	m.least = max(m.least, f.LagSeconds)
 	m.Late += f.Late
+	m.Rowless += f.Rowless
 	m.recent.Records += f.Recent.Records
 	m.recent.Refused += f.Recent.Refused
 	for _, r := range f.Recent.Refusals {

@@ -112,6 +112,7 @@ var (
 	descDeadLetters = describe("dead_letters_total", "Records that could not be converted to rows.", "connector", "stage", "reason")
 	descSkipped     = describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.",
 		"connector", "table")
+	descRowless     = describe("rowless_elements_total", "Enclosing elements of batches that had no rows.", "connector", "table")
 	descLate        = describe("late_records_total", "Records skipped because retention has dropped their range.", "connector", "table")
 	descIgnored     = describe("ignored_writes_total", "Writes ignored because their key has a higher version.", "table")
 	descGaps        = describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
@@ -213,6 +214,7 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 		count(descRows, s.Counters.Rows, name)
 		count(descGaps, s.Counters.Lost, name)
 		count(descSkipped, s.Counters.Skipped, name, wanted.Table)
+		count(descRowless, s.Counters.Rowless, name, wanted.Table)
 		count(descLate, s.Counters.Late, name, wanted.Table)
 		letters := s.Counters.DeadLetters
 		for _, letter := range ingest.Letters() { // export zeros too, or Prometheus would miss the first increase
