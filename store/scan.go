@@ -37,6 +37,9 @@ type ScanOptions struct {
 	// read as their default or null. A reader whose schema is older gets its own columns and types,
 	// or an error if the rows no longer fit them (old_readers.go).
 	Schema *schema.Schema
+	// Fields lists the only nodes inside a nested column that the reader uses. Cells may then lack
+	// its other fields. A column is complete if it is listed itself, or nothing inside it is.
+	Fields []schema.ColumnID
 	// Deleted selects the rows that existed at After, and were replaced or deleted by At.
 	Deleted bool
 	// Dead selects the rows that were dead at At but are still stored, whatever the history. They
@@ -55,6 +58,7 @@ type Scanner struct {
 	columns   []schema.Column
 	requested []schema.Column // columns, with the types in the reader's schema
 	fetch     []schema.Column // columns, plus the key columns for an ordered scan
+	fields    []schema.ColumnID
 	filter    *rowset.Filter
 	key       []byte // the encoded primary key, if the predicates select exactly one
 	mems      []memView
@@ -134,7 +138,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 		}
 		s.requested = append(s.requested, c)
 	}
-	s.fetch = s.columns
+	s.fetch, s.fields = s.columns, o.Fields
 	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
 	if s.filter, err = rowset.NewFilter(o.Where, table.Columns); err != nil {
 		return err
@@ -308,7 +312,7 @@ func (s *Scanner) Close() error {
 
 // scanDisk scans the part of d that o.First, o.Next and o.Rows select.
 func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, error) {
-	o.Columns, o.Where, o.At, o.After = s.fetch, s.filter, s.at, s.after
+	o.Columns, o.Fields, o.Where, o.At, o.After = s.fetch, s.fields, s.filter, s.at, s.after
 	dead := &d.deletions
 	if s.markers {
 		var err error

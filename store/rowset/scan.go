@@ -22,6 +22,9 @@ type ScanOptions struct {
 	After   int64 // only rows inserted after this time; 0 means all
 	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
 	Count   bool  // only count, so a ScanBatch has neither columns nor Numbers
+	// Fields narrows the nested columns that contain any of these ids. Their cells need only have
+	// those subtrees, with the nulls, list lengths and map keys that lead to them.
+	Fields []schema.ColumnID
 	// Mask clears the bits of unwanted rows before any column is read. Bit i of selection is row
 	// first+i, and some bits may already be clear. The tablet uses it to exclude dead rows.
 	Mask func(first int, selection []uint64)
